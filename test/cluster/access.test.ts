@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { limits } from '../../actors/api/access/authentication.ts';
 import { roles } from '../../src/state/access/records.ts';
 import type { DocumentedOperation, OpenApiDocument } from '../support/api/openapi.ts';
+import { hasLoopbackRange, needsLoopbackRange } from '../support/processes/loopback.ts';
 import { fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { ThreadFaults } from './support/thread-faults.ts';
@@ -82,7 +83,7 @@ describe('every route of the OpenAPI document, on the leader and on followers', 
 
   it.each(callers)(
     'grants or refuses access as documented for the caller "%s"',
-    { timeout: 180_000 },
+    { ...needsLoopbackRange, timeout: 180_000 },
     async (caller) => {
       const differences: string[] = [];
       for (const node of nodes) {
@@ -122,17 +123,18 @@ describe('every route of the OpenAPI document, on the leader and on followers', 
     const headers = bearer(tokens.get('admin'));
     const body = '{"name":"theirs-1","schedule":"@manually","executor":"shell","executor_config":{"command":"true"}}';
     const operator = bearer(tokens.get('operator'));
+    const from = hasLoopbackRange ? '127.0.0.9' : '127.0.0.1';
     for (const [at, node] of nodes.entries()) {
       // A consistent read ensures that this server has all changes that the other one has acknowledged.
       await node.request({ method: 'GET', path: '/v1/jobs?consistent', headers: operator });
       const path = `/v1/jobs${at === 0 ? '' : '/theirs-1/run'}`;
       const sent = { method: 'POST', path, headers: operator, ...(at === 0 ? { body } : {}) };
-      const { status, text } = await node.request(sent, { from: '127.0.0.9' });
+      const { status, text } = await node.request(sent, { from });
       expect(status, text).toBe(at === 0 ? 201 : 200);
     }
     for (const node of nodes) {
       const answer = await node.request({ method: 'GET', path: '/v1/audit?consistent', headers });
-      const by = { who: 'operator', from: '127.0.0.9', about: 'theirs-1' };
+      const by = { who: 'operator', from, about: 'theirs-1' };
       const [latest, before] = JSON.parse(answer.text);
       expect([latest, before]).toMatchObject([
         { ...by, action: 'job_run' },

@@ -1,8 +1,9 @@
 import { spawn } from 'node:child_process';
-import { closeSync, openSync } from 'node:fs';
+import { closeSync, existsSync, openSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { HttpApi } from '../support/api/http-api.ts';
+import { needsFeature } from '../support/processes/programs.ts';
 import { start } from './support/cli-process.ts';
 
 const program = path.resolve(import.meta.dirname, '../../dist/bundle/actors/main.js');
@@ -45,10 +46,10 @@ describe('a CLI command that cannot write to stdout', () => {
     expect(await withoutReader('executions', 'logs', 'a', id, '-f')).toMatchObject(quiet);
   });
 
-  it.runIf(process.platform === 'linux').each([
+  it.each([
     ['backup', '-o', '-'],
     ['jobs', 'list'],
-  ])('reports that the disk is full: %s', async (...args) => {
+  ])('reports that the disk is full: %s', needsFeature('/dev/full', existsSync('/dev/full')), async (...args) => {
     const full = openSync('/dev/full', 'w');
     const child = spawn(process.execPath, [program, ...args, '--api', api.url], { stdio: ['ignore', full, 'pipe'] });
     closeSync(full);

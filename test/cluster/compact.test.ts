@@ -1,6 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { type NodeProcess, withNode } from '../support/processes/node-process.ts';
+import { needsProc } from '../support/processes/programs.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient } from './support/dkron-client.ts';
 
@@ -56,16 +57,13 @@ describe('a node with --threads=grouped', { timeout: 90_000 }, () => {
   });
 });
 
-it.runIf(process.platform === 'linux')(
-  'a node with one thread per actor has more threads than a compact or grouped one',
-  async () => {
-    const threads = { compact: 0, grouped: 0, actors: 0 };
-    for (const kind of ['compact', 'grouped', 'actors'] as const) {
-      const flags = kind === 'actors' ? [] : [`--threads=${kind}`];
-      await withNode({ flags }, async (node) => {
-        threads[kind] = threadsOf(node);
-      });
-    }
-    expect(threads.actors).toBeGreaterThanOrEqual(Math.max(threads.compact, threads.grouped) + 6);
-  },
-);
+it('a node with one thread per actor has more threads than a compact or grouped one', needsProc, async () => {
+  const threads = { compact: 0, grouped: 0, actors: 0 };
+  for (const kind of ['compact', 'grouped', 'actors'] as const) {
+    const flags = kind === 'actors' ? [] : [`--threads=${kind}`];
+    await withNode({ flags }, async (node) => {
+      threads[kind] = threadsOf(node);
+    });
+  }
+  expect(threads.actors).toBeGreaterThanOrEqual(Math.max(threads.compact, threads.grouped) + 6);
+});

@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { fewThreads, withNode } from '../support/processes/node-process.ts';
+import { needsProc } from '../support/processes/programs.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient } from './support/dkron-client.ts';
 import { endProcesses, processesWith } from './support/marked-processes.ts';
@@ -16,7 +17,7 @@ const lines = (file: string): string[] => {
   }
 };
 
-describe.runIf(process.platform === 'linux')('a node killed with kill -9 while a job runs', () => {
+describe('a node killed with kill -9 while a job runs', needsProc, () => {
   /** A job with descendants that have left its process group and session, and one whose parent process has ended. */
   const family = [
     'sleep 300 &',

@@ -5,6 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Observer } from '../support/observer/observer.ts';
 import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { needsProc } from '../support/processes/programs.ts';
 import { EtcdServer } from '../support/services/etcd.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient } from './support/dkron-client.ts';
@@ -24,7 +25,7 @@ const etcd = process.env.FAILOVER_LOG === 'etcd' ? new EtcdServer() : null;
 const nearMs = 5_000;
 const isCampaign = process.env.FAILOVER_TIMES !== undefined;
 
-describe.runIf(process.platform === 'linux')('three servers whose leader is killed', () => {
+describe('three servers whose leader is killed', needsProc, () => {
   let nodes: readonly NodeProcess[] = [];
   let folder = '';
   let observer: Observer;

@@ -5,6 +5,7 @@ import { connect, type Socket } from 'node:net';
 import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { type NodeProcess, withNode } from '../support/processes/node-process.ts';
+import { needsProc } from '../support/processes/programs.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient, isRunning } from './support/dkron-client.ts';
 import { endProcesses, processesWith } from './support/marked-processes.ts';
@@ -40,7 +41,7 @@ async function untilJournalContinues(node: NodeProcess, sizes: number): Promise<
   await waitUntil(look, { what: 'the journal grows', deadlineMs: 60_000, seen: () => [...seen].join() });
 }
 
-describe.runIf(process.platform === 'linux')('a node with a low limit of open files', () => {
+describe('a node with a low limit of open files', needsProc, () => {
   const marker = `CARILLON_TEST_FEW_FILES=${randomUUID()}`;
   afterAll(() => endProcesses(processesWith(marker)));
 

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { skipWithoutTerminal } from '../support/cli/terminal-process.ts';
 import { fewThreads, type NodeProcess, withNode } from '../support/processes/node-process.ts';
+import { needsProc } from '../support/processes/programs.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { type Ended, run, runOnTerminal, start } from './support/cli-process.ts';
 import { DkronClient } from './support/dkron-client.ts';
@@ -39,7 +40,7 @@ const forking = (marker: string) => ({
   env: marker,
 });
 
-describe.skipIf(process.platform !== 'linux')('a long-running job', () => {
+describe('a long-running job', needsProc, () => {
   it('a running job can be followed and stopped from another process, and leaves no process behind', {
     timeout: 90_000,
   }, async () => {
@@ -124,7 +125,7 @@ describe.skipIf(process.platform !== 'linux')('a long-running job', () => {
   });
 });
 
-describe.skipIf(process.platform !== 'linux')('a long-running job, on two terminals', () => {
+describe('a long-running job, on two terminals', needsProc, () => {
   skipWithoutTerminal();
 
   it('a running job can be followed on one terminal and stopped on another, and leaves no process behind', {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { withNode } from '../support/processes/node-process.ts';
+import { needsProc } from '../support/processes/programs.ts';
 import { HeavyCampaign, type HeavyCase, type HeavyOptions } from './support/load/heavy.ts';
 import { areOnTime, type Beats, judgeBeats, onTimeWithinMs } from './support/load/heavy-beats.ts';
 
@@ -28,7 +29,7 @@ function print(one: HeavyCase): void {
   );
 }
 
-describe.runIf(process.platform === 'linux')('resource-hungry jobs', () => {
+describe('resource-hungry jobs', needsProc, () => {
   it("resource-hungry jobs leave no zombies, cause no missed runs, and need a limited amount of the node's memory", {
     timeout: 1_800_000,
   }, async () => {

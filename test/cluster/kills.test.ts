@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { needsProc } from '../support/processes/programs.ts';
 import { runSeed } from '../support/seed.ts';
 import { runEpisode } from './support/kills/episode.ts';
 import { wrongRuns } from './support/kills/hand-runs.ts';
@@ -14,7 +15,7 @@ const killsPerEpisode = 10;
 const isCampaign = process.env.KILLS_TIMES !== undefined;
 const clients = isCampaign ? { clientPauseMs: 0 } : {};
 
-describe.runIf(process.platform === 'linux')('a node that is killed repeatedly', () => {
+describe('a node that is killed repeatedly', needsProc, () => {
   const total = new Map<string, number>();
 
   it('a node that is killed repeatedly starts each job once per due time, and loses no acknowledged change', {

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { fewThreads, type NodeProcess, withNode } from '../support/processes/node-process.ts';
+import { needsProc } from '../support/processes/programs.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient } from './support/dkron-client.ts';
 import { endProcesses, processesWith } from './support/marked-processes.ts';
@@ -21,7 +22,7 @@ function guardOf({ pid }: NodeProcess): readonly string[] | undefined {
   return commands.find((words) => words.includes('carillon-guard'));
 }
 
-describe.runIf(process.platform === 'linux')('the guard of a node', () => {
+describe('the guard of a node', needsProc, () => {
   it.each(['killed', 'frozen'] as const)(
     'stops the jobs of a %s node whose concurrency is limited, and no others',
     {

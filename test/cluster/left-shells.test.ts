@@ -2,6 +2,7 @@ import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { LinuxProcessTable } from '../../src/platform/processes/process-table.ts';
 import { type NodeProcess, withNode } from '../support/processes/node-process.ts';
+import { needsProc } from '../support/processes/programs.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient } from './support/dkron-client.ts';
 import { endProcesses } from './support/marked-processes.ts';
@@ -24,7 +25,7 @@ const readsOutput = (node: NodeProcess): boolean =>
     }
   });
 
-describe.runIf(process.platform === 'linux')('the pre-forked shells of a killed node', () => {
+describe('the pre-forked shells of a killed node', needsProc, () => {
   it('pre-forked shells of a killed node end when the node restarts, even if one was about to start a job', {
     timeout: 90_000,
   }, async () => {

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { hasProc } from '../runner/processes.mjs';
 import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { MessageReceivers } from '../support/services/message-receivers.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -51,6 +52,7 @@ describe('notifications and telemetry of a node', () => {
     await waitUntil(() => node.log.includes('a run failed'), { what: 'the failure is logged', deadlineMs: 5_000 });
     const { text: metrics } = await node.request({ method: 'GET', path: '/metrics' });
     expect(Date.now() - begunMs).toBeLessThan(5_000);
+    expect(metrics.match(/(?<=^# HELP )\w+/gm)).toEqual(metrics.match(/(?<=^# TYPE )\w+/gm));
     expect(JSON.parse(chat.body)).toEqual({
       text: expect.stringMatching(
         /^\*breaks\* failed on n0 \(manually\) at \d\d:\d\d.*: exit status 3 \(disk &lt;full&gt;\)\n```/,
@@ -112,8 +114,8 @@ describe('notifications and telemetry of a node', () => {
       'carillon_certificate_renewals_failed_total',
       'carillon_link_messages_forbidden_total',
     ];
-    // The jobs of this test end before their memory usage is measured.
-    const unmeasured = ['carillon_job_last_memory_bytes'];
+    // The jobs of this test end before their memory usage is measured. Processor time needs /proc.
+    const unmeasured = ['carillon_job_last_memory_bytes', ...(hasProc ? [] : ['carillon_job_last_cpu_seconds'])];
     const unseen = [...later, ...overTls, ...unmeasured];
     expect([...new Set(used)].filter((name) => !shown.has(name) && !unseen.includes(name))).toEqual([]);
   });

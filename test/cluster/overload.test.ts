@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { withNode } from '../support/processes/node-process.ts';
+import { needsProc } from '../support/processes/programs.ts';
 import { compareLateness, measureOverload, type OverloadOptions, type Phase } from './support/load/overload.ts';
 import { missingClients } from './support/load/overload-clients.ts';
 
@@ -37,7 +38,7 @@ function missedTargets([unloaded, ...loaded]: readonly Phase[]): string[] {
   return loaded.filter((one) => compareLateness(one, unloaded, options).isMet === false).map(({ what }) => what);
 }
 
-describe.runIf(process.platform === 'linux')('a node whose API is overloaded', () => {
+describe('a node whose API is overloaded', needsProc, () => {
   it('a node with an overloaded API launches all due jobs, and rejects excess requests', {
     timeout: 900_000,
   }, async () => {

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { fewThreads, withNode } from '../support/processes/node-process.ts';
+import { needs } from '../support/processes/programs.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient } from './support/dkron-client.ts';
@@ -31,7 +32,7 @@ it('a stopping node logs the name of a running job that itself waits for the nod
   folder.remove();
 });
 
-it('a node stops if a detached job restarts it', { timeout: 90_000 }, async () => {
+it('a node stops if a detached job restarts it', { ...needs('setsid'), timeout: 90_000 }, async () => {
   const folder = new TemporaryFolder();
   await withNode({ flags: [fewThreads] }, async (node) => {
     const dkron = new DkronClient(node);

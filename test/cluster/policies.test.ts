@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it, onTestFailed } from 'vitest';
 import { fewThreads, withNode } from '../support/processes/node-process.ts';
+import { needsProc } from '../support/processes/programs.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient, isRunning, type ShownExecution } from './support/dkron-client.ts';
 import { endProcesses, processesWith } from './support/marked-processes.ts';
@@ -19,6 +20,7 @@ describe('a node that applies job policies', () => {
   };
 
   it('stops an execution with all its descendant processes, and does not retry the job', {
+    ...needsProc,
     timeout: 60_000,
   }, async () => {
     const marker = `MARK_${randomUUID()}`;

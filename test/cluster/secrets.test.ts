@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -42,7 +42,7 @@ const revealingScript = [
   'printf "%s" "$TOKEN" | base64 -w0; echo; printf "user:%s" "$TOKEN" | base64',
   `${process.execPath} -p 'encodeURIComponent(process.env.TOKEN)'`,
   'echo "token=$TOKEN" >"$CARILLON_VALUES"',
-  'printf "%s" "$TOKEN" | sha256sum; exit 3',
+  'printf "%s" "$TOKEN" | cksum; exit 3',
 ].join('; ');
 
 describe('the value of a secret', () => {
@@ -107,13 +107,13 @@ describe('the value of a secret', () => {
     for (const name of ['tells', 'calls', 'refused']) await dkron.run(name, '?wait');
 
     const [told] = await dkron.executions('tells');
-    const hash = createHash('sha256').update(VALUE).digest('hex');
-    expect(told?.output).toBe(`exit status 3\n***\n***\n***\ndXNlcjp***\n***\n${hash}  -\n`);
+    const sum = execFileSync('cksum', { input: VALUE, encoding: 'utf8' });
+    expect(told?.output).toBe(`exit status 3\n***\n***\n***\ndXNlcjp***\n***\n${sum}`);
     const called = await receivers.request('/called');
     expect(called.query.get('key')).toBe(VALUE);
     await receivers.mail('ops@example.com');
-    await receivers.request('/all', (request) => request.body.includes(hash));
-    await waitUntil(() => events.texts.some((text) => text.includes(hash)), { what: 'the output as an event' });
+    await receivers.request('/all', (request) => request.body.includes(sum.trim()));
+    await waitUntil(() => events.texts.some((text) => text.includes(sum.trim())), { what: 'the output as an event' });
 
     const ids = (await dkron.executions('tells')).map(({ id }) => id);
     const backup = await server.request({ method: 'GET', path: '/v1/backup' });
@@ -170,7 +170,7 @@ it('servers without a configured secrets key share a key that their leader gener
     expect(keys()[0]).toMatch(/^384 \S{44}\n$/);
 
     const [server] = servers as [NodeProcess];
-    const command = 'printf "%s" "$A$B$C" | wc -c';
+    const command = 'printf "%s" "$A$B$C" | wc -c | tr -d " "';
     const job = { name: 'reads', schedule: '@manually', executor: 'shell', env_secrets: { A: 's1', B: 's2', C: 's3' } };
     const body = JSON.stringify({ ...job, executor_config: { command, shell: 'true' }, tags: { server: 'true:1' } });
     expect((await server.request({ method: 'POST', path: '/v1/jobs', body })).status).toBe(201);

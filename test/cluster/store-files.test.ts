@@ -1,12 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { withNode } from '../support/processes/node-process.ts';
+import { listInheritedFiles } from '../support/processes/shell-jobs.ts';
 import { DkronClient } from './support/dkron-client.ts';
 
-describe.runIf(process.platform === 'linux')('the jobs of a node that has just started', () => {
+describe('the jobs of a node that has just started', () => {
   it('jobs do not inherit the open database files of the node', { timeout: 60_000 }, async () => {
     await withNode({}, async (node) => {
       const dkron = new DkronClient(node);
-      const config = { command: 'ls -l /proc/self/fd' };
+      const config = { command: listInheritedFiles };
       await dkron.create({ name: 'by-shell', executor_config: config });
       // Jobs with an input don't run in a pre-forked shell. The node spawns them itself, as it does for jobs of another
       // user.
@@ -14,8 +15,7 @@ describe.runIf(process.platform === 'linux')('the jobs of a node that has just s
       for (const name of ['by-shell', 'spawned']) {
         await dkron.run(name, '?wait');
         const [execution] = await dkron.untilEnded(name, 1);
-        expect(execution?.output).toContain(' 1 -> ');
-        expect(execution?.output).not.toContain('.mdb');
+        expect(execution?.output).toBe('no store files\n');
       }
     });
   });

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type NodeProcess, withNode } from '../support/processes/node-process.ts';
+import { needsProc } from '../support/processes/programs.ts';
 import { MessageReceivers } from '../support/services/message-receivers.ts';
 import { DkronClient } from './support/dkron-client.ts';
 import { runEpisode } from './support/kills/episode.ts';
@@ -64,7 +65,7 @@ afterEach(async () => {
   await receivers.close();
 });
 
-describe.runIf(process.platform === 'linux')('threads that crash or hang', () => {
+describe('threads that crash or hang', needsProc, () => {
   const runManually = async (node: NodeProcess): Promise<void> => {
     const dkron = new DkronClient(node);
     await dkron.create({ name: 'by-hand', executor_config: { command: 'true' } });

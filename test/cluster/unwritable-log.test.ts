@@ -5,6 +5,7 @@ import { type HttpRequest, send } from '../support/api/http-client.ts';
 import { skipWithoutTerminal, TerminalProcess } from '../support/cli/terminal-process.ts';
 import { freePorts } from '../support/processes/free-ports.ts';
 import { withNode } from '../support/processes/node-process.ts';
+import { needsProc } from '../support/processes/programs.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient } from './support/dkron-client.ts';
@@ -18,7 +19,7 @@ const loud = {
   processors: { log: {} },
 };
 
-describe.runIf(process.platform === 'linux')('a node that can no longer write its log', { timeout: 60_000 }, () => {
+describe('a node that can no longer write its log', { ...needsProc, timeout: 60_000 }, () => {
   it("keeps running if the log's disk is full, and stops on request", async () => {
     await withNode({ stderrFile: '/dev/full', flags: ['--log-level=debug'] }, async (node) => {
       const dkron = new DkronClient(node);

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { endProcesses, processesWith } from '../cluster/support/marked-processes.ts';
+import { needsProc } from '../support/processes/programs.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 const fileOf = (script: string) => fileURLToPath(new URL(`../campaigns/${script}.mjs`, import.meta.url));
@@ -57,28 +58,27 @@ describe('the test campaign scripts', () => {
     expect(stdout).toContain('NOT ENDED: the simulation did not come to its end with seed 1');
   });
 
-  it.runIf(process.platform === 'linux')(
-    'end all processes that they have started when they are interrupted',
-    { timeout: 120_000 },
-    async () => {
-      const mark = randomUUID();
-      const env = { ...process.env, CAMPAIGN: mark };
-      // npm forwards a signal only to its direct child.
-      const campaign = spawn('npm', ['run', 'sim', '--', '--seeds', '1000'], { env, cwd: repository });
-      let output = '';
-      campaign.stdout.on('data', (chunk) => {
-        output += chunk;
-      });
-      try {
-        await waitUntil(() => output.includes('begins with seed 1'), { what: 'the first seed', deadlineMs: 90_000 });
-        campaign.kill('SIGTERM');
-        await once(campaign, 'exit');
-        await waitUntil(() => processesWith(mark).length === 0, { what: 'the end of its processes' });
-      } finally {
-        endProcesses(processesWith(mark));
-      }
-    },
-  );
+  it('end all processes that they have started when they are interrupted', {
+    ...needsProc,
+    timeout: 120_000,
+  }, async () => {
+    const mark = randomUUID();
+    const env = { ...process.env, CAMPAIGN: mark };
+    // npm forwards a signal only to its direct child.
+    const campaign = spawn('npm', ['run', 'sim', '--', '--seeds', '1000'], { env, cwd: repository });
+    let output = '';
+    campaign.stdout.on('data', (chunk) => {
+      output += chunk;
+    });
+    try {
+      await waitUntil(() => output.includes('begins with seed 1'), { what: 'the first seed', deadlineMs: 90_000 });
+      campaign.kill('SIGTERM');
+      await once(campaign, 'exit');
+      await waitUntil(() => processesWith(mark).length === 0, { what: 'the end of its processes' });
+    } finally {
+      endProcesses(processesWith(mark));
+    }
+  });
 
   it('list their options', () => {
     const { status, stdout, stderr } = run('sim', '--help');

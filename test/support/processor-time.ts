@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { afterAll } from 'vitest';
+import { hasProc } from '../runner/processes.mjs';
 
 declare module 'vitest' {
   interface TaskMeta {
-    /** Processor time of the worker process before and after a test file, in ms. Only on Linux. */
+    /** Processor time of the worker process before and after a test file, in ms. Only with /proc. */
     processorMs?: readonly [before: number, after: number];
   }
 }
@@ -21,7 +22,7 @@ function usedMs(): number {
   return (ticks * 1_000) / ticksPerSecond;
 }
 
-if (process.platform === 'linux') {
+if (hasProc) {
   const before = usedMs();
   // This hook runs after those of the test file, so it includes the nodes that they end.
   // biome-ignore lint/correctness/noEmptyPattern: Vitest requires a destructured first argument.

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import type { HttpAnswer } from '../support/api/http-client.ts';
 import { cli } from '../support/cli/cli.ts';
+import { needsLoopbackRange } from '../support/processes/loopback.ts';
 import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { OpenIdProvider, Visitor } from '../support/services/openid-provider.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
@@ -220,7 +221,7 @@ describe('single sign-on', () => {
     }
   });
 
-  it('accepts the name and groups of a person only from a trusted proxy', async () => {
+  it('accepts the name and groups of a person only from a trusted proxy', needsLoopbackRange, async () => {
     const headers = { 'x-forwarded-user': 'gil', 'x-forwarded-groups': 'chess, platform' };
     const who = async (from: string, token = '') => json(await ask('GET /v1/whoami', { token, headers, from })).name;
     expect([await who(proxy), await who('127.0.0.6'), await who(proxy, admin)]).toEqual(['gil', null, 'server:s1']);

@@ -82,3 +82,12 @@ export class ShellJobs {
     return new Promise((closed) => this.executor.close(closed));
   }
 }
+
+/** A command that prints the descriptors of the files of LMDB that it has inherited. It recognizes their magic number. */
+export const listInheritedFiles = `'${process.execPath}' -e '
+  const isOfStore = (descriptor) => {
+    const head = Buffer.alloc(28);
+    try { fs.readSync(descriptor, head, 0, 28, 0); } catch {}
+    return head.readUInt32LE(24) === 0xbeefc0de;
+  };
+  console.log(fs.readdirSync("/dev/fd").map(Number).filter(isOfStore).join() || "no store files")'`;

@@ -2,8 +2,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { anonymousMegabytes, memoryOf, processorSeconds } from '../../../bench/support/processes.ts';
+import { needsProc } from '../../support/processes/programs.ts';
 
-describe.skipIf(process.platform !== 'linux')('the resource usage of processes', () => {
+describe('the resource usage of processes', needsProc, () => {
   it('the processor time of a process includes its ended children', async () => {
     const before = processorSeconds([process.pid]);
     const burn =

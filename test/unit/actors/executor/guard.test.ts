@@ -3,9 +3,11 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
 import { findGuardShell, guardScript } from '../../../../actors/executor/guard.ts';
+import { system } from '../../../../src/platform/system.ts';
+import { needsFeature } from '../../../support/processes/programs.ts';
 import { TemporaryFolder } from '../../../support/temporary-folder.ts';
 
-const shell = process.platform === 'linux' ? findGuardShell() : null;
+const shell = system.hasHelperShells ? findGuardShell() : null;
 
 /** Starts the script. To stop the executions, it creates a file. */
 function startGuard(
@@ -18,7 +20,7 @@ function startGuard(
   return { guard, ended: new Promise((resolve) => guard.once('exit', resolve)) };
 }
 
-describe.skipIf(shell === null)('the guard of a node', () => {
+describe('the guard of a node', needsFeature('/proc', shell !== null), () => {
   const folder = new TemporaryFolder();
   const stopped = join(folder.path, 'stopped');
   afterAll(() => folder.remove());

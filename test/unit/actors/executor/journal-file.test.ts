@@ -4,6 +4,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { DiskJournalFile, limits } from '../../../../actors/executor/journal-file.ts';
 import { system } from '../../../../src/platform/system.ts';
 import { StoreFull } from '../../../../src/store/port.ts';
+import { needsProc } from '../../../support/processes/programs.ts';
 import { TemporaryFolder } from '../../../support/temporary-folder.ts';
 
 let folder: TemporaryFolder;
@@ -57,7 +58,7 @@ it('a flush fails if somebody has deleted the file', async () => {
   expect(await flush()).toMatchObject({ message: `${path} was deleted or replaced` });
 });
 
-it.runIf(process.platform === 'linux')('works where an open file cannot be replaced, as on Windows', async () => {
+it('works where an open file cannot be replaced, as on Windows', needsProc, async () => {
   const isOpen = (descriptor: string): boolean => {
     try {
       return readlinkSync(`/proc/self/fd/${descriptor}`) === path;

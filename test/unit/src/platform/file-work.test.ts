@@ -1,6 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { FileWork, limits, UnresponsivePathError } from '../../../../src/platform/file-work.ts';
 import { HeldTimers } from '../../../support/fakes/held-timers.ts';
+import { needsProc } from '../../../support/processes/programs.ts';
 import { declaredLimits, limitNamed } from '../../../support/repository/limits.ts';
 
 /** Tasks that end when the test calls `end`. */
@@ -41,7 +42,7 @@ describe('file operations', () => {
     expect(tasks.timers.count(limits.fileTaskTimeoutMs)).toBe(0);
   });
 
-  it.runIf(process.platform === 'linux')('share a limit for all folders of one mount', () => {
+  it('share a limit for all folders of one mount', needsProc, () => {
     const tasks = new Tasks();
     times(2 * limits.maxFileTasksPerMount, (at) => void tasks.run(`/proc/${at}`));
     expect(tasks.begun).toHaveLength(limits.maxFileTasksPerMount);

@@ -4,6 +4,7 @@ import {
   HangDetector,
   readProcessorWaitMs,
 } from '../../../../src/runtime/threads/hang-watch.ts';
+import { needsProc } from '../../../support/processes/programs.ts';
 
 /**
  * Returns the number of pings after which the thread counts as hung. `waits`: for how many of each 100 ms the thread
@@ -35,7 +36,7 @@ describe("a thread that doesn't respond", () => {
   });
 });
 
-describe.runIf(process.platform === 'linux')('the time that a thread has waited for a processor', () => {
+describe('the time that a thread has waited for a processor', needsProc, () => {
   it('the time that a thread has waited for a processor is read from the kernel', () => {
     const file = findSchedulerStatFile();
     expect(file).toMatch(/^\/proc\/\d+\/task\/\d+\/schedstat$/);

@@ -17,6 +17,7 @@ import {
   storeOldestRelease,
   takeDataDirectory,
 } from '../../../../src/store/data-directory.ts';
+import { needsProc } from '../../../support/processes/programs.ts';
 
 const holder = fileURLToPath(new URL('../../../fixtures/runtime/directory-holder.mjs', import.meta.url));
 /**
@@ -35,7 +36,7 @@ describe('the data directory', () => {
 
   afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
-  it.skipIf(process.platform !== 'linux')('is recognized as being in memory on tmpfs', () => {
+  it('is recognized as being in memory on tmpfs', needsProc, () => {
     expect(isInMemory('/dev/shm')).toBe(true);
     expect(isInMemory('/proc')).toBe(false);
   });
@@ -93,7 +94,7 @@ describe('the data directory', () => {
     takeDataDirectory(directory)();
   });
 
-  it('is taken over from a killed process that its parent has not reaped', async () => {
+  it('is taken over from a killed process that its parent has not reaped', needsProc, async () => {
     const child = spawn('cat');
     await once(child, 'spawn');
     const fields = (): string[] => readFileSync(`/proc/${child.pid}/stat`, 'latin1').split(' ');

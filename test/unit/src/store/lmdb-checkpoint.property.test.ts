@@ -3,9 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { Prng } from '../../../../bench/support/prng.ts';
+import { readBootId } from '../../../../src/platform/boot-id.ts';
 import { restoreCheckpoint } from '../../../../src/store/lmdb-checkpoint.ts';
 import { lmdbStores } from '../../../../src/store/lmdb-store.ts';
 import type { Store, StoreWrite } from '../../../../src/store/port.ts';
+import { needsProc } from '../../../support/processes/programs.ts';
 import { sampleOf } from '../../../support/sample.ts';
 
 const files = ['data.mdb', 'anchor'] as const;
@@ -94,11 +96,12 @@ class Machine {
     }
   }
 
-  /** The process is killed, but everything that it has written remains. */
+  /** The process is killed, but everything that it has written remains, unless the system can't tell this from a crash. */
   kill(): void {
     this.#store.close();
-    restoreCheckpoint(this.#path, bootId());
+    restoreCheckpoint(this.#path, readBootId());
     this.#store = this.#open();
+    if (readBootId() === '') this.#now = this.#durable.model;
     expect(this.content()).toEqual(this.#now);
     this.#durable = { model: this.#now, image: this.#image() };
   }
@@ -140,9 +143,7 @@ class Machine {
   }
 }
 
-const bootId = (): string => readFileSync('/proc/sys/kernel/random/boot_id', 'ascii').trim();
-
-describe.skipIf(process.platform !== 'linux')('the checkpoint of an LMDB store', () => {
+describe('the checkpoint of an LMDB store', () => {
   it.each(sampleOf([0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11], 4))(
     'is restored after a machine crash: seed %i',
     async (seed) => {
@@ -162,7 +163,7 @@ describe.skipIf(process.platform !== 'linux')('the checkpoint of an LMDB store',
     },
   );
 
-  it('is restored after a failed flush, even if the machine was not restarted', async () => {
+  it('is restored after a failed flush, even if the machine was not restarted', needsProc, async () => {
     const directory = mkdtempSync(join(tmpdir(), 'carillon-checkpoint-'));
     const path = join(directory, 'state');
     const store = lmdbStores(directory, { mapSizeBytes: 16 << 20 }).open('state', 'write');
@@ -171,12 +172,12 @@ describe.skipIf(process.platform !== 'linux')('the checkpoint of an LMDB store',
     store.publish([{ key: bytes('a'), value: bytes('2') }]);
     store.close();
     writeFileSync(join(path, 'distrusted'), '');
-    restoreCheckpoint(path, bootId());
+    restoreCheckpoint(path, readBootId());
     const again = lmdbStores(directory, { mapSizeBytes: 16 << 20 }).open('state', 'write');
     expect(text(again.get(bytes('a')) ?? bytes(''))).toBe('1');
     again.publish([{ key: bytes('a'), value: bytes('3') }]);
     again.close();
-    restoreCheckpoint(path, bootId());
+    restoreCheckpoint(path, readBootId());
     const last = lmdbStores(directory, { mapSizeBytes: 16 << 20 }).open('state', 'write');
     expect(text(last.get(bytes('a')) ?? bytes(''))).toBe('3');
     last.close();

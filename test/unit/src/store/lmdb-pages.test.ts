@@ -7,8 +7,6 @@ import { findDamagedPage } from '../../../../src/store/lmdb-pages.ts';
 import { lmdbStores } from '../../../../src/store/lmdb-store.ts';
 import { type Store, StoreDamaged, type StoreWrite } from '../../../../src/store/port.ts';
 
-const PAGE_BYTES = 4_096;
-
 let directory: string;
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'carillon-pages-'));
@@ -18,6 +16,8 @@ afterEach(() => {
 });
 
 const dataFile = (): string => join(directory, 'log', 'data.mdb');
+/** LMDB uses the page size of the system, which is 16 KiB on a Mac. */
+const pageBytes = (): number => readFileSync(dataFile()).readUInt32LE(48);
 const open = (): Store => lmdbStores(directory).open('log', 'write');
 const closed = (store: Store): Promise<void> => new Promise((resolve) => store.close(resolve));
 const committed = (store: Store, writes: readonly StoreWrite[]): Promise<void> =>
@@ -32,11 +32,11 @@ const write = (number: number, valueBytes: number): StoreWrite => ({
 /** Returns where the last page of the newest snapshot ends. */
 function neededBytes(): number {
   const file = readFileSync(dataFile());
-  const lastPages = [0, PAGE_BYTES].map(
+  const lastPages = [0, pageBytes()].map(
     (at) => [file.readBigUInt64LE(at + 152), file.readBigUInt64LE(at + 144)] as const,
   );
   const [, lastPage = 0n] = lastPages.reduce((best, meta) => (meta[0] > best[0] ? meta : best));
-  return (Number(lastPage) + 1) * PAGE_BYTES;
+  return (Number(lastPage) + 1) * pageBytes();
 }
 
 describe('the data file of an LMDB store', () => {
@@ -52,7 +52,7 @@ describe('the data file of an LMDB store', () => {
       );
     }
     await closed(store);
-    truncateSync(dataFile(), 5 * PAGE_BYTES);
+    truncateSync(dataFile(), 5 * pageBytes());
     expect(open).toThrow(StoreDamaged);
     expect(open).toThrow(`${dataFile()} is incomplete`);
   });
@@ -63,7 +63,7 @@ describe('the data file of an LMDB store', () => {
     await closed(store);
     // The value is followed by pages of B-trees. They may be unused, because each commit writes its trees to other
     // pages.
-    truncateSync(dataFile(), statSync(dataFile()).size - 20 * PAGE_BYTES);
+    truncateSync(dataFile(), statSync(dataFile()).size - 80 * 1_024);
     expect(open).toThrow(StoreDamaged);
   });
 
@@ -105,10 +105,11 @@ describe('the data file of an LMDB store', () => {
     );
     await closed(store);
     const whole = readFileSync(dataFile());
+    const size = pageBytes();
     const counts = { damaged: 0, unused: 0 };
-    for (let at = 0; at < whole.length; at += PAGE_BYTES) {
+    for (let at = 0; at < whole.length; at += size) {
       const zeroed = Buffer.from(whole);
-      zeroed.fill(0, at, at + PAGE_BYTES);
+      zeroed.fill(0, at, at + size);
       writeFileSync(dataFile(), zeroed);
       if (findDamagedPage(join(directory, 'log')) !== null) {
         counts.damaged += 1;
@@ -122,7 +123,7 @@ describe('the data file of an LMDB store', () => {
       await committed(store, [write(1, 100), write(2, 10_000)]);
       await closed(store);
     }
-    expect(counts.damaged).toBeGreaterThan(20);
-    expect(counts.unused).toBeGreaterThan(20);
+    expect(counts.damaged * size).toBeGreaterThan(80 * 1_024);
+    expect(counts.unused * size).toBeGreaterThan(80 * 1_024);
   });
 });

@@ -14,6 +14,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { lmdbStores } from '../../../../src/store/lmdb-store.ts';
 import { StoreFull, type StoreWrite } from '../../../../src/store/port.ts';
+import { needsProc } from '../../../support/processes/programs.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
@@ -29,7 +30,7 @@ function mountSmallDisk(): string | null {
 const smallDisk = mountSmallDisk();
 
 describe('closing an LMDB store', () => {
-  it('closing a store completes pending commits, and then reports that the files are closed', async () => {
+  it('closing a store completes pending commits, and then reports that the files are closed', needsProc, async () => {
     const directory = mkdtempSync(join(tmpdir(), 'carillon-close-'));
     const holds = (): boolean => readdirSync('/proc/self/fd').some((fd) => linkOf(fd).startsWith(directory));
     const store = lmdbStores(directory).open('log', 'write');

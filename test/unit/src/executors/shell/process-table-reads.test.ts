@@ -3,6 +3,7 @@ import { limits } from '../../../../../src/executors/shell/execution.ts';
 import { jobSystem } from '../../../../../src/platform/processes/job-system.ts';
 import type { ProcessRow, ProcessTable } from '../../../../../src/platform/processes/process-table.ts';
 import { HeldTimers } from '../../../../support/fakes/held-timers.ts';
+import { needsProc } from '../../../../support/processes/programs.ts';
 import { ShellJobs } from '../../../../support/processes/shell-jobs.ts';
 
 const system = jobSystem.openProcessTable();
@@ -26,15 +27,19 @@ const jobs = new ShellJobs({ mode: 'spawn', processTable, timers });
 afterAll(() => jobs.close());
 
 describe('the process table, used for many jobs simultaneously', () => {
-  it('the process table is read once to measure the memory of many jobs, and once to stop them', async () => {
-    const all = Array.from({ length: 12 }, () => jobs.start({ command: 'sleep 1000', mem_limit: '1gb' }));
-    await Promise.all(all.map(({ started }) => started));
-    looks = 0;
-    timers.fire(limits.memoryPollMs);
-    expect(looks).toBe(1);
-    for (const { handle } of all) handle.stop(60_000);
-    expect(looks).toBe(1);
-    const results = await Promise.all(all.map(({ ended }) => ended));
-    expect(new Set(results.map(({ error }) => error))).toEqual(new Set(['signal: terminated']));
-  });
+  it(
+    'the process table is read once to measure the memory of many jobs, and once to stop them',
+    needsProc,
+    async () => {
+      const all = Array.from({ length: 12 }, () => jobs.start({ command: 'sleep 1000', mem_limit: '1gb' }));
+      await Promise.all(all.map(({ started }) => started));
+      looks = 0;
+      timers.fire(limits.memoryPollMs);
+      expect(looks).toBe(1);
+      for (const { handle } of all) handle.stop(60_000);
+      expect(looks).toBe(1);
+      const results = await Promise.all(all.map(({ ended }) => ended));
+      expect(new Set(results.map(({ error }) => error))).toEqual(new Set(['signal: terminated']));
+    },
+  );
 });

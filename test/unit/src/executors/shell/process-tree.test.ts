@@ -8,6 +8,7 @@ import {
   type ProcessRow,
   type ProcessTable,
 } from '../../../../../src/platform/processes/process-table.ts';
+import { needsFeature, needsProc } from '../../../../support/processes/programs.ts';
 import { waitUntil } from '../../../../support/wait-until.ts';
 
 /** Returns the processes of a group, except zombies. The test reads them from /proc itself. */
@@ -71,27 +72,31 @@ describe('the processes of an execution', () => {
     for (const groupId of groups.splice(0)) for (const pid of groupOf(groupId)) process.kill(pid, 'SIGKILL');
   });
 
-  it('all processes of an execution get the signal, including one that was forked while the process table was read', async () => {
-    const child = spawn('/bin/sh', ['-c', 'echo ready; read line; sleep 1000 & wait'], { detached: true });
-    const { pid = 0 } = child;
-    groups.push(pid);
-    await once(child.stdout, 'data');
-    const forks = (): void => {
-      child.stdin.write('go\n');
-      // Waits for the fork without returning to the event loop, because the signals must directly follow the reading of
-      // the table.
-      for (const endAt = Date.now() + 20_000; groupOf(pid).length < 2 && Date.now() < endAt; );
-      expect(groupOf(pid)).toHaveLength(2);
-    };
-    const table = new OvertakenTable(forks);
-    const root = table.identify(pid);
-    const tree = new ProcessTree(table, { mark: 'nobody=carries', root, groupOutlivesRoot: true });
-    const closed = once(child, 'close');
-    expect(tree.signal(['SIGTERM', 'SIGCONT'])).toBe(1);
-    // Both processes have the output open, so it is closed when both have ended.
-    await closed;
-    expect(groupOf(pid)).toEqual([]);
-  });
+  it(
+    'all processes of an execution get the signal, including one that was forked while the process table was read',
+    needsProc,
+    async () => {
+      const child = spawn('/bin/sh', ['-c', 'echo ready; read line; sleep 1000 & wait'], { detached: true });
+      const { pid = 0 } = child;
+      groups.push(pid);
+      await once(child.stdout, 'data');
+      const forks = (): void => {
+        child.stdin.write('go\n');
+        // Waits for the fork without returning to the event loop, because the signals must directly follow the reading of
+        // the table.
+        for (const endAt = Date.now() + 20_000; groupOf(pid).length < 2 && Date.now() < endAt; );
+        expect(groupOf(pid)).toHaveLength(2);
+      };
+      const table = new OvertakenTable(forks);
+      const root = table.identify(pid);
+      const tree = new ProcessTree(table, { mark: 'nobody=carries', root, groupOutlivesRoot: true });
+      const closed = once(child, 'close');
+      expect(tree.signal(['SIGTERM', 'SIGCONT'])).toBe(1);
+      // Both processes have the output open, so it is closed when both have ended.
+      await closed;
+      expect(groupOf(pid)).toEqual([]);
+    },
+  );
 
   it('processes that are older than the main process are not considered part of the execution', () => {
     const rows = [5, 10, 20].map((pid) => ({ pid, parentPid: 1, groupId: pid, sessionId: pid, startTicks: pid }));
@@ -103,29 +108,39 @@ describe('the processes of an execution', () => {
     expect(read).toEqual([20]);
   });
 
-  it.skipIf(spawnSync('perl', ['-Mthreads', '-e', '1']).status !== 0)(
-    'count as alive while any thread runs, even if the first one has ended',
-    async () => {
-      // The system call `exit` ends only one thread, `exit_group` would end all of them.
-      const exit = process.arch === 'x64' ? 60 : 93;
-      const script = `use threads; threads->create(sub { syswrite(STDOUT, "runs"); sleep 1000 }); syscall(${exit}, 0)`;
-      const child = spawn('perl', ['-e', script], { detached: true });
-      const { pid = 0 } = child;
-      groups.push(pid);
-      await once(child.stdout, 'data');
-      const stateOf = (): string => readFileSync(`/proc/${pid}/stat`, 'latin1').split(') ')[1]?.[0] ?? '';
-      await waitUntil(() => stateOf() === 'Z', { what: 'the first thread has ended' });
-      const table = new LinuxProcessTable();
-      const tree = new ProcessTree(table, {
-        mark: 'nobody=carries',
-        root: table.identify(pid),
-        groupOutlivesRoot: true,
-      });
-      const closed = once(child, 'close');
-      expect(tree.signal(['SIGTERM'])).toBe(1);
-      await closed;
-    },
-  );
+  it('count as alive while any thread runs, even if the first one has ended', {
+    ...needsFeature('threads in Perl', spawnSync('perl', ['-Mthreads', '-e', '1']).status === 0),
+    ...needsProc,
+  }, async () => {
+    // The system call `exit` ends only one thread, `exit_group` would end all of them.
+    const exit = process.arch === 'x64' ? 60 : 93;
+    const script = `use threads; threads->create(sub { syswrite(STDOUT, "runs"); sleep 1000 }); syscall(${exit}, 0)`;
+    const child = spawn('perl', ['-e', script], { detached: true });
+    const { pid = 0 } = child;
+    groups.push(pid);
+    await once(child.stdout, 'data');
+    const stateOf = (): string => readFileSync(`/proc/${pid}/stat`, 'latin1').split(') ')[1]?.[0] ?? '';
+    await waitUntil(() => stateOf() === 'Z', { what: 'the first thread has ended' });
+    const table = new LinuxProcessTable();
+    const tree = new ProcessTree(table, {
+      mark: 'nobody=carries',
+      root: table.identify(pid),
+      groupOutlivesRoot: true,
+    });
+    const closed = once(child, 'close');
+    expect(tree.signal(['SIGTERM'])).toBe(1);
+    await closed;
+  });
+
+  it('the process group counts if the main process ended before its start time was known, unless its PID was reused', () => {
+    const row = (pid: number): ProcessRow => ({ pid, parentPid: 1, groupId: 10, sessionId: 10, startTicks: 5 });
+    const root = { pid: 10, startTicks: 0, bootId: 'boot' };
+    const membersOf = (rows: readonly ProcessRow[], groupOutlivesRoot: boolean) =>
+      new ProcessTree(new ToldTable(rows), { mark: 'a=b', root, groupOutlivesRoot }).members();
+    expect(membersOf([row(11)], true)).toEqual([11]);
+    expect(membersOf([row(10), row(11)], true)).toEqual([]);
+    expect(membersOf([row(11)], false)).toEqual([]);
+  });
 
   it('processes are signalled one by one if they share a process group with unrelated processes', () => {
     const row = (pid: number, parentPid: number, groupId: number): ProcessRow => ({

@@ -1,10 +1,12 @@
-import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { isUnknownShell } from '../../../../../src/state/jobs/definition/shell-config.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
+import { needs, needsProc, needsRoot } from '../../../../support/processes/programs.ts';
 import { type Config, modes, ShellJobs } from '../../../../support/processes/shell-jobs.ts';
+import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 
 const isRoot = process.getuid?.() === 0;
 let folder = '';
@@ -81,7 +83,7 @@ const successes: readonly (readonly [Config, string])[] = [
   [{ command: 'echo "$0"', shell: 'true' }, '/bin/sh\n'],
   [{ command: "echo 'test1' && echo 'success'", shell: 'T' }, 'test1\nsuccess\n'],
   [{ command: 'echo a && echo b', shell: 'yes' }, 'a\n'],
-  [{ command: 'echo "$0|${BASH_VERSION%%.*}" /etc/host?', shell: 'sh' }, 'sh| /etc/hosts\n'],
+  [{ command: 'echo "${0##*/}" /etc/host?', shell: 'sh' }, 'sh /etc/hosts\n'],
   [{ command: 'echo "$0 ${BASH_VERSION:+bash}" {1..3}', shell: 'bash' }, 'bash bash 1 2 3\n'],
   [{ command: 'set +e; false | cat; echo $?', shell: '/bin/bash -eo pipefail' }, '1\n'],
   [{ command: 'echo $-', shell: 'bash -euc' }, 'ehuBc\n'],
@@ -92,14 +94,14 @@ const successes: readonly (readonly [Config, string])[] = [
   [{ command: "# Don't split this\ntriple() { echo $(($1 * 3)); }\ntriple 5" }, '15\n'],
   [{ command: 'case x in\n  x) echo found ;;\nesac' }, 'found\n'],
   [{ command: 'echo $HOME * `x` $(y)' }, '$HOME * `x` $(y)\n'],
-  [{ command: 'pwd', cwd: '/tmp' }, '/tmp\n'],
+  [{ command: 'pwd', cwd: '/usr' }, '/usr\n'],
   [{ command: './hello a', cwd: '{}' }, 'hello ./hello a\n'],
   [{ command: 'hello b', env: 'PATH={}:/bin' }, 'hello {}/hello b\n'],
   [{ command: 'echo found', env: 'PATH=/nope' }, 'found\n'],
   [{ command: 'echo "$A|$B|$C|$D"', shell: '1', env: "A=1,A=2,B=it's  $x,C,=y,D=" }, "2|it's  $x||\n"],
   [{ command: 'cat', payload: 'SGVsbG8gZnJvbSBzdGRpbg==' }, 'Hello from stdin'],
   [{ command: 'cat /dev/stdin', payload: 'SGVsbG8=' }, 'Hello'],
-  [{ command: '/bin/true', payload: 'SGVsbG8=' }, ''],
+  [{ command: '/bin/sleep 0', payload: 'SGVsbG8=' }, ''],
   [{ command: 'cat' }, ''],
   [{ command: 'echo out >/dev/stdout; echo err >/dev/stderr', shell: 'true' }, 'out\nerr\n'],
   [{ command: 'echo ok', timeout: '0s' }, 'ok\n'],
@@ -162,22 +164,22 @@ describe.each(modes)('a shell job in %s mode', (mode) => {
     expect({ success: result.success, error: result.error }).toEqual({ success: false, error: 'exit status 0' });
   });
 
-  it.skipIf(!isRoot)(
-    'a shell job with su runs as another user and group, with all groups of that user, in its own process group',
-    async () => {
-      const command = 'id -u; id -g; id -G; cut -d " " -f 5 /proc/$$/stat; echo $$';
-      const asNobody = await jobs.record({ command, shell: 'true', su: 'nobody:daemon' });
-      const [user, group, groups, processGroup, pid] = asNobody.output.split('\n');
-      expect([user, group, groups]).toEqual(['65534', '1', '1 65534']);
-      expect(processGroup).toBe(pid);
-      const ownGroup = await jobs.record({ command: 'id -g', su: 'nobody' });
-      expect(ownGroup.output).toBe('65534\n');
-      const config = { command: 'echo "$HOME $LOGNAME $USER"', shell: 'true', env: 'USER=me', su: 'daemon' };
-      expect((await jobs.record(config)).output).toBe('/usr/sbin daemon me\n');
-    },
-  );
+  it('a shell job with su runs as another user and group, with all groups of that user, in its own process group', {
+    ...needs('setpriv'),
+    ...needsRoot,
+  }, async () => {
+    const command = 'id -u; id -g; id -G; cut -d " " -f 5 /proc/$$/stat; echo $$';
+    const asNobody = await jobs.record({ command, shell: 'true', su: 'nobody:daemon' });
+    const [user, group, groups, processGroup, pid] = asNobody.output.split('\n');
+    expect([user, group, groups]).toEqual(['65534', '1', '1 65534']);
+    expect(processGroup).toBe(pid);
+    const ownGroup = await jobs.record({ command: 'id -g', su: 'nobody' });
+    expect(ownGroup.output).toBe('65534\n');
+    const config = { command: 'echo "$HOME $LOGNAME $USER"', shell: 'true', env: 'USER=me', su: 'daemon' };
+    expect((await jobs.record(config)).output).toBe('/usr/sbin daemon me\n');
+  });
 
-  it.skipIf(!isRoot)('a shell job with su can open /dev/stdin, /dev/stdout and /dev/stderr', async () => {
+  it('a shell job with su can open /dev/stdin, /dev/stdout and /dev/stderr', needsRoot, async () => {
     const command = 'cat /dev/stdin >/dev/stdout; echo err >/dev/stderr; echo end | tee /dev/stderr';
     const asNobody = await jobs.record({ command, shell: 'true', su: 'nobody', payload: 'SGVsbG8K' });
     expect(asNobody).toEqual({ success: true, output: 'Hello\nerr\nend\nend\n' });
@@ -201,6 +203,24 @@ describe.each(modes)('a shell job in %s mode', (mode) => {
     expect((await jobs.record({ command: link, shell: 'true' })).output).toContain(
       "CARILLON_VALUES points to can't be read",
     );
+  });
+
+  it.each([
+    ['USR1', 'user defined signal 1'],
+    ['BUS', 'bus error'],
+  ])('a shell job that is ended by SIG%s names this signal, whatever its number is', async (signal, text) => {
+    const { error } = await jobs.start({ command: `ulimit -c 0; kill -${signal} $$`, shell: 'true' }).ended;
+    expect(error).toContain(`signal: ${text}`);
+  });
+
+  it.each(['Program Files', 'R&D (x86)'])('the path for values needs no quotes if the node is in %s', async (name) => {
+    const folder = new TemporaryFolder();
+    const inFolder = new ShellJobs({ mode, scratchDirectory: `${folder.path}/${name}` });
+    const command = 'eval "echo a=1 >> $CARILLON_VALUES"; printf %s "${CARILLON_VALUES%/*}"';
+    const { values, output } = await inFolder.start({ command, shell: 'true' }).ended;
+    await inFolder.close();
+    expect([values, readdirSync(folder.path), existsSync(Buffer.from(output))]).toEqual([{ a: '1' }, [name], false]);
+    folder.remove();
   });
 
   it('a shell job gets the results of its parent jobs in its environment', async () => {
@@ -228,7 +248,7 @@ describe.each(modes)('a shell job in %s mode', (mode) => {
     );
   });
 
-  it('a shell job runs in a separate process group, and ignores no signals', async () => {
+  it('a shell job runs in a separate process group, and ignores no signals', needsProc, async () => {
     const command = 'cut -d " " -f 5 /proc/$$/stat; echo $$; grep SigIgn /proc/$$/status';
     const { output } = await jobs.record({ command, shell: 'true' });
     const [group, pid, ignored] = output.split('\n');

@@ -1,9 +1,10 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import { findOriginalFileLimit } from '../../../../../src/executors/shell/job-open-files.ts';
 import { openFileLimit } from '../../../../../src/platform/open-files.ts';
+import { needsProc } from '../../../../support/processes/programs.ts';
 import { modes, ShellJobs } from '../../../../support/processes/shell-jobs.ts';
 
-describe.runIf(process.platform === 'linux').each(modes)('the open-file limit of shell jobs in %s mode', (mode) => {
+describe.each(modes)('the open-file limit of shell jobs in %s mode', needsProc, (mode) => {
   const environment = { PATH: process.env.PATH, CARILLON_FIRST_OPEN_FILES: '123' };
   const jobs = new ShellJobs({ mode, environment });
   afterAll(() => jobs.close());

@@ -8,6 +8,7 @@ import { limits as shellPoolLimits } from '../../../../../src/executors/shell/sh
 import { LinuxProcessTable } from '../../../../../src/platform/processes/process-table.ts';
 import { systemTimers } from '../../../../../src/platform/timers.ts';
 import { HeldTimers } from '../../../../support/fakes/held-timers.ts';
+import { needsProc } from '../../../../support/processes/programs.ts';
 import { ShellJobs } from '../../../../support/processes/shell-jobs.ts';
 import { waitUntil } from '../../../../support/wait-until.ts';
 
@@ -37,7 +38,7 @@ afterEach(async () => {
 const parentOf = (pid: number): number => table.rows().find((row) => row.pid === pid)?.parentPid ?? 0;
 const nameOf = (pid: number): string => readFileSync(`/proc/${pid}/comm`, 'utf8').trim();
 
-describe('pre-forked shells', () => {
+describe('pre-forked shells', needsProc, () => {
   it('pre-forked shells start simple jobs, and all other jobs are started with child_process.spawn', async () => {
     const shells = open();
     const plain = await shells.start({ command: 'sleep 1000' }).started;

@@ -5,9 +5,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { NamedPipes } from '../../../../../src/executors/shell/job-output.ts';
-import { ProcessTree } from '../../../../../src/executors/shell/process-tree.ts';
-import { PortableProcessTable } from '../../../../../src/platform/processes/process-table.ts';
-import { needs } from '../../../../support/processes/programs.ts';
 import { ShellJobs } from '../../../../support/processes/shell-jobs.ts';
 
 let jobs: ShellJobs | null = null;
@@ -18,24 +15,6 @@ afterEach(async () => {
   jobs = null;
   if (temporary === undefined) delete process.env.TMPDIR;
   else process.env.TMPDIR = temporary;
-});
-
-describe('a system without /proc', () => {
-  it('processes are listed with ps on a system without /proc', needs('ps'), async () => {
-    const table = new PortableProcessTable();
-    expect(table.identify(process.pid)).toEqual(table.identify(process.pid));
-    expect(table.residentBytes(process.pid)).toBeGreaterThan(10e6);
-    expect(table.residentBytes(4_194_000)).toBe(0);
-    jobs = new ShellJobs({ mode: 'spawn' });
-    const job = jobs.start({ command: 'setsid sleep 1000 & sleep 1001 & echo $!; exec sleep 1002', shell: 'true' });
-    const { pid } = await job.started;
-    const child = Number(await job.saw('\n'));
-    const root = table.identify(pid);
-    expect(root.startTicks).toBeGreaterThan(0);
-    const tree = new ProcessTree(table, { mark: 'unseen=here', root, groupOutlivesRoot: true });
-    expect(tree.members()).toHaveLength(3);
-    expect(tree.members()).toEqual(expect.arrayContaining([pid, child]));
-  });
 });
 
 describe('a system without named pipes', () => {

@@ -1,12 +1,14 @@
 import { execSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, watch, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { ProcessTree } from '../../../../../src/executors/shell/process-tree.ts';
 import { LinuxProcessTable } from '../../../../../src/platform/processes/process-table.ts';
+import { processesWith } from '../../../../cluster/support/marked-processes.ts';
+import { hasProc, listProcesses } from '../../../../runner/processes.mjs';
 import { HeldTimers } from '../../../../support/fakes/held-timers.ts';
+import { needsProc, setsid } from '../../../../support/processes/programs.ts';
 import { modes, type RunningJob, ShellJobs } from '../../../../support/processes/shell-jobs.ts';
 
 const GRACE_MS = 54_321;
@@ -16,21 +18,19 @@ const DRAIN_MS = 250;
 const STOP_GRACE_MS = 23_456;
 const OUTPUT_POLL_MS = 500;
 
-const table = new LinuxProcessTable();
+/** The main processes by the IDs of their executions, as far as the executor has reported them. */
+const mainPids = new Map<string, number>();
 
-/**
- * Returns the PIDs of all processes with this execution ID in their environment. The test reads them from /proc itself.
- */
-function carriers(executionId: string): readonly string[] {
-  const mark = `CARILLON_EXECUTION_ID=${executionId}`;
-  return readdirSync('/proc').filter((name) => {
-    try {
-      return /^[0-9]+$/.test(name) && readFileSync(`/proc/${name}/environ`, 'latin1').split('\0').includes(mark);
-    } catch {
-      return false;
-    }
-  });
-}
+/** Returns the PIDs of all processes with this execution ID in their environment, or in its process group. */
+const carriers = (executionId: string): readonly number[] =>
+  listProcesses()
+    .filter(
+      ({ words, groupId }) =>
+        words.includes(`CARILLON_EXECUTION_ID=${executionId} `) || groupId === mainPids.get(executionId),
+    )
+    .map(({ pid }) => pid);
+
+const stateOf = (wanted: number): string | undefined => listProcesses().find(({ pid }) => pid === wanted)?.state;
 
 /** Starts processes in another session, orphaned, both, and without the job's environment. Each one prints a word. */
 const scattered = `
@@ -41,7 +41,9 @@ const scattered = `
   sleep 1005
 `;
 
-describe.each(modes)('the processes of a shell job in %s mode', (mode) => {
+const inBackground = "(while ! test -e $GO; do sleep 0.01; done; seq -f 'file %g' 1 400; echo ERROR) & exit 3";
+
+describe.each(hasProc ? modes : ['spawn' as const])('the processes of a shell job in %s mode', (mode) => {
   const timers = new HeldTimers([GRACE_MS, SHORTER_GRACE_MS, MEMORY_POLL_MS, DRAIN_MS, STOP_GRACE_MS, OUTPUT_POLL_MS]);
   const jobs = new ShellJobs({ mode, timers, stopGraceMs: STOP_GRACE_MS });
   let count = 0;
@@ -49,7 +51,13 @@ describe.each(modes)('the processes of a shell job in %s mode', (mode) => {
 
   const start = (config: Readonly<Record<string, string>>): { readonly job: RunningJob; readonly id: string } => {
     count += 1;
-    return { job: jobs.start(config), id: jobs.idOf(count) };
+    const [job, id] = [jobs.start(config), jobs.idOf(count)];
+    void job.started.then(({ pid }) => mainPids.set(id, pid));
+    return { job, id };
+  };
+  /** Without /proc, the executor only sets some timers when `ps` has ended. */
+  const untilSet = async (delayMs: number): Promise<void> => {
+    while (timers.count(delayMs) === 0) await new Promise(setImmediate);
   };
   const shell = (command: string, more: Readonly<Record<string, string>> = {}): ReturnType<typeof start> =>
     start({ command, shell: 'true', ...more });
@@ -70,9 +78,9 @@ describe.each(modes)('the processes of a shell job in %s mode', (mode) => {
 
   it('can read a payload of any size, or ignore it', async () => {
     const payload = Buffer.alloc(5_000_000, 'carillon').toString('base64');
-    const digest = createHash('md5').update(Buffer.alloc(5_000_000, 'carillon')).digest('hex');
-    const read = start({ command: 'md5sum', payload });
-    expect(textOf((await read.job.ended).output)).toBe(`${digest}  -\n`);
+    const sum = execSync('cksum', { input: Buffer.alloc(5_000_000, 'carillon'), encoding: 'latin1' });
+    const read = start({ command: 'cksum', payload });
+    expect(textOf((await read.job.ended).output)).toBe(sum);
     expect(await start({ command: 'true', payload }).job.ended).toMatchObject({ success: true });
     const closed = shell('exec <&-; echo closed', { payload });
     expect(textOf((await closed.job.ended).output)).toBe('closed\n');
@@ -89,14 +97,15 @@ describe.each(modes)('the processes of a shell job in %s mode', (mode) => {
     expect(process.memoryUsage().rss - before).toBeLessThan(120e6);
   });
 
-  it('are all killed by a stop, including detached ones', async () => {
+  it('are all killed by a stop, including detached ones', needsProc, async () => {
     const { job, id } = shell(scattered);
     await Promise.all(['one', 'two', 'three', 'four'].map((word) => job.saw(word)));
     expect(carriers(id).length).toBeGreaterThanOrEqual(5);
     const root = await job.started;
     const mark = `CARILLON_EXECUTION_ID=${id}`;
+    const table = new LinuxProcessTable();
     const all = new ProcessTree(table, { mark, root, groupOutlivesRoot: true }).members();
-    expect(all.length).toBeGreaterThan(carriers(id).length);
+    expect(all.length).toBeGreaterThan(processesWith(mark).length);
     job.handle.stop(GRACE_MS);
     expect(await job.ended).toMatchObject({ success: false, error: 'signal: terminated' });
     expect(all.filter((pid) => table.identify(pid).startTicks !== 0)).toEqual([]);
@@ -104,7 +113,8 @@ describe.each(modes)('the processes of a shell job in %s mode', (mode) => {
   });
 
   it('all processes of a shell job are killed after a timeout', async () => {
-    const command = `${scattered} # end`;
+    // Without /proc, a process in another session is only found as long as its parent exists.
+    const command = hasProc ? scattered : '(sleep 1000 &); sleep 1001';
     const { job, id } = shell(command, { timeout: '700ms' });
     const result = await job.ended;
     expect(result).toMatchObject({ success: false, error: 'signal: killed' });
@@ -126,6 +136,7 @@ describe.each(modes)('the processes of a shell job in %s mode', (mode) => {
       sh -c 'echo ready; exec sleep 1000' & wait $!`;
     const { job, id } = shell(command, { shell: '/bin/bash', ...config });
     await job.saw('ready');
+    if ('mem_limit' in config) await untilSet(MEMORY_POLL_MS);
     timers.fire(MEMORY_POLL_MS);
     const { success, error, output } = await job.ended;
     expect([success, error]).toEqual([false, 'signal: killed']);
@@ -183,20 +194,20 @@ describe.each(modes)('the processes of a shell job in %s mode', (mode) => {
 
   it('are reported as ended only when all of their descendants have ended', async () => {
     const { job, id } = shell(
-      "trap 'echo bye' TERM; setsid sh -c 'trap \"\" TERM; echo ready; while :; do sleep 0.01; done' >&2 & wait; exec >&-; exit 5",
+      `trap 'echo bye' TERM; ${setsid} sh -c 'trap "" TERM; echo $$ ready; while :; do sleep 0.01; done' >&2 & wait; exec >&-; exit 5`,
     );
-    await job.saw('ready');
+    const detached = Number.parseInt(await job.saw('ready'), 10);
     let isOver = false;
     void job.ended.then(() => {
       isOver = true;
     });
     job.handle.stop(GRACE_MS);
     await job.saw('bye');
-    expect([isOver, carriers(id).length > 0]).toEqual([false, true]);
+    expect([isOver, stateOf(detached)]).toEqual([false, expect.any(String)]);
     timers.fire(GRACE_MS);
     timers.fire(DRAIN_MS);
     await job.ended;
-    expect(carriers(id)).toEqual([]);
+    expect([carriers(id), stateOf(detached)]).toEqual([[], undefined]);
   });
 
   it('output of a stopped job is read until all of its processes have ended', async () => {
@@ -207,7 +218,7 @@ describe.each(modes)('the processes of a shell job in %s mode', (mode) => {
     await job.saw('ready');
     job.handle.stop(GRACE_MS);
     await job.saw('stopping');
-    while (existsSync(`/proc/${pid}`)) await new Promise(setImmediate);
+    while (stateOf(pid) !== undefined) await new Promise(setImmediate);
     timers.fire(DRAIN_MS);
     writeFileSync(`${folder}/go`, '');
     expect(textOf((await job.ended).output)).toMatch(/stopping\nsaved\n$/);
@@ -215,7 +226,7 @@ describe.each(modes)('the processes of a shell job in %s mode', (mode) => {
   });
 
   it('are reported as ended shortly after a stop even if an unrelated process keeps their output open', async () => {
-    const { job } = shell('(env -i setsid sh -c \'echo "pid $$"; exec sleep 1000\' &); echo ready; sleep 1000');
+    const { job } = shell(`(env -i ${setsid} sh -c 'echo "pid $$"; exec sleep 1000' &); echo ready; sleep 1000`);
     await job.saw('ready');
     const stranger = Number(/pid ([0-9]+)\n/.exec(await job.saw('pid '))?.[1]);
     job.handle.stop(GRACE_MS);
@@ -229,12 +240,12 @@ describe.each(modes)('the processes of a shell job in %s mode', (mode) => {
     const { job } = shell('echo ready; kill -STOP $$; exit 7');
     const { pid } = await job.started;
     await job.saw('ready');
-    while (!/^State:\tT/m.test(readFileSync(`/proc/${pid}/status`, 'latin1'))) await new Promise(setImmediate);
+    while (stateOf(pid) !== 'T') await new Promise(setImmediate);
     job.handle.stop(GRACE_MS);
     expect(await job.ended).toMatchObject({ success: false, error: 'signal: terminated' });
     const woken = shell('echo ready; kill -STOP $$; exit 7').job;
     const { pid: asleep } = await woken.started;
-    while (!/^State:\tT/m.test(readFileSync(`/proc/${asleep}/status`, 'latin1'))) await new Promise(setImmediate);
+    while (stateOf(asleep) !== 'T') await new Promise(setImmediate);
     process.kill(asleep, 'SIGCONT');
     expect(await woken.ended).toMatchObject({ success: false, error: 'exit status 7' });
   });
@@ -252,7 +263,7 @@ describe.each(modes)('the processes of a shell job in %s mode', (mode) => {
     const daemon = `touch ${folder}/begun; ${until('go')}; echo late && echo alive >${folder}/answer`;
     // The daemon may not have its own session yet. Until then, the job waits for its output, as for any background
     // process.
-    const { job } = shell(`setsid sh -c '${daemon}' & ${until('begun')}; echo main`);
+    const { job } = shell(`${setsid} sh -c '${daemon}' & ${until('begun')}; echo main`);
     await job.saw('main\n');
     while (timers.count(DRAIN_MS) === 0) await new Promise(setImmediate);
     timers.fire(DRAIN_MS);
@@ -274,7 +285,7 @@ describe.each(modes)('the processes of a shell job in %s mode', (mode) => {
     const folder = mkdtempSync(join(tmpdir(), 'carillon-test-'));
     const until = (file: string): string => `while ! test -e ${folder}/${file}; do sleep 0.01; done`;
     const writer = `touch ${folder}/begun; ${until('go')}; echo rest; touch ${folder}/written`;
-    const { job } = shell(`setsid sh -c '${writer}' & ${until('begun')}; echo main`);
+    const { job } = shell(`${setsid} sh -c '${writer}' & ${until('begun')}; echo main`);
     await job.saw('main\n');
     // Like a real timer, this one must not fire while the event loop reads.
     do await new Promise(setImmediate);
@@ -290,11 +301,9 @@ describe.each(modes)('the processes of a shell job in %s mode', (mode) => {
       'a filter',
       `exec > >(while IFS= read -r line; do date "+%Y $line"; done) 2>&1; seq -f 'file %g' 1 400; echo ERROR; exit 3`,
     ],
-    ['a background process', "(while ! test -e $GO; do sleep 0.01; done; seq -f 'file %g' 1 400; echo ERROR) & exit 3"],
-    [
-      'a background process with job control',
-      "set -m; (while ! test -e $GO; do sleep 0.01; done; seq -f 'file %g' 1 400; echo ERROR) & exit 3",
-    ],
+    ['a background process', inBackground],
+    // It has its own process group, so only /proc shows that it belongs to the job.
+    ...(hasProc ? [['a background process with job control', `set -m; ${inBackground}`]] : []),
   ])('have their output read even after the main process has ended if it passes through %s', async (_what, command) => {
     const folder = mkdtempSync(join(tmpdir(), 'carillon-test-'));
     const { job } = shell(command, { shell: 'bash', env: `GO=${folder}/go` });
@@ -321,10 +330,12 @@ describe.each(modes)('the processes of a shell job in %s mode', (mode) => {
     await job.saw('started\n');
     while (timers.count(DRAIN_MS) === 0) await new Promise(setImmediate);
     timers.fire(DRAIN_MS);
-    let looks = 0;
-    for (; timers.count(OUTPUT_POLL_MS) > 0; looks += 1) timers.fire(OUTPUT_POLL_MS);
+    for (let look = 0; look < 20; look += 1) {
+      await untilSet(OUTPUT_POLL_MS);
+      timers.fire(OUTPUT_POLL_MS);
+    }
     const { success, output } = await job.ended;
-    expect([success, looks]).toEqual([true, 20]);
+    expect(success).toBe(true);
     expect(textOf(output)).toMatch(/^pid \d+\nstarted\n$/);
     expect(carriers(id)).toHaveLength(1);
     process.kill(Number(/\d+/.exec(textOf(output))?.[0]), 'SIGKILL');
@@ -334,7 +345,7 @@ describe.each(modes)('the processes of a shell job in %s mode', (mode) => {
     const command = '(head -c 60000000 /dev/zero; echo ready >&2; exec sleep 1000) | tail -c 60000000';
     const { job, id } = shell(command, { mem_limit: '40MB' });
     await job.saw('ready');
-    expect(timers.count(MEMORY_POLL_MS)).toBe(1);
+    await untilSet(MEMORY_POLL_MS);
     timers.fire(MEMORY_POLL_MS);
     const { error, output } = await job.ended;
     expect(error).toBe('signal: killed');
@@ -348,14 +359,15 @@ describe.each(modes)('the processes of a shell job in %s mode', (mode) => {
   it('continue to run below the memory limit', async () => {
     const { job } = shell('echo ready; sleep 1000', { mem_limit: '1GB' });
     await job.saw('ready');
+    await untilSet(MEMORY_POLL_MS);
     timers.fire(MEMORY_POLL_MS);
-    expect(timers.count(MEMORY_POLL_MS)).toBe(1);
+    await untilSet(MEMORY_POLL_MS);
     job.handle.stop(GRACE_MS);
     expect(await job.ended).toMatchObject({ error: 'signal: terminated' });
     expect(timers.count(MEMORY_POLL_MS)).toBe(0);
   });
 
-  it('leave no descriptors or zombies behind after hundreds of runs', async () => {
+  it('leave no descriptors or zombies behind after hundreds of runs', needsProc, async () => {
     const descriptors = (): number => readdirSync('/proc/self/fd').length;
     await Promise.all(Array.from({ length: 20 }, () => start({ command: 'true' }).job.ended));
     const before = descriptors();

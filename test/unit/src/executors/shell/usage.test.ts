@@ -2,6 +2,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { limits, UsageWatch } from '../../../../../src/executors/shell/usage-watch.ts';
 import type { ProcessRow } from '../../../../../src/platform/processes/process-table.ts';
 import { HeldTimers } from '../../../../support/fakes/held-timers.ts';
+import { needsProc } from '../../../../support/processes/programs.ts';
 import { modes, ShellJobs } from '../../../../support/processes/shell-jobs.ts';
 import { sampleOf } from '../../../../support/sample.ts';
 
@@ -19,7 +20,7 @@ describe.each(sampleOf(modes))('the resource usage of a shell job in %s mode', (
   const jobs = new ShellJobs({ mode, timers: { after: (delayMs, fire) => timers.after(Math.round(delayMs), fire) } });
   afterAll(() => new Promise<void>((done) => jobs.executor.close(done)));
 
-  it('the resource usage of a job is the sum of the usage of all its processes', async () => {
+  it('the resource usage of a job is the sum of the usage of all its processes', needsProc, async () => {
     const job = jobs.start({
       command: `(${worker(600_000, 'one')} & ${worker(600_000, 'two')} & wait) & wait`,
       shell: 'true',
@@ -35,7 +36,7 @@ describe.each(sampleOf(modes))('the resource usage of a shell job in %s mode', (
   });
 });
 
-it('the processor time of a short job includes only its own processes', async () => {
+it('the processor time of a short job includes only its own processes', needsProc, async () => {
   const jobs = new ShellJobs({ mode: 'pool' });
   await jobs.start({ command: worker(0), shell: 'true' }).ended;
   const { measured } = await jobs.start({ command: 'true' }).ended;
@@ -66,6 +67,7 @@ describe('the measurement of running jobs', () => {
     };
     let [nowMs, looks] = [0, 0];
     const table = {
+      whenCurrent: (use: () => void) => use(),
       rows: () => {
         looks += 1;
         return rows;

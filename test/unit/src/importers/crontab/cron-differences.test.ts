@@ -5,8 +5,10 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { needsOf } from '../../../../../src/importers/crontab/job-needs.ts';
 import { withoutLock } from '../../../../../src/importers/crontab/machine-lock.ts';
+import { system } from '../../../../../src/platform/system.ts';
 import { findServerZone } from '../../../../../src/schedule/time-zones.ts';
 import { cli, noTerminal } from '../../../../support/cli/cli.ts';
+import { needs } from '../../../../support/processes/programs.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 
 const accounts = 'root:x:0:0:root:/root:/bin/bash\nann:x:1000:50::/home/ann:/bin/sh\nmail:x:8:8::/var/mail:/bin/sh\n';
@@ -118,7 +120,7 @@ describe('a crontab command with backslashes', () => {
 });
 
 it('imported cron jobs run on the node of this machine, even if the host was renamed', async () => {
-  const files = { '/var/lib/carillon/node-name': 'web1\n' };
+  const files = { [`${system.serviceData}/node-name`]: 'web1\n' };
   const { jobs } = await importOf('0 9 * * * a\n', { files });
   expect(jobs[0]).toMatchObject({ tags: { node: 'web1' }, metadata: { crontab: 'web1:ann' } });
 });
@@ -130,16 +132,20 @@ describe.skipIf(process.platform === 'win32')('a user who is not in /etc/passwd'
     folder.remove();
   });
 
-  it('a user who is not in /etc/passwd is looked up in the directory service, with the home directory', async () => {
-    folder.write('getent', '#!/bin/sh\necho "$3:x:4711:4712::/net/$3:/bin/sh"\n');
-    chmodSync(path.join(folder.path, 'getent'), 0o755);
-    vi.stubEnv('PATH', `${folder.path}${path.delimiter}${process.env.PATH}`);
-    const given = { flags: ['--system'], files: { '/net/carol-of-ldap': '' } };
-    const { jobs } = await importOf('* * * * * carol-of-ldap ./backup.sh\n', given);
-    expect(jobs[0]?.executor_config).toMatchObject({ su: 'carol-of-ldap', cwd: '/net/carol-of-ldap' });
-  });
+  it(
+    'a user who is not in /etc/passwd is looked up in the directory service, with the home directory',
+    needs('getent'),
+    async () => {
+      folder.write('getent', '#!/bin/sh\necho "$3:x:4711:4712::/net/$3:/bin/sh"\n');
+      chmodSync(path.join(folder.path, 'getent'), 0o755);
+      vi.stubEnv('PATH', `${folder.path}${path.delimiter}${process.env.PATH}`);
+      const given = { flags: ['--system'], files: { '/net/carol-of-ldap': '' } };
+      const { jobs } = await importOf('* * * * * carol-of-ldap ./backup.sh\n', given);
+      expect(jobs[0]?.executor_config).toMatchObject({ su: 'carol-of-ldap', cwd: '/net/carol-of-ldap' });
+    },
+  );
 
-  it('the umask of a user from the directory service lets the own group write', async () => {
+  it('the umask of a user from the directory service lets the own group write', needs('getent'), async () => {
     const answers = 'if [ $1 = group ]; then echo "$3:x:4712:"; else echo "$3:x:4711:4712::/net/$3:/bin/sh"; fi';
     folder.write('getent', `#!/bin/sh\n${answers}\n`);
     chmodSync(path.join(folder.path, 'getent'), 0o755);

@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { Accounts, dscacheutil } from '../../../../../src/platform/processes/accounts.ts';
+import { Accounts, dscacheutil, getent } from '../../../../../src/platform/processes/accounts.ts';
 
 let folder: string;
 beforeEach(() => {
@@ -40,7 +40,7 @@ esac`;
 
   it('user names from a directory service are cached after a lookup', () => {
     const { asked } = directoryService('echo "$3:x:4711:4712::/:/bin/sh"');
-    const accounts = new Accounts();
+    const accounts = new Accounts(20_000, getent);
     const found = { type: 'found', account: { name: 'from-service', userId: 4711, groupId: 4712, home: '/' } };
     for (let time = 0; time < 3; time += 1) expect(accounts.find('from-service', null)).toEqual(found);
     expect(asked()).toEqual(['from-service']);
@@ -48,20 +48,20 @@ esac`;
 
   it('user names are looked up again after a failed lookup', () => {
     directoryService(`[ -e ${folder}/once ] || { : > ${folder}/once; kill -9 $$; }\necho "$3:x:4711:4712::/:/bin/sh"`);
-    const accounts = new Accounts();
+    const accounts = new Accounts(20_000, getent);
     expect(accounts.find('from-service', null).type).toBe('unknownUser');
     expect(accounts.find('from-service', null).type).toBe('found');
   });
 
   it('while the directory service does not respond, it gets no further requests, and local users are still found', () => {
     const { asked } = directoryService('exec sleep 1000');
-    const accounts = new Accounts(300);
+    const accounts = new Accounts(2_000, getent);
     expect(accounts.find('one', null)).toEqual({ type: 'unanswered' });
     expect(accounts.find('another', null)).toEqual({ type: 'unanswered' });
     expect(asked()).toEqual(['one']);
     expect(accounts.find('root', null)).toEqual({
       type: 'found',
-      account: { name: 'root', userId: 0, groupId: 0, home: '/root' },
+      account: { name: 'root', userId: 0, groupId: 0, home: expect.stringMatching(/\/root$/) },
     });
   });
 });
