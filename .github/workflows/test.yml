@@ -26,12 +26,24 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
 
-  portable:
-    strategy:
-      fail-fast: false
-      matrix:
-        system: [windows-latest, macos-latest]
-    runs-on: ${{ matrix.system }}
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - name: Quick start
+        run: node test/campaigns/quick-start.mjs
+      - name: Tests
+        if: ${{ !cancelled() }}
+        run: npm test
+
+  windows:
+    runs-on: windows-latest
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v4

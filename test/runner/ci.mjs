@@ -11,7 +11,7 @@ import { inParallel } from './in-parallel.mjs';
 import { failure, isGreen, row, summaryLines } from './results.mjs';
 import { rotation } from './rotation.mjs';
 import { chooseSeed } from './seed.mjs';
-import { filesInRotation, guarantees, mutantNames, root, runAlone } from './test-files.mjs';
+import { filesInRotation, guarantees, inStandIn, mutantNames, root, runAlone } from './test-files.mjs';
 
 const options = {
   // How long the earlier parts have taken.
@@ -49,9 +49,11 @@ for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM']) {
   });
 }
 
-/** Runs a script until it ends, or until the time is over. */
-async function runScript(...args) {
-  const child = spawn(process.execPath, args, { cwd: root, detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
+const runScript = (...args) => runProgram(process.execPath, ...args);
+
+/** Runs a program until it ends, or until the time is over. */
+async function runProgram(program, ...args) {
+  const child = spawn(program, args, { cwd: root, detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', (text) => (output += text));
   const stop = () => {
@@ -83,30 +85,48 @@ async function runMutant(name) {
   return { rows: [status === 0 ? row(title, { passed: 1 }) : failure(title, output)], output };
 }
 
+const standInCommands = { ...inStandIn.always, ...inStandIn.inRotation };
+/** The exit code of `test/macos/run` if this machine can't create the stand-in. */
+const NO_STAND_IN = 77;
+
+async function runInStandIn(name) {
+  const { status, output } = await runProgram('bash', 'test/macos/run', ...standInCommands[name]);
+  if (status === NO_STAND_IN) return { rows: [row(name, { skipped: 1, needed: ['the stand-in for macOS'] })], output };
+  const end = output.trimEnd().split('\n').slice(-5).join('\n');
+  return { rows: [status === 0 ? row(name, { passed: 1 }) : failure(name, end)], output };
+}
+
 const rows = earlierReports.flatMap((file) => readReport(file, file));
 
-/** An item is a test file or a mutant. Its output is only printed if something went wrong. */
+/** An item is a test file, a mutant, or a command in the stand-in for macOS. Its output is only printed if something went wrong. */
 async function runItem(name) {
   const startedAtMs = performance.now();
-  const result = await (name.endsWith('.test.ts') ? runFile(name) : runMutant(name));
+  const run = name in standInCommands ? runInStandIn : name.endsWith('.test.ts') ? runFile : runMutant;
+  const result = await run(name);
   rows.push(...result.rows);
   const hasFailed = result.rows.some(({ failed }) => failed > 0);
   const seconds = Math.round((performance.now() - startedAtMs) / 1_000);
-  console.log(`${hasFailed ? 'failed' : 'passed'} after ${seconds} s: ${name}`);
+  const isSkipped = run === runInStandIn && result.rows[0].skipped > 0;
+  if (isSkipped) console.log(`skipped: ${name}, because ${result.output.trim()}`);
+  else console.log(`${hasFailed ? 'failed' : 'passed'} after ${seconds} s: ${name}`);
   if (hasFailed || result.rows.some(({ firstError }) => firstError !== '')) console.log(result.output);
 }
 
 async function runAll() {
   const today = new Date();
-  const { due, others } = rotation([...filesInRotation(), ...mutantNames()], today);
+  const { due, others } = rotation(
+    [...filesInRotation(), ...mutantNames(), ...Object.keys(inStandIn.inRotation)],
+    today,
+  );
+  const always = [...guarantees, ...Object.keys(inStandIn.always)];
   console.log(`guarantees: ${guarantees.join(', ')}`);
   console.log(`due on ${today.toISOString().slice(0, 10)}: ${due.join(', ')}`);
   await ensure();
   const notStarted = [];
   for (const name of due.filter((one) => runAlone.includes(one))) await runItem(name);
-  const shared = [...guarantees, ...due, ...others].filter((name) => !runAlone.includes(name));
+  const shared = [...always, ...due, ...others].filter((name) => !runAlone.includes(name));
   await inParallel(shared, concurrentItems, async (name) => {
-    const limit = guarantees.includes(name) ? Infinity : lastMinute[due.includes(name) ? 'due' : 'others'];
+    const limit = always.includes(name) ? Infinity : lastMinute[due.includes(name) ? 'due' : 'others'];
     if (minutesSpent() < limit) await runItem(name);
     else notStarted.push(name);
   });

@@ -33,7 +33,7 @@ export const guarantees = filesIn('test/cluster', [
   'windows',
 ]);
 
-/** The tests below these paths need no programs of Linux. `npm run test:portable` runs them on Windows and macOS. */
+/** The tests below these paths need no programs of Linux. `npm run test:portable` runs them on Windows. */
 export const portable = [
   'test/unit/src/common/',
   'test/unit/src/encoding/',
@@ -44,6 +44,26 @@ export const portable = [
   'test/unit/actors/executor/journal',
   'test/cluster/windows.test.ts',
 ];
+
+const testsOnly = ['npm', 'test', '--', '--no-checks'];
+
+/** The commands that `.ci/run` runs in the stand-in for macOS: always, or as items of the rotation. */
+export const inStandIn = {
+  always: {
+    'macOS: the quick start': ['node', 'test/campaigns/quick-start.mjs'],
+    'macOS: processes and files': [
+      ...testsOnly,
+      'test/unit/src/executors/shell/',
+      'test/unit/src/platform/processes/',
+      'test/unit/src/store/data-directory',
+      'test/unit/src/store/lmdb-',
+      'test/unit/src/schedule/server-zone',
+    ],
+  },
+  inRotation: {
+    'macOS: the guide': [...testsOnly, 'test/cluster/guide.test.ts'],
+  },
+};
 
 /** These tests load all cores on purpose, so `.ci/run` runs nothing beside them, and only when they are due. */
 export const runAlone = filesIn('test/cluster', ['heavy', 'overload']);

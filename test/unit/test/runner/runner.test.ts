@@ -1,9 +1,10 @@
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, unlinkSync } from 'node:fs';
+import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, unlinkSync } from 'node:fs';
 import path from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { moduleCacheFolder } from '../../../runner/module-cache.mjs';
+import { listProcesses } from '../../../runner/processes.mjs';
 import { row } from '../../../runner/results.mjs';
 import { guarantees, mutantFolder } from '../../../runner/test-files.mjs';
 import { repository } from '../../../support/repository/source-tree.ts';
@@ -86,6 +87,20 @@ describe('npm test', { timeout: 120_000 }, () => {
     expect(stdout).toContain('failed: unhandled error in test/cluster/a.test.ts\n    forgotten\n');
   });
 
+  it('fails if a test leaves a process behind, names the file, and ends the process', () => {
+    const setupFiles = "setupFiles: ['test/runner/mark-processes.mjs']";
+    project.write('vitest.config.mjs', `export default { cacheDir: 'cache', test: { globals: true, ${setupFiles} } };`);
+    const starting = (code: string): string => `import { spawn } from 'node:child_process';
+      const options = { detached: true, stdio: 'ignore', env: { PATH: process.env.PATH } };
+      it('works', () => spawn(process.execPath, ['-e', '${code}'], options).unref());`;
+    project.write('test/unit/leaves.test.ts', starting('setTimeout(Date, 100000)'));
+    project.write('test/unit/ends.test.ts', starting('setTimeout(Date, 1000)'));
+    const { status, stdout, total } = npmTest();
+    expect([status, total]).toEqual([1, '2 passed, 1 failed']);
+    const [, pid] = /failed: test\/unit\/leaves.test.ts\n +left processes behind:\n +(\d+) .*100000/.exec(stdout) ?? [];
+    expect([pid, listProcesses().find((one) => one.pid === Number(pid))]).toEqual([expect.any(String), undefined]);
+  });
+
   it('rejects a seed that is not a number', () => {
     expect(npmTest('--seed', 'x')).toMatchObject({ status: 1, stdout: expect.stringContaining("digits, not 'x'") });
   });
@@ -119,7 +134,10 @@ describe('the last part of .ci/run', { timeout: 240_000 }, () => {
   beforeEach(() => {
     // Only one guarantee remains, because each starts Vitest.
     const lists = readFileSync(path.join(repository, 'test/runner/test-files.mjs'), 'utf8');
-    project.write('test/runner/test-files.mjs', `${lists}\nguarantees.length = 1;`);
+    project.write(
+      'test/runner/test-files.mjs',
+      `${lists}\nguarantees.length = 1; inStandIn.always = inStandIn.inRotation = {};`,
+    );
     writeTest(guarantees[0]!, 0);
     project.write(`${mutantFolder}/undetected.patch`, '');
     project.write('test/campaigns/sim-mutants.mjs', 'process.exitCode = 1;');
@@ -130,6 +148,16 @@ describe('the last part of .ci/run', { timeout: 240_000 }, () => {
     const { status, stdout, total } = run('ci', 'earlier');
     expect([status, total]).toEqual([1, '11 passed, 1 failed']);
     expect(stdout).toContain('failed: mutant undetected\n');
+  });
+
+  it.each([
+    ['fails', 1, '11 passed, 1 failed', 'failed: macOS\n    the reason'],
+    ['cannot be created', 77, '11 passed, 0 failed', 'skipped: macOS, because the reason'],
+  ])('reports that the stand-in for macOS %s, even if it is late', (_, code, total, line) => {
+    appendFileSync(path.join(project.path, 'test/runner/test-files.mjs'), 'inStandIn.always = { macOS: [] };');
+    project.write('test/macos/run', `echo the reason >&2; exit ${code}`);
+    const result = run('ci', '--spent-seconds', String(24 * 60), 'earlier');
+    expect(result).toMatchObject({ total, stdout: expect.stringContaining(line) });
   });
 
   it('only runs the guarantees if it is late, and names what it leaves out', () => {
