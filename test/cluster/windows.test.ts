@@ -228,6 +228,11 @@ describe('Windows', { ...needsWindows, timeout: 180_000 }, () => {
       expect(await runJob({ command, shell })).toEqual([false, 'exit status 7\n.txt']);
     });
 
+    it('prints a table at its end, even after a program', async () => {
+      const command = "cmd /c exit 0; [pscustomobject]@{ column = 'cell' }";
+      expect(await runJob({ command, shell })).toEqual([true, expect.stringMatching(/column.*cell/s)]);
+    });
+
     it('does not wrap a long secret that it prints as a string', async () => {
       const body = JSON.stringify({ value: 'long secret '.repeat(30).trim() });
       expect((await server.request({ method: 'PUT', path: '/v1/secrets/long', body })).status).toBeLessThan(300);

@@ -438,8 +438,9 @@ export class ValueFiles {
 
   /**
    * Returns the file for an execution. If the job runs as a different user, the file is in a separate folder, because
-   * this user can't access the node's directory. So it is if the path of that directory needs quotes: below
-   * `C:\Program Files`, `>> %CARILLON_VALUES%` would write to `C:\Program`. Returns null if the file can't be created.
+   * this user can't access the node's directory. The same applies if the path of that directory needs quotes:
+   * below `C:\Program Files`, `>> %CARILLON_VALUES%` would write to `C:\Program`. Returns null if the file can't be
+   * created.
    */
   for(executionId: string, account: Account | null): ValueFile | null {
     const own = this.#directory === null ? null : new ValueFile(join(this.#directory, executionId));

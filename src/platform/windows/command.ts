@@ -94,7 +94,8 @@ const usingStatements =
 function strictScript(script: string): string {
   const [usings = ''] = usingStatements.exec(script) ?? [];
   const inUtf8 = 'try { [Console]::OutputEncoding = [Text.UTF8Encoding]::new() } catch { $Error.Clear() }';
-  const exit = 'if (Test-Path variable:LASTEXITCODE) { exit $LASTEXITCODE }';
+  // `exit` would discard a table whose columns PowerShell is still measuring.
+  const exit = 'if (Test-Path variable:LASTEXITCODE) { $Host.SetShouldExit($LASTEXITCODE) }';
   return `${usings}$ErrorActionPreference = 'Stop'; ${inUtf8}; . {${script.slice(usings.length)}\n}; ${exit}`;
 }
 
