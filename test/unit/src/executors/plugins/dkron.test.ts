@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { PluginRunner } from '../../../../../src/executors/plugins/types.ts';
 import { callPlugin, closeRunner, dkronRunner } from '../../../../support/processes/plugin-calls.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
@@ -62,8 +62,11 @@ describe('a Dkron executor plugin', () => {
   });
 
   it('a Dkron plugin ends when the process that called it ends, and leaves no socket behind', async () => {
-    // Other tests create sockets in the default folder at the same time.
-    vi.stubEnv('TMPDIR', folder.path);
+    // Other tests create sockets in the default folder at the same time. On macOS, a folder in it would be too long
+    // for the path of a socket.
+    const short = mkdtempSync('/tmp/carillon-');
+    onTestFinished(() => rmSync(short, { recursive: true }));
+    vi.stubEnv('TMPDIR', short);
     const other = runnerOf(path.join(fixtures, 'dkron-executor.mjs'));
     const sockets = (): number => readdirSync(tmpdir()).filter((name) => name.startsWith('carillon-plugin-')).length;
     const before = sockets();

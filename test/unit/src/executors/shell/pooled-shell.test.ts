@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { launchFrame, pooledShellScript } from '../../../../../src/executors/shell/pooled-shell.ts';
+import { needsProc } from '../../../../support/processes/programs.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 
 const killed = {
@@ -18,7 +19,7 @@ const nothingTold = { usual: [], missing: [], further: [] };
 const folder = new TemporaryFolder();
 afterEach(() => folder.remove());
 
-describe('a pre-forked shell', () => {
+describe('a pre-forked shell', needsProc, () => {
   it('a shell ends when its input closes, even if its job is killed after the pipe for its messages was removed', async () => {
     const words = join(folder.path, 'no-pipe');
     const args = ['--norc', '--noprofile', '-c', pooledShellScript, 'carillon-pool', words, 'ITS_NAME'];
