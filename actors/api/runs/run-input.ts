@@ -70,12 +70,13 @@ export const inputJson = ({ params, command, env, node }: RunInput): ValueOf<typ
 
 /**
  * Matches keys such as `remind-` or `-order-17`. They are what remains if a variable is empty, or if uWebSockets.js has
- * removed non-ASCII characters from one end. Random keys may also end with `-`, but don't consist of words and numbers.
+ * removed non-ASCII characters from one end. Random keys may also end with `-`, but don't consist of words and numbers,
+ * and hash codes may be negative.
  */
 function lacksPart(key: string): boolean {
   const parts = key.split(/[-_:.]/);
   const isWord = (part: string): boolean => /^(?:[A-Z]?[a-z]*|\d+|[\da-f]{4,})$/.test(part);
-  return (parts[0] === '' || parts.at(-1) === '') && parts.every(isWord) && /[a-z\d]/i.test(key);
+  return (parts[0] === '' || parts.at(-1) === '') && parts.every(isWord) && /[g-z]/i.test(key);
 }
 
 /** Returns the header `Idempotency-Key`. Empty if there is none. */
