@@ -43,20 +43,7 @@ const skipsNext: Schema = { ...flag, description: 'Whether a user has skipped th
 const stateProperties = {
   waits_for: optional(awaitedParents),
   paused_after_failures: optional(pausedAfterFailures),
-  blocked_by: optional({
-    ...listOf(text),
-    description:
-      'The parents because of which the job could not start in its latest cycle. Empty if their results had expired. Omitted if it is not blocked.',
-  }),
-  not_repeated: optional({
-    ...count,
-    description: 'Number of runs of the last seven days whose work was not done. Omitted if there are none.',
-  }),
   skips_next: optional(skipsNext),
-  first_due: optional({
-    ...time,
-    description: 'The first due time, while `next` contains `starts_at`, as in Dkron. Only in responses to `GET`.',
-  }),
 };
 
 export const jobSchema = named(
@@ -71,6 +58,19 @@ export const listedJobSchema = named('ListedJob', {
   ...objectOf({
     ...jobProperties,
     ...stateProperties,
+    blocked_by: optional({
+      ...listOf(text),
+      description:
+        'The parents because of which the job could not start in its latest cycle. Empty if their results had expired. Omitted if it is not blocked.',
+    }),
+    not_repeated: optional({
+      ...count,
+      description: 'Number of runs of the last seven days whose work was not done. Omitted if there are none.',
+    }),
+    first_due: optional({
+      ...time,
+      description: 'The first due time, while `next` contains `starts_at`, as in Dkron.',
+    }),
     runs: optional(
       listOf(
         objectOf({

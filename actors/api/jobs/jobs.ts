@@ -1,12 +1,5 @@
 import type { StringMap } from '../../../src/common/string-map.ts';
-import {
-  compareInstants,
-  executionId,
-  type JobName,
-  jobName,
-  wallMs,
-  wallMsOfInstant,
-} from '../../../src/common/units.ts';
+import { executionId, type JobName, jobName } from '../../../src/common/units.ts';
 import { InputError, utf8Of } from '../../../src/encoding/input-text.ts';
 import {
   count,
@@ -19,7 +12,6 @@ import {
   text,
   unchecked,
 } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { withProperties } from '../../../src/encoding/json-writer.ts';
 import { refuseParent } from '../../../src/state/jobs/apply-job.ts';
 import {
@@ -68,6 +60,7 @@ import {
   shownJob,
   untaggedRule,
 } from '../server/services.ts';
+import { healthJson } from './health-json.ts';
 import { changeHeader } from './job-changes.ts';
 import { refuseDraft } from './job-checks.ts';
 import type { JobText } from './job-json-cache.ts';
@@ -103,8 +96,9 @@ function checkSecretsWanted(caller: Caller | null, wantsSecrets: boolean): void 
 const shownData = unchecked({
   runs: {
     ...integer(0, limits.runsPerListedJob),
-    description: 'Include this number of latest executions, newest first.',
+    description: 'Include this number of latest executions, newest first, and what `health` includes.',
   },
+  health: { ...flag, description: 'Include `blocked_by`, `not_repeated` and `first_due`.' },
   secrets: {
     ...oneOf(['shown']),
     description: 'Include secrets such as passwords, which are hidden by default.',
@@ -214,14 +208,6 @@ const listOwners = route('GET /v1/owners', {
       }),
 });
 
-/** Returns the first due time of a job whose `starts_at` is in the future. Null for other jobs. */
-function firstDueOf({ rules }: Pick<Services, 'rules'>, job: JobRecord): string | null {
-  const { startsAt, next, anchorMs, parentJob, schedule } = job;
-  if (startsAt === null || compareInstants(startsAt, next) !== 0 || parentJob !== '' || schedule === '') return null;
-  const due = rules.next({ ...job, startsAt: null }, anchorMs, wallMs(wallMsOfInstant(startsAt) - 1));
-  return due && formatInstant(due);
-}
-
 type Listed = Pick<Services, 'state' | 'rules' | 'secrets' | 'jobJsonCache'>;
 
 /** Writes jobs as JSON for one request. */
@@ -229,12 +215,14 @@ class JobTexts {
   readonly #services: Listed;
   readonly #wantsSecrets: boolean;
   readonly #runs: number;
+  readonly #wantsHealth: boolean;
   #hideSecrets = false;
 
-  constructor(services: Listed, { runs = '', secrets }: QueryValues<typeof shownData>) {
+  constructor(services: Listed, { runs = '', secrets, health }: QueryValues<typeof shownData>) {
     this.#services = services;
     this.#wantsSecrets = secrets === 'shown';
     this.#runs = Math.min(parseLenientInteger(runs), limits.runsPerListedJob);
+    this.#wantsHealth = this.#runs > 0 || String(health) === 'true';
   }
 
   /** Whether a secret was hidden in one of the jobs that were written so far. */
@@ -263,15 +251,14 @@ class JobTexts {
     if (text === undefined) {
       const job = state.job(name);
       if (job === undefined) return undefined;
-      const [json, firstDue] = [jobJson(wantsSecrets ? job : secrets.hide(job)), firstDueOf(this.#services, job)];
-      text = { json: firstDue ? withProperties(json, { first_due: firstDue }) : json, id: state.get('jobIds', name) };
-      // Without a change of the job, a job of an earlier release gets its ID, and a calendar can move the first due time.
-      if (!wantsSecrets && text.id !== undefined && firstDue === null) store(text);
+      text = { json: jobJson(wantsSecrets ? job : secrets.hide(job)), id: state.get('jobIds', name) };
+      // A job of an earlier release gets its ID later, without another change.
+      if (!wantsSecrets && text.id !== undefined) store(text);
     }
     this.#hideSecrets ||= !wantsSecrets && text.json.includes(HIDDEN) && this.#hasSecrets(name);
-    return this.#runs > 0
-      ? { ...text, json: withProperties(text.json, latestRunsJson(state, name, this.#runs)) }
-      : text;
+    if (!this.#wantsHealth) return text;
+    const runs = this.#runs > 0 ? latestRunsJson(state, name, this.#runs) : {};
+    return { ...text, json: withProperties(text.json, { ...healthJson(this.#services, name, text.json), ...runs }) };
   }
 
   /** Whether the job has secrets. Its JSON can also contain `***` for other reasons, so that isn't sufficient. */

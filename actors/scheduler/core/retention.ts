@@ -54,10 +54,10 @@ export class RetentionSchedule {
 
   /** Executions above the limit are deleted after a delay, because clients may still be waiting for their result. */
   #ended(name: JobName, hasSurplus: boolean, nowMs: WallMs): void {
-    const ageMs = this.#agesMs.get(name);
-    if (ageMs === undefined && !hasSurplus) return;
-    const dueMs = nowMs + (hasSurplus || ageMs === undefined ? CHECK_INTERVAL_MS : ageMs + gatherMs(ageMs));
-    this.#dueMs.set(name, Math.min(dueMs, this.#dueMs.get(name) ?? dueMs));
+    if (!this.#agesMs.has(name) && !hasSurplus) return;
+    // The previous run may be older than the job allows, and was only kept because it was the latest one.
+    const [dueMs, knownMs] = [nowMs + CHECK_INTERVAL_MS, this.#dueMs.get(name)];
+    if (knownMs === undefined || (hasSurplus && knownMs > dueMs)) this.#dueMs.set(name, dueMs);
   }
 
   /** Returns the jobs to check now. The caller passes each one that still exists to `checked`. */

@@ -46,4 +46,4 @@ export type AnyExecution =
   | Listed<'GET /v1/jobs/{job}/executions'>
   | Listed<'GET /v1/executions'>;
 
-export type AnyJob = Answer<'GET /v1/jobs/{job}'> | Answer<'POST /v1/jobs/{job}/run'>;
+export type AnyJob = Answer<'GET /v1/jobs/{job}'>;

@@ -147,7 +147,7 @@ function addListCommand(jobs: Command, host: CliHost): void {
 }
 
 async function listJobs(options: ListOptions, host: CliHost): Promise<void> {
-  const query = new URLSearchParams({ _sort: options.sort });
+  const query = new URLSearchParams({ _sort: options.sort, health: 'true' });
   if (options.desc) query.set('_order', 'DESC');
   if (options.secrets) query.set('secrets', 'shown');
   if (options.search !== undefined) query.set('q', options.search);
@@ -235,7 +235,7 @@ async function getJob(name: string, { api, json, secrets }: GetOptions, host: Cl
   await withApi(api, host, async (client) => {
     const answer = await client.ask({
       method: 'GET',
-      path: `${jobPath(name)}${secrets ? '?secrets=shown' : ''}`,
+      path: `${jobPath(name)}?health=true${secrets ? '&secrets=shown' : ''}`,
       about: `job ${visible(name)}`,
     });
     const job = objectIn(answer);

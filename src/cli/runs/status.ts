@@ -36,7 +36,7 @@ const listedExecutions = 5;
 
 async function showJob(name: string, options: ApiOptions, host: CliHost): Promise<void> {
   const about = `job ${visible(name)}`;
-  await showAnswer({ path: jobPath(name), about }, options, host, async (answer, client) => {
+  await showAnswer({ path: jobPath(name, '?health=true'), about }, options, host, async (answer, client) => {
     const job = objectIn(answer);
     const executions = await executionsOf(client, name);
     const latest = objectIn(await client.ask({ method: 'GET', path: jobPath(name, '/why'), about }));

@@ -23,7 +23,7 @@ export function recordPastTroubles(
 ): void {
   const known = problems.ofJob(job.name).filter(({ affected }) => affected.awaits !== null);
   const isCurrent = known.some(({ affected }) => affected.revision > 0 || affected.condition !== null);
-  if (job.disabled || isCurrent) return;
+  if (job.disabled || isCurrent || (history === null && known.length > 0)) return;
   for (const { problem } of known) problems.discard(problem.id, job.name, nowMs);
   const successMs = job.lastSuccess === null ? 0 : wallMsOfInstant(job.lastSuccess);
   const failures = job.failure !== null ? failuresOf({ problems, runs }, job, history === null) : [];

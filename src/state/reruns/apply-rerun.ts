@@ -12,7 +12,7 @@ import { forDueTime, forRequest, repeating } from '../runs/purposes.ts';
 import { because } from '../runs/reasons.ts';
 import type { Begun, RunInput, WorkRef } from '../runs/records.ts';
 import { startAfterPause, startRequestedRun } from '../runs/requested-runs.ts';
-import { findRecord, mayBeCounted } from '../runs/unrepeated/unrepeated-reads.ts';
+import { findRecord, mayBeCounted, unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
 import type { StartBackfill, StartRerun, StopRerun } from './command-fields.ts';
 import type { PlannedStep, Rerun } from './records.ts';
 import { inputOfStep, isRerunActive, type NewRerun } from './reruns.ts';
@@ -59,10 +59,15 @@ export function applyBackfill(ledger: Ledger, command: StartBackfill): CommandRe
       `a backfill of job ${name} is already in progress: wait until it ends, or stop it`,
     );
   if (hasTooManyRuns(checked.job)) return refused('limit_reached', tooManyRuns);
+  // The runs of a child are listed under the times at which they started, and not under those of their cycles.
+  const listed = checked.job.parentJob === '' ? [] : unrepeatedRuns(ledger.runs.reads, name);
+  const cycles = new Map(listed.map(({ atMs, purpose }) => [atMs, purpose]));
   const steps = dueTimes.map((scheduledAtMs, at): PlannedStep => {
     const params = ownParams[at] ?? {};
     const own = Object.keys(params).length === 0 ? {} : { input: { params } };
-    const purpose = repeating(forDueTime(scheduledAtMs, scheduledAtMs + (gapsMs[at] ?? 0)));
+    const purpose = repeating(
+      cycles.get(scheduledAtMs) ?? forDueTime(scheduledAtMs, scheduledAtMs + (gapsMs[at] ?? 0)),
+    );
     return { job: name, scheduledAtMs, cause: null, after: [], purpose, ...own };
   });
   const given = { kind: 'backfill', who: ledger.requester, atOnce, input: input ?? { params: {} } } as const;

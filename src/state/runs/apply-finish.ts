@@ -4,6 +4,7 @@ import {
   type Instant,
   instantOfNs,
   nodeOf,
+  stamp,
   stampOf,
   type WallNs,
   wallMsOf,
@@ -61,7 +62,7 @@ export function settleRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[
   const [oldest] = stored.openRuns > 1 ? ledger.runs.openRuns(run.job, 1, stored.oldestOpenRun) : [];
   const job = ledger.changeProgress(stored, {
     openRuns: stored.openRuns - 1,
-    oldestOpenRun: oldest?.runStamp ?? stored.oldestOpenRun,
+    oldestOpenRun: oldest?.runStamp ?? stamp(0n),
   });
   ledger.reruns.runEnded(run, job.openRuns === 0, atNs);
   ledger.runs.plans.runEnded(job, atNs);

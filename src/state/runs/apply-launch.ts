@@ -110,7 +110,7 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
   }
   const isAfterEnd = stored.highWaterMs > 0 && intervalAfterEndSeconds(job.schedule) !== null;
   const purpose = {
-    ...forDueTime(scheduledAtMs, nextDueMsOf(job, item)),
+    ...forDueTime(scheduledAtMs, nextDueMsOf(job, item) || usualNextMs(stored, item)),
     ...(isAfterEnd && { previousMs: stored.highWaterMs }),
   };
   if (skipIfPaused(ledger, job, { ...due, purpose }, out, wallMsOf(nowNs))) return;
@@ -160,6 +160,10 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
 /** Returns the due time after those of an item. 0 if there is none, or if it depends on the end of the run. */
 const nextDueMsOf = ({ schedule }: JobRecord, { next }: LaunchItem | MissedItem): number =>
   next === null || intervalAfterEndSeconds(schedule) !== null ? 0 : wallMsOfInstant(next);
+
+/** The last due time of a schedule belongs to a cycle like the ones before it. */
+const usualNextMs = ({ highWaterMs, effectiveFromMs, schedule }: JobRecord, { scheduledAtMs }: LaunchItem): number =>
+  highWaterMs > effectiveFromMs && intervalAfterEndSeconds(schedule) === null ? 2 * scheduledAtMs - highWaterMs : 0;
 
 const isLate = (dueMs: WallMs, nowNs: WallNs): boolean => wallMsOf(nowNs) - dueMs > runLimits.lateStartThresholdMs;
 

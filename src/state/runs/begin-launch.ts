@@ -114,6 +114,7 @@ export function beginRun(
     ledger.changeProgress(job, {
       openRuns: job.openRuns + 1,
       oldestOpenRun: job.openRuns === 0 ? runStamp : job.oldestOpenRun,
+      blocked: job.blocked !== null && purpose?.forMs === job.blocked.forMs ? null : job.blocked,
     }),
     wallMsOf(given.nowNs),
     out,

@@ -13,11 +13,11 @@ import { forDueTime, purposeOf, wholeOf } from './purposes.ts';
 import type { Reason } from './reasons.ts';
 import { isObstacle } from './reasons.ts';
 import type { EndedRun, Run, RunPurpose } from './records.ts';
-import { hadNothingToDo, isFailedResult, isStoppedResult, statusOfResult } from './run-results.ts';
+import { hadNothingToDo, hasSucceeded, isFailedResult, isStoppedResult, statusOfResult } from './run-results.ts';
 import { isRepetition } from './runs.ts';
 import type { UnrepeatedRun } from './unrepeated/records.ts';
 import { addUnrepeated, countUnlisted, limits, takeUnrepeated } from './unrepeated/unrepeated-ledger.ts';
-import { findUnrepeated, mayBeCounted } from './unrepeated/unrepeated-reads.ts';
+import { findUnrepeated, mayBeCounted, unrepeatedRuns } from './unrepeated/unrepeated-reads.ts';
 
 /*
  * What follows from the result of a run: whether its job works, which work remains to be done, and which children start.
@@ -34,9 +34,22 @@ export function concludeRun(
 ): readonly ChildStart[] {
   const { result, runStamp } = run;
   const [job, given] = [ledger.job(run.job), purposeOf(run)];
-  if (job === undefined || given === null || result === 'skipped') return [];
+  if (job === undefined || given === null) return [];
   const purpose = lost === undefined ? given : { ...given, isBelated: true as const };
   const listed = findUnrepeated(ledger.runs.reads, job, purpose);
+  if ((purpose.nodes ?? run.series) !== undefined && (result === 'skipped' || isStoppedResult(result))) {
+    // The nodes that have succeeded before the stop have done their part.
+    const done = new Set(
+      ledger.runs
+        .executionsOf(run)
+        .filter(hasSucceeded)
+        .map(({ node }) => node),
+    );
+    const nodes = listed?.nodes?.filter((node) => !done.has(node)) ?? [];
+    if (listed !== undefined && nodes.length > 0) addUnrepeated(ledger, { ...listed, nodes });
+    return [];
+  }
+  if (result === 'skipped') return [];
   // If two runs repeat the same work, or if a lost run succeeds after its repetition, only the first one counts.
   const isRedundant =
     (purpose.isRepair || lost !== undefined) && listed === undefined && !mayBeCounted(job, purpose.forMs);
@@ -44,11 +57,11 @@ export function concludeRun(
     job.dependentJobs === null || isRedundant || listed?.wasDone || !ledger.hasRules(release08Level)
       ? []
       : passOn(ledger, job, { purpose, outcome, runStamp, endedAtMs: nowMs, isCorrection: lost !== undefined }, out);
-  if (isStoppedResult(result)) return purpose.nodes === undefined ? end('stopped') : [];
+  if (isStoppedResult(result)) return end('stopped');
   const missing = missingNodes(run, purpose, listed);
   if (result === 'succeeded') {
     const isWhole = purpose.nodes === undefined || missing?.length === 0;
-    const health = lost === undefined ? job : withoutLoss(job, lost);
+    const health = lost === undefined ? job : withoutLoss(job, lost, countLaterFailures(ledger, job, purpose));
     ledger.changeProgress(job, afterSuccess(health, isWhole ? wholeOf(purpose) : purpose, hadNothingToDo(run), nowMs));
     if (listed !== undefined && missing !== undefined && !isWhole) addUnrepeated(ledger, { ...listed, nodes: missing });
     if (!isWhole) return [];
@@ -73,6 +86,11 @@ export function concludeRun(
     });
   return isPart ? [] : end(isFailedResult(result) ? statusOfResult(result) : 'absent');
 }
+
+const countLaterFailures = ({ runs }: Ledger, { name }: JobRecord, { forMs }: RunPurpose): number =>
+  unrepeatedRuns(runs.reads, name).filter(
+    ({ state, purpose }) => state !== 'missed' && state !== 'blocked' && purpose.forMs > forMs,
+  ).length;
 
 /** Returns the nodes on which the work is missing after this run. Undefined if it isn't divided into nodes. */
 function missingNodes(

@@ -64,10 +64,15 @@ export function afterSuccess(before: Health, purpose: RunPurpose, isIdle: boolea
   };
 }
 
-/** Called before `afterSuccess` if a run that was recorded as lost has succeeded. It then was no failure. */
-export function withoutLoss(before: Health, { endedAtMs }: Run): Health {
+/**
+ * Called before `afterSuccess` if a run that was recorded as lost has succeeded. It then was no failure, and has ended
+ * the earlier ones. `later`: the number of runs for later times that have failed.
+ */
+export function withoutLoss(before: Health, { endedAtMs }: Run, later: number): Health {
   const wasCounted = before.failure !== null && endedAtMs >= before.failure.sinceMs;
-  return wasCounted ? { ...before, failuresInRow: Math.max(0, before.failuresInRow - 1) } : before;
+  return wasCounted
+    ? { ...before, failuresInRow: Math.max(0, Math.min(before.failuresInRow - 1, Math.max(1, later))) }
+    : before;
 }
 
 /** Returns the failure of a job of which only the status is known, for example because it comes from Dkron. */

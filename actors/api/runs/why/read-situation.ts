@@ -22,7 +22,11 @@ import {
 } from '../../../../src/state/nodes/targets.ts';
 import { skippedDueMs } from '../../../../src/state/pauses/skipped-run.ts';
 import { awaitedParents, parentsOf } from '../../../../src/state/runs/chains/after.ts';
-import { findLastRun, findParentDelay } from '../../../../src/state/runs/explanations/delay-reason.ts';
+import {
+  describeBlockage,
+  findLastRun,
+  findParentDelay,
+} from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { findRepetition } from '../../../../src/state/runs/explanations/repetition.ts';
 import { replacesResult } from '../../../../src/state/runs/history/outcome-ranges.ts';
 import { type DueRange, StoredOutcomes } from '../../../../src/state/runs/history/stored-outcomes.ts';
@@ -110,7 +114,16 @@ export class JobTimes {
   latestMs(): WallMs {
     const due = this.#dueInfo(wallMs(this.#nowMs + 1));
     const ended = this.#executions.filter(({ cause }) => cause !== 'manual' || due.previousMs === null);
-    const known = [due.previousMs, this.#outcomes.latestMs(), this.#notes.at(-1)?.toMs, ended.at(-1)?.scheduledAtMs];
+    const waiting = this.#sources.state
+      .waitingWork(this.#name)
+      .flatMap((work) => (work.reason === 'child' ? work.scheduledAtMs : []));
+    const known = [
+      due.previousMs,
+      this.#outcomes.latestMs(),
+      this.#notes.at(-1)?.toMs,
+      ended.at(-1)?.scheduledAtMs,
+      ...waiting,
+    ];
     const past = known.filter((atMs) => atMs != null && atMs <= this.#nowMs).map(Number);
     const { state } = this.#sources;
     const job = state.job(this.#name);
@@ -185,10 +198,12 @@ export class JobTimes {
     const placed = definition?.job ?? job ?? null;
     const tags = placed === null ? null : neededTags(placed);
     const live = liveTags(cluster.regionMembers());
+    const unrepeated = this.#unrepeated.find((run) => run.atMs === atMs) ?? null;
+    const times = new LocalTimes(this.zone, atMs);
     return {
       atMs,
       nowMs: this.#nowMs,
-      times: new LocalTimes(this.zone, atMs),
+      times,
       jobTimes: new LocalTimes(this.#jobZone, atMs),
       definition,
       createdLater: definition === null ? (this.#versions.at(-1)?.by ?? null) : null,
@@ -201,7 +216,8 @@ export class JobTimes {
       record,
       runs,
       repetition: findRepetition(this.#runs, atMs, null),
-      unrepeated: this.#unrepeated.find((run) => run.atMs === atMs) ?? null,
+      unrepeated,
+      blockage: unrepeated?.state === 'blocked' ? describeBlockage(state, unrepeated, times, this.#nowMs) : '',
       waiting: state
         .waitingWork(this.#name)
         .filter(

@@ -87,6 +87,8 @@ export interface Situation {
    * up the chain. Empty if no reason is known.
    */
   readonly parentDelay: string;
+  /** If the job was blocked at that time: what has happened to the job at which the chain stopped. Otherwise empty. */
+  readonly blockage: string;
   /** Parents for which the job still waits. */
   readonly awaitedParents: readonly string[];
   /** Why no node can run the job now. Null if one can. */

@@ -134,8 +134,9 @@ function verdictOnNote(situation: Situation): Verdict | null {
   if (runs[0]?.cause === 'schedule') return null;
   const { text, kind } = describeSkip(outcome.reason, situation);
   const result = outcome.kind;
-  const verb = isBlocked(outcome.reason) ? "Didn't run" : result === 'missed' ? 'Missed' : 'Skipped';
-  return { outcome: result, answer: `${verb}: ${text}`, decidedBy: kind };
+  if (!isBlocked(outcome.reason))
+    return { outcome: result, answer: `${result === 'missed' ? 'Missed' : 'Skipped'}: ${text}`, decidedBy: kind };
+  return { outcome: result, answer: `Didn't run: ${situation.blockage || text}`, decidedBy: kind };
 }
 
 const notDue = (answer: string, decidedBy: FactKind): Verdict => ({ outcome: 'not_due', answer, decidedBy });

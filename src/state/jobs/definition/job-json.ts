@@ -13,8 +13,7 @@ import {
 import { jsonMap, jsonString, jsonStringMap, jsonStrings, withProperties } from '../../../encoding/json-writer.ts';
 import { goDurationOrSame } from '../../../schedule/spelled-durations.ts';
 import { withRecipientKind } from '../../notifications/recipients.ts';
-import { awaitedParents, blockingParents } from '../../runs/chains/after.ts';
-import { countUnrepeated } from '../../runs/unrepeated/unrepeated-reads.ts';
+import { awaitedParents } from '../../runs/chains/after.ts';
 import { type FieldType, keyOf, type NamedField, namedFields, type Part } from '../job-fields.ts';
 import { isPausedByFailures, type JobDefinition, type JobRecord, type SubmittedJob } from '../records.ts';
 import { describeWrongValue, type WrongValue } from './wrong-values.ts';
@@ -40,8 +39,6 @@ export function jobJson(job: JobRecord): string {
             until: formatInstant(instantOfMs(awaited.untilMs)),
           },
     paused_after_failures: isPausedByFailures(job) ? job.failuresInRow : undefined,
-    blocked_by: blockingParents(job) ?? undefined,
-    not_repeated: countUnrepeated(job) || undefined,
     skips_next: job.skipsNext || undefined,
   });
 }

@@ -3,7 +3,6 @@ import type { JobName } from '../../../common/units.ts';
 import { jobName, type WallMs, wallMs } from '../../../common/units.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import { listOf, oneOf, record, type Static, stringMap, text } from '../../../encoding/shapes.ts';
-import { isJobName } from '../../jobs/definition/job-rules.ts';
 import { jobLimits } from '../../jobs/limits.ts';
 import type { AfterRule, JobDefinition, JobRecord } from '../../jobs/records.ts';
 import { runLimits } from '../limits.ts';
@@ -38,13 +37,16 @@ export function startsChild({ after }: Follower, outcome: ParentResult['outcome'
 export const blocksChild = (child: Follower, outcome: ParentResult['outcome']): boolean =>
   child.after?.on !== 'failure' && !startsChild(child, outcome) && outcome !== 'stopped' && outcome !== 'idle';
 
+export const isPoll = ({ executorConfig }: JobDefinition): boolean => executorConfig?.nothing_to_do_codes !== undefined;
+
 type Jobs = { readonly job: (name: JobName) => JobRecord | undefined };
 
 /** Returns the existing jobs that run after this one. */
 export const childrenOf = (jobs: Jobs, { name, dependentJobs }: JobRecord): readonly JobRecord[] =>
   // Clients can send any names in `dependent_jobs`.
   [...new Set(dependentJobs)].flatMap((child) => {
-    const job = isJobName(child) ? jobs.job(jobName(child)) : undefined;
+    const job =
+      Buffer.byteLength(child) <= jobLimits.jobNameBytes && child !== '' ? jobs.job(jobName(child)) : undefined;
     return job !== undefined && parentsOf(job).includes(name) ? [job] : [];
   });
 

@@ -8,7 +8,7 @@ import { eachPurposeOf, isSameWork, repeating, wholeOf } from '../purposes.ts';
 import { because } from '../reasons.ts';
 import type { RunParent, RunPurpose, WorkRef } from '../records.ts';
 import { runId } from '../runs.ts';
-import { awaitsAll, blocksChild, childrenOf, parentsOf, startsChild } from './after.ts';
+import { awaitsAll, blocksChild, childrenOf, isPoll, parentsOf, startsChild } from './after.ts';
 import { block } from './blocked-runs.ts';
 import { purposeOfCycle } from './cycle-matching.ts';
 import type { Cycle, ParentResult } from './records.ts';
@@ -171,8 +171,7 @@ const parentRunOf = (job: JobName, { runStamp, outcome }: Pick<WorkEnd, 'runStam
 
 /** Called when a run of a job begins. */
 export function parentBegan(ledger: Ledger, parent: JobRecord, purpose: RunPurpose, nowMs: WallMs): void {
-  const isPoll = parent.executorConfig?.nothing_to_do_codes !== undefined;
-  if (isPoll || purpose.isBelated || purpose.nodes !== undefined) return;
+  if (isPoll(parent) || purpose.isBelated || purpose.nodes !== undefined) return;
   const children = childrenOf(ledger, parent);
   for (const child of children.filter(({ waitsFor }) => waitsFor !== null)) {
     const cycles = new WaitingCycles(ledger, child);

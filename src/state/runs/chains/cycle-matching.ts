@@ -45,13 +45,22 @@ export function areDueTogether({ firstDueMs }: Parents, one: Timed, other: Timed
   const [rare, frequent] = one.purpose.gapMs >= other.purpose.gapMs ? [one, other] : [other, one];
   const apartMs = frequent.purpose.forMs - rare.purpose.forMs;
   const [rareMs, frequentMs] = [firstDueMs[rare.parent], firstDueMs[frequent.parent]];
-  const isKnown = rareMs !== undefined && frequentMs !== undefined;
+  const usualMs = rareMs === undefined || frequentMs === undefined ? null : frequentMs - rareMs;
   // In the first cycle, the parent that is due later joins the one that hasn't been due again yet.
-  if (!isKnown && !isMoreFrequent(frequent, rare))
+  if (usualMs === null && !isMoreFrequent(frequent, rare))
     return -frequent.purpose.gapMs < apartMs && apartMs < rare.purpose.gapMs;
-  const sinceMs = apartMs - (isKnown ? frequentMs - rareMs : 0) + frequent.purpose.gapMs / 2;
+  const sinceMs = apartMs - (isMoreFrequent(frequent, rare) ? 0 : (usualMs ?? 0)) + frequent.purpose.gapMs / 2;
   return sinceMs >= 0 && sinceMs < rare.purpose.gapMs;
 }
+
+/** Whether only the order of two results shows that they belong together, because no cycle has been complete yet. */
+export const isGuess = (parents: Parents, one: Timed, other: Timed): boolean =>
+  haveSameAncestry(parents, one, other) === null &&
+  [one, other].some(({ parent }) => parents.firstDueMs[parent] === undefined) &&
+  [one, other].every((result) => hasDueTime(result) && !result.purpose.isBelated) &&
+  one.purpose.forMs !== other.purpose.forMs &&
+  !isMoreFrequent(one, other) &&
+  !isMoreFrequent(other, one);
 
 /** Whether two results of different parents belong together. Null if one of them fits into any cycle. */
 export const belongTogether = (parents: Parents, one: Timed, other: Timed): boolean | null =>

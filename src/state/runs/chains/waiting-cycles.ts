@@ -5,12 +5,19 @@ import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { runLimits } from '../limits.ts';
 import { timeKey } from '../plan-ledger.ts';
-import { currentGapMs, isSameWork } from '../purposes.ts';
+import { currentGapMs, forDueTime, isSameWork } from '../purposes.ts';
 import type { RunPurpose } from '../records.ts';
-import { getParentWaitMs, lineOf, parentsOf, startsChild } from './after.ts';
+import { getParentWaitMs, isPoll, lineOf, parentsOf, startsChild } from './after.ts';
 import { unblock } from './blocked-runs.ts';
 import type { Parents } from './cycle-matching.ts';
-import { areDueTogether, belongTogether, hasDueTime, haveSameAncestry, isMoreFrequent } from './cycle-matching.ts';
+import {
+  areDueTogether,
+  belongTogether,
+  hasDueTime,
+  haveSameAncestry,
+  isGuess,
+  isMoreFrequent,
+} from './cycle-matching.ts';
 import type { Cycle, ParentResult } from './records.ts';
 
 export const limits = {
@@ -85,7 +92,7 @@ export class WaitingCycles {
     const found = this.#find(result);
     const former = found && resultOf(found, result.parent);
     if (former !== undefined && !this.#replaces(result, former)) return undefined;
-    if (found === undefined) this.#dropSuperseded(result);
+    if (found === undefined && !this.#supersedes(result)) return undefined;
     const cycle = found ?? { ordinal: (this.#stored.at(-1)?.ordinal ?? 0) + this.#cycles.length + 1, results: [] };
     const others = cycle.results.filter((one) => one !== former);
     const results = [...others, result, ...this.#takeUndated([...others, result], given.endedAtMs)];
@@ -160,11 +167,16 @@ export class WaitingCycles {
   }
 
   #find(result: ParentResult): Cycle | undefined {
+    // A job that is created between the runs of its parents must not learn that the later one comes first.
+    const isStale = (other: ParentResult): boolean =>
+      isGuess(this.#parents, result, other) && !this.#isFresh(other, result.endedAtMs);
     const answers = (cycle: Cycle): readonly (boolean | null)[] =>
       cycle.results.map((other) =>
         other.parent === result.parent
           ? haveSameAncestry(this.#parents, result, other) && null
-          : belongTogether(this.#parents, result, other),
+          : isStale(other)
+            ? false
+            : belongTogether(this.#parents, result, other),
       );
     const fitting = this.#cycles.filter((cycle) => !answers(cycle).includes(false));
     const isSame = (other: ParentResult): boolean =>
@@ -175,15 +187,24 @@ export class WaitingCycles {
       cycle.results.every((one) => one.parent === result.parent || this.#isFresh(one, result.endedAtMs));
     return (
       this.#cycles.find(({ results }) => results.some(isSame)) ??
+      fitting.find(({ results }) =>
+        results.some((one) => one.parent !== result.parent && isGuess(this.#parents, result, one)),
+      ) ??
       fitting.findLast((cycle) => answers(cycle).includes(true)) ??
       (result.purpose.isRepair ? undefined : fitting.findLast(isOpenForAny))
     );
   }
 
-  /** A parent that is due several times in a cycle contributes its latest result. A failure doesn't erase a success. */
+  /** Whether a result takes the place of another one of its parent in a cycle. A failure doesn't erase a success. */
   #replaces(result: ParentResult, former: ParentResult): boolean {
     if (!this.isWanted(former) || isSameWork(result.purpose, former.purpose) || !hasDueTime(former)) return true;
-    return this.isWanted(result) && (!hasDueTime(result) || result.purpose.forMs > former.purpose.forMs);
+    if (!this.isWanted(result) || !hasDueTime(result)) return this.isWanted(result);
+    return result.purpose.forMs > former.purpose.forMs && !this.#outlasts(former, result);
+  }
+
+  /** A parent that is due several times in a cycle contributes its first result until that expires. A poll contributes its latest. */
+  #outlasts(former: ParentResult, later: ParentResult): boolean {
+    return this.isWanted(former) && this.#isFresh(former, later.endedAtMs) && !this.#lines[former.parent]?.some(isPoll);
   }
 
   /** Moves results without due times into a cycle that lacks these parents, unless it is an earlier one. */
@@ -240,39 +261,39 @@ export class WaitingCycles {
   }
 
   /**
-   * Drops earlier results of a parent that is due more often than another one, while that one isn't there. Only those
-   * remain that the other parent's latest run may still need.
+   * While another parent is missing, a parent that is due more often keeps only one result for its latest due time, and
+   * one for its next. Drops the others, and returns false if the given result is among them.
    */
-  #dropSuperseded(result: ParentResult): void {
-    if (!hasDueTime(result) || result.purpose.isBelated) return;
-    const isUnneeded = (former: ParentResult, parent: number): boolean => {
-      const root = this.#rootOf(parent);
-      const latest = {
-        parent,
-        purpose: { forMs: root?.highWaterMs ?? wallMs(0), id: '', gapMs: root ? currentGapMs(root) : 0 },
-      };
-      if (!hasDueTime(latest)) return true;
-      const fits = (one: ParentResult): boolean => areDueTogether(this.#parents, one, latest);
-      return isMoreFrequent(result, latest) && (fits(result) || !fits(former));
-    };
-    this.drop((cycle) => {
+  #supersedes(result: ParentResult): boolean {
+    if (!hasDueTime(result) || result.purpose.isBelated) return true;
+    for (const cycle of this.#cycles) {
       const former = resultOf(cycle, result.parent);
-      if (
-        former === undefined ||
-        former.purpose.forMs > result.purpose.forMs ||
-        (this.isWanted(former) && !this.isWanted(result))
-      )
-        return false;
-      if (haveSameAncestry(this.#parents, former, result) !== null || former.purpose.isBelated) return false;
-      return [...this.#lines.keys()].some(
-        (parent) => resultOf(cycle, parent) === undefined && isUnneeded(former, parent),
-      );
-    });
+      if (former === undefined || former.purpose.forMs > result.purpose.forMs || former.purpose.isBelated) continue;
+      if (haveSameAncestry(this.#parents, former, result) !== null) continue;
+      const missing = [...this.#lines.keys()].filter((parent) => resultOf(cycle, parent) === undefined);
+      const isRival = (parent: number): boolean => {
+        const latest = this.#latestDue(parent);
+        const fits = (one: ParentResult): boolean => areDueTogether(this.#parents, one, latest);
+        return hasDueTime(latest) && isMoreFrequent(result, latest) && fits(result) && fits(former);
+      };
+      const isUnneeded = (parent: number): boolean => {
+        const latest = this.#latestDue(parent);
+        return (
+          !hasDueTime(latest) || (isMoreFrequent(result, latest) && !areDueTogether(this.#parents, former, latest))
+        );
+      };
+      if (missing.some(isRival) && !this.#replaces(result, former)) return false;
+      const isLost = this.isWanted(former) && !this.isWanted(result);
+      if (!isLost && missing.some((parent) => isRival(parent) || isUnneeded(parent))) this.drop((one) => one === cycle);
+    }
+    return true;
   }
 
-  /** Stores how far apart the parents are due, unless one is due so often that any of its runs could be meant. */
+  /** Stores how far apart the parents are due. A parent that has been due several times since another one is left out. */
   #learnDistances({ results }: Cycle): void {
-    const dated = results.filter((one) => hasDueTime(one) && !results.some((other) => isMoreFrequent(one, other)));
+    const isAdjacent = (one: ParentResult, other: ParentResult): boolean =>
+      !isMoreFrequent(one, other) || Math.abs(one.purpose.forMs - other.purpose.forMs) < one.purpose.gapMs;
+    const dated = results.filter((one) => hasDueTime(one) && results.every((other) => isAdjacent(one, other)));
     const isKnown = dated.every(({ parent }) => this.#parents.firstDueMs[parent] !== undefined);
     if (isKnown || dated.length < 2 || dated.some(({ purpose }) => purpose.isBelated)) return;
     const names = parentsOf(this.#job);
@@ -298,10 +319,14 @@ export class WaitingCycles {
     return nowMs - endedAtMs <= this.#withinMs;
   }
 
-  /** Returns the job before a parent that is due least often. */
-  #rootOf(parent: number): JobRecord | undefined {
-    return this.#lines[parent]
-      ?.filter(({ parentJob }) => parentJob === '')
-      .sort((a, b) => currentGapMs(b) - currentGapMs(a))[0];
+  /** Returns the latest due time of the job before a parent that is due least often. */
+  #latestDue(parent: number): Pick<ParentResult, 'parent' | 'purpose'> {
+    const roots = (this.#lines[parent] ?? []).filter(({ parentJob }) => parentJob === '');
+    const [root] = roots.sort((a, b) => currentGapMs(b) - currentGapMs(a));
+    if (root === undefined) return { parent, purpose: forDueTime(wallMs(0)) };
+    // After the last due time of a schedule, only its run knows how long the cycle is.
+    const gapMs =
+      currentGapMs(root) || (this.#ledger.runs.get({ job: root.name, runStamp: root.latestRun })?.purpose?.gapMs ?? 0);
+    return { parent, purpose: { forMs: root.highWaterMs, id: '', gapMs } };
   }
 }

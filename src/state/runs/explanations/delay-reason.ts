@@ -1,12 +1,16 @@
 import { type JobName, jobName, type WallMs, wallMs, wallMsOf } from '../../../common/units.ts';
+import { currentName } from '../../jobs/former-names.ts';
 import type { AfterRule, JobDefinition, JobRecord } from '../../jobs/records.ts';
+import type { StateReads } from '../../machine/state-reader.ts';
 import type { LocalTimes } from '../../schedules/local-time.ts';
 import { parentsOf } from '../chains/after.ts';
 import { runLimits } from '../limits.ts';
 import { isPause } from '../reasons.ts';
 import type { ExecutionRecord, RunNote, RunResult, UnplacedWork } from '../records.ts';
-import { hadNothingToDo, isFailedResult, lastAttempts } from '../run-results.ts';
+import { hadNothingToDo, isFailedResult } from '../run-results.ts';
 import type { StoredRun } from '../runs.ts';
+import type { UnrepeatedRun } from '../unrepeated/records.ts';
+import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { describeNextAttempt, nextAttemptOf } from './next-attempt.ts';
 import { describeSkip } from './reason-texts.ts';
 import { endWords } from './repetition.ts';
@@ -19,8 +23,6 @@ export interface LastRun {
   /** When the run ended, or started if it hadn't ended. Null if no run is stored. */
   readonly atMs: WallMs | null;
   readonly run: ExecutionRecord | null;
-  /** Whether the run was recorded as lost, and its success was only reported later. No other job starts after it. */
-  readonly isCorrected: boolean;
   readonly hadNothingToDo?: boolean;
   /** The retry of a failed attempt that is still to come. */
   readonly retry: UnplacedWork | null;
@@ -38,7 +40,7 @@ export function findLastRun(reads: RunReads, job: string, atMs: WallMs): LastRun
   const runs = reads.runs(name);
   const last = runs.findLast(({ executions }) => executions.some((one) => wallMsOf(one.startedAtNs) <= atMs));
   const run = last?.executions.at(-1);
-  const open = { job, result: null, isCorrected: false, retry: null };
+  const open = { job, result: null, retry: null };
   if (last === undefined || run === undefined) return { ...open, atMs: null, run: null };
   const { result, executions } = last;
   const endMs = wallMs(Math.max(...executions.map(({ finishedAtNs }) => wallMsOf(finishedAtNs))));
@@ -46,8 +48,7 @@ export function findLastRun(reads: RunReads, job: string, atMs: WallMs): LastRun
     result === 'succeeded' ? undefined : reads.waitingWork(name).find(({ runStamp }) => runStamp === last.runStamp);
   if (result === null || retry !== undefined || endMs > atMs + runLimits.lateStartThresholdMs)
     return { ...open, atMs: wallMsOf(run.startedAtNs), run, retry: retry ?? null };
-  const isCorrected = result === 'succeeded' && lastAttempts(executions).some(({ late }) => late !== null);
-  return { job, result, atMs: endMs, run, isCorrected, hadNothingToDo: hadNothingToDo(last), retry: null };
+  return { job, result, atMs: endMs, run, hadNothingToDo: hadNothingToDo(last), retry: null };
 }
 
 /** Describes the end of a run, such as `import failed at 02:14`. */
@@ -104,12 +105,17 @@ function delayOf(reads: DelayReads, delayed: DelayedJob, period: DelayPeriod, ma
   const job = reads.job(name);
   if (job === undefined) return `${subject} no longer exists`;
   const last = findLastRun(reads, name, nowMs);
-  const { run, result, atMs, isCorrected, retry } = last;
+  const { run, result, atMs, retry } = last;
   const next = retry === null ? null : nextAttemptOf(retry, job, nowMs);
   if (next !== null) return `${subject} ${describeNextAttempt(next, (dueMs) => times.at(dueMs))}`;
   if (run !== null && result === null) return `${subject} ${is} still running`;
   const endMs = atMs ?? 0;
-  const notes = reads.notes(name).filter(({ fromMs, toMs }) => toMs >= sinceMs && fromMs <= nowMs && toMs > endMs);
+  // If the job was blocked, its parents have the reason.
+  const notes = reads
+    .notes(name)
+    .filter(
+      ({ fromMs, toMs, reason }) => toMs >= sinceMs && fromMs <= nowMs && toMs > endMs && reason.code !== 'blocked',
+    );
   const describeNote = (note: RunNote): string => {
     const { text } = describeSkip(note.reason, { times, nowMs, pauses: [] });
     return `${subject} was ${note.result} at ${times.at(Math.min(note.toMs, nowMs))}: ${text}`;
@@ -119,8 +125,7 @@ function delayOf(reads: DelayReads, delayed: DelayedJob, period: DelayPeriod, ma
   if (result !== null && endMs >= sinceMs) {
     const time = times.at(endMs);
     if (isParent && last.hadNothingToDo === true) return `${subject} had nothing to do at ${time}`;
-    if (!startsAfter(needs, result)) return describeEnd(subject, result, time);
-    return isParent && isCorrected ? `${subject} was lost at ${time}, and its success was only reported later` : '';
+    return startsAfter(needs, result) ? '' : describeEnd(subject, result, time);
   }
   // A pause is only the reason if the job hasn't failed before it.
   const paused = notes.at(-1);
@@ -145,3 +150,22 @@ function delayOfParents(reads: DelayReads, job: Follower, period: DelayPeriod, m
  */
 export const findParentDelay = (reads: DelayReads, job: Follower, period: DelayPeriod): string =>
   delayOfParents(reads, job, period, MAX_CHAIN);
+
+/** Returns what has happened to the job at which the chain of a blocked run stopped. Empty if that is no longer listed. */
+export function describeBlockage(
+  state: Pick<StateReads, 'get' | 'scan' | 'job'>,
+  blocked: UnrepeatedRun,
+  times: LocalTimes,
+  nowMs: WallMs,
+): string {
+  let run: UnrepeatedRun | undefined = blocked;
+  for (let left = MAX_CHAIN; run?.state === 'blocked' && left > 0; left -= 1) {
+    const [first]: NonNullable<UnrepeatedRun['blockedBy']> = run.blockedBy ?? [];
+    const parent: JobRecord | undefined = first && state.job(currentName(state, first.job));
+    run = first && parent && findUnrepeated(state, parent, first.work);
+  }
+  if (run === undefined || run.state === 'blocked') return '';
+  if (run.state !== 'missed') return describeEnd(run.job, run.state, times.at(run.recordedMs));
+  const reason = run.reason && describeSkip(run.reason, { times, nowMs, pauses: [] }).text;
+  return `${run.job} was missed at ${times.at(run.atMs)}${reason ? `: ${reason}` : ''}`;
+}

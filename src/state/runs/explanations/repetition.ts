@@ -9,10 +9,12 @@ import { describeTrigger, isRepetition, type StoredRun } from '../runs.ts';
 export const findRepetition = (runs: readonly StoredRun[], dueMs: WallMs, after: Stamp | null): StoredRun | null =>
   runs.findLast(
     (run) =>
-      run.scheduledAtMs === dueMs &&
       run.executions.length > 0 &&
       (after === null || (run.runStamp > after && (run.startedBy?.repeats ?? after) === after)) &&
-      isRepetition(run),
+      // A child that was blocked starts at a later time than that of its cycle.
+      (run.scheduledAtMs === dueMs
+        ? isRepetition(run)
+        : run.purpose?.isBelated === true && run.purpose.forMs === dueMs),
   ) ?? null;
 
 /** Returns when a run ended or, if it is still running, when it started. */

@@ -94,9 +94,9 @@ function fail(name: string): void {
 }
 
 it.each([
-  ['the next launch replaces it', () => state.launch('sync', 600_000), []],
-  ['there is no node for it', () => state.assignAll([]), ['a@b.c: sync failed on n0: exit status 1']],
-])('the retry of a failed run is dropped because %s', (_, dropRetry, mails) => {
+  ['the next launch replaces it', () => state.launch('sync', 600_000)],
+  ['there is no node for it', () => state.assignAll([])],
+])('a run has failed if its retry is dropped because %s', (_, dropRetry) => {
   const notifier = createNotifier();
   const notify = { on: ['failure', 'recovery'], to: ['mail:a@b.c'] } as const;
   state.setJob('sync', { concurrency: 'replace', retries: 3, notify });
@@ -104,7 +104,7 @@ it.each([
   fail('sync');
   expect(messagesOf(notifier)).toEqual([]);
   dropRetry();
-  expect(messagesOf(notifier)).toEqual(['http://all sync false', ...mails]);
+  expect(messagesOf(notifier)).toEqual(['http://all sync false', 'a@b.c: sync failed on n0: exit status 1']);
 });
 
 it('a run that did not start on all nodes, because its job was disabled, is reported as incomplete', () => {
@@ -321,7 +321,7 @@ describe('the result of a run decides who is notified', () => {
     stop('sync');
     end('sync', 'failed');
     expect(mailsOf(notifier)).toEqual(['sync was stopped on n0']);
-    expect(state.job('sync')).toMatchObject({ status: 'failed', errorCount: 1 });
+    expect(state.job('sync')).toMatchObject({ status: '', errorCount: 1 });
     state.launch('sync', 20);
     end('sync', 'success');
     expect(mailsOf(notifier)).toEqual([]);

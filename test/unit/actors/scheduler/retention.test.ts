@@ -71,7 +71,8 @@ describe('RetentionSchedule', () => {
     const world = new World();
     const count = runLimits.executionsPerJob + limits.executionsPerPrune + 10;
     world.state.setJob('a', { retention: { count, age: null } });
-    world.state.runOnMany('a', count);
+    world.state.runOnMany('a', count - 1);
+    world.state.runOnMany('a', 1);
     world.look();
     world.state.setJob('a');
     expect(world.pass(5).length).toBeGreaterThan(0);
@@ -94,7 +95,7 @@ describe('RetentionSchedule', () => {
     expect(checked.flat()).toEqual(names);
   });
 
-  it('prunes all finished executions above the maximum age or count, after any sequence of events', () => {
+  it('prunes all finished executions above the maximum age or count, except the latest run, after any sequence of events', () => {
     const step = fc.oneof(
       fc.record({ type: fc.constant('pass' as const), seconds: fc.integer({ min: 1, max: 30 }) }),
       fc.record({ type: fc.constantFrom('open' as const, 'end' as const, 'run' as const) }),
@@ -138,8 +139,10 @@ describe('RetentionSchedule', () => {
         const records = state.executions('a');
         const running = records.filter(({ outcome }) => outcome === 'running').length;
         expect(running).toBe(open);
-        expect(records.length).toBeLessThanOrEqual(Math.max(running, retention.count));
-        expect(retention.age === null ? 0 : records.length - running).toBe(0);
+        const { latestRun } = state.job('a');
+        const older = records.filter(({ outcome, runStamp }) => outcome !== 'running' && runStamp !== latestRun);
+        expect(older.length === 0 || records.length <= retention.count).toBe(true);
+        expect(retention.age === null ? [] : older).toEqual([]);
         expect(state.job('a')).toMatchObject({
           executionsKept: records.length,
           executionsRunning: running,

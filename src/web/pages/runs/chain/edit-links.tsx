@@ -23,10 +23,7 @@ async function changeParents(name: string, change: (job: Job) => Job): Promise<v
   const {
     waits_for: _,
     paused_after_failures: _paused,
-    blocked_by: _blocked,
-    not_repeated: _notRepeated,
     skips_next: _skips,
-    first_due: _firstDue,
     ...job
   } = (await request('GET /v1/jobs/{job}', { path: { job: name } })).body;
   const body = change(job);

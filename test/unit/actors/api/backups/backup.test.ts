@@ -95,7 +95,7 @@ describe('a backup', () => {
 
   it('restores the same jobs, counters, history and launches on an empty node', () => {
     const answer = restore(target, backupOf(source));
-    expect([answer.status, restored(answer)]).toEqual([200, { jobs: 6, executions: 10, notes: 4, failed: [] }]);
+    expect([answer.status, restored(answer)]).toEqual([200, { jobs: 6, executions: 10, notes: 7, failed: [] }]);
     expect(shown(target)).toEqual(shown(source));
     for (const state of ['missed', 'skipped', 'lost']) expect(launches(target, state)).toBe(launches(source, state));
     expect(target.state.reader.statusCounts()).toEqual(source.state.reader.statusCounts());

@@ -46,12 +46,9 @@ const cases: Readonly<Record<string, { readonly job: object; readonly steps: rea
     job: { rollout, retention: { count: 1 } },
     steps: [firstRun, firstRerun, { rerunsOn: ['n3', 'n4'] }],
   },
-  'is refused if executions are no longer stored and the job has no rollout': {
+  'is possible if the run had more nodes than the retention of the job allows': {
     job: { retention: { count: 2 } },
-    steps: [
-      { run: { n1: 'failed', n2: 'success', n3: 'success', n4: 'failed' } },
-      { rerunRefused: 'no longer has the results of its latest run on all nodes: increase its retention' },
-    ],
+    steps: [{ run: { n1: 'failed', n2: 'success', n3: 'success', n4: 'failed' } }, { rerunsOn: ['n1', 'n4'] }],
   },
   'is possible if only the execution of a node that succeeded before the first rerun is no longer stored': {
     job: { retention: { count: 5 } },

@@ -101,7 +101,6 @@ describe('a rerun of chosen runs', () => {
     const night = new Night('a');
     const message = (body: object): string => night.ask('POST', '', body).json.message;
     expect(message({ runs: [] })).toBe('runs must contain at least one run');
-    expect(message(chosen(['a', 1], ['a', 2]))).toBe('runs contains the job a more than once');
     expect(message({ ...chosen(['a', 1]), from: '01:00' })).toBe('runs can only be combined with plan and at_once');
     expect(message(chosen(['a', 1]))).toBe(
       "the plan contains no runs: the run of a can't be repeated: it is not stored",
@@ -113,7 +112,7 @@ const reasons = ({ left_out }: { left_out: readonly { job: string; runs: number;
   left_out.map(({ job, runs, reason }) => `${job} ${runs}: ${reason}`);
 
 describe('a plan', () => {
-  it('the plan omits child jobs that start anyway because their parents are repeated', () => {
+  it('repeats the failed children of one cycle, and starts the blocked ones of another through their parents', () => {
     const night = new Night('extract', 'other');
     night.set('load', { schedule: '', parent_job: 'extract' });
     night.set('report', { schedule: '', parent_job: 'load' });
@@ -127,14 +126,22 @@ describe('a plan', () => {
     night.run('other', 2, 'success');
     const plan = night.plan();
     // `both` starts when `extract` succeeds, because the success of `other` at 02:00 still waits for that.
-    expect(plan.steps.map(shown)).toEqual(['extract 02:00 failed', 'alarm 02:00 failed']);
-    expect(plan.steps).toMatchObject([
-      { after: [], triggers: ['load', 'both', 'report'] },
-      { after: [0], triggers: [] },
+    expect(plan.steps.map(shown)).toEqual([
+      'load 01:00 failed',
+      'both 01:00 failed',
+      'extract 02:00 failed',
+      'alarm 02:00 failed',
     ]);
-    expect(reasons(plan)).toEqual([
+    expect(plan.steps.map(({ triggers }: { triggers: string[] }) => triggers)).toEqual([
+      ['report'],
+      [],
+      ['load', 'both', 'report'],
+      [],
+    ]);
+    expect(reasons(plan).sort()).toEqual([
       'both 1: starts when extract has succeeded',
       'load 1: starts when extract has succeeded',
+      'report 2: starts when load has succeeded',
     ]);
   });
 
@@ -152,7 +159,7 @@ describe('a plan', () => {
     expect(night.api.state.reader.waitingWork(jobName('both'))).toHaveLength(1);
   });
 
-  it('omits runs that a user has already repeated successfully', () => {
+  it('omits runs that a user has already repeated successfully, but not those after which the job has only succeeded for another time', () => {
     const night = new Night('backfilled', 'manual', 'recovered');
     for (const name of ['backfilled', 'manual', 'recovered']) night.run(name, 1, 'failed');
     night.api.state.nowMs = at(2);
@@ -162,11 +169,8 @@ describe('a plan', () => {
     night.end('manual', 'success');
     night.run('recovered', 5, 'success');
     const plan = night.plan();
-    expect(plan.steps.map(shown)).toEqual(['recovered 01:00 failed']);
-    expect(reasons(plan)).toEqual([
-      'backfilled 1: has succeeded since',
-      'manual 1: was repeated manually, and succeeded',
-    ]);
+    expect(plan.steps.map(shown)).toEqual(['manual 01:00 failed', 'recovered 01:00 failed']);
+    expect(reasons(plan)).toEqual(['backfilled 1: has succeeded since']);
     expect(night.plan({ skip_recovered: true }).steps).toEqual([]);
   });
 

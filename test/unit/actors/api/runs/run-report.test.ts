@@ -289,7 +289,7 @@ describe('GET /v1/runs', () => {
   });
 
   it('lists the latest runs first, with their error and duration', () => {
-    expect(rows('')).toEqual(['c 04:00 missed', 'b 03:00 succeeded', 'b 02:00 recovered', 'a 01:00 failed']);
+    expect(rows('')).toEqual(['c 04:00 missed', 'b 03:00 succeeded', 'b 02:00 failed', 'a 01:00 failed']);
     expect(get(`?${night}`)[3]).toMatchObject({
       owner: 'Web',
       result: 'failed',
@@ -299,14 +299,14 @@ describe('GET /v1/runs', () => {
   });
 
   it('filters by status and team, sorts, and returns pages', () => {
-    expect(rows('status=failed,missed')).toEqual(['c 04:00 missed', 'a 01:00 failed']);
+    expect(rows('status=failed,missed')).toEqual(['c 04:00 missed', 'b 02:00 failed', 'a 01:00 failed']);
     expect(rows('status=recovered&owner=Web')).toEqual([]);
     expect(rows('_sort=job&status=failed,recovered,missed')).toEqual([
       'a 01:00 failed',
-      'b 02:00 recovered',
+      'b 02:00 failed',
       'c 04:00 missed',
     ]);
-    expect(rows('_order=ASC&_start=1&_end=3')).toEqual(['b 02:00 recovered', 'b 03:00 succeeded']);
+    expect(rows('_order=ASC&_start=1&_end=3')).toEqual(['b 02:00 failed', 'b 03:00 succeeded']);
     // Earlier releases also accepted other values than ASC and DESC, which sort like ASC.
     expect(rows('_order=asc&_start=1&_end=3')).toEqual(rows('_order=ASC&_start=1&_end=3'));
     expect(textOf(api.send('GET', '/v1/runs?status=good'))).toContain('status must be a list of');

@@ -716,14 +716,12 @@ describe('a job that runs after another one', () => {
     world.launch('import', NOON);
   });
 
-  it('did not run if the success of the other one was only reported after it was lost', () => {
+  it('starts if the other one reports its success after it was lost', () => {
     const [record] = world.running('import');
     world.finish('import', { outcome: 'lost' });
     world.finish('import', {}, record);
     world.clock(LATER);
-    expect(world.ask('load').answer).toBe(
-      "Didn't run: import was lost at 11:01, and its success was only reported later",
-    );
+    expect(world.ask('load').answer).toMatch(/^Not started yet/);
   });
 
   it('has not run yet if the other one is retried', () => {

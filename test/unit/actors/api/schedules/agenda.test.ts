@@ -249,7 +249,8 @@ describe('the agenda', () => {
     world.clock('2027-03-26T12:30:00Z');
     const plan = { body: JSON.stringify({ at: '2027-03-26T13:30:00Z' }) };
     expect(world.api.send('POST', '/v1/jobs/hourly/planned-runs', plan).status).toBe(201);
-    const [, next, planned, ...others] = ask('2027-03-26T12:00:00Z', '2027-03-26T14:00:00Z').entries;
+    const [, blocked, next, planned, ...others] = ask('2027-03-26T12:00:00Z', '2027-03-26T14:00:00Z').entries;
+    expect(blocked).toMatchObject({ state: 'missed', jobs: [{ job: 'mail' }] });
     expect(next).toMatchObject({ state: 'upcoming', jobs: [{ job: 'hourly', paused_after_failures: 1 }] });
     // Planned runs start nevertheless. The job `mail` doesn't run, because no regular run of its parent starts.
     expect(planned).toMatchObject({ jobs: [{ job: 'hourly', planned: true }] });

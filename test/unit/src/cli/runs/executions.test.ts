@@ -465,12 +465,12 @@ describe('carillon jobs run --wait', () => {
     [['failed', 'failed', 'success'], 0],
     [['failed', 'failed', 'failed'], 5],
   ] as const)(
-    'jobs run --wait reports the result after all retries, even if only the last attempt is still stored: %j',
+    'jobs run --wait reports the result after all retries, even if they exceed the retention: %j',
     async (outcomes, code) => {
       api.create({ name: 'a', retries: 2, retention: { count: 1 } });
       endWaited(outcomes);
       expect((await api.cli(['jobs', 'run', 'a', '--wait'])).exitCode).toBe(code);
-      expect(await ids()).toHaveLength(1);
+      expect(await ids()).toHaveLength(outcomes.length);
     },
   );
 

@@ -194,7 +194,7 @@ describe('carillon top', () => {
     for (const execution of state.running('again')) state.finish(execution, 'failed');
 
     const { failing, waiting } = JSON.parse((await api.cli(['top', '--json'])).out);
-    expect(state.job('runs').status).toBe('failed');
+    expect(state.job('runs').status).toBe('');
     expect(failing.map(({ job }: { job: string }) => job)).toEqual(['fails']);
     expect(waiting).toEqual([
       {

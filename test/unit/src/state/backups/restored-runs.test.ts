@@ -99,13 +99,15 @@ describe.each([
 
   it('restores the result of a run of which retention has deleted the failed attempt', () => {
     const original = new StateHarness();
-    original.setJob(job, { retention: { count: 1, age: null } });
+    original.setJob(job, { retention: { count: 2, age: null } });
     original.launch(job, 1, ['n0', 'n1']);
     for (const [at, record] of original.running(job).entries())
       original.finish(record, at === 0 ? 'failed' : 'success');
+    original.runOnMany(job, 1);
     original.apply({ type: 'prune', items: [{ job, endedBeforeMs: null }] });
     expect(restored(original, hasPreviousFormat).reader.runs(job)).toMatchObject([
       { result: 'partially_failed', executions: [{ outcome: 'success' }] },
+      { result: 'succeeded' },
     ]);
   });
 });

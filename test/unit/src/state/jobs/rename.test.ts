@@ -27,15 +27,15 @@ describe('a renamed job', () => {
     const id = state.reader.get('jobIds', 'a');
     state.launch('a', 1_000);
     for (const record of state.running('a')) state.finish(record, 'success');
-    state.apply({ type: 'prune', items: [{ job: a, endedBeforeMs: wallMs(T0 + 2_000) }] });
     state.launch('a', 5_000, []);
     state.launch('a', 10_000);
+    state.apply({ type: 'prune', items: [{ job: a, endedBeforeMs: wallMs(T0 + 2_000) }] });
     state.finish(state.running('a')[0] as never, 'failed', 'no space');
     state.nowMs = wallMs(T0 + 60_000);
     const { name: _, ...before } = state.job('a');
     const [run] = state.executions('a');
     const outcomes = readOutcomes(state.reader, a);
-    expect(outcomes.ranges).toMatchObject([{ kind: 'succeeded' }, { kind: 'missed' }, { kind: 'failed' }]);
+    expect(outcomes.ranges.map(({ kind }) => kind).sort()).toEqual(['failed', 'missed', 'succeeded']);
     expect(rename()).toEqual({ type: 'done' });
     expect(state.reader.job(a)).toBeUndefined();
     expect(state.job('b')).toEqual({ ...before, name: 'b' });

@@ -311,6 +311,7 @@ describe('log entries', () => {
       rewindClock: 15,
       setPool: 16,
       setUntagged: 17,
+      setPlannedRun: 93,
       setClockChange: 110,
       changeAccess: 18,
       note: 19,

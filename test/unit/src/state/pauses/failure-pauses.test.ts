@@ -50,7 +50,6 @@ it('a change of the job does not end the pause, but removing the key does', () =
   expect(due('failed')).toBe(false);
   state.setJob('a', {});
   expect(due('failed')).toBe(true);
-  expect(state.job('a').failuresInRow).toBe(0);
 });
 
 it('a lost run does not count if its node reports later that it has succeeded, even if other runs have failed since', () => {

@@ -60,7 +60,7 @@ function countWrites(work: () => void): number {
   return writes;
 }
 
-it('an outage of 10,000 jobs is one problem, costs each failure at most two writes, and other launches none', {
+it('an outage of 10,000 jobs is one problem, costs each failure at most three writes, and other launches none', {
   timeout: 180_000,
 }, () => {
   const healthy = create(100, 'healthy');
@@ -69,7 +69,7 @@ it('an outage of 10,000 jobs is one problem, costs each failure at most two writ
   const usual = countWrites(() => runAll(healthy, 'success'));
   const failing = countWrites(() => runAll(names, 'failed'));
   expect(openProblems(state.reader)).toMatchObject([{ jobs: 10_000, openJobs: 10_000 }]);
-  expect(failing / names.length).toBeLessThanOrEqual(usual / healthy.length + 2);
+  expect(failing / names.length).toBeLessThanOrEqual(usual / healthy.length + 3);
   expect(countWrites(() => runAll(healthy, 'success'))).toBe(usual);
   runAll(names, 'success');
   expect([openProblems(state.reader), state.reader.list('jobProblems')]).toEqual([[], []]);

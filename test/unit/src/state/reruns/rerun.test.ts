@@ -1,18 +1,22 @@
 import { describe, expect, it } from 'vitest';
-import { jobName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { epoch, instantOfMs, jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
 import { orderSteps } from '../../../../../src/state/reruns/order.ts';
 import type { PlannedStep } from '../../../../../src/state/reruns/records.ts';
 import { limits, rerunKey } from '../../../../../src/state/reruns/reruns.ts';
+import { awaitedParents } from '../../../../../src/state/runs/chains/after.ts';
 import { reasonText } from '../../../../../src/state/runs/explanations/reason-texts.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
+
+const DAY_MS = 86_400_000;
 
 const step = (job: string, hour: number, ...after: readonly number[]): PlannedStep => ({
   job: jobName(job),
   scheduledAtMs: wallMs(T0 - (24 - hour) * 3_600_000),
   cause: 'failed',
   after,
+  purpose: { forMs: wallMs(T0 - (24 - hour) * 3_600_000), id: '', gapMs: DAY_MS, isBelated: true },
 });
 
 class Repair extends StateHarness {
@@ -59,8 +63,22 @@ describe('a rerun of several nights', () => {
     /** Runs a job successfully on schedule on day 2. */
     succeed(name: string, hour: number): void {
       this.nowMs = wallMs(T0 + hour * HOUR);
-      this.launch(name, 0);
+      this.launchDaily(name);
       this.end(name);
+    }
+
+    launchDaily(name: string): void {
+      const { nowMs: scheduledAtMs } = this;
+      const next = instantOfMs(wallMs(scheduledAtMs + DAY_MS));
+      const targets = [{ node: nodeName('n0'), epoch: epoch(1) }];
+      const item = {
+        name: jobName(name),
+        scheduleRevision: this.job(name).scheduleRevision,
+        scheduledAtMs,
+        targets,
+        next,
+      };
+      this.apply({ type: 'launch', nowNs: wallNsOf(scheduledAtMs), items: [item] });
     }
 
     repair(...steps: readonly PlannedStep[]): void {
@@ -98,7 +116,7 @@ describe('a rerun of several nights', () => {
     for (const name of ['prices', 'orders']) state.end(name);
     const reports = [first, second].map((at) => `orders ${at - 23}, prices ${at - 22.5}`);
     expect(state.reports).toEqual(reports);
-    expect(state.job('report').parentEnds).toEqual([]);
+    expect(state.job('report').waitsFor).toBeNull();
   });
 
   it('combines the result of a night only with the results that other parents had in the same night', () => {
@@ -109,7 +127,6 @@ describe('a rerun of several nights', () => {
     expect(state.reports).toEqual([]);
     state.end('orders');
     expect(state.reports).toEqual(['orders 1, prices 2']);
-    expect(state.job('report').parentEnds).toEqual([]);
   });
 
   it('keeps the current result of a parent when an earlier run of this parent is repeated', () => {
@@ -127,7 +144,7 @@ describe('a rerun of several nights', () => {
     state.repair(step('orders', day2 + 3), step('prices', day2 + 3));
     state.end('orders');
     state.succeed('orders', 10);
-    state.launch('prices', 0);
+    state.launchDaily('prices');
     const [repeated, regular] = state.running('prices');
     for (const [record, count] of [[regular, 1] as const, [repeated, 2] as const]) {
       if (record === undefined) throw new Error('both runs should be active');
@@ -135,7 +152,7 @@ describe('a rerun of several nights', () => {
       state.assignAll();
       expect(state.reports).toEqual(['orders 10, prices 10', 'orders 3, prices 3'].slice(0, count));
     }
-    expect(state.job('report').parentEnds).toEqual([]);
+    expect(state.job('report').waitsFor).toBeNull();
   });
 
   it('does not combine the result of a run with others after the run was repeated', () => {
@@ -143,14 +160,14 @@ describe('a rerun of several nights', () => {
     const after = { jobs: ['orders', 'prices'], when: 'all', on: 'failure', within: '12h' } as const;
     state.setJob('alarm', { schedule: '', after });
     state.nowMs = wallMs(T0 + HOUR);
-    state.launch('load', 0);
+    state.launchDaily('load');
     state.nowMs = wallMs(T0 + HOUR + 60_000);
     state.end('load');
     state.end('orders', 'failed');
-    expect(state.job('alarm').parentEnds).toMatchObject([{ job: 'orders', status: 'failed' }]);
+    expect(awaitedParents(state.job('alarm'))?.jobs).toEqual(['prices']);
     state.repair(step('load', day2 + 1));
     for (const name of ['load', 'orders']) state.end(name);
-    expect(state.job('alarm').parentEnds).toEqual([]);
+    expect(state.job('alarm').waitsFor).toBeNull();
   });
 
   it('combines the results of jobs that were started by a repeated job', () => {

@@ -86,7 +86,8 @@ describe('execution history', () => {
     const harness = new StateHarness();
     const count = 2 * limits.executionsPerPrune + 100;
     harness.setJob('a', { retention: { count, age: null } });
-    harness.runOnMany('a', count);
+    harness.runOnMany('a', count - 1);
+    harness.runOnMany('a', 1);
     harness.setJob('a', { retention: { count: 1, age: null } });
     expect(kept(harness, 'a')).toBe(count - limits.executionsPerPrune);
     expect(harness.changesOf('jobSet').at(-1)?.schedule.hasSurplus).toBe(true);
@@ -139,10 +140,11 @@ describe('execution history', () => {
     for (const name of ['a', 'b']) {
       harness.setJob(name, { retention: { count: jobLimits.maxRetentionCount, age: '10s' } });
       harness.runOnMany(name, count);
+      harness.runOnMany(name, 1);
     }
     prune(harness, ['gone', 'a', 'b'], harness.nowMs + 1_000_000);
-    expect([kept(harness, 'a'), kept(harness, 'b')]).toEqual([0, count - 100]);
+    expect([kept(harness, 'a'), kept(harness, 'b')]).toEqual([1, count - 99]);
     prune(harness, ['gone', 'a', 'b'], harness.nowMs + 1_000_000);
-    expect(kept(harness, 'b')).toBe(0);
+    expect(kept(harness, 'b')).toBe(1);
   });
 });

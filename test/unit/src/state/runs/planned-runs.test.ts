@@ -150,7 +150,7 @@ describe('a planned run', () => {
     start(run());
     expect(state.reader.waitingWork(a)).toEqual([]);
     expect(failures()).toEqual([typeof reason === 'string' ? reason : expect.stringMatching(reason)]);
-    expect(reasons()).toEqual([expect.stringMatching(/^run by hand for 2024-01-15T11:20:30Z: /)]);
+    expect(reasons()).toEqual([expect.stringMatching(/^run by hand, planned for 2024-01-15T11:20:30Z: /)]);
   });
 
   it('is cancelled with its job, and does not start for a new job with the same name', () => {

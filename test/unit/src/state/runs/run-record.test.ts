@@ -109,7 +109,7 @@ describe('status, result and children agree', () => {
       node: running.node,
     });
     harness.finish(running, 'success');
-    expect(verdictOf(harness)).toEqual({ result: 'stopped', status: 'failed', children: [] });
+    expect(verdictOf(harness)).toEqual({ result: 'stopped', status: '', children: [] });
   });
 
   it('if a rollout is stopped between two nodes', () => {
@@ -119,7 +119,7 @@ describe('status, result and children agree', () => {
     const first = runningOn(harness, 'n1');
     harness.finish(first, 'success');
     harness.apply({ type: 'stopRun', nowNs: wallNsOf(harness.nowMs), job: first.job, runStamp: first.runStamp });
-    expect(verdictOf(harness)).toEqual({ result: 'stopped', status: 'failed', children: [] });
+    expect(verdictOf(harness)).toEqual({ result: 'stopped', status: '', children: [] });
   });
 });
 
@@ -336,9 +336,8 @@ describe('a rerun of requested runs with the same time', () => {
     expect(totals(harness)).toMatchObject({ succeeded: 1, failed: 3 });
   });
 
-  it('does not use other parameters for runs that retention has deleted', () => {
+  it('uses the parameters of runs that retention has deleted', () => {
     const { steps, leftOut } = planOf(failOrders(1));
-    expect(steps).toEqual([]);
-    expect(leftOut).toMatchObject([{ count: 3, reason: expect.stringContaining('parameters are no longer stored') }]);
+    expect([steps.map(({ input }) => input?.params.id), leftOut]).toEqual([['a', 'b', 'c'], []]);
   });
 });

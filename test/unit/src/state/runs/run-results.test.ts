@@ -56,7 +56,7 @@ describe('the result of a run', () => {
     ['lost', ['a1 late-failure']],
     ['stopped', ['a1 stopped']],
     ['stopped', ['a1 success', 'a2 stopped']],
-    ['stopped', ['a1 failed', 'a1 stopped 2']],
+    ['failed', ['a1 failed', 'a1 stopped 2']],
     ['replaced', ['a1 replaced']],
   ])('is %s after %j', (expected, attempts) => {
     expect(result(...attempts)).toBe(expected);

@@ -115,7 +115,7 @@ function applyInBatches(commands: readonly Command[], size: number): MemoryStore
 const worlds = fc.array(step, { maxLength: 50, size: 'max' });
 
 function played(steps: readonly Step[]): World {
-  const world = new World();
+  const world = new World(undefined, oldestLevel);
   for (const each of steps) world.play(each);
   return world;
 }

@@ -99,7 +99,11 @@ describe('after a clock that was ahead is corrected', () => {
     harness.nowMs = later(1_000);
     harness.run('a');
     for (const record of harness.running('a')) harness.finish(record, 'success');
+    harness.nowMs = later(3_000);
+    harness.run('a');
     harness.apply({ type: 'prune', items: [{ job: jobName('a'), endedBeforeMs: later(2_000) }] });
-    expect(harness.executions('a').map(({ startedAtNs }) => startedAtNs)).toEqual([BigInt(later(hourMs)) * 1_000_000n]);
+    expect(harness.executions('a').map(({ startedAtNs }) => startedAtNs)).toEqual(
+      [later(hourMs), later(3_000)].map(wallNsOf),
+    );
   });
 });
