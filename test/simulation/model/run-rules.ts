@@ -279,7 +279,20 @@ function* checkStarts(work: Work, job: Job): Generator<Contradiction> {
     }
 }
 
+/** In the end, one rerun of everything that is listed does all missing work, unless a rule or a user prevents a run. */
+function* checkRepair(work: Work): Generator<Contradiction> {
+  const { views, repairMs, processes } = work.history;
+  const isBusy = processes.some(({ cause, endMs }) => cause === 'manual' && endMs > work.history.endMs - 15_000);
+  for (const [name, { notRepeatedMs }] of isBusy ? [] : (views.at(-1)?.jobs ?? [])) {
+    const line = lineOf(work, work.job(name));
+    const isFree = line.every((job) => !work.maySkip(job, repairMs) && !mayWait(job) && job.after?.within === undefined);
+    const left = notRepeatedMs.filter((ms) => ms < repairMs - 10_000);
+    if (isFree && left.length > 0) yield { rule: 'a rerun of everything leaves work', details: `${name} for ${left}` };
+  }
+}
+
 export function* checkRuns(work: Work): Generator<Contradiction> {
+  yield* checkRepair(work);
   yield* checkStates(work);
   yield* checkNotRepeated(work);
   for (const job of work.history.scenario.jobs) {

@@ -46,7 +46,7 @@ class World {
     for (const action of actions) this.#agenda.push({ atMs: action.atS * 1_000, act: () => this.#act(action) });
     const endsS = [...actions.map((one) => one.atS + ('forS' in one ? one.forS : 0)), ...phases.map(({ toS }) => toS)];
     const repairMs = Math.ceil(Math.max(30, ...endsS)) * 1_000 + SETTLE_MS + 550;
-    this.#agenda.push({ atMs: repairMs, act: () => this.#act({ atS: repairMs / 1_000, type: 'rerun' }) });
+    this.#agenda.push({ atMs: repairMs, act: () => this.#act({ atS: Math.floor(repairMs / 2_000) * 2 + 1, type: 'rerun' }) });
     this.#runUntil(repairMs + REPAIR_MS);
     for (const { node } of this.#fleet.all)
       for (const event of node.events) if (event.type === 'actorFailed') throw new Error(event.error);
@@ -140,7 +140,8 @@ class World {
       case 'backfill':
         return this.#send('POST', `${job}/backfill`, { due_times: [timeText(action.dueS * 1_000)] });
       case 'rerun': {
-        const request = { from: timeText(-3_600_000), ...(name !== '' && { selector: { names: [name] } }) };
+        const which = action.atS % 2 < 1 ? { from: timeText(-3_600_000) } : { not_repeated: true };
+        const request = { ...which, ...(name !== '' && { selector: { names: [name] } }) };
         const plan = this.#send<{ id: string }>('POST', '/v1/reruns/plan', request)?.id;
         return this.#send('POST', '/v1/reruns', { ...request, plan, at_once: 10 });
       }
@@ -210,9 +211,7 @@ class World {
       '/v1/jobs',
     );
     const problems = this.#send<{ problems: readonly Listed[] }>('GET', '/v1/problems')?.problems;
-    const notRepeated = this.#send<{ steps: readonly Listed[] }>('POST', '/v1/reruns/plan', {
-      from: timeText(-3_600_000),
-    })?.steps;
+    const notRepeated = this.#send<{ runs: readonly Listed[] }>('GET', '/v1/not-repeated-runs?limit=10000')?.runs;
     if (shown === undefined || problems === undefined || notRepeated === undefined) return;
     const jobs = new Map<string, JobView>();
     for (const [first, name] of this.#names) {
