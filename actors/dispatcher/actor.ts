@@ -1,5 +1,13 @@
 import { assertNever } from '../../src/common/assert.ts';
-import { type JobName, type LogIndex, logIndex, type NodeName, type Now, type Term } from '../../src/common/units.ts';
+import {
+  executionId,
+  type JobName,
+  type LogIndex,
+  logIndex,
+  type NodeName,
+  type Now,
+  type Term,
+} from '../../src/common/units.ts';
 import { exitCodes } from '../../src/runtime/exit-codes.ts';
 import {
   type Actor,
@@ -356,7 +364,11 @@ class DispatcherActor implements Actor<DispatcherCommand> {
       else {
         const job = this.#reader.job(record.job);
         const pool = job === undefined || job.pool === null ? undefined : this.#reader.get('pools', job.pool);
-        open.push(executionStart(job ?? deletedJob, record, pool ?? null));
+        open.push(
+          executionStart(job ?? deletedJob, record, pool ?? null, {
+            execution: (name, stamp, node) => this.#reader.execution(name, executionId(stamp, node)),
+          }),
+        );
       }
       return damaged === null;
     });

@@ -20,10 +20,10 @@ import type { SubmittedJob } from '../../src/state/jobs/records.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import type { RunSummary } from '../../src/state/notifications/records.ts';
-import { problemOfAlarm, raisedAlarms } from '../../src/state/problems/problem-reads.ts';
-import { StoredOutcomes } from '../../src/state/runs/history/stored-outcomes.ts';
-import { runLimits } from '../../src/state/runs/limits.ts';
-import type { ExecutionRecord, RunNote } from '../../src/state/runs/records.ts';
+import type { JobEvent, RunEvent } from '../../src/state/problems/job-events.ts';
+import { EVENTS_PER_COMMAND } from '../../src/state/problems/job-events.ts';
+import { raisedAlarms } from '../../src/state/problems/problem-reads.ts';
+import type { ExecutionRecord } from '../../src/state/runs/records.ts';
 import { LocalTimes, zoneOfJob } from '../../src/state/schedules/local-time.ts';
 import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
 import type { UntaggedRule } from '../../src/state/settings/records.ts';
@@ -33,7 +33,6 @@ import type { LogCommand } from '../log/protocol.ts';
 import type { MembershipCommand } from '../membership/protocol.ts';
 import type { StateCommand } from '../state/protocol.ts';
 import { Alarms, type RaisedAlarm } from './core/alarms.ts';
-import type { DueMessage } from './core/combined-messages.ts';
 import { type GeneralChannel, generalChannels } from './core/handed-messages.ts';
 import { KnownCluster } from './core/known-cluster.ts';
 import { NotifierCore } from './core/notifier.ts';
@@ -103,11 +102,13 @@ class NotifierActor implements Actor<NotifierCommand> {
   readonly #cluster: KnownCluster;
   readonly #summaries: SummarySchedule;
   /** Missed runs that are only reported if they are still in the past when the clock can be trusted. */
-  readonly #unconfirmed: Extract<Change, { type: 'launchNoted' }>[] = [];
+  readonly #unconfirmed: RunEvent[] = [];
   #settings: NotificationSettings;
   #isLeader = false;
   /** Whether a proposal is on its way that records delivered messages. */
   #isRecording = false;
+  /** Alarms are only raised again when the state shows whether the last ones were stored. */
+  #isRaising = false;
   /** The changes that `state` sends to this actor. */
   #watched: 'runs' | 'troubles' | null = null;
   /** When this node stopped leading. */
@@ -140,13 +141,11 @@ class NotifierActor implements Actor<NotifierCommand> {
       tables: this.#reader,
       job: (name: JobName) => this.#reader.job(name),
       deletedJob: (name: JobName) => this.#deletedJob(name),
-      latestRuns: (name: JobName) => this.#reader.runs(name, runLimits.executionsPerJob),
       executions: (job: JobName, runStamp: Stamp) => this.#reader.executionsOfRun({ job, runStamp }),
       output: (record: ExecutionRecord) => this.#reader.output(record),
       untagged: () => this.#reader.untagged() ?? this.#defaultUntagged,
       webhook: (name: string) => this.#reader.get('webhooks', name),
       hasChannelElsewhere: (channel: GeneralChannel) => this.#others.has(channel),
-      waitOf: (name: JobName, dueMs: WallMs) => new StoredOutcomes(this.#reader, name, rules, dueMs).waitOf(dueMs),
     };
     const post = (delivery: Delivery): void => this.#outbox.post(delivery);
     const webhooks: WebhookSource = {
@@ -163,8 +162,8 @@ class NotifierActor implements Actor<NotifierCommand> {
     this.#others = others;
     const sending = { senders: others.assist(ports.senders), ownSenders: ports.senders, others };
     this.#core = new NotifierCore({ reads, labelOf, compareTitles }, settings);
-    const settled = (message: DueMessage): void => this.#core.problems.settled(message);
-    this.#deliveries = new Deliveries({ nodeName, reads, webhooks, labelOf, ...sending, post, settled }, settings);
+    const shell = { post, nowMs: () => this.#nowMs, enter: (work: () => void) => context.enter(work) };
+    this.#deliveries = new Deliveries({ nodeName, reads, webhooks, labelOf, ...sending, ...shell }, settings);
     this.#alarms = new Alarms({
       rules,
       job: reads.job,
@@ -175,7 +174,7 @@ class NotifierActor implements Actor<NotifierCommand> {
       waitingWork: (name) => this.#reader.waitingWork(name),
       runs: (name) => this.#reader.runs(name),
       openExecutions: (name) => this.#reader.openExecutions(name),
-      latestExecutions: (name) => this.#reader.latestExecutions(name, runLimits.executionsPerJob),
+      hasRules: (level) => (this.#reader.single('ruleLevel') ?? 0) >= level,
     });
     this.#eachSecond();
     context.ready();
@@ -189,9 +188,9 @@ class NotifierActor implements Actor<NotifierCommand> {
     return this.#clock.isSettled(this.#context.wallNow(), this.#context.monoNow());
   }
 
-  #deletedJob(name: JobName): SubmittedJob | undefined {
+  #deletedJob(name: JobName): (SubmittedJob & { readonly id: string }) | undefined {
     const deleted = this.#reader.deletedJob(name);
-    return deleted === undefined ? undefined : readVersion(deleted.former);
+    return deleted && { ...readVersion(deleted.former), id: deleted.id };
   }
 
   #secretOf(name: string, nodeName: NodeName, keys: SecretKeys): string {
@@ -226,7 +225,11 @@ class NotifierActor implements Actor<NotifierCommand> {
         if (message.isLeader && !this.#isLeader) {
           this.#alarms.begin();
           this.#summaries.begin();
-          this.#core.problems.begin(this.#nowMs);
+          this.#core.told.begin({
+            order: (this.#reader.appliedIndex() + 1) * EVENTS_PER_COMMAND - 1,
+            atMs: this.#nowMs,
+          });
+          this.#core.begin(this.#nowMs);
         }
         if (this.#isLeader && !message.isLeader) {
           this.#ledUntilMs = this.#context.monoNow();
@@ -236,12 +239,13 @@ class NotifierActor implements Actor<NotifierCommand> {
         this.#defaultUntagged = message.untagged ?? 'all';
         return;
       case 'following':
-        if (this.#isLeader) this.#core.problems.begin(this.#nowMs);
+        if (this.#isLeader) this.#core.begin(this.#nowMs);
         return;
       case 'changed':
         // The next leader ignores changes that it applied before it was elected. A few changes may be reported by both
         // leaders, which is better than by none.
         if (this.#isLeader || this.#context.monoNow() - this.#ledUntilMs <= LAST_CHANGES_MS) {
+          this.#reader.refresh();
           for (const change of message.changes) this.#changed(change);
         }
         return;
@@ -316,8 +320,8 @@ class NotifierActor implements Actor<NotifierCommand> {
     const isClockSettled = this.#isClockSettled();
     if (isClockSettled) {
       this.#reportMissed();
-      if (this.#isLeader) this.#raise(this.#alarms.check(this.#context.wallNow()));
-    } else this.#core.problems.clockChanged(this.#nowMs);
+      if (this.#isLeader && !this.#isRaising) this.#raise(this.#alarms.check(this.#context.wallNow()));
+    }
     this.#deliveries.perform(this.#core.check(this.#nowMs, { isLeader: this.#isLeader, isClockSettled }));
     if (this.#isLeader && this.#whenStopped === null) this.#sendDueSummaries();
     if (!this.#isRecording) this.#recordTold(() => undefined);
@@ -325,14 +329,13 @@ class NotifierActor implements Actor<NotifierCommand> {
     this.#context.arm(SECOND_TIMER, monoMs(this.#context.monoNow() + 1_000));
   }
 
-  #raise(raised: readonly RaisedAlarm[]): void {
-    if (raised.length === 0) return;
-    this.#proposer.propose({ type: 'raiseAlarms', alarms: raised.map(({ job, alarm }) => ({ job, alarm })) }, () => {
+  /** The alarms are reported when they are stored. If they aren't, the next round raises them again. */
+  #raise(alarms: readonly RaisedAlarm[]): void {
+    if (alarms.length === 0) return;
+    this.#isRaising = true;
+    this.#proposer.propose({ type: 'raiseAlarms', alarms }, () => {
       this.#reader.refresh();
-      for (const one of raised) {
-        const problem = problemOfAlarm(this.#reader, one.job, one.alarm);
-        this.#deliveries.perform(this.#core.alarmRaised(one, this.#nowMs, problem));
-      }
+      this.#isRaising = false;
     });
   }
 
@@ -367,22 +370,24 @@ class NotifierActor implements Actor<NotifierCommand> {
     );
   }
 
-  /** Stores what people have been told about problems, if this has changed. Then calls `done`. */
+  /** Stores what recipients have been told, if this has changed. Then calls `done`. */
   #recordTold(done: () => void): void {
-    const recipients = this.#core.problems.unsaved(TOLD_PER_ENTRY);
-    if (recipients.length === 0) {
+    const [recipients, jobs] = [this.#core.problems.unsaved(TOLD_PER_ENTRY), this.#core.told.unsaved(TOLD_PER_ENTRY)];
+    if (recipients.length + jobs.length === 0) {
       done();
       return;
     }
     this.#isRecording = true;
     // If the command is refused, for example during an upgrade, the records stay in memory and are proposed again.
-    this.#proposer.propose({ type: 'recordTold', recipients }, ({ type }) => {
+    this.#proposer.propose({ type: 'recordTold', recipients, jobs }, ({ type }) => {
       this.#isRecording = false;
       if (type === 'applied') {
         this.#reader.refresh();
         this.#core.problems.saved(recipients);
+        this.#core.told.saved(jobs);
       }
-      done();
+      if (type === 'applied' && Math.max(recipients.length, jobs.length) === TOLD_PER_ENTRY) this.#recordTold(done);
+      else done();
     });
   }
 
@@ -392,8 +397,9 @@ class NotifierActor implements Actor<NotifierCommand> {
    */
   #reportMissed(): void {
     const nowMs = this.#context.wallNow();
-    for (const change of this.#unconfirmed.splice(0)) {
-      if (change.note.toMs <= nowMs) this.#deliveries.perform(this.#core.changed(change, this.#nowMs));
+    for (const event of this.#unconfirmed.splice(0)) {
+      if (event.evidence.run.atMs <= nowMs)
+        this.#deliveries.perform(this.#core.changed({ type: 'jobEvent', event }, this.#nowMs));
     }
   }
 
@@ -424,12 +430,14 @@ class NotifierActor implements Actor<NotifierCommand> {
         this.#failureLog.ended({ ...run, id: change.id, outcome: run.outcome, isRetried: false }, () => run);
     } else if (change.type === 'launchNoted') this.#failureLog.noted(change.note);
     else if (change.type === 'jobSet' && change.schedule.hasAlarm === true) this.#alarms.add(change.schedule.name);
-    if (change.type === 'launchNoted' && this.#isUncertain(change.note)) this.#unconfirmed.push(change);
+    if (change.type === 'jobEvent' && this.#isUncertain(change.event)) this.#unconfirmed.push(change.event);
     else this.#deliveries.perform(this.#core.changed(change, this.#nowMs));
   }
 
-  #isUncertain({ kind }: RunNote): boolean {
-    return kind === 'missed' && !this.#isClockSettled() && this.#unconfirmed.length < MAX_UNCONFIRMED;
+  #isUncertain(event: JobEvent): event is RunEvent {
+    const isUnlaunched =
+      event.type === 'missed' && ['not_in_time', 'rolled_back'].includes(event.evidence.reason?.code ?? '');
+    return isUnlaunched && !this.#isClockSettled() && this.#unconfirmed.length < MAX_UNCONFIRMED;
   }
 }
 

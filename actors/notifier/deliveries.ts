@@ -3,14 +3,13 @@ import { executionId, jobName, stamp, type WallMs, wallNsOf } from '../../src/co
 import { notificationLimits } from '../../src/notifications/limits.ts';
 import type { Notification, NotifiedExecution } from '../../src/notifications/notification.ts';
 import { runNotification } from '../../src/notifications/notifications.ts';
-import { type Delivery, type Message, refuse } from '../../src/notifications/outbox.ts';
+import { type Delivery, type Message, refuse, SendOutdated } from '../../src/notifications/outbox.ts';
 import { createMails, createMessages, type WebhookSource } from '../../src/notifications/outgoing-messages.ts';
 import { type RunSummaryMessage, summaryNotification } from '../../src/notifications/run-summary.ts';
 import { originOf, type Senders } from '../../src/notifications/senders.ts';
 import type { NotificationSettings } from '../../src/notifications/settings.ts';
 import { type Recipient, readRecipient } from '../../src/state/notifications/recipients.ts';
-import type { DueMessage } from './core/combined-messages.ts';
-import type { Effect } from './core/effects.ts';
+import type { AddressedLetter, Effect } from './core/effects.ts';
 import { soleExecution } from './core/executions.ts';
 import { generalChannels, type HandedMessage } from './core/handed-messages.ts';
 import {
@@ -30,8 +29,9 @@ type DeliveriesOptions = DeliveryContext & {
   /** Like `senders`, but without the help of other servers. */
   readonly ownSenders: Senders;
   readonly post: (delivery: Delivery) => void;
-  /** Called when a message to people was delivered or dropped. */
-  readonly settled: (message: DueMessage) => void;
+  readonly nowMs: () => WallMs;
+  /** Runs a callback of the outbox like a message of the actor. */
+  readonly enter: (work: () => void) => void;
 };
 
 /** Turns the decisions of `NotifierCore`, and the requests of users and other servers, into messages for the outbox. */
@@ -54,20 +54,8 @@ export class Deliveries {
 
   #deliveriesOf(effect: Effect): readonly Delivery[] {
     switch (effect.type) {
-      case 'notifyPeople':
-      case 'notifyProgram': {
-        const { recipient, notification } = effect;
-        const settled = (): void => {
-          if (effect.type === 'notifyPeople') this.#options.settled(effect);
-        };
-        const about = { bytes: sizeOf(notification.output), job: notification.job, settled };
-        const messages = createMessages(recipient, notification, this.#settings, this.#options);
-        return messages.map((message) => ({ ...message, ...about }));
-      }
-      case 'rejectAddress': {
-        const send = (): Promise<void> => refuse('not a valid email address');
-        return [{ address: `mail to ${effect.to}`, bytes: 0, job: effect.job, send }];
-      }
+      case 'notify':
+        return [this.#deliveryOf(effect)];
       case 'executionBegan':
         return dkronDeliveries.begun(effect.run, this.#settings, this.#options);
       case 'executionEnded':
@@ -82,6 +70,28 @@ export class Deliveries {
       default:
         return assertNever(effect);
     }
+  }
+
+  #deliveryOf({ recipient, notification, current, settled }: AddressedLetter): Delivery {
+    const { nowMs, enter } = this.#options;
+    const create = (one: Notification): Message =>
+      createMessages(recipient, one, this.#settings, this.#options)[0] ?? {
+        address: recipient.type,
+        send: () => refuse('not a valid email address'),
+      };
+    const message = create(notification);
+    const send = async (): Promise<void> => {
+      const latest = current === undefined ? notification : current(nowMs());
+      if (latest === null) throw new SendOutdated('the message is outdated');
+      return (latest === notification ? message : create(latest)).send();
+    };
+    return {
+      ...message,
+      send,
+      bytes: sizeOf(notification.output),
+      job: notification.job,
+      settled: (_, end) => enter(() => this.perform(settled?.(end, nowMs()) ?? [])),
+    };
   }
 
   /** Sends a test message. Calls `done` once, with null if it was delivered and otherwise with the reason. */

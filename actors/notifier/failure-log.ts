@@ -1,8 +1,9 @@
-import { failureReasonOf } from '../../src/notifications/failure-reason.ts';
+import { endingOf } from '../../src/notifications/failure-reason.ts';
 import type { NotifiedExecution } from '../../src/notifications/notification.ts';
 import { wasStopped } from '../../src/notifications/notifications.ts';
 import type { Context } from '../../src/runtime/types.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
+import { shorten } from '../../src/state/problems/causes.ts';
 import { reasonText } from '../../src/state/runs/explanations/reason-texts.ts';
 import type { RunNote } from '../../src/state/runs/records.ts';
 
@@ -44,14 +45,27 @@ export class FailureLog {
   }
 
   /** `readRun` is only called if a line is logged, because reading the run takes time. */
-  ended(change: EndedAttempt, readRun: () => Pick<NotifiedExecution, 'output' | 'droppedBytes' | 'stop'> | null): void {
+  ended(
+    change: EndedAttempt,
+    readRun: () => Pick<NotifiedExecution, 'output' | 'droppedBytes' | 'stop' | 'ending'> | null,
+  ): void {
     const { job, id, node, attempt, outcome, isRetried } = change;
     if (outcome === 'success') return;
     this.#context.count(`executions_failed_total{outcome="${outcome}"}`);
     if (!this.#mayLog()) return;
     const run = readRun();
-    const { exitCode, error, lastLine } = failureReasonOf(run ?? { output: '' });
-    const fields = { job, attempt, ...(exitCode === null ? {} : { exitCode }), error, lastLine, isRetried, node, id };
+    const ending = endingOf({ output: '', ...run, job, outcome });
+    const [error, lastLine] = [shorten(ending.error), shorten(ending.line)];
+    const fields = {
+      job,
+      attempt,
+      ...(ending.code === 'exit' ? { exitCode: Number(ending.value) } : {}),
+      error,
+      lastLine,
+      isRetried,
+      node,
+      id,
+    };
     if (run !== null && wasStopped(run)) this.#context.log.info('a run was stopped', { ...fields, reason: run.stop });
     else if (outcome === 'lost') this.#context.log.error('a run was lost', fields);
     else this.#context.log.error('a run failed', fields);

@@ -3,6 +3,7 @@ import type { Epoch, NodeName, WallNs } from '../../src/common/units.ts';
 import {
   amount,
   bytes,
+  constant,
   count,
   flag,
   later,
@@ -27,6 +28,7 @@ import {
   schedulers,
 } from '../../src/importers/crontab/reported-lines.ts';
 import type { MailThread, NotifiedExecution } from '../../src/notifications/notification.ts';
+import { ending } from '../../src/state/runs/endings.ts';
 import { measurements } from '../../src/state/runs/execution-result.ts';
 import {
   busyExecution,
@@ -152,7 +154,7 @@ const handedMessage = variants<HandedMessage>({
       to: text(),
       subject: text(),
       text: text(),
-      thread: optional(struct<MailThread>({ id: text(), references: listOf(text()) })),
+      thread: optional(struct<MailThread>({ id: text(), references: listOf(text()), subject: later(text()) })),
     }),
   ],
   http: [
@@ -187,6 +189,8 @@ const handedMessage = variants<HandedMessage>({
         isTrial: later(flag),
         isCorrected: later(flag),
         stoppedBy: later(text()),
+        ending: later(ending),
+        hadNothingToDo: later(constant(true)),
       }),
     }),
   ],

@@ -2,14 +2,14 @@ import type { StringMap } from '../common/string-map.ts';
 import { largestExitCodes, parseSuccessCodes } from '../state/jobs/definition/shell-config.ts';
 import type { ExecutionResult } from '../state/jobs/executors.ts';
 
-/** Applies `nothing_to_do_codes` and `no_retry_codes`, which mean the same for all executors that run programs. */
+/** Applies `nothing_to_do_codes` and `no_retry_codes`. For HTTP jobs, the latter are statuses. */
 export function withMeaningOfExitCode(result: ExecutionResult, config: StringMap): ExecutionResult {
-  const { exitCode } = result;
-  if (exitCode === undefined) return result;
-  const isIn = (text = ''): boolean => {
-    const parsed = text === '' ? null : parseSuccessCodes(text, largestExitCodes.windows);
-    return parsed?.ok === true && parsed.codes.has(exitCode);
+  const { exitCode, shellCode, way } = result;
+  const isIn = (code: number | undefined, text = ''): boolean => {
+    const parsed = code === undefined || text === '' ? null : parseSuccessCodes(text, largestExitCodes.windows);
+    return code !== undefined && parsed?.ok === true && parsed.codes.has(code);
   };
-  if (isIn(config.nothing_to_do_codes)) return { ...result, success: true, error: '', hadNothingToDo: true };
-  return isIn(config.no_retry_codes) ? { ...result, isFinal: true } : result;
+  if (isIn(exitCode, config.nothing_to_do_codes)) return { ...result, success: true, error: '', hadNothingToDo: true };
+  const code = exitCode ?? shellCode ?? (way?.code === 'http_status' ? Number(way.value) : undefined);
+  return isIn(code, config.no_retry_codes) ? { ...result, isFinal: true } : result;
 }

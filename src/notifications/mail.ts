@@ -56,6 +56,8 @@ export async function sendMail(account: MailAccount, mail: Mail): Promise<void> 
       to: mail.to,
       subject: mail.subject,
       text: mail.text,
+      // Without this header, each email could cause an automatic reply (RFC 3834).
+      headers: { 'Auto-Submitted': 'auto-generated' },
       messageId: mail.thread?.id,
       inReplyTo: mail.thread?.references[0],
       references: mail.thread?.references.slice(0, limits.references),

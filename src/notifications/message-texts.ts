@@ -1,5 +1,6 @@
 import { toPlainText } from '../encoding/plain-text.ts';
 import type { JobRecord } from '../state/jobs/records.ts';
+import { shorten } from '../state/problems/causes.ts';
 import { formatDuration, type LocalTimes } from '../state/schedules/local-time.ts';
 import { maskPasswords } from '../state/secrets/masked-command.ts';
 import { ownOutputOf } from './failure-reason.ts';
@@ -76,6 +77,11 @@ const CHATTED_CHARACTERS = 2_000;
 /** Mail programs only show the beginning of a longer subject. */
 const SUBJECT_CHARACTERS = 200;
 
+export function subjectOf(notification: Notification, label: JobLabel): string {
+  const line = headlineOf(notification, { ...label, times: null });
+  return line.length > SUBJECT_CHARACTERS ? `${shorten(line, SUBJECT_CHARACTERS)}…` : line;
+}
+
 /** Returns the subject and the text of an email. `prefix` is the configured prefix for subjects. */
 export function mailTexts(
   notification: Notification,
@@ -84,7 +90,8 @@ export function mailTexts(
 ): { readonly subject: string; readonly text: string } {
   const { event, job, run, hint, list } = notification;
   const ownPrefix = prefix === '' || prefix === dkronSubjectPrefix ? '' : `${prefix.trimEnd()} `;
-  const subject = `${ownPrefix}${headlineOf(notification, { ...label, times: null })}`;
+  const first = notification.thread?.subject;
+  const subject = `${first === undefined ? '' : 'Re: '}${ownPrefix}${first ?? subjectOf(notification, label)}`;
   const linked = list?.pages === undefined ? notification : { ...notification, list: withLinks(list, publicUrl) };
   const output = shownOutput(linked, MAILED_CHARACTERS);
   const whole = event === 'output' ? output.length : MAILED_CHARACTERS;
@@ -105,7 +112,7 @@ export function mailTexts(
     ].join('\n'),
   ];
   return {
-    subject: subject.length > SUBJECT_CHARACTERS ? `${subject.slice(0, SUBJECT_CHARACTERS)}…` : subject,
+    subject,
     text: `${parts.filter((part) => part !== '').join('\n\n')}\n`,
   };
 }

@@ -6,7 +6,12 @@ import type { LocalTimes } from '../state/schedules/local-time.ts';
 /** An execution with its output. */
 export interface NotifiedExecution
   extends Pick<ExecutionRecord, 'job' | 'node' | 'attempt' | 'startedAtNs' | 'finishedAtNs' | 'outcome' | 'measured'>,
-    Partial<Pick<ExecutionRecord, 'stop' | 'stoppedBy' | 'cause' | 'startedBy' | 'scheduledAtMs'>> {
+    Partial<
+      Pick<
+        ExecutionRecord,
+        'stop' | 'stoppedBy' | 'cause' | 'startedBy' | 'scheduledAtMs' | 'ending' | 'hadNothingToDo'
+      >
+    > {
   readonly id: string;
   readonly runStamp: Stamp;
   readonly output: string;
@@ -44,6 +49,8 @@ export interface Notification {
   /** The IDs of the problems that the message is about. */
   readonly problems?: readonly string[];
   readonly thread?: MailThread;
+  /** The name that the job had when it began to fail, if it was renamed since. On-call services find incidents by it. */
+  readonly knownAs?: JobName;
   /** Whether this is a test message, whose job doesn't exist. */
   readonly isTest?: true;
   /** The jobs that a combined message is about. */
@@ -54,6 +61,8 @@ export interface Notification {
 export interface MailThread {
   readonly id: string;
   readonly references: readonly string[];
+  /** The subject of the first email, if this is a reply. */
+  readonly subject?: string;
 }
 
 export interface JobList {

@@ -1,12 +1,13 @@
 import { type JobName, type NodeName, type WallMs, type WallNs, wallMsOf } from '../common/units.ts';
 import type { ReportedEvent } from '../state/notifications/notify-policy.ts';
-import { causeOfFailure } from '../state/problems/causes.ts';
-import type { JobAlarm } from '../state/problems/records.ts';
+import { causeOfFailure, shorten } from '../state/problems/causes.ts';
+import type { JobAlarm, RunEvidence } from '../state/problems/records.ts';
+import { describeFailure } from '../state/runs/explanations/ending-texts.ts';
 import { explainSkip, reasonText } from '../state/runs/explanations/reason-texts.ts';
 import type { RunNote } from '../state/runs/records.ts';
 import { describeTrigger } from '../state/runs/runs.ts';
 import { formatDuration, type LocalTimes } from '../state/schedules/local-time.ts';
-import { failureReasonOf } from './failure-reason.ts';
+import { endingOf } from './failure-reason.ts';
 import { GoTime } from './go-time.ts';
 import type { Notification, NotifiedExecution } from './notification.ts';
 import { pageOfProblem, titleOfCause } from './problem-titles.ts';
@@ -59,42 +60,61 @@ const atTimeOf =
     return `${triggerOf(run, times)}at ${times.at(atMs)}`;
   };
 
-/** `isAgain`: whether the recipient was last told that the job works. */
-export function failureNotification(run: NotifiedExecution, isAgain = false): Notification {
+interface FailureDetails {
+  /** Whether the recipient was last told that the job works. */
+  readonly isAgain?: boolean;
+  readonly others?: RunEvidence['others'];
+}
+
+/** Maximum number of characters of the reason for a failure. */
+const REASON_CHARACTERS = 600;
+
+export function failureNotification(
+  run: NotifiedExecution,
+  { isAgain = false, others }: FailureDetails = {},
+): Notification {
+  const { job, node, output, outcome } = run;
   // If the run has only failed because it didn't start on all nodes, it has no failed execution.
-  const isIncomplete = run.outcome === 'success';
-  const { error, lastLine } = isIncomplete ? { error: '', lastLine: '' } : failureReasonOf(run);
-  const isLost = run.outcome === 'lost';
-  const reason = isLost
-    ? error.replace(/^execution lost: /, '')
-    : error === '' || lastLine === ''
-      ? error + lastLine
-      : `${error} (${lastLine})`;
-  const what = isIncomplete
-    ? 'did not succeed on all nodes'
-    : `${isLost ? 'was lost' : 'failed'}${isAgain ? ' again' : ''} on ${run.node}`;
-  const { job, node } = run;
-  const cause = causeOfFailure({ job, isLost, node, error, lastLine, values: undefined });
+  const ending = outcome === 'success' ? undefined : endingOf(run);
+  const cause = ending && causeOfFailure(job, node, ending);
+  const whole = ending === undefined ? '' : describeFailure(ending);
+  const { count = 0, named = [] } = others ?? {};
+  const isSame = (other: (typeof named)[number]): boolean =>
+    titleOfCause(other.cause) === (cause && titleOfCause(cause));
+  const nodes = [node, ...named.filter(isSame).map((other) => other.node)].sort().join(', ');
+  const reason = [
+    whole.length > REASON_CHARACTERS ? `${shorten(whole, REASON_CHARACTERS)}…` : whole,
+    ...named.flatMap((other) => (isSame(other) ? [] : `on ${other.node}: ${titleOfCause(other.cause)}`)),
+    ...(count > named.length ? [`and on ${count - named.length} more nodes`] : []),
+  ].join('; ');
+  const what =
+    ending === undefined
+      ? 'did not succeed on all nodes'
+      : `${outcome === 'lost' ? 'was lost' : 'failed'}${isAgain ? ' again' : ''} on ${nodes}`;
   return {
     event: 'failure',
     job,
-    ...(reason === '' ? {} : { cause: { key: cause.key, title: titleOfCause(cause) } }),
+    ...(cause === undefined || whole === '' ? {} : { cause: { key: cause.key, title: titleOfCause(cause) } }),
     summary: withReason(what, reason),
     headline: (tell) => withReason(`${what}${tell(atTimeOf(run))}`, reason),
-    output: run.output,
+    output,
     run,
   };
 }
 
+/** Adds to the summary and the headline. */
+export const withRemark = (notification: Notification, remark: string): Notification => ({
+  ...notification,
+  summary: `${notification.summary}; ${remark}`,
+  headline: (tell) => `${notification.headline(tell)}; ${remark}`,
+});
+
 /** Adds to the notification of a failed run that it has paused the schedule of the job, and how to resume it. */
-export function withPause(notification: Notification, failures: number): Notification {
-  const text = `; its schedule is paused after ${failures} failures in a row, to resume it: carillon resume ${notification.job}`;
-  return {
-    ...notification,
-    summary: notification.summary + text,
-    headline: (tell) => notification.headline(tell) + text,
-  };
-}
+export const withPause = (notification: Notification, failures: number): Notification =>
+  withRemark(
+    notification,
+    `its schedule is paused after ${failures} failures in a row, to resume it: carillon resume ${notification.job}`,
+  );
 
 /** Reports a run that a user has stopped, or that a newer run has replaced. */
 export function stoppedNotification(run: NotifiedExecution): Notification {
@@ -227,7 +247,7 @@ export const lateNotification = (
 
 /** Returns the request body for webhooks without a template. `publicUrl` is empty if it isn't configured. */
 export function notificationJson(
-  notification: Pick<Notification, 'job' | 'summary' | 'run' | 'problems'> & { readonly event: string },
+  notification: Pick<Notification, 'job' | 'summary' | 'run' | 'problems' | 'knownAs'> & { readonly event: string },
   reportingNode: NodeName,
   publicUrl = '',
 ): string {
@@ -255,6 +275,7 @@ export function notificationJson(
     ...about,
     problem,
     link,
+    known_as: notification.knownAs,
   });
 }
 

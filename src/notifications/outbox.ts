@@ -29,6 +29,12 @@ export class SendRefused extends Error {
   }
 }
 
+/** Thrown instead of an attempt if the message has become untrue while it was waiting. */
+export class SendOutdated extends SendRefused {}
+
+/** `refused`: another attempt is useless at the moment. */
+export type DeliveryEnd = 'delivered' | 'outdated' | 'refused' | 'failed';
+
 /** Thrown if the receiver did not respond in time. It may nevertheless have accepted the message. */
 export class SendTimeout extends Error {
   override readonly name = 'SendTimeout';
@@ -87,7 +93,7 @@ export interface Delivery extends Message {
   readonly bytes: number;
   readonly job: string;
   /** Called once, with null when the message was delivered, or with the reason when it was dropped. */
-  readonly settled?: (failure: string | null) => void;
+  readonly settled?: (failure: string | null, end: DeliveryEnd) => void;
   /** Number of attempts. Defaults to `notificationLimits.sendTries`. */
   readonly tries?: number;
   /**
@@ -237,8 +243,9 @@ export class Outbox {
     const { delivery } = entry;
     const ended = (failure: Error | null): void => {
       queue.active -= 1;
-      if (failure === null || failure instanceof SendRefused) {
-        this.#end(queue, entry, failure?.message ?? null);
+      if (failure === null) this.#end(queue, entry, null, 'delivered');
+      else if (failure instanceof SendRefused) {
+        this.#end(queue, entry, failure.message, failure instanceof SendOutdated ? 'outdated' : 'refused');
       } else if (failure instanceof SendLater) this.#close(queue, failure);
       else if (failure instanceof SendLimited && delivery.postponedMs === undefined) {
         this.#limited(queue, entry, failure);
@@ -344,18 +351,18 @@ export class Outbox {
   }
 
   /** Removes a message that was delivered, or that is dropped because of `failure`. */
-  #end(queue: Queue, entry: Entry, failure: string | null): void {
+  #end(queue: Queue, entry: Entry, failure: string | null, end: DeliveryEnd = 'failed'): void {
     const { delivery } = entry;
     queue.entries.splice(queue.entries.indexOf(entry), 1);
     queue.bytes -= delivery.bytes;
     this.#held -= 1;
     this.#bytes -= delivery.bytes;
     const { log, count } = this.#options;
-    count(`notifications_total{result="${failure === null ? 'sent' : 'failed'}"}`);
-    if (failure !== null) {
+    if (end !== 'outdated') count(`notifications_total{result="${failure === null ? 'sent' : 'failed'}"}`);
+    if (end === 'refused' || end === 'failed') {
       log.error('a message could not be delivered', { to: delivery.address, job: delivery.job, reason: failure });
     }
-    delivery.settled?.(failure);
+    delivery.settled?.(failure, end);
     this.#checkIdle();
   }
 

@@ -1,9 +1,11 @@
+import type { Stamp } from '../common/units.ts';
 import { type JobName, jobName, type NodeName, stamp, wallNs } from '../common/units.ts';
 import { toPlainText } from '../encoding/plain-text.ts';
 import { isLoopback } from '../platform/loopback.ts';
 import type { ReportedEvent } from '../state/notifications/notify-policy.ts';
 import { isMailbox, type Recipient, readAddresses } from '../state/notifications/recipients.ts';
 import type { NamedWebhook } from '../state/notifications/records.ts';
+import { runId } from '../state/runs/runs.ts';
 import type { HttpMessage } from './http.ts';
 import { notificationLimits } from './limits.ts';
 import type { Mail } from './mail.ts';
@@ -88,7 +90,7 @@ function alertData(
   const hasLinks = publicUrl !== '' && !areLinksRejected;
   return {
     ...ofRun,
-    JobName: job,
+    JobName: notification.knownAs ?? job,
     ReportingNode: nodeName,
     Event: event,
     IsProblem: isProblem,
@@ -161,14 +163,23 @@ const inOrder: readonly ReportedEvent[] = ['start', 'success', 'failure', 'recov
  * on-call service would get the failure last, and show a problem that no longer exists. The order of other events
  * doesn't matter.
  */
-const orderOf = ({ event, job }: Notification, address: string): Pick<Message, 'sequence'> =>
-  inOrder.includes(event) ? { sequence: JSON.stringify([address, job]) } : {};
+const orderOf = ({ event, job, knownAs = job }: Notification, address: string): Pick<Message, 'sequence'> =>
+  inOrder.includes(event) ? { sequence: JSON.stringify([address, knownAs]) } : {};
 
 /**
  * Returns the name of the queue for a webhook. Each URL has its own, because one server often handles the webhooks of
  * many systems, and only some of them may work.
  */
 export const queueOfWebhook = (url: string): string => JSON.stringify(['webhook', url]);
+
+/** Replaces `${run.id}`. Healthchecks only accepts a UUID as the value of `rid`. */
+function withRunId(url: string, runStamp: Stamp): string {
+  const hex = runStamp.toString(16).padStart(16, '0');
+  const uuid = `00000000-0000-4000-8${hex.slice(1, 4)}-${hex.slice(4)}`.replace('0', hex.slice(0, 1));
+  return url.replace(/([?&]rid=)?\$\{run\.id\}/g, (_, rid?: string) =>
+    rid === undefined ? runId(runStamp) : rid + uuid,
+  );
+}
 
 /** Creates the messages for one recipient in a job's `notify.to`. */
 export function createMessages(
@@ -211,7 +222,7 @@ export function createMessages(
       return [{ address, queue: queueOfWebhook(url), ...orderOf(notification, address), send }];
     }
     case 'ping': {
-      const { url } = recipient;
+      const url = withRunId(recipient.url, notification.run?.runStamp ?? stamp(0n));
       // Monitoring services have a different URL for each event, so pings to the same server share a queue.
       const address = `ping ${originOf(url)}`;
       const send = (): Promise<void> => senders.http({ method: 'GET', url, headers: new Map(), body: '' });

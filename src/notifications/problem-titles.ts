@@ -1,6 +1,7 @@
 import { STATUS_CODES } from 'node:http';
 import { assertNever } from '../common/assert.ts';
 import type { Problem, ProblemCause } from '../state/problems/records.ts';
+import { describeEnding } from '../state/runs/explanations/ending-texts.ts';
 import { explainSkip } from '../state/runs/explanations/reason-texts.ts';
 import { reasonCodes } from '../state/runs/reasons.ts';
 import type { LateStartCause } from '../state/runs/records.ts';
@@ -19,11 +20,11 @@ export function titleOfCause({ code, values }: ProblemCause): string {
     case 'http_status':
       return `HTTP ${first} ${STATUS_CODES[first] ?? ''}`.trim();
     case 'exit':
-      return capital(first.replace(/^exit status /, 'exit code '));
+      return second === undefined ? capital(first) : `Exit code ${second}`;
     case 'signal':
       return `Ended by a signal (${first})`;
     case 'time_limit':
-      return 'Timed out';
+      return capital(describeEnding({ code: third === 'no_response' ? third : code, value: second ?? '' }));
     case 'memory_limit':
       return 'Memory limit exceeded';
     case 'unknown_error':

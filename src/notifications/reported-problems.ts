@@ -2,9 +2,10 @@ import type { TimeSliced } from '../common/time-slices.ts';
 import { type ExecutionId, executionId, type JobName, type WallMs, wallMs, wallMsOf } from '../common/units.ts';
 import type { StateReads } from '../state/machine/state-reader.ts';
 import { causeOfFailure, groupOf } from '../state/problems/causes.ts';
-import { jobSlices, openProblems, resolvedProblems } from '../state/problems/problem-reads.ts';
+import { jobSlices, openProblems, resolvedProblems, seenWith } from '../state/problems/problem-reads.ts';
 import type { AffectedJob, Problem } from '../state/problems/records.ts';
 import { readFailure } from '../state/problems/stored-failure.ts';
+import { plainEnding } from '../state/runs/endings.ts';
 import { explainSkip } from '../state/runs/explanations/reason-texts.ts';
 import { findExecution } from '../state/runs/history/stored-outcomes.ts';
 import type { ExecutionRecord } from '../state/runs/records.ts';
@@ -75,7 +76,8 @@ function* findProblemsOf(state: Sources, jobs: readonly TroubledJob[]): TimeSlic
   for (const problem of [...resolvedProblems(state, sinceMs), ...openProblems(state)]) {
     for (const slice of jobSlices(state, problem.id)) {
       for (const affected of slice)
-        for (const job of byName.get(affected.job) ?? []) if (hasRun(problem, affected, job)) found.set(job, problem);
+        for (const job of byName.get(affected.job) ?? [])
+          if (hasRun(problem, affected, job)) found.set(job, seenWith(problem, [affected]));
       yield;
     }
   }
@@ -94,7 +96,7 @@ function hasRun({ openedMs }: Problem, { runs, totals }: AffectedJob, { status, 
 /** Names a run that belongs to no stored problem. Runs with the same key are listed together. */
 function describeRun(
   state: Sources,
-  { job, status, result, reason }: TroubledJob,
+  { job, status, reason }: TroubledJob,
   record: ExecutionRecord | undefined,
 ): { readonly key: string; readonly title: string | null } {
   if (status === 'missed' && reason !== undefined && reason.code !== 'not_in_time') {
@@ -102,9 +104,8 @@ function describeRun(
     return { key: title, title };
   }
   if (record === undefined) return { key: '', title: null };
-  const { error = '', lastLine = '' } = readFailure(state, record) ?? {};
-  const { node, values } = record;
-  const cause = causeOfFailure({ job, isLost: result === 'lost', node, error, lastLine, values });
+  const ending = readFailure(state, record) ?? plainEnding({ code: 'error', value: '' });
+  const cause = causeOfFailure(job, record.node, ending);
   return cause.key === '' ? { key: job, title: 'Failed' } : { key: groupOf(cause), title: titleOfCause(cause) };
 }
 

@@ -1,10 +1,11 @@
-import { assertNever } from '../common/assert.ts';
-import { compareInstants, type Instant, instantOfMs, type WallMs, wallMs, wallMsOfInstant } from '../common/units.ts';
+import { compareInstants, type Instant, instantOfMs, type WallMs, wallMs } from '../common/units.ts';
 import { SECONDS_PER_DAY } from '../encoding/calendar.ts';
 import { trimBlanks } from '../encoding/go-text.ts';
-import { afterEndWords, openAnchorMs } from './after-end.ts';
+import { afterEndWords } from './after-end.ts';
 import { type CalendarRule, type CalendarSource, findClosingCalendar, noCalendars } from './calendars.ts';
-import { type CronTable, countBitsBelow, cronTable, nextCronSecond } from './next-due.ts';
+import type { ScheduleKind } from './kinds.ts';
+import { scheduleKinds } from './kinds.ts';
+import { type CronTable, countBitsBelow, cronTable } from './next-due.ts';
 import { type CronFields, type DayExtensions, type ParsedSpec, parseSpec, replaceTildes } from './parse.ts';
 import { explainScheduleError } from './schedule-errors.ts';
 import { nextDayInWeeks, splitWeeks } from './weeks.ts';
@@ -58,31 +59,6 @@ export function nextInstant(schedule: Schedule, afterMs: WallMs, anchorMs: WallM
 /** Like `nextInstant`, but in milliseconds. An `@at` time with a fraction of a millisecond is rounded up. */
 export function nextDueMs(schedule: Schedule, afterMs: WallMs, anchorMs: WallMs): WallMs | null {
   switch (schedule.type) {
-    case 'manually':
-      return null;
-    case 'at': {
-      const plannedMs = wallMsOfInstant(schedule.at);
-      // If `@after` was set within its grace period, the job is due right after that.
-      const isInGrace =
-        schedule.graceMs !== undefined && plannedMs <= anchorMs && anchorMs <= plannedMs + schedule.graceMs;
-      const atMs = isInGrace ? wallMs(anchorMs + 1) : plannedMs;
-      return atMs > afterMs ? atMs : null;
-    }
-    case 'every': {
-      const anchorSecondMs = Math.floor(anchorMs / 1000) * 1000;
-      const periodMs = schedule.periodSeconds * 1000;
-      const passed = Math.floor((afterMs - anchorSecondMs) / periodMs);
-      return wallMs(anchorSecondMs + (passed + 1) * periodMs);
-    }
-    // Normally only the first of these times is reached, because its run moves the anchor. The others follow if it is skipped.
-    case 'afterEnd': {
-      const every = { type: 'every', periodSeconds: schedule.periodSeconds } as const;
-      return anchorMs >= openAnchorMs ? null : nextDueMs(every, wallMs(Math.max(afterMs, anchorMs)), anchorMs);
-    }
-    case 'cron': {
-      const second = nextCronSecond(schedule.table, schedule.zone, Math.floor(afterMs / 1000));
-      return second === -1 ? null : wallMs(second * 1000);
-    }
     case 'union': {
       let firstMs: WallMs | null = null;
       for (const each of schedule.schedules) {
@@ -94,7 +70,7 @@ export function nextDueMs(schedule: Schedule, afterMs: WallMs, anchorMs: WallMs)
     case 'onDays':
       return nextOpenMs(schedule, afterMs, anchorMs);
     default:
-      return assertNever(schedule);
+      return (scheduleKinds[schedule.type] as ScheduleKind<typeof schedule>).next(schedule, afterMs, anchorMs);
   }
 }
 

@@ -9,7 +9,7 @@ vi.setConfig({ testTimeout: 3_600_000 });
 const first = Number(process.env.SIM_SEED ?? 1);
 const count = Number(process.env.SIM_SEEDS ?? 10);
 
-it('each run that went wrong has one problem, and the last messages are true, although leaders are killed', () => {
+it('each run that went wrong has one problem, and no problem is open without a cause', () => {
   const seen = new Set<string>();
   for (let seed = first; seed < first + count; seed += 1) {
     try {

@@ -2,6 +2,7 @@ import { runInSlices } from '../../../src/common/time-slices.ts';
 import { executionId, wallMs } from '../../../src/common/units.ts';
 import { count, flag, integer, type Schema, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { toPlainText } from '../../../src/encoding/plain-text.ts';
+import { isFailureLine } from '../../../src/state/outputs/failure-line.ts';
 import {
   failurePattern,
   findMatches,
@@ -11,7 +12,6 @@ import {
   textPattern,
 } from '../../../src/state/outputs/output-lines.ts';
 import { describeLongerOutput } from '../../../src/state/outputs/outputs.ts';
-import { isFailureLine } from '../../../src/state/problems/failure-line.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { findExecution } from '../runs/executions.ts';
 import { timeOf } from '../server/answers.ts';

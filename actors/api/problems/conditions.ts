@@ -98,13 +98,18 @@ class ConditionSearch {
   /** Adds jobs that are due but haven't started. */
   *addUnstarted(launches: readonly HeldRun[]): TimeSliced<void> {
     const { state, nowMs } = this.#services;
-    for (const [index, { job: name, dueAtMs, reason }] of launches.entries()) {
+    for (const [index, { job: name, dueAtMs, reason, awaitsNode }] of launches.entries()) {
       if (index % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
       const job = state.job(name);
       if (job === undefined || nowMs() - dueAtMs <= changeLimits.lateNotificationThresholdMs) continue;
       const noNode = noNodeReason(job, this.#live);
       const cause = noNode === null ? causeOf('not_started', [reason], '') : causeOfMissingNode(job, noNode);
-      this.#add(job, cause, { state: 'late', sinceMs: dueAtMs, explanation: reason });
+      this.#add(job, cause, {
+        state: 'late',
+        sinceMs: dueAtMs,
+        explanation: reason,
+        ...(awaitsNode && { awaitsNode }),
+      });
     }
   }
 

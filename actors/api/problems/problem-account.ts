@@ -8,6 +8,7 @@ import {
   lastFailureOf,
   openDurationMs,
   resolvedProblems,
+  seenWith,
   validAcknowledgement,
 } from '../../../src/state/problems/problem-reads.ts';
 import type { Problem, ProblemEvent } from '../../../src/state/problems/records.ts';
@@ -100,7 +101,7 @@ const isOfNode = ({ cause }: Problem): boolean => nodeOfCause(cause) !== undefin
 const headJson = ({ problem, jobs }: ProblemWithJobs, times: LocalTimes): ValueOf<typeof problemHeadSchema> => ({
   id: problem.id,
   kind: kindOf(problem.cause),
-  title: titleOfProblem(problem, times),
+  title: titleOfProblem(jobs.length === 0 ? problem : seenWith(problem, jobs), times),
   opened_at: timeOf(problem.openedMs),
   reopened_at: problem.relapse && timeOf(problem.relapse.atMs),
   duration_ms: problem.resolvedMs === null ? undefined : Math.round(openDurationMs(problem, problem.resolvedMs)),

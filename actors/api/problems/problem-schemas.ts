@@ -16,6 +16,7 @@ import { problemKinds } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import { causeCodes, runTroubles } from '../../../src/state/problems/records.ts';
 import { unrepeatedSchema } from '../reruns/not-repeated.ts';
+import { endingSchema } from '../runs/execution-texts.ts';
 import { problemListLimits } from './limits.ts';
 
 /** The possible problems of a job. The worst one comes first. */
@@ -61,6 +62,7 @@ const problem = objectOf({
   error: optional({ ...text, description: 'Why the job has this problem.' }),
   alarm: optional({ ...text, description: 'Set if the job is past its `overdue_after` or `done_by`.' }),
   last_line: optional({ ...text, description: 'The line of the output that best explains the failure.' }),
+  ending: optional(endingSchema),
   scheduled_at: optional({ ...time, description: 'Scheduled time of the latest failed, lost or missed run.' }),
   changed_at: optional({ ...time, description: 'When the job was changed, if that was after its last success.' }),
   running: optional({ ...flag, description: 'True if the job is running now, or will be started by a rerun.' }),

@@ -5,12 +5,12 @@ import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { findBlockedJobs } from '../../../src/state/problems/blocked-jobs.ts';
 import { kindOf } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
-import { openSince } from '../../../src/state/problems/problem-reads.ts';
+import { openSince, seenWith } from '../../../src/state/problems/problem-reads.ts';
 import type { Acknowledgement, AffectedJob, JobAlarm, RunEvidence } from '../../../src/state/problems/records.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import type { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import type { Activity } from '../runs/activity.ts';
-import { usualDurations } from '../runs/execution-texts.ts';
+import { endingJson, usualDurations } from '../runs/execution-texts.ts';
 import { timeOf, timeOfNs, timeOrNull } from '../server/answers.ts';
 import type { OwnedJob, ProblemWithJobs } from './open-problems.ts';
 import type { causeSchema, ProblemState, ShownProblem } from './problem-schemas.ts';
@@ -123,6 +123,7 @@ function runDetails(
     changed_at: change ? timeOf(change.by.atMs) : undefined,
     error: error || undefined,
     last_line: line || undefined,
+    ending: evidence.way && endingJson(evidence.way),
   };
 }
 
@@ -174,7 +175,7 @@ export function causeJson(
     code: problem.cause.code,
     is_node_down: problem.downTags !== null || undefined,
     state: stateOf(lead),
-    title: titleOfProblem(problem, times),
+    title: titleOfProblem(seenWith(problem, jobs), times),
     since: timeOf(problem.cause.code === 'no_leader' ? firstMs : openSince(problem)),
     until: isOutage ? timeOf(problem.lastMs) : untilMs === 0 ? null : timeOf(wallMs(untilMs)),
     jobs: listed.map(({ job }) => job),

@@ -2,8 +2,11 @@ import { type JobName, type NodeName, wallMs } from '../../../src/common/units.t
 import { tagsWithName, uploadErrorTag } from '../../../src/state/nodes/targets.ts';
 import { hasExpired, waitsForNode } from '../../../src/state/problems/apply-findings.ts';
 import { causeOf, groupOf, kindOf } from '../../../src/state/problems/causes.ts';
+import { raisedAlarms } from '../../../src/state/problems/problem-reads.ts';
 import type { JobFinding, NodeFinding, Problem, ReportFinding } from '../../../src/state/problems/records.ts';
+import { formatDuration } from '../../../src/state/schedules/local-time.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
+import { usualDurations } from '../runs/execution-texts.ts';
 import type { Writes } from '../server/writes.ts';
 import { type ConditionSources, type Conditions, findConditions } from './conditions.ts';
 import { type ProblemSources, type ProblemWithJobs, readOpenProblems } from './open-problems.ts';
@@ -13,6 +16,9 @@ export const limits = {
   problemSearchMs: 2_000,
   /** Maximum number of jobs in one log entry with findings. */
   findingsPerEntry: 500,
+  /** A run counts as hanging when it has taken this many times as long as usual, and at least this long. */
+  hangFactor: 10,
+  hangMs: 3_600_000,
   /** Maximum number of jobs whose expired runs one log entry deletes. Each can have more than a thousand. */
   expiringJobsPerEntry: 50,
 } as const;
@@ -72,6 +78,7 @@ export class ProblemWatch {
             jobs.some(({ awaits, failures }) => awaits !== null && failures === 0),
         );
         const ids = expired.slice(0, limits.findingsPerEntry).map(({ problem }) => problem.id);
+        this.#raiseHangs(conditions);
         sources.jobIndex((index) =>
           this.#propose({
             nodes: changedNodes(stored, members),
@@ -83,6 +90,21 @@ export class ProblemWatch {
         );
       }),
     );
+  }
+
+  /** A run that hangs never fails, so people who only want to hear of failures would never hear of it. */
+  #raiseHangs(conditions: Conditions): void {
+    const { state, writes, nowMs } = this.#sources;
+    const usualMs = usualDurations(state);
+    const alarms = [...conditions].flatMap(([job, { condition }]) => {
+      const { state: kind, sinceMs, execution } = condition;
+      if (kind !== 'slow' || state.job(job)?.notify?.slowAfter != null) return [];
+      const limitMs = Math.max(limits.hangMs, limits.hangFactor * (usualMs(job) ?? 0));
+      if (nowMs() - sinceMs < limitMs || raisedAlarms(state, job).some(({ isUnasked }) => isUnasked)) return [];
+      const raised = { sinceMs, raisedMs: wallMs(Math.trunc(nowMs())), limit: formatDuration(limitMs), execution };
+      return [{ job, alarm: { event: 'slow', explanation: '', isUnasked: true, ...raised } as const }];
+    });
+    if (alarms.length > 0) writes.propose({ type: 'raiseAlarms', alarms }, () => undefined);
   }
 
   #propose({ nodes, reports, jobs, expired, expiredRuns }: Findings): void {

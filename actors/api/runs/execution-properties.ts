@@ -11,6 +11,7 @@ import {
 import type { ResultDetails } from '../../../src/state/runs/execution-result.ts';
 import { droppedBytes } from '../outputs/output-schemas.ts';
 import { repeatedBy } from '../reruns/repetitions.ts';
+import { endingSchema } from './execution-texts.ts';
 import { nextAttempt } from './next-attempts.ts';
 
 /** Properties that contain details of an execution's result. */
@@ -52,6 +53,7 @@ export const recentProperties = {
   owner: { ...text, description: 'Owner of the job. Only for running executions of jobs that have an owner.' },
   error: { ...text, description: 'Why the execution did not succeed. Shown before its output.' },
   last_line: { ...text, description: 'Line of the output that explains why the execution did not succeed.' },
+  ending: endingSchema,
   next_attempt: nextAttempt,
   repeated_by: { ...repeatedBy, description: `${repeatedBy.description} Only if the request contains \`job\`.` },
 };

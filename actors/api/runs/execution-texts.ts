@@ -1,11 +1,13 @@
 import { oncePerKey } from '../../../src/common/caches.ts';
 import { executionId, type JobName, type WallMs, wallMsOf } from '../../../src/common/units.ts';
-import { decodeUtf8 } from '../../../src/encoding/json-reader.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
+import { objectOf, oneOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { latenessNs } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import { encodeText } from '../../../src/state/outputs/outputs.ts';
-import { LINE_BYTES, readFailure } from '../../../src/state/problems/stored-failure.ts';
+import { readFailure } from '../../../src/state/problems/stored-failure.ts';
+import type { WayOfEnding } from '../../../src/state/runs/endings.ts';
+import { endingCodes } from '../../../src/state/runs/endings.ts';
+import { describeEnding } from '../../../src/state/runs/explanations/ending-texts.ts';
 import { isNextAttempt } from '../../../src/state/runs/explanations/next-attempt.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
@@ -16,10 +18,21 @@ import { timeOfNs } from '../server/answers.ts';
 export function failureJson(state: Pick<StateReads, 'outputPart'>, execution: ExecutionRecord) {
   const failure = readFailure(state, execution);
   if (failure === null) return {};
-  return { error: textIn(failure.errorBytes), last_line: textIn(encodeText(failure.lastLine).subarray(0, LINE_BYTES)) };
+  const { error, line } = failure;
+  return { error: error || undefined, last_line: line || undefined, ending: endingJson(failure) };
 }
 
-const textIn = (line: Uint8Array): string | undefined => (line.length === 0 ? undefined : decodeUtf8(line));
+export const endingJson = ({ code, value }: WayOfEnding) => ({
+  code,
+  value,
+  text: describeEnding({ code, value }) || undefined,
+});
+
+export const endingSchema = {
+  ...objectOf({ code: oneOf(endingCodes), value: text, text: optional(text) }),
+  description:
+    'How the attempt has failed. `value`: the exit code, the signal, the HTTP status, or the time limit in milliseconds. `text`: a description for people, if `error` is hard to read.',
+};
 
 /** The usual duration is the median of this number of executions. */
 const USUAL_SAMPLES = 20;

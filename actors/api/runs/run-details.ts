@@ -1,17 +1,21 @@
 import type { JobName, Stamp } from '../../../src/common/units.ts';
 import {
+  count,
   either,
   flag,
   listOf,
   objectOf,
   oneOf,
   optional,
+  stringMap,
   text,
   time,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
-import type { RunRef } from '../../../src/state/runs/records.ts';
-import { lastAttempts } from '../../../src/state/runs/run-results.ts';
+import { configKeys } from '../../../src/state/jobs/executors.ts';
+import { readFailure } from '../../../src/state/problems/stored-failure.ts';
+import type { ExecutionRecord, RunRef } from '../../../src/state/runs/records.ts';
+import { hasSucceeded, lastAttempts } from '../../../src/state/runs/run-results.ts';
 import { isTrialRun, runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
 import { type Caller, mayAccessJob } from '../access/authentication.ts';
 import { changesOf } from '../jobs/job-changes.ts';
@@ -52,6 +56,8 @@ const runProperties = {
     description: 'The attempts on all nodes. A retry that is still to come has the state `waiting`.',
   },
   repeated_by: optional(repeatedBy),
+  exit_code: optional({ ...count, description: 'Exit code of the last attempt, if its program has exited by itself.' }),
+  values: optional({ ...stringMap, description: 'The values that the last attempt has returned.' }),
   failed_nodes: optional({
     ...listOf(text),
     description:
@@ -149,6 +155,13 @@ export function runWithOutputJson(
   return { ...runJson(services, job, situation), output: outputs.join('') };
 }
 
+function exitCodeOf({ state }: RunReads, attempt: ExecutionRecord): number | undefined {
+  const ending = attempt.ending ?? readFailure(state, attempt);
+  if (ending !== null) return ending.code === 'exit' ? Number(ending.value) : undefined;
+  const runsProgram = configKeys.get(state.job(attempt.job)?.executor ?? '')?.includes('success_codes') === true;
+  return runsProgram && attempt.outcome === 'success' ? 0 : undefined;
+}
+
 function runJson(services: RunReads, job: JobName, situation: RunSituation): ValueOf<typeof runSchema> {
   const { record, runs, waiting, repetition, waitedFor, atMs } = situation;
   const { outcome, answer } = reachVerdict(situation);
@@ -158,6 +171,8 @@ function runJson(services: RunReads, job: JobName, situation: RunSituation): Val
     ...waiting.map((work) => waitingJson(services, work, owner)),
   ];
   const failedNodes = failedNodesOf(services, job, record.runStamp);
+  const ended = record.result === null ? [] : lastAttempts(runs);
+  const last = ended.findLast((one) => !hasSucceeded(one)) ?? ended.at(-1);
   return {
     run: runId(record.runStamp),
     job,
@@ -168,6 +183,8 @@ function runJson(services: RunReads, job: JobName, situation: RunSituation): Val
     answer,
     waited: waitedFor === null ? undefined : waitTexts[waitedFor].past(situation),
     attempts,
+    exit_code: last && exitCodeOf(services, last),
+    values: last?.values,
     repeated_by: shownRepetition(services, repetition),
     failed_nodes: failedNodes.length === 0 ? undefined : failedNodes,
   };

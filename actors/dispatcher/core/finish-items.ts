@@ -2,9 +2,12 @@ import { joinTail } from '../../../src/common/tail-buffer.ts';
 import { type Now, nodeOf, type WallMs, type WallNs, wallMs, wallMsOf } from '../../../src/common/units.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import type { Chooser } from '../../../src/state/nodes/targets.ts';
+import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
 import { encodeText, getRetainedBytes, stopLine, storedOutput } from '../../../src/state/outputs/outputs.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
+import type { Ending } from '../../../src/state/runs/endings.ts';
+import { plainEnding } from '../../../src/state/runs/endings.ts';
 import { detailsOf } from '../../../src/state/runs/execution-result.ts';
 import { noRetry } from '../../../src/state/runs/launch-rules.ts';
 import type { FinishedWork } from '../../../src/state/runs/node-messages.ts';
@@ -33,7 +36,6 @@ export function createFinishItem(
   const isNote = output.length < Math.min(finished.output.length, storedBytes) / 2;
   const outputTimes = isAsWritten ? finished.outputTimes : undefined;
   const droppedLines = isAsWritten ? stored.droppedLines : undefined;
-  const isUnchanged = outputTimes === finished.outputTimes && droppedLines === finished.droppedLines;
   return {
     job: start.job,
     stamp: start.stamp,
@@ -43,9 +45,31 @@ export function createFinishItem(
     outcome: success ? 'success' : 'failed',
     output: stored.output,
     droppedBytes: isNote ? 0 : stored.droppedBytes,
-    ...detailsOf(isUnchanged ? finished : { ...finished, outputTimes, droppedLines }),
+    ...detailsOf(
+      isAsWritten && droppedLines === finished.droppedLines
+        ? finished
+        : {
+            ...finished,
+            outputTimes,
+            droppedLines,
+            ending: isAsWritten ? finished.ending : endingAfterProcessors(start.job, finished, output),
+          },
+    ),
     retryAtMs: finished.isFinal === true ? noRetry : nextAttemptAt(start, finished, wallMsOf(now.wallNs), chooser),
   };
+}
+
+/** A processor may have removed lines that must not be stored, so the ending only quotes what is left. */
+function endingAfterProcessors(job: string, { ending, success }: FinishedWork, output: Uint8Array): Ending | undefined {
+  if (ending === undefined || success) return ending;
+  const errorLine = encodeText(`${ending.error}\n`);
+  const hasError = Buffer.compare(output.subarray(0, errorLine.length), errorLine) === 0;
+  const isHarmless = hasError || ending.code === 'exit' || ending.code === 'signal';
+  return explainEnding(ending, {
+    job,
+    error: isHarmless ? ending.error : '',
+    output: output.subarray(hasError ? errorLine.length : 0),
+  });
 }
 
 /**
@@ -90,6 +114,7 @@ export function lossOf({ start }: OpenExecution, startedAtNs: WallNs, why: strin
     finishedAtNs: now.wallNs,
     outcome: 'lost',
     output: lossText(why, start.stop),
+    ending: plainEnding({ code: 'lost', value: `it ${why}` }, `execution lost: it ${why}`),
     droppedBytes: 0,
     retryAtMs: wallMsOf(now.wallNs),
   };

@@ -9,9 +9,13 @@ import {
   monoMs,
   type WallNs,
 } from '../../../src/common/units.ts';
+import { decodeUtf8 } from '../../../src/encoding/json-reader.ts';
 import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
+import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
 import { encodeText, stopLine, sumOfLines } from '../../../src/state/outputs/outputs.ts';
+import type { Ending } from '../../../src/state/runs/endings.ts';
+import { plainEnding } from '../../../src/state/runs/endings.ts';
 import { detailsOf } from '../../../src/state/runs/execution-result.ts';
 import type { SeenState, WorkerEvent } from '../../../src/state/runs/node-messages.ts';
 import type { StopReason } from '../../../src/state/runs/records.ts';
@@ -107,6 +111,7 @@ export function reportOf(options: WorkerOptions, held: Iterable<TrackedExecution
  * stopped.
  */
 export function createWorkEnd(
+  job: string,
   result: ExecutionResult,
   stop: StopCause,
   limitBytes: number,
@@ -123,12 +128,23 @@ export function createWorkEnd(
     output: joined,
     droppedBytes,
     ...(result.isFinal === true ? { isFinal: true } : {}),
-    ...detailsOf(result),
+    ...detailsOf({ ...result, ending: endingOf(job, result, stop) }),
   };
   if (droppedBytes === 0) return ending;
   const cut = result.output.subarray(0, Math.max(0, cutBytes - before.length));
   const droppedLines = sumOfLines(result.droppedBytes, result.droppedLines, cut);
   return droppedLines === undefined ? ending : { ...ending, droppedLines };
+}
+
+function endingOf(job: string, result: ExecutionResult, stop: StopCause): Ending | undefined {
+  const { success, error, exitCode, output, remark } = result;
+  const way = result.way ?? { code: exitCode === undefined ? 'error' : 'exit', value: String(exitCode ?? '') };
+  if (isStop(stop)) {
+    const line = decodeUtf8(stopLine(stop, output)).trim();
+    return { ...explainEnding(way, { job, error, output: encodeText('') }), line };
+  }
+  if (success) return exitCode ? plainEnding(way) : undefined;
+  return explainEnding(way, { job, error, output, remark });
 }
 
 /**

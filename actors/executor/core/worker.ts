@@ -1,8 +1,10 @@
 import { assert, assertNever } from '../../../src/common/assert.ts';
 import { type ExecutionId, earliestOf, type MonoMs, monoMs, type Now, type Term } from '../../../src/common/units.ts';
+import { decodeUtf8 } from '../../../src/encoding/json-reader.ts';
 import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
+import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
 import {
   createNotStartedOutput,
   getRetainedBytes,
@@ -526,7 +528,12 @@ export class Worker {
 
   #failUnstarted(entry: JournalEntry, output: Uint8Array, now: Now, out: WorkerEffect[]): void {
     this.#send(acknowledgementOf(entry), out);
-    this.#finish(entry, { success: false, output, droppedBytes: 0 }, now, out);
+    const error = decodeUtf8(output).trim();
+    const ending = explainEnding(
+      { code: 'error', value: '' },
+      { job: entry.job ?? '', error, output: output.subarray(0, 0) },
+    );
+    this.#finish(entry, { success: false, output, droppedBytes: 0, ending }, now, out);
   }
 
   #processStarted(id: ExecutionId, process: JournalEntry['process'], now: Now): void {
@@ -549,7 +556,10 @@ export class Worker {
     assert(held?.phase === 'running', 'an execution must end exactly once, after its start');
     // If this process was frozen, the guard has stopped the execution.
     const isRevoked = this.#leased.isRevoked(id) || (this.#leased.has(id) && this.#lease.isLapsed(now.monoMs));
-    const reported = isRevoked && !result.success ? { ...result, error: revokedError } : result;
+    const reported: ExecutionResult =
+      isRevoked && !result.success
+        ? { ...result, error: revokedError, way: { code: 'no_contact', value: '' } }
+        : result;
     // The leader must know whether a stop has had an effect before it records the end.
     if (this.#hasNewProgress && this.#attached) this.#renewLease(now, out);
     const stop = this.#progress.get(id)?.isStopRefused === true ? null : held.stop;
@@ -557,7 +567,7 @@ export class Worker {
     const closing = createClosingLines(reported, stop);
     const { clock, droppedLines } = this.#live.last(id, result, closing, now, (part) => this.#send(part, out));
     const counted = droppedLines === undefined ? reported : { ...reported, droppedLines };
-    const ending = createWorkEnd(counted, stop, held.outputLimitBytes);
+    const ending = createWorkEnd(held.entry.job ?? '', counted, stop, held.outputLimitBytes);
     const { startedAtNs } = held.entry;
     const isTimed = ending.output.length > 0 && !isBrief({ startedAtNs, finishedAtNs: now.wallNs });
     this.#finish(

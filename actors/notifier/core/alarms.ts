@@ -7,12 +7,13 @@ import {
   wallMsOf,
   wallMsOfInstant,
 } from '../../../src/common/units.ts';
-import type { Notification } from '../../../src/notifications/notification.ts';
-import { alarmNotification } from '../../../src/notifications/notifications.ts';
+import { hasDueTimes, kindOfSchedule } from '../../../src/schedule/kinds.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { release08Level } from '../../../src/state/machine/command-levels.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
+import { ALARMS_PER_JOB } from '../../../src/state/problems/apply-findings.ts';
 import type { JobAlarm } from '../../../src/state/problems/records.ts';
 import { awaitsAll, parentsOf } from '../../../src/state/runs/chains/after.ts';
 import { type DelayReads, findDelayReason } from '../../../src/state/runs/explanations/delay-reason.ts';
@@ -20,7 +21,7 @@ import { isPause } from '../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord, RunNote } from '../../../src/state/runs/records.ts';
 import { LocalTimes, readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { millisecondsOf, repeatMsOf } from './durations.ts';
-import { idOf, withOutput } from './executions.ts';
+import { idOf } from './executions.ts';
 
 /**
  * A new leader reads all jobs to find those with alarms, but only this many per second. That takes a few milliseconds.
@@ -38,25 +39,36 @@ interface AlarmReads extends DelayReads {
   /** Returns the alarms of a job that its problems contain, and that are not over. */
   raisedAlarms(name: JobName): readonly JobAlarm[];
   openExecutions(name: JobName): readonly ExecutionRecord[];
-  /** Returns the latest executions of a job, newest first. */
-  latestExecutions(name: JobName): readonly ExecutionRecord[];
+  hasRules(level: number): boolean;
   pauses(): readonly SchedulePause[];
   readonly rules: Pick<JobRules, 'next' | 'defaultTimezone' | 'offsetSeconds'>;
 }
 
-export type RaisedAlarm = Notification & { readonly alarm: JobAlarm };
+export interface RaisedAlarm {
+  readonly job: JobName;
+  readonly alarm: JobAlarm;
+}
 
-/** The first due time after `afterMs` that lies between `starts_at` and `expires_at`. Null if there is none. */
-function findFirstDue({ rules }: Pick<AlarmReads, 'rules'>, job: JobRecord, afterMs: WallMs): WallMs | null {
-  const { startsAt, expiresAt, anchorMs } = job;
-  const fromMs = startsAt === null ? afterMs : wallMs(Math.max(afterMs, wallMsOfInstant(startsAt) - 1));
-  const due = rules.next({ ...job, startsAt: null }, anchorMs, fromMs);
-  return due === null || (expiresAt !== null && compareInstants(due, expiresAt) > 0) ? null : wallMsOfInstant(due);
+/** Returns the first time after `afterMs` at which a job is expected to succeed, if its work was last done at `doneMs`. */
+function expectedSince(
+  { rules }: Pick<AlarmReads, 'rules'>,
+  job: JobRecord,
+  afterMs: number,
+  doneMs: number,
+): WallMs | null {
+  const { startsAt, expiresAt } = job;
+  const firstAfter = (givenMs: WallMs, anchorMs: WallMs): WallMs | null => {
+    const fromMs = startsAt === null ? givenMs : wallMs(Math.max(givenMs, wallMsOfInstant(startsAt) - 1));
+    const due = rules.next({ ...job, startsAt: null }, anchorMs, fromMs);
+    return due === null || (expiresAt !== null && compareInstants(due, expiresAt) > 0) ? null : wallMsOfInstant(due);
+  };
+  const kind = kindOfSchedule(job.parentJob === '' ? job.schedule : '');
+  return kind.expectedSince({ anchorMs: job.anchorMs, firstAfter }, wallMs(afterMs), wallMs(doneMs));
 }
 
 /**
- * Finds runs that take too long, and jobs that have not succeeded for too long or by a deadline. A new leader finds
- * the alarms of the former one in the records of problems.
+ * Finds runs that take too long, and jobs that have not succeeded for too long or by a deadline. The records of
+ * problems show which alarms were already raised.
  *
  * Pauses: a deadline during a pause doesn't count, and neither does a run that a pause has skipped for good. If the job
  * runs once after the pause (`run-once`), this run has to meet the next deadline. Pauses are deleted when they end, so a
@@ -65,11 +77,8 @@ function findFirstDue({ rules }: Pick<AlarmReads, 'rules'>, job: JobRecord, afte
  */
 export class Alarms {
   readonly #reads: AlarmReads;
-  /**
-   * The jobs with alarms, each with its current problems. A problem is identified by a text, such as `overdue` or the
-   * ID of a slow run. Its value is the time of the last report. Null if only the former leader has checked the job.
-   */
-  readonly #jobs = new Map<JobName, Map<string, WallMs> | null>();
+  /** The jobs with alarms. */
+  readonly #jobs = new Set<JobName>();
   /**
    * When each job was last paused, or 0 if it never was. Earlier deadlines are ignored, and the time for
    * `overdue_after` doesn't begin before the end of the pause.
@@ -98,11 +107,11 @@ export class Alarms {
   }
 
   add(name: JobName): void {
-    if (!this.#jobs.has(name)) this.#jobs.set(name, new Map());
+    this.#jobs.add(name);
   }
 
   /**
-   * Checks the next jobs, and returns a notification for each problem that has to be reported. Must be called every
+   * Checks the next jobs, and returns the alarms that have to be raised. Must be called every
    * second.
    */
   check(nowMs: WallMs): readonly RaisedAlarm[] {
@@ -130,7 +139,7 @@ export class Alarms {
   #search(): void {
     if (this.#searchedTo === null) return;
     const jobs = this.#reads.jobsAfter(this.#searchedTo, JOBS_SEARCHED);
-    for (const job of jobs) if (alarmsOf(job) !== null && !this.#jobs.has(job.name)) this.#jobs.set(job.name, null);
+    for (const job of jobs) if (alarmsOf(job) !== null) this.#jobs.add(job.name);
     this.#searchedTo = jobs.at(-1)?.name ?? null;
   }
 
@@ -141,51 +150,35 @@ export class Alarms {
       this.#pausedMs.delete(name);
       return [];
     }
-    const reported = this.#jobs.get(name);
-    const found = new Map<string, WallMs>();
+    const known = this.#reads.raisedAlarms(name);
     const raised: RaisedAlarm[] = [];
-    const report = (
-      given: Omit<JobAlarm, 'raisedMs' | 'explanation'>,
-      explain: () => string,
-      execution?: ExecutionRecord,
-    ): void => {
-      const key = keyOf(given);
-      const lastMs =
-        reported === null
-          ? this.#reads.raisedAlarms(name).find((one) => keyOf(one) === key)?.raisedMs
-          : reported?.get(key);
-      const isDue = lastMs === undefined || nowMs - lastMs >= alarms.repeatMs;
-      found.set(key, isDue ? nowMs : lastMs);
-      if (!isDue) return;
-      const alarm = { ...given, raisedMs: nowMs, explanation: explain() };
-      raised.push({
-        ...alarmNotification(name, alarm, execution === undefined ? null : withOutput(execution, '')),
-        alarm,
-      });
+    const report = (given: Omit<JobAlarm, 'raisedMs' | 'explanation'>, explain: () => string): void => {
+      const lastMs = known.findLast((one) => keyOf(one) === keyOf(given))?.raisedMs;
+      if (lastMs === undefined || nowMs - lastMs >= alarms.repeatMs)
+        raised.push({ job: name, alarm: { ...given, raisedMs: nowMs, explanation: explain() } });
     };
-    if (alarms.slowMs !== null && job.executionsRunning > 0) {
-      for (const record of this.#reads.openExecutions(name)) {
+    const { slowMs } = alarms;
+    if (slowMs !== null && job.executionsRunning > 0) {
+      const open = this.#reads.openExecutions(name).toSorted((a, b) => Number(a.startedAtNs - b.startedAtNs));
+      // A problem only stores this many alarms. Further executions are reported when these have ended.
+      for (const record of open.slice(0, ALARMS_PER_JOB)) {
         const [sinceMs, execution] = [wallMsOf(record.startedAtNs), idOf(record)];
-        if (nowMs > sinceMs + alarms.slowMs)
-          report({ event: 'slow', sinceMs, limit: job.notify?.slowAfter ?? '', execution }, () => '', record);
+        if (nowMs > sinceMs + slowMs)
+          report({ event: 'slow', sinceMs, limit: job.notify?.slowAfter ?? '', execution }, () => '');
       }
     }
     const missed = alarms.doneBy === null || job.disabled ? null : this.#missedDeadline(job, alarms.doneBy, nowMs);
     if (missed !== null) {
-      const deadline = {
-        event: 'deadline',
-        sinceMs: missed.deadlineMs,
-        limit: alarms.doneBy ?? '',
-        execution: '',
-      } as const;
-      report(deadline, () => this.#delayReason(job, missed.dueMs, nowMs));
+      const { deadlineMs: sinceMs, dueMs: forMs } = missed;
+      report({ event: 'deadline', sinceMs, limit: alarms.doneBy ?? '', execution: '', forMs }, () =>
+        this.#delayReason(job, forMs, nowMs),
+      );
     }
     const sinceMs = alarms.overdueMs === null ? null : this.#overdueSince(job, alarms.overdueMs, nowMs);
     if (sinceMs !== null) {
       const overdue = { event: 'overdue', sinceMs, limit: job.notify?.overdueAfter ?? '', execution: '' } as const;
       report(overdue, () => this.#delayReason(job, sinceMs, nowMs));
     }
-    this.#jobs.set(name, found);
     return raised;
   }
 
@@ -196,7 +189,7 @@ export class Alarms {
 
   /**
    * Returns the latest deadline (`notify.done_by`) if the job has missed it, and when the job was due: the job was due since the previous
-   * deadline, and has not succeeded after its last due time. Otherwise returns null. For a job that is due at 23:00, a
+   * deadline, and has not done the work of its last due time. Otherwise returns null. For a job that is due at 23:00, a
    * deadline at 07:00 means 07:00 of the next day. The same applies to a job that is due exactly at its deadline.
    */
   #missedDeadline(
@@ -209,13 +202,20 @@ export class Alarms {
     const beforeMs = this.#latestDeadline(job, doneBy, wallMs(deadlineMs - 1)) ?? deadlineMs;
     const chain = this.#chainOf(job);
     const [first = job] = chain;
-    if (first.parentJob !== '' || chain.some(({ disabled }) => disabled)) return null;
-    const dueAfter = (afterMs: WallMs): WallMs | null => findFirstDue(this.#reads, first, afterMs);
-    const effectiveFromMs = chain.map((one) => one.effectiveFromMs);
-    let dueMs = dueAfter(wallMs(Math.max(beforeMs - 1, ...effectiveFromMs, this.#lastSuccessOf(job))));
+    if (first.parentJob !== '' || !hasDueTimes(first.schedule) || chain.some(({ disabled }) => disabled)) return null;
+    const { forMs, atMs } = this.#lastDoneOf(job);
+    const isDoneLate = atMs > deadlineMs && forMs >= beforeMs;
+    if (isDoneLate || (forMs >= beforeMs && isFoundWorkDone(chain, forMs))) return null;
+    const changedMs = Math.max(...chain.map((one) => one.effectiveFromMs));
+    const dueAfter = (afterMs: number): WallMs | null =>
+      expectedSince(this.#reads, first, afterMs, Math.max(atMs, changedMs));
+    let dueMs = dueAfter(Math.max(beforeMs - 1, changedMs, forMs));
     if (dueMs === null || dueMs >= deadlineMs) return null;
-    for (const note of this.#skippedRuns(chain)) {
-      if (note.toMs < dueMs || this.#runsOnceAfter(note, deadlineMs)) continue;
+    // A run that was still in progress has also done the work of the due times that were skipped because of it.
+    const isExcused = ({ reason, toMs }: RunNote): boolean =>
+      isPause(reason) || (reason.code === 'overlap' && toMs <= atMs);
+    for (const note of this.#skippedRuns(chain, isExcused)) {
+      if (note.toMs < dueMs || (isPause(note.reason) && this.#runsOnceAfter(note, deadlineMs))) continue;
       // A child job is skipped when its parent job ends. That is later than the time at which the first job of the
       // chain was due.
       const nextMs = dueAfter(dueMs);
@@ -225,15 +225,10 @@ export class Alarms {
     return { deadlineMs, dueMs };
   }
 
-  /**
-   * Returns when the job last succeeded, or 0 if it never did. If a node loses its connection, its run is recorded as
-   * lost, but may still succeed. This is only stored in the execution, and its exact end is unknown.
-   */
-  #lastSuccessOf({ name, lastSuccess, lastError }: JobRecord): number {
-    const successMs = lastSuccess === null ? 0 : wallMsOfInstant(lastSuccess);
-    if (lastError === null || wallMsOfInstant(lastError) <= successMs) return successMs;
-    const lost = this.#reads.latestExecutions(name).find(({ late }) => late === 'success');
-    return lost === undefined ? successMs : Math.max(successMs, wallMsOf(lost.finishedAtNs));
+  /** Until all servers are upgraded, only the end of the last success is known. */
+  #lastDoneOf({ lastDone, lastSuccess }: JobRecord): { readonly forMs: number; readonly atMs: number } {
+    const atMs = lastSuccess === null || this.#reads.hasRules(release08Level) ? 0 : wallMsOfInstant(lastSuccess);
+    return lastDone ?? { forMs: atMs, atMs };
   }
 
   /**
@@ -243,17 +238,17 @@ export class Alarms {
   #countsFrom(job: JobRecord): number {
     let pausedMs = this.#pausedMs.get(job.name);
     if (pausedMs === undefined) {
-      pausedMs = this.#skippedRuns(this.#chainOf(job)).at(-1)?.toMs ?? wallMs(0);
+      pausedMs = this.#skippedRuns(this.#chainOf(job), ({ reason }) => isPause(reason)).at(-1)?.toMs ?? wallMs(0);
       this.#pausedMs.set(job.name, pausedMs);
     }
     return Math.max(job.effectiveFromMs, pausedMs);
   }
 
-  /** Returns the runs of these jobs that were skipped because of pauses, oldest first. */
-  #skippedRuns(jobs: readonly JobRecord[]): readonly RunNote[] {
+  /** Returns the selected runs of these jobs that didn't start, oldest first. */
+  #skippedRuns(jobs: readonly JobRecord[], isSelected: (note: RunNote) => boolean): readonly RunNote[] {
     return jobs
       .flatMap(({ name, notesKept }) => (notesKept === 0 ? [] : this.#reads.notes(name)))
-      .filter(({ reason }) => isPause(reason))
+      .filter(isSelected)
       .sort((a, b) => a.toMs - b.toMs);
   }
 
@@ -309,16 +304,26 @@ export class Alarms {
    * counts.
    */
   #overdueSince(job: JobRecord, overdueMs: number, nowMs: WallMs): WallMs | null {
-    const sinceMs = wallMs(Math.max(this.#lastSuccessOf(job), this.#countsFrom(job)));
+    const sinceMs = wallMs(Math.max(this.#lastDoneOf(job).atMs, this.#countsFrom(job)));
     if (job.disabled || nowMs - sinceMs <= overdueMs) return null;
-    if (job.schedule === '' || job.schedule === '@manually' || job.parentJob !== '') return sinceMs;
     if (job.expiresAt !== null && nowMs > wallMsOfInstant(job.expiresAt)) return null;
-    const dueMs = findFirstDue(this.#reads, job, sinceMs);
+    const dueMs = expectedSince(this.#reads, job, sinceMs, sinceMs);
     if (dueMs === null) return null;
     const fromMs = dueMs - sinceMs > overdueMs ? dueMs : sinceMs;
     return nowMs - fromMs > overdueMs ? fromMs : null;
   }
 }
+
+/**
+ * Whether a job before the last one has had nothing to do since the work that the last one has done. Such a job polls,
+ * for example for a file, and its further due times expect nothing from the jobs after it.
+ */
+const isFoundWorkDone = (chain: readonly JobRecord[], doneForMs: number): boolean =>
+  chain
+    .slice(0, -1)
+    .some(
+      ({ lastDone }) => lastDone !== null && lastDone.realForMs < lastDone.forMs && lastDone.realForMs <= doneForMs,
+    );
 
 /** Returns the settings of a job's alarms. Null if the job has no alarms. */
 function alarmsOf({ notify }: JobRecord) {

@@ -4,6 +4,7 @@ import type { Notification } from '../../../src/notifications/notification.ts';
 import { pageOfProblem } from '../../../src/notifications/problem-titles.ts';
 import type { ReportedEvent } from '../../../src/state/notifications/notify-policy.ts';
 import type { Recipient } from '../../../src/state/notifications/recipients.ts';
+import type { AddressedLetter, Letter } from './effects.ts';
 import {
   GATHER_MS,
   type JobNews,
@@ -36,8 +37,7 @@ class Topic {
   /** When the next message is due. Infinite if there is no news. */
   dueMs = Number.POSITIVE_INFINITY;
   readonly #news = new Map<JobName, JobNews>();
-  /** The first message among the news. It is sent as it is if no other job follows. */
-  #whole: Notification | null = null;
+  readonly #letters = new Map<JobName, Letter>();
   #messages = 0;
   #lastMs = Number.NEGATIVE_INFINITY;
 
@@ -45,25 +45,38 @@ class Topic {
     return this.dueMs === Number.POSITIVE_INFINITY && nowMs - this.#lastMs > LONGEST_PAUSE_MS;
   }
 
-  report(notification: Notification, news: JobNews, nowMs: WallMs): void {
+  report(letter: Letter, news: JobNews, nowMs: WallMs): void {
     const isListed = this.#news.size < LISTED_JOBS || this.#news.has(news.job);
     this.#news.set(news.job, isListed ? news : { ...news, title: '', line: '' });
-    if (this.#news.size === 1) this.#whole = notification;
+    this.#letters.get(news.job)?.settled?.('outdated', nowMs);
+    // Only a message that is sent by itself needs the output.
+    const isAlone = this.#news.size === 1;
+    const { settled = () => [], notification } = letter;
+    this.#letters.set(
+      news.job,
+      isAlone ? letter : { settled, notification: { ...notification, output: '', run: null } },
+    );
     this.dueMs = Math.min(this.dueMs, Math.max(nowMs + GATHER_MS, this.#lastMs + pauseAfter(this.#messages)));
   }
 
-  take(nowMs: WallMs, compareTitles: CompareTitles): readonly Notification[] {
-    const [news, whole] = [sortedByTitle([...this.#news.values()], compareTitles), this.#whole];
+  take(nowMs: WallMs, compareTitles: CompareTitles): readonly Letter[] {
+    const [news, letters] = [sortedByTitle([...this.#news.values()], compareTitles), [...this.#letters.values()]];
     this.#news.clear();
-    this.#whole = null;
+    this.#letters.clear();
     this.dueMs = Number.POSITIVE_INFINITY;
-    if (whole === null) return [];
+    const [first] = letters;
+    if (first === undefined) return [];
     this.#messages += 1;
     this.#lastMs = nowMs;
-    if (news.length === 1) return [whole];
-    const cause = whole.cause?.title;
+    if (letters.length === 1) return letters;
+    const cause = first.notification.cause?.title;
     const summary = cause === undefined ? listVerbs(news) : `${listVerbs(news)}: ${cause}`;
-    return [listOf(news, { title: `${news.length} jobs`, summary, shown: cause === undefined ? 'line' : 'title' })];
+    const notification = listOf(news, {
+      title: `${news.length} jobs`,
+      summary,
+      shown: cause === undefined ? 'line' : 'title',
+    });
+    return [{ notification, settled: (end, atMs) => letters.flatMap((one) => one.settled?.(end, atMs) ?? []) }];
   }
 }
 
@@ -71,21 +84,15 @@ interface Inbox {
   readonly recipient: Recipient;
   readonly topics: Map<string, Topic>;
   /** Messages about problems. There is at most one for each problem. */
-  readonly ofProblems: Notification[];
+  readonly ofProblems: Letter[];
   /** Starts, successes and outputs. */
-  readonly others: Notification[];
+  readonly others: Letter[];
   /** Number of further messages that were too many to list. */
   unlisted: number;
   /** Whether messages are waiting because too many were sent in the last minute. */
   isDelayed: boolean;
   /** When messages were sent in the last minute. */
   sentMs: readonly WallMs[];
-}
-
-/** A message that has to be sent now. */
-export interface DueMessage {
-  readonly recipient: Recipient;
-  readonly notification: Notification;
 }
 
 interface CombinedMessagesOptions {
@@ -118,15 +125,16 @@ export class CombinedMessages {
   }
 
   /** Adds a message about a problem. The next call of `check` returns it, unless the recipient has had too many. */
-  addProblem({ recipient, notification }: DueMessage): void {
-    this.#inboxOf(recipient).ofProblems.push(notification);
+  addProblem({ recipient, ...letter }: AddressedLetter): void {
+    this.#inboxOf(recipient).ofProblems.push(letter);
   }
 
   /** Adds an event that belongs to no problem. Returns the messages that are sent immediately. */
-  add(recipient: Recipient, notification: Notification, nowMs: WallMs): readonly DueMessage[] {
+  add(recipient: Recipient, letter: Letter, nowMs: WallMs): readonly AddressedLetter[] {
+    const { notification } = letter;
     const { event, cause } = notification;
     // Each of these emails contains the output of a run.
-    if (isPlain(event) && recipient.type === 'mail') return [{ recipient, notification }];
+    if (isPlain(event) && recipient.type === 'mail') return [{ recipient, ...letter }];
     const inbox = this.#inboxOf(recipient);
     if (isPlain(event)) {
       this.#addOther(inbox, notification);
@@ -136,12 +144,12 @@ export class CombinedMessages {
     const key = `${event} ${cause?.key ?? ''}`;
     const [oldest] = topics;
     if (oldest !== undefined && topics.size >= TOPICS_PER_RECIPIENT && !topics.has(key)) {
-      for (const message of oldest[1].take(nowMs, this.#options.compareTitles)) this.#addOther(inbox, message);
+      inbox.ofProblems.push(...oldest[1].take(nowMs, this.#options.compareTitles));
       topics.delete(oldest[0]);
     }
     const topic = topics.get(key) ?? new Topic();
     topics.set(key, topic);
-    topic.report(notification, this.#newsOf(notification), nowMs);
+    topic.report(letter, this.#newsOf(notification), nowMs);
     return [];
   }
 
@@ -153,18 +161,18 @@ export class CombinedMessages {
 
   #addOther(inbox: Inbox, notification: Notification): void {
     const { others } = inbox;
-    if (others.length < MESSAGES_PER_MINUTE) others.push(notification);
+    if (others.length < MESSAGES_PER_MINUTE) others.push({ notification });
     else if (others.length < LISTED_JOBS) {
       // This message will only be a line in a list, so its output isn't stored.
       const { title, line } = this.#newsOf(notification);
       const summary = line.slice(title.length).trim();
-      others.push({ ...notification, headline: () => summary, output: '', run: null });
+      others.push({ notification: { ...notification, headline: () => summary, output: '', run: null } });
     } else inbox.unlisted += 1;
   }
 
   /** Returns the messages that are due. Must be called every second. */
-  check(nowMs: WallMs): readonly DueMessage[] {
-    const due: DueMessage[] = [];
+  check(nowMs: WallMs): readonly AddressedLetter[] {
+    const due: AddressedLetter[] = [];
     for (const [id, inbox] of this.#inboxes) {
       due.push(...this.#takeDue(inbox, nowMs));
       for (const [key, topic] of inbox.topics) if (topic.isQuiet(nowMs)) inbox.topics.delete(key);
@@ -175,8 +183,8 @@ export class CombinedMessages {
   }
 
   /** Returns all waiting messages. Must be called when this node stops leading, and when it shuts down. */
-  flush(nowMs: WallMs): readonly DueMessage[] {
-    const due: DueMessage[] = [];
+  flush(nowMs: WallMs): readonly AddressedLetter[] {
+    const due: AddressedLetter[] = [];
     for (const inbox of this.#inboxes.values()) {
       inbox.sentMs = [];
       for (const topic of inbox.topics.values()) topic.dueMs = Math.min(topic.dueMs, nowMs);
@@ -187,7 +195,25 @@ export class CombinedMessages {
   }
 
   /** Combines messages about different problems. */
-  #digestOf(messages: readonly Notification[], adverb = '', unlisted = 0): Notification {
+  #digestOf(letters: readonly Letter[], adverb = '', unlisted = 0): Letter {
+    const current = (nowMs: WallMs): Notification | null => {
+      const messages = letters.flatMap((one) =>
+        one.current === undefined ? one.notification : (one.current(nowMs) ?? []),
+      );
+      return messages.length === 0 ? null : this.#listOf(messages, adverb, unlisted);
+    };
+    return {
+      notification: this.#listOf(
+        letters.map(({ notification }) => notification),
+        adverb,
+        unlisted,
+      ),
+      current,
+      settled: (end, nowMs) => letters.flatMap((one) => one.settled?.(end, nowMs) ?? []),
+    };
+  }
+
+  #listOf(messages: readonly Notification[], adverb: string, unlisted: number): Notification {
     const news = messages.flatMap((message) => {
       const one = this.#newsOf(message);
       const lines = message.list?.headlines ?? [one.line];
@@ -207,7 +233,7 @@ export class CombinedMessages {
     return { ...listOf(news, { title, summary: listVerbs(news), shown: 'line', unlisted: hidden, pages }), problems };
   }
 
-  #takeDue(inbox: Inbox, nowMs: WallMs): readonly DueMessage[] {
+  #takeDue(inbox: Inbox, nowMs: WallMs): readonly AddressedLetter[] {
     const { recipient, topics, ofProblems, others } = inbox;
     inbox.sentMs = inbox.sentMs.filter((sentMs) => nowMs - sentMs < 60_000);
     const left = MESSAGES_PER_MINUTE - inbox.sentMs.length;
@@ -218,7 +244,7 @@ export class CombinedMessages {
       return [];
     }
     const news = [...ofProblems.splice(0), ...due.flatMap((topic) => topic.take(nowMs, this.#options.compareTitles))];
-    const isEnd = ({ event }: Notification): boolean => event === 'recovery';
+    const isEnd = ({ notification }: Letter): boolean => notification.event === 'recovery';
     const parts = [news.filter((one) => !isEnd(one)), news.filter(isEnd)];
     const combined = parts.flatMap((part) => (part.length > SEPARATE_PROBLEMS ? [this.#digestOf(part)] : part));
     const messages = [...others.splice(0), ...combined];
@@ -231,6 +257,6 @@ export class CombinedMessages {
     inbox.unlisted = 0;
     const sent = [...single, ...last];
     inbox.sentMs = [...inbox.sentMs, ...sent.map(() => nowMs)];
-    return sent.map((notification) => ({ recipient, notification }));
+    return sent.map((letter) => ({ recipient, ...letter }));
   }
 }

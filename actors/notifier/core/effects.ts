@@ -1,15 +1,28 @@
-import type { JobName } from '../../../src/common/units.ts';
+import type { WallMs } from '../../../src/common/units.ts';
 import type { Notification, NotifiedExecution } from '../../../src/notifications/notification.ts';
+import type { DeliveryEnd } from '../../../src/notifications/outbox.ts';
 import type { Recipient } from '../../../src/state/notifications/recipients.ts';
 import type { GeneralChannel } from './handed-messages.ts';
 
+/** A message that may have to wait before it is sent. */
+export interface Letter {
+  readonly notification: Notification;
+  /** Returns the message as it is true at this time, or null if it is outdated. Called before each attempt. */
+  readonly current?: (nowMs: WallMs) => Notification | null;
+  /** Called when the message was delivered or dropped. Returns what has to be sent next. */
+  readonly settled?: (end: DeliveryEnd, nowMs: WallMs) => readonly Effect[];
+}
+
+export interface AddressedLetter extends Letter {
+  readonly recipient: Recipient;
+}
+
+/** A message that is sent within this time still says what is true, so it isn't checked again. */
+export const FRESH_MS = 1_000;
+
 /** What the shell has to send. */
 export type Effect =
-  /** When the message was delivered or dropped, the shell must call `ProblemMessages.settled`. */
-  | { readonly type: 'notifyPeople'; readonly recipient: Recipient; readonly notification: Notification }
-  | { readonly type: 'notifyProgram'; readonly recipient: Recipient; readonly notification: Notification }
-  /** An email can't be sent, because its address is invalid. */
-  | { readonly type: 'rejectAddress'; readonly to: string; readonly job: JobName }
+  | ({ readonly type: 'notify' } & AddressedLetter)
   /** Notifies the channels for all jobs that an execution has begun or ended. */
   | { readonly type: 'executionBegan'; readonly run: NotifiedExecution }
   | { readonly type: 'executionEnded'; readonly run: NotifiedExecution; readonly ownerEmail: string }

@@ -1,13 +1,5 @@
 import { assertNever } from '../../../src/common/assert.ts';
-import {
-  type JobName,
-  type Stamp,
-  stamp,
-  type WallMs,
-  wallMsOf,
-  wallMsOfInstant,
-  wallNs,
-} from '../../../src/common/units.ts';
+import { type JobName, type Stamp, type WallMs, wallNs } from '../../../src/common/units.ts';
 import { ownOutputOf } from '../../../src/notifications/failure-reason.ts';
 import type { JobLabel } from '../../../src/notifications/message-texts.ts';
 import { isForPeople } from '../../../src/notifications/named-webhooks.ts';
@@ -16,57 +8,58 @@ import {
   cpuNotification,
   failureNotification,
   fastNotification,
-  lateNotification,
   memoryNotification,
   missedNotification,
   runNotification,
   stoppedNotification,
   wasStopped,
-  withPause,
 } from '../../../src/notifications/notifications.ts';
-import { describeDelay } from '../../../src/notifications/problem-titles.ts';
 import type { NotificationSettings } from '../../../src/notifications/settings.ts';
 import { parseMemoryLimit } from '../../../src/state/jobs/definition/shell-config.ts';
-import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
-import { type Change, type DroppedEnd, isFailedStatus, isLateStart } from '../../../src/state/machine/changes.ts';
+import { currentName } from '../../../src/state/jobs/former-names.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { type Change, type DroppedEnd, isFailedStatus } from '../../../src/state/machine/changes.ts';
 import type { TableReader } from '../../../src/state/machine/overlay.ts';
-import {
-  hasNotificationFor,
-  type NotifiedEvent,
-  type NotifyPolicy,
-} from '../../../src/state/notifications/notify-policy.ts';
+import { hasNotificationFor, type NotifyPolicy } from '../../../src/state/notifications/notify-policy.ts';
 import type { Recipient } from '../../../src/state/notifications/recipients.ts';
 import type { NamedWebhook } from '../../../src/state/notifications/records.ts';
-import { isPause } from '../../../src/state/runs/reasons.ts';
-import type { ExecutionRecord, LateStartCause, Run, RunNote, RunResult } from '../../../src/state/runs/records.ts';
+import type { JobEvent, Recovery } from '../../../src/state/problems/job-events.ts';
+import { noEvidence } from '../../../src/state/problems/run-troubles.ts';
+import { readFailure } from '../../../src/state/problems/stored-failure.ts';
+import type { ExecutionRecord, Run, RunNote, RunResult } from '../../../src/state/runs/records.ts';
+import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { hasSucceeded, isFailedResult, isStoppedResult, lastAttempts } from '../../../src/state/runs/run-results.ts';
-import { isTrialRun, type StoredRun } from '../../../src/state/runs/runs.ts';
+import { isTrialRun } from '../../../src/state/runs/runs.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { formatDuration } from '../../../src/state/schedules/local-time.ts';
-import { type Addressee, ownerOf, recipientsFor, splitAddresses } from './addressees.ts';
-import { CombinedMessages, type DueMessage } from './combined-messages.ts';
-import { millisecondsOf, repeatMsOf } from './durations.ts';
-import type { Effect } from './effects.ts';
+import { CombinedMessages } from './combined-messages.ts';
+import { millisecondsOf } from './durations.ts';
+import type { AddressedLetter, Effect, Letter } from './effects.ts';
+import { EventMessages } from './event-messages.ts';
 import { concernsJob, idOf, notificationOf, outputText, soleExecution, withOutput } from './executions.ts';
 import { type GeneralChannel, generalChannels } from './handed-messages.ts';
+import { GATHER_MS } from './job-lists.ts';
+import type { Addressee } from './listeners.ts';
+import { eachAddressOf, Listeners } from './listeners.ts';
+import type { Knowledge } from './news.ts';
+import { isNews, knownNameOf } from './news.ts';
 import { ProblemMessages } from './problem-messages.ts';
+import type { Audience } from './told-jobs.ts';
+import { ToldJobs } from './told-jobs.ts';
+import type { NewsSources } from './untold-events.ts';
 
 /** The part of the state that the notifier reads. */
 interface NotifierReads {
   readonly tables: TableReader;
   job(name: JobName): JobRecord | undefined;
-  /** Returns the last definition of a deleted job. */
-  deletedJob(name: JobName): Addressee | undefined;
-  /** The latest runs of a job, oldest first. */
-  latestRuns(name: JobName): readonly StoredRun[];
+  /** Returns the last definition of a deleted job, and its permanent ID. */
+  deletedJob(name: JobName): (Addressee & { readonly id: string }) | undefined;
   /** All stored executions of a run. */
   executions(job: JobName, runStamp: Stamp): readonly ExecutionRecord[];
   output(execution: ExecutionRecord): Uint8Array;
   webhook(name: string): NamedWebhook | undefined;
   /** Whether another server has the settings for this channel. */
   hasChannelElsewhere(channel: GeneralChannel): boolean;
-  /** Returns what the run of a due time had to wait for. Null if that is unknown. */
-  waitOf(job: JobName, dueMs: WallMs): LateStartCause | null;
 }
 
 interface NotifierOptions {
@@ -80,17 +73,12 @@ interface NotifierOptions {
 /** One call of the core: its time, and the effects that it has produced so far. */
 interface Step {
   readonly nowMs: WallMs;
-  /**
-   * The ID of the problem to which the event belongs, if any. In that case, people get a message about the problem
-   * instead, and only programs are notified of the event itself.
-   */
-  readonly problem: string | undefined;
   readonly out: Effect[];
 }
 
-function collect(nowMs: WallMs, decide: (step: Step) => void, problem?: string): readonly Effect[] {
+function collect(nowMs: WallMs, decide: (step: Step) => void): readonly Effect[] {
   const out: Effect[] = [];
-  decide({ nowMs, problem, out });
+  decide({ nowMs, out });
   return out;
 }
 
@@ -100,25 +88,21 @@ type RunEnded = Extract<Change, { type: 'launchEnded' }>;
 
 /**
  * Decides which messages the changes of the state cause. There are messages about all jobs, as in Dkron, and those that a job
- * requests with its `notify` setting.
+ * requests with its `notify` setting. This class reports single runs: their starts, outputs and successes. Whether
+ * trouble and its end are reported is decided by `isNews`.
  */
 export class NotifierCore {
   readonly problems: ProblemMessages;
+  readonly told: ToldJobs;
+  readonly #events: EventMessages;
+  readonly #listeners: Listeners;
   readonly #options: NotifierOptions;
-  /**
-   * The latest events that were reported, each with its run. So each event is reported only once per run, even if
-   * the job runs on many nodes.
-   */
-  readonly #reportedRuns = new Set<string>();
+  /** The latest runs whose start was reported. It is only reported once, even if the job runs on many nodes. */
+  readonly #startedRuns = new Set<string>();
   /** The latest attempts that failed or were lost, and whether each was going to be retried. */
   readonly #failedAttempts = new Map<string, boolean>();
-  /** For each job that keeps failing, the time at which its failure was last reported. */
-  readonly #reportedFailures = new Map<JobName, WallMs>();
-  /**
-   * Jobs for which `not_run` was reported. It is only reported again if a run has ended after this time. While a machine
-   * is off, its jobs would otherwise cause a message for each due time.
-   */
-  readonly #reportedNotRun = new Map<JobName, number>();
+  /** What each listener knew before the last recovery, by its hash. The end of the run follows immediately. */
+  #recovered: { readonly event: Recovery; readonly told: ReadonlyMap<string, Knowledge> } | null = null;
   /**
    * The last finished execution that is no longer stored, because its job was deleted. Its run is reported immediately
    * afterwards.
@@ -134,19 +118,23 @@ export class NotifierCore {
     this.#settings = settings;
     const { reads, labelOf, compareTitles } = options;
     this.#combined = new CombinedMessages({ labelOf, compareTitles });
-    this.problems = new ProblemMessages({
+    this.told = new ToldJobs(reads.tables);
+    this.#listeners = new Listeners({
+      isChat: (one) => this.#isChat(one),
+      combinesOwnerMails: () => this.#combinesOwnerMails,
+    });
+    const sources: NewsSources = {
       state: reads.tables,
+      told: this.told,
       labelOf,
       compareTitles,
       job: (name) => reads.job(name),
-      addressee: (name) => this.#job(name),
+      audiencesOf: (name) => this.#audiencesOf(name),
       run: (job, runStamp, id) => (id === undefined ? this.#successOf(job, runStamp) : this.run(job, runStamp, id)),
-      people: (recipients) =>
-        recipients.flatMap((one) =>
-          one.type === 'mail' ? splitAddresses(one.to).valid : this.#isChat(one) ? [one] : [],
-        ),
-      combinesOwnerMails: () => this.#combinesOwnerMails,
-    });
+      inputOf: (job, runStamp) => describeInput(reads.tables.get('runs', keyOfRun(job, runStamp))),
+    };
+    this.problems = new ProblemMessages(sources);
+    this.#events = new EventMessages(sources);
   }
 
   /** A configured template describes a single run, so these emails can't be combined. */
@@ -154,15 +142,24 @@ export class NotifierCore {
     return this.#settings.mail?.payload === '';
   }
 
-  /** Returns the messages to people that are due. Must be called every second. */
+  /** Must be called when this node becomes the leader, and when it may have missed changes. */
+  begin(nowMs: WallMs): void {
+    for (const { due } of [this.problems, this.#events]) due.begin(nowMs);
+  }
+
+  /** Returns the messages that are due. Must be called every second. */
   check(
     nowMs: WallMs,
     { isLeader, isClockSettled }: { readonly isLeader: boolean; readonly isClockSettled: boolean },
   ): readonly Effect[] {
-    if (!isLeader) this.problems.end();
-    for (const message of isLeader ? this.problems.takeDue(nowMs, isClockSettled) : [])
-      this.#combined.addProblem(message);
-    return this.#notifyPeople(this.#combined.check(nowMs));
+    this.#listeners.forget();
+    if (!isClockSettled) for (const { due } of [this.problems, this.#events]) due.clockChanged(nowMs);
+    if (!isLeader) {
+      this.problems.due.takeAll();
+      this.#events.end();
+    }
+    for (const letter of this.problems.takeDue(nowMs, isClockSettled)) this.#combined.addProblem(letter);
+    return [...this.#notifyPeople(this.#combined.check(nowMs)), ...this.#events.takeDue(nowMs, isClockSettled)];
   }
 
   /** Returns all waiting messages now, because this node stops leading, or shuts down. */
@@ -173,10 +170,11 @@ export class NotifierCore {
 
   useSettings(settings: NotificationSettings): void {
     this.#settings = settings;
+    this.#listeners.forget();
   }
 
   changed(change: Change, nowMs: WallMs): readonly Effect[] {
-    return collect(nowMs, (step) => this.#changed(step, change), 'problem' in change ? change.problem : undefined);
+    return collect(nowMs, (step) => this.#changed(step, change));
   }
 
   #changed(step: Step, change: Change): void {
@@ -196,17 +194,14 @@ export class NotifierCore {
       case 'launchNoted':
         this.#noted(step, change.note);
         return;
-      case 'jobDeleted':
-        this.#reportedFailures.delete(change.name);
-        this.#reportedNotRun.delete(change.name);
-        return;
-      case 'jobRenamed':
-        rename(this.#reportedFailures, change);
-        rename(this.#reportedNotRun, change);
+      case 'jobEvent':
+        this.#occurred(step, change.event);
         return;
       case 'problemChanged':
-        this.problems.changed(change.id, step.nowMs);
+        this.problems.due.examineAt(change.id, step.nowMs + GATHER_MS);
         return;
+      case 'jobDeleted':
+      case 'jobRenamed':
       case 'jobSet':
       case 'workOpened':
       case 'executionStopping':
@@ -235,33 +230,40 @@ export class NotifierCore {
   }
 
   #runOf(record: ExecutionRecord, executions: readonly ExecutionRecord[]): NotifiedExecution {
-    return withOutput(record, outputText(this.#options.reads.output(record)), executions);
+    const output = this.#options.reads.output(record);
+    const ending = readFailure({ outputPart: (_, start, end) => output.subarray(start, end) }, record);
+    return { ...withOutput(record, outputText(output), executions), ...(ending && { ending }) };
   }
 
   /** Returns the execution that has made a run succeed. Null if it is no longer stored. */
   #successOf(job: JobName, runStamp: Stamp): NotifiedExecution | null {
     const executions = this.#options.reads.executions(job, runStamp);
     const record = executions.findLast(({ late }) => late === 'success') ?? decisiveExecution(executions, 'succeeded');
-    const run = record && this.#runOf(record, executions);
+    const run =
+      record === undefined ? (this.#gone?.runStamp === runStamp ? this.#gone : null) : this.#runOf(record, executions);
     return run?.outcome === 'lost' ? correctedRun(run) : (run ?? null);
   }
 
-  /**
-   * Reports an alarm. If it belongs to a problem, people hear of it from that. An alarm has no problem if it could not be
-   * stored, for example during an upgrade.
-   */
-  alarmRaised(notification: Notification, nowMs: WallMs, problem: string | undefined): readonly Effect[] {
-    return collect(nowMs, (step) => this.#notify(step, notification), problem);
+  /** People hear of the events of a problem when it is examined. */
+  #occurred(step: Step, event: JobEvent): void {
+    const { nowMs, out } = step;
+    const audiences = this.#audiencesOf(event.job);
+    if (event.type === 'recovery')
+      this.#recovered = { event, told: new Map(audiences.map((one) => [one.listener.hash, this.told.expected(one)])) };
+    for (const audience of audiences) {
+      const { isPerson, recipient } = audience.listener;
+      if (!isPerson) out.push(...this.#events.occurred(audience, event, nowMs));
+      else if (event.problem === undefined) {
+        const letter = this.#events.letterOf({ audience, event, seenMs: nowMs }, nowMs);
+        if (letter !== null) this.#post(step, recipient, letter);
+      }
+    }
   }
 
+  /** Reports something that happens to a single run, and is no trouble of its job. */
   #notify(step: Step, notification: Notification): void {
-    const { event } = notification;
-    const job = this.#job(notification.job);
-    if (job === undefined) return;
-    for (const recipient of recipientsFor(job, event)) {
-      const isTold = step.problem !== undefined && hearsFromProblem(job, recipient, event);
-      this.#postTo(step, recipient, notification, isTold);
-    }
+    for (const { listener } of this.#audiencesOf(notification.job))
+      if (listener.topics.has(notification.event)) this.#post(step, listener.recipient, { notification });
   }
 
   #opened(step: Step, change: Opened): void {
@@ -275,21 +277,9 @@ export class NotifierCore {
       const run = soleExecution({ id, job, runStamp, attempt, output: '', ...start, ...begun });
       step.out.push({ type: 'executionBegan', run });
       this.#handOver(step, run, '', isTrial ? ['pre-webhook-endpoint'] : ['pre-webhook-endpoint', 'cronitor-endpoint']);
-      const isReported = change.isReported === true && attempt === 1 && this.#isFirst('start', runStamp);
+      const isReported = change.isReported === true && attempt === 1 && this.#isFirstStart(runStamp);
       if (isReported && !isTrial) this.#notify(step, runNotification('start', run));
     }
-    if (isLateStart(change) && this.#isFirstStart(change) && this.#isFirst('late', runStamp)) {
-      const { reads } = this.#options;
-      const why = describeDelay(reads.waitOf(job, scheduledAtMs), reads.job(job)?.pool ?? '', node);
-      const times = { dueAtMs: scheduledAtMs, startedAtMs: wallMsOf(assignedAtNs) };
-      this.#notify(step, lateNotification(job, node, times, why));
-    }
-  }
-
-  /** Whether the job has not started on another node before. During a rollout, the other nodes always start later. */
-  #isFirstStart({ start }: Opened): boolean {
-    const [first = start] = this.#options.reads.executions(start.job, start.runStamp);
-    return first.stamp === start.stamp;
   }
 
   #ended(step: Step, change: Ended): void {
@@ -305,7 +295,7 @@ export class NotifierCore {
     const run = stored ?? goneRun(change);
     if (stored === null) this.#gone = run;
     this.#checkUsage(step, run);
-    if (!change.isRetried) this.#reportEnd(step, run);
+    if (!change.isRetried) this.#reportEnd(step, run, change.problem !== undefined);
   }
 
   #endedAfterDeletion(step: Step, { execution, output, result }: DroppedEnd): void {
@@ -313,18 +303,43 @@ export class NotifierCore {
     if (run.outcome !== 'success' || this.#gone?.runStamp !== run.runStamp) this.#gone = run;
     this.#checkUsage(step, run);
     this.#reportEnd(step, run);
-    if (result !== null) this.#reportResult(step, isFailedResult(result) ? this.#gone : run, result);
+    if (result === null || run.isTrial === true) return;
+    if (!isStoppedResult(result)) this.#lastRunEnded(step, isFailedResult(result) ? this.#gone : run, result);
+    this.#reportResult(step, run, result);
   }
 
-  /** Reports the result of a last attempt. */
-  #reportEnd(step: Step, run: NotifiedExecution): void {
+  /** A deleted job has no problems, so the state has no event for the end of the run that was still in progress. */
+  #lastRunEnded(step: Step, run: NotifiedExecution, result: RunResult): void {
+    const { job, runStamp, id: execution } = run;
+    const [atMs, about] = [step.nowMs, { job, problem: undefined, order: Number.MAX_SAFE_INTEGER }];
+    const failed = { state: 'failed', runStamp, dueMs: atMs, atMs, count: 1, execution } as const;
+    const event: JobEvent = isFailedResult(result)
+      ? { ...about, type: 'failure', evidence: { ...noEvidence, run: failed, startedMs: atMs } }
+      : {
+          ...about,
+          type: 'recovery',
+          runStamp,
+          atMs,
+          sinceMs: atMs,
+          failures: { count: 0, hasPaused: false },
+          ended: [],
+        };
+    const notification = event.type === 'failure' ? failureNotification(run) : runNotification('recovery', run);
+    for (const audience of this.#audiencesOf(job))
+      if (isNews(event, audience.listener, this.told.expected(audience)))
+        this.#post(step, audience.listener.recipient, { notification });
+  }
+
+  /** Reports the result of a last attempt. `isRecovery`: the owner gets an all-clear instead. */
+  #reportEnd(step: Step, run: NotifiedExecution, isRecovery = false): void {
     const job = this.#job(run.job);
     const notify = job?.notify ?? null;
     const ownerEmail = notify === null ? (job?.ownerEmail ?? '') : '';
     const isCombined = this.#combinesOwnerMails;
     step.out.push({ type: 'executionEnded', run, ownerEmail: isCombined ? '' : ownerEmail });
-    if (isCombined && ownerEmail !== '' && run.outcome === 'success' && concernsJob(run))
-      this.#postTo(step, { type: 'mail', to: ownerEmail }, notificationOf(run));
+    if (isCombined && ownerEmail !== '' && run.outcome === 'success' && concernsJob(run) && !isRecovery)
+      for (const owner of eachAddressOf({ type: 'mail', to: ownerEmail }))
+        this.#post(step, owner, { notification: notificationOf(run) });
     const owner = ownerEmail === '' ? [] : (['mail-host'] as const);
     this.#handOver(step, run, ownerEmail, [
       'webhook-endpoint',
@@ -351,7 +366,12 @@ export class NotifierCore {
     if (run.isTrial === true) return;
     const { memoryOver = null, cpuOver = null, fasterThan = null } = this.#job(run.job)?.notify ?? noPolicy;
     const tookMs = Number((run.finishedAtNs - run.startedAtNs) / 1_000_000n);
-    if (fasterThan !== null && run.outcome === 'success' && tookMs < (millisecondsOf(fasterThan) ?? 0))
+    if (
+      fasterThan !== null &&
+      run.outcome === 'success' &&
+      run.hadNothingToDo !== true &&
+      tookMs < (millisecondsOf(fasterThan) ?? 0)
+    )
       this.#notify(step, fastNotification(run, formatDuration(tookMs), fasterThan));
     const { memoryBytes = 0, cpuMs = 0 } = run.measured ?? {};
     const memory = parseMemoryLimit(memoryOver ?? '');
@@ -362,7 +382,7 @@ export class NotifierCore {
       this.#notify(step, cpuNotification(run, cpuMs, cpuOver));
   }
 
-  #runEnded(step: Step, { job: name, runStamp, status, before, result, ...change }: RunEnded): void {
+  #runEnded(step: Step, { job: name, runStamp, status, result, ...change }: RunEnded): void {
     const isCorrection = change.isCorrection === true;
     if (result === null || (isCorrection && result !== 'succeeded')) return;
     const executions = change.dropped === undefined ? this.#options.reads.executions(name, runStamp) : [change.dropped];
@@ -373,56 +393,29 @@ export class NotifierCore {
     const stored = record === undefined ? this.#gone : this.#runOf(record, executions);
     if (stored === null || stored.runStamp !== runStamp) return;
     const run = result === 'succeeded' && stored.outcome === 'lost' ? correctedRun(stored) : stored;
-    if (isCorrection) this.#reportEnd(step, run);
-    this.#reportResult(step, run, result, { before, isCorrection });
+    if (isCorrection) this.#reportEnd(step, run, this.#recovered?.event.runStamp === runStamp);
+    if (change.dropped !== undefined && run.isTrial !== true) this.#lastRunEnded(step, run, result);
+    if (change.hadNothingToDo !== true || change.isReported === true)
+      this.#reportResult(step, run, result, change.hadNothingToDo);
   }
 
-  /**
-   * Notifies the recipients in the job's `notify` of the end of a run. `run`: the execution that determined the result.
-   * `before`: the status of the job before this run.
-   */
-  #reportResult(
-    step: Step,
-    run: NotifiedExecution,
-    result: RunResult,
-    { before = '', isCorrection = false } = {},
-  ): void {
-    if (run.isTrial === true) return;
-    if (isStoppedResult(result)) this.#notify(step, stoppedNotification(run));
-    else if (isFailedResult(result)) this.#reportFailure(step, run, isFailedStatus(before));
-    else {
-      this.#reportedFailures.delete(run.job);
-      const isWorthTelling =
-        this.#job(run.job)?.notify?.afterFailures == null || this.#failuresBefore(run.job, run.runStamp).isReported;
-      if (isFailedStatus(before) && isWorthTelling && (isCorrection || this.#followsFailure(run)))
-        this.#notify(step, runNotification('recovery', run));
-      this.#notify(step, runNotification('success', run));
+  /** Reports that a run has succeeded, or was stopped. `run`: the execution that determined the result. */
+  #reportResult(step: Step, run: NotifiedExecution, result: RunResult, hadNothingToDo = false): void {
+    if (run.isTrial === true || isFailedResult(result)) return;
+    if (isStoppedResult(result)) {
+      this.#notify(step, stoppedNotification(run));
+      return;
     }
-  }
-
-  /**
-   * Whether `notify.after_failures` allows messages about the latest failure before the run with this stamp, and how many
-   * runs have failed in a row. Runs that were stopped or replaced don't count.
-   */
-  #failuresBefore(job: JobName, runStamp: Stamp): { readonly isReported: boolean; readonly isFirst: boolean } {
-    const least = this.#job(job)?.notify?.afterFailures ?? 1;
-    const results = this.#options.reads
-      .latestRuns(job)
-      .filter((run) => run.runStamp < runStamp && hasOwnResult(run))
-      .map(({ result }) => result);
-    const count = results.length - 1 - results.findLastIndex((result) => !isFailedResult(result));
-    return { isReported: count >= least, isFirst: count === least };
-  }
-
-  /**
-   * Whether the previous run of the job has failed. The job's status doesn't show this, because it is also `failed` after
-   * a run was stopped or replaced.
-   */
-  #followsFailure({ job, runStamp }: NotifiedExecution): boolean {
-    const earlier = this.#options.reads.latestRuns(job).filter((run) => run.runStamp < runStamp);
-    const last = earlier.findLast(hasOwnResult);
-    // If no earlier run is stored, only the status is known.
-    return last === undefined ? earlier.length === 0 : isFailedResult(last.result);
+    const recovered = this.#recovered?.event.runStamp === run.runStamp ? this.#recovered : null;
+    for (const { listener } of this.#audiencesOf(run.job)) {
+      const told = recovered?.told.get(listener.hash);
+      const getsAllClear = recovered !== null && told !== undefined && isNews(recovered.event, listener, told);
+      if (!listener.topics.has('success') || (listener.isPerson && (getsAllClear || hadNothingToDo))) continue;
+      // A success resolves an incident, too.
+      const knownAs = recovered !== null && told !== undefined ? knownNameOf(recovered.event, listener, told) : run.job;
+      const notification = { ...runNotification('success', run), ...(knownAs !== run.job && { knownAs }) };
+      this.#post(step, listener.recipient, { notification });
+    }
   }
 
   /**
@@ -439,53 +432,13 @@ export class NotifierCore {
       if (wasRetried(record)) this.#reportEnd(step, this.#runOf(record, executions));
   }
 
-  /** Reports a failed run, unless the job keeps failing and its `notify.repeat` limits the number of reports. */
-  #reportFailure(step: Step, run: NotifiedExecution, wasBroken: boolean): void {
-    const addressee = this.#job(run.job);
-    if (addressee?.notify === null && this.#combinesOwnerMails)
-      for (const owner of ownerOf(addressee)) this.#postTo(step, owner, failureNotification(run));
-    const job = this.#options.reads.job(run.job);
-    if (job !== undefined && isPausedByFailures(job) && job.failuresInRow === job.pauseAfterFailures) {
-      this.#reportedFailures.set(run.job, step.nowMs);
-      this.#notify(step, withPause(failureNotification(run), job.failuresInRow));
-      return;
-    }
-    const { repeat = null, afterFailures = null } = this.#job(run.job)?.notify ?? noPolicy;
-    const row = afterFailures === null ? null : this.#failuresBefore(run.job, stamp(run.runStamp + 1n));
-    if (row?.isReported === false) return;
-    if ((repeat ?? 'each') !== 'each') {
-      const { nowMs } = step;
-      const lastMs = this.#reportedFailures.get(run.job) ?? Number.NEGATIVE_INFINITY;
-      const isRepeated = row === null ? wasBroken : !row.isFirst;
-      if (isRepeated && !(nowMs - lastMs >= repeatMsOf(repeat))) return;
-      this.#reportedFailures.set(run.job, nowMs);
-    }
-    this.#notify(step, failureNotification(run));
-  }
-
-  /** Without a `notify` setting, the owner is notified about missed runs, but not about skipped ones. */
   #noted(step: Step, note: RunNote): void {
-    const { reads } = this.#options;
-    const job = reads.job(note.job);
-    if (job === undefined || isPause(note.reason)) return;
-    if (job.notify === null && (note.kind !== 'missed' || job.ownerEmail === '')) return;
-    const notification = missedNotification(note);
-    if (note.reason.code === 'run_stopped') this.#notify(step, { ...notification, event: 'stopped' });
-    else if (job.notify !== null) {
-      this.#notify(step, notification);
-      const endedMs = lastEndOf(job);
-      if (note.result === 'missed' && endedMs > (this.#reportedNotRun.get(note.job) ?? Number.NEGATIVE_INFINITY)) {
-        // A skipped retry follows a failed attempt, which ended after the due time. That attempt isn't a later run.
-        this.#reportedNotRun.set(note.job, note.kind === 'skipped' ? Math.max(note.toMs, endedMs) : note.toMs);
-        const hint = 'Further ones are not reported until the job has run again.';
-        this.#notify(step, { ...notification, event: 'not_run', hint });
-      }
-    } else this.#postTo(step, { type: 'mail', to: job.ownerEmail }, notification);
+    if (note.reason.code === 'run_stopped') this.#notify(step, { ...missedNotification(note), event: 'stopped' });
   }
 
   /** Returns the message about a run to a recipient that is not in the job's `notify` setting. */
   reportRun(recipient: Recipient, run: NotifiedExecution, nowMs: WallMs): readonly Effect[] {
-    return collect(nowMs, (step) => this.#postTo(step, recipient, notificationOf(run)));
+    return collect(nowMs, (step) => this.#post(step, recipient, { notification: notificationOf(run) }));
   }
 
   #job(name: JobName): Addressee | undefined {
@@ -493,39 +446,44 @@ export class NotifierCore {
     return reads.job(name) ?? this.#ephemeral.get(name) ?? reads.deletedJob(name);
   }
 
-  #isFirst(event: NotifiedEvent, runStamp: Stamp): boolean {
-    const key = eventKey(event, runStamp);
+  #audiencesOf(name: JobName): readonly Audience[] {
+    const { reads } = this.#options;
+    const job = currentName(reads.tables, name);
+    const stored = reads.job(job);
+    const deleted = stored === undefined ? reads.deletedJob(job) : undefined;
+    const addressee = stored ?? this.#ephemeral.get(job) ?? deleted;
+    const listeners = addressee === undefined ? [] : this.#listeners.of(addressee);
+    if (listeners.length === 0) return [];
+    const jobId = (deleted?.id ?? reads.tables.get('jobIds', job)) || job;
+    return listeners.map((listener) => ({ job, jobId, listener }));
+  }
+
+  #isFirstStart(runStamp: Stamp): boolean {
+    const key = String(runStamp);
     // Removes the key and adds it again, so that it is the last one to be forgotten.
-    const isFirst = !this.#reportedRuns.delete(key);
-    this.#reportedRuns.add(key);
-    forgetOldest(this.#reportedRuns);
+    const isFirst = !this.#startedRuns.delete(key);
+    this.#startedRuns.add(key);
+    forgetOldest(this.#startedRuns);
     return isFirst;
   }
 
-  /** Sends a notification to a recipient. Messages to people are combined, unless a problem tells them (`isTold`). */
-  #postTo(step: Step, recipient: Recipient, notification: Notification, isTold = step.problem !== undefined): void {
-    const combine = (to: Recipient): void => {
-      if (!isTold) step.out.push(...this.#notifyPeople(this.#combined.add(to, notification, step.nowMs)));
-    };
-    if (recipient.type === 'mail') {
-      const { valid, invalid } = splitAddresses(recipient.to);
-      for (const to of valid) combine(to);
-      for (const to of invalid) step.out.push({ type: 'rejectAddress', to, job: notification.job });
-    } else if (this.#isChat(recipient)) combine(recipient);
-    else {
-      const { problem } = step;
-      const isLinked = problem !== undefined && problemEvents.has(notification.event);
-      const linked = isLinked ? { ...notification, problems: [problem] } : notification;
-      step.out.push({ type: 'notifyProgram', recipient, notification: linked });
-    }
+  /** Sends a message that belongs to no problem. Those to people are combined. */
+  #post({ nowMs, out }: Step, recipient: Recipient, letter: Letter): void {
+    if (recipient.type === 'mail' || this.#isChat(recipient))
+      out.push(...this.#notifyPeople(this.#combined.add(recipient, letter, nowMs)));
+    else out.push({ type: 'notify', recipient, ...letter });
   }
 
-  #notifyPeople(messages: readonly DueMessage[]): readonly Effect[] {
-    return messages.map((one) => ({
-      type: 'notifyPeople',
-      recipient: one.recipient,
-      notification: this.problems.withThread(one),
-    }));
+  #notifyPeople(letters: readonly AddressedLetter[]): readonly Effect[] {
+    return letters.map((letter) => {
+      const { recipient, notification: first, current = () => first } = letter;
+      const notification = this.problems.withThread(recipient, first);
+      const threaded = (nowMs: WallMs): Notification | null => {
+        const latest = current(nowMs);
+        return latest === first ? notification : latest && this.problems.withThread(recipient, latest);
+      };
+      return { ...letter, type: 'notify', notification, current: threaded };
+    });
   }
 
   #isChat(recipient: Recipient): boolean {
@@ -565,35 +523,14 @@ const correctedRun = (run: NotifiedExecution): NotifiedExecution => ({
 const allowsRetry = ({ retries, onLost }: JobRecord, { outcome, attempt }: ExecutionRecord): boolean =>
   outcome === 'lost' ? onLost === 'rerun' : outcome === 'failed' && attempt <= retries;
 
-const eventKey = (event: NotifiedEvent, runStamp: Stamp): string => `${event} ${runStamp}`;
-
-/**
- * Returns when a run of the job last ended, or 0 if none has. The job's record contains this even if the notifier didn't
- * receive the change, because the run succeeded or another server was the leader.
- */
-const lastEndOf = ({ lastSuccess, lastError }: JobRecord): number =>
-  Math.max(...[lastSuccess, lastError].map((at) => (at === null ? 0 : wallMsOfInstant(at))));
-
-const hasOwnResult = (run: Run): boolean => run.result !== null && !isStoppedResult(run.result) && !isTrialRun(run);
 const noPolicy: NotifyPolicy = { on: [], to: [] };
 
-/** The events that people hear of from the records of problems. */
-const problemEvents: ReadonlySet<string> = new Set([
-  'failure',
-  'recovery',
-  'missed',
-  'not_run',
-  'late',
-  'slow',
-  'overdue',
-  'deadline',
-]);
-
-/** Those who get an all-clear don't need a second message about the same success. */
-const hearsFromProblem = (job: Addressee, recipient: Recipient, event: Notification['event']): boolean =>
-  event === 'success'
-    ? recipientsFor(job, 'recovery').some((one) => JSON.stringify(one) === JSON.stringify(recipient))
-    : problemEvents.has(event);
+/** Parameters with their default values are the same for each run, so only those of requested runs say which one it was. */
+function describeInput(run: Run | undefined): readonly string[] {
+  if (run?.purpose === undefined || run.purpose.id === '') return [];
+  const params = Object.entries(run.input?.params ?? {}).map(([name, value]) => `${name}=${value}`);
+  return [...params, ...(run.purpose.key === undefined ? [] : [`key ${run.purpose.key}`])];
+}
 
 /**
  * Returns an execution that is no longer stored, because its job was deleted. For ephemeral jobs, the change contains its
@@ -603,14 +540,4 @@ function goneRun(change: Ended): NotifiedExecution {
   const { output, measured } = change.ephemeral ?? {};
   const text = output === undefined ? '' : outputText(output);
   return soleExecution({ ...change, output: text, ...(measured === undefined ? {} : { measured }) });
-}
-
-/** Moves the entry of a renamed job. */
-function rename<Value>(
-  entries: Map<JobName, Value>,
-  { name, to }: Extract<Change, { readonly type: 'jobRenamed' }>,
-): void {
-  const value = entries.get(name);
-  entries.delete(name);
-  if (value !== undefined) entries.set(to, value);
 }

@@ -18,14 +18,19 @@ import {
   missedNotification,
   runNotification,
   withPause,
+  withRemark,
 } from '../../../src/notifications/notifications.ts';
-import { describeDelay, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
+import { describeDelay, titleOfCause, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
 import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
 import { findBlockedJobs } from '../../../src/state/problems/blocked-jobs.ts';
-import { kindOf } from '../../../src/state/problems/causes.ts';
+import { kindOf, shorten } from '../../../src/state/problems/causes.ts';
+import type { JobEvent, TroubleEvent } from '../../../src/state/problems/job-events.ts';
+import type { JobInProblem } from '../../../src/state/problems/problem-reads.ts';
 import { openDurationMs, openSince } from '../../../src/state/problems/problem-reads.ts';
-import type { AffectedJob, JobAlarm, Problem, RunEvidence } from '../../../src/state/problems/records.ts';
+import type { AffectedJob, JobAlarm, Problem, ProblemCause, RunEvidence } from '../../../src/state/problems/records.ts';
+import { plainEnding } from '../../../src/state/runs/endings.ts';
 import type { LateStartCause } from '../../../src/state/runs/records.ts';
+import { countUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { formatDuration, type LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { soleExecution } from './executions.ts';
 import { type JobNews, LISTED_JOBS, listOf, listVerbs, sortedByTitle, verbOf } from './job-lists.ts';
@@ -34,53 +39,90 @@ export interface TextSources {
   job(name: JobName): JobRecord | undefined;
   /** Reads an execution with its output. Without an ID, the one that explains the result of the run. */
   run(job: JobName, runStamp: Stamp, id?: string): NotifiedExecution | null;
+  /** Returns the parameters and the idempotency key of a run, such as `day=2026-03-01`. */
+  inputOf(job: JobName, runStamp: Stamp): readonly string[];
   labelOf(job: JobName): JobLabel;
   compareTitles(a: string, b: string): number;
 }
 
-/** A job about which a recipient gets news. `alarm`: null if the news is about its runs. */
+/** A job about which a recipient gets news. */
 export interface NewsItem {
   readonly affected: AffectedJob;
-  readonly alarm: JobAlarm | null;
+  readonly event: TroubleEvent;
 }
 
 /** How a message relates to the earlier ones. `more`: these jobs are new. `again`: they were reported before. */
 export type Sequel = 'first' | 'more' | 'again' | 'relapse';
 
 /** Stands for an execution that retention has deleted, or whose output isn't needed. */
-function runOfEvidence(job: JobName, { run, node, attempt, startedMs, error, line }: RunEvidence): NotifiedExecution {
+function runOfEvidence(job: JobName, evidence: RunEvidence): NotifiedExecution {
+  const { run, node, attempt, startedMs, error, line, way, cause } = evidence;
   const outcome = run.state === 'lost' ? 'lost' : 'failed';
   const ended = { node, outcome, startedAtNs: wallNsOf(startedMs), finishedAtNs: wallNsOf(run.atMs) } as const;
   const { execution: id, runStamp } = run;
-  return soleExecution({ ...ended, id, job, runStamp, attempt, output: `${error}\n${line}` });
+  const ending = way && { ...plainEnding(way, error), line, cause: cause?.values[0] ?? '', key: cause?.key ?? '' };
+  return soleExecution({
+    ...ended,
+    id,
+    job,
+    runStamp,
+    attempt,
+    output: `${error}\n${line}`,
+    ...(ending && { ending }),
+  });
 }
 
-/** Returns the message about one job. `isAlone`: whether it is sent by itself, so that it needs the output. */
-function notificationOf(
+/** Returns the message about a single event. */
+export function writeEvent(sources: TextSources, event: JobEvent): Notification {
+  const linked = event.problem === undefined ? {} : { problems: [event.problem] };
+  if (event.type !== 'recovery') return { ...writeTrouble(sources, event, { isAlone: true }), ...linked };
+  const run = sources.run(event.job, event.runStamp);
+  const summary = 'succeeded again';
+  const withoutRun = { event: 'recovery', job: event.job, summary, headline: () => summary, output: '', run } as const;
+  return { ...(run === null ? withoutRun : runNotification('recovery', run)), ...linked };
+}
+
+interface Circumstances {
+  /** Whether the message is sent by itself, so that it needs the output. */
+  readonly isAlone: boolean;
+  readonly isRelapse?: boolean;
+  /** If this is given, the message is about all that has happened to the job in the problem. */
+  readonly part?: JobInProblem;
+}
+
+function writeTrouble(
   sources: TextSources,
-  problem: Problem,
-  { affected, alarm }: NewsItem,
-  isAlone: boolean,
-  isRelapse: boolean,
+  event: TroubleEvent,
+  { isAlone, isRelapse = false, part }: Circumstances,
 ): Notification {
-  const { job: name, latest, misses, sinceMs } = affected;
-  if (alarm !== null || latest === null) {
-    const raised = alarm ?? { event: 'overdue', sinceMs, raisedMs: sinceMs, limit: '', explanation: '', execution: '' };
-    return alarmNotification(name, raised, raised.event === 'slow' ? slowRun(name, raised) : null);
+  const { job: name } = event;
+  if ('alarm' in event)
+    return alarmNotification(name, event.alarm, event.type === 'slow' ? slowRun(name, event.alarm) : null);
+  const { evidence } = event;
+  const { runStamp, execution, dueMs, atMs, count } = evidence.run;
+  if (event.type === 'late') {
+    const cause = part?.problem.cause ?? evidence.cause;
+    const why = cause === undefined ? '' : lateReasonOf(cause, part?.problem, evidence);
+    return lateNotification(name, evidence.node, { dueAtMs: dueMs, startedAtMs: atMs }, why);
   }
-  const { state, runStamp, execution, dueMs, atMs } = latest.run;
-  if (state === 'late') {
-    return lateNotification(name, latest.node, { dueAtMs: dueMs, startedAtMs: atMs }, lateReasonOf(problem, latest));
+  if (evidence.reason !== null) {
+    const { misses = count, sinceMs = dueMs } = part?.affected ?? {};
+    const fromMs = misses === count ? dueMs : wallMs(Math.min(sinceMs, dueMs));
+    const result = event.isSkipped ? 'skipped' : 'missed';
+    const note = { job: name, result, count: misses, reason: evidence.reason, fromMs, toMs: atMs } as const;
+    return missedNotification(
+      note,
+      part && kindOf(part.problem.cause) === 'node' ? titleOfProblem(part.problem, null) : undefined,
+    );
   }
-  if (latest.reason !== null) {
-    const fromMs = misses === latest.run.count ? dueMs : wallMs(Math.min(sinceMs, dueMs));
-    const note = { job: name, result: 'missed', count: misses, reason: latest.reason, fromMs, toMs: atMs } as const;
-    return missedNotification(note, kindOf(problem.cause) === 'node' ? titleOfProblem(problem, null) : undefined);
-  }
-  const run = (isAlone ? sources.run(name, runStamp, execution) : null) ?? runOfEvidence(name, latest);
+  const run = (isAlone ? sources.run(name, runStamp, execution) : null) ?? runOfEvidence(name, evidence);
+  const input = sources.inputOf(name, runStamp);
+  const plain = failureNotification(run, { isAgain: isRelapse, others: evidence.others });
+  const failure = input.length === 0 ? plain : withRemark(plain, `with ${shorten(input.join(', '))}`);
   const job = sources.job(name);
-  const failure = failureNotification(run, isRelapse);
-  return job !== undefined && isPausedByFailures(job) ? withPause(failure, job.failuresInRow) : failure;
+  return job !== undefined && isPausedByFailures(job) && (part !== undefined || evidence.row?.hasPaused === true)
+    ? withPause(failure, job.failuresInRow)
+    : failure;
 }
 
 /** What the runs of a problem with this cause have waited for. */
@@ -92,11 +134,10 @@ const waitsByCause: Partial<Record<Problem['cause']['code'], LateStartCause>> = 
   earlier_runs: 'queue',
 };
 
-function lateReasonOf(problem: Problem, { node }: RunEvidence): string {
-  const { cause } = problem;
+function lateReasonOf(cause: ProblemCause, problem: Problem | undefined, { node }: RunEvidence): string {
   const wait = waitsByCause[cause.code];
   if (wait !== undefined) return describeDelay(wait, cause.values[0] ?? '', node);
-  return kindOf(cause) === 'late' ? '' : titleOfProblem(problem, null);
+  return kindOf(cause) === 'late' || problem === undefined ? '' : titleOfProblem(problem, null);
 }
 
 function slowRun(job: JobName, { execution, sinceMs }: JobAlarm): NotifiedExecution {
@@ -118,7 +159,11 @@ export function writeNews(
   const [first] = items;
   const message =
     first !== undefined && items.length === 1
-      ? notificationOf(sources, problem, first, true, sequel === 'relapse')
+      ? writeTrouble(sources, first.event, {
+          isAlone: true,
+          isRelapse: sequel === 'relapse',
+          part: { problem, affected: first.affected },
+        })
       : writeList(sources, problem, items, sequel);
   const { times } = sources.labelOf(message.job);
   const runbooks = new Set(
@@ -126,13 +171,18 @@ export function writeNews(
   );
   const hints = [
     ...(times === null ? [] : describeTimes(problem, items, sequel, times)),
-    ...(isOver ? [] : [...describeRecovered(items), ...describeBlocked(sources, items)]),
+    ...(isOver
+      ? describeUnrepeated(
+          sources,
+          items.map(({ affected }) => affected),
+        )
+      : [...describeRecovered(items), ...describeBlocked(sources, items)]),
     ...[...runbooks].slice(0, LISTED_RUNBOOKS).map((runbook) => `Runbook: ${runbook}`),
   ];
   const whole = { ...message, problems: [problem.id], ...(hints.length === 0 ? {} : { hint: hints.join('\n') }) };
-  if (!isOver) return whole;
-  const end = message.list === undefined ? 'it has succeeded since' : 'all have succeeded since';
-  return { ...whole, summary: `${message.summary}; ${end}`, headline: (tell) => `${message.headline(tell)}; ${end}` };
+  return isOver
+    ? withRemark(whole, message.list === undefined ? 'it has succeeded since' : 'all have succeeded since')
+    : whole;
 }
 
 const LISTED_RUNBOOKS = 5;
@@ -178,7 +228,7 @@ function describeBlocked(sources: TextSources, items: readonly NewsItem[]): read
 
 function writeList(sources: TextSources, problem: Problem, items: readonly NewsItem[], sequel: Sequel): Notification {
   const news = items.map((item, at): JobNews => {
-    const one = notificationOf(sources, problem, item, false, false);
+    const one = writeTrouble(sources, item.event, { isAlone: false, part: { problem, affected: item.affected } });
     const label = at < LISTED_JOBS ? sources.labelOf(one.job) : null;
     return {
       job: one.job,
@@ -190,9 +240,35 @@ function writeList(sources: TextSources, problem: Problem, items: readonly NewsI
   });
   const sorted = sortedByTitle(news, sources.compareTitles);
   const title = titleOfProblem(problem, sources.labelOf(sorted[0]?.job ?? ('' as JobName)).times);
-  const cause = kindOf(problem.cause) === 'late' ? lateCauseOf(problem, title) : title;
+  const [error = title, ...variants] = kindOf(problem.cause) === 'failure' ? errorsOf(items) : [];
+  const further =
+    variants.length > 1 ? `, and ${variants.length} similar errors` : variants.map((one) => `; ${one}`).join('');
+  const cause = kindOf(problem.cause) === 'late' ? lateCauseOf(problem, title) : `${error}${further}`;
+  const hasDetails =
+    variants.length > 0 || items.some(({ event }) => 'evidence' in event && event.evidence.others !== undefined);
   const summary = `${listVerbs(sorted)}${sequel === 'again' || sequel === 'relapse' ? ' again' : ''}: ${cause}`;
-  return listOf(sorted, { title: countJobs(news.length, sequel === 'more' ? 'more ' : ''), summary, shown: 'title' });
+  return listOf(sorted, {
+    title: countJobs(news.length, sequel === 'more' ? 'more ' : ''),
+    summary,
+    shown: hasDetails ? 'line' : 'title',
+  });
+}
+
+/** Returns the different errors of the jobs. Those of one problem may differ in details, such as an address. */
+function errorsOf(items: readonly NewsItem[]): readonly string[] {
+  const errors = items.flatMap(({ event }) => {
+    const { cause, line = '' } = event.type === 'failure' ? event.evidence : {};
+    if (cause === undefined) return [];
+    return cause.code === 'http_status' && line !== '' ? `${titleOfCause(cause)} (${line})` : titleOfCause(cause);
+  });
+  return [...new Set(errors)];
+}
+
+/** A job that works again hasn't done the work of its failed runs. */
+function describeUnrepeated(sources: TextSources, jobs: readonly AffectedJob[]): readonly string[] {
+  const runs = jobs.reduce((sum, { job }) => sum + countUnrepeated(sources.job(job) ?? { unrepeated: null }), 0);
+  if (runs === 0) return [];
+  return [`${runs === 1 ? '1 failed or missed run was' : `${runs} failed or missed runs were`} not repeated.`];
 }
 
 /** The verb already says that the jobs started late. */
@@ -211,7 +287,9 @@ export function writeAllClear(
 ): Notification {
   const [first] = jobs;
   const run = first?.end && jobs.length === 1 ? sources.run(first.job, first.end.runStamp) : null;
-  if (run !== null) return { ...runNotification('recovery', run), problems: [problem.id] };
+  const [hint] = describeUnrepeated(sources, jobs);
+  const about = { problems: [problem.id], ...(hint !== undefined && { hint }) };
+  if (run !== null) return { ...runNotification('recovery', run), ...about };
   const news = jobs.map(({ job }, at): JobNews => {
     const title = at < LISTED_JOBS ? sources.labelOf(job).title : '';
     return { job, event: 'recovery', verb: 'succeeded again', title, line: title && `${title} succeeded again` };
@@ -228,5 +306,5 @@ export function writeAllClear(
           title: `Resolved after ${formatDuration(openDurationMs(problem, endMs))}:`,
           summary: `${cause} (${countJobs(jobs.length)})`,
         };
-  return { ...listOf(sorted, { ...texts, shown: 'title' }), problems: [problem.id] };
+  return { ...listOf(sorted, { ...texts, shown: 'title' }), ...about };
 }

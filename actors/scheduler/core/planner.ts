@@ -1,13 +1,11 @@
 import { assert, assertNever } from '../../../src/common/assert.ts';
 import { instantOfMs, type JobName, type MonoMs, monoMs, type WallMs, wallMs } from '../../../src/common/units.ts';
-import { intervalAfterEndSeconds } from '../../../src/schedule/after-end.ts';
+import { isDueAfterEnd } from '../../../src/schedule/kinds.ts';
 import { nextInstant, type Schedule, type ScheduleInterner } from '../../../src/schedule/schedule.ts';
 import type { JobSchedule } from '../../../src/state/machine/changes.ts';
 import type { MissedItem } from '../../../src/state/runs/command-fields.ts';
-import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
-import { because } from '../../../src/state/runs/reasons.ts';
+import { rolledBackMark } from '../../../src/state/runs/command-fields.ts';
 import { isSeenAhead } from '../../../src/state/schedules/apply-rewind.ts';
-import { missedReason } from '../../../src/state/schedules/catchup.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch, PlannerEffect, PlannerInput } from '../../../src/state/schedules/schedule-changes.ts';
 import type { TimeRange } from '../../../src/state/schedules/time-range.ts';
@@ -378,11 +376,11 @@ export class Planner {
       pauseLimitsMs: this.#pauseLimitsMs,
       isSkipped: (atMs: WallMs) => this.#isSkipped(name, atMs),
     };
-    const plan = intervalAfterEndSeconds(job.schedule) === null ? planDue : planDueAfterEnd;
+    const plan = isDueAfterEnd(job.schedule) ? planDueAfterEnd : planDue;
     const { missed, launches } = plan({ schedule, anchorMs }, bounds, catchup, nowMs);
     const upToMs = missed?.toMs ?? launches.at(-1);
     if (missed !== null) {
-      const reason = reasonText(missed.fromMs <= this.#unknownUntilMs ? because('rolled_back') : missedReason(catchup));
+      const reason = missed.fromMs <= this.#unknownUntilMs ? rolledBackMark : '';
       // The launches are sent once the missed due times are recorded.
       const next = nextInstant(schedule, missed.toMs, anchorMs);
       batch.missed.push({ name, scheduleRevision, ...missed, reason, next });

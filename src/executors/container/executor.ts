@@ -10,6 +10,8 @@ import type {
   ExecutionResult,
   Executor,
 } from '../../state/jobs/executors.ts';
+import type { WayOfEnding } from '../../state/runs/endings.ts';
+import { timeLimitOf } from '../../state/runs/endings.ts';
 import { executionLimits } from '../limits.ts';
 import { OutputDrain } from '../output-drain.ts';
 import {
@@ -182,6 +184,7 @@ class ContainerExecution implements ExecutionHandle {
   #excess = '';
   #mayBeLeft = false;
   #exitCode: number | undefined;
+  #way: WayOfEnding | undefined;
   /** Ends the execution with an error. Called if the container was killed, but the engine doesn't report its end. */
   #giveUp: (error: Error) => void = () => undefined;
 
@@ -216,7 +219,7 @@ class ContainerExecution implements ExecutionHandle {
     }
     for (const cancel of this.#cancels.splice(0)) cancel();
     this.#over.abort();
-    this.#events.ended({ success: error === '', error, exitCode: this.#exitCode, ...this.written() });
+    this.#events.ended({ success: error === '', error, exitCode: this.#exitCode, way: this.#way, ...this.written() });
   }
 
   stop(graceMs: number): void {
@@ -303,6 +306,7 @@ class ContainerExecution implements ExecutionHandle {
     await Promise.race([outputEnded, new Promise<void>((giveUp) => drain.begin(giveUp))]);
     if (this.#excess === '' && !state.outOfMemory) this.#exitCode = state.exitCode;
     if (this.#excess === '' && successCodes.has(state.exitCode)) return '';
+    if (this.#memoryText(state) !== '') this.#way ??= { code: 'memory_limit', value: '' };
     return `exit status ${state.exitCode}${this.#excess || this.#memoryText(state)}`;
   }
 
@@ -365,6 +369,7 @@ class ContainerExecution implements ExecutionHandle {
   }
 
   #timedOut(timeoutNs: bigint): void {
+    this.#way = timeLimitOf(timeoutNs);
     this.#excess = `: its timeout of ${formatGoDuration(timeoutNs)} expired`;
     this.stop(this.#tools.stopGraceMs);
   }

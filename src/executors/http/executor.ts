@@ -26,6 +26,7 @@ import type {
 } from '../../state/jobs/executors.ts';
 import { encodeText } from '../../state/outputs/outputs.ts';
 import { STATUS_VALUE } from '../../state/runs/chains/after.ts';
+import type { WayOfEnding } from '../../state/runs/endings.ts';
 import type { Measurements } from '../../state/runs/execution-result.ts';
 import { JobSecrets } from '../../state/secrets/job-secrets.ts';
 import { requestText, responseText } from './http-text.ts';
@@ -147,6 +148,7 @@ class HttpRun {
   readonly #interruption = new Interruption();
   /** Lines in the output before the response body: the job's settings (if `debug` is set) and warnings. */
   #preamble = '';
+  #timeoutMs: number | null = null;
   /** The response body. Null if there is none. Incomplete bodies are dropped, as in Dkron. */
   #body: TailBuffer | null = null;
   #endedBy: 'timeout' | 'stop' | null = null;
@@ -173,6 +175,7 @@ class HttpRun {
       const files = this.#clients.has(this.#config) ? noFiles : await this.#readFiles(request);
       const { client, release, warnings } = this.#clients.lease(this.#config, files);
       this.#preamble += warnings.join('');
+      this.#timeoutMs = client.timeoutMs;
       const timer = client.timeoutMs === null ? null : setTimeout(() => this.#end('timeout'), client.timeoutMs);
       const body = new TailBuffer(this.#bodyLimitBytes(outputLimitBytes));
       try {
@@ -195,8 +198,16 @@ class HttpRun {
     } catch (thrown) {
       const error = thrown instanceof BodyBroken ? this.#describeBroken(thrown) : thrown;
       const text = error instanceof Error ? error.message : String(error);
-      return this.#resultOf(text, error instanceof ExchangeError && error.isAnswered, outputLimitBytes);
+      const result = this.#resultOf(text, error instanceof ExchangeError && error.isAnswered, outputLimitBytes);
+      return { ...result, way: this.#wayOf(error) };
     }
+  }
+
+  #wayOf(error: unknown): WayOfEnding {
+    const status = this.#response?.status ?? 0;
+    if (status >= 400) return { code: 'http_status', value: String(status) };
+    if (this.#endedBy === 'timeout') return { code: 'no_response', value: String(this.#timeoutMs) };
+    return { code: error instanceof ExchangeError && !error.isAnswered ? 'connection' : 'error', value: '' };
   }
 
   #resultOf(error: string, isFinal: boolean, outputLimitBytes: number): ExecutionResult {

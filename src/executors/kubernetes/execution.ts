@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { TailBuffer } from '../../common/tail-buffer.ts';
+import { goDurationMs } from '../../encoding/go-text.ts';
 import { systemTimers } from '../../platform/timers.ts';
 import { type KubernetesConfig, readKubernetesConfig } from '../../state/jobs/definition/kubernetes-config.ts';
 import type {
@@ -14,7 +15,16 @@ import { isForbidden, type KubernetesClient, pause } from './client.ts';
 import { dryRunPrefix } from './dry-run.ts';
 import { createManifests, executionKey, kubernetesJobName } from './job-manifest.ts';
 import { JobRequests } from './job-requests.ts';
-import { endByPhase, errorOf, exitCodeOf, type Job, type JobEnd, jobEndOf, obstacleIn } from './job-state.ts';
+import {
+  endByPhase,
+  errorOf,
+  exceededLimitOf,
+  exitCodeOf,
+  type Job,
+  type JobEnd,
+  jobEndOf,
+  obstacleIn,
+} from './job-state.ts';
 import { kubernetesLimits } from './limits.ts';
 import { PodLogs } from './pod-logs.ts';
 import { endOf, hasEnded, isWorking, mainContainerOf, type Obstacle, obstacleOf, type Pod } from './pod-state.ts';
@@ -48,7 +58,7 @@ export interface ExecutionOptions {
   readonly confirmMs?: number;
 }
 
-type Outcome = Pick<ExecutionResult, 'error' | 'isFinal' | 'exitCode'>;
+type Outcome = Pick<ExecutionResult, 'error' | 'isFinal' | 'exitCode' | 'way'>;
 
 const stoppedEarly = 'stopped before its start';
 const withoutEvents =
@@ -111,6 +121,7 @@ export class KubernetesExecution implements ExecutionHandle {
     const {
       error,
       exitCode,
+      way,
       isFinal = false,
     } = await this.#run().catch(
       (thrown: unknown): Outcome => ({ error: `kubernetes: ${thrown instanceof Error ? thrown.message : thrown}` }),
@@ -123,6 +134,7 @@ export class KubernetesExecution implements ExecutionHandle {
       success: error === '',
       error,
       exitCode,
+      way,
       ...this.written(),
       ...(pod === null ? {} : { pod }),
       ...(isFinal ? { isFinal } : {}),
@@ -203,7 +215,11 @@ export class KubernetesExecution implements ExecutionHandle {
     const waited = error !== '' && !hasStarted && waitingFor !== '' ? `. It was waiting: ${waitingFor}` : '';
     const exitCode = exitCodeOf({ job, pod, main, isPodDeleted });
     // Kubernetes doesn't repeat a deleted Job either, and it may have done its work.
-    return { error: `${error}${waited}`, exitCode, isFinal: job.type === 'deleted' || isStopRefused };
+    const way = exceededLimitOf(
+      { job, pod, main, isPodDeleted },
+      goDurationMs(this.#request.config.timeout ?? '') ?? 0,
+    );
+    return { error: `${error}${waited}`, exitCode, way, isFinal: job.type === 'deleted' || isStopRefused };
   }
 
   /** Returns a function that reports an unavailable API server before the start, and throws if the run can't wait for it. */

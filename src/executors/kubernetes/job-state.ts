@@ -1,4 +1,5 @@
 import type { KubernetesConfig } from '../../state/jobs/definition/kubernetes-config.ts';
+import type { WayOfEnding } from '../../state/runs/endings.ts';
 import { type Condition, endOf, type Obstacle, type Pod, wordsOf } from './pod-state.ts';
 
 /** The fields of a Kubernetes Job that Carillon reads. */
@@ -93,6 +94,15 @@ export function obstacleIn(events: readonly KubernetesEvent[]): Obstacle | null 
   // Each attempt to create a pod uses another name, which would make the same obstacle look new.
   const why = wordsOf(reason, message.replace(/^Error creating: pods "[^"]*" is /, 'the pod is '));
   return { why, isFault: faults.get(reason)?.test(message) === true };
+}
+
+/** Returns the limit that the run has exceeded, from the reasons that Kubernetes gives. */
+export function exceededLimitOf({ job, pod, main }: Ending, timeoutMs: number): WayOfEnding | undefined {
+  if (job.type === 'failed' && job.why.startsWith('DeadlineExceeded'))
+    return { code: 'time_limit', value: String(timeoutMs) };
+  const isOutOfMemory =
+    job.type === 'failed' && pod !== null && endOf(pod, main, new Set()).why.startsWith('OOMKilled');
+  return isOutOfMemory ? { code: 'memory_limit', value: '' } : undefined;
 }
 
 /** Returns the exit code of the main container, unless something else has ended the Job. */

@@ -10,10 +10,12 @@ import type {
   ExecutionResult,
   ProcessIdentity,
 } from '../../state/jobs/executors.ts';
+import type { WayOfEnding } from '../../state/runs/endings.ts';
+import { timeLimitOf } from '../../state/runs/endings.ts';
 import type { Measurements } from '../../state/runs/execution-result.ts';
 import { executionLimits } from '../limits.ts';
 import { EXECUTION_ID_VARIABLE, NODE_KEY_VARIABLE } from './environment.ts';
-import { endText, type ShellJob, startErrorText } from './job.ts';
+import { endText, type ShellJob, shellCodeOf, signalText, startErrorText } from './job.ts';
 import { ProcessTree } from './process-tree.ts';
 import type { Usage, UsageWatch } from './usage-watch.ts';
 
@@ -107,6 +109,7 @@ export class ShellExecution {
   #cancelGrace: () => void = () => undefined;
   /** If the job exceeded a limit: the message that Dkron adds to its output in this case. Otherwise empty. */
   #excessText = '';
+  #exceededLimit: WayOfEnding | null = null;
   /**
    * True if the job exceeded a limit, but some of its processes could not be killed, because they belong to another
    * user.
@@ -140,7 +143,7 @@ export class ShellExecution {
         this.#outputEnded = true;
         this.#finishIfOver();
       },
-      failed: (code) => this.#finish(startErrorText(job.plan.program, code)),
+      failed: (code) => this.#finish(startErrorText(job.plan.program, code), shellCodeOf(code)),
     });
   }
 
@@ -217,21 +220,25 @@ export class ShellExecution {
   }
 
   #timedOut(timeoutNs: bigint): void {
-    this.#stopFor(`execution time exceeding defined timeout ${formatGoDuration(timeoutNs)}`);
+    this.#stopFor(`execution time exceeding defined timeout ${formatGoDuration(timeoutNs)}`, timeLimitOf(timeoutNs));
   }
 
   #exceeded(bytes: number, limit: bigint): void {
-    this.#stopFor(`memory usage (${bytes} bytes) exceeding defined limit (${limit} bytes)`);
+    this.#stopFor(`memory usage (${bytes} bytes) exceeding defined limit (${limit} bytes)`, {
+      code: 'memory_limit',
+      value: '',
+    });
   }
 
   /**
    * Stops the execution because it exceeded a limit. As after any stop request, the job gets time to clean up, for
    * example to delete a lock file.
    */
-  #stopFor(excess: string): void {
+  #stopFor(excess: string, way: WayOfEnding): void {
     this.#withTree((tree) => {
       if (this.#excessText !== '') return;
       this.#isProtected = tree.hasProtected();
+      this.#exceededLimit = way;
       // Dkron's message also includes the command. It is left out here, because it may contain secrets.
       const outcome = this.#isProtected ? 'SIGKILL returned error. Job may not have been killed' : 'Job was killed';
       this.#excessText = `shell: Job '${this.#request.jobName}' ${excess}. ${outcome}`;
@@ -332,7 +339,14 @@ export class ShellExecution {
     return this.#excessText === '' ? error : 'signal: killed';
   }
 
-  #finish(error: string): void {
+  /** Says how the job has ended, unless it has exited by itself. */
+  #way(): Pick<ExecutionResult, 'way' | 'shellCode' | 'remark'> {
+    if (this.#exceededLimit !== null) return { way: this.#exceededLimit, remark: this.#excessText };
+    if (this.#end?.type !== 'signalled') return {};
+    return { way: { code: 'signal', value: signalText(this.#end) }, shellCode: 128 + this.#end.signal };
+  }
+
+  #finish(error: string, shellCode?: number): void {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#cancelGrace();
@@ -346,6 +360,7 @@ export class ShellExecution {
       success: error === '',
       error,
       exitCode: this.#end?.type === 'exited' && this.#excessText === '' ? this.#end.code : undefined,
+      ...(shellCode === undefined ? this.#way() : { shellCode }),
       output: this.#output.bytes(),
       droppedBytes: this.#output.droppedBytes,
       ...(Object.keys(this.#measured).length === 0 ? {} : { measured: this.#measured }),

@@ -220,7 +220,7 @@ class ShellExecutor implements Executor {
 
   #start(request: ExecutionRequest, events: ExecutionEvents): ExecutionHandle {
     const prepared = prepareJob(request, this.#inherited, this.#tools.nodeKey);
-    if (!prepared.ok) return refuse(prepared.error, events);
+    if (!prepared.ok) return refuse(prepared.error, events, prepared.shellCode);
     const { plan } = prepared.job;
     const values = this.#values.for(request.executionId, plan.account);
     const environment = new Map(plan.environment);
@@ -309,6 +309,7 @@ function withValues(result: ExecutionResult, read: ReadValues | null): Execution
     success: false,
     error: `the file that ${VALUES_VARIABLE} points to ${read.error}`,
     isFinal: true,
+    way: { code: 'error', value: '' },
   };
 }
 
@@ -316,7 +317,7 @@ function withValues(result: ExecutionResult, read: ReadValues | null): Execution
  * Reports that the job can't be started. This is done in the next turn of the event loop, because `ended` must not be
  * called before `start` has returned.
  */
-function refuse(error: string, events: ExecutionEvents): ExecutionHandle {
-  setImmediate(() => events.ended(failedResult(error)));
+function refuse(error: string, events: ExecutionEvents, shellCode?: number): ExecutionHandle {
+  setImmediate(() => events.ended({ ...failedResult(error), shellCode }));
   return { stop: () => undefined };
 }

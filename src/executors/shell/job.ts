@@ -79,9 +79,11 @@ const signalTexts: readonly string[] = [
 /** Returns Go's error message for the exit status of a process. Empty if it succeeded. */
 export function endText(end: ProcessEnd, successCodes: ReadonlySet<number>): string {
   if (end.type === 'exited') return successCodes.has(end.code) ? '' : `exit status ${end.code}`;
-  const dumped = end.coreDumped ? ' (core dumped)' : '';
-  return `signal: ${signalTexts[end.signal] ?? `signal ${end.signal}`}${dumped}`;
+  return `signal: ${signalText(end)}`;
 }
+
+export const signalText = ({ signal, coreDumped }: Extract<ProcessEnd, { type: 'signalled' }>): string =>
+  `${signalTexts[signal] ?? `signal ${signal}`}${coreDumped ? ' (core dumped)' : ''}`;
 
 /**
  * Whether the agent can't check the directory or the program, because it has no access to them. That can even happen to
@@ -132,9 +134,17 @@ export interface ShellJob {
 /** Thrown if a job's config is invalid. The execution fails with this message. */
 class BadJob extends Error {
   override readonly name = 'BadJob';
+  readonly shellCode: number | undefined;
+
+  constructor(message: string, shellCode?: number) {
+    super(message);
+    this.shellCode = shellCode;
+  }
 }
 
-type PreparedJob = { readonly ok: true; readonly job: ShellJob } | { readonly ok: false; readonly error: string };
+type PreparedJob =
+  | { readonly ok: true; readonly job: ShellJob }
+  | { readonly ok: false; readonly error: string; readonly shellCode: number | undefined };
 
 /**
  * Parses the config of a shell job. The settings are checked in the same order as in Dkron. So if there are several
@@ -148,7 +158,7 @@ export function prepareJob(
   try {
     return { ok: true, job: readJob(request, inherited, nodeKey) };
   } catch (error) {
-    if (error instanceof BadJob) return { ok: false, error: error.message };
+    if (error instanceof BadJob) return { ok: false, error: error.message, shellCode: error.shellCode };
     throw error;
   }
 }
@@ -182,9 +192,12 @@ function readJob(request: ExecutionRequest, inherited: ReadonlyMap<string, strin
   checkDirectory(directory, program, (config.timeout ?? '') === '' && user === null);
   if (native !== null) return job;
   const why = hasNul ? 'EINVAL' : whyNotStarted(program, workingDirectory);
-  if (why !== null) throw new BadJob(startErrorText(program, why));
+  if (why !== null) throw new BadJob(startErrorText(program, why), shellCodeOf(why));
   return job;
 }
+
+/** Returns what a shell reports for a program that couldn't be started, if that isn't only temporary. */
+export const shellCodeOf = (code: string): number | undefined => ({ ENOENT: 127, EACCES: 126, ENOEXEC: 126 })[code];
 
 /** Returns Go's error message for a program that couldn't be started. `code` is a system error such as `ENOENT`. */
 export const startErrorText = (program: string, code: string): string => `fork/exec ${program}: ${errorText(code)}`;
@@ -257,7 +270,8 @@ function programOf(name: string, agentPath: string, jobPath: string): string {
   if (name.includes('/')) return name;
   const inJobPath = jobPath === agentPath ? null : findInPath(name, absoluteOnly(jobPath));
   const found = inJobPath ?? findInPath(name, agentPath);
-  if (found === null) throw new BadJob(`exec: ${quoteAsGo(name)}: executable file not found in $PATH`);
+  if (found === null)
+    throw new BadJob(`exec: ${quoteAsGo(name)}: executable file not found in $PATH`, shellCodeOf('ENOENT'));
   if (!found.startsWith('/')) {
     throw new BadJob(`exec: ${quoteAsGo(name)}: cannot run executable found relative to current directory`);
   }

@@ -12,8 +12,9 @@ import {
   wallNsOf,
   ZERO_INSTANT,
 } from '../../common/units.ts';
-import { intervalAfterEndSeconds, openAnchorMs } from '../../schedule/after-end.ts';
+import { openAnchorMs } from '../../schedule/after-end.ts';
 import type { CalendarRule } from '../../schedule/calendars.ts';
+import { isDueAfterEnd } from '../../schedule/kinds.ts';
 import type { Change, JobChange, JobSchedule } from '../machine/changes.ts';
 import { type CommandResult, DONE, type Refused, refused } from '../machine/command-results.ts';
 import { type Ledger, recountJob } from '../machine/ledger.ts';
@@ -192,7 +193,7 @@ function timingFields(command: SetJob, index: LogIndex, stored: JobRecord | unde
     (isActive(job) && !isActive(stored)) ||
     (hasExpired(stored, command.nowMs) && !sameInstant(job.expiresAt, stored.expiresAt));
   const recompute = timingChanged || (starts && stored !== undefined && job.schedule !== '');
-  const awaitsEnd = (stored?.openRuns ?? 0) > 0 && intervalAfterEndSeconds(job.schedule) !== null;
+  const awaitsEnd = (stored?.openRuns ?? 0) > 0 && isDueAfterEnd(job.schedule);
   return {
     scheduleRevision: starts || stored === undefined ? index : stored.scheduleRevision,
     effectiveFromMs: starts || stored === undefined ? command.nowMs : stored.effectiveFromMs,

@@ -61,7 +61,7 @@ export type ContinueBulkChange = Static<typeof continueBulkChangeFields>;
  * for them here.
  */
 export const jobLevel = (job: SubmittedJob): number =>
-  job.clockChange === 'wall_clock' ? release08Level : oldestLevel;
+  job.clockChange === 'wall_clock' || job.runTimeout !== null ? release08Level : oldestLevel;
 
 export const bulkChangeItemLevel = ({ definition }: BulkChangeItem): number =>
   definition === undefined ? oldestLevel : jobLevel(definition);

@@ -1,5 +1,6 @@
 import type { StringMap } from '../../common/string-map.ts';
 import type { ParentRun } from '../runs/chains/after.ts';
+import type { WayOfEnding } from '../runs/endings.ts';
 import type { ResultDetails } from '../runs/execution-result.ts';
 import type { EarlierStart, OutsideProgress } from '../runs/outside-progress.ts';
 import type { Cause } from '../runs/records.ts';
@@ -53,6 +54,12 @@ export interface ExecutionResult extends ResultDetails {
   readonly isFinal?: boolean;
   /** Only if the job's program has exited by itself. */
   readonly exitCode?: number | undefined;
+  /** How it has failed, if not with an exit code. */
+  readonly way?: WayOfEnding | undefined;
+  /** The code that a shell would report if the program didn't exit by itself: 127 if it is missing, 137 if it was killed. */
+  readonly shellCode?: number | undefined;
+  /** The last line of the output, if the executor has added it to say why it has ended the job. */
+  readonly remark?: string | undefined;
 }
 
 /**
@@ -208,6 +215,7 @@ export const configKeys: ReadonlyMap<string, readonly string[]> = new Map([
       'timeout',
       'expectCode',
       'expectBody',
+      'no_retry_codes',
       'debug',
       'tlsNoVerifyPeer',
       'tlsRootCAsFile',

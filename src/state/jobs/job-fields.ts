@@ -533,6 +533,12 @@ export const jobFields: Fields = {
     unset: '`normal`',
     about: `which runs start first if nodes or pools are full: \`high\`, \`normal\` or \`low\`; a run of high priority counts as due ${jobLimits.priorityMs / 3_600_000} hour earlier, and one of low priority ${jobLimits.priorityMs / 3_600_000} hour later`,
   },
+  runTimeout: {
+    type: duration(1_000),
+    unset: 'no limit',
+    about:
+      'time limit for a run together with its retries, such as `1h`; it shortens the `timeout` of each attempt, and no retry starts after it',
+  },
 };
 
 /** A job field with its property name and JSON key. */
@@ -597,6 +603,7 @@ export function jobRecordOf(definition: JobDefinition, settings: ServerSettings,
     rollout: definition.rollout,
     pauseAfterFailures: definition.pauseAfterFailures,
     priority: definition.priority,
+    runTimeout: definition.runTimeout,
     successCount: progress.successCount,
     errorCount: progress.errorCount,
     lastSuccess: progress.lastSuccess,

@@ -152,6 +152,8 @@ export interface JobDefinition {
   readonly pauseAfterFailures: number | null;
   /** Null for `normal`. */
   readonly priority: Priority | null;
+  /** A Go duration that limits all attempts of a run on a node together. */
+  readonly runTimeout: string | null;
 }
 
 /** Whether the schedule is paused because of failed runs. It continues after a success. */

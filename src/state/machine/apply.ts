@@ -42,6 +42,7 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
   ledger.requester = command.by === undefined || command.by.who === 'local' ? '' : command.by.who;
   const action = command.by === undefined ? null : audit(command, ledger);
   const first = out.length;
+  ledger.problems.beginCommand(index);
   const result = apply(ledger, command, out, index);
   continueReruns(ledger, out);
   startWaitingPlans(ledger, out);

@@ -30,6 +30,7 @@ export interface EncodedChanges {
 const internalChanges = [
   'bulkChangeBegan',
   'problemChanged',
+  'jobEvent',
   'poolFreed',
   'untaggedSet',
   'timezoneSet',

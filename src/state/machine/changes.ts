@@ -30,6 +30,7 @@ import type { Cordon } from '../nodes/records.ts';
 import type { NotifyPolicy } from '../notifications/notify-policy.ts';
 import type { SchedulePause } from '../pauses/records.ts';
 import type { FreedPool } from '../pools/pools.ts';
+import type { JobEvent } from '../problems/job-events.ts';
 import { parentRun } from '../runs/chains/after.ts';
 import type { Measurements } from '../runs/execution-result.ts';
 import type { EarlierStart } from '../runs/outside-progress.ts';
@@ -176,8 +177,7 @@ export type JobChange = 'created' | 'updated' | 'enabled' | 'disabled' | 'resche
 
 /**
  * A state change caused by a command. Subscribers that missed changes have to read the state again. `isReported`: the
- * job's `notify` setting requests a notification of this change, although it isn't a problem. `problem`: the ID of the
- * problem that the run belongs to, or that its success has ended for the job.
+ * job's `notify` setting requests a notification of this change, although it isn't a problem.
  */
 export type Change =
   | {
@@ -228,7 +228,6 @@ export type Change =
       readonly type: 'executionOpened';
       readonly start: ExecutionStart;
       readonly isMoved?: true;
-      readonly problem?: string;
       readonly isReported?: true;
     }
   | {
@@ -313,15 +312,17 @@ export type Change =
        * as lost.
        */
       readonly isCorrection?: true;
+      readonly hadNothingToDo?: true;
       /** Set if the job works again because of this run: the number of failed runs before it. */
       readonly endedFailures?: number;
       /** The execution that has succeeded after all, if its job was deleted. It is no longer stored. */
       readonly dropped?: ExecutionRecord;
-      readonly problem?: string;
       readonly isReported?: true;
     }
-  | { readonly type: 'launchNoted'; readonly note: RunNote; readonly problem?: string }
+  | { readonly type: 'launchNoted'; readonly note: RunNote }
   | { readonly type: 'problemChanged'; readonly id: string }
+  /** Problems only store the latest events of each job. This change contains each one. */
+  | { readonly type: 'jobEvent'; readonly event: JobEvent }
   /** One of the job's parents has finished, and the job still waits for the others. */
   | {
       readonly type: 'parentEnded';
@@ -344,6 +345,7 @@ const nonWorkChanges: ReadonlySet<Change['type']> = new Set([
   'launchNoted',
   'parentEnded',
   'problemChanged',
+  'jobEvent',
   'audited',
   'rolledBack',
   'pauseChanged',
@@ -364,14 +366,14 @@ export const isRecovery = ({ endedFailures }: Extract<Change, { type: 'launchEnd
 
 /**
  * Whether the change can cause a notification: a problem, a recovery, a run that didn't take place, or anything else
- * that the job's `notify` setting requests. Deleted jobs are included, so that their problems can be forgotten.
+ * that the job's `notify` setting requests.
  */
 export function isTroubleChange(change: Change): boolean {
   switch (change.type) {
     case 'executionEnded':
       return change.outcome !== 'success' || change.isReported === true;
     case 'executionOpened':
-      return isLateStart(change) || change.isReported === true;
+      return change.isReported === true;
     case 'launchEnded':
       return (
         isFailedStatus(change.status) ||
@@ -384,7 +386,7 @@ export function isTroubleChange(change: Change): boolean {
     case 'jobSet':
       return change.schedule.hasAlarm === true;
     default:
-      return ['launchNoted', 'problemChanged', 'jobDeleted', 'jobRenamed'].includes(change.type);
+      return ['launchNoted', 'problemChanged', 'jobEvent', 'jobRenamed'].includes(change.type);
   }
 }
 

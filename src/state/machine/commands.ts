@@ -1,4 +1,5 @@
 import type { WallMs } from '../../common/units.ts';
+import { wallMsOf } from '../../common/units.ts';
 import { amount, count, later, record, type Static, text } from '../../encoding/shapes.ts';
 import { accessCommands } from '../access/commands.ts';
 import type { Requester } from '../access/records.ts';
@@ -11,6 +12,7 @@ import { notificationCommands } from '../notifications/commands.ts';
 import { pauseCommands } from '../pauses/commands.ts';
 import { poolCommands } from '../pools/commands.ts';
 import { problemCommands } from '../problems/commands.ts';
+import { EVENTS_PER_COMMAND } from '../problems/job-events.ts';
 import { rerunCommands } from '../reruns/commands.ts';
 import { convertParentEnds } from '../runs/chains/previous-rules/parent-ends.ts';
 import { runCommands } from '../runs/commands.ts';
@@ -58,8 +60,14 @@ export const commands = {
     level: ({ level }) => level,
     purpose: 'end',
     isRequested: false,
-    apply(ledger, { level }) {
-      if (level >= release08Level && !ledger.hasRules(release08Level)) convertParentEnds(ledger);
+    apply(ledger, { level }, _, index) {
+      if (level >= release08Level && !ledger.hasRules(release08Level)) {
+        convertParentEnds(ledger);
+        ledger.overlay.setSingle('toldBefore', {
+          order: index * EVENTS_PER_COMMAND,
+          atMs: wallMsOf(ledger.lastStampNs),
+        });
+      }
       ledger.adoptRules(level);
       return DONE;
     },

@@ -17,6 +17,7 @@ import type { RangeOptions, Store } from '../../store/port.ts';
 import { type AccessReads, type AuditReads, auditKey } from '../access/access.ts';
 import type { AccessToken, TokenRule } from '../access/records.ts';
 import { exportState } from '../backups/backup.ts';
+import { DeletedNames } from '../jobs/deleted-names.ts';
 import { decodeListedJob, nextSecondOf } from '../jobs/job-codec.ts';
 import type { ListedJob } from '../jobs/listed-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
@@ -104,6 +105,7 @@ export class StateReader extends StoredTables {
   /** The jobs that can be due in a period, unless jobs are changed in it. */
   #soonDue: { readonly fromMs: number; readonly toMs: number; readonly names: readonly JobName[] } | null = null;
   #isConverted = false;
+  readonly #deletedJobs = new DeletedNames(this);
 
   constructor(store: Store) {
     super(store);
@@ -461,12 +463,7 @@ export class StateReader extends StoredTables {
 
   /** Returns the last deleted job with this name. Undefined if none is stored. */
   deletedJob(name: JobName): DeletedJob | undefined {
-    let found: DeletedJob | undefined;
-    this.scanRange('deletedJobs', { ...tableRange('deletedJobs'), reverse: true }, (key, record) => {
-      if (record.name === name) found = { index: Number(key.split('\0')[0]), ...record };
-      return found === undefined;
-    });
-    return found;
+    return this.#deletedJobs.find(name);
   }
 
   /**

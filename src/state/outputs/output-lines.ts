@@ -1,7 +1,7 @@
 import { countLines } from '../../common/tail-buffer.ts';
 import type { TimeSliced } from '../../common/time-slices.ts';
 import { toPlainText } from '../../encoding/plain-text.ts';
-import { isFailureLine, possibleFailure } from '../problems/failure-line.ts';
+import { isFailureLine, possibleFailure } from './failure-line.ts';
 import type { OutputMark } from './outputs.ts';
 
 /** Number of bytes to search at once. */

@@ -1,37 +1,46 @@
-import { executionId, type JobName, type WallMs, wallMsOf } from '../../common/units.ts';
+import { executionId, type JobName, type WallMs, wallMs, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { type Change, isLateStart } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { purposeOf } from '../runs/purposes.ts';
-import { isBlocked } from '../runs/reasons.ts';
+import { isBlocked, isPause } from '../runs/reasons.ts';
+import type { RunNote } from '../runs/records.ts';
 import { newRun, type Run } from '../runs/records.ts';
 import { isFailedResult } from '../runs/run-results.ts';
 import { isTrialRun } from '../runs/runs.ts';
+import type { Recovery } from './job-events.ts';
+import { recoveryIn, runEventOf } from './job-events.ts';
 import { recordPastTroubles } from './past-troubles.ts';
 import { clearedAt, type JobEnd } from './problem-ledger.ts';
-import { hasLateStart, recordTrouble } from './record-trouble.ts';
+import { asEvent, hasLateStart, recordTrouble } from './record-trouble.ts';
 import type { AffectedJob, JobAlarm } from './records.ts';
 import { findLateStart, troubleOfFailure, troubleOfLateStart, troubleOfMiss } from './run-troubles.ts';
 
 /**
- * Updates the problems with the changes that a command has caused, from position `first`. Changes that a problem has
- * taken in get its ID. A run that succeeds on time causes no write, unless its job has a problem.
+ * Updates the problems with the changes that a command has caused, from position `first`, and adds the events for
+ * recipients. A run that succeeds on time causes no write, unless its job has a problem.
  */
 export function updateProblems(ledger: Ledger, out: Change[], first: number, commandMs: WallMs | undefined): void {
+  const { problems } = ledger;
   const nowMs = commandMs ?? wallMsOf(ledger.lastStampNs);
-  for (let at = first; at < out.length; at += 1) {
+  for (let at = first; at <= out.length; at += 1) {
     const change = out[at];
-    if (change === undefined) continue;
-    if (change.type === 'launchEnded' || change.type === 'launchNoted' || change.type === 'executionOpened') {
-      const problem = recordRun(ledger, change, nowMs);
-      if (problem === undefined) continue;
-      out[at] = { ...change, problem };
-      if (change.type === 'launchEnded' && change.result === 'succeeded') markSuccess(out, first, at, problem);
-    } else if (change.type === 'jobSet') jobChanged(ledger, change, nowMs);
-    else if (change.type === 'jobRenamed') ledger.problems.rename(change.name, change.to, nowMs);
-    else if (change.type === 'jobDeleted') relieveAll(ledger, change.name, clearedAt(nowMs, 'deleted'));
+    if (change?.type === 'launchEnded') {
+      const problem = recordEnd(ledger, change, nowMs);
+      if (problem !== undefined) markSuccess(out, first, at, problem);
+    } else if (change?.type === 'launchNoted') recordAbsence(ledger, change.note, nowMs);
+    else if (change?.type === 'executionOpened' && isLateStart(change))
+      recordLateStart(ledger, ledger.runs.get(change.start), nowMs);
+    else if (change?.type === 'jobSet') jobChanged(ledger, change, nowMs);
+    else if (change?.type === 'jobRenamed') problems.rename(change.name, change.to, nowMs);
+    else if (change?.type === 'jobDeleted') relieveAll(ledger, change.name, clearedAt(nowMs, 'deleted'));
+    // A recovery is reported before the success that has caused it.
+    for (const event of problems.takeEvents()) {
+      out.splice(at, 0, { type: 'jobEvent', event });
+      at += 1;
+    }
   }
-  for (const id of ledger.problems.takeChanged()) out.push({ type: 'problemChanged', id });
+  for (const id of problems.takeChanged()) out.push({ type: 'problemChanged', id });
 }
 
 /** Adds the problem to the end of the execution with which the run at position `at` has succeeded. */
@@ -44,43 +53,62 @@ function markSuccess(out: Change[], first: number, at: number, problem: string):
   }
 }
 
-type RunChange = Extract<Change, { type: 'launchEnded' | 'launchNoted' | 'executionOpened' }>;
-
-/** Returns the problem that the run belongs to, or that its success has ended for the job. */
-function recordRun(ledger: Ledger, change: RunChange, nowMs: WallMs): string | undefined {
-  const { problems, runs } = ledger;
-  if (change.type === 'executionOpened') {
-    const run = isLateStart(change) ? runs.get(change.start) : undefined;
-    return run && recordLateStart(ledger, run, nowMs);
+function recordAbsence(ledger: Ledger, note: RunNote, nowMs: WallMs): void {
+  const { problems } = ledger;
+  const job = ledger.job(note.job);
+  if (job === undefined || isPause(note.reason) || note.reason.code === 'run_stopped') return;
+  const trouble = troubleOfMiss(job, note);
+  // The problem of a blocked job is that of its parent.
+  if (note.result === 'missed' && !isBlocked(note.reason)) recordTrouble(problems, job, trouble, nowMs);
+  else if (job.notify !== null) {
+    const event = runEventOf(job.name, undefined, asEvent(problems, job, trouble.evidence));
+    problems.report(note.result === 'missed' ? event : { ...event, isSkipped: true });
   }
-  if (change.type === 'launchNoted') {
-    // The problem of a blocked job is that of its parent.
-    const job =
-      change.note.result === 'missed' && !isBlocked(change.note.reason) ? ledger.job(change.note.job) : undefined;
-    return job?.disabled === false ? recordTrouble(problems, job, troubleOfMiss(job, change.note), nowMs) : undefined;
-  }
-  if (change.result === null) return undefined;
-  // A run is deleted when it ends if retention has already deleted all its attempts.
-  const run = runs.get(change) ?? {
-    ...newRun(change.job, change.runStamp, nowMs, 'manual', 0),
-    result: change.result,
-    endedAtMs: nowMs,
-  };
-  // A node may start a run much later than the leader has assigned it.
-  const isLate = findLateStart(runs, run) !== undefined;
-  if (isLate && change.isCorrection !== true) recordLateStart(ledger, run, nowMs);
-  const isOwn = !isTrialRun(run);
-  const solved = runEnded(ledger, run, isLate, nowMs);
-  const job = isOwn && isFailedResult(change.result) && change.isCorrection !== true ? ledger.job(run.job) : undefined;
-  return job?.disabled === false ? recordTrouble(problems, job, troubleOfFailure(runs, run), nowMs) : solved;
 }
 
-function recordLateStart(ledger: Ledger, run: Run, nowMs: WallMs): string | undefined {
-  const [job, first] = [ledger.job(run.job), findLateStart(ledger.runs, run)];
-  if (job?.disabled !== false || first === undefined || hasLateStart(ledger.problems, job.name, run)) return undefined;
+/** Returns the problem that the success of the run has ended for its job. */
+function recordEnd(
+  ledger: Ledger,
+  change: Extract<Change, { type: 'launchEnded' }>,
+  nowMs: WallMs,
+): string | undefined {
+  const { problems, runs } = ledger;
+  const { job: name, runStamp, result, isCorrection, endedFailures } = change;
+  if (result === null) return undefined;
+  // Release 0.7 deletes a run when it ends if retention has already deleted all its attempts.
+  const run = runs.get(change) ?? { ...newRun(name, runStamp, nowMs, 'manual', 0), result, endedAtMs: nowMs };
+  // A node may start a run much later than the leader has assigned it.
+  const isLate = findLateStart(runs, run) !== undefined;
+  if (isLate && !isCorrection) recordLateStart(ledger, run, nowMs);
+  const recoveries = runEnded(ledger, run, isLate, nowMs);
+  for (const recovery of recoveries) problems.report(recovery);
+  if (endedFailures !== undefined && !recoveries.some(({ failures }) => failures.count > 0)) {
+    const failures = { count: endedFailures, hasPaused: false };
+    const order = recoveries[0]?.order ?? problems.nextOrder();
+    problems.report({
+      type: 'recovery',
+      job: name,
+      problem: undefined,
+      order,
+      runStamp,
+      atMs: nowMs,
+      sinceMs: nowMs,
+      failures,
+      ended: [],
+    });
+  }
+  const job = !isTrialRun(run) && isFailedResult(result) && !isCorrection ? ledger.job(name) : undefined;
+  if (job !== undefined) recordTrouble(problems, job, troubleOfFailure(runs, run), nowMs);
+  return recoveries[0]?.problem;
+}
+
+function recordLateStart(ledger: Ledger, run: Run | undefined, nowMs: WallMs): void {
+  const [job, first] = [run && ledger.job(run.job), run && findLateStart(ledger.runs, run)];
+  if (run === undefined || job?.disabled !== false || first === undefined) return;
+  if (hasLateStart(ledger.problems, job.name, run)) return;
   const trouble = troubleOfLateStart(job, run, first);
   // The end of the run can be much later than the end of the outage that has delayed it.
-  return recordTrouble(ledger.problems, job, trouble, run.result === null ? nowMs : trouble.evidence.run.atMs);
+  recordTrouble(ledger.problems, job, trouble, run.result === null ? nowMs : trouble.evidence.run.atMs);
 }
 
 const endAlarms = ({ alarms }: AffectedJob, ends: (alarm: JobAlarm) => boolean): AffectedJob['alarms'] =>
@@ -88,28 +116,32 @@ const endAlarms = ({ alarms }: AffectedJob, ends: (alarm: JobAlarm) => boolean):
     ? alarms.map((one) => (ends(one.alarm) ? { ...one, isOver: true } : one))
     : alarms;
 
-/** Ends the trouble that this run shows to be over. Returns a problem in which the job had failed or missed runs, if it has recovered. */
-function runEnded(ledger: Ledger, run: Run, isLate: boolean, nowMs: WallMs): string | undefined {
+/** Ends the trouble that this run shows to be over. Returns the recovery in each problem. */
+function runEnded(ledger: Ledger, run: Run, isLate: boolean, nowMs: WallMs): readonly Recovery[] {
   const { problems, runs } = ledger;
   const job = ledger.job(run.job);
   const hasSucceeded = run.result === 'succeeded' && !isTrialRun(run);
   const isOfRun = ({ execution }: { readonly execution: string }): boolean =>
     runs.executionsOf(run).some(({ stamp, node }) => execution === executionId(stamp, node));
-  let solved: string | undefined;
+  const recoveries: Recovery[] = [];
+  let order: number | undefined;
   for (const { problem, affected } of problems.ofJob(run.job)) {
     const hasRecovered = hasSucceeded && isCaughtUp(job, affected, run);
     const isOver = affected.awaits === 'success' ? hasRecovered : run.cause === 'schedule' && !isLate;
     const awaits = isOver ? null : affected.awaits;
     const alarms = endAlarms(affected, (alarm) =>
-      alarm.event === 'slow' ? isOfRun(alarm) : hasSucceeded && endsAlarm(job, run, nowMs),
+      alarm.event === 'slow' ? isOfRun(alarm) : hasSucceeded && endsAlarm(job, alarm, run, nowMs),
     );
     const condition = affected.condition !== null && isOfRun(affected.condition) ? null : affected.condition;
     if (awaits === affected.awaits && alarms === affected.alarms && condition === affected.condition) continue;
-    const end: JobEnd = { how: hasSucceeded ? 'succeeded' : 'cleared', atMs: nowMs, runStamp: run.runStamp };
+    order ??= problems.nextOrder();
+    const end: JobEnd = { how: hasSucceeded ? 'succeeded' : 'cleared', atMs: nowMs, runStamp: run.runStamp, order };
     problems.relieve(problem.id, { ...affected, awaits, alarms, condition }, end);
-    if (hasRecovered && affected.failures + affected.misses > 0) solved = problem.id;
+    const recovery = awaits === null ? recoveryIn(problem.id, { ...affected, end }) : undefined;
+    const wasOnlyLate = affected.failures + affected.misses + affected.alarms.length === 0;
+    if (recovery !== undefined && !wasOnlyLate) recoveries.push(recovery);
   }
-  return solved;
+  return recoveries;
 }
 
 /** After failures, the job has to work again. After other trouble, it has to succeed for the last missed time or a later one. */
@@ -119,9 +151,10 @@ function isCaughtUp(job: JobRecord | undefined, { failures, runs }: AffectedJob,
   return (failures === 0 || job?.failure == null) && doneMs >= Math.max(0, ...missedMs);
 }
 
-/** Only a success for the latest time ends an alarm. */
-const endsAlarm = (job: JobRecord | undefined, success: Run, nowMs: WallMs): boolean =>
-  job === undefined || (job.lastDone?.atMs === nowMs && job.lastDone.forMs >= (purposeOf(success)?.forMs ?? 0));
+/** Only a success for the latest time ends an alarm. After a deadline, a rerun of the night before doesn't. */
+const endsAlarm = (job: JobRecord | undefined, { forMs = wallMs(0) }: JobAlarm, success: Run, nowMs: WallMs): boolean =>
+  job === undefined ||
+  (job.lastDone?.atMs === nowMs && job.lastDone.forMs >= Math.max(forMs, purposeOf(success)?.forMs ?? 0));
 
 function jobChanged(ledger: Ledger, { schedule, how }: Extract<Change, { type: 'jobSet' }>, nowMs: WallMs): void {
   const job = ledger.job(schedule.name);
@@ -134,7 +167,7 @@ function jobChanged(ledger: Ledger, { schedule, how }: Extract<Change, { type: '
     const { slowAfter, overdueAfter, doneBy } = job.notify ?? {};
     const settings = { slow: slowAfter, overdue: overdueAfter, deadline: doneBy };
     for (const { problem, affected } of ledger.problems.ofJob(job.name)) {
-      const alarms = endAlarms(affected, ({ event, limit }) => settings[event] !== limit);
+      const alarms = endAlarms(affected, ({ event, limit, isUnasked }) => !isUnasked && settings[event] !== limit);
       if (alarms !== affected.alarms) ledger.problems.relieve(problem.id, { ...affected, alarms }, clearedAt(nowMs));
     }
   }

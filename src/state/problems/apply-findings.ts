@@ -1,7 +1,6 @@
 import type { ExecutionId, JobName, WallMs } from '../../common/units.ts';
 import { nodeOf, stampOf } from '../../common/units.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { awaitedNodeReason } from '../runs/held-runs.ts';
 import { causeOf, kindOf } from './causes.ts';
 import { findDownNode, findReturnedNode } from './choose-problem.ts';
 import { problemLimits } from './limits.ts';
@@ -10,7 +9,7 @@ import { jobsOf } from './problem-reads.ts';
 import type { JobAlarm, JobCondition, JobFinding, NodeFinding, Problem, ReportFinding } from './records.ts';
 
 /** Maximum number of alarms of a job in one problem. Each slow run has its own. */
-const ALARMS_PER_JOB = 10;
+export const ALARMS_PER_JOB = 10;
 
 export function applyNodeFinding({ problems }: Ledger, { node, tags }: NodeFinding, nowMs: WallMs): void {
   const cause = causeOf('node_down', [node]);
@@ -26,7 +25,7 @@ export function applyReportFinding({ problems }: Ledger, { cause, isReported }: 
 }
 
 /** Whether a run waits for a node. The node may be alive, because it needs some time to get ready after its return. */
-export const waitsForNode = ({ explanation }: JobCondition): boolean => explanation === awaitedNodeReason;
+export const waitsForNode = ({ awaitsNode }: JobCondition): boolean => awaitsNode === true;
 
 /** Replaces the condition of a job. */
 export function applyJobFinding(ledger: Ledger, { job: name, found }: JobFinding, nowMs: WallMs): void {
@@ -95,8 +94,11 @@ export function applyAlarm(ledger: Ledger, name: JobName, alarm: JobAlarm): void
     (event === 'slow' ? undefined : explaining?.problem) ??
     problems.withCause(causeOf(event, event === 'slow' ? [name] : [name, limit]), raisedMs);
   const occurrence = { job: name, sinceMs: event === 'slow' ? sinceMs : raisedMs, atMs: raisedMs };
+  const order = problems.nextOrder();
+  problems.report({ type: event, job: name, problem: problem.id, order, alarm });
   problems.affect(problem, occurrence, ({ recovery: _, ...before }, revision) => {
     const others = before.alarms.filter((one) => one.alarm.event !== event || one.alarm.execution !== execution);
-    return { ...before, alarms: [...others, { alarm, revision, isOver: false }].slice(-ALARMS_PER_JOB) };
+    const kept = others.length < ALARMS_PER_JOB ? others : others.filter(({ isOver }) => !isOver);
+    return { ...before, alarms: [...kept, { alarm, revision, isOver: false, order }].slice(-ALARMS_PER_JOB) };
   });
 }

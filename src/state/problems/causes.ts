@@ -1,15 +1,10 @@
-import type { StringMap } from '../../common/string-map.ts';
 import type { JobName } from '../../common/units.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
 import type { PlacedJob } from '../nodes/live-tags.ts';
 import { neededTags, parseTags } from '../nodes/targets.ts';
-import { revokedError } from '../outputs/outputs.ts';
-import { STATUS_VALUE } from '../runs/chains/after.ts';
+import type { Ending } from '../runs/endings.ts';
 import type { Reason } from '../runs/reasons.ts';
-import { errorGroupKey, errorText } from './error-groups.ts';
-import { isFailureLine, ownRemark } from './failure-line.ts';
 import type { CauseCode, ProblemCause } from './records.ts';
-import { unreachableServer } from './unreachable-servers.ts';
 
 /** Longer values and keys are cut off, so that they fit into a title and into a key of the store. */
 const CAUSE_CHARACTERS = 300;
@@ -90,48 +85,25 @@ export const formerId = ({ key }: ProblemCause, state: string): string => shortH
 export const hadId = (cause: ProblemCause, id: string): boolean =>
   ['failed', 'partially_failed', 'lost'].some((state) => formerId(cause, state) === id);
 
-/** Matches messages that don't reveal a cause, for example a plain exit code. */
-const saysNothing = /^(?:|exit status \d+|signal: .*|\[carillon: .*\])$/;
-
-/** Error messages of jobs that were stopped because they exceeded a limit. */
-const exceededLimits = [
-  [/^shell: Job '.*' execution time .*exceeding defined/, 'time_limit'],
-  [/^shell: Job '.*' memory usage .*exceeding defined/, 'memory_limit'],
-] as const;
-
-interface FailureFacts {
-  readonly job: JobName;
-  readonly isLost: boolean;
-  readonly node: string;
-  /** The error message of the executor. */
-  readonly error: string;
-  /** The line of the output that explains the failure. */
-  readonly lastLine: string;
-  /** The values that the execution has returned. */
-  readonly values: StringMap | undefined;
-}
-
-export function causeOfFailure({ job, isLost, node, error, lastLine, values }: FailureFacts): ProblemCause {
-  if (isLost) return causeOf('node_down', [node]);
-  if (error === revokedError) return causeOf('no_contact', [node]);
-  const status = refusedStatus(values);
-  if (status !== undefined) return causeOf('http_status', [status], `HTTP ${status}`);
-  // If a signal has ended the job, for example because the machine had no memory left, the last line of its output is
-  // usually an ordinary one.
-  if (/^signal: /.test(error) && !ownRemark.test(lastLine) && !isFailureLine(lastLine))
-    return causeOf('signal', [error.replace(/^signal: /, '')], job);
-  const line = [lastLine, error].find((text) => !saysNothing.test(errorText(text)));
-  if (line === undefined) return error === '' ? causeOf('unknown_error') : causeOf('exit', [error], job);
-  const [, code = 'error'] = exceededLimits.find(([message]) => message.test(line)) ?? [];
-  const text = errorText(line);
-  const server = unreachableServer(text);
-  return causeOf(code, [text], server === undefined ? errorGroupKey(line, job) : `server ${server}`);
-}
-
-/** The status with which a server has refused the request of an HTTP job. */
-export function refusedStatus(values: StringMap | undefined): string | undefined {
-  const status = values?.[STATUS_VALUE] ?? '';
-  return Number(status) >= 400 ? status : undefined;
+/** Jobs whose outputs reveal no cause don't share a problem. */
+export function causeOfFailure(job: JobName, node: string, { code, value, error, cause, key }: Ending): ProblemCause {
+  switch (code) {
+    case 'lost':
+      return causeOf('node_down', [node]);
+    case 'no_contact':
+      return causeOf(code, [node]);
+    case 'http_status':
+      return causeOf(code, [value], `HTTP ${value}`);
+    case 'time_limit':
+    case 'no_response':
+      return causeOf('time_limit', [cause, value, code], key);
+    case 'memory_limit':
+      return causeOf(code, [cause], key);
+    default:
+      if (cause !== '') return causeOf('error', [cause], key);
+      if (code === 'signal') return causeOf(code, [value], job);
+      return code === 'exit' ? causeOf(code, [error, value], job) : causeOf('unknown_error');
+  }
 }
 
 /** `explanation`: why no node can run the job, if that is known. */

@@ -6,6 +6,7 @@ import { matchesTags, neededTags, parseTags } from '../nodes/targets.ts';
 import type { ProblemKind } from './causes.ts';
 import { causeOf, groupOf, kindOf } from './causes.ts';
 import type { ProblemLedger } from './problem-ledger.ts';
+import { clearedAt, withEvent } from './problem-ledger.ts';
 import {
   jobsOf,
   listProblems,
@@ -15,7 +16,7 @@ import {
   problemKeys,
   resolvedProblems,
 } from './problem-reads.ts';
-import type { Problem, RunEvidence } from './records.ts';
+import type { Problem, ProblemCause, RunEvidence } from './records.ts';
 import type { Trouble } from './run-troubles.ts';
 
 /*
@@ -82,12 +83,30 @@ const ownProblem = (problems: ProblemLedger, { name }: JobRecord, kind: ProblemK
 const latestOutage = (problems: ProblemLedger): Problem | undefined => problems.latest(causeOf('no_server'));
 const withMissedRuns = (outage: Problem): Problem => ({ ...outage, cause: causeOf('no_server', ['missed'], '') });
 
-/** A job that fails for another reason still has the same problem. If no other job has it, the new error is its cause. */
+/** Whether the job fails with another error than that of its problem. */
+const isOtherError = ({ cause: known }: Problem, cause: ProblemCause): boolean =>
+  kindOf(cause) === 'failure' && cause.code !== 'unknown_error' && groupOf(known) !== groupOf(cause);
+
+/** A job that now fails for another reason no longer belongs to the problem that it has shared with other jobs. */
+export function leaveOtherError(problems: ProblemLedger, job: JobRecord, { cause }: Trouble, nowMs: WallMs): void {
+  const known = problems.ofJob(job.name).find(({ problem }) => kindOf(problem.cause) === 'failure');
+  if (known === undefined || known.problem.jobs === 1 || !isOtherError(known.problem, cause)) return;
+  const { alarms } = known.affected;
+  const left = { ...known.affected, awaits: null, alarms: alarms.map((one) => ({ ...one, isOver: true })) };
+  problems.relieve(known.problem.id, left, clearedAt(nowMs));
+}
+
+/** The problem of a single job gets its new error as the cause. Whoever has acknowledged it didn't know that error. */
 function problemOfFailure(problems: ProblemLedger, job: JobRecord, { cause, evidence }: Trouble): Problem {
+  const { atMs } = evidence.run;
   const known = ownProblem(problems, job, 'failure');
-  if (known === undefined) return problems.withCause(cause, evidence.run.atMs);
-  const isCause = groupOf(known.cause) === groupOf(cause) || (known.jobs === 1 && cause.code !== 'unknown_error');
-  return isCause ? { ...known, cause } : known;
+  if (known === undefined) return problems.withCause(cause, atMs);
+  if (!isOtherError(known, cause)) return groupOf(known.cause) === groupOf(cause) ? { ...known, cause } : known;
+  if (known.jobs > 1) return known;
+  const acknowledgements = known.acknowledgements.filter(({ untilMs }) => untilMs !== null);
+  const changed = { ...known, cause, acknowledgements };
+  const isKnown = acknowledgements.length === known.acknowledgements.length;
+  return isKnown ? changed : withEvent(changed, { type: 'worsened', atMs });
 }
 
 function problemOfOutage(

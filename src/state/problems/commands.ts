@@ -11,8 +11,16 @@ import {
   applyReportFinding,
   expireMissedRuns,
 } from './apply-findings.ts';
-import { partKey } from './problem-reads.ts';
-import { acknowledgement, jobAlarm, jobFinding, nodeFinding, reportFinding, toldRecipient } from './records.ts';
+import { applyToldJob, applyToldRecipient } from './apply-told.ts';
+import {
+  acknowledgement,
+  jobAlarm,
+  jobFinding,
+  nodeFinding,
+  reportFinding,
+  toldJob,
+  toldRecipient,
+} from './records.ts';
 
 export const problemCommands = {
   acknowledge: command({
@@ -66,18 +74,12 @@ export const problemCommands = {
   /** Records which messages about problems have been delivered, so that the next leader only sends the others. */
   recordTold: command({
     code: 92,
-    fields: record({ recipients: listOf(toldRecipient) }),
+    fields: record({ recipients: listOf(toldRecipient), jobs: later(listOf(toldJob)) }),
     purpose: 'end',
     isRequested: false,
-    apply({ overlay }, { recipients }) {
-      const table = overlay.table('toldRecipients');
-      for (const told of recipients) {
-        const key = partKey(told.problem, told.recipient);
-        // A former leader may still report a message when the next one has sent a later one.
-        const { revision = 0, sentMs = 0 } = table.get(key) ?? {};
-        const isLatest = told.revision > revision || (told.revision === revision && told.sentMs >= sentMs);
-        if (isLatest && overlay.table('problems').get(told.problem) !== undefined) table.put(key, told);
-      }
+    apply(ledger, { recipients, jobs = [] }) {
+      for (const told of recipients) applyToldRecipient(ledger, told);
+      for (const told of jobs) applyToldJob(ledger, told);
       return DONE;
     },
   }),

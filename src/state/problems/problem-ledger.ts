@@ -2,6 +2,8 @@ import { assert } from '../../common/assert.ts';
 import { type JobName, stamp, type WallMs, wallMs } from '../../common/units.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
 import { causeOf, formerId, groupOf, hadId, kindOf, shortHash } from './causes.ts';
+import type { JobEvent } from './job-events.ts';
+import { EVENTS_PER_COMMAND } from './job-events.ts';
 import {
   isAffected,
   type JobInProblem,
@@ -13,7 +15,16 @@ import {
   problemKeys,
   problemsOfJob,
 } from './problem-reads.ts';
-import type { Acknowledgement, AffectedJob, AffectedRun, Problem, ProblemCause, ProblemEvent } from './records.ts';
+import type {
+  Acknowledgement,
+  AffectedJob,
+  AffectedRun,
+  Problem,
+  ProblemCause,
+  ProblemEvent,
+  RunEvidence,
+  ToldRecipient,
+} from './records.ts';
 
 export const limits = {
   /** If the cause of a problem returns within this time after its end, the same problem is opened again. */
@@ -135,6 +146,9 @@ export class ProblemLedger {
   readonly #index: OverlayTable<string>;
   readonly #ofJobs: OverlayTable<readonly string[]>;
   readonly #changed = new Set<string>();
+  readonly #events: JobEvent[] = [];
+  #order = 0;
+  #lastOrder = 0;
 
   constructor(overlay: Overlay) {
     this.#overlay = overlay;
@@ -153,6 +167,26 @@ export class ProblemLedger {
     const ids = [...this.#changed];
     if (ids.length > 0) this.#changed.clear();
     return ids;
+  }
+
+  beginCommand(index: number): void {
+    this.#order = index * EVENTS_PER_COMMAND;
+    this.#lastOrder = this.#order + EVENTS_PER_COMMAND - 1;
+  }
+
+  /** Returns the position of a new event. */
+  nextOrder(): number {
+    this.#order = Math.min(this.#order + 1, this.#lastOrder);
+    return this.#order;
+  }
+
+  report(event: JobEvent): void {
+    this.#events.push(event);
+  }
+
+  /** Returns the events that were reported since the last call. */
+  takeEvents(): readonly JobEvent[] {
+    return this.#events.length === 0 ? this.#events : this.#events.splice(0);
   }
 
   ofJob(job: JobName): readonly JobInProblem[] {
@@ -313,18 +347,26 @@ export class ProblemLedger {
       const affected = this.#jobs.get(partKey(id, job));
       if (affected === undefined || (affected.latest ?? affected.earlierFailure) === undefined) continue;
       const { earlierFailure: _, latest, ...rest } = affected;
+      const { cause: _cause, others: _others, ...kept } = latest ?? {};
       const forgotten = latest && {
-        ...latest,
+        ...(kept as RunEvidence),
         run: { ...latest.run, execution: '' },
         error: '',
         line: '',
         context: [],
       };
       this.#jobs.put(partKey(id, job), { ...rest, latest: forgotten });
+      this.#forgetSubjects(id);
       const problem = this.#get(id);
       const isOwnLine = problem.cause.code === 'error' && problem.jobs === 1;
       this.put(isOwnLine ? { ...problem, cause: causeOf('unknown_error') } : problem, problem.lastMs);
     }
+  }
+
+  #forgetSubjects(id: string): void {
+    const [table, records] = [this.#overlay.table('toldRecipients'), [] as ToldRecipient[]];
+    table.visit(partKey(id), (_, told) => records.push(told) > 0);
+    for (const { subject: _, ...told } of records) table.put(partKey(id, told.recipient), told);
   }
 
   rename(from: JobName, to: JobName, atMs: WallMs): void {

@@ -1,6 +1,6 @@
 import type { JobName, WallMs } from '../../common/units.ts';
 import type { TableReader } from '../machine/overlay.ts';
-import { groupOf } from './causes.ts';
+import { causeOf, groupOf, kindOf } from './causes.ts';
 import type { Acknowledgement, AffectedJob, JobAlarm, Problem, ProblemCause, RunEvidence } from './records.ts';
 
 export type ProblemReads = Pick<TableReader, 'get' | 'scan'>;
@@ -100,12 +100,17 @@ export const raisedAlarms = (reads: ProblemReads, job: JobName): readonly JobAla
     affected.alarms.flatMap(({ alarm, isOver }) => (isOver ? [] : alarm)),
   );
 
-/** Returns the ID of the problem to which an alarm belongs. Undefined if the alarm isn't stored. */
-export function problemOfAlarm(reads: ProblemReads, job: JobName, raised: JobAlarm): string | undefined {
-  const isSame = ({ event, raisedMs, execution }: JobAlarm): boolean =>
-    event === raised.event && raisedMs === raised.raisedMs && execution === raised.execution;
-  return problemsOfJob(reads, job).find(({ affected }) => affected.alarms.some(({ alarm }) => isSame(alarm)))?.problem
-    .id;
+/**
+ * Returns the problem as the readers of these jobs may see it. Its stored error is a line from the output of any of its
+ * jobs, which may belong to another team.
+ */
+export function seenWith(problem: Problem, jobs: readonly AffectedJob[]): Problem {
+  if (problem.jobs === 1 || !['error', 'time_limit', 'memory_limit'].includes(problem.cause.code)) return problem;
+  const failures = jobs.flatMap((one) => lastFailureOf(one) ?? []);
+  const latest = failures.reduce<RunEvidence | undefined>((a, b) => (a && a.run.atMs > b.run.atMs ? a : b), undefined);
+  const text = latest?.line || latest?.error;
+  const cause = latest?.cause ?? (text ? { ...problem.cause, values: [text] } : causeOf('unknown_error'));
+  return kindOf(cause) === 'failure' ? { ...problem, cause } : { ...problem, cause: causeOf('unknown_error') };
 }
 
 export const isAffected = ({ awaits, condition, alarms }: AffectedJob): boolean =>

@@ -1,25 +1,48 @@
 import type { JobName, Stamp, WallMs } from '../../common/units.ts';
-import { wallMs } from '../../common/units.ts';
+import { wallMs, wallMsOfInstant } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Run } from '../runs/records.ts';
 import { formerId, kindOf } from './causes.ts';
-import { chooseProblem, takeOverInterrupted } from './choose-problem.ts';
+import { chooseProblem, leaveOtherError, takeOverInterrupted } from './choose-problem.ts';
+import { runEventOf } from './job-events.ts';
 import type { Occurrence } from './problem-ledger.ts';
 import { limits, type ProblemLedger } from './problem-ledger.ts';
 import { partKey } from './problem-reads.ts';
-import type { AffectedJob, Problem } from './records.ts';
+import type { AffectedJob, Problem, RunEvidence } from './records.ts';
 import type { Trouble } from './run-troubles.ts';
 
-/** Adds a run that has just gone wrong to its problem, and returns the ID of the problem. */
-export function recordTrouble(problems: ProblemLedger, job: JobRecord, trouble: Trouble, nowMs: WallMs): string {
+/** Adds a run that has just gone wrong to its problem, and reports it. A disabled job has no problems. */
+export function recordTrouble(problems: ProblemLedger, job: JobRecord, given: Trouble, nowMs: WallMs): void {
+  const trouble = { ...given, evidence: asEvent(problems, job, given.evidence) };
   const { run } = trouble.evidence;
+  if (job.disabled) {
+    problems.report(runEventOf(job.name, undefined, trouble.evidence));
+    return;
+  }
+  leaveOtherError(problems, job, trouble, nowMs);
   const problem = chooseProblem(problems, job, trouble, nowMs);
   const occurrence = occurrenceOf(job, problem, trouble, nowMs);
-  if (run.state === 'late' && isLateStartKnown(problems, problem, job.name, trouble)) return problem.id;
-  if (occurrence.isAftermath && problems.countIfRecovered(problem, job.name, run)) return problem.id;
+  if (run.state === 'late' && isLateStartKnown(problems, problem, job.name, trouble)) return;
+  if (occurrence.isAftermath && problems.countIfRecovered(problem, job.name, run)) return;
   problems.affect(problem, occurrence, (before, revision) => withRun(before, job, problem, trouble, revision));
+  problems.report(runEventOf(job.name, problem.id, trouble.evidence));
   if (kindOf(trouble.cause) === 'outage' && problem.jobs === 0) takeOverInterrupted(problems, problem.id, nowMs);
-  return problem.id;
+}
+
+/** Adds what decides whether a run is news for a recipient. */
+export function asEvent(problems: ProblemLedger, job: JobRecord, evidence: RunEvidence): RunEvidence {
+  const { failuresInRow: count, failure, pauseAfterFailures, lastSuccess, lastError } = job;
+  const [{ state, atMs }, order] = [evidence.run, problems.nextOrder()];
+  if (state === 'late') return { ...evidence, order };
+  if (state === 'missed') {
+    const lastEndMs = Math.max(...[lastSuccess, lastError].map((at) => (at === null ? 0 : wallMsOfInstant(at))));
+    return { ...evidence, order, lastEndMs };
+  }
+  return {
+    ...evidence,
+    order,
+    row: { count, sinceMs: failure?.sinceMs ?? atMs, hasPaused: count === pauseAfterFailures },
+  };
 }
 
 /** Adds a run from a backup or an earlier release, or from before its job was disabled. Recipients already know it. */

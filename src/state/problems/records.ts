@@ -1,6 +1,7 @@
 import type { JobName, NodeName, Stamp, WallMs, WallNs } from '../../common/units.ts';
 import {
   amount,
+  constant,
   count,
   flag,
   later,
@@ -13,6 +14,7 @@ import {
   sortedStringMap,
   text,
 } from '../../encoding/shapes.ts';
+import { wayOfEnding } from '../runs/endings.ts';
 import { reasonShape } from '../runs/reasons.ts';
 
 /** A user has acknowledged a problem, or wants to be reminded of it later. */
@@ -44,10 +46,11 @@ export const causeCodes = [
   'error',
   /** The status of the response. */
   'http_status',
-  /** The error of the executor, such as `exit status 1`. The output reveals no cause. */
+  /** The error of the executor, such as `exit status 1`, and the exit code. The output reveals no cause. */
   'exit',
   /** The signal. */
   'signal',
+  /** The error, the limit in milliseconds, and the code of the ending. */
   'time_limit',
   'memory_limit',
   'unknown_error',
@@ -96,7 +99,7 @@ export type ProblemCause = Static<typeof problemCause>;
 /** Something that has happened to a problem as a whole. */
 export const problemEvent = record({
   atMs: amount<WallMs>(),
-  /** `reopened`: a user has removed the acknowledgement. `worsened`: it has ended, because another job is affected. */
+  /** `reopened`: a user has removed the acknowledgement. `worsened`: it has ended, because another job is affected, or the error has changed. */
   type: oneOf('acknowledged', 'reopened', 'worsened', 'resolved', 'relapsed'),
   who: text(),
   note: text(),
@@ -151,6 +154,15 @@ export const affectedRun = record({
 });
 export type AffectedRun = Static<typeof affectedRun>;
 
+/**
+ * The position of an event in the log, which is the same on all servers. It is absent for events from a backup or an
+ * earlier release, which recipients already know.
+ */
+const eventOrder = count();
+
+/** `named`: the first of these nodes. */
+const failedNodes = record({ count: count(), named: listOf(record({ node: text<NodeName>(), cause: problemCause })) });
+
 /** What went wrong in a run. The problem has its own copy, because retention may delete the run at any time. */
 export const runEvidence = record({
   run: affectedRun,
@@ -165,6 +177,16 @@ export const runEvidence = record({
   context: listOf(text()),
   /** Why the run was missed. */
   reason: nullable(reasonShape),
+  /** How the attempt has ended, and what its own output shows. The cause of the problem may be from another job. */
+  way: later(wayOfEnding),
+  cause: later(problemCause),
+  /** Further nodes on which the run has failed. */
+  others: later(failedNodes),
+  /** For a failure: which one it was in a row, since when the job was failing, and whether it has paused the schedule. */
+  row: later(record({ count: count(), sinceMs: amount<WallMs>(), hasPaused: flag })),
+  /** For a missed run: when the job had last run. */
+  lastEndMs: later(amount()),
+  order: later(eventOrder),
 });
 export type RunEvidence = Static<typeof runEvidence>;
 
@@ -178,6 +200,8 @@ export const jobCondition = record({
   execution: text(),
   /** The owner of the job, which may have been deleted. */
   owner: text(),
+  /** Set if a late run waits for a node that is offline. */
+  awaitsNode: later(constant(true)),
 });
 export type JobCondition = Static<typeof jobCondition>;
 
@@ -194,6 +218,10 @@ export const jobAlarm = record({
   explanation: text(),
   /** The ID of the slow execution. */
   execution: text(),
+  /** Set if the job has no `slow_after`, but its run seems to hang. */
+  isUnasked: later(constant(true)),
+  /** The first due time whose work has missed the deadline. */
+  forMs: later(amount<WallMs>()),
 });
 export type JobAlarm = Static<typeof jobAlarm>;
 
@@ -202,6 +230,7 @@ const jobEnd = record({
   how: oneOf('succeeded', 'cleared', 'disabled', 'deleted'),
   atMs: amount<WallMs>(),
   runStamp: long<Stamp>(),
+  order: later(eventOrder),
 });
 
 /** The part that one job has in a problem. */
@@ -212,7 +241,7 @@ export const affectedJob = record({
   /** What ends the trouble with its runs. Null if there is none, or if it is over. */
   awaits: nullable(oneOf('success', 'punctual_run')),
   condition: nullable(jobCondition),
-  alarms: listOf(record({ alarm: jobAlarm, revision: count(), isOver: flag })),
+  alarms: listOf(record({ alarm: jobAlarm, revision: count(), isOver: flag, order: later(eventOrder) })),
   /** Null while the job is affected. */
   end: nullable(jobEnd),
   /** Number of runs in the whole problem. `failed` includes runs that were lost, or failed on some nodes. */
@@ -240,12 +269,12 @@ export const affectedJob = record({
 });
 export type AffectedJob = Static<typeof affectedJob>;
 
-/** What one recipient has been told about a problem. */
+/** The messages that a person or chat has got about a problem. `toldJob` says what they contained. */
 export const toldRecipient = record({
   problem: text(),
   /** A hash, because the address of a chat is a secret. */
   recipient: text(),
-  /** The recipient knows all news up to this revision of the problem. */
+  /** The revision of the problem at the time of the last message. */
   revision: count(),
   /** Number of messages since the problem began or relapsed, and the time of the last one. */
   messages: count(),
@@ -255,8 +284,41 @@ export const toldRecipient = record({
   allClears: count(),
   /** The `Message-ID` of the first email, to which the others reply. */
   thread: text(),
+  /** The subject of the first email. Gmail and Outlook only put emails into a thread if they have the same one. */
+  subject: later(text()),
 });
 export type ToldRecipient = Static<typeof toldRecipient>;
+
+/** What one recipient has been told about a job. It is only stored after the delivery. */
+export const toldJob = record({
+  jobId: text(),
+  job: text<JobName>(),
+  /** A hash, because the address may be a secret. */
+  recipient: text(),
+  sentMs: amount<WallMs>(),
+  /** The latest event of each kind. */
+  orders: record({
+    failure: eventOrder,
+    missed: eventOrder,
+    late: eventOrder,
+    slow: eventOrder,
+    overdue: eventOrder,
+    deadline: eventOrder,
+    recovery: eventOrder,
+  }),
+  /** When the latest failure occurred, and since when the job was failing then. */
+  failedMs: amount(),
+  failingSinceMs: amount(),
+  /** A run must have ended after this time before `not_run` is reported again. */
+  notRunMs: amount(),
+  /** The name that the job had when it began to fail. On-call services find their incidents by it. */
+  knownAs: nullable(text<JobName>()),
+});
+export type ToldJob = Static<typeof toldJob>;
+
+/** Leaders of release 0.7 have reported everything before this point in their own way. */
+export const toldBefore = record({ order: eventOrder, atMs: amount() });
+export type ToldBefore = Static<typeof toldBefore>;
 
 /** What the leader has found out about a job. Null if its condition is over. */
 export const jobFinding = record({

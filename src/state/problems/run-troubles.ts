@@ -2,14 +2,16 @@ import { executionId, nodeName, stamp, type WallMs, wallMsOf, wallNs } from '../
 import type { JobRecord } from '../jobs/records.ts';
 import { limits as changeLimits } from '../machine/changes.ts';
 import { cordonEffect } from '../nodes/live-tags.ts';
+import type { Ending } from '../runs/endings.ts';
+import { plainEnding } from '../runs/endings.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
 import type { ExecutionRecord, Run, RunNote } from '../runs/records.ts';
 import type { RunLedger } from '../runs/run-ledger.ts';
 import { hasSucceeded, lastAttempts } from '../runs/run-results.ts';
-import { causeOf, causeOfFailure, causeOfMissingNode, causeOfObstacle, refusedStatus, shorten } from './causes.ts';
+import { causeOf, causeOfFailure, causeOfMissingNode, causeOfObstacle, shorten } from './causes.ts';
 import type { ProblemLedger } from './problem-ledger.ts';
 import type { AffectedRun, ProblemCause, RunEvidence } from './records.ts';
-import { LINE_BYTES, readFailure } from './stored-failure.ts';
+import { readFailure } from './stored-failure.ts';
 
 /* What a run that has failed, was missed or started late shows about its cause. */
 
@@ -38,6 +40,9 @@ export const noEvidence = {
   reason: null,
 } as const;
 
+/** Number of further nodes whose errors are stored with a failed run. */
+const NAMED_NODES = 10;
+
 export function troubleOfFailure(runs: RunLedger, run: Run): Trouble {
   const { job, runStamp, scheduledAtMs: dueMs, result } = run;
   const executions = runs.executionsOf(run);
@@ -49,10 +54,23 @@ export function troubleOfFailure(runs: RunLedger, run: Run): Trouble {
   const state = isPartial ? 'partially_failed' : result === 'lost' ? result : 'failed';
   const atMs = last === undefined ? run.endedAtMs : wallMsOf(last.finishedAtNs);
   const sinceMs = executions[0] === undefined ? atMs : wallMsOf(executions[0].startedAtNs);
-  const failure = last && readFailure({ outputPart: (one, start, end) => runs.output(one).subarray(start, end) }, last);
-  const { error = reasonText(run.reason), lastLine = '', context = [] } = failure ?? {};
-  const { node = nodeName(''), attempt = 0, values } = last ?? {};
-  const lines = refusedStatus(values) === undefined ? context : [lastLine, ...context];
+  const reads = {
+    outputPart: (one: ExecutionRecord, start: number, end?: number) => runs.output(one).subarray(start, end),
+  };
+  const incomplete = {
+    ...plainEnding({ code: 'error', value: '' }, reasonText(run.reason)),
+    key: run.reason?.code ?? '',
+  };
+  const endingOf = (one?: ExecutionRecord): Ending =>
+    (one && readFailure(reads, one)) ?? { ...incomplete, cause: incomplete.error };
+  const ending = endingOf(last);
+  const { code, value, error, line, context } = ending;
+  const { node = nodeName(''), attempt = 0 } = last ?? {};
+  const cause = causeOfFailure(job, node, ending);
+  const others = attempts.filter((one) => one !== last && !hasSucceeded(one));
+  const named = others
+    .slice(0, NAMED_NODES)
+    .map((one) => ({ node: one.node, cause: causeOfFailure(job, one.node, endingOf(one)) }));
   const execution = last === undefined ? '' : executionId(last.stamp, node);
   const evidence: RunEvidence = {
     run: { state, runStamp, dueMs, atMs, count: 1, execution },
@@ -62,12 +80,14 @@ export function troubleOfFailure(runs: RunLedger, run: Run): Trouble {
     finishedAtNs: last?.finishedAtNs ?? wallNs(0n),
     durationMs: last === undefined ? 0 : Math.max(0, Number((last.finishedAtNs - last.startedAtNs) / 1_000_000n)),
     error,
-    line: shorten(lastLine, LINE_BYTES),
-    context: lines.slice(0, 2).map((line) => shorten(line, LINE_BYTES)),
+    line: shorten(line),
+    context: (code === 'http_status' ? [line, ...context] : context).slice(0, 2).map((one) => shorten(one)),
     reason: null,
+    way: { code, value },
+    cause,
+    ...(others.length > 0 && { others: { count: others.length, named } }),
   };
-  const isLost = last?.outcome === 'lost' && !hasSucceeded(last);
-  return { cause: causeOfFailure({ job, isLost, node, error, lastLine, values }), evidence, sinceMs };
+  return { cause, evidence, sinceMs };
 }
 
 export function troubleOfMiss(job: JobRecord, { reason, fromMs, toMs, count }: RunNote): Trouble {
@@ -103,10 +123,11 @@ export function troubleOfLateStart(job: JobRecord, run: Run, first: ExecutionRec
     node: causeOf('busy_node', [first.node]),
   };
   const isOwn = waitedFor === 'queue' || waitedFor === 'replace' || waitedFor === 'job';
+  const cause = isOwn ? causeOf('earlier_runs', [job.name]) : causes[waitedFor];
   const late: AffectedRun = { state: 'late', runStamp, dueMs, atMs, count: 1, execution };
   return {
-    cause: isOwn ? causeOf('earlier_runs', [job.name]) : causes[waitedFor],
-    evidence: { ...noEvidence, run: late, node: first.node, attempt: 1, startedMs: atMs },
+    cause,
+    evidence: { ...noEvidence, run: late, node: first.node, attempt: 1, startedMs: atMs, cause },
     sinceMs: dueMs,
     wasExamined: run.result !== null && run.waitedFor !== undefined,
   };

@@ -1,6 +1,6 @@
 import { count, listOf, record, text } from '../../encoding/shapes.ts';
 import { derivedData, field, fields, inBackups, notInBackups, single, table, textList } from '../machine/table-row.ts';
-import { acknowledgement, affectedJob, problem, toldRecipient } from './records.ts';
+import { acknowledgement, affectedJob, problem, toldBefore, toldJob, toldRecipient } from './records.ts';
 
 const foundAgain = notInBackups('a restore opens problems from the restored runs, and keeps their acknowledgements');
 
@@ -11,6 +11,8 @@ export const problemTables = {
   affectedJobs: table(111, fields(affectedJob), foundAgain),
   /** Keys: the problem and the recipient. */
   toldRecipients: table(112, fields(toldRecipient), foundAgain),
+  /** Keys: the permanent ID of the job, and the recipient. */
+  toldJobs: table(117, fields(toldJob), foundAgain),
   /** The IDs of problems. Keys: see `problemKeys`. */
   problemIndex: table(113, field(text()), derivedData),
   /** The IDs of the problems that still affect a job. Keys: the job. */
@@ -20,6 +22,7 @@ export const problemTables = {
 export const problemSingles = {
   /** Acknowledgements from a backup or an earlier release, which a problem takes over when it is opened again. */
   acknowledged: single(field(listOf(acknowledgement)), inBackups),
+  toldBefore: single(fields(toldBefore), foundAgain),
   /** Number of resolved problems, and of their jobs. */
   resolvedProblems: single(fields(record({ problems: count(), jobs: count() })), derivedData),
 } as const;

@@ -1,5 +1,5 @@
 import { instantOfMs, type JobName, type Stamp, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
-import { intervalAfterEndSeconds } from '../../schedule/after-end.ts';
+import { hasFixedDueTimes } from '../../schedule/kinds.ts';
 import type { JobRules } from '../jobs/definition/job-rules.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/state-reader.ts';
@@ -113,7 +113,7 @@ function withGap({ rules }: Pick<PastRunSources, 'rules'>, job: PastJob, purpose
 
 /** Returns the time from a due time of a job to the next one. 0 if its schedule doesn't say. */
 export function gapAfter(rules: PastRunSources['rules'], job: PastJob, dueMs: WallMs): number {
-  if (job.schedule === '' || intervalAfterEndSeconds(job.schedule) !== null) return 0;
+  if (!hasFixedDueTimes(job.schedule)) return 0;
   const [nextMs = dueMs] = rules.dueTimes(job, job.anchorMs, dueMs);
   return nextMs - dueMs;
 }

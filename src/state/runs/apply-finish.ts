@@ -47,6 +47,7 @@ import type {
 } from './records.ts';
 import { isEarlier } from './run-ledger.ts';
 import { countLateSuccess, countNode, hadNothingToDo, isRunResult, statusOfResult, withStop } from './run-results.ts';
+import { deadlineOf } from './run-timeout.ts';
 import { isTrialRun } from './runs.ts';
 import { addUnrepeated } from './unrepeated/unrepeated-ledger.ts';
 import { findUnrepeated } from './unrepeated/unrepeated-reads.ts';
@@ -68,8 +69,10 @@ export function settleRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[
   ledger.runs.plans.runEnded(job, atNs);
   ledger.stats.add(statsOfRun(run));
   restartInterval(ledger, job, wallMsOf(atNs), out);
-  if (isAbandoned) out.push(endOfRun(job, run, null));
-  else announceResult(ledger, run, atNs, out);
+  if (isAbandoned) {
+    concludeRun(ledger, run, wallMsOf(atNs), out);
+    out.push(endOfRun(job, run, null));
+  } else announceResult(ledger, run, atNs, out);
   const isDone = run.result === 'succeeded' && !hadNothingToDo(run) && !isTrialRun(run);
   // As in Dkron, an ephemeral job with children is not deleted: `applyDeleteJob` refuses this.
   if (isDone && job.ephemeral && (run.purpose?.nodes === undefined || !ledger.hasRules(release08Level)))
@@ -97,8 +100,11 @@ function announceResult(ledger: Ledger, run: EndedRun, atNs: WallNs, out: Change
 
 function endOfRun(job: JobRecord, run: Run, result: RunResult | null): Extract<Change, { type: 'launchEnded' }> {
   const status = result === null ? '' : statusOfResult(result);
-  const isReported = status === 'success' && !hadNothingToDo(run) && hasNotificationFor(job.notify, 'success');
+  // A monitor that knows of the start also needs the end of a run that had nothing to do.
+  const isWanted = !hadNothingToDo(run) || hasNotificationFor(job.notify, 'start');
+  const isReported = status === 'success' && isWanted && hasNotificationFor(job.notify, 'success');
   return {
+    ...(hadNothingToDo(run) && { hadNothingToDo: true }),
     type: 'launchEnded',
     job: job.name,
     runStamp: run.runStamp,
@@ -225,7 +231,10 @@ export function dropUnplacedWork(ledger: Ledger, work: UnplacedWork, atNs: WallN
  * run. If the job was deleted, the execution's record is deleted as well. If the execution was already recorded as
  * lost, only its actual result is added to the record.
  */
-export function applyFinish(ledger: Ledger, command: Finish, out: Change[]): CommandResult {
+export function applyFinish(ledger: Ledger, given: Finish, out: Change[]): CommandResult {
+  const command = ledger.hasRules(release08Level)
+    ? given
+    : { ...given, items: given.items.map(({ ending: _, ...item }) => item) };
   for (const item of command.items) finishOne(ledger, item, command.nowNs, out);
   const nowMs = wallMsOf(command.nowNs);
   ledger.runs.history.removeExpired(nowMs);
@@ -373,6 +382,8 @@ function nextAttempt(
   const wanted =
     reason === 'rerun' ? job.onLost === 'rerun' : ended.outcome === 'failed' && ended.attempt <= job.retries;
   if (!wanted || isWorkDisabled(job, reason) || ended.attempt >= runLimits.attemptsPerRun) return null;
+  const dueAtMs = reason === 'retry' ? item.retryAtMs : wallMsOf(nowNs);
+  if (dueAtMs >= deadlineOf(ledger.runs, job, ended)) return null;
   return {
     stamp: ledger.allotStamp(nowNs),
     job: ended.job,
@@ -381,7 +392,7 @@ function nextAttempt(
     scheduledAtMs: ended.scheduledAtMs,
     cause: ended.cause,
     reason,
-    dueAtMs: reason === 'retry' ? item.retryAtMs : wallMsOf(nowNs),
+    dueAtMs,
     // Each node of a rollout has to run the job itself, so another node can't repeat a lost execution.
     node: reason === 'retry' || job.rollout !== null ? ended.node : (ended.input?.node ?? null),
     waits: null,

@@ -12,7 +12,7 @@ import {
   wallNsOf,
   ZERO_INSTANT,
 } from '../../common/units.ts';
-import { intervalAfterEndSeconds } from '../../schedule/after-end.ts';
+import { hasFixedDueTimes, isDueAfterEnd } from '../../schedule/kinds.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import { changedJob } from '../jobs/job-fields.ts';
 import { resolveParams } from '../jobs/params.ts';
@@ -44,6 +44,7 @@ import type {
   ReassignItem,
   RunRequest,
 } from './command-fields.ts';
+import { rolledBackMark } from './command-fields.ts';
 import { concludeAbsence, concludeMissed } from './conclude-run.ts';
 import { reasonText } from './explanations/reason-texts.ts';
 import { forgetExecution } from './history/deleted-runs.ts';
@@ -66,6 +67,7 @@ import { forDueTime } from './purposes.ts';
 import { because, type Reason } from './reasons.ts';
 import type { ExecutionRecord, RunInput, RunRef, Target, UnplacedWork, WorkWait } from './records.ts';
 import { findRunOfKey, reusedKeyMessage, storeRunKey } from './run-keys.ts';
+import { deadlineOf, withTimeLeft } from './run-timeout.ts';
 import { isTrialRun } from './runs.ts';
 
 /**
@@ -108,7 +110,7 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
     if (stored.skipsNext) putAndNotify(ledger, ledger.job(name) ?? job, 'updated', out);
     return;
   }
-  const isAfterEnd = stored.highWaterMs > 0 && intervalAfterEndSeconds(job.schedule) !== null;
+  const isAfterEnd = stored.highWaterMs > 0 && isDueAfterEnd(job.schedule);
   const purpose = {
     ...forDueTime(scheduledAtMs, nextDueMsOf(job, item) || usualNextMs(stored, item)),
     ...(isAfterEnd && { previousMs: stored.highWaterMs }),
@@ -159,11 +161,11 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
 
 /** Returns the due time after those of an item. 0 if there is none, or if it depends on the end of the run. */
 const nextDueMsOf = ({ schedule }: JobRecord, { next }: LaunchItem | MissedItem): number =>
-  next === null || intervalAfterEndSeconds(schedule) !== null ? 0 : wallMsOfInstant(next);
+  next === null || !hasFixedDueTimes(schedule) ? 0 : wallMsOfInstant(next);
 
 /** The last due time of a schedule belongs to a cycle like the ones before it. */
 const usualNextMs = ({ highWaterMs, effectiveFromMs, schedule }: JobRecord, { scheduledAtMs }: LaunchItem): number =>
-  highWaterMs > effectiveFromMs && intervalAfterEndSeconds(schedule) === null ? 2 * scheduledAtMs - highWaterMs : 0;
+  highWaterMs > effectiveFromMs && hasFixedDueTimes(schedule) ? 2 * scheduledAtMs - highWaterMs : 0;
 
 const isLate = (dueMs: WallMs, nowNs: WallNs): boolean => wallMsOf(nowNs) - dueMs > runLimits.lateStartThresholdMs;
 
@@ -251,14 +253,14 @@ function openExecution(ledger: Ledger, opening: Opening, target: Target, nowNs: 
   const drops = hasSurplusExecutions({ executionsKept, executionsRunning, retention }) || isTurnToDrop(job);
   const dropped = drops ? dropSurplus(ledger, changedJob(job, counted)) : 0;
   ledger.changeProgress(job, { ...counted, executionsKept: executionsKept - dropped });
-  const start = executionStart(job, record, ledger.pools.of(job));
+  const start = executionStart(job, record, ledger.pools.of(job), ledger.runs);
   const change = { type: 'executionOpened', start } as const;
   out.push(hasNotificationFor(job.notify, 'start') ? { ...change, isReported: true } : change);
 }
 
 type StartedJob = Parameters<typeof isExclusive>[0] &
   Parameters<typeof isLimited>[0] &
-  Pick<JobRecord, 'executor' | 'executorConfig' | 'envSecrets' | 'processors' | 'retries' | 'retry'>;
+  Pick<JobRecord, 'executor' | 'executorConfig' | 'envSecrets' | 'processors' | 'retries' | 'retry' | 'runTimeout'>;
 
 /**
  * Settings for an execution whose job was deleted. If it has already begun, it continues. Otherwise it fails, because
@@ -273,6 +275,7 @@ export const deletedJob: StartedJob = {
   processors: null,
   retries: 0,
   retry: null,
+  runTimeout: null,
 };
 
 /** `pool`: the pool of the job, if it has one. */
@@ -280,6 +283,7 @@ export function executionStart(
   job: StartedJob,
   record: ExecutionRecord,
   pool: Parameters<typeof isLimited>[1],
+  attempts: Parameters<typeof deadlineOf>[0],
 ): ExecutionStart {
   const start: ExecutionStart = {
     id: executionId(record.stamp, record.node),
@@ -294,7 +298,7 @@ export function executionStart(
     cause: record.cause,
     assignedAtNs: record.startedAtNs,
     executor: job.executor,
-    executorConfig: job.executorConfig,
+    executorConfig: withTimeLeft(job, deadlineOf(attempts, job, record) - wallMsOf(record.startedAtNs)),
     processors: job.processors,
     retries: job.retries,
     retry: retryPauses(job.retry),
@@ -406,9 +410,6 @@ export function checkRun(ledger: RunReads, name: JobName, given: RunInput | unde
   return { ok: true, job, input: isGiven ? { input: { ...given, params: resolved.values } } : {} };
 }
 
-/** The command `missed` contains the reason as a text, as earlier releases have defined it. */
-const rolledBackText = reasonText(because('rolled_back'));
-
 /** Records due times that were missed, or skipped because of a pause (guarantee P1). */
 export function applyMissed(ledger: Ledger, command: Missed, out: Change[]): CommandResult {
   for (const item of command.items) {
@@ -427,7 +428,7 @@ export function applyMissed(ledger: Ledger, command: Missed, out: Change[]): Com
     }
     const nextMs = nextDueMsOf(job, item);
     if (skipIfPaused(ledger, stored, { ...dueTimes, purpose: forDueTime(toMs, nextMs) }, out)) continue;
-    const why = reason === rolledBackText ? because('rolled_back') : missedReason(job.catchup);
+    const why = reason === rolledBackMark ? because('rolled_back') : missedReason(job.catchup);
     recordAbsence(ledger, { ...dueTimes, job: name, kind: 'missed', reason: why, cause: 'schedule', isDue: true }, out);
     concludeMissed(ledger, { job: name, reason: why, recordedMs: command.nowMs ?? toMs }, dueTimes, nextMs, out);
   }
@@ -570,5 +571,9 @@ function reassignOne(ledger: Ledger, item: ReassignItem, nowNs: WallNs, out: Cha
   }
   const moved: ExecutionRecord = { ...record, epoch: item.epoch, startedAtNs: nowNs };
   ledger.runs.putExecution(moved);
-  out.push({ type: 'executionOpened', start: executionStart(job, moved, ledger.pools.of(job)), isMoved: true });
+  out.push({
+    type: 'executionOpened',
+    start: executionStart(job, moved, ledger.pools.of(job), ledger.runs),
+    isMoved: true,
+  });
 }

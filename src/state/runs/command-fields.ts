@@ -52,6 +52,9 @@ export const runFields = record({
 });
 export type RunRequest = Static<typeof runFields>;
 
+/** The `reason` of due times that may have run before a rollback. It is never shown, and must never change. */
+export const rolledBackMark = 'may have run: the cluster came back from an older copy of its data';
+
 export const missedItem = record({
   name: job,
   scheduleRevision: count(),

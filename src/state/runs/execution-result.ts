@@ -11,6 +11,7 @@ import {
   text,
 } from '../../encoding/shapes.ts';
 import { oldestLevel } from '../machine/command-levels.ts';
+import { ending } from './endings.ts';
 
 /** What a node has measured during an execution. Undefined if it wasn't measured, for example by an older release. */
 export const measurements = record({
@@ -52,6 +53,8 @@ export const resultDetails = {
   pod: later(podFacts),
   /** Whether the exit code was one of `nothing_to_do_codes`. The execution then counts as a success. */
   hadNothingToDo: later(flag),
+  /** Absent if a node of an earlier release has run the attempt. Servers of that release ignore it. */
+  ending: later(ending),
 };
 export type ResultDetails = StaticFields<typeof resultDetails>;
 
@@ -63,6 +66,7 @@ const levels: { readonly [Name in keyof ResultDetails]-?: number } = {
   measured: oldestLevel,
   pod: oldestLevel,
   hadNothingToDo: oldestLevel,
+  ending: oldestLevel,
 };
 const names = Object.keys(levels) as readonly (keyof ResultDetails)[];
 

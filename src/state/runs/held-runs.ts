@@ -22,6 +22,8 @@ const STALLED_MS = 30_000;
 
 /** A launch that is due but has not begun. */
 export interface HeldRun {
+  /** Set if it waits for a node that is offline. */
+  readonly awaitsNode?: true;
   readonly job: JobName;
   readonly dueAtMs: WallMs;
   readonly reason: string;
@@ -86,7 +88,12 @@ export function unstartedRuns(
 ): readonly HeldRun[] {
   const awaiting = work
     .filter((each) => awaitsNode(each, nowMs))
-    .map(({ job, scheduledAtMs }) => ({ job, dueAtMs: scheduledAtMs, reason: awaitedNodeReason }));
+    .map(({ job, scheduledAtMs }) => ({
+      job,
+      dueAtMs: scheduledAtMs,
+      reason: awaitedNodeReason,
+      awaitsNode: true as const,
+    }));
   return [...held, ...awaiting].sort((a, b) => a.dueAtMs - b.dueAtMs);
 }
 

@@ -1,6 +1,6 @@
 import type { Stamp, WallMs } from '../../common/units.ts';
 import { wallMs, wallMsOfInstant } from '../../common/units.ts';
-import { intervalAfterEndSeconds } from '../../schedule/after-end.ts';
+import { hasFixedDueTimes } from '../../schedule/kinds.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Run, RunPlan, RunPurpose, WorkRef } from './records.ts';
 import { isTrialRun, runId } from './runs.ts';
@@ -42,7 +42,7 @@ export const isSameWork = (a: WorkRef, b: WorkRef): boolean => a.forMs === b.for
 
 /** Returns the usual time between two due times of a job, as far as its record shows it. 0 if it has none. */
 export function currentGapMs({ schedule, next, highWaterMs, effectiveFromMs }: JobRecord): number {
-  if (schedule === '' || intervalAfterEndSeconds(schedule) !== null) return 0;
+  if (!hasFixedDueTimes(schedule)) return 0;
   return Math.max(0, wallMsOfInstant(next) - Math.max(highWaterMs, effectiveFromMs));
 }
 

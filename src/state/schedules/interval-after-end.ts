@@ -1,5 +1,6 @@
 import { instantOfMs, type WallMs, wallMs, ZERO_INSTANT } from '../../common/units.ts';
 import { intervalAfterEndSeconds, openAnchorMs } from '../../schedule/after-end.ts';
+import { isDueAfterEnd } from '../../schedule/kinds.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
@@ -20,4 +21,4 @@ export function restartInterval(ledger: Ledger, job: JobRecord, nowMs: WallMs, o
 
 /** Whether a launch was planned before a run has moved the job's interval. */
 export const isBeforeInterval = ({ schedule, anchorMs }: JobRecord, dueMs: WallMs): boolean =>
-  dueMs <= anchorMs && intervalAfterEndSeconds(schedule) !== null;
+  dueMs <= anchorMs && isDueAfterEnd(schedule);

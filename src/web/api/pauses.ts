@@ -28,7 +28,7 @@ export function usePauses(): readonly Pause[] {
 
 /** Returns the pause of the job's schedule. If there are several, returns the one that ends last. */
 export function pauseOf(pauses: readonly Pause[], job: SelectableJob): Pause | undefined {
-  if (job.parent_job === '' && ['', '@manually'].includes(job.schedule)) return undefined;
+  if (job.parent_job === '' && !hasDueTimes(job.schedule)) return undefined;
   const [longest] = pauses
     .filter(({ selector }) => selects(selector, job))
     .sort((a, b) => Date.parse(b.until) - Date.parse(a.until));

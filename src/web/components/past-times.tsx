@@ -27,7 +27,7 @@ interface Props {
 
 /** Whether the job has its own schedule, and therefore due times that can be backfilled. */
 export const hasDueTimes = ({ parent_job: parent, schedule }: Pick<Job, 'parent_job' | 'schedule'>): boolean =>
-  parent === '' && !['', '@manually'].includes(schedule);
+  parent === '' && hasDueTimes(schedule);
 
 const dayMs = 86_400_000;
 const minuteMs = 60_000;

@@ -1,5 +1,6 @@
 import { toString as describeCron } from 'cronstrue';
 import type { Job } from '../../../dist/api-types.d.ts';
+import { describeSchedule } from '../../schedule/kinds.ts';
 import { afterWords } from './after.ts';
 import { locale } from './formats.ts';
 import { readRepeat, repeatWords } from './schedule-text.ts';
@@ -14,7 +15,6 @@ const descriptors: Readonly<Record<string, string>> = {
   '@yearly': 'Every year, on 1 January at 00:00',
   '@annually': 'Every year, on 1 January at 00:00',
   '@minutely': 'Every minute',
-  '@manually': 'Manually',
 };
 
 const units: readonly (readonly [letter: string, one: string])[] = [
@@ -31,7 +31,11 @@ export function scheduleWords({ schedule, ...follower }: Timed): string {
 
 /** Describes a schedule in words. Returns null if this isn't possible. */
 export function specWords(schedule: string): string | null {
-  const spec = schedule.trim();
+  const wording = { interval: pauseWords, instant: instantWords, times: timesWords };
+  return schedule.trim() === '' ? null : describeSchedule(schedule.trim(), wording);
+}
+
+function timesWords(spec: string): string | null {
   const fixed = descriptors[spec.toLowerCase()];
   if (fixed !== undefined) return fixed;
   const repeated = repeatedWords(spec);
@@ -51,12 +55,6 @@ export function specWords(schedule: string): string | null {
   }
   const [, pause, from, to] = /^@every\s+(\S+)\s+from\s+(\S+)(?:\s+to\s+(\S+))?$/i.exec(spec) ?? [];
   if (pause !== undefined) return `Every ${pauseWords(pause)} from ${from}${to === undefined ? '' : ` to ${to}`}`;
-  const [, every] = /^@every\s+(\S+)$/i.exec(spec) ?? [];
-  if (every !== undefined) return `Every ${pauseWords(every)}`;
-  const [, gap] = /^@every (\S+) after the last run$/.exec(spec) ?? [];
-  if (gap !== undefined) return `Every ${pauseWords(gap)} after the last run has ended`;
-  const [, at] = /^@(?:at|after)\s+(\S+)(?:\s+<P\S*)?$/i.exec(spec) ?? [];
-  if (at !== undefined) return `Once, on ${instantWords(at)}`;
   return cronWords(spec);
 }
 

@@ -37,7 +37,7 @@ export function decisionsOf({ reader, index }: Replica, applied: Applied | null)
   if (applied === null) return [];
   const { command, result } = applied;
   // No decision depends on a problem.
-  const changes = applied.changes.filter(({ type }) => type !== 'problemChanged');
+  const changes = applied.changes.filter(({ type }) => type !== 'problemChanged' && type !== 'jobEvent');
   const jobs = index % ENTRIES_PER_STATE === 0 ? reader.jobsAfter('', Number.MAX_SAFE_INTEGER) : [];
   const state = jobs.length === 0 ? [] : [...jobs, ...reader.list('reruns'), ...reader.list('work')];
   const stamps = `${command.type}, last stamp ${reader.meta().lastStamp}`;

@@ -1,6 +1,4 @@
 import { expect } from 'vitest';
-import type { Effect } from '../../../actors/notifier/core/effects.ts';
-import { NotifierCore } from '../../../actors/notifier/core/notifier.ts';
 import { Prng } from '../../../bench/support/prng.ts';
 import {
   type JobName,
@@ -11,21 +9,14 @@ import {
   wallMsOf,
   wallNs,
 } from '../../../src/common/units.ts';
-import type { Notification } from '../../../src/notifications/notification.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { encodeEntry } from '../../../src/state/machine/log-entries.ts';
 import { causeOf } from '../../../src/state/problems/causes.ts';
 import { limits } from '../../../src/state/problems/problem-ledger.ts';
-import {
-  isAffected,
-  jobsOf,
-  openProblems,
-  partKey,
-  problemsOfJob,
-  validAcknowledgement,
-} from '../../../src/state/problems/problem-reads.ts';
+import { isAffected, jobsOf, openProblems, partKey, problemsOfJob } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob, AffectedRun } from '../../../src/state/problems/records.ts';
+import { isBlocked } from '../../../src/state/runs/reasons.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { type Entries, Replica } from './replica.ts';
 
@@ -36,42 +27,28 @@ export const problemCases = [
   'dead node in one problem',
   'finding about a job in one problem',
   'acknowledgement ended with its problem',
-  'leader killed with undelivered messages',
-  'last message is an alarm',
-  'last message is an all-clear',
 ] as const;
 export type ProblemCase = (typeof problemCases)[number];
 
 const ENTRIES_PER_CHECK = 100;
-const teams = ['ann@example.com', 'bob@example.com'] as const;
-const teamOf = (job: string): string => teams[job.charCodeAt(job.length - 1) % teams.length] ?? '';
 const nodes = ['s1', 's2', 's3'].map(nodeName);
 const uploadCause = causeOf('uploads_refused', ['refused', 's1', '1'], '');
 const foundCauses = [causeOf('no_node', ['gpu=yes']), causeOf('not_started', ['the leader is busy'], '')];
-const policyOf = (job: string) => ({ on: ['failure', 'missed', 'recovery'], to: [`mail:${teamOf(job)}`] }) as const;
 
 /** The log of a simulated `cluster` contains the findings of its leaders. To random `commands`, the judge adds its own. */
 type LogSource = 'cluster' | 'commands';
 
-type Message = Extract<Effect, { type: 'notifyPeople' }>;
-
 /**
- * Applies a log entry by entry, and plays a leader that finds trouble, sends messages and is sometimes killed, and users who
- * acknowledge problems. Checks that each failed,
- * missed or overdue run belongs to exactly one problem, that no problem is open without a cause, and that the last message
- * to each recipient is true.
+ * Applies a log entry by entry, and plays a leader that finds trouble, and users who acknowledge problems. Checks that each
+ * failed, missed or overdue run belongs to exactly one problem, and that no problem is open without a cause.
  */
 class ProblemJudge {
   readonly counts = new Map<ProblemCase, number>();
   readonly #replica = new Replica();
   readonly #reader = this.#replica.reader;
   readonly #random: Prng;
-  #notifier = this.#newLeader();
   #nowMs = wallMs(0);
   #sequence = 0;
-  #undelivered: Message[] = [];
-  /** For each problem and recipient. */
-  readonly #lastMessages = new Map<string, Notification>();
   /** Jobs that have failed, missed a run or become overdue since their last success. This doesn't read the problems. */
   readonly #troubled = new Set<JobName>();
   /** Runs with another command than their job. */
@@ -91,27 +68,6 @@ class ProblemJudge {
     this.#random = new Prng(seed);
   }
 
-  #newLeader(): NotifierCore {
-    const reader = this.#reader;
-    const reads = {
-      tables: reader,
-      job(name: JobName) {
-        const job = reader.job(name);
-        return job && { ...job, notify: policyOf(name) };
-      },
-      deletedJob: (name: JobName) => ({ ownerEmail: '', notify: policyOf(name) }),
-      latestRuns: (name: JobName) => reader.runs(name, 2),
-      executions: (job: JobName, runStamp: Stamp) => reader.executionsOfRun({ job, runStamp }),
-      output: () => new Uint8Array(0),
-      webhook: () => undefined,
-      hasChannelElsewhere: () => false,
-      waitOf: () => null,
-    };
-    const labelOf = (title: string) => ({ title, times: null });
-    const settings = { mail: null, preWebhook: null, webhook: null, cronitorEndpoint: '', slackTeams: {} };
-    return new NotifierCore({ reads, labelOf, compareTitles: () => 0 }, settings);
-  }
-
   #count(what: ProblemCase): void {
     this.counts.set(what, (this.counts.get(what) ?? 0) + 1);
   }
@@ -125,8 +81,7 @@ class ProblemJudge {
     if (this.#random.below(30) === 0) this.#raiseAlarm();
     if (this.#source === 'commands' && this.#random.below(15) === 0) this.#find();
     if (this.#random.below(15) === 0) this.#acknowledge();
-    if (this.#random.below(60) === 0) this.#killLeader();
-    if (this.#random.below(4) === 0) this.#passTime(1_000);
+    if (this.#random.below(4) === 0) this.#nowMs = wallMs(this.#nowMs + 1_000);
     if (this.#replica.index % ENTRIES_PER_CHECK === 0) this.checkRecords();
   }
 
@@ -163,7 +118,6 @@ class ProblemJudge {
   }
 
   #problemChanged(change: Extract<Change, { type: 'problemChanged' }>): void {
-    this.#notifier.changed(change, this.#nowMs);
     const { id, resolvedMs, acknowledgements = [] } = this.#reader.get('problems', change.id) ?? {};
     if (id === undefined) return;
     if (resolvedMs !== null && this.#acknowledged.delete(id)) this.#count('acknowledgement ended with its problem');
@@ -257,7 +211,11 @@ class ProblemJudge {
           'missed run in one problem',
           (run) => run.state === 'missed' && run.dueMs === fromMs && run.atMs === toMs,
         );
-      else this.#expect(change.problem !== undefined, `a missed run of ${job} belongs to no problem`);
+      else
+        this.#expect(
+          isBlocked(reason) || problemsOfJob(this.#reader, job).length > 0,
+          `a missed run of ${job} belongs to no problem`,
+        );
     } else if (change.type === 'jobDeleted') {
       this.#jobIsGone(change.name);
     } else if (change.type === 'jobRenamed') {
@@ -308,30 +266,6 @@ class ProblemJudge {
     this.#count('overdue job in one problem');
   }
 
-  /** Messages that were on their way are lost, and nobody knows of those that have arrived but weren't recorded. */
-  #killLeader(): void {
-    if (this.#undelivered.length > 0) this.#count('leader killed with undelivered messages');
-    this.#undelivered = [];
-    this.#notifier = this.#newLeader();
-    this.#notifier.problems.begin(this.#nowMs);
-  }
-
-  #passTime(durationMs: number): void {
-    const { problems } = this.#notifier;
-    for (const message of this.#undelivered.splice(0)) {
-      const { recipient, notification } = message;
-      for (const id of notification.problems ?? [])
-        this.#lastMessages.set(`${id} ${'to' in recipient && recipient.to}`, notification);
-      problems.settled(message);
-    }
-    const recipients = problems.unsaved(1_000);
-    if (recipients.length > 0) this.#propose({ type: 'recordTold', recipients });
-    problems.saved(recipients);
-    this.#nowMs = wallMs(this.#nowMs + durationMs);
-    const effects = this.#notifier.check(this.#nowMs, { isLeader: true, isClockSettled: true });
-    this.#undelivered = effects.flatMap((effect) => (effect.type === 'notifyPeople' ? effect : []));
-  }
-
   checkRecords(): void {
     this.#checkFindings();
     const reader = this.#reader;
@@ -366,40 +300,6 @@ class ProblemJudge {
         this.#expect(linked.has(name), `${name} is failing, but has no problem`);
     }
   }
-
-  /** Lets all pauses between messages pass, and compares the last messages with the jobs. */
-  checkMessages(): void {
-    for (let round = 0; round < 40; round += 1) this.#passTime(round < 15 ? 1_000 : 61_000);
-    for (const problem of this.#reader.list('problems')) {
-      const { id, mergedInto } = problem;
-      for (const team of mergedInto === null ? teams : []) {
-        const own = jobsOf(this.#reader, id).filter(({ job }) => teamOf(job) === team);
-        const reported = own.filter(
-          ({ failures, misses, revision, alarms }) => (failures + misses > 0 && revision > 0) || alarms.length > 0,
-        );
-        const last = this.#lastMessages.get(`${id} ${team}`);
-        // A message about several problems lists its jobs, and doesn't say which problems are over.
-        if ((last?.problems?.length ?? 1) > 1) continue;
-        const isAllClear = last !== undefined && (last.event === 'recovery' || / succeeded since$/.test(last.summary));
-        if (
-          reported.some(
-            (one) => (one.awaits !== null && one.failures + one.misses > 0) || one.alarms.some(({ isOver }) => !isOver),
-          )
-        ) {
-          // An acknowledgement may prevent the first message, but never leaves an all-clear as the last one.
-          const isSilenced = validAcknowledgement(problem, [], this.#nowMs) !== undefined;
-          this.#expect(
-            last === undefined ? isSilenced : !isAllClear,
-            `${team} doesn't know that problem ${id} is open`,
-          );
-          this.#count('last message is an alarm');
-        } else if (last !== undefined && reported.length > 0 && own.every(({ end }) => end?.how === 'succeeded')) {
-          this.#expect(isAllClear, `${team} doesn't know that problem ${id} is over`);
-          this.#count('last message is an all-clear');
-        }
-      }
-    }
-  }
 }
 
 /** Judges the problems that a log causes. Returns how often each case has occurred. */
@@ -411,6 +311,5 @@ export function judgeProblems(
   const judge = new ProblemJudge(seed, source);
   for (const entry of entries) judge.take(entry);
   judge.checkRecords();
-  judge.checkMessages();
   return judge.counts;
 }

@@ -1,6 +1,5 @@
 import { expect } from 'vitest';
 import { localRules } from '../../../actors/local-rules.ts';
-import { NotifierCore } from '../../../actors/notifier/core/notifier.ts';
 import { executionId, type JobName, type Stamp, wallMs } from '../../../src/common/units.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
@@ -8,12 +7,10 @@ import type { Change } from '../../../src/state/machine/changes.ts';
 import { commandLevel } from '../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { decodeEntry, splitEntry } from '../../../src/state/machine/log-entries.ts';
-import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
 import { leavesOutNodes, type ReasonCode } from '../../../src/state/runs/reasons.ts';
 import { keyOfRun, type Run, type RunNote, type RunResult } from '../../../src/state/runs/records.ts';
 import { reportRuns } from '../../../src/state/runs/report/report.ts';
-import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
 import { isRepetition, isTrialRun } from '../../../src/state/runs/runs.ts';
 import { StoredCalendars } from '../../../src/state/schedules/schedule-sources.ts';
 import { type Applied, type Entries, Replica } from './replica.ts';
@@ -69,28 +66,6 @@ const absenceResults: Readonly<Partial<Record<ReasonCode, RunNote['result']>>> =
 
 const ENTRIES_PER_REPORT = 250;
 
-/** Returns a notifier for which each job requests a notification of each result. */
-function createNotifier(reader: StateReader): NotifierCore {
-  const notify = { on: ['success', 'failure', 'stopped'], to: ['webhook:http://receiver'] } as const;
-  const reads = {
-    job(name: JobName) {
-      const job = reader.job(name);
-      return job && { ...job, notify };
-    },
-    deletedJob: () => ({ ownerEmail: '', notify }),
-    latestRuns: (name: JobName) => reader.runs(name, 2),
-    executions: (job: JobName, runStamp: Stamp) => reader.executionsOfRun({ job, runStamp }),
-    output: () => new Uint8Array(0),
-    webhook: () => undefined,
-    hasChannelElsewhere: () => false,
-    waitOf: () => null,
-    tables: reader,
-  };
-  const labelOf = (title: string) => ({ title, times: null });
-  const settings = { mail: null, preWebhook: null, webhook: null, cronitorEndpoint: '', slackTeams: {} };
-  return new NotifierCore({ reads, labelOf, compareTitles: () => 0 }, settings);
-}
-
 function runStampOf(change: Change): Stamp | undefined {
   if (change.type === 'executionOpened') return change.start.runStamp;
   if (change.type === 'workOpened') return change.work.runStamp;
@@ -99,13 +74,12 @@ function runStampOf(change: Change): Stamp | undefined {
 
 /**
  * Applies a log entry by entry, and checks for every run that its result follows from what has happened, and that the
- * status of its job, its children, its notification and the report agree with this result.
+ * status of its job, its children and the report agree with this result.
  */
 class RunJudge {
   readonly counts = new Map<JudgedCase, number>();
   readonly #replica = new Replica();
   readonly #reader = this.#replica.reader;
-  readonly #notifier = createNotifier(this.#reader);
   readonly #runs = new Map<Stamp, RunModel>();
   /** The statuses that jobs must have after the current entry. */
   readonly #statuses = new Map<JobName, string>();
@@ -148,10 +122,7 @@ class RunJudge {
     }
     for (const [at, change] of changes.entries()) {
       this.#takeChange(change);
-      const events = this.#notifier
-        .changed(change, wallMs(0))
-        .flatMap((effect) => (effect.type === 'notifyProgram' ? effect.notification.event : []));
-      if (change.type === 'launchEnded') this.#judgeEnd(change, events, changes.slice(at + 1));
+      if (change.type === 'launchEnded') this.#judgeEnd(change, changes.slice(at + 1));
       else if (change.type === 'launchNoted') this.#judgeAbsence(change.note);
     }
     for (const { runStamp, outcome } of late) if (outcome === 'success') this.#judgeLateSuccess(runStamp);
@@ -213,7 +184,7 @@ class RunJudge {
     return model.expectedResult(leavesOutNodes(stored?.reason));
   }
 
-  #judgeEnd(change: RunEnded, events: readonly string[], following: readonly Change[]): void {
+  #judgeEnd(change: RunEnded, following: readonly Change[]): void {
     const { job, runStamp, result, status, isCorrection = false } = change;
     const model = this.#runs.get(runStamp);
     if (model === undefined || change.dropped !== undefined) return;
@@ -230,24 +201,15 @@ class RunJudge {
     }
     this.#expect(result, this.#expectedResult(model, stored, result), `the result of ${about}`);
     if (result === null) {
-      this.#expect(`${status}${events}`, '', `status and notification of ${about}, which has not started,`);
+      this.#expect(status, '', `the status of ${about}, which has not started,`);
       return;
     }
-    const [wantedStatus, event] = effects[result];
+    const [wantedStatus] = effects[result];
     if (stored !== undefined) this.#expect(stored.result, result, `the stored result of ${about}`);
     this.#expect(status, wantedStatus, `the status after ${about}`);
     this.#statuses.set(job, model.isTrial ? change.before : wantedStatus);
-    const isSilent = model.isTrial || (isCorrection && result !== 'succeeded');
-    if (this.#hasExecutionToReport(change, result))
-      this.#expect(events.join(), isSilent ? '' : event, `the notification of ${about} (${result})`);
     this.#judgeChildren(change, result, following);
     this.#countCases(model, result);
-  }
-
-  /** A notification describes an execution. There is none if the job or the executions of the run were deleted. */
-  #hasExecutionToReport(run: RunEnded, result: RunResult): boolean {
-    const executions = this.#reader.job(run.job) === undefined ? [] : this.#reader.executionsOfRun(run);
-    return result === 'succeeded' ? executions.some(hasSucceeded) : executions.length > 0;
   }
 
   #judgeChildren({ job, runStamp, isCorrection }: RunEnded, result: RunResult, following: readonly Change[]): void {

@@ -599,6 +599,7 @@ function changeText(change: Change): string | null {
     case 'bulkChangeBegan':
       return `bulk change ${change.id} began`;
     case 'problemChanged':
+    case 'jobEvent':
       return null;
     case 'pauseChanged':
       return `pause ${change.pause.id} ${change.how}`;

@@ -12,6 +12,7 @@ import {
 import { reportLimits } from '../../../../src/state/runs/report/limits.ts';
 import { repeatedBy } from '../../reruns/repetitions.ts';
 import { localTime } from '../../server/query.ts';
+import { endingSchema } from '../execution-texts.ts';
 import { runResults, runStatuses, trigger } from '../run-schemas.ts';
 
 /** The parameters with which both routes select runs. */
@@ -117,6 +118,7 @@ export const reportedRun = objectOf({
   duration_ms: optional(count),
   error: optional(text),
   last_line: optional({ ...text, description: 'The line of the output that best explains the failure.' }),
+  ending: optional(endingSchema),
   reason: optional({ ...text, description: 'Why the run was stopped, missed or skipped.' }),
   repeated_by: optional(repeatedBy),
 });

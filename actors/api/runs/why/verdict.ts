@@ -1,4 +1,5 @@
 import { capital } from '../../../../src/notifications/problem-titles.ts';
+import { hasDueTimes } from '../../../../src/schedule/kinds.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
 import { describeEnd, startsAfter } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { describeNextAttempt, nextAttemptOf } from '../../../../src/state/runs/explanations/next-attempt.ts';
@@ -162,7 +163,7 @@ function verdictOnAbsence(situation: Situation): Verdict | null {
     return notDue(`${not}: the job was disabled${since}`, 'disabled');
   }
   if (job.parentJob !== '') return verdictOnChild(situation);
-  if (job.schedule === '' || job.schedule === '@manually')
+  if (!hasDueTimes(job.schedule))
     return notDue('Not due: the job has no schedule and only runs manually', 'definition');
   const [startsMs, expiresMs] = [job.startsAt, job.expiresAt].map((at) => (at === null ? null : at[0] * 1_000));
   if (startsMs != null && atMs < startsMs)

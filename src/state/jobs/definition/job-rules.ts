@@ -177,7 +177,7 @@ function shellError(job: JobDraft, rules: JobRules, isPlain: boolean): JobError 
       : `Error parsing job memory limit value: ${detail}`;
     return { field: 'executor_config.mem_limit', message };
   }
-  const largestCode = largestExitCodes[isForWindows(job) ? 'windows' : 'unix'];
+  const largestCode = job.executor === 'http' ? 599 : largestExitCodes[isForWindows(job) ? 'windows' : 'unix'];
   for (const key of exitCodeKeys) {
     const codesError = rules.successCodesError(config?.[key] ?? '', largestCode);
     const field = `executor_config.${key}`;

@@ -3,6 +3,7 @@ import { type WallMs, wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import { SECONDS_PER_DAY } from '../../../encoding/calendar.ts';
 import { parseGoBool, parseGoInteger } from '../../../encoding/go-text.ts';
 import { calendarEndWarning } from '../../../schedule/calendars.ts';
+import { hasDueTimes } from '../../../schedule/kinds.ts';
 import { descriptors } from '../../../schedule/parse.ts';
 import { durationMsOf } from '../../../schedule/spelled-durations.ts';
 import type { ClockChangeRule } from '../../../schedule/zone-table.ts';
@@ -395,7 +396,7 @@ function isHeaderList(text: string): boolean {
 
 function* scheduleWarnings(job: CheckedJob, rules: JobRules, nowMs: WallMs): Generator<string> {
   const { schedule } = job;
-  if (schedule === '' || schedule === '@manually') return;
+  if (!hasDueTimes(schedule)) return;
   const startMs = job.startsAt === null ? nowMs : wallMs(Math.max(nowMs, wallMsOfInstant(job.startsAt) - 1));
   const [firstDueMs] = rules.dueTimes(job, nowMs, startMs);
   if (firstDueMs === undefined && rules.scheduleError(job) === null)

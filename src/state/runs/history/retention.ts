@@ -15,6 +15,7 @@ import { runLimits } from '../limits.ts';
 import type { ExecutionRecord, Run } from '../records.ts';
 import { keyOfRun, startedRuns } from '../records.ts';
 import { visitExecutions } from '../run-ledger.ts';
+import { unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 
 export const limits = {
   /**
@@ -147,6 +148,9 @@ function runsNeededByChildren(reads: RetentionReads, job: JobRecord): ReadonlySe
   for (const child of childrenOf(reads, job)) {
     for (const { results } of awaitsAll(child) ? readCycles(reads, child.name) : [])
       add(results.filter(({ outcome }) => startsChild(child, outcome)));
+    // A rerun of the child gets the same results again.
+    for (const { follows, state } of child.unrepeated === null ? [] : unrepeatedRuns(reads, child.name))
+      if (state !== 'blocked') add(follows);
     let open = child.openRuns;
     const addOpen = (_: string, { result, startedBy }: Run): boolean => {
       if (result === null) add(startedBy?.parents);

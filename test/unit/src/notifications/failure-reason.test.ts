@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
 import { jobName, nodeName, stamp, wallNs } from '../../../../src/common/units.ts';
-import { failureReasonOf } from '../../../../src/notifications/failure-reason.ts';
 import type { Notification, NotifiedExecution } from '../../../../src/notifications/notification.ts';
 import { failureNotification, runNotification } from '../../../../src/notifications/notifications.ts';
 import { createMessages } from '../../../../src/notifications/outgoing-messages.ts';

@@ -1,5 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
-import { CombinedMessages, type DueMessage } from '../../../../../actors/notifier/core/combined-messages.ts';
+import { CombinedMessages } from '../../../../../actors/notifier/core/combined-messages.ts';
 import { jobName, nodeName, stamp, wallMs, wallNs } from '../../../../../src/common/units.ts';
 import { compareTitles, mailTexts } from '../../../../../src/notifications/message-texts.ts';
 import type { Notification, NotifiedExecution } from '../../../../../src/notifications/notification.ts';

@@ -73,7 +73,7 @@ const run = (config: Config, limitBytes?: number): Promise<ExecutionResult> => b
 
 /** Returns what Dkron would store for this execution. */
 async function recorded(config: Config): Promise<{ readonly success: boolean; readonly output: string }> {
-  const { success, output } = createWorkEnd(await run(config), null, 256_000);
+  const { success, output } = createWorkEnd('a', await run(config), null, 256_000);
   return { success, output: text(output) };
 }
 

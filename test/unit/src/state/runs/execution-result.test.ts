@@ -27,7 +27,7 @@ it('all details of a result reach the record of the execution unchanged', () => 
   const { id, job, executor, assignedAtNs: startedAtNs } = start;
 
   const output = Buffer.from('c\n');
-  const ending = createWorkEnd({ success: true, error: '', output, droppedBytes: 4, ...details }, null, 100);
+  const ending = createWorkEnd('a', { success: true, error: '', output, droppedBytes: 4, ...details }, null, 100);
   const end = { ...ending, finishedAtNs: wallNs(startedAtNs + 5n) };
   const frame = encodeFrame([{ type: 'entry', entry: { id, job, executor, startedAtNs, process: null, end } }]);
   const write = decodeFrames(frame.bytes).writes[0]?.write;

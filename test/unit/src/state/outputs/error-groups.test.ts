@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { errorGroupKey, errorText } from '../../../../../src/state/problems/error-groups.ts';
+import { errorGroupKey, errorText } from '../../../../../src/state/outputs/error-groups.ts';
 
 const red = (text: string): string => `\u001b[1;31m${text}\u001b[0m`;
 

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import { explainFailure, findFailureLine } from '../../../../../src/state/problems/failure-line.ts';
+import { explainFailure, findFailureLine } from '../../../../../src/state/outputs/failure-line.ts';
 import { needs } from '../../../../support/processes/programs.ts';
 
 const meter = (text: string): string => Array.from({ length: 100 }, (_, percent) => `\r${percent}% ${text}`).join('');

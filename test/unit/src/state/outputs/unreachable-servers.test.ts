@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { jobName } from '../../../../../src/common/units.ts';
-import { causeOfFailure } from '../../../../../src/state/problems/causes.ts';
-import { unreachableServer } from '../../../../../src/state/problems/unreachable-servers.ts';
+import { explainEnding } from '../../../../../src/state/outputs/explain-ending.ts';
+import { unreachableServer } from '../../../../../src/state/outputs/unreachable-servers.ts';
 
 describe('unreachableServer', () => {
   it.each([
@@ -35,14 +34,7 @@ describe('unreachableServer', () => {
 
 it('jobs that cannot connect to the same database have the same problem, whatever program they use', () => {
   const keyOf = (job: string, lastLine: string): string =>
-    causeOfFailure({
-      job: jobName(job),
-      isLost: false,
-      node: 'n1',
-      error: 'exit status 1',
-      lastLine,
-      values: undefined,
-    }).key;
+    explainEnding({ code: 'exit', value: '1' }, { job, error: 'exit status 1', output: Buffer.from(lastLine) }).key;
   const report = keyOf('report', 'psql: error: connection to server at "db-4", port 5432 failed: Connection refused');
   expect(keyOf('load', 'dial tcp db-4:5432: i/o timeout')).toBe(report);
   expect(keyOf('load', 'dial tcp db-5:5432: i/o timeout')).not.toBe(report);

@@ -3,9 +3,6 @@ import { toPlainText } from '../../encoding/plain-text.ts';
 /** How many bytes at the end of the output are searched. This is enough for a stack trace with its causes. */
 export const SEARCHED_BYTES = 8 << 10;
 
-/** Messages that Carillon appends when it terminates a job. They explain the failure best. */
-export const ownRemark = /^\[carillon: .*\]$|shell: Job '.*' (?:execution time|memory usage) .*exceeding defined/;
-
 /** Error messages of the operating system. */
 const systemErrors =
   'connection (?:refused|reset|timed out)|no route to host|network is unreachable|name or service not known|permission denied|no such file or directory|no space left on device|read-only file system|input/output error|broken pipe|command not found|cannot allocate memory|out of memory|too many open files';
@@ -83,8 +80,9 @@ const CONTEXT_LINES = 2;
 /**
  * Finds the line that explains why a run has failed. This is the first line that mentions an error, because later
  * errors are often consequences. If no line mentions an error, the last meaningful line is the best explanation.
+ * `remark`: a line with which Carillon has said why it has ended the job. It takes precedence.
  */
-export function explainFailure(output: string): ExplainedFailure {
+export function explainFailure(output: string, remark?: string): ExplainedFailure {
   const end = output.slice(-SEARCHED_BYTES);
   // The first line may be cut off, so it is left out.
   const whole = end.length < output.length ? end.slice(end.indexOf('\n') + 1) : end;
@@ -92,7 +90,8 @@ export function explainFailure(output: string): ExplainedFailure {
     .split('\n')
     .filter((line) => line.trim() !== '');
   const lines = indented.map((line) => line.trim());
-  const at = findLine(lines, indented);
+  const own = remark === undefined ? -1 : lines.lastIndexOf(remark);
+  const at = own >= 0 ? own : findLine(lines, indented);
   const after = lines.slice(at + 1, at + 1 + CONTEXT_LINES);
   const context = after.length > 0 ? after : lines.slice(Math.max(0, at - CONTEXT_LINES), Math.max(0, at));
   return { line: lines[at] ?? '', context };
@@ -103,8 +102,6 @@ export const findFailureLine = (output: string): string => explainFailure(output
 
 /** Returns the index of the line that best explains the failure, or -1 if there are no lines. */
 function findLine(lines: readonly string[], indented: readonly string[]): number {
-  const own = lines.findLastIndex((line) => ownRemark.test(line));
-  if (own >= 0) return own;
   const isRemark = (line: string, at: number): boolean =>
     remarks.some((remark) => remark.test(line)) || isQuotedSource(indented, at);
   const first = lines.findIndex((line, at) => isFailure(line) && !isHandled.test(line) && !isRemark(line, at));

@@ -37,13 +37,15 @@ function withoutDigits(word: string): string {
 }
 
 /**
- * Returns a text that is the same for all error lines with the same cause. It ignores numbers, IDs, times, colours and,
+ * Returns a text that is the same for all error lines with the same cause. It ignores numbers other than an HTTP status, IDs, times, colours and,
  * if given, the name of the job. Problems and runs are grouped by this text.
  */
 export function errorGroupKey(line: string, job = ''): string {
   const text = errorText(line);
   const shared = job === '' ? text : text.replaceAll(new RegExp(`(?<![\\w-])${job}(?![\\w-])`, 'g'), '');
-  return shared
+  // An expired token and an overloaded server are different problems.
+  const [, status] = /\b(?:HTTP(?:\/[\d.]+)?|status(?: code)?|returned error)[ :=]+([45]\d\d)\b/i.exec(shared) ?? [];
+  const key = shared
     .replace(anyTime, '0')
     .replace(uuid, '0')
     .replace(numberedWord, withoutDigits)
@@ -51,4 +53,5 @@ export function errorGroupKey(line: string, job = ''): string {
     .replace(signedNumber, '0')
     .replace(/\s+/g, ' ')
     .slice(0, KEY_CHARACTERS);
+  return status === undefined ? key : `${key} ${status}`;
 }

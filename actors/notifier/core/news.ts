@@ -1,0 +1,100 @@
+import type { JobName } from '../../../src/common/units.ts';
+import type { JobEvent, Recovery, RunEvent, TroubleEvent } from '../../../src/state/problems/job-events.ts';
+import type { ToldJob } from '../../../src/state/problems/records.ts';
+import type { Listener } from './listeners.ts';
+
+/* The only rules that decide whether a recipient hears of the trouble of a job, and of its end. */
+
+/** What a recipient knows about a job. `untilMs`: it was told everything before this time, by an earlier release. */
+export interface Knowledge extends ToldJob {
+  readonly untilMs: number;
+}
+
+export function isNews(event: JobEvent, listener: Listener, told: Knowledge): boolean {
+  if (event.order <= told.orders[event.type]) return false;
+  if (event.type === 'recovery') return endsKnownTrouble(event, listener, told);
+  if (!concerns(event, listener)) return false;
+  if (event.type === 'failure') return !isRepeatedFailure(event, listener, told);
+  if (event.type !== 'missed' || !wantsOnlyFirstMiss(listener)) return true;
+  return told.notRunMs === 0 || (event.evidence.lastEndMs ?? 0) > told.notRunMs;
+}
+
+/** Whether the event would be news to this listener if it knew nothing. */
+export function concerns(event: TroubleEvent, { topics, afterFailures }: Listener): boolean {
+  switch (event.type) {
+    case 'failure':
+      return (
+        topics.has('failure') &&
+        hasFailedEnough(event.evidence.row ?? { count: afterFailures, hasPaused: false }, afterFailures)
+      );
+    case 'missed': {
+      const code = event.evidence.reason?.code;
+      if (topics.has('unlaunched')) return code === 'not_in_time' || code === 'rolled_back';
+      return topics.has('missed') || (topics.has('not_run') && event.isSkipped !== true);
+    }
+    case 'slow':
+      return topics.has(event.alarm.isUnasked ? 'hang' : 'slow');
+    default:
+      return topics.has(event.type);
+  }
+}
+
+/** While a machine is off, `missed` causes a message for each due time. `not_run` waits until the job has run again. */
+export const wantsOnlyFirstMiss = ({ topics }: Listener): boolean => topics.has('not_run') && !topics.has('missed');
+
+const hasFailedEnough = ({ count, hasPaused }: Recovery['failures'], afterFailures: number): boolean =>
+  hasPaused || Math.max(1, count) >= afterFailures;
+
+/** Whether the listener was told of this trouble, but not of its end. */
+export const awaitsEnd = ({ orders }: Knowledge, type: TroubleEvent['type']): boolean => orders[type] > orders.recovery;
+
+function isKnownRow({ evidence: { row } }: RunEvent, { afterFailures }: Listener, told: Knowledge): boolean {
+  if (row === undefined) return awaitsEnd(told, 'failure');
+  return row.sinceMs === told.failingSinceMs || (row.sinceMs <= told.untilMs && row.count > afterFailures);
+}
+
+function isRepeatedFailure(event: RunEvent, listener: Listener, told: Knowledge): boolean {
+  const { row, run } = event.evidence;
+  if (row?.hasPaused === true || listener.repeatMs === 0 || !isKnownRow(event, listener, told)) return false;
+  return run.atMs - Math.max(told.failedMs, told.untilMs) < listener.repeatMs;
+}
+
+function endsKnownTrouble(recovery: Recovery, { ends, topics, afterFailures }: Listener, told: Knowledge): boolean {
+  const { failures, ended, sinceMs, order } = recovery;
+  if (told.orders.failure > order) return false;
+  // Monitors have one URL for failures and another one for recoveries, so the recipient needn't know the failure.
+  const wasReported = awaitsEnd(told, 'failure') || (failures.count > 0 && hasFailedEnough(failures, afterFailures));
+  if (ends.has('failure') && wasReported) return true;
+  const wasToldEarlier = (type: TroubleEvent['type']): boolean =>
+    sinceMs <= told.untilMs && (topics.has(type) || (type === 'missed' && topics.has('not_run')));
+  return ended.some((type) => ends.has(type) && (awaitsEnd(told, type) || wasToldEarlier(type)));
+}
+
+/** Returns the name by which the listener knows the failures of the job. */
+export function knownNameOf(event: JobEvent, listener: Listener, told: Knowledge): JobName {
+  const isOpen = awaitsEnd(told, 'failure');
+  const continues =
+    event.type === 'failure'
+      ? isKnownRow(event, listener, told) || (isOpen && listener.ends.has('failure'))
+      : event.type === 'recovery' && isOpen;
+  return (continues ? told.knownAs : null) ?? event.job;
+}
+
+/** Returns what the listener knows when it has been told of the event. */
+export function withTold(told: Knowledge, event: JobEvent, listener: Listener): Knowledge {
+  const orders = { ...told.orders, [event.type]: Math.max(event.order, told.orders[event.type]) };
+  if (event.type === 'missed') {
+    const { run, lastEndMs = 0 } = event.evidence;
+    return event.isSkipped ? told : { ...told, orders, notRunMs: Math.max(run.atMs, lastEndMs) };
+  }
+  if (event.type !== 'failure') return { ...told, orders };
+  const { run, row } = event.evidence;
+  return {
+    ...told,
+    // A failure that arrives after its recovery opens an incident again, so the recovery has to follow once more.
+    orders: event.order < orders.recovery ? { ...orders, recovery: event.order - 1 } : orders,
+    failedMs: run.atMs,
+    failingSinceMs: row?.sinceMs ?? run.atMs,
+    knownAs: knownNameOf(event, listener, told),
+  };
+}

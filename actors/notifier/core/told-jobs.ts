@@ -1,0 +1,101 @@
+import type { JobName, WallMs } from '../../../src/common/units.ts';
+import { wallMs } from '../../../src/common/units.ts';
+import type { DeliveryEnd } from '../../../src/notifications/outbox.ts';
+import { release08Level } from '../../../src/state/machine/command-levels.ts';
+import type { TableReader } from '../../../src/state/machine/overlay.ts';
+import { toldKey } from '../../../src/state/problems/apply-told.ts';
+import type { JobEvent } from '../../../src/state/problems/job-events.ts';
+import type { ToldBefore, ToldJob } from '../../../src/state/problems/records.ts';
+import type { Listener } from './listeners.ts';
+import { type Knowledge, withTold } from './news.ts';
+
+/** A job and one of its listeners. */
+export interface Audience {
+  readonly job: JobName;
+  /** The permanent ID of the job. */
+  readonly jobId: string;
+  readonly listener: Listener;
+}
+
+const keyOf = ({ jobId, listener }: Audience): string => toldKey({ jobId, recipient: listener.hash });
+
+const noOrders = { failure: 0, missed: 0, late: 0, slow: 0, overdue: 0, deadline: 0, recovery: 0 } as const;
+
+/** What each recipient knows about each job. The replicated state only gets what was delivered. */
+export class ToldJobs {
+  readonly #state: TableReader;
+  /** What was delivered, but the state doesn't contain yet. */
+  readonly #unsaved = new Map<string, ToldJob>();
+  /** The events that are on their way, in the order in which they were sent. */
+  readonly #sending = new Map<string, JobEvent[]>();
+  #takeover: ToldBefore = { order: 0, atMs: 0 };
+
+  constructor(state: TableReader) {
+    this.#state = state;
+  }
+
+  /**
+   * Must be called when this node becomes the leader. Until all servers are upgraded, the former leader may not have stored
+   * what it has told, so this one only reports what follows.
+   */
+  begin(takeover: ToldBefore): void {
+    this.#takeover = takeover;
+  }
+
+  get #toldBefore(): ToldBefore {
+    const isUpgraded = (this.#state.single('ruleLevel') ?? 0) >= release08Level;
+    return isUpgraded ? (this.#state.single('toldBefore') ?? { order: 0, atMs: 0 }) : this.#takeover;
+  }
+
+  delivered(audience: Audience): Knowledge {
+    const { job, jobId, listener } = audience;
+    const key = keyOf(audience);
+    const [own, stored] = [this.#unsaved.get(key), this.#state.get('toldJobs', key)];
+    const told = own === undefined || (stored !== undefined && stored.sentMs > own.sentMs) ? stored : own;
+    const { order, atMs: untilMs } = this.#toldBefore;
+    const orders: Record<JobEvent['type'], number> = { ...noOrders, ...told?.orders };
+    for (const type of Object.keys(orders) as JobEvent['type'][]) orders[type] = Math.max(order, orders[type]);
+    const blank = { sentMs: wallMs(0), failedMs: 0, failingSinceMs: 0, notRunMs: 0, knownAs: null };
+    return { ...blank, ...told, job, jobId, recipient: listener.hash, orders, untilMs };
+  }
+
+  /** Returns what the listener will know when the messages that are on their way have arrived. */
+  expected(audience: Audience): Knowledge {
+    const events = this.#sending.get(keyOf(audience)) ?? [];
+    return events.reduce((told, event) => withTold(told, event, audience.listener), this.delivered(audience));
+  }
+
+  /** Must be called when a message about an event is sent. Returns the function that has to get the result. */
+  send(audience: Audience, event: JobEvent): (end: DeliveryEnd, nowMs: WallMs) => void {
+    const key = keyOf(audience);
+    const events = this.#sending.get(key) ?? [];
+    this.#sending.set(key, events);
+    events.push(event);
+    return (end, nowMs) => {
+      events.splice(events.indexOf(event), 1);
+      if (events.length === 0) this.#sending.delete(key);
+      if (end === 'delivered') this.record(audience, [event], nowMs);
+    };
+  }
+
+  record(audience: Audience, events: readonly JobEvent[], nowMs: WallMs): void {
+    const before = this.delivered(audience);
+    const after = events.reduce((told, event) => withTold(told, event, audience.listener), before);
+    const { untilMs: _, ...told } = after;
+    // The clock may have been set back, but the later record must replace the earlier one.
+    if (after !== before)
+      this.#unsaved.set(keyOf(audience), { ...told, sentMs: wallMs(Math.max(nowMs, before.sentMs + 1)) });
+  }
+
+  /** Returns what has to be stored with the command `recordTold`. */
+  unsaved(limit: number): readonly ToldJob[] {
+    const records: ToldJob[] = [];
+    for (const told of this.#unsaved.values()) if (records.push(told) >= limit) break;
+    return records;
+  }
+
+  /** Must be called when the state contains these records. */
+  saved(records: readonly ToldJob[]): void {
+    for (const told of records) if (this.#unsaved.get(toldKey(told)) === told) this.#unsaved.delete(toldKey(told));
+  }
+}

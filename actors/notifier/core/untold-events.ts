@@ -1,0 +1,57 @@
+import type { JobName, WallMs } from '../../../src/common/units.ts';
+import { currentName } from '../../../src/state/jobs/former-names.ts';
+import type { TableReader } from '../../../src/state/machine/overlay.ts';
+import { eventsIn, type JobEvent } from '../../../src/state/problems/job-events.ts';
+import { raisedAlarms } from '../../../src/state/problems/problem-reads.ts';
+import type { AffectedJob } from '../../../src/state/problems/records.ts';
+import { ENDED_MS } from './due-problems.ts';
+import type { Listener } from './listeners.ts';
+import { awaitsEnd, isNews, type Knowledge, withTold } from './news.ts';
+import type { TextSources } from './problem-texts.ts';
+import type { Audience, ToldJobs } from './told-jobs.ts';
+
+export interface NewsSources extends TextSources {
+  readonly state: TableReader;
+  readonly told: ToldJobs;
+  /** Also returns the listeners of a deleted job. */
+  audiencesOf(job: JobName): readonly Audience[];
+}
+
+/** Whether a message about the event would now be untrue. Other trouble stays worth knowing after its end. */
+export function isOutdated(sources: NewsSources, event: JobEvent, nowMs: WallMs): boolean {
+  const name = currentName(sources.state, event.job);
+  switch (event.type) {
+    case 'recovery':
+      return sources.job(name)?.failure != null;
+    case 'slow':
+    case 'overdue':
+      return !raisedAlarms(sources.state, name).some(
+        (one) => one.event === event.type && one.execution === event.alarm.execution,
+      );
+    case 'missed':
+      // A run in the future was recorded as missed while the clock was ahead, and will still take place.
+      return event.problem !== undefined && event.evidence.run.atMs > nowMs;
+    default:
+      return false;
+  }
+}
+
+/** Returns the stored events of a job in a problem that are news to a listener, if it gets them in this order. */
+export function untoldEvents(
+  sources: NewsSources,
+  { problem, affected }: { readonly problem: string; readonly affected: AffectedJob },
+  listener: Listener,
+  before: Knowledge,
+  nowMs: WallMs,
+): readonly JobEvent[] {
+  const isLongOver = nowMs - (affected.end?.atMs ?? nowMs) > ENDED_MS;
+  const isAwaited = (event: JobEvent): boolean =>
+    event.type === 'recovery' && ['failure' as const, ...event.ended].some((type) => awaitsEnd(before, type));
+  let told = before;
+  return eventsIn(problem, affected).filter((event) => {
+    if ((isLongOver && !isAwaited(event)) || !isNews(event, listener, told) || isOutdated(sources, event, nowMs))
+      return false;
+    told = withTold(told, event, listener);
+    return true;
+  });
+}

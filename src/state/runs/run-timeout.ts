@@ -1,0 +1,38 @@
+import type { StringMap } from '../../common/string-map.ts';
+import type { JobName, NodeName, Stamp } from '../../common/units.ts';
+import { nodeOf, stampOf, wallMsOf } from '../../common/units.ts';
+import { goDurationMs } from '../../encoding/go-text.ts';
+import { configKeys, hasTimeoutInSeconds } from '../jobs/executors.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import type { ExecutionRecord } from './records.ts';
+
+interface Attempts {
+  execution(job: JobName, stamp: Stamp, node: NodeName): ExecutionRecord | undefined;
+}
+
+/** Returns when `run_timeout` ends for an attempt and its retries. Infinite if the job has none. */
+export function deadlineOf(
+  attempts: Attempts,
+  { runTimeout }: Pick<JobRecord, 'runTimeout'>,
+  attempt: ExecutionRecord,
+): number {
+  if (runTimeout === null) return Number.POSITIVE_INFINITY;
+  const { job, repeats, startedAtNs } = attempt;
+  const before = repeats === undefined ? undefined : attempts.execution(job, stampOf(repeats), nodeOf(repeats));
+  return before === undefined
+    ? wallMsOf(startedAtNs) + (goDurationMs(runTimeout) ?? 0)
+    : deadlineOf(attempts, { runTimeout }, before);
+}
+
+/** Shortens the `timeout` of an attempt, so that it ends with its run. Plugins have their own keys, and get no limit. */
+export function withTimeLeft(
+  { executor, executorConfig }: Pick<JobRecord, 'executor' | 'executorConfig'>,
+  leftMs: number,
+): StringMap | null {
+  if (!Number.isFinite(leftMs) || configKeys.get(executor)?.includes('timeout') !== true) return executorConfig;
+  const unit = hasTimeoutInSeconds(executor) ? '' : 's';
+  const ownMs = goDurationMs(`${executorConfig?.timeout ?? ''}${unit === '' ? 's' : ''}`) || Number.POSITIVE_INFINITY;
+  return ownMs <= leftMs
+    ? executorConfig
+    : { ...executorConfig, timeout: `${Math.max(1, Math.ceil(leftMs / 1_000))}${unit}` };
+}
