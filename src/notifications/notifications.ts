@@ -2,11 +2,11 @@ import { type JobName, type NodeName, type WallMs, type WallNs, wallMsOf } from 
 import type { ReportedEvent } from '../state/notifications/notify-policy.ts';
 import { causeOfFailure, shorten } from '../state/problems/causes.ts';
 import type { JobAlarm, RunEvidence } from '../state/problems/records.ts';
-import { describeFailure } from '../state/runs/explanations/ending-texts.ts';
 import { explainSkip, reasonText } from '../state/runs/explanations/reason-texts.ts';
 import type { RunNote } from '../state/runs/records.ts';
 import { describeTrigger } from '../state/runs/runs.ts';
 import { formatDuration, type LocalTimes } from '../state/schedules/local-time.ts';
+import { describeFailure } from './ending-texts.ts';
 import { endingOf } from './failure-reason.ts';
 import { GoTime } from './go-time.ts';
 import type { Notification, NotifiedExecution } from './notification.ts';

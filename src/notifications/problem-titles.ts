@@ -1,11 +1,11 @@
 import { STATUS_CODES } from 'node:http';
 import { assertNever } from '../common/assert.ts';
 import type { Problem, ProblemCause } from '../state/problems/records.ts';
-import { describeEnding } from '../state/runs/explanations/ending-texts.ts';
 import { explainSkip } from '../state/runs/explanations/reason-texts.ts';
 import { reasonCodes } from '../state/runs/reasons.ts';
 import type { LateStartCause } from '../state/runs/records.ts';
 import type { LocalTimes } from '../state/schedules/local-time.ts';
+import { describeEnding } from './ending-texts.ts';
 
 export const capital = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1);
 

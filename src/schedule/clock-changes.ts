@@ -1,6 +1,7 @@
 import { type WallMs, wallMs } from '../common/units.ts';
 import { SECONDS_PER_DAY } from '../encoding/calendar.ts';
-import { nextDueMs, type Schedule, zoneOf } from './schedule.ts';
+import type { Schedule } from './compiled-schedule.ts';
+import { nextDueMs, zoneOf } from './schedule.ts';
 
 /** Clocks have never been changed by more than this for daylight saving time. */
 const MAX_SHIFT_MS = 2 * 3_600_000;

@@ -1,7 +1,7 @@
 import { type WallMs, wallMs, wallMsOfInstant } from '../common/units.ts';
 import { openAnchorMs } from './after-end.ts';
+import type { Schedule } from './compiled-schedule.ts';
 import { nextCronSecond } from './next-due.ts';
-import type { Schedule } from './schedule.ts';
 
 /** Turns the values in a schedule into words in the reader's language. */
 export interface Wording {

@@ -102,7 +102,7 @@ describe('three servers', () => {
     for (const name of ['load', 'extract']) expect(ask('POST', `/v1/jobs/${name}/run`)).toBe(200);
     fleet.simulation.runFor(1_500);
     const leader = fleet.awaitLeader();
-    expect(leader.read()?.job('report')?.parentEnds).toMatchObject([{ job: 'extract' }]);
+    expect(leader.read()?.job('report')?.waitsFor).toMatchObject({ parents: [1] });
     leader.crash();
     fleet.simulation.runFor(10_000);
     leader.node.start();

@@ -1,5 +1,6 @@
 import { type Instant, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import { civilDay, daysInMonth, SECONDS_PER_DAY, weekday } from '../../../src/encoding/calendar.ts';
+import type { Schedule } from '../../../src/schedule/compiled-schedule.ts';
 import {
   bitCount,
   bitsFrom,
@@ -11,7 +12,7 @@ import {
   MARGIN_SECONDS,
   nextCronSecond,
 } from '../../../src/schedule/next-due.ts';
-import { nextDueMs, type Schedule } from '../../../src/schedule/schedule.ts';
+import { nextDueMs } from '../../../src/schedule/schedule.ts';
 import type { ZoneTable } from '../../../src/schedule/zone-table.ts';
 import type { CatchupPolicy } from '../../../src/state/jobs/records.ts';
 import type { MissedItem } from '../../../src/state/runs/command-fields.ts';

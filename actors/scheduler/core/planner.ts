@@ -1,7 +1,8 @@
 import { assert, assertNever } from '../../../src/common/assert.ts';
 import { instantOfMs, type JobName, type MonoMs, monoMs, type WallMs, wallMs } from '../../../src/common/units.ts';
+import type { Schedule } from '../../../src/schedule/compiled-schedule.ts';
 import { isDueAfterEnd } from '../../../src/schedule/kinds.ts';
-import { nextInstant, type Schedule, type ScheduleInterner } from '../../../src/schedule/schedule.ts';
+import { nextInstant, type ScheduleInterner } from '../../../src/schedule/schedule.ts';
 import type { JobSchedule } from '../../../src/state/machine/changes.ts';
 import type { MissedItem } from '../../../src/state/runs/command-fields.ts';
 import { rolledBackMark } from '../../../src/state/runs/command-fields.ts';

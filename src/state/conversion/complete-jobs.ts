@@ -44,7 +44,7 @@ export function completeJobs(store: Store, origin: number): ConversionStep {
 
 /** Returns the number of records that it has read. */
 function completeJob(ledger: Ledger, name: JobName, nowMs: WallMs): number {
-  // Releases before 0.5 don't store the permanent IDs of jobs.
+  // Release 0.7 only gives the jobs of earlier releases their IDs when the cluster adopts its rules.
   ledger.identifyJob(name, nowMs);
   const runs: Run[] = [];
   ledger.runs.visit(name, (run) => runs.push(run) > 0);

@@ -1,6 +1,7 @@
 import type { StringMap } from '../../common/string-map.ts';
 import {
   executionId,
+  idOfStamp,
   type JobName,
   jobName,
   type Stamp,
@@ -138,6 +139,7 @@ class Step {
     if (job !== undefined) {
       this.#overlay.table('jobs').put(name, job);
       this.#overlay.table('progress').put(name, job);
+      this.#identify(name);
     }
     const records = this.#values(previousTables.outcomes, name).toSorted((a, b) => a.ordinal - b.ordinal);
     const history = records.flatMap(({ ranges }) => ranges);
@@ -162,6 +164,14 @@ class Step {
       this.#overlay
         .table('jobStats')
         .put(name, minutes.map((stats) => ({ ...stats, skipped: 0, missed: 0 })).reduce(withMinute, []));
+  }
+
+  /** Releases before 0.5 don't store the permanent IDs of jobs, by which planned runs are converted. */
+  #identify(name: JobName): void {
+    const ids = this.#overlay.table('jobIds');
+    if (ids.get(name) !== undefined) return;
+    this.#meta = { ...this.#meta, lastStamp: stamp(this.#meta.lastStamp + 1n) };
+    ids.put(name, idOfStamp(this.#meta.lastStamp));
   }
 
   #convertRuns(

@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { expect } from 'vitest';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
@@ -79,10 +80,10 @@ export class Followers {
     const known = parents.filter((parent) => parent !== undefined);
     if (known.length < parents.length) expect.fail(`a parent of ${job.name} doesn't exist`);
     const rule = JSON.stringify(job.after);
-    const notes = JSON.stringify([
-      notesOf(history),
-      known.map((parent) => notesOf(parent, ['no_targets', 'disabled', 'disabled_during_run'])),
-    ]);
+    const notes = inspect(
+      [notesOf(history), known.map((parent) => notesOf(parent, ['no_targets', 'disabled', 'disabled_during_run']))],
+      { depth: null },
+    );
     let watched = this.#watched.get(job.name);
     const begun = openRuns(reader, job).filter(
       ({ cause, runStamp }) => cause === 'parent' && !watched?.seen.has(runStamp),

@@ -195,7 +195,8 @@ class ProblemJudge {
       if ((input?.command ?? input?.env) !== undefined) this.#trials.add(change.runStamp);
     } else if (change.type === 'launchEnded' && !this.#trials.has(change.runStamp)) {
       const { job, runStamp, result } = change;
-      if (result === 'succeeded') this.#troubled.delete(job);
+      // A success for an earlier time ends nothing. The model checks which successes end a failure.
+      if (result === 'succeeded' && this.#isOver(job, runStamp)) this.#troubled.delete(job);
       if (!['failed', 'partially_failed', 'lost'].includes(result ?? '') || change.isCorrection || !isEnabled(job))
         return;
       this.#troubled.add(job);
@@ -234,6 +235,13 @@ class ProblemJudge {
           this.#troubled.add(name);
       }
     }
+  }
+
+  #isOver(job: JobName, success: Stamp): boolean {
+    const run = this.#reader.get('runs', keyOfRun(job, success));
+    const isLatest =
+      run !== undefined && run.purpose === undefined && this.#reader.runs(job, 1)[0]?.runStamp === success;
+    return isLatest && this.#reader.job(job)?.failure === null;
   }
 
   #partsOf(job: JobName): readonly AffectedJob[] {

@@ -196,8 +196,9 @@ class BadNight {
       assert(job !== 'alone' || same === undefined, `${key} overlaps with ${same?.key}`);
     }
     const extracted = steps.filter(({ job, state }) => job === 'extract' && state === 'succeeded').length;
-    const reports = starts.filter(({ job }) => job === 'report').length;
-    assert(reports === extracted, `extract has succeeded ${extracted} times, and report was started ${reports} times`);
+    const repeated = steps.filter(({ job, state }) => job === 'report' && state !== 'cancelled').length;
+    const reports = starts.filter(({ job }) => job === 'report').length - repeated;
+    assert(reports === extracted, `extract has succeeded ${extracted} times, and has started ${reports} reports`);
   }
 }
 

@@ -8,7 +8,7 @@ import { commandLevel } from '../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { decodeEntry, splitEntry } from '../../../src/state/machine/log-entries.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
-import { leavesOutNodes, type ReasonCode } from '../../../src/state/runs/reasons.ts';
+import { isBlocked, leavesOutNodes, type ReasonCode } from '../../../src/state/runs/reasons.ts';
 import { keyOfRun, type Run, type RunNote, type RunResult } from '../../../src/state/runs/records.ts';
 import { reportRuns } from '../../../src/state/runs/report/report.ts';
 import { isRepetition, isTrialRun } from '../../../src/state/runs/runs.ts';
@@ -41,14 +41,14 @@ export type JudgedCase = (typeof judgedCases)[number];
 
 type RunEnded = Extract<Change, { type: 'launchEnded' }>;
 
-/** For each result: the status of the job, the event of the notification, and the values of `after.on` that match. */
-const effects: Readonly<Record<RunResult, readonly [status: string, event: string, on: readonly string[]]>> = {
-  succeeded: ['success', 'success', ['success', 'end']],
-  partially_failed: ['partially_failed', 'failure', ['failure', 'end']],
-  failed: ['failed', 'failure', ['failure', 'end']],
-  lost: ['failed', 'failure', ['failure', 'end']],
-  stopped: ['failed', 'stopped', ['end']],
-  replaced: ['failed', 'stopped', ['end']],
+/** For each result: the status of the run in Dkron's terms, and the values of `after.on` that match. */
+const effects: Readonly<Record<RunResult, readonly [status: string, on: readonly string[]]>> = {
+  succeeded: ['success', ['success', 'end']],
+  partially_failed: ['partially_failed', ['failure', 'end']],
+  failed: ['failed', ['failure', 'end']],
+  lost: ['failed', ['failure', 'end']],
+  stopped: ['failed', ['end']],
+  replaced: ['failed', ['end']],
 };
 
 /** The results of runs that didn't start, for the reasons that occur in simulations. */
@@ -56,6 +56,7 @@ const absenceResults: Readonly<Partial<Record<ReasonCode, RunNote['result']>>> =
   not_in_time: 'missed',
   no_targets: 'missed',
   rolled_back: 'missed',
+  blocked: 'missed',
   disabled: 'skipped',
   overlap: 'skipped',
   paused: 'skipped',
@@ -81,8 +82,8 @@ class RunJudge {
   readonly #replica = new Replica();
   readonly #reader = this.#replica.reader;
   readonly #runs = new Map<Stamp, RunModel>();
-  /** The statuses that jobs must have after the current entry. */
-  readonly #statuses = new Map<JobName, string>();
+  /** The jobs whose last result in the current entry is a failure. What ends a failure is up to the model. */
+  readonly #failing = new Set<JobName>();
   /** The names of deleted jobs. Reports can't tell their runs from those of other jobs with the same name. */
   readonly #deleted = new Set<JobName>();
 
@@ -126,11 +127,9 @@ class RunJudge {
       else if (change.type === 'launchNoted') this.#judgeAbsence(change.note);
     }
     for (const { runStamp, outcome } of late) if (outcome === 'success') this.#judgeLateSuccess(runStamp);
-    for (const [name, status] of this.#statuses) {
-      const job = this.#reader.job(name);
-      if (job !== undefined) this.#expect(job.status, status, `the status of ${name}`);
-    }
-    this.#statuses.clear();
+    for (const name of this.#failing)
+      this.#expect(this.#reader.job(name)?.status.endsWith('failed') ?? true, true, `whether ${name} is failing`);
+    this.#failing.clear();
   }
 
   #takeCommand({ command, result }: Applied): void {
@@ -163,7 +162,7 @@ class RunJudge {
     this.#runs.set(change.runStamp, model);
     const run = this.#stored(change.runStamp);
     if (run === undefined) return;
-    [model.isTrial, model.isRepetition] = [isTrialRun(run), isRepetition(run)];
+    [model.isTrial, model.isRepetition] = [isTrialRun(run), isRepetition(run) || run.purpose?.nodes !== undefined];
     const child = this.#reader.job(change.job);
     // After a pause, a job follows runs that have ended before, perhaps before the job was changed.
     for (const parent of run.rerun === undefined ? (run.startedBy?.parents ?? []) : []) {
@@ -207,22 +206,25 @@ class RunJudge {
     const [wantedStatus] = effects[result];
     if (stored !== undefined) this.#expect(stored.result, result, `the stored result of ${about}`);
     this.#expect(status, wantedStatus, `the status after ${about}`);
-    this.#statuses.set(job, model.isTrial ? change.before : wantedStatus);
-    this.#judgeChildren(change, result, following);
+    if (result === 'succeeded') this.#failing.delete(job);
+    else if (effects[result][1].includes('failure') && !model.isTrial && !isCorrection) this.#failing.add(job);
+    // Whether a repetition or a late success starts children depends on earlier runs, which only the model follows.
+    if (!isCorrection && !model.isRepetition) this.#judgeChildren(change, model, result, following);
     this.#countCases(model, result);
   }
 
-  #judgeChildren({ job, runStamp, isCorrection }: RunEnded, result: RunResult, following: readonly Change[]): void {
+  #judgeChildren({ job, runStamp }: RunEnded, model: RunModel, result: RunResult, following: readonly Change[]): void {
     for (const name of this.#reader.job(job)?.dependentJobs ?? []) {
       const child = this.#reader.job(name);
       if (child === undefined || parentsOf(child).join() !== job) continue;
       const isTriggered = following.some((change) => {
-        if (change.type === 'launchNoted' && change.note.job === name) return follows(change.note, runStamp);
+        if (change.type === 'launchNoted' && change.note.job === name)
+          return !isBlocked(change.note.reason) && follows(change.note, runStamp);
         if (change.type !== 'launchBegan' || change.job !== name) return false;
         const run = this.#reader.get('runs', keyOfRun(change.job, change.runStamp));
         return run === undefined ? change.cause === 'parent' && isMatching(child, result) : follows(run, runStamp);
       });
-      const isWanted = isCorrection !== true && isMatching(child, result);
+      const isWanted = !model.isTrial && isMatching(child, result);
       this.#expect(isTriggered, isWanted, `whether ${name} follows run ${runStamp} of ${job} (${result})`);
       this.#count(isWanted ? 'child started' : 'child not started');
     }
@@ -313,7 +315,7 @@ const follows = ({ startedBy }: Pick<Run, 'startedBy'>, parent: Stamp): boolean 
   startedBy?.parents?.some(({ runStamp }) => runStamp === parent) === true;
 
 const isMatching = ({ after }: JobRecord, result: RunResult): boolean =>
-  effects[result][2].includes(after?.on ?? 'success');
+  effects[result][1].includes(after?.on ?? 'success');
 
 /** Judges all runs in a log. Returns how often each case has occurred. */
 export function judgeRuns(entries: Entries): ReadonlyMap<JudgedCase, number> {

@@ -8,6 +8,8 @@ interface Attempt {
   late: 'success' | 'failed' | null;
   /** The stamp of the work that repeats it. Null if none was planned. */
   next: Stamp | null;
+  /** Whether it was told to stop, and doesn't repeat a failed attempt. */
+  isExcused: boolean;
 }
 
 /** What has happened in a run, as far as commands and changes show it. This doesn't use the records of the product. */
@@ -30,6 +32,8 @@ export class RunModel {
   wasCorrected = false;
   /** The attempt that has just ended, and whose repetition is the next change. */
   #retried: Attempt | null = null;
+  readonly #retries = new Set<string>();
+  readonly #stopped = new Set<string>();
 
   constructor({ job, scheduledAtMs, cause }: Extract<Change, { type: 'launchBegan' }>) {
     [this.job, this.scheduledAtMs, this.cause] = [job, scheduledAtMs, cause];
@@ -37,15 +41,23 @@ export class RunModel {
 
   take(change: Change): void {
     if (change.type === 'executionOpened') {
-      this.attempts.set(change.start.id, { outcome: 'running', late: null, next: null });
+      this.attempts.set(change.start.id, { outcome: 'running', late: null, next: null, isExcused: false });
+      if (change.start.attempt > 1) this.#retries.add(change.start.id);
       this.unstarted.delete(change.start.stamp);
     } else if (change.type === 'workOpened') {
       if (this.#retried !== null) this.#retried.next = change.work.stamp;
       this.#retried = null;
       this.unstarted.set(change.work.stamp, change.work.attempt === 1);
-    } else if (change.type === 'executionStopping') this.stops.add(change.reason);
-    else if (change.type === 'executionEnded') {
-      const attempt: Attempt = { outcome: change.outcome, late: null, next: null };
+    } else if (change.type === 'executionStopping') {
+      this.stops.add(change.reason);
+      if (!this.#retries.has(change.id)) this.#stopped.add(change.id);
+    } else if (change.type === 'executionEnded') {
+      const attempt: Attempt = {
+        outcome: change.outcome,
+        late: null,
+        next: null,
+        isExcused: this.#stopped.has(change.id),
+      };
       this.attempts.set(change.id, attempt);
       this.#retried = change.isRetried ? attempt : null;
     }
@@ -60,8 +72,9 @@ export class RunModel {
   expectedResult(leavesOutNodes: boolean): RunResult | null {
     const { last } = this;
     if (last.length === 0) return null;
-    if (this.stops.size > 0) return this.stops.has('replaced') ? 'replaced' : 'stopped';
     const bad = last.filter(({ outcome, late }) => outcome !== 'success' && late !== 'success');
+    if (this.stops.size > 0 && bad.every(({ isExcused }) => isExcused))
+      return this.stops.has('replaced') ? 'replaced' : 'stopped';
     if (bad.length === 0 && !leavesOutNodes) return 'succeeded';
     if (bad.length < last.length) return 'partially_failed';
     return bad.every(({ outcome }) => outcome === 'lost') && !leavesOutNodes ? 'lost' : 'failed';

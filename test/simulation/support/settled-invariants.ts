@@ -2,7 +2,9 @@ import { expect } from 'vitest';
 import { jobName, type WallMs } from '../../../src/common/units.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { getFreeCapacity } from '../../../src/state/pools/pools.ts';
+import { isBlocked } from '../../../src/state/runs/reasons.ts';
 import type { UnplacedWork } from '../../../src/state/runs/records.ts';
+import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { lasting } from './jobs.ts';
 import { workOf } from './launch-invariants.ts';
 import { promised } from './promised.ts';
@@ -97,7 +99,7 @@ export function checkRetried(reader: StateReader, nowMs: WallMs, tally: Tally): 
     const withoutNode = reader.notes(name).filter(({ reason }) => reason.code === 'no_targets');
     for (const { runStamp, attempt, outcome, finishedAtNs, stop, scheduledAtMs } of executions) {
       const isDue = outcome === 'lost' ? onLost === 'rerun' : outcome === 'failed' && attempt <= retries;
-      if (!isDue || stop !== null) continue;
+      if (!isDue || stop !== null || reader.get('runs', keyOfRun(name, runStamp))?.stop !== undefined) continue;
       if (Number(finishedAtNs / 1_000_000n) > nowMs - retriedWithinMs) continue;
       const hasNext = executions.some((one) => one.runStamp === runStamp && one.attempt === attempt + 1);
       if (withoutNode.some(({ fromMs, toMs }) => fromMs <= scheduledAtMs && scheduledAtMs <= toMs)) continue;
@@ -126,7 +128,7 @@ export function checkSettled(reader: StateReader, begun: readonly Begun[]): void
     const parent = job.parentJob === '' ? undefined : reader.job(job.parentJob);
     if (parent === undefined || job.after !== null) return;
     const records = reader.executions(job.name);
-    const skipped = reader.notes(job.name).reduce((sum, note) => sum + note.count, 0);
+    const skipped = reader.notes(job.name).reduce((sum, note) => sum + (isBlocked(note.reason) ? 0 : note.count), 0);
     const launches = new Set(records.map((execution) => execution.runStamp)).size;
     const stopped = reader.executions(parent.name).filter(isSuccessStopped).length;
     expect(launches + skipped, `runs of ${job.name}`).toBe(parent.successCount - stopped);

@@ -1,7 +1,8 @@
 import { type Instant, wallMs } from '../../../src/common/units.ts';
 import { type CalendarRule, type CalendarSource, noCalendars } from '../../../src/schedule/calendars.ts';
+import type { Schedule } from '../../../src/schedule/compiled-schedule.ts';
 import { cronExtensions } from '../../../src/schedule/cron-extensions.ts';
-import { type CompileResult, compileSchedule, nextInstant, type Schedule } from '../../../src/schedule/schedule.ts';
+import { type CompileResult, compileSchedule, nextInstant } from '../../../src/schedule/schedule.ts';
 import { IntlZones } from '../../../src/schedule/time-zones.ts';
 
 /** Time zones of a server whose local time is UTC. */

@@ -4,6 +4,7 @@ import { parseGoDuration } from '../../../encoding/go-text.ts';
 import { isWritable, type ZonedInstant } from '../../../encoding/json-time.ts';
 import { type CalendarSource, dayNumbers, findClosingCalendar, noCalendars } from '../../../schedule/calendars.ts';
 import { findAffectingClockChange } from '../../../schedule/clock-changes.ts';
+import type { Schedule } from '../../../schedule/compiled-schedule.ts';
 import type { DayExtensions } from '../../../schedule/parse.ts';
 import {
   addDueMinutes,
@@ -12,7 +13,6 @@ import {
   getNextRun,
   nextDueMs,
   nextInstant,
-  type Schedule,
   ScheduleInterner,
   zoneOf,
 } from '../../../schedule/schedule.ts';

@@ -2,7 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { countDueTimes } from '../../../../actors/scheduler/core/due-times.ts';
 import { wallMs } from '../../../../src/common/units.ts';
-import { nextDueMs, type Schedule } from '../../../../src/schedule/schedule.ts';
+import type { Schedule } from '../../../../src/schedule/compiled-schedule.ts';
+import { nextDueMs } from '../../../../src/schedule/schedule.ts';
 import { compiled, errorOf, nextTimes } from '../../../support/state/schedules.ts';
 
 const DAY_MS = 86_400_000;

@@ -1,6 +1,6 @@
 import { STATUS_CODES } from 'node:http';
-import { formatDuration } from '../../schedules/local-time.ts';
-import type { Ending, WayOfEnding } from '../endings.ts';
+import type { Ending, WayOfEnding } from '../state/runs/endings.ts';
+import { formatDuration } from '../state/schedules/local-time.ts';
 
 /** Says in Carillon's words how an attempt has ended. Empty if the message of the executor says more. */
 export function describeEnding({ code, value }: WayOfEnding): string {
