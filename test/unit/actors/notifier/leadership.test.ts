@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { definition } from '../../../../actors/notifier/actor.ts';
 import type { NotifierCommand } from '../../../../actors/notifier/protocol.ts';
 import { jobName, logIndex, term, type WallMs, wallMs } from '../../../../src/common/units.ts';
+import type { Mail } from '../../../../src/notifications/mail.ts';
 import { runtimeLimits } from '../../../../src/runtime/limits.ts';
 import { newSecretsKey, SecretKeys } from '../../../../src/security/secret-keys.ts';
 import type { Command } from '../../../../src/state/machine/commands.ts';
@@ -9,6 +10,7 @@ import { decodeEntry } from '../../../../src/state/machine/log-entries.ts';
 import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { testRules } from '../../../support/api/api-harness.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
+import { newsOf } from '../../../support/mail-news.ts';
 import { NODE, StateHarness, T0 } from '../../../support/state/state-harness.ts';
 
 const minute = 60_000;
@@ -27,7 +29,7 @@ function start(atMs: number): void {
   notifier = new ActorHarness<NotifierCommand>('notifier', atMs);
   const senders = {
     http: async () => undefined,
-    mail: async (_: unknown, { subject }: { readonly subject: string }) => void sent.push(subject),
+    mail: async (_: unknown, mail: Mail) => void sent.push(newsOf(mail)),
     fluent: async () => undefined,
     slack: async () => undefined,
   };

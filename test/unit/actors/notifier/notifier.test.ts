@@ -10,10 +10,12 @@ import { newSecretsKey, SecretKeys } from '../../../../src/security/secret-keys.
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
 import { type Change, limits as changesLimits, isTroubleChange } from '../../../../src/state/machine/changes.ts';
 import { openProblems } from '../../../../src/state/problems/problem-reads.ts';
+import type { JobAlarm } from '../../../../src/state/problems/records.ts';
 import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { testRules } from '../../../support/api/api-harness.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
-import { alarmReads } from '../../../support/state/alarm-reads.ts';
+import { alarmReads, raiseAlarms } from '../../../support/state/alarm-reads.ts';
+import { newsOf } from '../../../support/mail-news.ts';
 import { NODE, StateHarness } from '../../../support/state/state-harness.ts';
 
 const settings: NotifierConfig['settings'] = {
@@ -34,7 +36,7 @@ let sent: string[];
 
 const senders: Senders = {
   http: async ({ url, body }) => void sent.push(`${url} ${body}`),
-  mail: async (_, { to, subject }) => void sent.push(`${to}: ${subject}`),
+  mail: async (_, mail) => void sent.push(`${mail.to}: ${newsOf(mail)}`),
   fluent: async () => undefined,
   slack: async ({ webhookUrl }, { channel, text }) => void sent.push(`${webhookUrl} ${channel} ${text.split('\n')[0]}`),
 };
@@ -311,12 +313,9 @@ describe('the notifier', () => {
       };
     });
     state.apply({ type: 'missed', items });
-    // This is another problem.
-    expect(await told()).toEqual(
-      names.map((name) => expect.stringContaining(`: ${name} missed 2 runs: no server launched it in time`)),
-    );
+    // Even for another problem, `not_run` is only reported again after the job has run.
+    expect(await told()).toEqual([expect.stringContaining('c@b.c: c missed 2 runs: no server launched it in time')]);
     for (const name of names) state.launch(name, 35, []);
-    // For the same problem, `not_run` is only reported again after the job has run.
     expect(await told()).toEqual(['c@b.c: c missed 2 runs: no running node had the tags of the job']);
     for (const name of names) for (const afterMs of [40, 50]) state.launch(name, afterMs);
     expect(await told()).toEqual(['c@b.c: c did not run: the previous run was still active']);
@@ -462,23 +461,23 @@ describe('the notifier', () => {
     const { reader } = state;
     const alarms = new Alarms(alarmReads(reader));
     const alarmsAfter = (minutes: number) =>
-      alarms.check(wallMs(startMs + minutes * 60_000)).map(({ job, summary }) => `${job} ${summary}`);
+      raiseAlarms(state, alarms, wallMs(startMs + minutes * 60_000)).map(({ event, limit }) => `${event} ${limit}`);
     const startMs = state.nowMs;
     state.setJob('slow', { notify: { on: [], to: ['mail:a@b.c'], slowAfter: '30m' } });
     state.setJob('plain');
     state.launch('slow', 1);
     alarms.begin();
     expect(alarmsAfter(30)).toEqual([]);
-    expect(alarmsAfter(31)).toEqual(['slow has been running on n0 for more than 30m']);
+    expect(alarmsAfter(31)).toEqual(['slow 30m']);
     expect(alarmsAfter(99)).toEqual([]);
     state.setJob('overdue', { notify: { on: [], to: ['mail:a@b.c'], overdueAfter: '26h', repeat: '1h' } });
     alarms.add(jobName('overdue'));
     const day = 24 * 60;
     expect([alarmsAfter(day + 120), alarmsAfter(day + 121), alarmsAfter(day + 130), alarmsAfter(day + 181)]).toEqual([
       [],
-      ['overdue has not succeeded for 26h'],
+      ['overdue 26h'],
       [],
-      ['overdue has not succeeded for 26h'],
+      ['overdue 26h'],
     ]);
     state.launch('overdue', 2);
     end('overdue', 'success');
@@ -560,7 +559,7 @@ describe('the notifier', () => {
     const alarms = new Alarms(alarmReads(reader));
     alarms.begin();
     const startMs = state.nowMs;
-    const afterHours = (hours: number) => alarms.check(wallMs(startMs + hours * 3_600_000)).length;
+    const afterHours = (hours: number) => raiseAlarms(state, alarms, wallMs(startMs + hours * 3_600_000)).length;
     const selector = { jobs: '', owner: '', tags: {}, metadata: {}, names: [] };
     const times = { fromMs: startMs, untilMs: wallMs(startMs + 5 * 3_600_000) };
     const pause = { id: 'p', selector, reason: '', onResume: 'run-once', by: 'ann', ...times, isEnded: false } as const;
@@ -579,30 +578,26 @@ describe('the notifier', () => {
     /** Returns when alarms are raised, in hours since Monday. The job is checked every half hour for two weeks. */
     const alarmHours = (fields: object, successes: readonly number[] = [], overdueAfter = '26h'): readonly number[] => {
       const notify = { on: [], to: ['mail:a@b.c'], overdueAfter };
-      const at = instantOfMs(wallMs(monday));
       const { reader } = state;
       state.setJob('bell', { notify, timezone: 'UTC', ...fields });
       const stored = reader.job(jobName('bell'));
       if (stored === undefined) throw new Error('there is no job');
-      let job: JobRecord = { ...stored, effectiveFromMs: wallMs(monday), anchorMs: wallMs(monday), lastSuccess: at };
-      const none = {
-        runs: () => [],
-        waitingWork: () => [],
-        jobsAfter: () => [],
-        raisedAlarms: () => [],
-        openExecutions: () => [],
-        latestExecutions: () => [],
-      };
-      const pauses = () => reader.list('schedulePauses');
-      const alarms = new Alarms({ ...none, pauses, notes: () => [], rules: testRules, job: () => job });
+      let job: JobRecord = { ...stored, effectiveFromMs: wallMs(monday), anchorMs: wallMs(monday) };
+      let raised: readonly JobAlarm[] = [];
+      const alarms = new Alarms({ ...alarmReads(reader), job: () => job, raisedAlarms: () => raised });
       alarms.begin();
       alarms.add(job.name);
       const found: number[] = [];
       for (let half = 0; half < 14 * 48; half += 1) {
         const nowMs = monday + half * 30 * minutes;
-        const last = successes.findLast((atMs) => atMs <= nowMs);
-        if (last !== undefined) job = { ...job, lastSuccess: instantOfMs(wallMs(last)) };
-        if (alarms.check(wallMs(nowMs)).length > 0) found.push(half / 2);
+        const atMs = wallMs(successes.findLast((one) => one <= nowMs) ?? monday);
+        if (atMs !== job.lastDone?.atMs) {
+          job = { ...job, lastDone: { atMs, forMs: atMs, realForMs: atMs } };
+          raised = [];
+        }
+        const news = alarms.check(wallMs(nowMs)).map(({ alarm }) => alarm);
+        raised = [...raised, ...news];
+        if (news.length > 0) found.push(half / 2);
       }
       return found;
     };

@@ -1,120 +1,28 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { definition } from '../../../../actors/notifier/actor.ts';
 import { ALL_CLEAR_HOLD_MS } from '../../../../actors/notifier/core/problem-news.ts';
-import type { NotifierCommand } from '../../../../actors/notifier/protocol.ts';
-import { jobName, logIndex, nodeName, term, wallMs, wallNsOf } from '../../../../src/common/units.ts';
+import { jobName, nodeName, wallMs, wallNsOf } from '../../../../src/common/units.ts';
 import type { Mail } from '../../../../src/notifications/mail.ts';
-import { newSecretsKey, SecretKeys } from '../../../../src/security/secret-keys.ts';
 import type { SubmittedJob } from '../../../../src/state/jobs/records.ts';
-import { decodeEntry } from '../../../../src/state/machine/log-entries.ts';
+import { commandLevel, oldestLevel } from '../../../../src/state/machine/command-levels.ts';
 import type { NotifyPolicy } from '../../../../src/state/notifications/notify-policy.ts';
 import { causeOf } from '../../../../src/state/problems/causes.ts';
 import { openProblems } from '../../../../src/state/problems/problem-reads.ts';
-import { testRules } from '../../../support/api/api-harness.ts';
-import { ActorHarness } from '../../../support/fakes/fake-context.ts';
-import { NODE, StateHarness, T0 } from '../../../support/state/state-harness.ts';
+import { NotifiedWorld } from '../../../support/state/notified-world.ts';
+import { StateHarness } from '../../../support/state/state-harness.ts';
 
-let notifier: ActorHarness<NotifierCommand>;
+let world: NotifiedWorld;
 let state: StateHarness;
-let mails: Mail[];
-let chats: string[];
-let posts: string[];
-let isMailServerStuck: boolean;
-let isMailServerDown: boolean;
-/** Whether the cluster refuses new commands, because a server has not been upgraded. */
-let isUpgrading: boolean;
+let mails: readonly Mail[];
 
-function startLeader(atMs: number): void {
-  notifier = new ActorHarness<NotifierCommand>('notifier', atMs);
-  const senders = {
-    http: async ({ body }: { readonly body: string }) => void posts.push(body),
-    async mail(_: unknown, mail: Mail): Promise<void> {
-      if (isMailServerDown) throw new Error('connection refused');
-      if (isMailServerStuck) await new Promise(() => undefined);
-      mails.push(mail);
-    },
-    fluent: async () => undefined,
-    slack: async (_: unknown, { text }: { readonly text: string }) => void chats.push(text),
-  };
-  const account = { host: 'mx', port: 25, username: '', password: '', from: '', subjectPrefix: '' };
-  const settings = {
-    mail: { account, payload: '' },
-    preWebhook: null,
-    webhook: null,
-    cronitorEndpoint: '',
-    slackTeams: {},
-  };
-  notifier.start(
-    definition,
-    { nodeName: NODE, settings, publicUrl: 'https://jobs/' },
-    {
-      store: { open: () => state.store },
-      senders,
-      secretKeys: new SecretKeys({ file: '', keys: newSecretsKey() }),
-      timers: { after: (delayMs, fire) => notifier.after(delayMs, fire).cancel },
-      rules: () => testRules,
-    },
-  );
-  notifier.deliver({
-    type: 'leadership',
-    term: term(1),
-    leader: NODE,
-    isLeader: true,
-    barrier: logIndex(0),
-    readableFrom: logIndex(0),
-  });
-}
+const pass = (seconds: number): Promise<readonly string[]> => world.pass(seconds);
 
-function killLeader(): void {
-  state.changes.length = 0;
-  startLeader(notifier.context.wallNow() + 1_000);
-}
-
-function commitProposals(): void {
-  for (const { message } of notifier.sent.splice(0)) {
-    const { type, entry, sequence } = message as {
-      readonly type: string;
-      readonly entry: Uint8Array;
-      readonly sequence: number;
-    };
-    if (type !== 'propose') continue;
-    const { command, origin } = decodeEntry(entry);
-    if (isUpgrading)
-      notifier.deliver({ type: 'proposalRefused', sequence, reason: 'servers_too_old' } as NotifierCommand);
-    else
-      notifier.deliver({
-        type: 'proposalApplied',
-        ...origin,
-        result: state.apply(command),
-        index: logIndex(1),
-      } as NotifierCommand);
-  }
-}
-
-let told = 0;
-
-/** Returns the subjects of the emails that are sent in this time. */
-async function pass(seconds: number): Promise<readonly string[]> {
-  for (let second = 0; second < seconds; second += 1) {
-    const changes = state.changes.splice(0);
-    notifier.deliver({ type: 'changed', after: logIndex(0), appliedIndex: logIndex(1), changes });
-    notifier.advance(1_000);
-    await new Promise((resolve) => setImmediate(resolve));
-    state.nowMs = wallMs(notifier.context.wallNow());
-    commitProposals();
-  }
-  const subjects = mails.slice(told).map(({ subject }) => subject);
-  told = mails.length;
-  return subjects;
-}
-
-beforeEach(async () => {
-  [mails, chats, told, isMailServerStuck, isUpgrading] = [[], [], 0, false, false];
-  [isMailServerDown, posts] = [false, []];
-  state = new StateHarness();
-  startLeader(T0);
+async function begin(level = commandLevel): Promise<void> {
+  world = new NotifiedWorld(new StateHarness(undefined, level));
+  ({ state, mails } = world);
   await pass(60);
-});
+}
+
+beforeEach(() => begin());
 
 const onCall: NotifyPolicy = { on: ['failure', 'missed', 'late', 'recovery'], to: ['mail:ann@b.c'] };
 const REFUSED = 'db-4 refused connections';
@@ -352,51 +260,61 @@ describe('an overdue job', () => {
   it('is reported once, even if the leader changes, and again when it has succeeded', async () => {
     const jobs = create(1, overdue);
     expect(await pass(70)).toEqual(['job0 has not succeeded for 1m']);
-    killLeader();
+    world.killLeader();
     expect(await pass(90)).toEqual([]);
     end(jobs, 'success');
     expect(await pass(5)).toEqual(['job0 succeeded again on n0']);
   });
 
-  it('is reported while older servers prevent storing the problem', async () => {
-    isUpgrading = true;
-    create(1, overdue);
-    expect(await pass(100)).toEqual(['job0 has not succeeded for 1m']);
+  it.each(['during', 'after'])('during an upgrade is reported once, and so is its success %s it', async (when) => {
+    await begin(oldestLevel);
+    const to = [...overdue.notify.to, 'recovery:webhook:http://pager/', 'webhook:http://pager/'];
+    const jobs = create(1, { ...overdue, notify: { ...overdue.notify, to } });
+    expect(await pass(70)).toEqual(['job0 has not succeeded for 1m']);
+    expect(openProblems(state.reader)).toMatchObject([{ cause: { code: 'overdue' } }]);
+    world.killLeader();
+    expect(await pass(45)).toEqual([]);
+    if (when === 'after') state.adoptRules();
+    expect(await pass(15)).toEqual([]);
+    end(jobs, 'success');
+    expect(await pass(5)).toEqual(['job0 succeeded again on n0']);
+    expect(world.requests.map(({ body }) => JSON.parse(body).event)).toEqual(['overdue', 'recovery']);
   });
 });
 
 it('a restarted notifier sends the email that had not arrived, but not the chat message that had', async () => {
   const jobs = create(2, { notify: { ...onCall, to: ['mail:ann@b.c', 'slack:http://chat/x'] } });
-  isMailServerStuck = true;
+  world.mailServer = 'is stuck';
   end(jobs, 'failed');
   await pass(5);
-  isMailServerStuck = false;
-  killLeader();
-  expect([await pass(60), chats.length]).toEqual([[`2 jobs failed: ${REFUSED}`], 1]);
-  expect(chats[0]).toMatch(/<https:\/\/jobs\/ui\/problems\/\w{8}\|Open in Carillon>/);
+  world.mailServer = 'works';
+  world.killLeader();
+  expect([await pass(60), world.chats.length]).toEqual([[`2 jobs failed: ${REFUSED}`], 1]);
+  expect(world.chats[0]).toMatch(/<https:\/\/jobs\/ui\/problems\/\w{8}\|Open in Carillon>/);
 });
 
 it('a new leader does not repeat what a leader of the previous release has reported', async () => {
+  await begin(oldestLevel);
   const [known = '', other = ''] = create(2);
   end([known], 'failed');
-  state.apply({ type: 'recordNotified', mark: { untilMs: wallMs(state.nowMs + 100), waiting: [] } });
+  state.adoptRules();
   state.nowMs = wallMs(state.nowMs + 200);
   end([other], 'failed', 'disk full');
-  killLeader();
+  world.killLeader();
   expect(await pass(60)).toEqual(['job1 failed on n0: exit status 1 (disk full)']);
   end([known], 'success');
   expect(await pass(5)).toEqual(['job0 succeeded again on n0']);
 });
 
-it('the owner of a job gets the email about a success after the one about the earlier failure', async () => {
+it('the owner of a job gets a delayed email about a failure, which says that the job has succeeded since', async () => {
   const jobs = create(1, { notify: null, ownerEmail: 'ann@b.c' });
-  isMailServerDown = true;
+  world.mailServer = 'is down';
   end(jobs, 'failed');
   await pass(5);
   end(jobs, 'success');
   await pass(3);
-  isMailServerDown = false;
-  expect(await pass(40)).toEqual([`job0 failed on n0: exit status 1 (${REFUSED})`, 'job0 succeeded again on n0']);
+  world.mailServer = 'works';
+  expect(await pass(40)).toEqual([`job0 failed on n0: exit status 1 (${REFUSED}); it has succeeded since`]);
 });
 
 it('the requests to a program about a failure, an alarm and the recovery link to their problem', async () => {
@@ -408,7 +326,7 @@ it('the requests to a program about a failure, an alarm and the recovery link to
   end(jobs, 'success');
   await pass(2);
   const linked = { problem: id, link: `https://jobs/ui/problems/${id}` };
-  expect(posts.map((body) => JSON.parse(body))).toMatchObject(
+  expect(world.requests.map(({ body }) => JSON.parse(body))).toMatchObject(
     ['failure', 'overdue', 'recovery'].map((event) => ({ event, ...linked })),
   );
 });

@@ -5,8 +5,8 @@ import { epoch, type JobName, jobName, wallMs, wallNsOf } from '../../../../src/
 import { compareTitles } from '../../../../src/notifications/message-texts.ts';
 import type { Senders } from '../../../../src/notifications/senders.ts';
 import { readVersion } from '../../../../src/state/jobs/job-changes.ts';
-import { type Change, isTroubleChange, limits } from '../../../../src/state/machine/changes.ts';
-import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
+import { type Change, limits } from '../../../../src/state/machine/changes.ts';
+import { newsOf } from '../../../support/mail-news.ts';
 import { NODE, StateHarness } from '../../../support/state/state-harness.ts';
 
 type Options = ConstructorParameters<typeof NotifierCore>[0];
@@ -25,26 +25,27 @@ beforeEach(() => {
   sent = [];
 });
 
-function createNotifier(reads: Partial<Options['reads']> = {}): Notifier {
+function createNotifier(): Notifier {
   const { reader } = state;
   const executions: Options['reads']['executions'] = (job, runStamp) =>
     reader.executions(job).filter((record) => record.runStamp === runStamp);
   const senders: Senders = {
     http: async ({ url, body }) => void sent.push(`${url} ${body}`),
-    mail: async (_, { to, subject }) => void sent.push(`${to}: ${subject}`),
+    mail: async (_, mail) => void sent.push(`${mail.to}: ${newsOf(mail)}`),
     fluent: async () => undefined,
     slack: async () => undefined,
   };
   const stored = {
     job: reader.job.bind(reader),
-    deletedJob: (name: JobName) => readVersion(reader.deletedJob(name)?.former ?? '{}'),
-    latestRuns: (name: JobName) => reader.runs(name),
+    deletedJob(name: JobName) {
+      const deleted = reader.deletedJob(name);
+      return deleted && { ...readVersion(deleted.former), id: deleted.id };
+    },
     executions,
     output: reader.output.bind(reader),
     untagged: () => 'all' as const,
     webhook: () => undefined,
     hasChannelElsewhere: () => false,
-    waitOf: () => null,
     tables: reader,
   };
   const account = { host: 'mx', port: 25, username: '', password: '', from: '', subjectPrefix: '' };
@@ -57,7 +58,7 @@ function createNotifier(reads: Partial<Options['reads']> = {}): Notifier {
   };
   const shared = {
     nodeName: NODE,
-    reads: { ...stored, ...reads },
+    reads: stored,
     labelOf: (title: string) => ({ title, times: null }),
   };
   const core = new NotifierCore({ ...shared, compareTitles }, settings);
@@ -70,9 +71,10 @@ function createNotifier(reads: Partial<Options['reads']> = {}): Notifier {
       others: { send: async () => undefined, mailElsewhere: () => null },
       post: ({ send, settled }) => {
         void send();
-        settled?.(null);
+        settled?.(null, 'delivered');
       },
-      settled: (message) => core.problems.settled(message),
+      nowMs: () => state.nowMs,
+      enter: (work) => work(),
     },
     settings,
   );
@@ -152,7 +154,7 @@ it('all failed executions are reported to the general webhook if their retries a
   expect(messagesOf(notifier)).toEqual([
     'http://all sync false',
     'http://all sync false',
-    'a@b.c: sync failed on n0: exit status 1',
+    'a@b.c: sync failed on n0, n1, n2: exit status 1',
   ]);
 });
 
@@ -233,45 +235,24 @@ it.each(['same', 'new'])('the later nodes of a rollout do not start late, with t
   expect(started).toEqual(nodes);
 });
 
-/** The changes and the execution of a failed run, from which those of many other jobs can be derived. */
-function failedRun(repeat: string): { readonly changes: readonly Change[]; readonly record: ExecutionRecord } {
-  state.setJob('job', { notify: { on: ['failure'], to: ['mail:a@b.c'], repeat } });
-  for (const afterMs of [10, 20]) {
-    state.changes.splice(0);
-    state.launch('job', afterMs);
-    fail('job');
-  }
-  const record = state.executions('job').at(-1);
-  if (record === undefined) throw new Error('the job was not launched');
-  return { changes: state.changes, record };
-}
-
-const numbers = Array.from({ length: 1_100 }, (_, at) => at);
-
-it('with `repeat: once`, each job is reported once, however many jobs fail', () => {
-  const { changes, record } = failedRun('once');
-  const job = state.job('job');
-  const notifier = createNotifier({
-    job: () => job,
-    latestRuns: () => state.reader.runs(job.name).slice(-1),
-    executions: (name) => [{ ...record, job: name }],
-  });
-  const [ended] = changes.filter((change) => change.type === 'launchEnded');
-  if (ended === undefined) throw new Error('the run has not ended');
-  const { problem: _, ...event } = ended;
-  const failAll = (): number => {
-    for (const number of numbers) notifier.changed({ ...event, job: jobName(`job${number}`) });
-    notifier.flush();
-    const counts = sent
-      .splice(0)
-      .map((message) => Number(/: (\d+) (?:more )?jobs failed/.exec(message)?.[1] ?? / failed on /.test(message)));
-    return counts.reduce((sum, count) => sum + count, 0);
+it('with `repeat: once`, each job is reported once, and a new job with the same name again', () => {
+  const notifier = createNotifier();
+  const notify = { on: ['failure'], to: ['mail:a@b.c'], repeat: 'once' } as const;
+  const names = Array.from({ length: 20 }, (_, at) => `job${at}`);
+  for (const name of names) state.setJob(name, { notify });
+  const failAll = (afterMs: number): number => {
+    for (const name of names) {
+      state.launch(name, afterMs);
+      for (const record of state.running(name)) state.finish(record, 'failed', 'exit status 1\nno disk\n');
+    }
+    return messagesOf(notifier)
+      .map((message) => Number(/: (\d+) (?:more )?jobs failed/.exec(message)?.[1] ?? / failed on /.test(message)))
+      .reduce((sum, count) => sum + count, 0);
   };
-  expect([failAll(), failAll()]).toEqual([numbers.length, 0]);
-  const deleted: Change = { type: 'jobDeleted', name: jobName('job7') };
-  expect(isTroubleChange(deleted)).toBe(true);
-  notifier.changed(deleted);
-  expect(failAll()).toBe(1);
+  expect([failAll(10), failAll(20)]).toEqual([names.length, 0]);
+  state.apply({ type: 'deleteJob', name: jobName('job7') });
+  state.setJob('job7', { notify });
+  expect(failAll(30)).toBe(1);
 });
 
 describe('the result of a run decides who is notified', () => {
@@ -298,7 +279,7 @@ describe('the result of a run decides who is notified', () => {
     end('update', 'success', 'n0');
     expect(mailsOf(notifier)).toEqual([]);
     end('update', 'failed', 'n2');
-    expect(mailsOf(notifier)).toEqual(['update failed on n2: exit status 1']);
+    expect(mailsOf(notifier)).toEqual(['update failed on n1, n2: exit status 1']);
   });
 
   it.each(['failed', 'lost'] as const)(

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { jobName, nodeName, stamp, wallNs } from '../../../../src/common/units.ts';
+import { endingOf } from '../../../../src/notifications/failure-reason.ts';
 import type { Notification, NotifiedExecution } from '../../../../src/notifications/notification.ts';
 import { failureNotification, runNotification } from '../../../../src/notifications/notifications.ts';
 import { createMessages } from '../../../../src/notifications/outgoing-messages.ts';
@@ -21,18 +22,18 @@ const run: NotifiedExecution = {
 };
 
 it.each([
-  ['exit status 3\na\nno disk \n\n', { exitCode: 3, error: 'exit status 3', lastLine: 'no disk' }],
-  ['exit status 3\n', { exitCode: 3, error: 'exit status 3', lastLine: '' }],
-  ['signal: killed\nx', { exitCode: null, error: 'signal: killed', lastLine: 'x' }],
-  ['Output in syslog', { exitCode: null, error: 'Output in syslog', lastLine: '' }],
-  ['', { exitCode: null, error: '', lastLine: '' }],
+  ['exit status 3\na\nno disk \n\n', { code: 'exit', value: '3', error: 'exit status 3', line: 'no disk' }],
+  ['exit status 3\n', { code: 'exit', value: '3', error: 'exit status 3', line: '' }],
+  ['signal: killed\nx', { code: 'signal', value: 'killed', error: 'signal: killed', line: 'x' }],
+  ['Output in syslog', { code: 'error', error: 'Output in syslog', line: '' }],
+  ['', { code: 'error', error: '', line: '' }],
 ])('the exit code, the error and the last line are read from the output %j', (output, ending) => {
-  expect(failureReasonOf({ output })).toEqual(ending);
+  expect(endingOf({ ...run, output })).toMatchObject(ending);
 });
 
 it('the error is read from a shortened output if its first line is still complete', () => {
-  const ending = { exitCode: 3, error: 'exit status 3', lastLine: 'done' };
-  expect(failureReasonOf({ output: 'exit status 3\n***\ndone\n', droppedBytes: 10 })).toEqual(ending);
+  const ending = { code: 'exit', value: '3', error: 'exit status 3', line: 'done' };
+  expect(endingOf({ ...run, output: 'exit status 3\n***\ndone\n', droppedBytes: 10 })).toMatchObject(ending);
 });
 
 it.each([
@@ -41,9 +42,9 @@ it.each([
   ['rt of a long line\n', '', 'backup failed on n0'],
 ])(
   'if the beginning of the output was dropped, its first line is not shown as the reason: %j',
-  (output, lastLine, text) => {
+  (output, line, text) => {
     const long = { ...run, output, droppedBytes: 10 };
-    expect(failureReasonOf(long)).toEqual({ exitCode: null, error: '', lastLine });
+    expect(endingOf(long)).toMatchObject({ code: 'error', error: '', line });
     const { job, summary } = failureNotification(long);
     expect(`${job} ${summary}`).toBe(text);
   },

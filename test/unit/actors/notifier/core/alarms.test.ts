@@ -1,8 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Alarms } from '../../../../../actors/notifier/core/alarms.ts';
 import { jobName, type WallMs, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { alarmNotification } from '../../../../../src/notifications/notifications.ts';
 import type { SchedulePause } from '../../../../../src/state/pauses/records.ts';
-import { alarmReads } from '../../../../support/state/alarm-reads.ts';
+import { alarmReads, raiseAlarms } from '../../../../support/state/alarm-reads.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
 let state: StateHarness;
@@ -21,7 +22,7 @@ beforeEach(() => {
   state.nowMs = atHour(-23);
 });
 
-const eventsAt = (hours: number): readonly string[] => alarms.check(atHour(hours)).map(({ event }) => event);
+const eventsAt = (hours: number): readonly string[] => raiseAlarms(state, alarms, atHour(hours)).map(({ event }) => event);
 
 function finish(name: string, outcome: 'success' | 'failed' | 'lost', hours: number): void {
   state.nowMs = atHour(hours);
@@ -169,7 +170,7 @@ describe('deadlines', () => {
     const [lost] = state.executions('backup').slice(-1);
     if (lost === undefined) throw new Error('the job was not launched');
     state.finish(lost, 'success');
-    expect([eventsAt(7.1), eventsAt(27.9), eventsAt(28.1), eventsAt(31.1)]).toEqual([
+    expect([eventsAt(7.1), eventsAt(28.2), eventsAt(28.3), eventsAt(31.1)]).toEqual([
       [],
       [],
       ['overdue'],
@@ -208,7 +209,7 @@ describe('deadlines', () => {
 
 describe('an alarm gives the reason why the job has not succeeded', () => {
   const notifyBoth = { ...notify, overdueAfter: '26h' };
-  const summariesAt = (hours: number): readonly string[] => alarms.check(atHour(hours)).map(({ summary }) => summary);
+  const summariesAt = (hours: number): readonly string[] => alarms.check(atHour(hours)).map(({ job, alarm }) => alarmNotification(job, alarm, null).summary);
   const child = (name: string, parent: string, fields: object = {}): void =>
     void state.setJob(name, { schedule: '', timezone: 'UTC', parentJob: parent, notify: notifyBoth, ...fields });
   const at0214 = 2 + 14.5 / 60;
@@ -288,13 +289,13 @@ describe('a problem that began before a new leader was elected', () => {
   });
 
   it('is reported again only when the next reminder is due', () => {
-    state.apply({ type: 'raiseAlarms', alarms: alarms.check(atHour(9)).map(({ job, alarm }) => ({ job, alarm })) });
+    expect(eventsAt(9)).toEqual(['deadline']);
     alarms.begin();
     expect([eventsAt(10), eventsAt(10.9), eventsAt(11.1)]).toEqual([[], [], ['deadline']]);
   });
 
   it('is reported if the former leader has not stored it', () => {
-    expect(eventsAt(9)).toEqual(['deadline']);
+    expect(alarms.check(atHour(9))).toMatchObject([{ alarm: { event: 'deadline' } }]);
     alarms.begin();
     expect(eventsAt(9.1)).toEqual(['deadline']);
   });

@@ -1,5 +1,6 @@
 import { beforeEach, expect, it } from 'vitest';
 import { CombinedMessages } from '../../../../../actors/notifier/core/combined-messages.ts';
+import type { AddressedLetter } from '../../../../../actors/notifier/core/effects.ts';
 import { jobName, nodeName, stamp, wallMs, wallNs } from '../../../../../src/common/units.ts';
 import { compareTitles, mailTexts } from '../../../../../src/notifications/message-texts.ts';
 import type { Notification, NotifiedExecution } from '../../../../../src/notifications/notification.ts';
@@ -14,7 +15,7 @@ let messages: CombinedMessages;
 
 const labelOf = (title: string) => ({ title, times: null });
 
-function send(due: readonly DueMessage[]): void {
+function send(due: readonly AddressedLetter[]): void {
   for (const { recipient, notification } of due) {
     const { subject, text } = mailTexts(notification, labelOf(notification.job), { prefix: '', publicUrl: '' });
     sent.push(`${recipient.type === 'mail' ? '' : 'chat: '}${subject}`, text);
@@ -38,7 +39,7 @@ const failed = (name: string, line = 'database is down'): Notification =>
   failureNotification(runOf(name, 'failed', `exit status 1\n${line}\n`));
 
 function report(notifications: readonly Notification[], to: typeof ann | typeof chat = ann): void {
-  for (const notification of notifications) send(messages.add(to, notification, nowMs));
+  for (const notification of notifications) send(messages.add(to, { notification }, nowMs));
 }
 
 /** Returns the subjects of the messages that are sent in this time. */
