@@ -115,5 +115,6 @@ function endsOf(topics: ReadonlySet<Topic>, isPerson: boolean): readonly Trouble
 export function eachAddressOf(recipient: Recipient): readonly Recipient[] {
   if (recipient.type !== 'mail' || isMailbox(recipient.to)) return [recipient];
   const { addresses, invalid } = readAddresses(recipient.to);
-  return [...addresses, ...invalid].map((to) => ({ type: 'mail', to }));
+  // Without the comma, a single word would count as a local user.
+  return [...addresses, ...invalid.map((text) => `${text},`)].map((to) => ({ type: 'mail', to }));
 }
