@@ -321,7 +321,8 @@ export class NotifierCore {
           runStamp,
           atMs,
           sinceMs: atMs,
-          failures: { count: 0, hasPaused: false },
+          // The loss was reported regardless of `after_failures`, and without a record.
+          failures: { count: run.isCorrected === true ? Number.MAX_SAFE_INTEGER : 0, hasPaused: false },
           ended: [],
         };
     const notification = event.type === 'failure' ? failureNotification(run) : runNotification('recovery', run);
