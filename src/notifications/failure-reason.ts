@@ -8,13 +8,10 @@ type EndedExecution = Pick<NotifiedExecution, 'job' | 'outcome' | 'output' | 'dr
 /** Returns how an execution has failed. Nodes and servers of earlier releases only send its output. */
 export function endingOf(run: EndedExecution): Ending {
   if (run.ending !== undefined) return run.ending;
-  const output = encodeText(run.output);
-  const attempt = {
-    job: run.job,
-    outcome: run.outcome,
-    outputBytes: output.length,
-    droppedBytes: run.droppedBytes ?? 0,
-  };
+  // A shortened output begins in the middle of a line. It may still begin with the error if asterisks have replaced secrets.
+  const droppedBytes = /^exit status \d+(?:\n|$)/.test(run.output) ? 0 : (run.droppedBytes ?? 0);
+  const output = encodeText(droppedBytes === 0 ? run.output : run.output.replace(/^[^\n]*\n?/, ''));
+  const attempt = { job: run.job, outcome: run.outcome, outputBytes: output.length, droppedBytes };
   return previousEnding(attempt, (start, end) => output.subarray(start, end));
 }
 

@@ -81,7 +81,7 @@ export function failureNotification(
   const { count = 0, named = [] } = others ?? {};
   const isSame = (other: (typeof named)[number]): boolean =>
     titleOfCause(other.cause) === (cause && titleOfCause(cause));
-  const nodes = [node, ...named.filter(isSame).map((other) => other.node)].sort().join(', ');
+  const nodes = [...new Set([node, ...named.filter(isSame).map((other) => other.node)])].sort().join(', ');
   const reason = [
     whole.length > REASON_CHARACTERS ? `${shorten(whole, REASON_CHARACTERS)}…` : whole,
     ...named.flatMap((other) => (isSame(other) ? [] : `on ${other.node}: ${titleOfCause(other.cause)}`)),
