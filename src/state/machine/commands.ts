@@ -13,6 +13,7 @@ import { pauseCommands } from '../pauses/commands.ts';
 import { poolCommands } from '../pools/commands.ts';
 import { problemCommands } from '../problems/commands.ts';
 import { EVENTS_PER_COMMAND } from '../problems/job-events.ts';
+import { openProblems } from '../problems/problem-reads.ts';
 import { rerunCommands } from '../reruns/commands.ts';
 import { convertParentEnds } from '../runs/chains/previous-rules/parent-ends.ts';
 import { runCommands } from '../runs/commands.ts';
@@ -65,7 +66,11 @@ export const commands = {
         convertParentEnds(ledger);
         ledger.overlay.setSingle('toldBefore', {
           order: index * EVENTS_PER_COMMAND,
-          atMs: wallMsOf(ledger.lastStampNs),
+          // An alarm may have been raised long after the last launch.
+          atMs: openProblems(ledger.problems.reads).reduce<number>(
+            (latest, { lastMs }) => Math.max(latest, lastMs),
+            wallMsOf(ledger.lastStampNs),
+          ),
         });
       }
       ledger.adoptRules(level);
