@@ -175,6 +175,9 @@ export const resolveConfigKey = (executor: string, key: string): string =>
 export const hasTimeoutInSeconds = (executor: string): boolean =>
   executor === 'http' || clientKinds.some((kind) => kind === executor);
 
+/** The time limit of such an executor if the job sets none. */
+export const defaultTimeoutSeconds = (executor: string): number => (executor === 'gcppubsub' ? 15 : 30);
+
 export const exitCodeKeys = ['success_codes', 'no_retry_codes', 'nothing_to_do_codes'] as const;
 
 /** The `executor_config` keys that each executor accepts. */
