@@ -19,7 +19,10 @@ import type { Services } from './services.ts';
 export const limits = {
   /** Maximum number of jobs with separate metrics in `/metrics`. Those with the most failures are chosen. */
   jobsInMetrics: 1_000,
-  /** Maximum number of jobs whose last success is in `/metrics`. Those whose success is longest ago are chosen. */
+  /**
+   * Maximum number of jobs whose last success is in `/metrics`. Those whose success is longest ago are chosen.
+   * As many jobs without a success are added.
+   */
   lastSuccessesInMetrics: 10_000,
 } as const;
 
@@ -92,7 +95,11 @@ function metricsPage(
     counter('dkron_job_executions_failed_total', 'The same as carillon_job_failures_total.', failures),
     counter('dkron_job_executions_succeeded_total', 'The same as carillon_job_successes_total.', successes),
     gauge('carillon_job_last_failure_timestamp_seconds', 'Unix time of the last failure of a job.', timesOf(failed)),
-    gauge('carillon_job_last_success_timestamp_seconds', 'Unix time of the last success of a job.', timesOf(succeeded)),
+    gauge(
+      'carillon_job_last_success_timestamp_seconds',
+      'Unix time of the last success of a job, or 0.',
+      timesOf(succeeded),
+    ),
     gauge(
       'carillon_problems_open',
       'Open problems, including acknowledged ones.',
@@ -266,9 +273,11 @@ const getMetrics = route('GET /metrics', {
               // based on it would not end until then.
               const failed = ended.filter(({ at }) => at * 1_000 <= nowMs());
               // If there are too many jobs, those whose last success is longest ago matter most for an alert.
-              const succeeded = jobs
-                .latestEnded('last_success', Number.POSITIVE_INFINITY)
-                .slice(-limits.lastSuccessesInMetrics);
+              const succeeded = [
+                ...jobs.latestEnded('last_success', Number.POSITIVE_INFINITY).slice(-limits.lastSuccessesInMetrics),
+                // An alert can't fire for a job without a series.
+                ...jobs.neverSucceeded(limits.lastSuccessesInMetrics).map((name) => ({ name, at: 0 })),
+              ];
               runInSlices(readJobFacts(state, counts, failed, nowMs()), after, (facts) =>
                 answer({ heldRuns, problems, counts, succeeded, ...facts }),
               );

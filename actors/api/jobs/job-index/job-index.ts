@@ -382,6 +382,18 @@ export class JobIndex {
     return ended;
   }
 
+  /** Returns jobs without a success, first those that have failed most recently. */
+  neverSucceeded(limit: number): readonly JobName[] {
+    const { lastSuccesses, names } = this.#columns;
+    const slots = this.#orders.last_run.slots();
+    const found: JobName[] = [];
+    for (let position = slots.length - 1; position >= 0 && found.length < limit; position -= 1) {
+      const slot = slots[position] ?? 0;
+      if ((lastSuccesses.get(slot)?.[0] ?? 0) === 0) found.push(jobName(names.get(slot)));
+    }
+    return found;
+  }
+
   /** Returns undefined if there is no such job. */
   find(name: string): { readonly owner: string } | undefined {
     const slot = this.#slots.get(name);
