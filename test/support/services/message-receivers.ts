@@ -17,7 +17,10 @@ interface ReceivedMail {
   readonly text: string;
 }
 
-/** An email server, a web server and a statsd server on loopback, which record everything that they receive. */
+/**
+ * An email server, a web server and a statsd server on loopback, which record everything that they receive. Requests for
+ * `/status/500` get this status, and those for `/silent` no response.
+ */
 export class MessageReceivers {
   readonly requests: ReceivedRequest[] = [];
   readonly mails: ReceivedMail[] = [];
@@ -34,7 +37,9 @@ export class MessageReceivers {
       const { method = '', headers } = request;
       const body = Buffer.concat(chunks).toString();
       this.requests.push({ method, path: pathname, query: searchParams, headers, body });
-      response.writeHead(this.answers.shift() ?? 200).end('{}');
+      const status = /^\/status\/(\d+)$/.exec(pathname)?.[1];
+      if (status !== undefined) response.writeHead(Number(status)).end('pool exhausted');
+      else if (pathname !== '/silent') response.writeHead(this.answers.shift() ?? 200).end('{}');
     });
   });
   readonly #mail = new SMTPServer({

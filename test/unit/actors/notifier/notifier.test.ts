@@ -14,8 +14,8 @@ import type { JobAlarm } from '../../../../src/state/problems/records.ts';
 import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { testRules } from '../../../support/api/api-harness.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
-import { alarmReads, raiseAlarms } from '../../../support/state/alarm-reads.ts';
 import { newsOf } from '../../../support/mail-news.ts';
+import { alarmReads, raiseAlarms } from '../../../support/state/alarm-reads.ts';
 import { NODE, StateHarness } from '../../../support/state/state-harness.ts';
 
 const settings: NotifierConfig['settings'] = {
@@ -180,11 +180,12 @@ describe('the notifier', () => {
     state.setJob('asked', { ownerEmail, notify: { on: ['failure'], to: [] } });
     for (const name of ['plain', 'asked']) {
       state.launch(name, 10);
-      end(name, 'failed');
-      const subject = `${name} failed on n0: exit status 2 (no disk)`;
+      const line = name === 'plain' ? 'no disk' : 'no route';
+      end(name, 'failed', `exit status 2\n${line}\n`);
+      const subject = `${name} failed on n0: exit status 2 (${line})`;
       expect(await told()).toEqual([`ann@b.c: ${subject}`, `bob@b.c: ${subject}`]);
       expect(lines()).toEqual([
-        ['a run failed', 'no disk'],
+        ['a run failed', line],
         ['a message could not be delivered', 'not a valid email address'],
       ]);
     }

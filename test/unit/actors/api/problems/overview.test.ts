@@ -285,18 +285,21 @@ describe('job problems', () => {
     expect(textOf(api.send('PUT', path, { body: '{"until":"soon"}' }))).toContain('such as 06:00, 2h, morning');
   });
 
-  it('a problem stays acknowledged if the job fails for another reason, but not after a success', () => {
+  it('a problem stays acknowledged until the job fails for another reason, or succeeds', () => {
     api.state.setJob('a');
     run('a', 'failed', 'exit status 1\nno route\n');
     api.send('PUT', `/v1/causes/${causes()[0]?.id}/acknowledgement`);
     const isQuiet = (): boolean => causes()[0]?.acknowledged !== null;
+    run('a', 'failed', 'exit status 1\nno route\n');
+    expect(isQuiet()).toBe(true);
     run('a', 'failed', 'exit status 1\ndisk full\n');
-    expect([titles(), isQuiet()]).toEqual([['disk full: a'], true]);
+    expect([titles(), isQuiet()]).toEqual([['disk full: a'], false]);
+    api.send('PUT', `/v1/causes/${causes()[0]?.id}/acknowledgement`);
     api.send('DELETE', `/v1/causes/${causes()[0]?.id}/acknowledgement`);
     expect(isQuiet()).toBe(false);
     api.send('PUT', `/v1/causes/${causes()[0]?.id}/acknowledgement`);
     run('a', 'success');
-    run('a', 'failed', 'exit status 1\nno memory\n');
+    run('a', 'failed', 'exit status 1\ndisk full\n');
     expect(isQuiet()).toBe(false);
   });
 
@@ -456,7 +459,7 @@ describe('job problems', () => {
     const exceeded = (what: string): string => `signal: killed\nbatch 1\nshell: Job 'a' ${what}. Job was killed\n`;
     run('a', 'failed', exceeded('execution time exceeding defined timeout 10m0s'));
     run('b', 'failed', exceeded('memory usage (9 bytes) exceeding defined limit (8 bytes)'));
-    expect(titles()).toEqual(['Memory limit exceeded: b', 'Timed out: a']);
+    expect(titles()).toEqual(['Memory limit exceeded: b', 'Timed out after 10 min: a']);
     expect(causes()[1]).toMatchObject({ context: ['batch 1'] });
   });
 

@@ -105,7 +105,7 @@ it('a relapse soon after the end is the same problem, and a later one is a new p
   expect(failAfter(limits.relapseMs)).not.toBe(first);
 });
 
-it('an acknowledged job that fails with a new error has the same problem, with the new error', () => {
+it('an acknowledged job that fails with a new error has the same problem, with the new error and no acknowledgement', () => {
   api.state.setJob('a');
   run('a', 'failed');
   const id = onlyId();
@@ -116,7 +116,7 @@ it('an acknowledged job that fails with a new error has the same problem, with t
       id,
       title: 'disk full',
       since: '2026-11-21T07:05:10Z',
-      acknowledged: { note: 'restarts', at: '2026-11-21T07:05:10Z' },
+      acknowledged: null,
     },
   ]);
 });
@@ -132,6 +132,41 @@ it('a user only sees the problems, and the parts of them, that concern their job
   const text = textOf(api.send('GET', `/v1/problems/${shared}`, { headers }));
   expect([text.includes('billing-a'), text.includes('shop-')]).toEqual([true, false]);
   expect(api.send('GET', `/v1/problems/${'x'.repeat(3_000)}`).status).toBe(404);
+});
+
+it('the title of a shared problem is a line of a job that the user may see', () => {
+  for (const team of ['shop', 'payroll']) {
+    api.state.setJob(`${team}-a`);
+    run(`${team}-a`, 'failed', `could not connect to db-4:5432 as ${team}/EXAMPLE: connection refused`);
+  }
+  const [id, headers] = [onlyId(), personWithRoles(api, ['viewer', 'shop-'])];
+  const teamsIn = (path: string): unknown => [
+    ...new Set(textOf(api.send('GET', path, { headers })).match(/shop\/EXAMPLE|payroll/g)),
+  ];
+  expect(['/v1/problems', `/v1/problems/${id}`].map(teamsIn)).toEqual([['shop/EXAMPLE'], ['shop/EXAMPLE']]);
+  for (const name of ['shop-a', 'payroll-a']) run(name, 'success');
+  expect(['/v1/resolved-problems', `/v1/problems/${id}`].map(teamsIn)).toEqual([['shop/EXAMPLE'], ['shop/EXAMPLE']]);
+});
+
+it.each([
+  ['an hour', 1, null, 60],
+  ['ten times as long as usual', 20, null, 200],
+  ['never, if the job has `slow_after`', 1, '9h', null],
+])('a run gets one alarm because it seems to hang: after %s', (_, usualMinutes, slowAfter, afterMinutes) => {
+  api.state.setJob('a', { notify: { on: ['failure'], to: ['mail:a@b.c'], slowAfter } });
+  pass(1_000);
+  api.state.launch('a', 0);
+  pass(usualMinutes * 60_000);
+  const nowNs = wallNsOf(api.state.nowMs);
+  const ended = api.state.running('a').map((one) => finishItem(one, 'success', '', api.state.nowMs));
+  api.state.apply({ type: 'finish', nowNs, items: ended.map((item) => ({ ...item, finishedAtNs: nowNs })) });
+  api.state.launch('a', 0);
+  const counts = [(afterMinutes ?? 60) - 1, 2, 60].map((minutes) => {
+    pass(minutes * 60_000);
+    api.watchProblems();
+    return api.state.changesOf('jobEvent').filter(({ event }) => event.type === 'slow').length;
+  });
+  expect(counts).toEqual(afterMinutes === null ? [0, 0, 0] : [0, 1, 1]);
 });
 
 const gpuNode = { ...testMember, name: nodeName('gpu1'), tags: { gpu: 'yes' } };
@@ -259,8 +294,8 @@ it('an overdue job is a problem until it succeeds, or belongs to the problem tha
   expect(get('/v1/problems').causes).toHaveLength(1);
 });
 
-it('the metrics contain the open problems of each kind, and the last success of each job', () => {
-  for (const name of ['a', 'b']) api.state.setJob(name);
+it('the metrics contain the open problems of each kind, and the last success of each job, or 0', () => {
+  for (const name of ['a', 'b', 'new']) api.state.setJob(name);
   run('a', 'success');
   const successSeconds = Math.floor(api.state.nowMs / 1_000);
   for (const name of ['a', 'b']) run(name, 'failed');
@@ -269,6 +304,8 @@ it('the metrics contain the open problems of each kind, and the last success of 
   expect(lines).toContain('carillon_problems_open{kind="outage"} 0');
   expect(lines.filter((line) => line.startsWith('carillon_job_last_success'))).toEqual([
     `carillon_job_last_success_timestamp_seconds{job_name="a"} ${successSeconds}`,
+    'carillon_job_last_success_timestamp_seconds{job_name="b"} 0',
+    'carillon_job_last_success_timestamp_seconds{job_name="new"} 0',
   ]);
 });
 

@@ -4,13 +4,13 @@ import { jobName, type WallMs, wallMs, wallNsOf } from '../../../../../src/commo
 import { alarmNotification } from '../../../../../src/notifications/notifications.ts';
 import type { SchedulePause } from '../../../../../src/state/pauses/records.ts';
 import { alarmReads, raiseAlarms } from '../../../../support/state/alarm-reads.ts';
-import { StateHarness } from '../../../../support/state/state-harness.ts';
+import { finishItem, StateHarness } from '../../../../support/state/state-harness.ts';
 
 let state: StateHarness;
 let alarms: Alarms;
 
 /** Hours since the beginning of the day on which the job is due at 2:00. */
-const atHour = (hours: number): WallMs => wallMs(Date.UTC(2026, 0, 6, 0, hours * 60));
+const atHour = (hours: number): WallMs => wallMs(Date.UTC(2026, 0, 6) + Math.round(hours * 3_600_000));
 const notify = { on: [], to: ['mail:a@b.c'], doneBy: '07:00' };
 const nightly = { schedule: '0 0 2 * * *', timezone: 'UTC' };
 
@@ -22,7 +22,8 @@ beforeEach(() => {
   state.nowMs = atHour(-23);
 });
 
-const eventsAt = (hours: number): readonly string[] => raiseAlarms(state, alarms, atHour(hours)).map(({ event }) => event);
+const eventsAt = (hours: number): readonly string[] =>
+  raiseAlarms(state, alarms, atHour(hours)).map(({ event }) => event);
 
 function finish(name: string, outcome: 'success' | 'failed' | 'lost', hours: number): void {
   state.nowMs = atHour(hours);
@@ -207,9 +208,55 @@ describe('deadlines', () => {
   });
 });
 
+describe('a job that is due after its last run', () => {
+  const poller = { schedule: '@every 2s after the last run', timezone: 'UTC' };
+  const cases = (['hangs', 'fails', 'succeeds'] as const).flatMap((how) =>
+    (['overdue', 'deadline', 'deadline of its child'] as const).map((alarm) => [how, alarm] as const),
+  );
+
+  it.each(cases)('and %s has the alarm `%s` like any other job', (how, alarm) => {
+    state.nowMs = atHour(1);
+    const own = alarm === 'overdue' ? { ...notify, doneBy: null, overdueAfter: '3h' } : notify;
+    state.setJob('poll', { ...poller, notify: alarm === 'deadline of its child' ? null : own });
+    state.setJob('load', { schedule: '', parentJob: 'poll', notify: alarm === 'deadline of its child' ? own : null });
+    for (const hours of how === 'hangs' ? [2] : [2, 6.7]) {
+      launch('poll', hours);
+      if (how !== 'hangs') finish('poll', how === 'fails' ? 'failed' : 'success', hours + 0.2997);
+      finish('load', 'success', hours + 0.2998);
+    }
+    expect(eventsAt(7.001)).toEqual(how === 'succeeds' ? [] : [alarm.split(' ')[0]]);
+  });
+});
+
+describe('the child of a job that polls for a file', () => {
+  function poll(hours: number, hadNothingToDo: boolean): void {
+    launch('poll', hours);
+    const items = state
+      .running('poll')
+      .map((one) => ({ ...finishItem(one, 'success', '', state.nowMs), hadNothingToDo }));
+    state.apply({ type: 'finish', nowNs: wallNsOf(state.nowMs), items });
+  }
+
+  it.each([
+    ['has met its deadline if the file was imported', true, 'success', []],
+    ['has missed its deadline if the import has failed', true, 'failed', ['deadline']],
+    ['has missed its deadline if no file has arrived', false, 'success', ['deadline']],
+  ] as const)('%s', (_, arrives, outcome, expected) => {
+    state.nowMs = atHour(3.5);
+    state.setJob('poll', { schedule: '0 0 4-6 * * *', timezone: 'UTC' });
+    state.setJob('load', { schedule: '', parentJob: 'poll', notify });
+    poll(4, true);
+    poll(5, !arrives);
+    finish('load', outcome, 5.5);
+    poll(6, true);
+    expect(eventsAt(7.1)).toEqual(expected);
+  });
+});
+
 describe('an alarm gives the reason why the job has not succeeded', () => {
   const notifyBoth = { ...notify, overdueAfter: '26h' };
-  const summariesAt = (hours: number): readonly string[] => alarms.check(atHour(hours)).map(({ job, alarm }) => alarmNotification(job, alarm, null).summary);
+  const summariesAt = (hours: number): readonly string[] =>
+    alarms.check(atHour(hours)).map(({ job, alarm }) => alarmNotification(job, alarm, null).summary);
   const child = (name: string, parent: string, fields: object = {}): void =>
     void state.setJob(name, { schedule: '', timezone: 'UTC', parentJob: parent, notify: notifyBoth, ...fields });
   const at0214 = 2 + 14.5 / 60;
