@@ -58,6 +58,7 @@ describe('notifications and telemetry of a node', () => {
         /^\*breaks\* failed on n0 \(manually\) at \d\d:\d\d.*: exit status 3 \(disk &lt;full&gt;\)\n```/,
       ),
     });
+    expect(mail).toMatch(/^Auto-Submitted: auto-generated\r$/m);
     expect(mail).toMatch(/^Subject: breaks failed on n0: exit status 3 \(disk <full>\)\r$/m);
     expect(mail).toMatch(/\r\n\r\nbreaks failed on n0 \(manually\) at \d\d:\d\d.*: exit status 3 \(disk <full>\)\r\n/);
     const line = node.log.split('\n').find((each) => each.includes('a run failed')) ?? '';
@@ -140,5 +141,62 @@ describe('notifications and telemetry of a node', () => {
       (await receivers.request('/p/key/works', ({ query }) => query.get('state') === state)).query;
     expect((await states('run')).get('message')).toBe('Job run by Dkron');
     expect((await states('complete')).get('host')).toBe('n0');
+  });
+
+  describe('the end of a run', () => {
+    /** Runs a new job with one retry. Returns the response, and the text that its webhook gets about a failure. */
+    async function runOnce(name: string, executor_config: object, fields: object = {}) {
+      const executor = 'url' in executor_config ? 'http' : 'shell';
+      const notify = { on: ['failure'], to: [`webhook:${receivers.url}/${name}`] };
+      const retry = { retries: 1, retry: { interval: '100ms' } };
+      await new DkronClient(node).create({ name, executor, executor_config, notify, ...retry, ...fields });
+      const run = JSON.parse((await node.request({ method: 'POST', path: `/v1/jobs/${name}/runs` })).text);
+      const report = async (): Promise<unknown> => JSON.parse((await receivers.request(`/${name}`)).body).text;
+      return { run, report };
+    }
+    const http = (path: string) => ({ method: 'GET', url: `${receivers.url}${path}`, expectCode: '200' });
+
+    it('is described in plain words after a timeout, and the output has the text of Dkron', async () => {
+      const [shell, request] = await Promise.all([
+        runOnce('sleeps', { command: 'sleep 100', timeout: '1s' }, { retries: 0 }),
+        runOnce('waits', { ...http('/silent'), timeout: '1' }, { retries: 0 }),
+      ]);
+      expect(await shell.report()).toBe('sleeps failed on n0: timed out after 1 s');
+      expect(shell.run.output).toMatch(/^signal: killed\n.*execution time exceeding defined timeout 1s/s);
+      expect(await request.report()).toBe('waits failed on n0: no response within 1 s');
+      expect(request.run.output).toContain('context deadline exceeded (Client.Timeout exceeded');
+    });
+
+    it('is no later than `run_timeout`, even if retries are left', async () => {
+      const { run, report } = await runOnce('limited', { command: 'sleep 100' }, { retries: 5, run_timeout: '1s' });
+      expect([run.attempts.length, await report()]).toEqual([1, 'limited failed on n0: timed out after 1 s']);
+    });
+
+    it.each([
+      [0, {}],
+      [3, { success_codes: '0,3' }],
+      [4, {}],
+    ])('has the exit code %i and the values in the response', async (code, config) => {
+      const command = `echo rows=7 > "$CARILLON_VALUES"; exit ${code}`;
+      const { run } = await runOnce(`exits-${code}`, { command, shell: 'true', ...config }, { retries: 0 });
+      expect(run).toMatchObject({ exit_code: code, ...(code < 4 && { values: { rows: '7' } }) });
+    });
+
+    it.each([
+      ['a missing program', '127', 1, () => ({ command: 'no-such-program' })],
+      ['a missing file', '127', 1, () => ({ command: '/no/such/program' })],
+      ['a killed process', '137', 1, () => ({ command: 'kill -9 $$', shell: 'true' })],
+      ['a terminated process', '137', 2, () => ({ command: 'kill -15 $$', shell: 'true' })],
+      ['the status 404', '404', 1, () => http('/status/404')],
+      ['the status 503', '404', 2, () => http('/status/503')],
+    ])('after %s with `no_retry_codes: %s` is that of attempt %i', async (what, no_retry_codes, attempts, config) => {
+      const { run } = await runOnce(what.replaceAll(' ', '-'), { ...config(), no_retry_codes });
+      expect([run.attempts.length, run.exit_code]).toEqual([attempts, undefined]);
+    });
+
+    it('has the body of a response with an error status', async () => {
+      const { report } = await runOnce('rejected', http('/status/500'), { retries: 0 });
+      expect(await report()).toBe('rejected failed on n0: HTTP 500 Internal Server Error (pool exhausted)');
+    });
   });
 });

@@ -66,7 +66,7 @@ export const inStandIn = {
 };
 
 /** These tests load all cores on purpose, so `.ci/run` runs nothing beside them, and only when they are due. */
-export const runAlone = filesIn('test/cluster', ['heavy', 'overload']);
+export const runAlone = filesIn('test/cluster', ['heavy', 'many-failures', 'overload']);
 
 /**
  * Files that `npm test` leaves out, because they take long, and cheaper tests or the simulations cover their main
@@ -90,6 +90,7 @@ export const notInSample = [
     'follow-and-stop',
     'generated-clients',
     'heavy',
+    'many-failures',
     'migration',
     'migration-page',
     'not-started',
