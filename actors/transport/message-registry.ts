@@ -3,7 +3,6 @@ import type { Epoch, NodeName, WallNs } from '../../src/common/units.ts';
 import {
   amount,
   bytes,
-  constant,
   count,
   flag,
   later,
@@ -190,7 +189,7 @@ const handedMessage = variants<HandedMessage>({
         isCorrected: later(flag),
         stoppedBy: later(text()),
         ending: later(ending),
-        hadNothingToDo: later(constant(true)),
+        hadNothingToDo: later(flag),
       }),
     }),
   ],
