@@ -126,6 +126,8 @@ export class ActorCell {
   ready = false;
   /** Number of turns (calls to the actor) since the last call of its `endOfBatch`. */
   turns = 0;
+  /** Called at the beginning and at the end of each turn. */
+  onTurn: (() => void) | undefined;
   #actor: Actor<unknown> | null = null;
   #context: Context<unknown> | null = null;
 

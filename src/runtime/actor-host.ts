@@ -58,11 +58,13 @@ class TurnRunner {
     assert(!this.#inTurn, 'turns must never overlap');
     this.#inTurn = true;
     cell.turns += 1;
+    cell.onTurn?.();
     try {
       action();
     } catch (error) {
       this.#listener.failed(cell, error);
     } finally {
+      cell.onTurn?.();
       this.#inTurn = false;
     }
   }
@@ -257,6 +259,8 @@ interface StartActor {
   readonly definition: HostedDefinition;
   readonly config: unknown;
   readonly ports: unknown;
+  /** Called at the beginning and at the end of each turn. */
+  readonly onTurn?: () => void;
 }
 
 /**
@@ -297,6 +301,7 @@ export class ActorHost {
     assert(!this.#cells.has(id), `${id} is already running`);
     const cell = new ActorCell(id, incarnation, definition.mailbox);
     cell.context = makeContext(this, cell);
+    cell.onTurn = options.onTurn;
     this.#cells.set(id, cell);
     for (const link of this.router.links) link.open(id, this.#window(cell));
     for (const actor of this.#readyPeers) cell.mailbox.putSystem({ type: 'peerStarted', actor });

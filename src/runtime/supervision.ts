@@ -41,7 +41,8 @@ export interface ChildSpec {
   readonly shutdownMs: number;
   /**
    * If the actor's thread doesn't respond for this long, it is considered hung and terminated. The value must exceed
-   * the actor's longest turn. If it is absent, or if the actor runs on the main thread, nothing is checked.
+   * the actor's longest turn. For a guest, it only limits its own turns. If it is absent, or if the actor runs on the
+   * main thread, nothing is checked.
    */
   readonly hangMs?: number;
   /**

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { nodeTree } from '../../actors/tree.ts';
 import { loadConfig } from '../../src/config/load.ts';
 import { exitCodes, lastingExitCodes } from '../../src/runtime/exit-codes.ts';
+import { PINGS_PER_HANG } from '../../src/runtime/threads/hang-watch.ts';
 import { nodeLimits } from '../../src/state/nodes/limits.ts';
 import { errorStatuses } from '../support/api/openapi.ts';
 import { fakeConfigHost, given } from '../support/fakes/config-host.ts';
@@ -47,10 +48,20 @@ describe('exit codes', () => {
 });
 
 describe('hanging actors', () => {
-  it('are detected before the lease of the node expires, in the case of the log, the dispatcher and the executor', async () => {
+  it('a hanging dispatcher is detected early enough to be restarted before any lease expires', async () => {
     const { config } = await loadConfig(given({ server: 'true' }), fakeConfigHost());
-    for (const { id, hangMs = 0 } of nodeTree(config, 'UTC').children) {
-      if (['log', 'dispatcher', 'executor'].includes(id)) expect(hangMs, id).toBeLessThan(nodeLimits.leaseMs);
+    const { hangMs = Number.POSITIVE_INFINITY } = nodeTree(config, 'UTC').children.find(
+      ({ id }) => id === 'dispatcher',
+    )!;
+    const detectedMs = hangMs + hangMs / PINGS_PER_HANG;
+    const restartMs = 3_000;
+    expect(nodeLimits.leaseRenewMs + detectedMs + restartMs).toBeLessThanOrEqual(nodeLimits.leaseMs);
+  });
+
+  it('a hanging log or executor has a time limit that is shorter than a lease', async () => {
+    const { config } = await loadConfig(given({ server: 'true' }), fakeConfigHost());
+    for (const { id, hangMs = Number.POSITIVE_INFINITY } of nodeTree(config, 'UTC').children) {
+      if (id === 'log' || id === 'executor') expect(hangMs, id).toBeLessThan(nodeLimits.leaseMs);
     }
   });
 });

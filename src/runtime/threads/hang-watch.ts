@@ -3,25 +3,30 @@ import { readFileSync, readlinkSync } from 'node:fs';
 /** Number of unanswered pings after which a thread is considered hung. */
 export const PINGS_PER_HANG = 3;
 
+/** For how many ms in total a thread has used a CPU, and has waited for one. */
+export interface ProcessorTimes {
+  readonly usedMs: number;
+  readonly waitedMs: number;
+}
+
+export const UNKNOWN_TIMES: ProcessorTimes = { usedMs: 0, waitedMs: 0 };
+
 /**
  * Detects whether a thread hangs. On a busy machine, a thread may not respond because it gets no CPU time. So the time
- * for which it has waited for a CPU isn't counted.
+ * for which it has waited for a CPU isn't counted. Neither is the same amount of sleep: it then also waits for other
+ * threads that get no CPU time, such as helpers of the garbage collector, or one that holds the lock of `malloc`.
  */
 export class HangDetector {
   readonly #pingMs: number;
-  /** Returns the total time for which the thread has waited for a CPU, in ms. */
-  readonly #waitedMs: () => number;
-  #waitedBefore: number;
-  /**
-   * How long the thread has not answered the last ping, without the time for which it waited for a CPU. Null if it has
-   * answered.
-   */
+  readonly #readTimes: () => ProcessorTimes;
+  #before: ProcessorTimes;
+  /** How long the thread has not answered the last ping, although it could have. Null if it has answered. */
   #silentMs: number | null = null;
 
-  constructor(pingMs: number, waitedMs: () => number) {
+  constructor(pingMs: number, readTimes: () => ProcessorTimes) {
     this.#pingMs = pingMs;
-    this.#waitedMs = waitedMs;
-    this.#waitedBefore = waitedMs();
+    this.#readTimes = readTimes;
+    this.#before = readTimes();
   }
 
   answered(): void {
@@ -30,9 +35,10 @@ export class HangDetector {
 
   /** Returns whether the thread is considered hung. Must be called before each ping. */
   isHung(): boolean {
-    const waited = this.#waitedMs();
-    const couldAnswerMs = Math.max(0, this.#pingMs - (waited - this.#waitedBefore));
-    this.#waitedBefore = waited;
+    const times = this.#readTimes();
+    const [usedMs, waitedMs] = [times.usedMs - this.#before.usedMs, times.waitedMs - this.#before.waitedMs];
+    const couldAnswerMs = Math.min(this.#pingMs, Math.max(usedMs, this.#pingMs - 2 * waitedMs));
+    this.#before = times;
     this.#silentMs = this.#silentMs === null ? 0 : this.#silentMs + couldAnswerMs;
     return Math.round(this.#silentMs / this.#pingMs) >= PINGS_PER_HANG;
   }
@@ -63,7 +69,7 @@ export class MainWatch {
     this.#detector?.answered();
     if (this.#detector !== null) return;
     const lookMs = Math.max(SHORTEST_LOOK_MS, PINGS_PER_LOOK * everyMs);
-    const detector = new HangDetector(lookMs, () => 0);
+    const detector = new HangDetector(lookMs, () => UNKNOWN_TIMES);
     this.#detector = detector;
     this.#timer = setInterval(() => {
       if (!detector.isHung()) return;
@@ -89,15 +95,12 @@ export function findSchedulerStatFile(): string | null {
   }
 }
 
-/**
- * Returns for how many ms in total a thread has waited for CPU time. `file` is the result of `findSchedulerStatFile` on
- * that thread. Returns 0 if the file can't be read.
- */
-export function readProcessorWaitMs(file: string): number {
+/** `file` is the result of `findSchedulerStatFile` on the thread in question. */
+export function readProcessorTimes(file: string): ProcessorTimes {
   try {
-    const [, nanoseconds] = readFileSync(file, 'utf8').split(' ');
-    return (Number(nanoseconds) || 0) / 1_000_000;
+    const [usedNs, waitedNs] = readFileSync(file, 'utf8').split(' ');
+    return { usedMs: (Number(usedNs) || 0) / 1_000_000, waitedMs: (Number(waitedNs) || 0) / 1_000_000 };
   } catch {
-    return 0;
+    return UNKNOWN_TIMES;
   }
 }

@@ -6,7 +6,7 @@ import type { Counters, SharedMetrics } from '../counters.ts';
 import { describeError, type LogFormat, type LogLine } from '../log.ts';
 import type { HostEvent } from '../platform.ts';
 import { MAIN, type Placement } from '../router.ts';
-import { type ChildSpec, isTerminable, type SupervisionTable } from '../supervision.ts';
+import type { ChildSpec, SupervisionTable } from '../supervision.ts';
 import type { LogLevel } from '../types.ts';
 import { loadActor } from './module.ts';
 import type { GuestTask, PeerPort } from './protocol.ts';
@@ -163,6 +163,7 @@ interface WorkerLauncherOptions {
 interface Guest {
   readonly host: string;
   readonly task: GuestTask;
+  readonly hangMs: number | undefined;
   /** False while it waits until its host is ready. */
   isSent: boolean;
 }
@@ -209,7 +210,9 @@ export class WorkerLauncher implements ActorLauncher {
   start(row: ThreadRow, incarnation: number): void {
     const { id: actor, module, config, guestOf: host } = row;
     if (host !== undefined) {
-      this.#guests.set(actor, { host, task: { actor, incarnation, module: module.href, config }, isSent: false });
+      const turnCounter = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+      const task = { actor, incarnation, module: module.href, config, turnCounter };
+      this.#guests.set(actor, { host, task, hangMs: getHangTimeoutMs(row.hangMs), isSent: false });
       this.#sendGuests(host);
       return;
     }
@@ -265,7 +268,11 @@ export class WorkerLauncher implements ActorLauncher {
     for (const guest of this.#guests.values()) {
       if (guest.host !== host || guest.isSent) continue;
       guest.isSent = true;
-      this.#workers.get(host)?.post({ type: 'startGuest', ...guest.task });
+      const { task, hangMs } = guest;
+      const worker = this.#workers.get(host);
+      worker?.post({ type: 'startGuest', ...task });
+      if (hangMs !== undefined)
+        worker?.watchGuest(task, hangMs, () => this.#listener.hung(task.actor, task.incarnation));
     }
   }
 
@@ -309,15 +316,11 @@ export class WorkerLauncher implements ActorLauncher {
     return peers;
   }
 
-  /**
-   * Begins to monitor whether the actor's thread hangs. If the thread can only be terminated together with the whole
-   * process, it gets more time: the time for which it waits for a CPU isn't counted.
-   */
+  /** Begins to monitor whether the actor's thread hangs. */
   #watch(row: ThreadRow, incarnation: number): void {
     const hangMs = getHangTimeoutMs(row.hangMs);
     if (hangMs === undefined) return;
-    const isPatient = !isTerminable(row);
-    this.#workers.get(row.id)?.watch({ hangMs, isPatient }, () => this.#listener.hung(row.id, incarnation));
+    this.#workers.get(row.id)?.watch(hangMs, () => this.#listener.hung(row.id, incarnation));
   }
 
   #heard(message: ThreadReport): void {

@@ -31,7 +31,10 @@ export interface ThreadTask {
 }
 
 /** A further actor for a thread that is already running (`ChildSpec.guestOf`). */
-export type GuestTask = Pick<ThreadTask, 'actor' | 'incarnation' | 'module' | 'config'>;
+export interface GuestTask extends Pick<ThreadTask, 'actor' | 'incarnation' | 'module' | 'config'> {
+  /** A counter in shared memory, which increases at the beginning and at the end of each turn of the guest. */
+  readonly turnCounter: Int32Array;
+}
 
 export type ToThread =
   | { readonly type: 'stop'; readonly actor: string }

@@ -92,11 +92,12 @@ class ActorThread {
     }
   }
 
-  async #startGuest({ actor, incarnation, module, config }: GuestTask): Promise<void> {
+  async #startGuest({ actor, incarnation, module, config, turnCounter }: GuestTask): Promise<void> {
     const { definition, openPorts } = await loadActor(module);
     armTestFaults(actor);
     const ports = await openPorts(config, { node: this.#task.node, actor, metrics: this.#metrics });
-    this.#host.start({ id: actor, incarnation, definition, config, ports });
+    const onTurn = (): void => void Atomics.add(turnCounter, 0, 1);
+    this.#host.start({ id: actor, incarnation, definition, config, ports, onTurn });
   }
 
   #guestEnded(actor: string, error: string | null): void {

@@ -1,7 +1,7 @@
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
 import { Piscina } from 'piscina';
-import { HangDetector, PINGS_PER_HANG, readProcessorWaitMs } from './hang-watch.ts';
-import type { FromThread, PeerPort, ThreadTask, ToThread } from './protocol.ts';
+import { HangDetector, PINGS_PER_HANG, type ProcessorTimes, readProcessorTimes, UNKNOWN_TIMES } from './hang-watch.ts';
+import type { FromThread, GuestTask, PeerPort, ThreadTask, ToThread } from './protocol.ts';
 
 /** Messages from a thread, except for those that are only used to detect hangs. */
 export type ThreadReport = Exclude<FromThread, { type: 'pong' | 'waits' }>;
@@ -17,13 +17,16 @@ interface WorkerListener {
   ended(error: unknown): void;
 }
 
+/** No actor has this ID. */
+const OWN_ACTOR = '';
+
 /** Runs one incarnation of an actor on its own thread. */
 export class ActorWorker {
   readonly #control: MessagePort;
   readonly #thread: FreshThread;
   #detector: HangDetector | null = null;
   #waitsFile: string | null = null;
-  #watch: NodeJS.Timeout | null = null;
+  readonly #watches = new Map<string, NodeJS.Timeout>();
   #hasBegun = false;
 
   constructor(
@@ -62,33 +65,56 @@ export class ActorWorker {
   }
 
   /**
-   * Pings the thread regularly, and calls `hung` if it doesn't respond for `hangMs`. If `isPatient` is true, the time
-   * for which the thread waits for a CPU isn't counted.
+   * Pings the thread regularly, and calls `hung` if it doesn't respond for `hangMs`. The time for which it waits for a
+   * CPU isn't counted, because a restart would need even more CPU time.
    */
-  watch({ hangMs, isPatient }: { readonly hangMs: number; readonly isPatient: boolean }, hung: () => void): void {
-    this.#unwatch();
+  watch(hangMs: number, hung: () => void): void {
     const everyMs = hangMs / PINGS_PER_HANG;
-    const file = isPatient ? this.#waitsFile : null;
-    const detector = new HangDetector(everyMs, () => (file === null ? 0 : readProcessorWaitMs(file)));
+    const detector = new HangDetector(everyMs, () => this.#readTimes());
     this.#detector = detector;
     // Each ping contains the interval of the pings. With this, the thread can in turn detect that the main thread
     // hangs.
     this.post({ type: 'ping', everyMs });
+    this.#lookRegularly(OWN_ACTOR, everyMs, hung, () => {
+      this.post({ type: 'ping', everyMs });
+      return detector.isHung();
+    });
+  }
+
+  /**
+   * Calls `hung` if one turn of a guest takes longer than `hangMs`, without the time for which the thread waits for a
+   * CPU. Pings can't show this, because the thread's own actor may be allowed longer turns.
+   */
+  watchGuest({ actor, turnCounter }: GuestTask, hangMs: number, hung: () => void): void {
+    const everyMs = hangMs / PINGS_PER_HANG;
+    const detector = new HangDetector(everyMs, () => this.#readTimes());
+    let before = 0;
+    this.#lookRegularly(actor, everyMs, hung, () => {
+      const count = Atomics.load(turnCounter, 0);
+      if (count !== before || count % 2 === 0) detector.answered();
+      before = count;
+      return detector.isHung();
+    });
+  }
+
+  /** Replaces the previous checks of this actor. */
+  #lookRegularly(actor: string, everyMs: number, hung: () => void, isHung: () => boolean): void {
+    clearInterval(this.#watches.get(actor));
     const look = (): void => {
-      if (detector.isHung()) {
-        this.#unwatch();
-        hung();
-      } else {
-        this.post({ type: 'ping', everyMs });
-      }
+      if (!isHung()) return;
+      clearInterval(this.#watches.get(actor));
+      hung();
     };
-    // All threads are pinged at the same times, so that the main thread only wakes up once for all of them.
-    this.#watch = setTimeout(
-      () => {
-        this.#watch = setInterval(look, everyMs);
-      },
-      everyMs - (performance.now() % everyMs),
-    );
+    // All threads are checked at the same times, so that the main thread only wakes up once for all of them.
+    const begin = (): void => {
+      this.#watches.set(actor, setInterval(look, everyMs));
+      look();
+    };
+    this.#watches.set(actor, setTimeout(begin, everyMs - (performance.now() % everyMs)));
+  }
+
+  #readTimes(): ProcessorTimes {
+    return this.#waitsFile === null ? UNKNOWN_TIMES : readProcessorTimes(this.#waitsFile);
   }
 
   post(message: ToThread): void {
@@ -101,8 +127,8 @@ export class ActorWorker {
   }
 
   #unwatch(): void {
-    if (this.#watch !== null) clearInterval(this.#watch);
-    this.#watch = null;
+    for (const timer of this.#watches.values()) clearInterval(timer);
+    this.#watches.clear();
   }
 
   async #run(begin: () => ThreadTask, ports: MessagePort[], closed: Promise<void>): Promise<unknown> {

@@ -242,6 +242,32 @@ describe('an actor that is a guest on the thread of another one', () => {
   const actors = [{ id: 'first' }, { id: 'host' }, { id: 'guest', guestOf: 'host' }];
   const sumOf = (node: ThreadNode) => node.ask('guest', { type: 'relay', to: 'host', timeoutMs: 10_000 });
 
+  it('is killed when it hangs for its own time limit, even if its host may take longer', async () => {
+    const node = await start({
+      actors: [
+        { id: 'host', hangMs: 3_600_000 },
+        { id: 'guest', guestOf: 'host', hangMs: 200 },
+      ],
+    });
+    await node.seen({ type: 'nodeStarted' });
+    node.send('guest', { type: 'fault', fault: 'loop' });
+    await node.seen({ type: 'actorReady', actor: 'guest', incarnation: 2 });
+    expect(node.actorsOf('actorKilled')).toEqual(['guest']);
+  });
+
+  it('is not blamed for a long turn of its host', async () => {
+    const node = await start({
+      actors: [
+        { id: 'host', hangMs: 900 },
+        { id: 'guest', guestOf: 'host', hangMs: 200 },
+      ],
+    });
+    await node.seen({ type: 'nodeStarted' });
+    node.send('host', { type: 'fault', fault: 'loop' });
+    await node.seen({ type: 'actorReady', actor: 'guest', incarnation: 2 });
+    expect(node.actorsOf('actorKilled')).toEqual(['host']);
+  });
+
   it('fails and restarts alone, and stops before its host', async () => {
     const node = await start({ actors });
     await node.seen({ type: 'nodeStarted' });
