@@ -274,15 +274,15 @@ export class Api implements HttpHandler {
   }
 
   /** Whether the request must wait, because this server's state may lack acknowledged changes. */
-  #mustWait({ exchange: { request }, route, query }: RoutedRequest): boolean {
-    const { cluster } = this.#services;
+  #mustWait({ exchange: { request }, route, query, parameters }: RoutedRequest): boolean {
+    const { cluster, state } = this.#services;
     if (route.needsCurrentState && cluster.isBehind()) return true;
     if (route.worksWithoutLeader && cluster.leader() === null) return false;
-    if (request.method !== 'GET')
-      return route.needsLatestState(request, query) || (route.needsCurrentState && this.#services.hasStoodStill());
+    const needsLatest = route.needsLatestState(request, query, { state, parameters });
+    if (request.method !== 'GET') return needsLatest || (route.needsCurrentState && this.#services.hasStoodStill());
     // Without a leader, a request for a backup doesn't wait, and the backup contains the state of this server. Backups
     // may be needed most in that situation.
-    return query.isOn('consistent') || (cluster.leader() !== null && route.needsLatestState(request, query));
+    return query.isOn('consistent') || (cluster.leader() !== null && needsLatest);
   }
 
   #whenCurrent(request: RoutedRequest): void {

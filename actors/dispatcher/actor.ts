@@ -124,6 +124,8 @@ const NOT_REPORTING =
   'A NODE RUNS NO JOBS FOR THIS CLUSTER: it is connected, but does not respond to the leader. Check the log of the node';
 
 const TAKE_OVER_TIMER = 'take over';
+/** Unless a node is stopping, it only needs to know of a commit to forget the result. So this waits for its next start. */
+const ACKNOWLEDGE_ENDS_MS = 250;
 
 /**
  * Kubernetes Jobs and containers have the name of the job. Another node only finds them if this name is the same, so a
@@ -174,7 +176,8 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     );
     this.#rules = ports.rules?.(new StoredCalendars(this.#reader), () => this.#reader.timezone()) ?? null;
     this.#quorum = new QuorumCheck(context, (effects) => this.#perform(effects));
-    this.#core = new DispatcherCore(context.random, config.outputLimitBytes ?? outputLimits.outputBytes, this.#reader);
+    const { outputLimitBytes = outputLimits.outputBytes } = config;
+    this.#core = new DispatcherCore(context.random, outputLimitBytes, this.#reader, (id) => this.#watch.isFollowed(id));
     this.#watch = new OutputSubscriptions({
       context,
       executor: (node) => this.#executor(node),
@@ -244,6 +247,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
       case 'unfollowOutput':
       case 'followAllOutput':
         this.#watch.update(message);
+        this.#core.hurryResults(now);
         break;
       case 'workerReport':
         this.#core.reported(now, message, out);
@@ -416,7 +420,8 @@ class DispatcherActor implements Actor<DispatcherCommand> {
         this.#proposer.propose(
           effect.command,
           (outcome) => this.#step((now, out) => this.#core.proposalEnded(now, effect.proposal, outcome, out)),
-          effect.origin,
+          // A client that follows all output needs the start of an execution before its first line.
+          { requester: effect.origin, canWait: effect.canWait === true && !this.#watch.isAllFollowed },
         );
         return;
       case 'attach':
@@ -450,9 +455,11 @@ class DispatcherActor implements Actor<DispatcherCommand> {
           reason: effect.reason,
         });
         return;
-      case 'acknowledgeEnds':
-        this.#context.sendSoon(this.#executor(effect.node), { type: 'committed', ids: effect.ids });
+      case 'acknowledgeEnds': {
+        const delayMs = this.#core.isNodeStopping(effect.node) ? 0 : ACKNOWLEDGE_ENDS_MS;
+        this.#context.sendWithin(delayMs, this.#executor(effect.node), { type: 'committed', ids: effect.ids });
         return;
+      }
       case 'grantLease': {
         const { node, type: _, ...granted } = effect;
         this.#context.send(this.#executor(node), { type: 'leaseGranted', ...granted });

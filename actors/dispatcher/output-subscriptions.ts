@@ -48,6 +48,14 @@ export class OutputSubscriptions {
     }
   }
 
+  get isAllFollowed(): boolean {
+    return this.#ofAll.size > 0;
+  }
+
+  isFollowed(id: ExecutionId): boolean {
+    return this.isAllFollowed || this.#followed.has(id);
+  }
+
   /** Called when a subscriber has restarted. It has forgotten its subscriptions, so they are removed. */
   watcherStarted(watcher: Watcher): void {
     for (const id of this.#followed.keys()) this.update({ type: 'unfollowOutput', id, watcher });

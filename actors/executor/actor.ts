@@ -27,7 +27,7 @@ import { fillEnvironment, fillPlaceholders, findPlaceholders, hasPlaceholders } 
 import type { ExecutionStart } from '../../src/state/machine/changes.ts';
 import { nodeLimits } from '../../src/state/nodes/limits.ts';
 import { getRetainedBytes } from '../../src/state/outputs/outputs.ts';
-import type { AttachRefusal, RefusedAttach, WorkerEvent } from '../../src/state/runs/node-messages.ts';
+import type { AttachRefusal, RefusedAttach } from '../../src/state/runs/node-messages.ts';
 import { placeholderLookupOf } from '../../src/state/runs/run-placeholders.ts';
 import { runId } from '../../src/state/runs/runs.ts';
 import { isStoreDamage, StoreFull } from '../../src/store/port.ts';
@@ -68,6 +68,8 @@ export interface ExecutorPorts {
 const rememberedDispatchers = 4;
 const FLUSH_TIMER = 'flush';
 const MAX_NAMED_JOBS = 10;
+/** A short job ends within this time, and its start is then acknowledged together with its result. */
+const ACKNOWLEDGE_START_MS = 20;
 
 type LoggedRefusal = Exclude<AttachRefusal, 'undecided'>;
 const refusalTexts: Readonly<Record<LoggedRefusal, string>> = {
@@ -278,7 +280,9 @@ class ExecutorActor implements Actor<ExecutorCommand> {
       case 'send': {
         const dispatcher = this.#dispatchers.get(effect.term);
         if (dispatcher === undefined) break;
-        if (canWait(effect.event)) this.#context.sendSoon(dispatcher, effect.event);
+        if (effect.event.type === 'startAcknowledged')
+          this.#context.sendWithin(ACKNOWLEDGE_START_MS, dispatcher, effect.event);
+        else if (effect.event.type === 'executionFinished') this.#context.sendSoon(dispatcher, effect.event);
         else this.#context.send(dispatcher, effect.event);
         break;
       }
@@ -453,12 +457,6 @@ function inputOf(start: ExecutionStart): Pick<ExecutionRequest, 'config' | 'vari
     ...(variables.length === 0 ? {} : { variables: Object.fromEntries(variables) }),
   };
 }
-
-/**
- * True if a message to the leader may be delayed for a moment, because the leader handles such messages in batches
- * anyway.
- */
-const canWait = ({ type }: WorkerEvent): boolean => type === 'startAcknowledged' || type === 'executionFinished';
 
 /**
  * An actor that does nothing. It takes the place of the executor while the node shuts down because of a damaged

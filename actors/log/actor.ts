@@ -1,8 +1,9 @@
 import { assertNever } from '../../src/common/assert.ts';
-import { type LogIndex, logIndex, type Term, term } from '../../src/common/units.ts';
+import { earliestOf, type LogIndex, logIndex, type Term, term } from '../../src/common/units.ts';
 import { exitCodes, stopForDisk } from '../../src/runtime/exit-codes.ts';
 import type { Actor, ActorDefinition, Context, ReplyToken } from '../../src/runtime/types.ts';
 import { type Store, StoreFull, withRecoverAdvice } from '../../src/store/port.ts';
+import type { DirectLinks } from '../transport/client.ts';
 import { AppendQueue, type LogCommit } from './append-queue.ts';
 import { ensureIdentity, identityRecord } from './bootstrap.ts';
 import type { RaftEffect, RaftInput } from './core/io.ts';
@@ -43,6 +44,7 @@ class LogActor implements Actor<LogCommand> {
   readonly #config: LogConfig;
   readonly #store: Store;
   readonly #peers: ClusterPeers;
+  readonly #direct: DirectLinks | null;
   readonly #reads: ReadRequests;
   readonly #snapshots: SnapshotRequests;
   readonly #admin: ServerAdmin;
@@ -55,7 +57,8 @@ class LogActor implements Actor<LogCommand> {
   /** True after the node has begun to stop because of a fault. The actor then ignores all messages. */
   #isHalted = false;
 
-  constructor(context: Context<LogCommand>, config: LogConfig, store: Store) {
+  constructor(context: Context<LogCommand>, config: LogConfig, ports: LogPorts) {
+    const store = openLog(ports);
     this.#context = context;
     this.#config = config;
     this.#store = store;
@@ -74,12 +77,21 @@ class LogActor implements Actor<LogCommand> {
         settled: () => this.#settled(),
         change: (change) => this.#stepLater({ type: 'changeMembers', change }),
         servers: () => this.#core.membership.servers,
+        sendDirectly: (node, message) => this.#direct?.send(node, message) === true,
       },
     );
+    this.#direct =
+      ports.openDirectLinks?.(context, {
+        received: (message) => this.receive(message, null),
+        lost: (node) => this.receive({ type: 'linkLost', node }, null),
+      }) ?? null;
     this.#snapshots = new SnapshotRequests(context);
     this.#reads = new ReadRequests(context, config.nodeName);
-    const ports = { peers: this.#peers, core: () => this.#core };
-    this.#admin = new ServerAdmin(context, nodeName, { ...ports, step: (input) => this.#step(input) });
+    this.#admin = new ServerAdmin(context, nodeName, {
+      peers: this.#peers,
+      core: () => this.#core,
+      step: (input) => this.#step(input),
+    });
     this.#core = this.#newCore(hardState, { ...log, entries: this.#space.trackEntries(log.entries) });
     this.#step({ type: 'tick' });
     this.endOfBatch();
@@ -132,6 +144,10 @@ class LogActor implements Actor<LogCommand> {
         if (peer !== null) this.#step({ type: 'peerLost', peer });
         return;
       }
+      case 'directPeers':
+      case 'socketDiverted':
+        this.#direct?.receive(message);
+        return;
       case 'linkUp':
       case 'openSnapshot':
       case 'readSnapshot':
@@ -160,7 +176,7 @@ class LogActor implements Actor<LogCommand> {
   }
 
   timer(key: string): void {
-    if (this.#isHalted) return;
+    if (this.#isHalted || this.#direct?.timer(key) === true) return;
     if (key === TIMER) this.#step({ type: 'tick' });
     else if (!this.#admin.timer(key)) this.#peers.reconcile(this.#core);
   }
@@ -180,14 +196,17 @@ class LogActor implements Actor<LogCommand> {
         const refused = this.#space.refuse(this.#proposals, this.#core, this.#queue.bytes);
         for (const proposal of refused) this.#refuse(proposal, 'storage_full');
       }
-      for (const slice of this.#proposals.takeBatches())
-        this.#step({ type: 'propose', payloads: slice.map(({ entry }) => entry) }, slice);
+      for (const slice of this.#proposals.takeBatches()) {
+        const canWait = slice.every((proposal) => proposal.canWait === true);
+        this.#step({ type: 'propose', payloads: slice.map(({ entry }) => entry), canWait }, slice);
+      }
       const isAlone = this.#core.membership.servers.length === 1;
       const compaction = this.#space.compaction(this.#core, isAlone, this.#context.monoNow());
       this.#queue.startNext(compaction, (error) => this.#context.enter(() => this.#flushed(error)));
       this.#pump();
       this.#arm();
     }
+    this.#direct?.endOfBatch();
     const isDone = this.#isHalted ? !this.#queue.isFlushing : this.#queue.isIdle;
     if (this.#whenStopped !== null && isDone) this.#whenStopped();
   }
@@ -197,6 +216,7 @@ class LogActor implements Actor<LogCommand> {
     this.#whenStopped = () => {
       this.#whenStopped = null;
       this.#isHalted = true;
+      this.#direct?.end();
       this.#store.close(done);
     };
     this.endOfBatch();
@@ -285,7 +305,7 @@ class LogActor implements Actor<LogCommand> {
   }
 
   #arm(): void {
-    const deadline = this.#core.nextDeadline();
+    const deadline = earliestOf([this.#core.nextDeadline(), this.#feed?.dueAt(this.#core.commitIndex) ?? null]);
     if (deadline === null) this.#context.disarm(TIMER);
     else this.#context.arm(TIMER, deadline);
   }
@@ -355,7 +375,8 @@ class LogActor implements Actor<LogCommand> {
     const feed = this.#feed;
     if (feed === null || this.#isHalted) return;
     const readBack = (from: LogIndex, to: LogIndex, maxBytes: number) => this.#readBack(from, to, maxBytes);
-    for (const event of feed.take(this.#core, readBack)) this.#context.send(feed.follower, event);
+    const now = this.#context.monoNow();
+    for (const event of feed.take(this.#core, now, readBack)) this.#context.send(feed.follower, event);
   }
 
   #readBack(from: LogIndex, to: LogIndex, maxBytes: number): ReturnType<typeof readBack> | null {
@@ -394,7 +415,7 @@ export const definition: ActorDefinition<LogCommand, LogConfig, LogPorts> = {
       return actor;
     }
     try {
-      const actor = new LogActor(context, config, openLog(ports));
+      const actor = new LogActor(context, config, ports);
       context.ready();
       return actor;
     } catch (error) {

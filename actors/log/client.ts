@@ -63,6 +63,16 @@ interface ProposerOptions {
   readonly state?: Pick<TableReader, 'single'>;
 }
 
+interface ProposalOptions {
+  /**
+   * The origin of the request, if another actor has requested the command through its own proposer. That actor receives
+   * the result from the state of its own node.
+   */
+  readonly requester?: Origin | null;
+  /** True if nobody waits for the command on a follower. */
+  readonly canWait?: boolean;
+}
+
 /** After this time without a reply, the outcome of a command is reported as unknown. */
 const PROPOSAL_TIMEOUT_MS = 30_000;
 /** How long a client's change waits for a leader; most elections take less than a second. */
@@ -126,13 +136,11 @@ export class Proposer {
   }
 
   /**
-   * Proposes a command. `done` is called exactly once, while the owning actor handles a message. If another actor has
-   * requested the command through its own proposer, `requester` is the origin of that request. That actor receives the
-   * result from the state of its own node.
+   * Proposes a command. `done` is called exactly once, while the owning actor handles a message.
    *
    * Returns a function that abandons the command. The command may still be executed if a log already has it.
    */
-  propose(command: Command, done: Done, requester: Origin | null = null): () => void {
+  propose(command: Command, done: Done, { requester = null, canWait = false }: ProposalOptions = {}): () => void {
     const { self } = this.#context;
     const origin = this.#nextOrigin();
     const { sequence } = origin;
@@ -144,6 +152,7 @@ export class Proposer {
       refusals: self,
       mayForward: this.#mayForward,
       level: levelOf(command),
+      ...(canWait ? { canWait } : {}),
     };
     if (requester !== null) this.#onBehalf.set(keyOf(requester), sequence);
     const ended: Done = (outcome) => {

@@ -278,6 +278,8 @@ export class EtcdLogActor implements Actor<LogCommand> {
       // With etcd, a server only tries to lead when its state has received all entries.
       case 'abstain':
       case 'linkUp':
+      case 'directPeers':
+      case 'socketDiverted':
       case 'raft':
       case 'founding':
       case 'invitation':
@@ -432,7 +434,7 @@ export class EtcdLogActor implements Actor<LogCommand> {
   #pump(): void {
     const feed = this.#feed;
     if (feed === null) return;
-    for (const event of feed.take(this.#core, () => null)) {
+    for (const event of feed.take(this.#core, this.#context.monoNow(), () => null)) {
       this.#context.send(feed.follower, event);
       const last = event.entries.at(-1);
       if (last !== undefined) this.#step({ type: 'sent', to: last.index });

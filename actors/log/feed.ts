@@ -1,5 +1,5 @@
 import { assert } from '../../src/common/assert.ts';
-import { type LogIndex, logIndex, type MonoMs } from '../../src/common/units.ts';
+import { type LogIndex, logIndex, type MonoMs, monoMs } from '../../src/common/units.ts';
 import { type Context, localRef, type Ref, type ReplyToken } from '../../src/runtime/types.ts';
 import { stateMachineLimits } from '../../src/state/machine/limits.ts';
 import type { StateCommand } from '../state/protocol.ts';
@@ -7,6 +7,14 @@ import type { RaftEffect } from './core/io.ts';
 import { logLimits } from './core/limits.ts';
 import type { Entry } from './core/types.ts';
 import type { AdoptionReply, LogCommand, LogEvent, SnapshotQuestion } from './protocol.ts';
+
+export const limits = {
+  /** Interval at which a follower applies entries for which nobody waits. Each time, several threads wake up. */
+  followerApplyMs: 250,
+  /** Maximum number and size of such entries. The next urgent entry has to wait until they are applied. */
+  delayedEntries: 16,
+  delayedBytes: 8 << 10,
+} as const;
 
 /** The next entries to send: from `from` up to and including `to`, with at most `maxBytes`, but at least one entry. */
 interface FeedRange {
@@ -23,6 +31,8 @@ type FeedEntry = Entry & { readonly mark?: string };
 
 interface FeedSource {
   readonly commitIndex: LogIndex;
+  /** The last committed entry that must be applied without delay. If it is absent, this applies to all of them. */
+  readonly urgentIndex?: LogIndex;
   /** Returns entries from the cache. Null if they have to be read from the disk. */
   cachedEntries(from: LogIndex, count: number, maxBytes: number): readonly FeedEntry[] | null;
 }
@@ -31,12 +41,15 @@ const NOTHING_TO_APPLY = new Uint8Array(0);
 
 /**
  * Sends committed entries to the `state` actor. Limits the number and total size of entries that were sent but not
- * applied yet.
+ * applied yet. Entries that aren't urgent are collected, and sent at intervals or with the next urgent one.
  */
 export class Feed {
   readonly follower: Ref<LogEvent>;
   #sent: LogIndex;
   #applied: LogIndex;
+  /** The entries up to this one are sent as soon as the limits allow it. */
+  #released: LogIndex;
+  #releasedAt = Number.NEGATIVE_INFINITY;
   #bytes = 0;
   #messages: { readonly last: LogIndex; readonly bytes: number }[] = [];
 
@@ -44,6 +57,7 @@ export class Feed {
     this.follower = follower;
     this.#sent = after;
     this.#applied = after;
+    this.#released = after;
   }
 
   /**
@@ -52,14 +66,36 @@ export class Feed {
    */
   *take(
     core: FeedSource,
+    now: MonoMs,
     readBack: (from: LogIndex, to: LogIndex, maxBytes: number) => readonly Entry[] | null,
   ): Generator<LogEvent> {
-    for (let range = this.next(core.commitIndex); range !== null; range = this.next(core.commitIndex)) {
+    if (this.#isDue(core, now)) {
+      this.#released = core.commitIndex;
+      this.#releasedAt = now;
+    }
+    for (let range = this.next(this.#released); range !== null; range = this.next(this.#released)) {
       const { from, to, maxBytes } = range;
       const entries = core.cachedEntries(from, to - from + 1, maxBytes) ?? readBack(from, to, maxBytes);
       if (entries === null) return;
       yield this.send(entries);
     }
+  }
+
+  #isDue(core: FeedSource, now: MonoMs): boolean {
+    const { commitIndex, urgentIndex = commitIndex } = core;
+    const dueAt = this.dueAt(commitIndex);
+    if (dueAt === null) return false;
+    if (now >= dueAt || urgentIndex > this.#released) return true;
+    const allowed = core.cachedEntries(logIndex(this.#released + 1), limits.delayedEntries, limits.delayedBytes) ?? [];
+    const [first] = allowed;
+    return (
+      first === undefined || first.payload.length > limits.delayedBytes || this.#released + allowed.length < commitIndex
+    );
+  }
+
+  /** When `take` must be called for the collected entries. Null if there are none. */
+  dueAt(commit: LogIndex): MonoMs | null {
+    return commit > this.#released ? monoMs(this.#releasedAt + limits.followerApplyMs) : null;
   }
 
   /** Returns the range of entries to send next. Null if there is nothing to send or a limit is reached. */

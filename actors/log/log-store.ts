@@ -3,6 +3,7 @@ import { type LogIndex, logIndex, type NodeName, term } from '../../src/common/u
 import type { Context } from '../../src/runtime/types.ts';
 import type { UntaggedRule } from '../../src/state/settings/records.ts';
 import { isStoreDamage, type Store, type StoreOrigin, type StorePort } from '../../src/store/port.ts';
+import type { DirectLinks, DirectLinksContext, DirectLinksListener } from '../transport/client.ts';
 import type { BootstrapOffer } from './core/bootstrap.ts';
 import { logLimits } from './core/limits.ts';
 import { RaftCore } from './core/raft.ts';
@@ -172,6 +173,8 @@ export interface LogPorts {
   readonly origin?: StoreOrigin;
   /** If set, the log is in etcd, and not on this disk. */
   readonly etcd?: Etcd;
+  /** Absent if all messages to other servers go through the `transport` actor. */
+  readonly openDirectLinks?: (context: DirectLinksContext, listener: DirectLinksListener) => DirectLinks;
 }
 
 /** `multiplier` is `--raft-multiplier`, which is meant for slow networks and machines. From 1 to 10. */

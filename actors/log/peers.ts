@@ -133,6 +133,8 @@ interface ClusterPeersPorts {
   change(change: MembershipChange): void;
   /** The servers of the cluster, as the log lists them. */
   servers(): readonly Server[];
+  /** Sends a message without the `transport` actor. Returns false if there is no connection for that. */
+  sendDirectly(node: NodeName, message: Extract<LogMessage, { type: 'raft' }>): boolean;
 }
 
 /**
@@ -165,6 +167,7 @@ export class ClusterPeers {
   readonly #context: Context<LogCommand>;
   readonly #nodeName: NodeName;
   readonly #change: ClusterPeersPorts['change'];
+  readonly #sendDirectly: ClusterPeersPorts['sendDirectly'];
   readonly #bootstrap: ClusterBootstrap;
   /** True if this server first looks for other servers before it creates a cluster alone. */
   #joins: boolean;
@@ -177,6 +180,7 @@ export class ClusterPeers {
     this.#warnAtMs = context.monoNow() + PATIENCE_MS;
     this.#nodeName = options.nodeName;
     this.#change = ports.change;
+    this.#sendDirectly = ports.sendDirectly;
     // Servers that create a cluster together agree on a single one.
     // But a server that founds a cluster alone could do so next to an existing one. So it first looks for other
     // servers.
@@ -375,6 +379,7 @@ export class ClusterPeers {
 
   send(to: VoterId, message: LogMessage): void {
     const node = this.servers.nameOf(to);
-    if (node !== null) this.#context.send({ actor: 'log', node }, message);
+    if (node === null || (message.type === 'raft' && this.#sendDirectly(node, message))) return;
+    this.#context.send({ actor: 'log', node }, message);
   }
 }

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { EtcdConfig } from '../../src/config/agent-config.ts';
 import { lmdbStores } from '../../src/store/lmdb-store.ts';
 import type { StoreOrigin } from '../../src/store/port.ts';
+import { DirectLinks, type DirectLinksConfig } from '../transport/client.ts';
 import type { LogConfig, LogPorts } from './log-store.ts';
 
 const NOTE = 'place';
@@ -47,10 +48,14 @@ export interface LogPortsConfig extends LogConfig {
   readonly dataDirectory: string;
   /** How to connect to etcd, which stores the log. Null if the log is on this node's disk. */
   readonly etcd: EtcdConfig | null;
+  /** Null if all messages to other servers go through the `transport` actor. */
+  readonly directLinks: DirectLinksConfig | null;
 }
 
-export async function openPorts({ dataDirectory, etcd }: LogPortsConfig): Promise<LogPorts> {
+export async function openPorts({ dataDirectory, etcd, directLinks }: LogPortsConfig): Promise<LogPorts> {
   const ports = { store: lmdbStores(dataDirectory), origin: originOf(dataDirectory, 'log') };
+  if (directLinks !== null)
+    return { ...ports, openDirectLinks: (context, listener) => new DirectLinks(context, directLinks, listener) };
   // The etcd client is loaded only if it is needed.
   return etcd === null ? ports : { ...ports, etcd: (await import('./etcd/client.ts')).openEtcd(etcd) };
 }

@@ -3,11 +3,13 @@ import type { Epoch, LogIndex, NodeName, Term } from '../../src/common/units.ts'
 import type { Ref, Replies } from '../../src/runtime/types.ts';
 import type { Purpose } from '../../src/state/machine/command-row.ts';
 import type { MembersEvent } from '../membership/protocol.ts';
-import type { LinkEvent } from '../transport/protocol.ts';
+import type { DirectLinksEvent, LinkEvent } from '../transport/protocol.ts';
 import type { BootstrapOffer } from './core/bootstrap.ts';
 import type { ChangeRefusal } from './core/configuration.ts';
 import type { SnapshotPosition } from './core/io.ts';
-import type { RaftMessage } from './core/types.ts';
+import type { Entry, PreVoteRequest, RaftMessage, TimeoutNow } from './core/types.ts';
+
+export type { BootstrapOffer, Entry, PreVoteRequest, RaftMessage, TimeoutNow };
 
 /**
  * Messages that the `log` actor accepts. It doesn't interpret the entries of the log. Each contains commands and their
@@ -31,6 +33,8 @@ export type LogCommand =
        * lower level couldn't apply the entry, and would stop.
        */
       readonly level?: number;
+      /** True if nobody waits for the entry on a follower, so that followers may apply it later. */
+      readonly canWait?: boolean;
     }
   /**
    * Sent by the `state` actor when its store is open. Requests all committed entries after `after`, in order. At most
@@ -95,6 +99,7 @@ export type LogCommand =
   | SnapshotQuestion
   | MembersEvent
   | LinkEvent
+  | DirectLinksEvent
   | LogMessage;
 
 /**

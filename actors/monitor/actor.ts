@@ -33,6 +33,7 @@ class MonitorActor implements Actor<MonitorCommand> {
   readonly #timers: Timers;
   readonly #watch = new StallWatch();
   #isLeader = false;
+  #isChecking = false;
   #isStalled = false;
 
   constructor(context: Context<MonitorCommand>, ports: MonitorPorts) {
@@ -52,6 +53,7 @@ class MonitorActor implements Actor<MonitorCommand> {
 
   receive({ isLeader }: MonitorCommand): void {
     this.#isLeader = isLeader;
+    if (isLeader && !this.#isChecking) this.#check();
   }
 
   timer(key: string): void {
@@ -59,6 +61,7 @@ class MonitorActor implements Actor<MonitorCommand> {
   }
 
   #check(): void {
+    this.#isChecking = this.#isLeader;
     // Other servers launch nothing, and a leader with too many due jobs is only busy.
     if (!this.#isLeader || this.#metrics.readGauges().get('scheduler_due_held') === 1) {
       this.#checked(undefined);
@@ -81,7 +84,7 @@ class MonitorActor implements Actor<MonitorCommand> {
     if (this.#isStalled && !wasStalled)
       log.error('THIS SERVER IS THE LEADER, BUT DOES NOT START JOBS THAT ARE DUE', { job: run?.job ?? '' });
     if (wasStalled && !this.#isStalled) log.info('due jobs start again');
-    this.#timers.after(CHECK_INTERVAL_MS, () => this.#check());
+    if (this.#isChecking) this.#timers.after(CHECK_INTERVAL_MS, () => this.#check());
   }
 }
 

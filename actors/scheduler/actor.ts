@@ -358,7 +358,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
    */
   #maintain(command: MaintenanceCommand | null): void {
     if (command !== null && levelOf(command) <= (this.#leadership?.commandLevel ?? commandLevel))
-      this.#proposer.propose(command, () => undefined);
+      this.#proposer.propose(command, () => undefined, { canWait: command.type === 'prune' });
   }
 
   #pruneHistories(nowMs: WallMs): void {

@@ -1,5 +1,5 @@
 import { assert, assertNever } from '../../src/common/assert.ts';
-import { jobName, type LogIndex, monoMs, type NodeName } from '../../src/common/units.ts';
+import { jobName, type LogIndex, type MonoMs, monoMs, type NodeName } from '../../src/common/units.ts';
 import { DecodeError } from '../../src/encoding/msgpack.ts';
 import { exitCodes, stopForDisk } from '../../src/runtime/exit-codes.ts';
 import { type Actor, type ActorDefinition, type Context, localRef, type ReplyToken } from '../../src/runtime/types.ts';
@@ -34,7 +34,13 @@ export const limits = {
    * Interval at which the state is flushed to disk. After a machine crash, log entries since the last flush are applied
    * again.
    */
-  stateFlushMs: 100,
+  stateFlushMs: 2_000,
+  /**
+   * After this many bytes, the state is flushed within `busyStateFlushMs`. The store can't reuse the pages that changes
+   * have replaced until it is flushed, so its file would otherwise grow.
+   */
+  unflushedBytes: 4 << 20,
+  busyStateFlushMs: 100,
   /** Longest time that a starting node waits for its state to catch up with the log. */
   stateCatchUpMs: 10_000,
   /** After this many changes, the state actor stops applying log entries for a moment, to handle other messages. */
@@ -79,6 +85,9 @@ class IdleCleanup {
   }
 }
 
+/** Even the smallest write replaces a page of the store. */
+const PAGE_BYTES = 4_096;
+
 /**
  * Tracks which changes are flushed to disk. Only one flush runs at a time, and it starts some time after a change, so
  * that many changes share it.
@@ -87,7 +96,9 @@ class StateFlushes {
   #durable: LogIndex;
   /** The last entry that the current flush includes. Null if no flush is running. */
   #running: LogIndex | null = null;
-  #isPlanned = false;
+  /** When the first change was written that no flush includes. Null if there is none. */
+  #changedAtMs: MonoMs | null = null;
+  #bytes = 0;
 
   /** Everything that a store contains when it is opened is already on disk. */
   constructor(appliedIndex: LogIndex) {
@@ -102,16 +113,22 @@ class StateFlushes {
     return this.#running !== null;
   }
 
-  /** Plans a flush. Returns true if the caller must set a timer for it. */
-  plan(): boolean {
-    if (this.#isPlanned || this.isRunning) return false;
-    this.#isPlanned = true;
-    return true;
+  /** When the next flush must begin. Null if there is nothing to flush, or if a flush is running. */
+  get dueMs(): MonoMs | null {
+    if (this.#changedAtMs === null || this.isRunning) return null;
+    const isBusy = this.#bytes >= limits.unflushedBytes;
+    return monoMs(this.#changedAtMs + (isBusy ? limits.busyStateFlushMs : limits.stateFlushMs));
+  }
+
+  written(writes: readonly StoreWrite[], nowMs: MonoMs): void {
+    this.#changedAtMs ??= nowMs;
+    for (const { value } of writes) this.#bytes += Math.max(PAGE_BYTES, value?.length ?? 0);
   }
 
   begin(appliedIndex: LogIndex): void {
     assert(!this.isRunning, 'only one flush may run at a time');
-    this.#isPlanned = false;
+    this.#changedAtMs = null;
+    this.#bytes = 0;
     this.#running = appliedIndex;
   }
 
@@ -508,6 +525,7 @@ class StateActor implements Applier {
     if (this.#appliedReports.isDue(appliedIndex)) this.#reportToLog();
     this.#context.gauge('state_applied_index', appliedIndex);
     this.#planCheck();
+    this.#flushes.written(batch.writes, this.#context.monoNow());
     this.#planFlush();
     this.#idleCleanup.worked();
     this.#caughtUp();
@@ -537,8 +555,8 @@ class StateActor implements Applier {
   }
 
   #planFlush(): void {
-    if (!this.#flushes.plan()) return;
-    this.#context.arm(FLUSH_TIMER, monoMs(this.#context.monoNow() + limits.stateFlushMs));
+    const { dueMs } = this.#flushes;
+    if (dueMs !== null) this.#context.arm(FLUSH_TIMER, dueMs);
   }
 
   #flush(): void {
@@ -551,7 +569,7 @@ class StateActor implements Applier {
     if (error !== null) this.#failed(error);
     else this.#reportToLog();
     if (this.#whenIdle !== null) this.#lastFlush();
-    else if (!this.#isHalted && this.#flushes.durable < this.#appliedIndex) this.#planFlush();
+    else if (!this.#isHalted) this.#planFlush();
   }
 }
 

@@ -294,6 +294,7 @@ export class ConsistencyCheckSchedule {
       entry: encodeEntry(origin, check),
       purpose: 'change',
       refusals: this.#context.self,
+      canWait: true,
     });
   }
 }

@@ -1,6 +1,6 @@
 import { assert, assertNever } from '../../src/common/assert.ts';
 import { describeOldRelease } from '../../src/common/old-releases.ts';
-import { monoMs, type NodeName, nodeName } from '../../src/common/units.ts';
+import { monoMs, nodeName } from '../../src/common/units.ts';
 import { type Address, formatAddress, parseAddress } from '../../src/config/addresses.ts';
 import { DecodeError } from '../../src/encoding/msgpack.ts';
 import { isLoopback } from '../../src/platform/loopback.ts';
@@ -15,7 +15,6 @@ import {
   type Ref,
   type RemoteGateway,
 } from '../../src/runtime/types.ts';
-import type { JoinToken } from '../../src/security/join-token.ts';
 import { type ClusterKey, Keyring } from '../../src/security/keyring.ts';
 import { HANDSHAKE_RANDOM_BYTES } from '../../src/security/sealing.ts';
 import { CertificateWatch, type CertificateWatchOptions } from '../../src/security/tls-files.ts';
@@ -26,11 +25,11 @@ import { transportLimits } from './limits.ts';
 import { Links } from './links.ts';
 import { ForbiddenAgentMessage } from './message-codec.ts';
 import { messageCodec } from './message-registry.ts';
-import type { LinkEvent, TransportCommand } from './protocol.ts';
+import type { NodeSecurity } from './node-security.ts';
+import type { DirectLinksEvent, DirectPeer, DivertedSocket, LinkEvent, TransportCommand } from './protocol.ts';
 import type { ListeningSocket, SocketListener, SocketPort } from './sockets.ts';
 
-export interface TransportConfig {
-  readonly nodeName: NodeName;
+export interface TransportConfig extends NodeSecurity {
   /** The address at which other nodes reach this one. An empty host stands for all interfaces. */
   readonly address: Address;
   /** True if the node expects other nodes. If it can't open its port, it then stops. */
@@ -39,14 +38,16 @@ export interface TransportConfig {
   readonly backlogBytes: number;
   /** Messages are encrypted with the first key. If there are no keys, messages are not encrypted. */
   readonly keys: readonly ClusterKey[];
-  /** The join token of this node. If there is one, connections use TLS, and `keys` are ignored. */
-  readonly join: { readonly file: string; readonly token: JoinToken } | null;
+  /** True if the `log` actor of this node has its own connections to other servers (see `DirectLinks`). */
+  readonly hasDirectLinks?: boolean;
 }
 
 export interface TransportPorts {
   readonly sockets: SocketPort;
   /** The certificate for TLS. Null if TLS is not used. */
   readonly certificate: Omit<CertificateWatchOptions, 'use'> | null;
+  /** Calls that begin with these bytes are passed to the `log` actor. Null without `hasDirectLinks`. */
+  readonly ticket: Uint8Array | null;
   randomBytes(length: number): Uint8Array;
 }
 
@@ -70,13 +71,15 @@ const MAX_LISTEN_RETRY_MS = 60_000;
 const LISTEN_TRIES = 4;
 const EARLY_MESSAGES = 1_024;
 const ABOUT_NODE = 'node ';
+const log = localRef<DirectLinksEvent>('log');
 
 /**
  * Sends messages from the actors of this node to actors on other nodes, and delivers the messages that arrive.
  *
  * Two servers use two connections: `control` for urgent messages such as heartbeats, and `bulk` for large ones, so that
  * a large output can't delay a heartbeat and cause an election. An agent only uses `bulk`. `Links` opens and repairs
- * the connections, and `Conversation` handles the handshake and encryption.
+ * the connections, and `Conversation` handles the handshake and encryption. Raft messages only pass through this actor
+ * while the `log` actor has no connections of its own (`DirectLinks`).
  *
  * Messages may get lost when a connection breaks. The actors that send them repeat important ones.
  */
@@ -91,6 +94,8 @@ class TransportActor implements Actor<TransportCommand> {
   readonly #subscribers = new Map<string, Ref<LinkEvent>>();
   /** Nodes that are connected to this node. */
   readonly #linked = new Set<string>();
+  /** The tickets of connected servers, with which the `log` actor can call theirs. */
+  readonly #tickets = new Map<string, Uint8Array>();
   #members: ReadonlyMap<string, Member> = new Map();
   /**
    * Messages that are sent before the first member list arrives wait here, because the addresses of the other nodes are
@@ -134,9 +139,15 @@ class TransportActor implements Actor<TransportCommand> {
         this.#links.dropRefused();
         for (const early of this.#early?.splice(0) ?? []) this.#carry(early);
         this.#early = null;
+        this.#sendDirectPeers();
         return;
       case 'useKeys':
         if (this.#config.join === null) this.#keyring.replace(message.keys);
+        this.#sendDirectPeers();
+        return;
+      case 'directTicket':
+        this.#tickets.set(message.node, message.ticket);
+        this.#sendDirectPeers();
         return;
       case 'watchLinks':
         this.#subscribers.set(`${message.watcher.node ?? ''}/${message.watcher.actor}`, message.watcher);
@@ -148,6 +159,7 @@ class TransportActor implements Actor<TransportCommand> {
   }
 
   peerStarted(actor: string): void {
+    if (actor === 'log') this.#sendDirectPeers();
     if (actor !== 'membership') return;
     this.#announced = '';
     this.#context.send(localRef<MembershipCommand>(actor), { type: 'watchMembers', watcher: this.#context.self });
@@ -192,6 +204,29 @@ class TransportActor implements Actor<TransportCommand> {
     if (this.#announced === null || until === this.#announced) return;
     this.#announced = until;
     this.#context.send(localRef<MembershipCommand>('membership'), { type: 'announceCertificate', until });
+  }
+
+  #sendDirectPeers(): void {
+    // Before the first member list, `log` would close the connections that it had before a restart of this actor.
+    if (this.#ports.ticket === null || this.#early !== null) return;
+    const peers = [...this.#members.values()]
+      .filter(
+        ({ name, tags }) =>
+          tags.server === 'true' && name !== this.#config.nodeName && this.#objectionTo(name) === null,
+      )
+      .map(({ name: node }): DirectPeer => {
+        const [address, ticket] = [this.#addressOf(node), this.#tickets.get(node)];
+        return { node, address: address === null || ticket === undefined ? null : { ...address, ticket } };
+      });
+    this.#context.send(log, { type: 'directPeers', self: this.#identity(), keys: this.#keyring.ordered, peers });
+  }
+
+  /** Only one of two servers gets a ticket, so that they don't call each other at the same time. */
+  #offerTicket(node: string): void {
+    const { ticket } = this.#ports;
+    const { nodeName: self } = this.#config;
+    if (ticket === null || node > self) return;
+    this.#context.send<TransportCommand>({ actor: 'transport', node }, { type: 'directTicket', node: self, ticket });
   }
 
   #carry({ node, envelope }: Carry): void {
@@ -300,12 +335,14 @@ class TransportActor implements Actor<TransportCommand> {
   #up(node: string, channel: ChannelName): void {
     this.#warnings.ended(ABOUT_NODE + node);
     this.#context.log.debug('connected to a node', { node, channel });
+    if (channel === 'control') this.#offerTicket(node);
     if (this.#isMain(node, channel)) this.#notifyAll({ type: 'linkUp', node: nodeName(node) });
   }
 
   #lost(node: string, channel: ChannelName, why: string): void {
     this.#context.log.info('the connection to a node was lost', { node, channel, why });
     this.#gateway.nodeLost(node);
+    if (channel === 'control' && this.#tickets.delete(node)) this.#sendDirectPeers();
     if (this.#isMain(node, channel)) this.#notifyAll({ type: 'linkLost', node: nodeName(node) });
     if (!this.#isLooking) return;
     // Checks soon whether the link can be opened again.
@@ -339,9 +376,13 @@ class TransportActor implements Actor<TransportCommand> {
 
   #listen(): void {
     const { host, port } = this.#config.address;
+    const { ticket } = this.#ports;
+    const diverted = (socket: DivertedSocket): void =>
+      this.#context.enter(() => this.#context.send(log, { type: 'socketDiverted', socket }));
     this.#listening = this.#ports.sockets.listen({
       host,
       port,
+      ...(ticket === null ? {} : { diversion: { ticket, diverted } }),
       accept: (socket) => {
         let listener: SocketListener | null = null;
         this.#context.enter(() => {

@@ -385,6 +385,11 @@ export class Links implements ConnectionOwner {
     link[channel].send(envelope, message);
   }
 
+  /** Opens both connections to a server in advance. */
+  prepare(node: string): void {
+    for (const channel of Object.values(this.#link(node))) channel.prepare();
+  }
+
   /**
    * Sends waiting messages and opens connections. Called after each batch of messages and timers. Returns true if more
    * connections must be opened in the next call.

@@ -1,25 +1,9 @@
 import { assert } from '../../src/common/assert.ts';
 import { DecodeError, decodePlain, encodePlain, type Plain } from '../../src/encoding/msgpack.ts';
-import {
-  added,
-  bytes,
-  count,
-  type Fields,
-  flag,
-  listOf,
-  nullable,
-  oneOf,
-  type Shape,
-  struct,
-  text,
-  variants,
-  wrong,
-} from '../../src/encoding/shapes.ts';
+import { type Fields, type Shape, struct, wrong } from '../../src/encoding/shapes.ts';
 import type { Envelope } from '../../src/runtime/envelope.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
 import { type ExecutionStart, startFields } from '../../src/state/machine/changes.ts';
-import type { BootstrapOffer } from '../log/core/bootstrap.ts';
-import type { Entry, PreVoteRequest, RaftMessage, TimeoutNow } from '../log/core/types.ts';
 
 /**
  * Removes the type parameter of a shape, so that different shapes fit into one table. The compiler then no longer
@@ -208,45 +192,3 @@ export const executionStart: Shape<ExecutionStart> = {
     return hasValues(start) ? { ...start, executor: start.executor.slice(0, -WITH_PARAMS.length) } : start;
   },
 };
-
-const entry = struct<Entry>({
-  index: count(),
-  term: count(),
-  kind: oneOf('command', 'barrier', 'configuration'),
-  payload: bytes,
-});
-
-export const foundingOffer = struct<BootstrapOffer>({ clusterId: text(), founder: text(), voters: listOf(text()) });
-
-/** The fields at the beginning of every Raft message. */
-const addressed: Fields<TimeoutNow> = { from: text(), to: text(), term: count() };
-const vote: Fields<PreVoteRequest> = { ...addressed, lastIndex: count(), lastTerm: count() };
-
-export const raftMessage: Shape<RaftMessage> = variants<RaftMessage>({
-  preVoteRequest: [1, struct(vote)],
-  preVoteReply: [2, struct({ ...addressed, granted: flag })],
-  voteRequest: [3, struct({ ...vote, transfer: flag })],
-  voteReply: [4, struct({ ...addressed, granted: flag })],
-  appendRequest: [
-    5,
-    struct({ ...addressed, prevIndex: count(), prevTerm: count(), entries: listOf(entry), commit: count() }),
-  ],
-  appendAccepted: [6, struct({ ...addressed, match: count() })],
-  appendRejected: [
-    7,
-    struct({
-      ...addressed,
-      rejected: count(),
-      hintIndex: count(),
-      hintTerm: nullable(count()),
-      hasForgotten: added(flag, () => false),
-    }),
-  ],
-  heartbeatRequest: [
-    8,
-    struct({ ...addressed, commit: count(), round: count(), commitTerm: added(nullable(count()), () => null) }),
-  ],
-  heartbeatReply: [9, struct({ ...addressed, round: count() })],
-  timeoutNow: [10, struct(addressed)],
-  snapshotOffer: [11, struct({ ...addressed, index: count(), indexTerm: count() })],
-});

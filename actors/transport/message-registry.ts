@@ -59,15 +59,9 @@ import type { HandedMessage } from '../notifier/core/handed-messages.ts';
 import type { NotifierCommand, TestReport } from '../notifier/protocol.ts';
 import type { ProcessorCommand } from '../processor/protocol.ts';
 import type { OriginReply, StateCommand } from '../state/protocol.ts';
-import {
-  executionStart,
-  foundingOffer,
-  MessageCodec,
-  type MessageRow,
-  messagesTo,
-  raftMessage,
-  ref,
-} from './message-codec.ts';
+import { executionStart, MessageCodec, type MessageRow, messagesTo, ref } from './message-codec.ts';
+import type { TransportCommand } from './protocol.ts';
+import { foundingOffer, isBulkRaftMessage, raftMessage } from './raft-messages.ts';
 
 /**
  * All messages that may be sent between nodes, each with its code, its type, and its fields in the order on the wire.
@@ -247,14 +241,7 @@ const movedLines = struct<MovedLines>({
 });
 
 export const messageRows: readonly MessageRow[] = [
-  // Log entries can be large, because they can contain outputs. So they use the `bulk` connection. Heartbeats and votes
-  // use the other connection and may overtake them, which Raft allows.
-  toLog(
-    1,
-    'raft',
-    { clusterId: text(), message: raftMessage },
-    { isBulk: ({ message }) => message.type === 'appendRequest' },
-  ),
+  toLog(1, 'raft', { clusterId: text(), message: raftMessage }, { isBulk: isBulkRaftMessage }),
   toLog(2, 'propose', {
     sequence: count(),
     entry: bytes,
@@ -262,6 +249,7 @@ export const messageRows: readonly MessageRow[] = [
     refusals: ref(),
     mayForward: optional(flag),
     level: optional(count()),
+    canWait: optional(flag),
   }),
   messagesTo<DispatcherCommand>('dispatcher', 'api', 'state')(3, 'proposalRefused', {
     sequence: count(),
@@ -351,6 +339,7 @@ export const messageRows: readonly MessageRow[] = [
   toLog(60, 'listServers', {}, { reply: serversReply }),
   toLog(61, 'removeServer', { id: text(), epoch: optional(count<Epoch>()) }, { reply: removalReply }),
   toLog(63, 'readClock', {}, { reply: struct<ClockReply>({ wallMs: count() }) }),
+  messagesTo<TransportCommand>('transport')(68, 'directTicket', { node: text(), ticket: bytes }),
 
   toCrontabs(70, 'reportCrontabs', { jobs: oneOf(...requestedJobs) }, { reply: crontabsReply, ...bulk, ...toAgents }),
   toCrontabs(71, 'listLines', { known: text() }, { reply: listedLines, ...bulk, ...toAgents }),

@@ -14,9 +14,35 @@ export type TransportCommand =
   /** From `membership`: encrypt new connections with the first key, and accept all of these keys. */
   | { readonly type: 'useKeys'; readonly keys: readonly ClusterKey[] }
   /** Subscribes to links: `watcher` receives `linkUp` for each node that is connected now, and then all changes. */
-  | { readonly type: 'watchLinks'; readonly watcher: Ref<LinkEvent> };
+  | { readonly type: 'watchLinks'; readonly watcher: Ref<LinkEvent> }
+  /** From the `transport` actor of the server `node`: connections that begin with this ticket reach its `log` actor. */
+  | { readonly type: 'directTicket'; readonly node: NodeName; readonly ticket: Uint8Array };
 
 export type LinkEvent =
   | { readonly type: 'linkUp'; readonly node: NodeName }
   /** The connection was lost, and possibly also messages. The node itself may still be alive. */
   | { readonly type: 'linkLost'; readonly node: NodeName };
+
+/** Messages from `transport` to `log`, for its `DirectLinks`. */
+export type DirectLinksEvent =
+  | {
+      readonly type: 'directPeers';
+      readonly self: { readonly node: string; readonly epoch: number; readonly clusterId: string | null };
+      readonly keys: readonly ClusterKey[];
+      readonly peers: readonly DirectPeer[];
+    }
+  | { readonly type: 'socketDiverted'; readonly socket: DivertedSocket };
+
+export interface DirectPeer {
+  readonly node: NodeName;
+  /** Where to call the server. Null if it has sent no ticket, for example because it calls this one. */
+  readonly address: { readonly host: string; readonly port: number; readonly ticket: Uint8Array } | null;
+}
+
+/** An incoming connection that began with the ticket. Its descriptor is valid for `transportLimits.handshakeMs`. */
+export interface DivertedSocket {
+  readonly descriptor: number;
+  readonly remote: string;
+  /** What was received after the ticket. */
+  readonly bytes: Uint8Array;
+}

@@ -1,5 +1,6 @@
 import { connect, createServer, type Socket as NetSocket, type Server } from 'node:net';
 import type { NodeIdentity } from '../../src/security/join-token.ts';
+import { type Diversion, divertTicketed, remoteOf } from './moved-sockets.ts';
 
 /** A TCP connection. Its listener is no longer called after the connection was destroyed or closed. */
 export interface Socket {
@@ -30,31 +31,58 @@ export interface ListeningSocket {
   close(): void;
 }
 
-export interface ListenOptions {
+export interface AcceptOptions {
+  /** Accepts an incoming connection. Returns null if it was refused and destroyed. */
+  accept(socket: Socket): SocketListener | null;
+  /** Called if a TLS client has no valid certificate. */
+  refused?(why: string, from: string): void;
+}
+
+export interface ListenOptions extends AcceptOptions {
   /** The address to listen on. Empty for all interfaces. */
   readonly host: string;
   readonly port: number;
-  /** Accepts an incoming connection. Returns null if it was refused and destroyed. */
-  accept(socket: Socket): SocketListener | null;
+  /** If set, connections that begin with its ticket are passed to another thread. */
+  readonly diversion?: Diversion;
   listening(port: number): void;
   failed(error: NodeJS.ErrnoException): void;
-  /** Called if a TLS client has no valid certificate. */
-  refused?(why: string, from: string): void;
 }
 
 /** The TCP functions that the transport needs. Tests replace them. */
 export interface SocketPort {
   listen(options: ListenOptions): ListeningSocket;
-  dial(address: { readonly host: string; readonly port: number }, listener: SocketListener): Socket;
+  /** The `ticket` is sent before everything else, without encryption. */
+  dial(
+    address: { readonly host: string; readonly port: number; readonly ticket?: Uint8Array },
+    listener: SocketListener,
+  ): Socket;
 }
 
-export const tcpSockets: SocketPort = {
-  listen({ host, port, accept, listening, failed }) {
-    const server: Server = createServer({ noDelay: true }, (socket) => {
-      const wrapped = wrapSocket(socket);
-      const listener = accept(wrapped);
-      if (listener !== null) attachListener(socket, listener);
-    });
+/** What a TCP connection carries: the frames themselves, or TLS. */
+export interface SocketProtocol {
+  /** Returns the function that handles incoming connections. */
+  answerer(options: AcceptOptions): (socket: NetSocket) => void;
+  call(socket: NetSocket, listener: SocketListener): Socket;
+}
+
+export const plainProtocol: SocketProtocol = {
+  answerer:
+    ({ accept }) =>
+    (socket) => {
+      const listener = accept(wrapSocket(socket));
+      if (listener !== null) attachListener(socket.resume(), listener);
+    },
+  call(socket, listener) {
+    attachListener(socket, listener);
+    return wrapSocket(socket);
+  },
+};
+
+export const socketsOf = (protocol: SocketProtocol): SocketPort => ({
+  listen({ host, port, diversion, listening, failed, ...options }) {
+    const answer = protocol.answerer(options);
+    const handle = diversion === undefined ? answer : divertTicketed(diversion, answer);
+    const server: Server = createServer({ noDelay: true }, handle);
     server.on('error', failed);
     server.listen({ port, ...(host === '' ? {} : { host }) }, () => {
       const address = server.address();
@@ -62,12 +90,12 @@ export const tcpSockets: SocketPort = {
     });
     return { close: () => server.close() };
   },
-  dial({ host, port }, listener) {
+  dial({ host, port, ticket }, listener) {
     const socket = connect({ host, port, noDelay: true });
-    attachListener(socket, listener);
-    return wrapSocket(socket);
+    if (ticket !== undefined) socket.write(ticket);
+    return protocol.call(socket, listener);
   },
-};
+});
 
 export function wrapSocket(socket: NetSocket, peer?: () => NodeIdentity | null): Socket {
   return {
@@ -75,7 +103,7 @@ export function wrapSocket(socket: NetSocket, peer?: () => NodeIdentity | null):
       return peer?.();
     },
     get remote() {
-      return `${socket.remoteAddress ?? '?'}:${socket.remotePort ?? 0}`;
+      return remoteOf(socket);
     },
     get unsentBytes() {
       return socket.writableLength;

@@ -1,7 +1,8 @@
 import { connect, createSecureContext, createServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { identityIn, type JoinToken, type NodeIdentity } from '../../src/security/join-token.ts';
 import { transportLimits } from './limits.ts';
-import { attachListener, type Socket, type SocketPort, wrapSocket } from './sockets.ts';
+import { remoteOf } from './moved-sockets.ts';
+import { attachListener, type Socket, type SocketProtocol, wrapSocket } from './sockets.ts';
 
 const FOREIGN =
   'its join token is from another certificate authority: create it with the `carillon certs` of this cluster';
@@ -16,30 +17,25 @@ const reasons: Readonly<Record<string, string>> = {
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: FOREIGN,
 };
 
-/**
- * TLS sockets whose join token can be replaced. The new certificate is used for all connections that are opened later.
- */
-export interface TlsSockets extends SocketPort {
+/** TLS with a join token that can be replaced. The new certificate is used for all connections that are opened later. */
+interface TlsProtocol extends SocketProtocol {
   replaceToken(token: JoinToken): void;
 }
 
-/** Creates sockets that use TLS 1.3. Both nodes need a certificate from the CA of the cluster. */
-export function tlsSockets(first: JoinToken): TlsSockets {
+/** Uses TLS 1.3. Both nodes need a certificate from the CA of the cluster. */
+export function tlsProtocol(first: JoinToken): TlsProtocol {
   let secrets = secretsOf(first);
-  const renewals = new Set<() => void>();
   return {
     replaceToken: (token) => {
       secrets = secretsOf(token);
-      for (const renew of renewals) renew();
     },
-    listen({ host, port, accept, listening, failed, refused }) {
+    answerer({ accept, refused }) {
       // If `rejectUnauthorized` were true, Node.js would close a connection without reporting the reason. So
       // `objectionTo` checks the certificate instead.
       const asked = {
         requestCert: true,
         rejectUnauthorized: false,
         handshakeTimeout: transportLimits.handshakeMs,
-        noDelay: true,
       };
       const server = createServer({ ...secrets, ...asked }, (socket) => {
         const caller = known(socket);
@@ -53,25 +49,17 @@ export function tlsSockets(first: JoinToken): TlsSockets {
         refused?.(problem, name === undefined ? caller.remote : `${caller.remote} (${name})`);
         socket.on('error', () => undefined).destroy();
       });
-      const renew = (): void => server.setSecureContext(secrets);
-      renewals.add(renew);
-      server.on('error', failed);
       server.on('tlsClientError', (error, socket) => refused?.(faultOf(error), remoteOf(socket)));
-      server.listen({ port, ...(host === '' ? {} : { host }) }, () => {
-        const address = server.address();
-        listening(typeof address === 'object' && address !== null ? address.port : port);
-      });
-      return {
-        close: () => {
-          renewals.delete(renew);
-          server.close();
-        },
+      let used = secrets;
+      return (connection) => {
+        if (used !== secrets) server.setSecureContext(secrets);
+        used = secrets;
+        server.emit('connection', connection);
       };
     },
-    dial({ host, port }, listener) {
+    call(connection, listener) {
       const socket = connect({
-        host,
-        port,
+        socket: connection,
         secureContext: createSecureContext(secrets),
         // `objectionTo` checks the certificate later. If Node.js rejected it here, the connection would be closed
         // before the other node receives this node's certificate and can log who tried to connect.
@@ -79,7 +67,6 @@ export function tlsSockets(first: JoinToken): TlsSockets {
         // The certificate contains the node's name instead of its address. The name is checked after the handshake.
         checkServerIdentity: () => undefined,
       });
-      socket.setNoDelay(true);
       // Nothing is sent or accepted until the certificate has been checked.
       socket.cork();
       const called = known(socket);
@@ -125,8 +112,6 @@ function peerOf(socket: TLSSocket): NodeIdentity | null {
   const certificate = socket.getPeerX509Certificate();
   return certificate === undefined ? null : identityIn(certificate);
 }
-
-const remoteOf = ({ remoteAddress, remotePort }: TLSSocket): string => `${remoteAddress ?? '?'}:${remotePort ?? 0}`;
 
 /**
  * Wraps a socket, and reads the other node's certificate only once. On the client side, every further call would return

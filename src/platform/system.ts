@@ -7,6 +7,8 @@ export interface System {
   readonly reportsEndOfPipes: boolean;
   /** Whether a detached child leads a process group, which can be signalled as a whole. */
   readonly hasProcessGroups: boolean;
+  /** Whether a socket has a file descriptor, which a child process can inherit. */
+  readonly hasSocketDescriptors: boolean;
   /** Whether the mode of a file shows who may read it. */
   readonly hasFileModes: boolean;
   readonly canFlushDirectories: boolean;
@@ -27,6 +29,7 @@ const linux: System = {
   hasNamedPipes: true,
   reportsEndOfPipes: true,
   hasProcessGroups: true,
+  hasSocketDescriptors: true,
   hasFileModes: true,
   canFlushDirectories: true,
   stopSignals: ['SIGTERM'],
@@ -46,6 +49,7 @@ const windows: System = {
   hasNamedPipes: false,
   reportsEndOfPipes: true,
   hasProcessGroups: false,
+  hasSocketDescriptors: false,
   // Node.js reports each file as readable by all users, whatever its access control list says.
   hasFileModes: false,
   // The attempt fails with EPERM. NTFS logs changes of directories in order, and writes this log when a file is flushed.

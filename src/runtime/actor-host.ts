@@ -190,6 +190,10 @@ function makeContext(host: ActorHost, cell: ActorCell): Context<unknown> {
       inTurn('send');
       host.router.route(to.node, { to: to.actor, from: id, fromNode: null, body: message }, true);
     },
+    sendWithin(delayMs, to, message) {
+      inTurn('send');
+      host.router.hold(to.node, { to: to.actor, from: id, fromNode: null, body: message }, delayMs);
+    },
     ask<To, Reply>(to: Ref<To>, body: To & Replies<Reply>, timeoutMs: number, done: (o: AskOutcome<Reply>) => void) {
       inTurn('ask');
       ask(host, cell, to, body, timeoutMs, done as (outcome: AskOutcome<unknown>) => void);

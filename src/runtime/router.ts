@@ -2,6 +2,7 @@ import { assert } from '../common/assert.ts';
 import { type MonoMs, monoMs } from '../common/units.ts';
 import { type Batch, CARRIER, type Carry, type Envelope } from './envelope.ts';
 import { DeadLetters } from './inspection.ts';
+import { runtimeLimits } from './limits.ts';
 import type { Platform } from './platform.ts';
 import { checkTable, type SupervisionTable, startOrder } from './supervision.ts';
 import { type PostBatch, ThreadLink } from './thread-link.ts';
@@ -13,6 +14,13 @@ export const limits = {
 
 /** Maps each actor of the node to its thread. */
 export type Placement = ReadonlyMap<string, string>;
+
+/** Messages that wait for the next other message to the same thread or node. */
+interface Held {
+  readonly node: string | null;
+  readonly envelopes: Envelope[];
+  untilMs: number;
+}
 
 /**
  * Routes the messages of one thread. It has a link to each thread of the node, including itself, and sends messages for
@@ -26,6 +34,8 @@ export class Router {
   readonly #links = new Map<string, ThreadLink>();
   /** Links with unsent messages. The link with the oldest message comes first. */
   readonly #pushed = new Set<ThreadLink>();
+  /** The keys are the results of `#destinationOf`. */
+  readonly #held = new Map<string, Held>();
   #loopback: Batch[] = [];
   #reportedAt = monoMs(Number.NEGATIVE_INFINITY);
 
@@ -70,6 +80,7 @@ export class Router {
    * dead letter.
    */
   route(node: string | null, envelope: Envelope, canWait = false): boolean {
+    if (this.#held.size > 0) this.#release(this.#destinationOf(node, envelope), canWait);
     if (node !== null && node !== this.#node) return this.#routeToNode(node, envelope, canWait);
     const thread = this.#placement.get(envelope.to);
     if (thread === undefined) {
@@ -81,6 +92,27 @@ export class Router {
     if (link.push(envelope, canWait)) return true;
     this.deadLetters.add(envelope.from, envelope.to, envelope.body, 'outbox_full');
     return false;
+  }
+
+  /** Like `route`, but holds the envelope until another one has the same destination, or at most for `delayMs`. */
+  hold(node: string | null, envelope: Envelope, delayMs: number): void {
+    const destination = this.#destinationOf(node, envelope);
+    const untilMs = this.#platform.monoNow() + delayMs;
+    const held = this.#held.get(destination) ?? { node, envelopes: [], untilMs };
+    this.#held.set(destination, held);
+    held.untilMs = Math.min(held.untilMs, untilMs);
+    if (held.envelopes.push(envelope) >= runtimeLimits.messagesPerBatch) this.#release(destination, false);
+  }
+
+  #destinationOf(node: string | null, { to }: Envelope): string {
+    return node === null || node === this.#node ? `thread ${this.#placement.get(to)}` : `node ${node}`;
+  }
+
+  #release(destination: string, canWait: boolean): void {
+    const held = this.#held.get(destination);
+    if (held === undefined) return;
+    this.#held.delete(destination);
+    for (const envelope of held.envelopes) this.route(held.node, envelope, canWait);
   }
 
   /** Returns the batches that this thread has sent to itself since the last call. */
@@ -96,6 +128,7 @@ export class Router {
    */
   flush(last = false): void {
     const now = this.#platform.monoNow();
+    for (const [destination, { untilMs }] of this.#held) if (last || untilMs <= now) this.#release(destination, false);
     for (const link of this.#pushed) link.flush(now, last);
     this.#pushed.clear();
     for (const link of this.#links.values()) link.flush(now, last);
@@ -107,6 +140,7 @@ export class Router {
     for (const { wantedAt } of this.#links.values()) {
       if (wantedAt !== null && (next === null || wantedAt < next)) next = wantedAt;
     }
+    for (const { untilMs } of this.#held.values()) if (next === null || untilMs < next) next = untilMs;
     return next;
   }
 

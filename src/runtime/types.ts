@@ -87,6 +87,11 @@ export interface Context<in out Message> {
    */
   sendSoon<To>(to: Ref<To>, message: To): void;
   /**
+   * Like `send`, for messages for which nobody waits. They are sent together with the next other message to the same
+   * thread or node, or after `delayMs`. Unlike `sendSoon`, this also waits if no other message was sent recently.
+   */
+  sendWithin<To>(delayMs: number, to: Ref<To>, message: To): void;
+  /**
    * Sends a message and calls `done` exactly once, in a turn of this actor, with the answer or the reason why there is
    * none. If the other actor ends, all open requests to it fail with `dead`.
    */

@@ -172,6 +172,22 @@ function latestOf(database: Database): Pin {
   return { release: () => transaction.done() };
 }
 
+/**
+ * Begins the snapshot that the library uses for reads, which the caller must end with `resetReadTxn`. The library would
+ * end it with a timer, and has no option against that. This timer is too late for a reader that was just notified of a
+ * commit, and it would wake up the thread once more after each read.
+ */
+function beginSnapshot(database: Database): void {
+  const { setTimeout } = globalThis;
+  // The library only checks whether the result is truthy.
+  Object.assign(globalThis, { setTimeout: () => true });
+  try {
+    database.useReadTransaction().done();
+  } finally {
+    Object.assign(globalThis, { setTimeout });
+  }
+}
+
 let hearsFailedCommits = false;
 
 /**
@@ -209,7 +225,7 @@ class LmdbStore implements Store {
   readonly #checkpoint: Checkpoint | null;
   readonly #space: () => StoreSpace;
   #lastCommit: Promise<unknown> = Promise.resolve();
-  #resetPlanned = false;
+  #isReading = false;
   #open = true;
 
   constructor(database: Database, options: LmdbStoreOptions) {
@@ -220,6 +236,7 @@ class LmdbStore implements Store {
   }
 
   refresh(): void {
+    this.#isReading = false;
     if (this.#open) this.#database.resetReadTxn();
   }
 
@@ -316,6 +333,7 @@ class LmdbStore implements Store {
           else this.#database.put(key, value);
         }
       }, SYNCHRONOUS);
+      this.refresh();
     } catch (error) {
       throw this.#explain(error);
     }
@@ -368,13 +386,10 @@ class LmdbStore implements Store {
    */
   #beginRead(): void {
     assert(this.#open, 'the store must be open');
-    if (this.#resetPlanned) return;
-    this.#resetPlanned = true;
-    // The library resets its snapshot with a timer. That is too late for a reader that was just notified of a commit.
-    queueMicrotask(() => {
-      this.#resetPlanned = false;
-      if (this.#open) this.#database.resetReadTxn();
-    });
+    if (this.#isReading) return;
+    this.#isReading = true;
+    beginSnapshot(this.#database);
+    queueMicrotask(() => this.refresh());
   }
 
   /**

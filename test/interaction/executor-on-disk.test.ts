@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { executorActor } from '../../actors/executor/actor.ts';
+import { limits } from '../../actors/executor/core/worker.ts';
 import { noGuard } from '../../actors/executor/guard.ts';
 import { openJournalFile } from '../../actors/executor/open-journal.ts';
 import type { ExecutorCommand, ExecutorEvent } from '../../actors/executor/protocol.ts';
@@ -59,6 +60,13 @@ class Life {
     return this.harness.messages<{ readonly epoch: Epoch }>('membership')[0]!.epoch;
   }
 
+  /** Stops the executor, although no leader commits its remaining results. */
+  async stop(): Promise<void> {
+    const stopped = this.harness.stop();
+    this.harness.advance(limits.lastResultsMs);
+    await stopped;
+  }
+
   until(type: ExecutorEvent['type'], count = 1): Promise<void> {
     return this.harness.until(() => this.events.filter((event) => event.type === type).length === count);
   }
@@ -95,7 +103,7 @@ it('after a restart, the executor reports exactly the finished executions that w
   for (const number of [1, 2, 3]) first.harness.deliver(start(number, first.epoch));
   await first.until('executionFinished', 3);
   first.harness.deliver({ type: 'committed', ids: [idOf(2)] });
-  await first.harness.stop();
+  await first.stop();
 
   const second = await Life.begin();
   expect(second.epoch).toBeGreaterThan(first.epoch);
@@ -106,5 +114,5 @@ it('after a restart, the executor reports exactly the finished executions that w
     expect(end).toMatchObject({ type: 'executionFinished', success: true });
     expect(end.type === 'executionFinished' && Buffer.from(end.output).toString()).toBe('pong');
   }
-  await second.harness.stop();
+  await second.stop();
 });

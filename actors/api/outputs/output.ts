@@ -1,6 +1,6 @@
 import { executionId } from '../../../src/common/units.ts';
 import { count, flag } from '../../../src/encoding/json-schema.ts';
-import { findExecution } from '../runs/executions.ts';
+import { findExecution, storedExecution } from '../runs/executions.ts';
 import { bytesAnswer, outputHead } from '../server/answers.ts';
 import { answered, textContent } from '../server/documentation.ts';
 import type { Header } from '../server/http.ts';
@@ -15,6 +15,9 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
   summary: 'Get the output of an execution. With `follow`, new output is streamed while it runs.',
   access: 'viewer of the job',
   isQueryStrict: true,
+  // A follower applies scheduled runs with a delay, but the client may already know the execution from the leader.
+  needsLatestState: (_, query, { state, parameters: [job = '', execution = ''] }) =>
+    query.isOn('follow') && storedExecution(state, { job, execution }) === undefined,
   query: {
     follow: { ...flag, description: 'Stream the existing output and then new output, until the execution ends.' },
     from: { ...count, default: 0, description: 'With `follow` or `times`: number of bytes to skip at the beginning.' },
@@ -26,7 +29,7 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
   },
   responses: answered(200, 'The bytes of the output, in their original encoding.', textContent),
   errors: ['job_not_found', 'execution_not_found', 'output_not_stored', 'query_invalid', 'overloaded'],
-  handle({ path, query, call }, services: Pick<Services, 'state' | 'outputs'>) {
+  handle({ path, query, call }, services: Pick<Services, 'state' | 'outputs' | 'whenConsistent'>) {
     const { state, outputs } = services;
     const { follow: isFollowed = false, times: isTimed = false, from } = query;
     const execution = findExecution(services, path);
@@ -43,6 +46,8 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
       return () => new OutputFollower(call.stream(outputHead), options).ended(() => storedOutput(state, job, id));
     if (outputs.isFull)
       refuse('overloaded', 'Too many clients are following the output of executions: try again later.');
+    // The execution may have ended already. This makes a follower apply its result now.
+    services.whenConsistent(() => undefined);
     return () => call.onAborted(outputs.begin(job, id, options, call.stream(outputHead)));
   },
 });

@@ -46,7 +46,7 @@ interface RouteOptions {
    * the same way. By default, this applies to each change, for example to check whether the job exists and who may
    * change it.
    */
-  readonly needsLatestState: (request: HttpRequest, query: Query) => boolean;
+  readonly needsLatestState: (request: HttpRequest, query: Query, local: LocalView) => boolean;
   /**
    * True if the request is served immediately while there is no leader, with the state of this server. This always
    * applies to GET requests without `consistent`.
@@ -57,6 +57,9 @@ interface RouteOptions {
   /** True if the route rejects a query that can't be decoded. Dkron's own routes ignore the invalid part instead. */
   readonly isQueryStrict: boolean;
 }
+
+/** The parameters in the path of a request, and the state that this server has applied so far. */
+type LocalView = Pick<Services, 'state'> & { readonly parameters: readonly string[] };
 
 export interface Route extends RouteOptions {
   readonly method: string;

@@ -1,5 +1,4 @@
 import { type MonoMs, monoMs } from '../../../src/common/units.ts';
-import type { Origin } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { stateMachineLimits } from '../../../src/state/machine/limits.ts';
 import type {
@@ -15,8 +14,8 @@ import type { Effect, Proposal } from './types.ts';
 export const limits = {
   /** Longest time that a launch waits until the previous batch of launches is appended to the log. */
   batchWaitMs: 20,
-  /** If launches follow each other at most at this interval, results wait up to this long for the next one. */
-  sharedWriteWaitMs: 50,
+  /** Longest time that a result waits if it isn't urgent. */
+  resultWaitMs: 250,
   /** More results than this would delay the launch with which they are written. */
   sharedWriteResults: 8,
 } as const;
@@ -24,16 +23,17 @@ export const limits = {
 export const RETRY_REFUSED_MS = 500;
 
 /**
- * Collects items for a few milliseconds and writes them to the log as one command. After a batch with several items,
- * the next batch waits for a minimum interval. Single items are not delayed by that interval.
+ * Collects items and writes them to the log as one command. An urgent item waits for a few milliseconds. After a batch
+ * with several urgent items, it also waits for a minimum interval.
  */
 export class Batcher<Item> {
   readonly #gatherMs: number;
   readonly #intervalMs: number;
   #items: Item[] = [];
+  #urgentCount = 0;
   #dueMs: MonoMs | null = null;
   #notBeforeMs = 0;
-  #delayMs = 0;
+  #retryAtMs = 0;
 
   constructor(gatherMs: number, intervalMs: number = gatherMs) {
     this.#gatherMs = gatherMs;
@@ -41,17 +41,24 @@ export class Batcher<Item> {
   }
 
   get dueMs(): MonoMs | null {
-    return this.#dueMs === null ? null : monoMs(this.#dueMs + this.#delayMs);
+    return this.#dueMs === null ? null : monoMs(Math.max(this.#dueMs, this.#retryAtMs));
   }
 
-  /** Delays all batches by `delayMs` because other work is more urgent. 0 ends the delay. */
-  wait(delayMs: number): void {
-    this.#delayMs = delayMs;
+  get isUrgent(): boolean {
+    return this.#urgentCount > 0;
   }
 
-  add(nowMs: MonoMs, item: Item): void {
+  add(nowMs: MonoMs, item: Item, isUrgent = true): void {
     this.#items.push(item);
-    this.#dueMs ??= monoMs(Math.max(nowMs + this.#gatherMs, this.#notBeforeMs));
+    this.#dueMs ??= monoMs(nowMs + limits.resultWaitMs);
+    if (isUrgent) this.hurry(nowMs);
+  }
+
+  /** Makes the collected items urgent. */
+  hurry(nowMs: MonoMs): void {
+    if (this.#dueMs === null) return;
+    this.#urgentCount += 1;
+    this.#dueMs = monoMs(Math.min(this.#dueMs, Math.max(nowMs + this.#gatherMs, this.#notBeforeMs)));
   }
 
   /**
@@ -59,48 +66,29 @@ export class Batcher<Item> {
    * unknown.
    */
   requeue(nowMs: MonoMs, items: readonly Item[]): void {
-    this.#items.push(...items);
-    this.#dueMs ??= monoMs(nowMs + RETRY_REFUSED_MS);
+    if (this.#dueMs === null) this.#retryAtMs = nowMs + RETRY_REFUSED_MS;
+    for (const item of items) this.add(nowMs, item);
   }
 
-  /** Returns all items if the batch is due, otherwise none. */
-  take(nowMs: MonoMs): readonly Item[] {
-    return this.dueMs === null || this.dueMs > nowMs ? [] : this.takeAll(nowMs);
-  }
-
-  get size(): number {
-    return this.#items.length;
-  }
-
-  takeAll(nowMs: MonoMs): readonly Item[] {
+  /**
+   * Returns all items if the batch is due, otherwise none. `canShareWrite`: another command is written now, so the items
+   * cost no further write.
+   */
+  take(nowMs: MonoMs, canShareWrite = false): readonly Item[] {
+    if (this.#dueMs === null || nowMs < this.#retryAtMs) return [];
     const items = this.#items;
+    const isShared = canShareWrite && (this.isUrgent || items.length <= limits.sharedWriteResults);
+    if (nowMs < this.#dueMs && !isShared) return [];
+    if (this.#urgentCount > 1) this.#notBeforeMs = nowMs + this.#intervalMs;
     this.clear();
-    if (items.length > 1) this.#notBeforeMs = nowMs + this.#intervalMs;
     return items;
   }
 
   clear(): void {
     this.#items = [];
+    this.#urgentCount = 0;
     this.#dueMs = null;
-  }
-}
-
-/**
- * Observes whether launches follow each other closely. Results can then be written together with the next launch. Each
- * write wakes up five threads on each server, which costs far more than the entry itself.
- */
-export class LaunchRhythm {
-  #latestMs = Number.NEGATIVE_INFINITY;
-  #closeInRow = 0;
-
-  launched(nowMs: MonoMs): void {
-    this.#closeInRow = nowMs - this.#latestMs <= limits.sharedWriteWaitMs ? this.#closeInRow + 1 : 0;
-    this.#latestMs = nowMs;
-  }
-
-  /** Whether another launch will probably follow soon. A few close ones are more likely the parts of a single burst. */
-  isSteady(nowMs: MonoMs): boolean {
-    return this.#closeInRow >= 3 && nowMs - this.#latestMs <= limits.sharedWriteWaitMs;
+    this.#retryAtMs = 0;
   }
 }
 
@@ -192,16 +180,18 @@ export const reassignBytes = (item: ReassignItem): number => ITEM_BYTES + item.j
 export const finishBytes = ({ job, node, output, measured }: FinishItem): number =>
   ITEM_BYTES + job.length + node.length + output.length + (measured?.exchange?.length ?? 0);
 
+type ProposalOptions = Partial<Pick<Extract<Effect, { type: 'propose' }>, 'origin' | 'canWait'>>;
+
 /** The proposed commands whose outcome is not known yet. */
 export class PendingProposals {
   readonly #pending = new Map<number, Proposal>();
   #last = 0;
 
   /** Proposes a command and returns the number of the proposal. */
-  propose(command: Command, out: Effect[], origin: Origin | null = null): number {
+  propose(command: Command, out: Effect[], { origin = null, canWait = false }: ProposalOptions = {}): number {
     this.#last += 1;
     this.#pending.set(this.#last, { command, origin });
-    out.push({ type: 'propose', proposal: this.#last, command, origin });
+    out.push({ type: 'propose', proposal: this.#last, command, origin, ...(canWait ? { canWait } : {}) });
     return this.#last;
   }
 

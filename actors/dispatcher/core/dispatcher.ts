@@ -34,15 +34,7 @@ import type {
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import type { ProposalOutcome } from '../../log/client.ts';
 import type { TakeOverNodes } from '../take-over.ts';
-import {
-  Batcher,
-  limits as batchLimits,
-  finishBytes,
-  LaunchRhythm,
-  PendingProposals,
-  reassignBytes,
-  splitIntoChunks,
-} from './batching.ts';
+import { Batcher, finishBytes, PendingProposals, reassignBytes, splitIntoChunks } from './batching.ts';
 import { annotationOf, createFinishItem, lossOf } from './finish-items.ts';
 import { Nodes } from './nodes.ts';
 import { giveUpTimeoutMs, judgeReport, Leases, OpenExecutions, rolledBack } from './open-executions.ts';
@@ -51,6 +43,7 @@ import { Placement } from './placement.ts';
 import { ReportRequests } from './report-requests.ts';
 import { RollbackCheck } from './rollback-check.ts';
 import type { DueWanted, Effect, InitialState, OpenExecution, RunRequest, StoredRuns } from './types.ts';
+import { isUrgentResult } from './urgent-results.ts';
 
 export const limits = {
   /** If a node fails that watches Kubernetes Jobs, it takes up to this time until another node continues. */
@@ -61,12 +54,6 @@ export const limits = {
    * `catchup`.
    */
   maxPendingStarts: 2_048,
-  /**
-   * While at least this many executions are starting, the ends of others are collected for `endBatchDelayMs`, so that
-   * the starts are faster.
-   */
-  endBatchingThreshold: 64,
-  endBatchDelayMs: 80,
 } as const;
 
 function addTo<Key, Value>(lists: Map<Key, Value[]>, key: Key, value: Value): void {
@@ -75,34 +62,7 @@ function addTo<Key, Value>(lists: Map<Key, Value[]>, key: Key, value: Value): vo
   else list.push(value);
 }
 
-/**
- * Slows the leader down while nodes are slow to acknowledge starts, because launching more would delay every job. First
- * the records of finished runs are delayed, then due launches are held back until half of the pending starts are
- * acknowledged.
- */
-class Backpressure {
-  #isHeld = false;
-  #endsWaitMs = 0;
-
-  get isHeld(): boolean {
-    return this.#isHeld;
-  }
-
-  /**
-   * Extra delay for the records of finished runs. Writing them takes CPU time, which is needed more urgently for due
-   * starts.
-   */
-  get endsWaitMs(): number {
-    return this.#endsWaitMs;
-  }
-
-  update(startsUnderWay: number): void {
-    this.#endsWaitMs = startsUnderWay < limits.endBatchingThreshold ? 0 : limits.endBatchDelayMs;
-    this.#isHeld = startsUnderWay >= (this.#isHeld ? limits.maxPendingStarts / 2 : limits.maxPendingStarts);
-  }
-}
-
-/** How long finished runs are collected for one log entry, and the minimum interval between such entries, in ms. */
+/** How long urgent results are collected for one log entry, and the minimum interval between such entries, in ms. */
 const GATHER_ENDS_MS = [5, 50] as const;
 
 const unresponsiveReason = `may still run: its node was not heard of for ${giveUpTimeoutMs / 1000} seconds`;
@@ -139,7 +99,6 @@ export class DispatcherCore {
   readonly #requests: ReportRequests;
   readonly #placement: Placement;
   readonly #executions: OpenExecutions;
-  readonly #rhythm = new LaunchRhythm();
   readonly #ends = new Batcher<FinishItem>(...GATHER_ENDS_MS);
   /** Whether the last results were refused because the disk was full. */
   #isLogFull = false;
@@ -149,14 +108,22 @@ export class DispatcherCore {
   readonly #rollback: RollbackCheck;
   /** When to check next whether runs outside of the nodes need another node that watches them. */
   #watchersDueMs = monoMs(0);
-  readonly #backpressure = new Backpressure();
+  /** True while due launches are held back, because nodes are slow to acknowledge starts. */
+  #isHeld = false;
+  readonly #isFollowed: (id: ExecutionId) => boolean;
   #term: Term | null = null;
 
   /**
    * `storedBytes`: maximum number of output bytes that are stored for an execution. Its node may retain more for
-   * processors.
+   * processors. `isFollowed`: whether a client follows the output of an execution.
    */
-  constructor(chooser: Chooser, storedBytes: number, stored: StoredRuns) {
+  constructor(
+    chooser: Chooser,
+    storedBytes: number,
+    stored: StoredRuns,
+    isFollowed: (id: ExecutionId) => boolean = () => false,
+  ) {
+    this.#isFollowed = isFollowed;
     this.#chooser = chooser;
     this.#stored = stored;
     this.#storedBytes = storedBytes;
@@ -184,14 +151,14 @@ export class DispatcherCore {
 
   get launchDemand(): DueWanted {
     const term = this.#nodes.areAllStopping || this.#rollback.isInDoubt ? null : this.#term;
-    return { term, isHeld: this.#backpressure.isHeld };
+    return { term, isHeld: this.#isHeld };
   }
 
   /** Stops leading. Keeps the known workers, and the manual runs that have already been proposed. */
   end(out: Effect[]): void {
     this.#forget();
     this.#term = null;
-    this.#backpressure.update(0);
+    this.#isHeld = false;
     this.#placement.end(out);
   }
 
@@ -249,6 +216,7 @@ export class DispatcherCore {
   changed(now: Now, changes: readonly Change[], out: Effect[]): void {
     if (this.#term === null) return;
     const ended = new Map<NodeName, ExecutionId[]>();
+    if (changes.some(({ type }) => type === 'jobSet' || type === 'executionStopping')) this.hurryResults(now);
     for (const change of changes) {
       if (change.type === 'executionOpened') this.#opened(now, change.start, out);
       else if (change.type === 'workOpened') this.#placement.workOpened(now, change);
@@ -394,7 +362,10 @@ export class DispatcherCore {
     // If the node has refused to follow this leader, it sent this request to an earlier leader on the same server.
     if (refusal !== null) return;
     this.#leases.renewed(now.monoMs, node);
-    if (isStopping) this.#nodes.markStopping(node, epoch);
+    if (isStopping) {
+      this.#nodes.markStopping(node, epoch);
+      this.hurryResults(now);
+    }
     const lastStamp = this.#rollback.lastStampFor(node);
     out.push({ type: 'grantLease', node, epoch, sentAtMs, ...(lastStamp === undefined ? {} : { lastStamp }) });
     const items = outside.flatMap(({ id, progress }) => {
@@ -459,8 +430,25 @@ export class DispatcherCore {
     const execution = this.#executions.get(id);
     if (execution === undefined || execution.ended === null) return;
     const item = createFinishItem(execution, execution.ended, output, now, this.#chooser, this.#storedBytes);
-    this.#ends.add(now.monoMs, readableBy(this.#level, item));
+    const { job, node } = execution.start;
+    const { worker, isStopping } = this.#nodes.of(node);
+    const isUrgent = isUrgentResult(execution.start, item, {
+      job: this.#stored.job(job),
+      hasQueuedWork: this.#placement.hasQueuedWork(job),
+      isNodeWaiting: isStopping || worker?.maxExecutions !== undefined,
+      isFollowed: this.#isFollowed(id),
+    });
+    this.#ends.add(now.monoMs, readableBy(this.#level, item), isUrgent);
     execution.ended = null;
+  }
+
+  isNodeStopping(node: NodeName): boolean {
+    return this.#nodes.of(node).isStopping;
+  }
+
+  /** Called when something has changed that can make waiting results urgent. */
+  hurryResults(now: Now): void {
+    this.#ends.hurry(now.monoMs);
   }
 
   /** Called when the `processor` actor has restarted. It has lost its pending requests, so they are sent again. */
@@ -498,11 +486,6 @@ export class DispatcherCore {
     if (this.#rollback.isOldCopy) this.#raiseTerm(now, out);
     this.#expireLeases(now, out);
     this.#requests.tick(now.monoMs, this.#term, out);
-    const { endsWaitMs } = this.#backpressure;
-    const awaitsLaunch =
-      endsWaitMs === 0 && this.#rhythm.isSteady(now.monoMs) && this.#ends.size <= batchLimits.sharedWriteResults;
-    this.#ends.wait(awaitsLaunch ? batchLimits.sharedWriteWaitMs : endsWaitMs);
-    this.#proposeEnds(now, this.#ends.take(now.monoMs), out);
     for (const items of splitIntoChunks(this.#reassignments.take(now.monoMs), reassignBytes)) {
       this.#proposals.propose({ type: 'reassign', nowNs: now.wallNs, items }, out);
     }
@@ -512,25 +495,25 @@ export class DispatcherCore {
     this.#placement.isPaused = this.#rollback.isInDoubt;
     const before = out.length;
     this.#placement.tick(now, out);
-    if (out.some((effect, at) => at >= before && effect.type === 'propose' && effect.command.type === 'launch')) {
-      this.#rhythm.launched(now.monoMs);
-      const ends: Effect[] = [];
-      if (awaitsLaunch) this.#proposeEnds(now, this.#ends.takeAll(now.monoMs), ends);
-      // The results come first, so that a job isn't skipped because of a run that has already ended.
-      out.splice(before, 0, ...ends);
-    }
+    // The results come first, so that a job isn't skipped because of a run that has already ended.
+    out.splice(before, 0, ...this.#proposeEnds(now, out.length > before));
     for (const execution of this.#executions.takeUnacknowledged(now.monoMs)) this.#send(now, execution, out);
     for (const execution of this.#executions.findDueStops(now.monoMs)) this.#stop(now, execution, out);
-    this.#backpressure.update(this.#executions.pendingStartCount);
+    const maxPending = this.#isHeld ? limits.maxPendingStarts / 2 : limits.maxPendingStarts;
+    this.#isHeld = this.#executions.pendingStartCount >= maxPending;
   }
 
-  #proposeEnds(now: Now, ends: readonly FinishItem[], out: Effect[]): void {
+  #proposeEnds(now: Now, canShareWrite: boolean): readonly Effect[] {
+    const canWait = !this.#ends.isUrgent;
+    const ends = this.#ends.take(now.monoMs, canShareWrite);
+    const out: Effect[] = [];
     // On a full disk, there may only be space for one long output. When it is stored, its node can free the space of its
     // own copy. If all results were always proposed together, none would ever be stored.
     const proposed = this.#isLogFull && hasLongOutputs(ends) ? ends.slice(0, 1) : ends;
     if (proposed !== ends) this.#ends.requeue(now.monoMs, ends.slice(1));
     for (const items of splitIntoChunks(proposed, finishBytes))
-      this.#proposals.propose({ type: 'finish', nowNs: now.wallNs, items }, out);
+      this.#proposals.propose({ type: 'finish', nowNs: now.wallNs, items }, out, { canWait });
+    return out;
   }
 
   /** When `tick` must be called next if no message arrives earlier. */

@@ -63,6 +63,8 @@ export interface NodeRecord {
   decidedRefusal: RefusedAttach | null;
   /** Number of open executions. */
   openCount: number;
+  /** How many of them have ended, although their results aren't recorded yet. */
+  endingCount: number;
   /** Number of executions that are proposed but not committed yet. */
   reservedCount: number;
   /** How often pending proposals of `round_robin` jobs use the node. */
@@ -86,6 +88,7 @@ const newRecord = (name: NodeName): NodeRecord => ({
   refusal: null,
   decidedRefusal: null,
   openCount: 0,
+  endingCount: 0,
   reservedCount: 0,
   turnCount: 0,
 });

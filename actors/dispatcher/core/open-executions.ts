@@ -126,7 +126,9 @@ export class OpenExecutions {
     this.#stopping.delete(execution);
     this.#outside.delete(execution);
     this.#byId.delete(id);
-    this.#nodes.of(execution.start.node).openCount -= 1;
+    const node = this.#nodes.of(execution.start.node);
+    node.openCount -= 1;
+    if (execution.phase === 'ending') node.endingCount -= 1;
   }
 
   /**
@@ -155,7 +157,10 @@ export class OpenExecutions {
     this.#unacknowledged.clear();
     this.#stopping.clear();
     this.#outside.clear();
-    for (const node of this.#nodes.all()) node.openCount = 0;
+    for (const node of this.#nodes.all()) {
+      node.openCount = 0;
+      node.endingCount = 0;
+    }
   }
 
   /** Called when a start message was sent, for the first time or again. */
@@ -192,8 +197,10 @@ export class OpenExecutions {
   }
 
   advance(execution: OpenExecution, phase: 'running' | 'ending'): void {
+    const node = this.#nodes.of(execution.start.node);
+    node.endingCount += Number(phase === 'ending') - Number(execution.phase === 'ending');
+    node.hasResponded = true;
     execution.phase = phase;
-    this.#nodes.of(execution.start.node).hasResponded = true;
     this.#unacknowledged.delete(execution);
     if (phase === 'ending') this.stopSent(execution, null);
   }
@@ -262,6 +269,9 @@ export class OpenExecutions {
     }
     const onNodes = [...this.#nodes.all()].reduce((sum, { openCount }) => sum + openCount, 0);
     assert(onNodes === this.#byId.size, 'each execution must be counted on its node');
+    const ending = [...this.#byId.values()].filter(({ phase }) => phase === 'ending').length;
+    const endingOnNodes = [...this.#nodes.all()].reduce((sum, { endingCount }) => sum + endingCount, 0);
+    assert(endingOnNodes === ending, 'each ending execution must be counted on its node');
     let lastMs = Number.NEGATIVE_INFINITY;
     for (const execution of this.#unacknowledged) {
       assert(

@@ -63,8 +63,8 @@ export class PlacementRules {
   }
 
   #load(node: NodeName): number {
-    const { openCount, reservedCount } = this.#nodes.of(node);
-    return openCount + reservedCount;
+    const { openCount, endingCount, reservedCount } = this.#nodes.of(node);
+    return openCount - endingCount + reservedCount;
   }
 
   /** Jobs that are due together are distributed evenly, even if all of them have last used the same node. */

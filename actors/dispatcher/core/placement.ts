@@ -233,6 +233,10 @@ export class Placement {
     }
   }
 
+  hasQueuedWork(job: JobName): boolean {
+    return this.#queued.hasJobQueue(job);
+  }
+
   executionEnded(now: Now, job: JobName): void {
     this.#heldUp.executionEnded(now.monoMs, job);
     this.#wakeNextOf(now, job, ['job']);
@@ -430,7 +434,7 @@ export class Placement {
     }
     for (const chunk of splitIntoChunks([...jobs.values()], launchesBytes)) {
       const items = chunk.flat().sort((a, b) => a.scheduledAtMs - b.scheduledAtMs);
-      const proposal = this.#proposals.propose({ type: 'launch', nowNs: now.wallNs, items }, out);
+      const proposal = this.#proposals.propose({ type: 'launch', nowNs: now.wallNs, items }, out, { canWait: true });
       this.#launches.proposed(proposal);
       this.#capacity.proposed(proposal, items);
     }
@@ -456,7 +460,7 @@ export class Placement {
       ...(key === undefined ? {} : { key }),
       ...(series === undefined ? {} : { series }),
     };
-    const proposal = this.#proposals.propose(command, out, origin);
+    const proposal = this.#proposals.propose(command, out, { origin });
     this.#runs.proposed(proposal);
     this.#capacity.proposed(proposal, [{ targets }]);
   }

@@ -20,7 +20,8 @@ export interface Proposal {
  * The outcome of a proposal is passed to `proposalEnded`.
  */
 export type Effect =
-  | ({ readonly type: 'propose'; readonly proposal: number } & Proposal)
+  /** `canWait`: nobody waits for the command on a follower. */
+  | ({ readonly type: 'propose'; readonly proposal: number; readonly canWait?: boolean } & Proposal)
   | { readonly type: 'attach'; readonly node: NodeName; readonly term: Term }
   /** A node refuses to follow this leader, for a reason that it hasn't given before. */
   | { readonly type: 'attachRefused'; readonly refusal: RefusedAttach }

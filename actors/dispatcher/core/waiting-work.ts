@@ -284,6 +284,10 @@ export class QueuedWork {
     return [...this.#nodes.keys()];
   }
 
+  hasJobQueue(job: JobName): boolean {
+    return this.#jobs.has(job);
+  }
+
   hasQueue(node: NodeName): boolean {
     return this.#nodes.has(node);
   }

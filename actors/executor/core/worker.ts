@@ -49,6 +49,11 @@ import type {
   WorkerOptions,
 } from './types.ts';
 
+export const limits = {
+  /** Longest time that a stopping node waits until the leader has committed its last results. */
+  lastResultsMs: 1_000,
+} as const;
+
 /**
  * `renew`: the leader must now be requested to renew the lease. `over`: the lease has expired, so executions that need
  * it are stopped.
@@ -133,6 +138,8 @@ class WorkerStop {
   #phase: 'none' | 'draining' | 'ending' | 'done' = 'none';
   /** When the executions that are still running will be stopped. */
   #drainUntilMs = monoMs(0);
+  /** Until when the node waits for the commit of its last results. Null while executions are running. */
+  #resultsUntilMs: MonoMs | null = null;
 
   /** Begins the shutdown. Further calls can only shorten the time in which executions may finish. */
   begin(nowMs: MonoMs, drainMs: number): void {
@@ -161,12 +168,25 @@ class WorkerStop {
     return true;
   }
 
-  done(): void {
+  /**
+   * Called when nothing runs any more. Returns true if the shutdown is complete. A leader that stops loses the results
+   * that it has collected, so the node waits briefly until it can send them to the next one.
+   */
+  tryFinish(nowMs: MonoMs, awaitsCommits: boolean): boolean {
+    this.#resultsUntilMs ??= monoMs(nowMs + limits.lastResultsMs);
+    if (awaitsCommits && nowMs < this.#resultsUntilMs) return false;
     this.#phase = 'done';
+    return true;
+  }
+
+  /** Called while the shutdown waits for executions or for the journal. */
+  postpone(): void {
+    this.#resultsUntilMs = null;
   }
 
   nextDeadline(): MonoMs | null {
-    return this.#phase === 'draining' ? this.#drainUntilMs : null;
+    if (this.isDone) return null;
+    return earliestOf([this.#phase === 'draining' ? this.#drainUntilMs : null, this.#resultsUntilMs]);
   }
 }
 
@@ -613,10 +633,10 @@ export class Worker {
     if (this.#stop.isWanted) this.#journal.expedite();
     const writes = this.#journal.take(now.monoMs);
     if (writes !== null) out.push({ type: 'journal', writes });
-    if (this.#stop.isWanted && !this.#stop.isDone && this.#journal.isIdle && this.runningCount === 0) {
-      this.#stop.done();
-      out.push({ type: 'stopped' });
-    }
+    if (!this.#stop.isWanted || this.#stop.isDone) return;
+    const awaitsCommits = this.#attached && [...this.#executions.values()].some(({ phase }) => phase === 'finished');
+    if (!this.#journal.isIdle || this.runningCount > 0) this.#stop.postpone();
+    else if (this.#stop.tryFinish(now.monoMs, awaitsCommits)) out.push({ type: 'stopped' });
   }
 
   /**

@@ -49,10 +49,12 @@ export class Follower implements Role {
     switch (message.type) {
       case 'appendRequest':
         this.#hear(message.from);
+        this.#state.markUrgent(message.urgent ?? message.commit);
         this.#append(message);
         return null;
       case 'heartbeatRequest':
         this.#hear(message.from);
+        this.#state.markUrgent(message.urgent ?? message.commit);
         this.#heartbeat(message);
         return null;
       case 'snapshotOffer':

@@ -8,8 +8,16 @@ export type RaftInput =
   /** The time of `nextDeadline()` has been reached. */
   | { readonly type: 'tick'; readonly now: MonoMs }
   | { readonly type: 'message'; readonly now: MonoMs; readonly message: RaftMessage }
-  /** New entries, each of at most `bytesPerMessage`. The same step returns `accepted`, `refused` or both. */
-  | { readonly type: 'propose'; readonly now: MonoMs; readonly payloads: readonly Uint8Array[] }
+  /**
+   * New entries, each of at most `bytesPerMessage`. The same step returns `accepted`, `refused` or both. With `canWait`,
+   * followers only learn of their commit with the next append or heartbeat.
+   */
+  | {
+      readonly type: 'propose';
+      readonly now: MonoMs;
+      readonly payloads: readonly Uint8Array[];
+      readonly canWait?: boolean;
+    }
   /** The append `id` and all earlier ones are durable, and the messages in its `thenSend` were sent. */
   | { readonly type: 'persisted'; readonly now: MonoMs; readonly id: number }
   /** There was no disk space for the append `id`. Neither this append nor any later one is on the disk. */

@@ -191,12 +191,13 @@ export class Leader implements Role {
   enter(): Transition | null {
     const { term } = this.#state;
     this.#state.append([{ index: this.barrier, term, kind: 'barrier', payload: NO_PAYLOAD }]);
+    this.#state.markUrgent(this.barrier);
     this.#replicator.replicateToAll();
     return null;
   }
 
   /** Accepts proposals up to the limit of uncommitted entries and bytes, and refuses the rest. */
-  propose(payloads: readonly Uint8Array[]): void {
+  propose(payloads: readonly Uint8Array[], canWait: boolean): void {
     if (this.#transfer !== null) {
       this.#state.emit({ type: 'refused', from: 0, reason: 'not_leader' });
       return;
@@ -214,12 +215,26 @@ export class Leader implements Role {
       this.#uncommitted.add(index, payload.length);
       entries.push({ index, term, kind: 'command', payload });
     }
-    this.#state.append(entries);
-    if (entries.length > 0) this.#state.emit({ type: 'accepted', firstIndex, count: entries.length });
+    if (entries.length > 0) {
+      this.#postponeHeartbeat();
+      this.#state.append(entries);
+      if (!canWait) this.#state.markUrgent(log.last);
+      this.#state.emit({ type: 'accepted', firstIndex, count: entries.length });
+    }
     if (entries.length < payloads.length) {
       this.#state.emit({ type: 'refused', from: entries.length, reason: 'overloaded' });
     }
     this.#replicator.replicateToAll();
+  }
+
+  /**
+   * Lets the next append replace a heartbeat if all followers have acknowledged the previous one. Otherwise, a message
+   * may be lost or a disk may be slow, and only heartbeats reveal the difference.
+   */
+  #postponeHeartbeat(): void {
+    const { now, config } = this.#state;
+    if (this.#replicator.areAllUpToDate && !this.#reads.isRoundOpen)
+      this.#heartbeatAt = monoMs(now + config.heartbeatMs);
   }
 
   /** Appends a new configuration, which takes effect immediately. */
@@ -232,6 +247,7 @@ export class Leader implements Role {
     const index = logIndex(this.#state.log.last + 1);
     const payload = encodeServers(changed);
     this.#state.append([{ index, term: this.#state.term, kind: 'configuration', payload }]);
+    this.#state.markUrgent(index);
     this.#state.emit({ type: 'changeAccepted', index });
     this.#replicator.followConfiguration();
     this.#replicator.replicateToAll();
@@ -293,7 +309,8 @@ export class Leader implements Role {
       if (!this.#replicator.isQuorum((peer) => peer.isHeard(now))) return STEP_DOWN;
       this.#quorumTimer.set(monoMs(now + config.electionTimeoutMs));
     }
-    if (now >= this.#heartbeatAt) {
+    // A heartbeat that is nearly due is sent now, so that the check of the quorum needs no separate wake-up.
+    if (now >= this.#heartbeatAt - config.heartbeatMs / 10) {
       this.#heartbeatAt = monoMs(now + config.heartbeatMs);
       this.#replicator.heartbeat(this.#reads.round);
     }
@@ -384,6 +401,8 @@ export class Leader implements Role {
     const { round } = this.#reads;
     if (this.#reads.isRoundOpen && this.#isConfirmed(round)) this.#answerReads();
     if (!this.#reads.startRound()) return;
+    // A reader on a follower waits until that server has applied the committed entries, and may then follow the others.
+    this.#state.markUrgent(this.#state.log.last);
     if (this.#isConfirmed(this.#reads.round)) this.#answerReads();
     else this.#replicator.heartbeat(this.#reads.round);
   }

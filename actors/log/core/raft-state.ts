@@ -39,6 +39,8 @@ export class RaftState {
    */
   #published: LogIndex;
   #applied: LogIndex;
+  /** The last entry for which somebody may wait on a follower. */
+  #urgent = logIndex(0);
 
   /** True if the term or the vote has changed since the last append. The next append then includes them. */
   #isHardStateDirty = false;
@@ -117,6 +119,10 @@ export class RaftState {
     return this.#applied;
   }
 
+  get urgent(): LogIndex {
+    return this.#urgent;
+  }
+
   /** True if the current term and vote are durable. */
   get isHardStateDurable(): boolean {
     return !this.#isHardStateDirty && this.#hardStateId <= this.log.persistedId;
@@ -179,6 +185,11 @@ export class RaftState {
     if (index <= this.#commit) return;
     assert(index <= this.log.last, `can't commit ${index}: the log ends at ${this.log.last}`);
     this.#commit = index;
+  }
+
+  /** Urgency only affects when entries are applied. So it needs no correction if entries are replaced. */
+  markUrgent(index: LogIndex): void {
+    this.#urgent = logIndex(Math.max(this.#urgent, index));
   }
 
   /**

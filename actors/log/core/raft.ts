@@ -92,6 +92,16 @@ export class RaftCore {
     return this.#state.published;
   }
 
+  /**
+   * The last committed entry that must be applied without delay. Only a follower may delay entries, and only while it
+   * has a leader, because it may be the next one.
+   */
+  get urgentIndex(): LogIndex {
+    const { published, urgent } = this.#state;
+    const isFollowing = this.#role instanceof Follower && this.#role.leader !== null;
+    return isFollowing ? logIndex(Math.min(published, urgent)) : published;
+  }
+
   get appliedIndex(): LogIndex {
     return this.#state.applied;
   }
@@ -199,7 +209,7 @@ export class RaftCore {
     switch (input.type) {
       case 'propose':
         if (leader === null) this.#state.emit({ type: 'refused', from: 0, reason: 'not_leader' });
-        else leader.propose(input.payloads);
+        else leader.propose(input.payloads, input.canWait === true);
         break;
       case 'readIndex':
         if (leader === null) this.#state.emit({ type: 'readRefused', id: input.id, reason: 'not_leader' });

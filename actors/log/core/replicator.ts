@@ -261,6 +261,14 @@ export class Replicator {
     return this.#peers.size === 0;
   }
 
+  /** Whether all followers have acknowledged the whole log, and none of them is being removed. */
+  get areAllUpToDate(): boolean {
+    const { last, configuration } = this.#state.log;
+    return [...this.#peers].every(
+      ([id, { match }]) => match === last && configuration.servers.some((server) => server.id === id),
+    );
+  }
+
   get highestSent(): LogIndex {
     return this.#highestSent;
   }
@@ -296,12 +304,12 @@ export class Replicator {
 
   heartbeat(round: number): void {
     this.#removeDeparted();
-    const { self, term, commit, log } = this.#state;
+    const { self, term, commit, urgent, log } = this.#state;
     for (const [to, peer] of this.#peers) {
       const known = logIndex(Math.min(commit, peer.match));
       const commitTerm = log.termAt(known);
       const place = { commit: commitTerm === null ? logIndex(0) : known, commitTerm };
-      this.#state.send({ type: 'heartbeatRequest', from: self, to, term, ...place, round });
+      this.#state.send({ type: 'heartbeatRequest', from: self, to, term, ...place, round, urgent });
     }
   }
 
@@ -360,11 +368,12 @@ export class Replicator {
   }
 
   #replicateTo(id: VoterId, peer: Progress, evenEmpty: boolean): void {
-    const { log, config, commit } = this.#state;
+    const { log, config, commit, urgent } = this.#state;
     let mustSend = evenEmpty;
     while (!peer.isPaused) {
       const prevTerm = log.termAt(logIndex(peer.next - 1));
-      const isBehind = peer.mode === 'replicate' && peer.sentCommit < commit;
+      // Each message wakes up both servers, so only an urgent commit gets a separate one.
+      const isBehind = peer.mode === 'replicate' && peer.sentCommit < Math.min(commit, urgent);
       if (prevTerm === null) {
         peer.awaitSnapshot();
         this.#offerSnapshot(id);
@@ -397,9 +406,9 @@ export class Replicator {
   }
 
   #send(to: VoterId, peer: Progress, prevTerm: Term, entries: readonly Entry[]): void {
-    const { self, term, commit } = this.#state;
-    const prevIndex = logIndex(peer.next - 1);
-    const message: RaftMessage = { type: 'appendRequest', from: self, to, term, prevIndex, prevTerm, entries, commit };
+    const { self, term, commit, urgent } = this.#state;
+    const place = { prevIndex: logIndex(peer.next - 1), prevTerm };
+    const message: RaftMessage = { type: 'appendRequest', from: self, to, term, ...place, entries, commit, urgent };
     const last = entries.at(-1)?.index ?? null;
     const bytes = entries.reduce((sum, entry) => sum + entry.payload.length, 0);
     peer.sent(last, bytes);

@@ -76,6 +76,14 @@ interface Envelope {
   readonly term: Term;
 }
 
+interface Urgency {
+  /**
+   * The last entry for which somebody may wait on the receiver. Leaders of release 0.7 don't send it, and all their
+   * entries are urgent.
+   */
+  readonly urgent?: LogIndex;
+}
+
 /** Asks whether the receiver would vote for the sender. The reply is not binding (thesis section 9.6). */
 export interface PreVoteRequest extends Envelope {
   readonly type: 'preVoteRequest';
@@ -106,7 +114,7 @@ interface VoteReply extends Envelope {
 }
 
 /** Sends entries (thesis section 3.5). Without entries, the message is a probe or announces a new commit index. */
-export interface AppendRequest extends Envelope {
+export interface AppendRequest extends Envelope, Urgency {
   readonly type: 'appendRequest';
   readonly prevIndex: LogIndex;
   readonly prevTerm: Term;
@@ -132,7 +140,7 @@ export interface AppendRejected extends Envelope {
 }
 
 /** Sent without waiting for a flush, so that a slow disk causes no election. */
-export interface HeartbeatRequest extends Envelope {
+export interface HeartbeatRequest extends Envelope, Urgency {
   readonly type: 'heartbeatRequest';
   /** The last entry that is committed and that the receiver has acknowledged. */
   readonly commit: LogIndex;

@@ -202,6 +202,7 @@ export class SimulatedNode {
     const thread = this.#threads.get(this.#placement.get(envelope.to) ?? MAIN);
     if (thread === undefined) return;
     this.#simulation.trace(this.name, envelope);
+    this.#simulation.onWakeUp(this.name, thread.name, 'node');
     thread.host.deliver(envelope, null);
   }
 

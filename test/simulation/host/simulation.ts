@@ -31,6 +31,8 @@ export interface SimulationOptions {
   readonly networkCodec: (envelope: Envelope, toNode: string) => Envelope | null;
 }
 
+export type WakeUpCause = 'thread' | 'node' | 'timer';
+
 const DEFAULTS: SimulationOptions = {
   delays: { betweenThreads: [10, 200], betweenNodes: [100, 2_000], scheduling: [1, 30] },
   startWallMs: Date.UTC(2026, 0, 1),
@@ -49,6 +51,11 @@ export class Simulation {
   readonly network = new SimulatedNetwork();
   /** Called after each event. */
   afterEvent: () => void = () => {};
+  /**
+   * Called for each event that would wake up a real thread: a batch from another thread, a message from another node,
+   * or a timer.
+   */
+  onWakeUp: (node: string, thread: string, cause: WakeUpCause) => void = () => {};
   readonly #queue = new TimerHeap<() => void>();
   readonly #nodes = new Map<string, SimulatedNode>();
   readonly #linkFreeAtUs = new Map<string, number>();

@@ -159,7 +159,11 @@ export class SimulatedThread {
     this.#cancelWake();
     if (at === null || !this.#alive) return;
     const delayMs = Math.max(0, at - this.#options.monoNow());
-    this.#cancelWake = this.#options.simulation.after(delayMs, () => this.#requestPump());
+    const { simulation, node } = this.#options;
+    this.#cancelWake = simulation.after(delayMs, () => {
+      simulation.onWakeUp(node, this.name, 'timer');
+      this.#requestPump();
+    });
   }
 }
 
@@ -196,6 +200,7 @@ export class Connection {
     from.beforePost();
     this.#deliver(to, () => {
       this.#simulation.trace(to.host.node, from.name, to.name, batch);
+      this.#simulation.onWakeUp(to.host.node, to.name, 'thread');
       to.host.receive(from.name, batch);
     });
   }

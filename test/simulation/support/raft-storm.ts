@@ -154,7 +154,7 @@ class Storm {
       this.#proposals += 1;
       return textPayload(`command ${this.#proposals}`);
     });
-    this.cluster.step(voter, { type: 'propose', now, payloads });
+    this.cluster.step(voter, { type: 'propose', now, payloads, canWait: this.#proposals % 3 === 0 });
   }
 
   #maintain(voter: RaftVoter): void {

@@ -1,7 +1,8 @@
 import type { Member, MembersEvent } from '../../../actors/membership/protocol.ts';
 import { definition, type TransportConfig } from '../../../actors/transport/actor.ts';
+import { DirectLinks } from '../../../actors/transport/client.ts';
 import { openPorts } from '../../../actors/transport/ports.ts';
-import type { LinkEvent, TransportCommand } from '../../../actors/transport/protocol.ts';
+import type { DirectLinksEvent, DirectPeer, LinkEvent, TransportCommand } from '../../../actors/transport/protocol.ts';
 import { limits } from '../../../actors/tree.ts';
 import { epoch, nodeName } from '../../../src/common/units.ts';
 import { ActorHost, hosted } from '../../../src/runtime/actor-host.ts';
@@ -9,7 +10,13 @@ import { Counters, makeSharedMetrics } from '../../../src/runtime/counters.ts';
 import type { LogLine } from '../../../src/runtime/log.ts';
 import type { HostEvent } from '../../../src/runtime/platform.ts';
 import { type ClosablePlatform, makeThreadPlatform } from '../../../src/runtime/threads/platform.ts';
-import { type ActorDefinition, type Context, localRef, type ReplyToken } from '../../../src/runtime/types.ts';
+import {
+  type Actor,
+  type ActorDefinition,
+  type Context,
+  localRef,
+  type ReplyToken,
+} from '../../../src/runtime/types.ts';
 
 const THREAD = 'main';
 
@@ -33,6 +40,12 @@ export class LinkedNode {
   readonly #platform: ClosablePlatform;
   readonly #host: ActorHost;
   readonly #config: TransportConfig;
+  /** With `hasDirectLinks`, the actor `log` has them, and records what happens. */
+  #direct: DirectLinks | null = null;
+  readonly receivedDirectly: unknown[] = [];
+  readonly lostDirectly: string[] = [];
+  directPeers: readonly DirectPeer[] = [];
+  divertedSockets = 0;
   #incarnation = 0;
   #members: MembersEvent | null = null;
   port = 0;
@@ -87,6 +100,21 @@ export class LinkedNode {
     this.#host.stop('transport');
   }
 
+  restartLog(): void {
+    this.#direct?.end();
+    this.#host.kill('log');
+    this.#startProbe('log');
+  }
+
+  /** Returns false if there is no direct connection. */
+  sendDirectly(...given: Parameters<DirectLinks['send']>): boolean {
+    let isSent = false;
+    this.act('log', () => {
+      isSent = this.#direct?.send(...given) === true;
+    });
+    return isSent;
+  }
+
   /** Resolves when `look` returns a result. It is called immediately, and after each batch of turns. */
   until<Found>(look: () => Found | undefined | false): Promise<Found> {
     return new Promise((resolve) => {
@@ -128,6 +156,7 @@ export class LinkedNode {
   }
 
   close(): void {
+    this.#direct?.end();
     this.#host.stop('transport');
     this.#host.pump();
     this.#platform.close();
@@ -143,12 +172,32 @@ export class LinkedNode {
     for (const check of [...this.#waiting]) check();
   }
 
+  #logWithDirectLinks(context: Context<unknown>): Actor<unknown> {
+    const direct = new DirectLinks(context, this.#config, {
+      received: (message) => this.receivedDirectly.push(message),
+      lost: (node) => this.lostDirectly.push(node),
+    });
+    this.#direct = direct;
+    return {
+      receive: (message, reply) => {
+        const event = message as DirectLinksEvent | LinkEvent;
+        if (event.type === 'directPeers') this.directPeers = event.peers;
+        if (event.type === 'socketDiverted') this.divertedSockets += 1;
+        if (event.type === 'directPeers' || event.type === 'socketDiverted') direct.receive(event);
+        else this.received('log').push({ message, reply });
+      },
+      timer: (key) => direct.timer(key),
+      endOfBatch: () => direct.endOfBatch(),
+    };
+  }
+
   #startProbe(id: string): void {
     const probe: ActorDefinition<unknown, null, null> = {
       mailbox: { capacity: 4_096, overflow: { policy: 'credit' } },
       start: (context) => {
         this.#contexts.set(id, context);
         context.ready();
+        if (id === 'log' && this.#config.hasDirectLinks === true) return this.#logWithDirectLinks(context);
         return {
           receive: (message, reply) => {
             this.received(id).push({ message, reply });

@@ -112,6 +112,15 @@ const bodies: Readonly<Record<string, readonly [to: string, body: object]>> = {
     'log',
     raftMessage({ type: 'heartbeatRequest', ...raft, commit: 8, commitTerm: 6, round: 3 }),
   ],
+  'raft heartbeatRequest with an urgent entry': [
+    'log',
+    raftMessage({ type: 'heartbeatRequest', ...raft, commit: 8, commitTerm: 6, round: 3, urgent: 7 }),
+  ],
+  'raft appendRequest with an urgent entry': [
+    'log',
+    raftMessage({ type: 'appendRequest', ...raft, prevIndex: 8, prevTerm: 6, entries: [], commit: 8, urgent: 7 }),
+  ],
+  directTicket: ['transport', { type: 'directTicket', node: 'a', ticket: new Uint8Array([205, 1, 2]) }],
   'raft heartbeatReply': ['log', raftMessage({ type: 'heartbeatReply', ...raft, round: 3 })],
   'raft snapshotOffer': ['log', raftMessage({ type: 'snapshotOffer', ...raft, index: 6, indexTerm: 5 })],
   openSnapshot: ['state', { type: 'openSnapshot' }],

@@ -222,6 +222,7 @@ export class ActorHarness<Message> {
       monoNow,
       send,
       sendSoon: send,
+      sendWithin: (_delayMs, to, message) => send(to, message),
       ask: (to, message, timeoutMs, done) => {
         const answer = (outcome: AskOutcome<unknown>): void => this.#turn(() => done(outcome as never));
         this.asks.push({ to, message: structuredClone(message), timeoutMs, answer });

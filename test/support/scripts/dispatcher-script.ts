@@ -7,17 +7,20 @@ import type { SchedulerCommand } from '../../../actors/scheduler/protocol.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
 import {
   type ExecutionId,
+  executionId,
   type JobName,
   jobName,
   monoMs,
   type Now,
   nodeName,
   type Stamp,
+  stamp,
   type Term,
   term,
   wallMs,
 } from '../../../src/common/units.ts';
 import { goDurationMs } from '../../../src/encoding/go-text.ts';
+import { localRef } from '../../../src/runtime/types.ts';
 import { nextInstant } from '../../../src/schedule/schedule.ts';
 import { jobSchedule } from '../../../src/state/jobs/apply-job.ts';
 import { type Change, isWorkChange } from '../../../src/state/machine/changes.ts';
@@ -88,14 +91,19 @@ const commands: Readonly<Record<string, Command>> = {
     const [names, [node]] = splitAt(words, 'on');
     for (const name of names) script.run(jobName(name), node);
   },
-  /** end JOB... [failed] [on NODE...]: ends all executions of these jobs, or only those on these nodes. */
+  /**
+   * end JOB... [failed] [on NODE...]: ends all executions of these jobs, or only those on these nodes. Their results are
+   * recorded without delay, because a client subscribes to an output.
+   */
   end: (script, words) => {
-    const [names, nodes] = splitAt(words, 'on');
-    script.end(
-      names.filter((name) => name !== 'failed'),
-      names.includes('failed') ? 'exit status 1' : '',
-      nodes,
-    );
+    script.end(words);
+    script.follow(executionId(stamp(0n), leader));
+  },
+  /** end-only JOB... [failed] [on NODE...]: like `end`, but results that aren't urgent wait. */
+  'end-only': (script, words) => script.end(words),
+  /** follow JOB: a client follows the output of the running executions of this job. */
+  follow: (script, [name]) => {
+    for (const { id, job } of script.running()) if (job === name) script.follow(id);
   },
   /** pass DURATION: lets time pass. */
   pass: (script, [duration = '']) => script.pass(msOf(duration)),
@@ -370,10 +378,23 @@ export class DispatcherScript implements NodeSurroundings {
     this.#dispatcher.deliver({ ...run, ...input, notesRefusal: true });
   }
 
-  end(names: readonly string[], error: string, on: readonly string[]): void {
-    const nodes = [...this.#nodes.values()].filter(({ name }) => on.length === 0 || on.includes(name));
-    const ended = nodes.flatMap((node) => [...node.running.values()].map(({ id, job }) => ({ node, id, job })));
-    const chosen = ended.filter(({ job }) => names.includes(job));
+  running(): readonly { readonly node: ScriptedNode; readonly id: ExecutionId; readonly job: string }[] {
+    return [...this.#nodes.values()].flatMap((node) =>
+      [...node.running.values()].map(({ id, job }) => ({ node, id, job })),
+    );
+  }
+
+  follow(id: ExecutionId): void {
+    this.#dispatcher.deliver({ type: 'followOutput', id, watcher: localRef('page') });
+  }
+
+  end(words: readonly string[]): void {
+    const [given, on] = splitAt(words, 'on');
+    const names = given.filter((name) => name !== 'failed');
+    const error = given.includes('failed') ? 'exit status 1' : '';
+    const chosen = this.running().filter(
+      ({ node, job }) => names.includes(job) && (on.length === 0 || on.includes(node.name)),
+    );
     if (chosen.length === 0) throw new Error(`no execution of ${names.join(' or ')} is running`);
     for (const { node, id } of chosen) node.end(id, error);
   }

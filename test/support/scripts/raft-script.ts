@@ -22,6 +22,14 @@ const commands: Readonly<Record<string, Command>> = {
   sleep: (script, [duration]) => [`at ${script.sleep(Number(duration))} ms`],
   /** propose VOTER TEXT...: proposes one entry for each text, all at the same time. */
   propose: (script, [name, ...texts]) => script.step(name, { type: 'propose', payloads: texts.map(textPayload) }),
+  /** propose-unhurried VOTER TEXT...: like `propose`, but nobody waits for these entries on a follower. */
+  'propose-unhurried': (script, [name, ...texts]) =>
+    script.step(name, { type: 'propose', payloads: texts.map(textPayload), canWait: true }),
+  /** urgent VOTER: shows up to which entry the voter must apply its log without delay. */
+  urgent: (script, [name]) => {
+    const { urgentIndex, commitIndex } = script.voter(name).core;
+    return [`${name}: urgent to ${urgentIndex}, committed ${commitIndex}`];
+  },
   /** flush VOTER [COUNT]: makes the oldest appends durable. Default: all. */
   flush: (script, [name, count]) => script.flush(name, count === undefined ? Number.POSITIVE_INFINITY : Number(count)),
   /** full VOTER: lets the oldest append fail because the disk is full. */
@@ -318,7 +326,11 @@ function describeEffect(effect: RaftEffect): string {
 
 function describeMessage(message: RaftMessage): string {
   const { type, from: _, to, ...rest } = message;
-  const fields = Object.entries(rest).map(([key, value]) =>
+  // The last urgent entry is only shown if the message contains or commits later ones.
+  const last =
+    'commit' in message ? Math.max(message.commit, ('entries' in message && message.entries.at(-1)?.index) || 0) : 0;
+  const shown = Object.entries(rest).filter(([key, value]) => key !== 'urgent' || Number(value) < last);
+  const fields = shown.map(([key, value]) =>
     key === 'entries'
       ? `entries ${(value as { index: number }[]).map(({ index }) => index).join(',') || '-'}`
       : `${key} ${value}`,

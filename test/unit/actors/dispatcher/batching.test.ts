@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Batcher, LaunchRhythm } from '../../../../actors/dispatcher/core/batching.ts';
+import { Batcher, limits, RETRY_REFUSED_MS } from '../../../../actors/dispatcher/core/batching.ts';
 import { monoMs } from '../../../../src/common/units.ts';
 
 /** Adds one item at each of these times. Returns when each batch was returned, and its number of items. */
@@ -28,17 +28,33 @@ describe('batched items', () => {
     ]);
   });
 
-  it('items wait longer while more urgent work is pending', () => {
+  it('items that are not urgent wait until their time is over, or until an urgent one follows', () => {
     const gathered = new Batcher<number>(5, 20);
-    gathered.add(monoMs(0), 1);
-    gathered.wait(80);
-    expect(gathered.dueMs).toBe(85);
-    expect(gathered.take(monoMs(84))).toEqual([]);
-    gathered.add(monoMs(84), 2);
-    expect(gathered.take(monoMs(85))).toEqual([1, 2]);
-    gathered.add(monoMs(86), 3);
-    gathered.wait(0);
-    expect(gathered.take(monoMs(105))).toEqual([3]);
+    gathered.add(monoMs(0), 1, false);
+    gathered.add(monoMs(100), 2, false);
+    expect(gathered.take(monoMs(limits.resultWaitMs - 1))).toEqual([]);
+    expect(gathered.take(monoMs(limits.resultWaitMs))).toEqual([1, 2]);
+    gathered.add(monoMs(251), 3, false);
+    gathered.add(monoMs(252), 4);
+    expect(gathered.take(monoMs(257))).toEqual([3, 4]);
+  });
+
+  it('items share the write of another command, unless they are many and none is urgent', () => {
+    const gathered = new Batcher<number>(5, 20);
+    gathered.add(monoMs(0), 0, false);
+    expect(gathered.take(monoMs(0), true)).toEqual([0]);
+    for (let item = 0; item <= limits.sharedWriteResults; item += 1) gathered.add(monoMs(1), item, false);
+    expect(gathered.take(monoMs(1), true)).toEqual([]);
+    gathered.add(monoMs(1), -1);
+    expect(gathered.take(monoMs(1), true)).toHaveLength(limits.sharedWriteResults + 2);
+  });
+
+  it('refused items are returned again after a pause, which nothing shortens', () => {
+    const gathered = new Batcher<number>(5, 20);
+    gathered.requeue(monoMs(0), [1]);
+    gathered.add(monoMs(1), 2);
+    expect(gathered.take(monoMs(RETRY_REFUSED_MS - 1), true)).toEqual([]);
+    expect(gathered.take(monoMs(RETRY_REFUSED_MS))).toEqual([1, 2]);
   });
 
   it('batches are returned at a fixed interval if several items arrive in each interval', () => {
@@ -49,14 +65,4 @@ describe('batched items', () => {
       [105, 1],
     ]);
   });
-});
-
-it.each([
-  ['follow each other closely', [0, 25, 50, 75], 100, true],
-  ['have ended', [0, 25, 50, 75], 130, false],
-  ['are the parts of one burst', [0, 1_000, 1_005, 1_010], 1_020, false],
-])('results only wait for the next launch if one is likely: launches that %s', (_, launchesMs, nowMs, isSteady) => {
-  const rhythm = new LaunchRhythm();
-  for (const atMs of launchesMs) rhythm.launched(monoMs(atMs));
-  expect(rhythm.isSteady(monoMs(nowMs))).toBe(isSteady);
 });

@@ -330,8 +330,8 @@ describe('the dispatcher', () => {
     expect(effects('propose')).toHaveLength(1);
   });
 
-  it('records results that arrive within a few milliseconds in one log entry', () => {
-    const [one, two] = [start(1n), start(2n)];
+  it('records urgent results that arrive within a few milliseconds in one log entry', () => {
+    const [one, two] = [start(1n, { cause: 'manual' }), start(2n, { cause: 'manual' })];
     core.begin(at(0), term(5), initialState({ open: [one, two] }), out);
     core.reported(at(0), report({ running: [one.id, two.id] }), out);
     out.length = 0;
@@ -364,7 +364,7 @@ describe('the dispatcher', () => {
       return proposal?.command.type === 'finish' ? proposal.command.items.length : 0;
     };
     const full = { type: 'refused', reason: 'storage_full' } as const;
-    expect([proposedAt(100, full), proposedAt(700, full), proposedAt(1_300, done), proposedAt(1_900, done)]).toEqual([
+    expect([proposedAt(300, full), proposedAt(900, full), proposedAt(1_500, done), proposedAt(2_100, done)]).toEqual([
       3, 1, 1, 2,
     ]);
   });
@@ -376,10 +376,10 @@ describe('the dispatcher', () => {
     out.length = 0;
     core.finished(at(0), finished(one.id), out);
     expect(effects('process')).toMatchObject([{ start: { id: one.id } }]);
-    core.tick(at(100), out);
+    core.tick(at(500), out);
     expect(effects('propose')).toEqual([]);
-    core.processed(at(100), one.id, new Uint8Array([9]));
-    core.tick(at(105), out);
+    core.processed(at(500), one.id, new Uint8Array([9]));
+    core.tick(at(500 + batchingLimits.resultWaitMs), out);
     expect(effects('propose')).toMatchObject([{ command: { items: [{ output: new Uint8Array([9]) }] } }]);
   });
 
@@ -409,7 +409,7 @@ describe('the dispatcher', () => {
     out.length = 0;
     core.processed(at(100), noted.id, Buffer.from('Output sent to Fluent'));
     core.processed(at(100), edited.id, Buffer.alloc(outputLimits.outputBytes - 100, '*'));
-    core.tick(at(105), out);
+    core.tick(at(100 + batchingLimits.resultWaitMs), out);
     const items = effects('propose').flatMap(({ command }) => (command.type === 'finish' ? command.items : []));
     expect(items.map(({ droppedBytes }) => droppedBytes)).toEqual([0, 7]);
   });
@@ -424,7 +424,7 @@ describe('the dispatcher', () => {
     core.processed(at(0), kept.id, Uint8Array.of(1));
     core.processed(at(0), changed.id, Uint8Array.of(2));
     out.length = 0;
-    core.tick(at(100), out);
+    core.tick(at(batchingLimits.resultWaitMs), out);
     const items = effects('propose').flatMap(({ command }) => (command.type === 'finish' ? command.items : []));
     expect(items.map((item) => [item.stamp, item.droppedLines])).toEqual([
       [1n, droppedLines],
@@ -526,30 +526,6 @@ describe('the dispatcher', () => {
     core.startAcknowledged(starts[half]?.id ?? executionId(stamp(0n), N0), wallNs(1n));
     core.tick(at(4), out);
     expect(core.launchDemand.isHeld).toBe(false);
-  });
-
-  it('records results less often while many starts are pending', () => {
-    core.begin(at(0), term(1), initialState(), out);
-    core.reported(at(0), report(), out);
-    const starts = Array.from({ length: dispatcherLimits.endBatchingThreshold + 1 }, (_, index) =>
-      start(BigInt(index + 1)),
-    );
-    core.changed(
-      at(1),
-      starts.map((each): Change => ({ type: 'executionOpened', start: each })),
-      out,
-    );
-    core.tick(at(1), out);
-    const [first] = starts;
-    if (first === undefined) throw new Error('there are no starts');
-    core.startAcknowledged(first.id, wallNs(1n));
-    core.finished(at(2), finished(first.id), out);
-    core.tick(at(2), out);
-    const dueMs = core.nextDeadline() ?? 0;
-    expect(dueMs).toBeGreaterThan(at(2).monoMs + dispatcherLimits.endBatchDelayMs);
-    for (const { id } of starts) core.startAcknowledged(id, wallNs(1n));
-    for (const ms of [3, 4]) core.tick(at(ms), out);
-    expect(core.nextDeadline()).toBeLessThanOrEqual(dueMs - dispatcherLimits.endBatchDelayMs);
   });
 
   it('repeats a limited number of start requests per second, oldest first', () => {

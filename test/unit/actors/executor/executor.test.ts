@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { executorActor, limits as executorActorLimits } from '../../../../actors/executor/actor.ts';
 import { limits as journalWriterLimits } from '../../../../actors/executor/core/journal-writer.ts';
 import { executorLimits } from '../../../../actors/executor/core/limits.ts';
+import { limits as workerLimits } from '../../../../actors/executor/core/worker.ts';
 import { noGuard } from '../../../../actors/executor/guard.ts';
 import { Journal } from '../../../../actors/executor/journal.ts';
 import type { ExecutorCommand, ExecutorEvent } from '../../../../actors/executor/protocol.ts';
@@ -539,7 +540,7 @@ describe('a stopping executor', () => {
     run.start(1, { run_ms: '5000' });
     const stopped = run.harness.stop();
     run.events();
-    run.advance(5_000);
+    run.advance(5_000 + workerLimits.lastResultsMs);
     run.advance(0);
     await stopped;
     expect(run.events()).toMatchObject([{ type: 'executionFinished', success: true }]);
@@ -570,7 +571,7 @@ describe('a stopping executor', () => {
     run.start(1, { run_ms: '3600000', deaf: 'true' });
     const stopped = run.harness.stop();
     run.events();
-    run.advance(10_000 + 3_000);
+    run.advance(10_000 + 3_000 + workerLimits.lastResultsMs);
     run.advance(0);
     await stopped;
     expect(run.events()).toMatchObject([{ type: 'executionFinished', id: idOf(1), success: false }]);

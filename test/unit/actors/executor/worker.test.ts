@@ -711,11 +711,15 @@ describe('stopping a node', () => {
     expect(typesOf(bench.step({ type: 'journalled' }))).toEqual(['startAcknowledged', 'begin']);
   });
 
-  it('a stopping node waits for running executions and for the journal', () => {
+  it('a stopping node waits for running executions, for the journal, and for the commit of their results', () => {
     const bench = new Bench().running(1);
     bench.step({ type: 'stop' });
     expect(bench.tick()).toEqual([]);
     expect(typesOf(bench.end(1))).toEqual(['executionFinished']);
+    expect(typesOf(bench.tick())).toEqual(['journal']);
+    bench.step({ type: 'journalled' });
+    expect(bench.tick()).toEqual([]);
+    bench.step({ type: 'committed', ids: [idOf(1)] });
     expect(typesOf(bench.tick())).toEqual(['journal']);
     bench.step({ type: 'journalled' });
     expect(bench.tick()).toEqual([{ type: 'stopped' }]);

@@ -93,6 +93,18 @@ describe('the state', () => {
     expect(state.takeMessages()).toMatchObject([{ type: 'applied', index: few, durable: 0 }]);
   });
 
+  it('flushes few changes rarely, and many changes soon, so that the store can reuse its pages', () => {
+    commit(barrierAt(1), entryAt(2));
+    state.advance(limits.stateFlushMs - 1);
+    expect(store.pendingCommits).toBe(0);
+    state.advance(1);
+    expect(store.pendingCommits).toBe(1);
+    store.flush();
+    commit(...Array.from({ length: limits.unflushedBytes / 4_096 }, (_, at) => entryAt(at + 3)));
+    state.advance(limits.busyStateFlushMs);
+    expect(store.pendingCommits).toBe(1);
+  });
+
   it('writes and flushes nothing after a failed flush, even if a write was waiting for disk space', () => {
     commit(barrierAt(1));
     state.advance(limits.stateFlushMs);

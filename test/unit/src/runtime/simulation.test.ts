@@ -10,7 +10,7 @@ import {
   type Ref,
   type Replies,
 } from '../../../../src/runtime/types.ts';
-import { makeProbe } from '../../../simulation/host/probe.ts';
+import { makeProbe, type Probe } from '../../../simulation/host/probe.ts';
 import { Simulation } from '../../../simulation/host/simulation.ts';
 import { simulationRow } from '../../../simulation/host/table.ts';
 
@@ -295,5 +295,49 @@ describe('a simulation', () => {
 
   it('a simulation runs differently with a different seed', () => {
     expect(new Set([1, 2, 3, 4, 5].map(run)).size).toBe(5);
+  });
+});
+
+describe('a message for which nobody waits', () => {
+  function startNodes() {
+    const simulation = new Simulation(1);
+    const [sender, local, first, second] = ['sender', 'local', 'first', 'second'].map((id) =>
+      makeProbe<string>(id, 'all'),
+    );
+    const tableOf = (...probes: (Probe<string> | undefined)[]) => ({
+      groups: [group('all')],
+      children: probes.map((probe) => probe!.row),
+    });
+    simulation.addNode('a', tableOf(sender, local));
+    simulation.addNode('b', tableOf(first));
+    simulation.addNode('c', tableOf(second));
+    simulation.runFor(100);
+    const received = () => [local, first, second].map((probe) => probe!.received.map(({ message }) => message));
+    const refs: readonly Ref<string>[] = [
+      localRef('local'),
+      { actor: 'first', node: 'b' },
+      { actor: 'second', node: 'c' },
+    ];
+    sender!.act((context) => {
+      for (const ref of refs) context.sendWithin(250, ref, 'early');
+    });
+    return { simulation, sender: sender!, refs, received };
+  }
+
+  it('arrives after its delay', () => {
+    const { simulation, received } = startNodes();
+    simulation.runFor(249);
+    expect(received()).toEqual([[], [], []]);
+    simulation.runFor(10);
+    expect(received()).toEqual([['early'], ['early'], ['early']]);
+  });
+
+  it('arrives before the next other message to the same thread or node, and wakes up no other node', () => {
+    const { simulation, sender, refs, received } = startNodes();
+    sender.act((context) => {
+      for (const ref of refs.slice(0, 2)) context.send(ref, 'later');
+    });
+    simulation.runFor(10);
+    expect(received()).toEqual([['early', 'later'], ['early', 'later'], []]);
   });
 });

@@ -29,6 +29,20 @@ function mountSmallDisk(): string | null {
 
 const smallDisk = mountSmallDisk();
 
+it('reading an LMDB store sets no timer, which would wake up the thread again', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'carillon-timer-'));
+  const store = lmdbStores(directory).open('state', 'write');
+  const timers = (): number => process.getActiveResourcesInfo().filter((type) => type === 'Timeout').length;
+  const before = timers();
+  for (const value of ['one', 'two']) {
+    store.publish([{ key: bytes('a'), value: bytes(value) }]);
+    expect(store.get(bytes('a'))).toEqual(bytes(value));
+  }
+  expect(timers()).toBe(before);
+  await new Promise<void>((resolve) => store.close(resolve));
+  rmSync(directory, { recursive: true });
+});
+
 describe('closing an LMDB store', () => {
   it('closing a store completes pending commits, and then reports that the files are closed', needsProc, async () => {
     const directory = mkdtempSync(join(tmpdir(), 'carillon-close-'));

@@ -1,0 +1,29 @@
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
+import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
+
+export interface ResultCircumstances {
+  /** Undefined if the job was deleted. */
+  readonly job: Pick<JobRecord, 'dependentJobs'> | undefined;
+  /** Whether other attempts of the job wait in a queue, for example during a rollout. */
+  readonly hasQueuedWork: boolean;
+  /** Whether the node has `--max-executions`, or is stopping. */
+  readonly isNodeWaiting: boolean;
+  /** Whether a client follows the output of the execution. */
+  readonly isFollowed: boolean;
+}
+
+/**
+ * Whether something may wait for this result, so that it must be recorded without delay. Only the success of a scheduled
+ * run that holds up nothing else can wait.
+ */
+export function isUrgentResult(
+  { cause, stop, exclusive, limited }: ExecutionStart,
+  { outcome }: FinishItem,
+  { job, hasQueuedWork, isNodeWaiting, isFollowed }: ResultCircumstances,
+): boolean {
+  const hasClient = cause !== 'schedule' || stop !== null || isFollowed;
+  const holdsCapacity = exclusive || limited === true || hasQueuedWork || isNodeWaiting;
+  const mayStartRuns = outcome !== 'success' || (job?.dependentJobs ?? []).length > 0;
+  return hasClient || holdsCapacity || mayStartRuns;
+}
