@@ -2,6 +2,7 @@
 // code cache.
 const { mkdirSync, writeFileSync } = require('node:fs');
 const { dirname, join } = require('node:path');
+const { setFlagsFromString } = require('node:v8');
 const vm = require('node:vm');
 
 const scripts = new Map();
@@ -17,6 +18,8 @@ vm.Script = class extends vm.Script {
 process.on('message', () => process.emit('SIGINT'));
 
 process.on('exit', () => {
+  // V8 only accepts the code with the flags that are set now. So this undoes `limitHeapGrowth`.
+  setFlagsFromString('--heap-growing-percent=0');
   const { cachePath } = require(join(dirname(process.argv[1]), '..', 'src', 'platform', 'code-cache.js'));
   for (const [filename, script] of scripts) {
     const path = cachePath(filename);

@@ -1,5 +1,5 @@
 import { type EventLoopUtilization, performance } from 'node:perf_hooks';
-import { getHeapStatistics } from 'node:v8';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
 /** Provides information about this thread's heap and CPU usage. */
 interface Heap {
@@ -126,6 +126,14 @@ export class IdleCollector {
     this.#isCollecting = true;
     this.#busyLooks = 0;
   }
+}
+
+/**
+ * Makes all threads collect their garbage when their heap has grown by a quarter. On a host with much memory, V8 would
+ * let it grow to four times its size. Call this when the code is loaded: afterwards, V8 rejects the code cache.
+ */
+export function limitHeapGrowth(): void {
+  setFlagsFromString('--heap-growing-percent=25');
 }
 
 /** Starts to monitor the heap of this thread. Returns a function that stops it. */
