@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import { pairWith } from './beside/contenders.ts';
+import { lineupWith } from './beside/contenders.ts';
 import { besideSuites, quickSuites } from './beside/index.ts';
 import { fullEffort, smokeEffort } from './frame/effort.ts';
 import { describeMachine } from './frame/machine.ts';
@@ -23,7 +23,7 @@ async function main(): Promise<number> {
   process.setMaxListeners(0);
   const options = readOptions(process.argv.slice(2), {
     alone: namesOf(suites),
-    beside: namesOf(besideSuites(pairWith('', ''))),
+    beside: namesOf(besideSuites(lineupWith([]))),
   });
   if (options.help) {
     print(usage);
@@ -68,9 +68,9 @@ async function runSuites(options: BenchOptions): Promise<readonly SuiteResult[]>
   return results;
 }
 
-function offeredSuites({ beside, besideName, quick }: BenchOptions): readonly Suite[] {
-  if (beside === null) return suites;
-  return (quick ? quickSuites : besideSuites)(pairWith(beside, besideName));
+function offeredSuites({ beside, quick }: BenchOptions): readonly Suite[] {
+  if (beside.length === 0) return suites;
+  return (quick ? quickSuites : besideSuites)(lineupWith(beside));
 }
 
 const printsText = ({ json, markdown }: BenchOptions): boolean => !json && !markdown;

@@ -1,5 +1,7 @@
 import { fileURLToPath } from 'node:url';
+import { assert } from '../../src/common/assert.ts';
 import type { Effort } from '../frame/effort.ts';
+import type { OtherServer } from '../frame/options.ts';
 import type { Reading, ReadingUnit } from '../frame/reading.ts';
 import type { Scope } from '../frame/scope.ts';
 import { median } from '../frame/statistics.ts';
@@ -12,11 +14,13 @@ export interface Contender {
   readonly program: NodeProgram;
 }
 
-/** Both programs are started and used in the same way. */
-export interface Pair {
+/** All programs are started and used in the same way. */
+export interface Lineup {
   readonly ours: Contender;
-  readonly other: Contender;
+  readonly others: readonly Contender[];
 }
+
+export const allOf = ({ ours, others }: Lineup): readonly Contender[] => [ours, ...others];
 
 /** Dkron has no route for readiness, but accepts jobs when there is a leader. */
 const readyPath = '/v1/leader';
@@ -27,14 +31,27 @@ const readyPath = '/v1/leader';
  */
 const launcher = fileURLToPath(new URL('../../../bin/carillon.cjs', import.meta.url));
 
-/** `command`: a shell command, to which the flags are appended. */
-export const pairWith = (command: string, name: string): Pair => ({
+export const lineupWith = (others: readonly OtherServer[]): Lineup => ({
   ours: { name: 'Carillon', program: { command: ['/bin/sh', launcher], readyPath } },
-  other: {
+  others: others.map(({ name, command }) => ({
     name,
     program: { command: ['/bin/sh', '-c', `exec ${command} "$@"`, 'sh'], readyPath, directory: process.cwd() },
-  },
+  })),
 });
+
+/** Prepares something for each program, one after the other. Returns a function that looks it up. */
+export async function prepareEach<Prepared>(
+  lineup: Lineup,
+  prepare: (one: Contender) => Promise<Prepared>,
+): Promise<(one: Contender) => Prepared> {
+  const all = new Map<Contender, Prepared>();
+  for (const one of allOf(lineup)) all.set(one, await prepare(one));
+  return (one) => {
+    const prepared = all.get(one);
+    assert(prepared !== undefined, `${one.name} is in the lineup`);
+    return prepared;
+  };
+}
 
 /** Name of the baseline that runs the same commands in waiting shells, without a scheduler. */
 export const barePool = 'bare pool of shells';
@@ -46,40 +63,60 @@ export const experimentSuite = (
   experiment: (scope: Scope, effort: Effort) => Omit<Experiment, 'type'>,
 ): Suite => ({ name, about, open: async (scope, effort) => [{ type: 'experiment', ...experiment(scope, effort) }] });
 
-/** Both are measured first equally often. */
-const inTurns = ({ ours, other }: Pair, round: number): readonly Contender[] =>
-  round % 2 === 0 ? [ours, other] : [other, ours];
-
-/** The results of both programs in each round. */
+/** The results of all programs in each round. */
 export class Rounds<Found> {
-  readonly #pair: Pair;
+  readonly #lineup: Lineup;
   readonly #found = new Map<Contender, Found[]>();
 
-  private constructor(pair: Pair) {
-    this.#pair = pair;
+  private constructor(lineup: Lineup) {
+    this.#lineup = lineup;
   }
 
-  /** Calls `measure` for both programs in each round. */
+  /** Calls `measure` for all programs in each round. They take turns in being first. */
   static async run<Found>(
-    pair: Pair,
+    lineup: Lineup,
     rounds: number,
     measure: (one: Contender) => Promise<Found>,
   ): Promise<Rounds<Found>> {
-    const all = new Rounds<Found>(pair);
+    const results = new Rounds<Found>(lineup);
+    const all = allOf(lineup);
     for (let round = 0; round < rounds; round += 1) {
-      for (const one of inTurns(pair, round)) all.#found.set(one, [...all.of(one), await measure(one)]);
+      const first = round % all.length;
+      for (const one of [...all.slice(first), ...all.slice(0, first)])
+        results.#found.set(one, [...results.of(one), await measure(one)]);
     }
-    return all;
+    return results;
+  }
+
+  /** Measures all programs once and at the same time, so that other load on the machine affects all of them. */
+  static async runTogether<Found>(lineup: Lineup, measure: (one: Contender) => Promise<Found>): Promise<Rounds<Found>> {
+    const results = new Rounds<Found>(lineup);
+    await Promise.all(allOf(lineup).map(async (one) => results.#found.set(one, [await measure(one)])));
+    return results;
   }
 
   of(one: Contender): readonly Found[] {
     return this.#found.get(one) ?? [];
   }
 
-  /** Returns the medians over the rounds for both programs. */
-  reading(what: string, unit: ReadingUnit, value: (found: Found) => number): Reading {
-    const { ours, other } = this.#pair;
-    const middle = (one: Contender): number => median(this.of(one).map(value));
-    return { what, unit, ours: middle(ours), baseline: { contender: other.name, value: middle(other) }, target: null };
+  /** Returns the median over the rounds for Carillon alone. */
+  ownReading(what: string, unit: ReadingUnit, value: (found: Found) => number): Reading {
+    return { what, unit, ours: median(this.of(this.#lineup.ours).map(value)), baseline: null, target: null };
+  }
+
+  /** Returns the medians over the rounds, as one reading for each of the other programs. */
+  readings(what: string, unit: ReadingUnit, value: (found: Found) => number): readonly Reading[] {
+    const own = this.ownReading(what, unit, value);
+    const beside = this.#lineup.others.map((one) => ({
+      ...own,
+      baseline: { contender: one.name, value: median(this.of(one).map(value)) },
+    }));
+    return beside.length === 0 ? [own] : beside;
   }
 }
+
+/** Adds a comparison with the bare pool of shells to the readings of one figure. */
+export const withBarePool = (readings: readonly Reading[], value: number): readonly Reading[] => [
+  ...readings,
+  ...readings.slice(0, 1).map((reading) => ({ ...reading, baseline: { contender: barePool, value } })),
+];

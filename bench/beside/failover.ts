@@ -9,17 +9,17 @@ import type { SeenStart } from '../observer/protocol.ts';
 import { Cluster } from '../support/cluster.ts';
 import { openPool } from '../support/http.ts';
 import { clientConnections, createJobs } from '../support/jobs.ts';
-import { type Contender, type Pair, Rounds } from './contenders.ts';
+import { type Contender, type Lineup, Rounds } from './contenders.ts';
 import { latenessEachSecond } from './each-second.ts';
 import { eachSecondJob } from './launches.ts';
 
 const secondMs = 1_000;
 
-export const failoverBeside = (pair: Pair): Suite => ({
+export const failoverBeside = (lineup: Lineup): Suite => ({
   name: 'failover',
   about: 'three servers whose leader is killed while jobs are due at every full second, observed from outside',
   async open(scope, effort) {
-    return [killedLeader(scope, pair, effort)];
+    return [killedLeader(scope, lineup, effort)];
   },
 });
 
@@ -30,17 +30,17 @@ interface Gap {
   readonly missing: number;
 }
 
-function killedLeader(scope: Scope, pair: Pair, effort: Effort): Experiment {
+export function killedLeader(scope: Scope, lineup: Lineup, effort: Effort): Experiment {
   const jobs = effort.amount(30, 3);
   return {
     type: 'experiment',
     name: `the leader of three servers is killed, with ${jobs} jobs each second`,
     async run(): Promise<Findings> {
-      const rounds = await Rounds.run(pair, 1, (one) => kill(scope.parentDirectory, one, jobs, effort.amount(6, 3)));
+      const rounds = await Rounds.run(lineup, 1, (one) => kill(scope.parentDirectory, one, jobs, effort.amount(6, 3)));
       return {
         readings: [
-          rounds.reading('longest time without a start', 'ms', ({ silenceMs }) => silenceMs),
-          rounds.reading('due times without a start', 'count', ({ missing }) => missing),
+          ...rounds.readings('longest time without a start', 'ms', ({ silenceMs }) => silenceMs),
+          ...rounds.readings('due times without a start', 'count', ({ missing }) => missing),
         ],
         curves: [],
       };

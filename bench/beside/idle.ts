@@ -1,13 +1,13 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { assert } from '../../src/common/assert.ts';
 import type { Effort } from '../frame/effort.ts';
-import type { Findings, Reading, ReadingUnit } from '../frame/reading.ts';
+import type { Findings } from '../frame/reading.ts';
 import type { Scope } from '../frame/scope.ts';
 import type { Suite } from '../frame/suite.ts';
 import { Cluster } from '../support/cluster.ts';
 import { NodeProcess } from '../support/node-process.ts';
 import { anonymousMegabytes, processorSeconds, threadCount } from '../support/processes.ts';
-import { type Contender, experimentSuite, type Pair } from './contenders.ts';
+import { type Contender, experimentSuite, type Lineup, prepareEach, Rounds } from './contenders.ts';
 
 const secondMs = 1_000;
 
@@ -23,41 +23,32 @@ interface Nodes<Value> {
   readonly agent: Value;
 }
 
-export const idleBeside = (pair: Pair): Suite =>
+export const idleBeside = (lineup: Lineup): Suite =>
   experimentSuite(
     'idle',
     'a single idle server, and an idle agent in a cluster with three servers, including their child processes',
-    (scope, effort) => ({ name: 'idle nodes', run: () => measure(scope, pair, effort) }),
+    (scope, effort) => ({ name: 'idle nodes', run: () => measure(scope, lineup, effort) }),
   );
 
 /**
  * Measures all nodes at the same time, because they hardly affect each other, and other load on the machine then
- * affects both.
+ * affects all of them.
  */
-async function measure(scope: Scope, pair: Pair, effort: Effort): Promise<Findings> {
-  const [ourNodes, otherNodes] = [await start(scope, pair.ours), await start(scope, pair.other)];
+async function measure(scope: Scope, lineup: Lineup, effort: Effort): Promise<Findings> {
+  const nodesOf = await prepareEach(lineup, (one) => start(scope, one));
   // Waits until garbage from the start has been collected and the JIT compilers are idle.
   await pause(effort.amount(40, 1) * secondMs);
-  const measureBoth = async (nodes: Nodes<NodeProcess>): Promise<Nodes<Idle>> => {
-    const seconds = effort.amount(40, 1);
+  const seconds = effort.amount(40, 1);
+  const rounds = await Rounds.runTogether(lineup, async (one): Promise<Nodes<Idle>> => {
+    const nodes = nodesOf(one);
     const [server, agent] = await Promise.all([idleOf(nodes.server, seconds), idleOf(nodes.agent, seconds)]);
     return { server, agent };
-  };
-  const [ours, other] = await Promise.all([measureBoth(ourNodes), measureBoth(otherNodes)]);
-  const readings = (['server', 'agent'] as const).flatMap((role) => {
-    const reading = (what: string, unit: ReadingUnit, key: keyof Idle): Reading => ({
-      what: `${role}, ${what}`,
-      unit,
-      ours: ours[role][key],
-      target: null,
-      baseline: { contender: pair.other.name, value: other[role][key] },
-    });
-    return [
-      reading('CPU time per second', 'ms', 'cpuMsPerSecond'),
-      reading('memory', 'MB', 'megabytes'),
-      reading('threads', 'count', 'threads'),
-    ];
   });
+  const readings = (['server', 'agent'] as const).flatMap((role) => [
+    ...rounds.readings(`${role}, CPU time per second`, 'ms', (idle) => idle[role].cpuMsPerSecond),
+    ...rounds.readings(`${role}, memory`, 'MB', (idle) => idle[role].megabytes),
+    ...rounds.readings(`${role}, threads`, 'count', (idle) => idle[role].threads),
+  ]);
   return { readings, curves: [] };
 }
 

@@ -5,50 +5,50 @@ import { openPool } from '../support/http.ts';
 import { clientConnections, storedName, storeJobs } from '../support/jobs.ts';
 import { NodeProcess } from '../support/node-process.ts';
 import { client, newJobs, requestCases, type Subject } from '../support/requests.ts';
-import type { Contender, Pair } from './contenders.ts';
+import { type Lineup, prepareEach } from './contenders.ts';
 
 const pageOfJobs = 25;
 
-export const createsBeside = (pair: Pair): Suite => ({
+export const createsBeside = (lineup: Lineup): Suite => ({
   name: 'creates',
   about: 'requests that create jobs on an otherwise idle server, also compared with a bare server',
   open(scope, effort) {
     const create = newJobs();
-    return casesBeside(scope, pair, 0, [
+    return casesBeside(scope, lineup, 0, [
       { ...create, connections: 16, count: effort.amount(2_000, 20) },
       { ...create, connections: 1, count: effort.amount(200, 5) },
     ]);
   },
 });
 
-export const requestsBeside = (pair: Pair): Suite => ({
+export const requestsBeside = (lineup: Lineup): Suite => ({
   name: 'requests',
   about: 'requests that read and list jobs on an otherwise idle server, also compared with a bare server',
   open(scope, effort) {
     const stored = effort.amount(5_000, 2 * pageOfJobs);
-    return casesBeside(scope, pair, stored, [gets(effort, stored), pages(effort, stored), allJobs(effort, stored)]);
+    return casesBeside(scope, lineup, stored, [gets(effort, stored), pages(effort, stored), allJobs(effort, stored)]);
   },
 });
 
-/** `stored`: number of jobs that both servers get first. */
+/** `stored`: number of jobs that all servers get first. */
 async function casesBeside(
   scope: Scope,
-  { ours, other }: Pair,
+  lineup: Lineup,
   stored: number,
   subjects: readonly Subject[],
 ): Promise<readonly Case[]> {
-  const start = async ({ program }: Contender): Promise<NodeProcess> => {
+  const nodeOf = await prepareEach(lineup, async ({ program }) => {
     const node = await NodeProcess.start(scope, program);
     await storeJobs(openPool(scope, node.url, clientConnections), stored);
     return node;
-  };
-  const ourNode = await start(ours);
-  const server = await start(other);
+  });
   const beside = (subject: Subject): Subject => ({
     ...subject,
-    baselines: [client(scope, subject, { name: other.name, server, adapt: (ask) => ask, isRight: subject.isRight })],
+    baselines: lineup.others.map((one) =>
+      client(scope, subject, { name: one.name, server: nodeOf(one), adapt: (ask) => ask, isRight: subject.isRight }),
+    ),
   });
-  return requestCases(scope, ourNode, subjects.map(beside));
+  return requestCases(scope, nodeOf(lineup.ours), subjects.map(beside));
 }
 
 function gets(effort: Effort, stored: number): Subject {

@@ -8,37 +8,32 @@ import { openPool } from '../support/http.ts';
 import { clientConnections, createJobs, storeJobs } from '../support/jobs.ts';
 import { NodeProcess } from '../support/node-process.ts';
 import { RealClock } from '../support/real-clock.ts';
-import { type Contender, type Pair, Rounds } from './contenders.ts';
+import { type Contender, type Lineup, prepareEach, Rounds } from './contenders.ts';
 import { eachSecondJob } from './launches.ts';
 
 const withinMs = 120_000;
 const pollMs = 10;
 
-export const restartBeside = (pair: Pair): Suite => ({
+export const restartBeside = (lineup: Lineup): Suite => ({
   name: 'restart',
   about: 'a server that is stopped and started again, with stored jobs and one job that is due each second',
   async open(scope, effort) {
     const stored = effort.amount(5_000, 50);
-    const servers = new Map<Contender, Stored>();
-    for (const one of [pair.ours, pair.other]) servers.set(one, await Stored.start(scope, one, stored));
-    return [restart(pair, servers, stored, effort.amount(3, 1))];
+    const serverOf = await prepareEach(lineup, (one) => Stored.start(scope, one, stored));
+    return [restart(lineup, serverOf, stored, effort.amount(3, 1))];
   },
 });
 
-function restart(pair: Pair, servers: ReadonlyMap<Contender, Stored>, stored: number, times: number): Experiment {
+function restart(lineup: Lineup, serverOf: (one: Contender) => Stored, stored: number, times: number): Experiment {
   return {
     type: 'experiment',
     name: `a restart with ${stored} jobs`,
     async run(): Promise<Findings> {
-      const rounds = await Rounds.run(pair, times, async (one) => {
-        const server = servers.get(one);
-        if (server === undefined) throw new Error(`${one.name} was not started`);
-        return server.restart();
-      });
+      const rounds = await Rounds.run(lineup, times, (one) => serverOf(one).restart());
       return {
         readings: [
-          rounds.reading('first complete list of jobs', 'ms', ({ listMs }) => listMs),
-          rounds.reading('first launch', 'ms', ({ launchMs }) => launchMs),
+          ...rounds.readings('first complete list of jobs', 'ms', ({ listMs }) => listMs),
+          ...rounds.readings('first launch', 'ms', ({ launchMs }) => launchMs),
         ],
         curves: [],
       };

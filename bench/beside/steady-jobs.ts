@@ -9,7 +9,7 @@ import { Cluster } from '../support/cluster.ts';
 import { ask, askUntilTaken, openPool } from '../support/http.ts';
 import { atSchedule, clientConnections, createJobs, type JobBody, untilStoredAtMost } from '../support/jobs.ts';
 import { anonymousMegabytes } from '../support/processes.ts';
-import { type Contender, type Pair, Rounds } from './contenders.ts';
+import { type Contender, type Lineup, prepareEach, Rounds } from './contenders.ts';
 import type { CountedSeconds } from './each-second.ts';
 
 const secondMs = 1_000;
@@ -20,7 +20,7 @@ const settleMs = 1_000;
 /** Minimum number of manual runs of a job that stores only one. */
 const warmUpRuns = 1;
 /** Generous, because three servers of Dkron need several milliseconds. */
-const savingMsPerJob = 12;
+export const savingMsPerJob = 12;
 /** A server has worked off its backlog if it starts nothing for this time. */
 const silenceMs = 400;
 
@@ -52,14 +52,13 @@ export interface SteadyRound extends CountedSeconds {
  */
 export async function steadyRounds(
   scope: Scope,
-  pair: Pair,
+  lineup: Lineup,
   workload: Workload,
   effort: Effort,
 ): Promise<Rounds<SteadyRound>> {
-  const ours = await SteadyJobs.start(scope, pair.ours, workload);
-  const other = await SteadyJobs.start(scope, pair.other, workload);
+  const jobsOf = await prepareEach(lineup, (one) => SteadyJobs.start(scope, one, workload));
   const seconds = measuredSeconds(effort);
-  return Rounds.run(pair, effort.amount(2, 1), (one) => (one === pair.ours ? ours : other).measure(seconds));
+  return Rounds.run(lineup, effort.amount(2, 1), (one) => jobsOf(one).measure(seconds));
 }
 
 /** Each job that is due every second deletes one group of runs in this time. */

@@ -11,38 +11,37 @@ import { closedLoop } from '../support/closed-loop.ts';
 import { openPool } from '../support/http.ts';
 import { clientConnections } from '../support/jobs.ts';
 import { NodeProcess } from '../support/node-process.ts';
-import { barePool, type Contender, experimentSuite, type Pair, Rounds } from './contenders.ts';
+import { experimentSuite, type Lineup, prepareEach, Rounds, withBarePool } from './contenders.ts';
 
 const secondMs = 1_000;
 const command = '/usr/bin/true';
 const work = { executor: 'shell', executor_config: { command } };
 
-export const throughputBeside = (pair: Pair): Suite =>
+export const throughputBeside = (lineup: Lineup): Suite =>
   experimentSuite(
     'throughput',
     'shell jobs that are due at the same time, until the last one has ended, while each run replaces a stored one',
     (scope, effort) => {
       const count = effort.amount(1_000, 20);
-      return { name: `${count} shell jobs at the same time`, run: () => measure(scope, pair, count, effort) };
+      return { name: `${count} shell jobs at the same time`, run: () => measure(scope, lineup, count, effort) };
     },
   );
 
-async function measure(scope: Scope, pair: Pair, count: number, effort: Effort): Promise<Findings> {
-  const start = async ({ program }: Contender): Promise<Bursts> => {
+async function measure(scope: Scope, lineup: Lineup, count: number, effort: Effort): Promise<Findings> {
+  const burstsOf = await prepareEach(lineup, async ({ program }) => {
     const node = await NodeProcess.start(scope, program);
     return Bursts.start(openPool(scope, node.url, clientConnections), 'burst', count, work);
-  };
-  const [ours, other] = [await start(pair.ours), await start(pair.other)];
+  });
   const slots = new ShellSlots(scope, limits.shellPoolSize);
   const rawRates: number[] = [];
-  const rounds = await Rounds.run(pair, effort.amount(3, 1), async (one) => {
-    if (one !== pair.ours) return other.ratePerSecond(work);
+  const rounds = await Rounds.run(lineup, effort.amount(3, 1), async (one) => {
+    if (one !== lineup.ours) return burstsOf(one).ratePerSecond(work);
     const { elapsedMs } = await closedLoop(limits.shellPoolSize, count, async () => {
       assert((await slots.run(command)).exitCode === 0, 'the command succeeds');
     });
     rawRates.push((count * secondMs) / elapsedMs);
-    return ours.ratePerSecond(work);
+    return burstsOf(one).ratePerSecond(work);
   });
-  const rate = rounds.reading('launches', 'per second', (perSecond) => perSecond);
-  return { readings: [rate, { ...rate, baseline: { contender: barePool, value: median(rawRates) } }], curves: [] };
+  const rate = rounds.readings('launches', 'per second', (perSecond) => perSecond);
+  return { readings: withBarePool(rate, median(rawRates)), curves: [] };
 }

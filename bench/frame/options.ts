@@ -3,6 +3,14 @@ import { tmpdir } from 'node:os';
 import { dirname } from 'node:path';
 import { parseArgs } from 'node:util';
 
+/** A server for a comparison. */
+export interface OtherServer {
+  /** What the results call it. */
+  readonly name: string;
+  /** A shell command, to which the flags are appended. */
+  readonly command: string;
+}
+
 export interface BenchOptions {
   readonly json: boolean;
   readonly markdown: boolean;
@@ -14,13 +22,8 @@ export interface BenchOptions {
   readonly only: readonly string[];
   readonly seed: number;
   readonly directory: string;
-  /**
-   * Command that starts a server for a comparison. Null if Carillon is compared with the raw performance of the
-   * machine.
-   */
-  readonly beside: string | null;
-  /** What the results call that server. */
-  readonly besideName: string;
+  /** Empty if Carillon is compared with the raw performance of the machine. */
+  readonly beside: readonly OtherServer[];
   /** Whether the comparison is limited to launches, new jobs and idle nodes. */
   readonly quick: boolean;
   /** How long `memory` keeps the node busy, in seconds. Null for the default. */
@@ -30,8 +33,8 @@ export interface BenchOptions {
 export const usage = `npm run bench -- [options]
   --only NAME        only run this suite; can be repeated
   --beside COMMAND   compare Carillon with another server that supports Dkron's flags and API. The server is started
-                     with COMMAND, followed by 'agent' and flags. Example: --beside dkron
-  --beside-name NAME what the results call that server (default: other)
+                     with COMMAND, followed by 'agent' and flags. Can be repeated. Example: --beside dkron
+  --beside-name NAME what the results call that server (default: other); required for each one if there are several
   --quick            with --beside, only measure launches, new jobs and idle nodes
   --markdown         print the tables in Markdown, as in docs/reference/benchmarks.md
   --json             print a JSON document instead of tables
@@ -56,12 +59,11 @@ export interface SuiteNames {
 export function readOptions(args: readonly string[], names: SuiteNames): BenchOptions {
   const values = parse(args);
   const { json, markdown, html, smoke, help, only, seed, directory, sustain, beside, quick } = values;
-  const suites = beside === undefined ? names.alone : names.beside;
+  const suites = beside.length === 0 ? names.alone : names.beside;
   for (const name of only) {
     if (!suites.includes(name)) throw new UsageError(`there is no suite '${name}'; there are ${suites.join(', ')}`);
   }
-  if (beside?.trim() === '') throw new UsageError('--beside takes the command that starts a server');
-  if (quick && beside === undefined) throw new UsageError('--quick can only be used with --beside');
+  if (quick && beside.length === 0) throw new UsageError('--quick can only be used with --beside');
   if (quick && only.length > 0) throw new UsageError('--quick and --only cannot be used together');
   if (json && markdown) throw new UsageError('--json and --markdown cannot be used together');
   if (!/^\d{1,9}$/.test(seed)) throw new UsageError(`--seed takes a whole number of up to nine digits, not '${seed}'`);
@@ -82,10 +84,18 @@ export function readOptions(args: readonly string[], names: SuiteNames): BenchOp
     seed: Number(seed),
     directory: realpathSync(directory),
     sustainedSeconds,
-    beside: beside ?? null,
-    besideName: values['beside-name'],
+    beside: otherServers(beside, values['beside-name']),
     quick,
   };
+}
+
+function otherServers(commands: readonly string[], given: readonly string[]): readonly OtherServer[] {
+  if (commands.some((command) => command.trim() === ''))
+    throw new UsageError('--beside takes the command that starts a server');
+  const names = commands.length === 1 && given.length === 0 ? ['other'] : given;
+  if (names.length !== commands.length || new Set(names).size < names.length)
+    throw new UsageError('each --beside needs its own --beside-name');
+  return commands.map((command, at) => ({ name: names[at] ?? '', command }));
 }
 
 const isDirectory = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
@@ -102,8 +112,8 @@ function parse(args: readonly string[]) {
         only: { type: 'string', multiple: true, default: [] },
         seed: { type: 'string', default: '1' },
         sustain: { type: 'string' },
-        beside: { type: 'string' },
-        'beside-name': { type: 'string', default: 'other' },
+        beside: { type: 'string', multiple: true, default: [] },
+        'beside-name': { type: 'string', multiple: true, default: [] },
         quick: { type: 'boolean', default: false },
         markdown: { type: 'boolean', default: false },
         directory: { type: 'string', default: tmpdir() },

@@ -14,6 +14,7 @@ import { plannedSuite } from './planned.ts';
 import { restartSuite } from './restart.ts';
 import { restoreSuite } from './restore.ts';
 import { threadsSuite } from './threads.ts';
+import { wakeUpsSuite } from './wake-ups.ts';
 import { wheelSuite } from './wheel.ts';
 
 /** The order in which the suites run, from the smallest component to the whole system. */
@@ -33,6 +34,7 @@ export const suites: readonly Suite[] = [
   restartSuite,
   restoreSuite,
   memorySuite,
+  wakeUpsSuite,
   clusterSuite,
   etcdSuite,
 ];

@@ -29,6 +29,24 @@ export function threadCount(roots: readonly number[]): number {
   return withDescendants(roots, processes).reduce((sum, pid) => sum + (processes.get(pid)?.threads ?? 0), 0);
 }
 
+/**
+ * Returns how often the threads of these processes have woken up so far, by the name of the thread. Each voluntary
+ * context switch is followed by one wake-up. Linux only.
+ */
+export function wakeUpsByThread(pids: readonly number[]): ReadonlyMap<string, number> {
+  const counts = new Map<string, number>();
+  for (const path of pids.flatMap((pid) => readdirSync(`/proc/${pid}/task`).map((id) => `/proc/${pid}/task/${id}`))) {
+    try {
+      const status = readFileSync(`${path}/status`, 'utf8');
+      const [, name = '', count] = /^Name:\t(.*)$[\s\S]*^voluntary_ctxt_switches:\t(\d+)$/m.exec(status) ?? [];
+      counts.set(name, (counts.get(name) ?? 0) + Number(count));
+    } catch {
+      // The thread has ended in the meantime.
+    }
+  }
+  return counts;
+}
+
 /** Returns the private memory of these processes and all of their descendants. Linux only. */
 export function anonymousMegabytes(roots: readonly number[]): number {
   return withDescendants(roots, readProcesses()).reduce((sum, pid) => {

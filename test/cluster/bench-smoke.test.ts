@@ -75,6 +75,7 @@ const names = [
   'restart',
   'restore',
   'memory',
+  'wake-ups',
   'cluster',
   'etcd',
 ];

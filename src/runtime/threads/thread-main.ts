@@ -1,4 +1,5 @@
 import { assertNever } from '../../common/assert.ts';
+import { nameThread } from '../../platform/thread-name.ts';
 import { ActorHost } from '../actor-host.ts';
 import { Counters } from '../counters.ts';
 import { endProcess } from '../exit-codes.ts';
@@ -14,6 +15,7 @@ import { armTestFaults } from './test-faults.ts';
 
 /** Main function of a worker thread. Runs the actor until it has stopped or failed. */
 export default async function runThread(task: ThreadTask): Promise<void> {
+  nameThread(task.actor);
   const metrics = new Counters(task.metrics);
   const { definition, openPorts } = await loadActor(task.module);
   armTestFaults(task.actor);

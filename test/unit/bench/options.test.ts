@@ -34,11 +34,21 @@ describe('the options of the benchmark', () => {
 
   it('--beside sets the server to compare with, and --only selects a suite that supports such comparisons', () => {
     const args = ['--beside', 'dkron', '--only', 'gongs'];
-    expect(readOptions(args, names)).toMatchObject({ beside: 'dkron', only: ['gongs'] });
+    expect(readOptions(args, names)).toMatchObject({ beside: [{ name: 'other', command: 'dkron' }], only: ['gongs'] });
     expect(() => readOptions(['--beside', 'dkron', '--only', 'bells'], names)).toThrow("there is no suite 'bells'");
   });
 
+  it('--beside can be repeated, with a name for each server', () => {
+    const args = ['--beside', 'dkron', '--beside-name', 'Dkron', '--beside', 'sh old', '--beside-name', '0.7'];
+    expect(readOptions(args, names).beside).toEqual([
+      { name: 'Dkron', command: 'dkron' },
+      { name: '0.7', command: 'sh old' },
+    ]);
+  });
+
   it.each([
+    [['--beside', 'a', '--beside', 'b'], /each --beside needs its own --beside-name/],
+    [['--beside=a', '--beside-name=x', '--beside=b', '--beside-name=x'], /each --beside needs its own --beside-name/],
     [['--beside', ' '], /--beside takes the command/],
     [['--only', 'gongs'], /there is no suite 'gongs'; there are bells, clappers/],
     [['--quick'], /--quick can only be used with --beside/],
