@@ -83,6 +83,7 @@ export const notInSample = [
     'crontabs',
     'dead-mount',
     'dead-names',
+    'endurance',
     'etcd',
     'events',
     'few-files',

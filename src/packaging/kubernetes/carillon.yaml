@@ -201,6 +201,11 @@ spec:
               - ALL
             seccompProfile:
               type: RuntimeDefault
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              memory: 512Mi
           volumeMounts:
             - name: data
               mountPath: /data

@@ -186,6 +186,12 @@ export class NodeProcess {
     return this.#child !== undefined;
   }
 
+  /** Resolves when the latest process of the node has exited. */
+  async exited(): Promise<NodeExit> {
+    if (this.#exit === undefined) throw new Error(`node ${this.name} was never started`);
+    return this.#exit;
+  }
+
   /** Output of the node, including that of earlier processes. */
   get log(): string {
     return this.#log;
