@@ -47,7 +47,8 @@ describe('a node that applies job policies', () => {
     ]);
     expect(processesWith(marker)).toEqual([]);
     const { status, error_count } = await dkron.job('long');
-    expect([status, error_count, (await dkron.executions('long')).length]).toEqual(['failed', 1, 1]);
+    // A stopped run doesn't show whether the job works, so the job has no status yet.
+    expect([status, error_count, (await dkron.executions('long')).length]).toEqual(['', 1, 1]);
     expect(await stop('long', running)).toMatchObject({ status: 409, code: 'execution_ended' });
   });
 
