@@ -27,7 +27,7 @@ export const eachSecondJob = (observer: Observer, name: string): JobBody => ({
   executor_config: { shell: 'true', command: observer.echoName(name) },
 });
 
-export const httpJob = (observer: HttpObserver, name: string): JobBody => ({
+export const httpJob = (observer: Pick<HttpObserver, 'urlOf'>, name: string): JobBody => ({
   name,
   schedule: '* * * * * *',
   tags: onOneNode,

@@ -1,9 +1,11 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Effort } from '../frame/effort.ts';
 import { Scope } from '../frame/scope.ts';
 import { median } from '../frame/statistics.ts';
 import type { Experiment, Suite } from '../frame/suite.ts';
-import { HttpObserver } from '../observer/http-observer.ts';
 import { Bursts } from '../support/bursts.ts';
 import { openPool } from '../support/http.ts';
 import { clientConnections, createJobs } from '../support/jobs.ts';
@@ -46,22 +48,34 @@ function bursts(lineup: Lineup, serversOf: ServersOf, effort: Effort): Experimen
   };
 }
 
+/** Only counts requests. `HttpObserver` needs uWebSockets.js, whose binary for Node.js 24 requires a recent glibc. */
+async function startTarget(scope: Scope) {
+  const server = createServer((_, response) => {
+    target.requests += 1;
+    response.end('done');
+  });
+  const target = { requests: 0, urlOf: () => `http://127.0.0.1:${(server.address() as AddressInfo).port}/` };
+  scope.defer(() => server.close().closeAllConnections());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return target;
+}
+
 function httpMemory({ parentDirectory }: Scope, lineup: Lineup, effort: Effort): Experiment {
   const count = effort.amount(250, 2);
   const [warmSeconds, seconds] = [effort.amount(180, 1), effort.amount(60, 2)];
   const measure = async ({ name, program }: Contender) => {
     const scope = new Scope(parentDirectory);
     try {
-      const observer = new HttpObserver(scope);
+      const target = await startTarget(scope);
       const { url, pid } = await NodeProcess.start(scope, program);
-      const jobs = Array.from({ length: count }, (_, at) => httpJob(observer, `each-second-${at}`));
+      const jobs = Array.from({ length: count }, (_, at) => httpJob(target, `each-second-${at}`));
       await createJobs(openPool(scope, url, clientConnections), jobs);
       await pause(warmSeconds * secondMs);
-      observer.hear();
+      target.requests = 0;
       const [usedBefore, begunAt] = [processorSeconds([pid]), performance.now()];
       const megabytes: number[] = [];
       while (megabytes.length < seconds) megabytes.push(await pause(secondMs).then(() => anonymousMegabytes([pid])));
-      const started = observer.hear().length;
+      const started = target.requests;
       if (started === 0) throw new Error(`${name} started no jobs`);
       const perSecond = (started * secondMs) / (performance.now() - begunAt);
       return { megabytes, perSecond, cpuMs: ((processorSeconds([pid]) - usedBefore) * secondMs) / started };
