@@ -86,9 +86,14 @@ export const listedJobSchema = named('ListedJob', {
         }),
       ),
     ),
+    missed_runs: optional({
+      ...listOf(objectOf({ state: oneOf(['missed', 'blocked']), to: time, count })),
+      description:
+        'The latest periods in which runs were missed, or blocked by parents, with their last due time. Omitted if there are none.',
+    }),
     usual_ms: optional({ ...nullable(integer()), description: 'Median duration of recent successful runs.' }),
   }),
-  description: 'A job. `runs` and `usual_ms` are included if the request has `runs`.',
+  description: 'A job. `runs`, `missed_runs` and `usual_ms` are included if the request has `runs`.',
 });
 
 export const submittedJobSchema = named('SubmittedJob', {

@@ -17,7 +17,7 @@ import { causes } from '../../../src/state/runs/records.ts';
 import { endStates } from '../../../src/state/runs/run-results.ts';
 import { droppedBytes, longerOutput } from '../outputs/output-schemas.ts';
 import { recentProperties } from './execution-properties.ts';
-import { noted } from './launch-schemas.ts';
+import { explained, noted } from './launch-schemas.ts';
 import { runListLimits } from './limits.ts';
 import { runInput } from './run-input.ts';
 import { runIdSchema, trigger } from './run-schemas.ts';
@@ -78,6 +78,7 @@ export const unrunLaunchSchema = named(
   objectOf({
     job_name: text,
     ...noted,
+    ...explained,
   }),
 );
 

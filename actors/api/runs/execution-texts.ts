@@ -9,10 +9,11 @@ import { readFailure } from '../../../src/state/problems/stored-failure.ts';
 import type { WayOfEnding } from '../../../src/state/runs/endings.ts';
 import { endingCodes } from '../../../src/state/runs/endings.ts';
 import { isNextAttempt } from '../../../src/state/runs/explanations/next-attempt.ts';
+import { isBlocked } from '../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
 import type { listedJobSchema } from '../jobs/job-schemas.ts';
-import { timeOfNs } from '../server/answers.ts';
+import { timeOf, timeOfNs } from '../server/answers.ts';
 
 /** Returns the texts that explain why an execution failed. They are shortened, and omitted if they are empty. */
 export function failureJson(state: Pick<StateReads, 'outputPart'>, execution: ExecutionRecord) {
@@ -62,12 +63,12 @@ export function usualMs(latest: readonly ExecutionRecord[]): number | null {
 export const usualDurations = (state: Pick<StateReads, 'latestExecutions'>): ((job: JobName) => number | null) =>
   oncePerKey((job: JobName) => usualMs(state.latestExecutions(job, USUAL_SAMPLES)));
 
-/** The latest `count` executions of a job with the most recent one first, and their usual duration. */
+/** The latest `count` executions of a job with the most recent one first, its missed runs, and its usual duration. */
 export function latestRunsJson(
-  state: Pick<StateReads, 'latestExecutions' | 'waitingWork'>,
+  state: Pick<StateReads, 'latestExecutions' | 'waitingWork' | 'recentNotes'>,
   job: JobName,
   count: number,
-): Pick<ValueOf<typeof listedJobSchema>, 'runs' | 'usual_ms'> {
+): Pick<ValueOf<typeof listedJobSchema>, 'runs' | 'missed_runs' | 'usual_ms'> {
   const latest = state.latestExecutions(job, Math.max(count, USUAL_SAMPLES)).filter(({ wiped }) => !wiped);
   const runs = latest.slice(0, count).map((record, at) => ({
     id: executionId(record.stamp, record.node),
@@ -79,5 +80,10 @@ export function latestRunsJson(
       (at === 0 && record.outcome === 'failed' && state.waitingWork(job).some((work) => isNextAttempt(work, record))) ||
       undefined,
   }));
-  return { runs, usual_ms: usualMs(latest) };
+  const missed = state.recentNotes('missed', { job, start: 0, end: count }).records.map((note) => ({
+    state: isBlocked(note.reason) ? ('blocked' as const) : ('missed' as const),
+    to: timeOf(note.toMs),
+    count: note.count,
+  }));
+  return { runs, missed_runs: missed.length === 0 ? undefined : missed, usual_ms: usualMs(latest) };
 }

@@ -1,6 +1,7 @@
 import {
   constant,
   count,
+  flag,
   integer,
   named,
   objectOf,
@@ -18,6 +19,12 @@ export const noted = {
   to: time,
   count: integer(1),
   reason: text,
+};
+
+/** Why a run didn't start. */
+export const explained = {
+  explanation: { ...text, description: 'The reason in words for people. They may change.' },
+  blocked: optional({ ...flag, description: 'True if the job did not start because of its parents.' }),
 };
 
 export const notedLaunchSchema = named(

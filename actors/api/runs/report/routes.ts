@@ -17,6 +17,7 @@ import { refuse, reject } from '../../server/refusals.ts';
 import { type QueryValues, route } from '../../server/route.ts';
 import { findJob, type Services } from '../../server/services.ts';
 import { durationMs, failureJson } from '../execution-texts.ts';
+import { explainedJson } from '../launches.ts';
 import { runListLimits } from '../limits.ts';
 import { runOf, type TriggerSources } from '../run-members.ts';
 import { runStatuses } from '../run-schemas.ts';
@@ -215,7 +216,7 @@ function* runsJson(
   const { state } = services;
   const shown: ValueOf<typeof reportedRun>[] = [];
   const repetitions = oncePerKey((job: JobName) => repetitionsOf(services, job));
-  for (const { job, owner, atMs, result, status, reason, runStamp } of runs) {
+  for (const { job, owner, atMs, result, status, reason, obstacle, runStamp } of runs) {
     if (shown.length > 0 && shown.length % RUNS_PER_SLICE === 0) yield;
     const record =
       result === 'missed' || result === 'skipped'
@@ -237,6 +238,7 @@ function* runsJson(
       status,
       ...execution,
       reason: text || undefined,
+      ...(obstacle && explainedJson(obstacle)),
       repeated_by: repetitions(job)(atMs, requested),
     });
   }

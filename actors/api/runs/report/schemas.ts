@@ -13,6 +13,7 @@ import { reportLimits } from '../../../../src/state/runs/report/limits.ts';
 import { repeatedBy } from '../../reruns/repetitions.ts';
 import { localTime } from '../../server/query.ts';
 import { endingSchema } from '../execution-texts.ts';
+import { explained } from '../launch-schemas.ts';
 import { runResults, runStatuses, trigger } from '../run-schemas.ts';
 
 /** The parameters with which both routes select runs. */
@@ -120,5 +121,7 @@ export const reportedRun = objectOf({
   last_line: optional({ ...text, description: 'The line of the output that best explains the failure.' }),
   ending: optional(endingSchema),
   reason: optional({ ...text, description: 'Why the run was stopped, missed or skipped.' }),
+  ...explained,
+  explanation: optional(explained.explanation),
   repeated_by: optional(repeatedBy),
 });

@@ -67,7 +67,15 @@ const explanation = objectOf({
     }),
   ),
   around: {
-    ...listOf(objectOf({ at: time, outcome: outcomeSchema, run: optional(runSchema), duration_ms: optional(count) })),
+    ...listOf(
+      objectOf({
+        at: time,
+        outcome: outcomeSchema,
+        decided_by: oneOf(factKinds),
+        run: optional(runSchema),
+        duration_ms: optional(count),
+      }),
+    ),
     description: 'The requested time, and up to two earlier and two later times at which the job was due or ran.',
   },
 });
@@ -124,9 +132,10 @@ const explainRun = route('GET /v1/jobs/:job/why', {
         outcome: fact.outcome ?? undefined,
         definition: fact.definition && definitionJson(fact.definition, situation),
       })),
-      around: [...earlier.toReversed(), neighbourOf(situation), ...later].map(({ atMs, outcome, run }) => ({
+      around: [...earlier.toReversed(), neighbourOf(situation), ...later].map(({ atMs, outcome, decidedBy, run }) => ({
         at: timeOf(atMs),
         outcome,
+        decided_by: decidedBy,
         run: runJson(services, run),
         duration_ms: run === null || run.outcome === 'running' ? undefined : durationMs(run),
       })),

@@ -404,6 +404,7 @@ const fieldsByKey: ReadonlyMap<string, NamedField> = new Map(namedFields.map((fi
 export const shownKeys: ReadonlySet<string> = new Set([
   'waits_for',
   'runs',
+  'missed_runs',
   'usual_ms',
   'paused_after_failures',
   'blocked_by',

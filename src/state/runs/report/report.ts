@@ -56,6 +56,8 @@ export interface ReportedRun {
   readonly status: RunStatus;
   /** Why the run was stopped, missed or skipped. */
   readonly reason: string;
+  /** Why the run didn't start. */
+  readonly obstacle: Reason | undefined;
   /** Only known for stored runs that weren't scheduled. */
   readonly runStamp: Stamp | undefined;
 }
@@ -262,8 +264,9 @@ class ReportBuilder {
         troubles[kind] ??= new Trouble();
         troubles[kind].add(range, result, this.#query);
       }
+      const obstacle = result === 'missed' || result === 'skipped' ? range.reason : undefined;
       this.#list(
-        { job: name, owner, result, reason: reasonOf(range), runStamp: range.runStamp },
+        { job: name, owner, result, reason: reasonOf(range), obstacle, runStamp: range.runStamp },
         range,
         this.#repeatedTimes(range, repetitions, unrepeated),
       );
