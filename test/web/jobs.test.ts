@@ -335,7 +335,7 @@ describe('the Jobs page', needsBrowser, () => {
     const schedule = '0 30 2 25-31 3,4 *';
     await create({ name: 'in-spring', schedule, timezone: 'Europe/Berlin', starts_at, expires_at });
     await visit('/ui/jobs?q=in-spring', async (page) => {
-      await page.locator('.cell-next').getByText('starts').waitFor();
+      await page.locator('.cell-next time').waitFor();
       await page.getByRole('link', { name: 'in-spring' }).click();
       await page.getByRole('button', { name: 'Show next 20' }).click();
       await page.getByText('Skipped: daylight saving time').waitFor();

@@ -180,7 +180,7 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
       async (page) => {
         await page.getByRole('heading', { level: 1, name: /^No server (?:at|from) \d\d:\d\d/ }).waitFor();
         await page.getByText(/2 runs did not succeed\. \d+ runs did not start\./).waitFor();
-        await page.getByText(/^It affects 2 jobs\. 1 other job recovered\./).waitFor();
+        await page.getByText(/^It affects 2 jobs\. 1 other job works again\./).waitFor();
         await takePicture(page, 'problem-outage');
         // A busy machine could make this job miss further runs.
         await node().request({ method: 'DELETE', path: '/v1/jobs/heartbeat' });

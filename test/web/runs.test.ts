@@ -33,7 +33,7 @@ describe('the Runs page', needsBrowser, () => {
     await waitUntil(isShown, { what: `the list shows ${texts.join(', ')}`, seen: () => seen.join('\n') });
   };
 
-  it('summarizes last night, with the jobs that still fail, did not run or have recovered', async () => {
+  it('summarizes last night, with the jobs that still fail and the runs that were not repeated', async () => {
     await visit('/ui/runs', async (page) => {
       // Statistics of earlier days can't be restored.
       await page.route('**/v1/runs/summary?*', async (route) => {
@@ -42,13 +42,13 @@ describe('the Runs page', needsBrowser, () => {
       });
       await page.reload();
       const verdict = region(page, 'Summary');
-      await verdict.getByText('of 110 runs succeeded, usually 99.97 %. 2 runs missed').waitFor();
+      await verdict.getByText('of 112 runs succeeded, usually 99.97 %. 2 did not start').waitFor();
       expect(await textOf(verdict)).toBe(
-        '6 jobs still failing 2 jobs did not run 3 jobs failed, then recovered 84.54 % of 110 runs succeeded, usually 99.97 %. 2 runs missed View problems',
+        '6 jobs still failing 19 runs not repeated, 22 in the last 7 days 3 jobs failed, and work again 83.03 % of 112 runs succeeded, usually 99.97 %. 2 did not start View problems',
       );
-      await verdict.getByRole('link', { name: /did not run/ }).click();
+      await verdict.getByRole('link', { name: /did not start/ }).click();
       await shows(rows(page), [/Missed/, /Missed/]);
-      expect(await page.getByRole('button', { name: /^(?:Rerun|Run now)/ }).count()).toBe(0);
+      await region(page, 'Not repeated').getByRole('button', { name: 'Rerun 22 runs' }).waitFor();
       await verdict.getByRole('link', { name: 'View problems' }).click();
       await page.getByRole('button', { name: 'Rerun 4 jobs' }).waitFor();
     });
@@ -68,7 +68,7 @@ describe('the Runs page', needsBrowser, () => {
       await page.mouse.up();
       await page.getByText('19:00–21:00: 46 runs, 13 failed').waitFor();
       await choose(page, 'All teams', 'Platform');
-      await choose(page, 'All results', 'Still failing');
+      await choose(page, 'All results', 'Failed');
       await region(page, 'Runs').getByRole('button', { name: 'Job' }).click();
       await shows(rows(page), [/archive-logs/, /backup-media/]);
       await page.getByRole('button', { name: 'Copy link' }).click();
@@ -169,9 +169,9 @@ describe('the Runs page', needsBrowser, () => {
       expect(await textOf(data)).toBe('Data 97 1 0 1');
       await data.getByRole('link', { name: '1' }).first().click();
       await page.waitForURL(/owner=Data/);
-      await shows(rows(page), [/tiles/, /tiles/, /tiles/]);
+      await shows(rows(page), [/tiles/, /tiles/, /tiles/, /clicks/, /clicks/, /clicks/]);
       await page.getByRole('button', { name: 'Data', exact: true }).waitFor();
-      await page.getByRole('button', { name: 'Still failing' }).waitFor();
+      await page.getByRole('button', { name: 'Failed', exact: true }).waitFor();
     });
   });
 
@@ -225,8 +225,9 @@ describe('the Runs page', needsBrowser, () => {
       await list.getByText('Page 2 of 3').waitFor();
       await choose(page, 'All results', 'Missed');
       await shows(rows(page), [/Missed\s+(?:loyalty|sales-report)/, /Missed/]);
-      await choose(page, 'Missed', 'Recovered');
-      await list.getByText('9 that recovered').waitFor();
+      // Three jobs have succeeded since, but nobody has repeated their failed runs.
+      await choose(page, 'Missed', 'Failed');
+      await list.getByText('17 that failed, and were not repeated').waitFor();
     });
   });
 

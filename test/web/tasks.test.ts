@@ -126,7 +126,7 @@ describe('tasks of users', needsBrowser, () => {
         await page.getByRole('button', { name: 'All teams' }).first().click();
         await page.getByRole('menuitem', { name: 'Billing' }).click();
         await page.getByRole('link', { name: 'reminders' }).first().waitFor();
-        await page.getByRole('link', { name: 'other-team' }).waitFor({ state: 'detached' });
+        await page.getByRole('link', { name: 'other-team' }).first().waitFor({ state: 'detached' });
         await page.getByRole('link', { name: 'Jobs', exact: true }).click();
         await page.getByRole('link', { name: 'Activity' }).click();
         const change = page.getByRole('listitem').filter({ hasText: 'Job changed: reminders' });

@@ -1,6 +1,6 @@
 import type { Operations } from '../../../dist/api-types.d.ts';
 
-type Selector = NonNullable<NonNullable<Operations['POST /v1/schedule-pauses']['body']>['selector']>;
+export type Selector = NonNullable<NonNullable<Operations['POST /v1/schedule-pauses']['body']>['selector']>;
 
 /** Selects jobs for a pause or a bulk change. Tags and metadata are written as `key=value`. */
 export interface JobSelection {

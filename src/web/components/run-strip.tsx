@@ -1,4 +1,4 @@
-import { type Run, runState, stateCounts } from '../format/job-state.ts';
+import { type HistoryEntry, type Run, stateCounts } from '../format/job-state.ts';
 import type { StateName } from '../format/states.ts';
 
 const barWidth = 4;
@@ -7,29 +7,29 @@ const tallest = 16;
 
 interface Props {
   /** The runs to show, latest first. */
-  readonly runs: readonly Run[];
+  readonly entries: readonly HistoryEntry<Run>[];
   readonly places: number;
   readonly nowMs: number;
 }
 
 /**
  * A small bar chart of the latest runs, with the last one on the right. The height shows the duration. Runs that didn't
- * succeed have a mark below the bar.
+ * succeed have a mark below the bar, and those that didn't start are drawn as a frame.
  */
-export function RunStrip({ runs, places, nowMs }: Props) {
-  const shown = runs.slice(0, places);
-  const durations = shown.map((run) => run.duration_ms ?? Math.max(0, nowMs - Date.parse(run.started_at)));
+export function RunStrip({ entries, places, nowMs }: Props) {
+  const durations = entries.map(({ run }) =>
+    run === null ? 0 : (run.duration_ms ?? Math.max(0, nowMs - Date.parse(run.started_at))),
+  );
   const longestMs = Math.max(1, ...durations);
   const width = places * step - 1;
   const paths = new Map<StateName, string>();
-  for (const [index, run] of shown.entries()) {
+  for (const [index, { state }] of entries.entries()) {
     const x = (places - 1 - index) * step;
     const height = Math.max(3, Math.round(((durations[index] ?? 0) / longestMs) * tallest));
-    const state = runState(run);
     paths.set(state, `${paths.get(state) ?? ''}${barPath(state, x, height)}`);
   }
   return (
-    <svg width={width} height={20} viewBox={`0 0 ${width} 20`} role="img" aria-label={summary(shown)}>
+    <svg width={width} height={20} viewBox={`0 0 ${width} 20`} role="img" aria-label={summary(entries)}>
       {[...paths].map(([state, path]) => (
         <path key={state} className={`bar-${state}`} d={path} />
       ))}
@@ -38,6 +38,7 @@ export function RunStrip({ runs, places, nowMs }: Props) {
 }
 
 function barPath(state: StateName, x: number, height: number): string {
+  if (state === 'missed' || state === 'blocked') return `M${x + 0.5} ${tallest - 4.5}h3v7h-3z`;
   const bar = (top: number, size: number): string => `M${x} ${top}h${barWidth}v${size}h-${barWidth}z`;
   const body = bar(tallest - height, height);
   if (state === 'succeeded' || state === 'running') return body;
@@ -48,5 +49,5 @@ function barPath(state: StateName, x: number, height: number): string {
   return bar(tallest - height, half) + bar(tallest - half, half) + foot;
 }
 
-const summary = (runs: readonly Run[]): string =>
+const summary = (runs: Props['entries']): string =>
   runs.length === 0 ? 'No runs yet' : `Last ${runs.length === 1 ? 'run' : `${runs.length} runs`}: ${stateCounts(runs)}`;

@@ -6,23 +6,17 @@ export type Run = NonNullable<ListedJob['runs']>[number];
 /** The value of `next` if a job has no next run. Dkron also uses this value. */
 const noTime = '0001-01-01T00:00:00Z';
 
-type NextRun =
-  | { readonly type: 'never' }
-  | { readonly type: 'paused' }
-  | { readonly type: 'due' | 'starts'; readonly at: string };
+type NextRun = { readonly type: 'never' } | { readonly type: 'paused' } | { readonly type: 'due'; readonly at: string };
 
 /**
- * Returns when a job runs next. As in Dkron, the field `next` contains the job's start time if that is in the future.
- * If `next` is after the job's expiry, the job never runs again.
+ * Returns when a job runs next. As in Dkron, the field `next` contains the job's start time if that is in the future,
+ * and `first_due` then has the time of the run. If that is after the job's expiry, the job never runs again.
  */
-export function nextRun(
-  job: Pick<ListedJob, 'next' | 'starts_at' | 'expires_at' | 'paused_after_failures'>,
-  nowMs = Date.now(),
-): NextRun {
-  const { next, starts_at: start, expires_at: end } = job;
+export function nextRun(job: Pick<ListedJob, 'next' | 'first_due' | 'expires_at' | 'paused_after_failures'>): NextRun {
+  const { next, first_due: at = next, expires_at: end } = job;
   if (job.paused_after_failures !== undefined) return { type: 'paused' };
-  if (next === noTime || (end !== null && Date.parse(next) > Date.parse(end))) return { type: 'never' };
-  return { type: start !== null && Date.parse(start) > nowMs ? 'starts' : 'due', at: next };
+  if (at === noTime || (end !== null && Date.parse(at) > Date.parse(end))) return { type: 'never' };
+  return { type: 'due', at };
 }
 
 export function runState({ state, stop }: Pick<Run, 'state' | 'stop'>): StateName {
@@ -30,30 +24,60 @@ export function runState({ state, stop }: Pick<Run, 'state' | 'stop'>): StateNam
 }
 
 /** Counts the runs by their state: "18 succeeded, 2 failed". */
-export function stateCounts(runs: readonly Pick<Run, 'state' | 'stop'>[]): string {
+export function stateCounts(runs: readonly { readonly state: StateName }[]): string {
   const counts = new Map<StateName, number>();
-  for (const state of runs.map(runState)) counts.set(state, (counts.get(state) ?? 0) + 1);
+  for (const { state } of runs) counts.set(state, (counts.get(state) ?? 0) + 1);
   return [...counts].map(([state, count]) => `${count} ${stateWords[state].toLowerCase()}`).join(', ');
 }
 
-/** Returns "running" if the job is running, "disabled" if it is disabled, and otherwise the result of its last run. */
-export function jobState(job: Pick<ListedJob, 'status' | 'disabled' | 'runs'>): StateName {
+/** Due times in a row at which a job didn't start. */
+export type MissedRuns = NonNullable<ListedJob['missed_runs']>[number];
+
+/** A bar in a chart of the latest runs. A run that didn't start has no `run`. */
+export interface HistoryEntry<One> {
+  readonly state: StateName;
+  readonly run: One | null;
+}
+
+/** Returns the latest `most` entries of a job's history, latest first. `runs` must have the same order. */
+export function historyOf<One extends Pick<Run, 'state' | 'stop' | 'started_at'>>(
+  runs: readonly One[],
+  missed: readonly MissedRuns[],
+  most: number,
+): readonly HistoryEntry<One>[] {
+  const entries = [
+    ...runs.map((run) => ({ atMs: Date.parse(run.started_at), state: runState(run), run })),
+    ...missed.flatMap(({ state, to, count }) =>
+      Array.from({ length: Math.min(count, most) }, () => ({ atMs: Date.parse(to), state, run: null })),
+    ),
+  ];
+  return (missed.length === 0 ? entries : entries.sort((a, b) => b.atMs - a.atMs)).slice(0, most);
+}
+
+type Health = Pick<ListedJob, 'status' | 'blocked_by'>;
+
+/** Answers whether a job works. The server decides this, because the run that ended last may be a backfill or a trial. */
+export function healthOf({ status, blocked_by: parents }: Health): StateName {
+  if (status === 'failed') return 'failed';
+  if (status === 'partially_failed') return 'partly';
+  if (parents !== undefined) return 'blocked';
+  return status === 'success' ? 'succeeded' : 'fresh';
+}
+
+/** Returns whether a job is running, disabled or about to be retried, and otherwise whether it works. */
+export function jobState(job: Health & Pick<ListedJob, 'disabled' | 'runs'>): StateName {
   const [last] = job.runs ?? [];
   if (last?.state === 'running') return 'running';
   if (job.disabled) return 'disabled';
   if (last?.awaits_retry === true) return 'waiting';
-  if (last?.state === 'lost' || last?.stop !== undefined) return runState(last);
-  switch (job.status) {
-    case 'success':
-      return 'succeeded';
-    case 'failed':
-      return 'failed';
-    case 'partially_failed':
-      return 'partly';
-    default:
-      return 'fresh';
-  }
+  const health = healthOf(job);
+  if (isUnwell(health)) return last?.state === 'lost' ? 'lost' : health;
+  return last?.stop !== undefined && health !== 'blocked' ? runState(last) : health;
 }
+
+/** Returns the word for the state of a job, with the parents that block it. */
+export const jobStateWords = (state: StateName, { blocked_by: parents = [] }: Health): string =>
+  state === 'blocked' && parents.length > 0 ? `Blocked by ${parents.join(' and ')}` : stateWords[state];
 
 export const isUnwell = (state: StateName): boolean => ['failed', 'partly', 'stopped', 'lost'].includes(state);
 

@@ -7,6 +7,8 @@ export const stateWords = {
   stopped: 'Stopped',
   lost: 'Lost',
   missed: 'Missed',
+  blocked: 'Blocked',
+  unrepeated: 'Not repeated',
   late: 'Late',
   waiting: 'Waiting',
   skipped: 'Skipped',
@@ -31,4 +33,5 @@ export const shownRunStates = {
   waiting: 'waiting',
   skipped: 'skipped',
   missed: 'missed',
+  blocked: 'blocked',
 } as const satisfies Readonly<Record<string, StateName>>;

@@ -27,6 +27,10 @@ export function minuteWords(at: string | number): string {
 /** Formats a time without seconds: "14:30" if it is today, and otherwise like `minuteWords`, for example "Thu 14:30". */
 export const timeOfDay = (at: string | number): string => minuteWords(at).replace(/^Today /, '');
 
+/** Replaces the times in a sentence of the server, which are in UTC, with those of the browser. */
+export const withLocalTimes = (text: string): string =>
+  text.replace(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, (at) => timeOfDay(at));
+
 /** Formats only the hour and the minute: "14:30". */
 export const clockWords = (atMs: number): string => dateFormat({ hour: '2-digit', minute: '2-digit' }).format(atMs);
 

@@ -1,8 +1,13 @@
+import { useQueries } from '@tanstack/react-query';
+import { useRef } from 'react';
 import { Link } from 'wouter';
-import type { Problems } from '../../../../dist/api-types.d.ts';
+import type { Problems, ResolvedProblem } from '../../../../dist/api-types.d.ts';
+import { request } from '../../api/client.ts';
 import { State } from '../../components/state.tsx';
 import { countText } from '../../format/formats.ts';
+import type { StateName } from '../../format/states.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
+import { useNotRepeated } from '../reruns/not-repeated.tsx';
 import { useResolvedProblems } from './count.tsx';
 import { problemPath } from './words.ts';
 
@@ -12,26 +17,19 @@ interface Line {
   readonly id: string;
   readonly title: string;
   readonly detail: string;
+  readonly state: StateName;
 }
 
-const Lines = ({
-  title,
-  state,
-  lines,
-}: {
-  readonly title: string;
-  readonly state: 'lost' | 'succeeded';
-  readonly lines: readonly Line[];
-}) =>
+const Lines = ({ title, lines }: { readonly title: string; readonly lines: readonly Line[] }) =>
   lines.length > 0 && (
     <section aria-label={title}>
       <div className="section-head">
         <h2>{title}</h2>
       </div>
       <ul>
-        {lines.map(({ id, title, detail }) => (
+        {lines.map(({ id, title, detail, state }) => (
           <li className="item" key={id}>
-            <State state={state} iconOnly />
+            <State state={state} iconOnly {...(state === 'fresh' && { label: 'Resolved' })} />
             <div>
               <h3>
                 <Link href={problemPath(id)}>{title}</Link>
@@ -48,23 +46,44 @@ const Lines = ({
 export const NodeProblems = ({ nodes }: Pick<Problems, 'nodes'>) => (
   <Lines
     title="Problems of nodes"
-    state="lost"
     lines={nodes.map(({ id, title, since, acknowledged }) => ({
       id,
       title,
+      state: 'lost',
       detail: `Since ${timeOfDay(since)}. ${acknowledged === null ? 'No job is affected' : `Acknowledged by ${acknowledged.who}`}`,
     }))}
   />
 );
 
 export function Resolved({ owner }: { readonly owner: string }) {
-  const { answer } = useResolvedProblems(owner);
-  const lines = (answer?.body ?? [])
-    .slice(0, LISTED_RESOLVED)
-    .map(({ id, title, opened_at: first, reopened_at: again, resolved_at: to, job, job_count: count }) => ({
-      id,
-      title,
-      detail: `${job ?? countText(count, 'job')}, ${again === undefined ? '' : `first ${timeOfDay(first)}, again `}from ${timeOfDay(again ?? first)} to ${timeOfDay(to ?? first)}`,
-    }));
-  return <Lines title="Recently resolved" state="succeeded" lines={lines} />;
+  const problems = (useResolvedProblems(owner).answer?.body ?? []).slice(0, LISTED_RESOLVED);
+  const counts = useUnrepeatedCounts(problems, owner);
+  const lines = problems.map(({ id, title, ...problem }, at): Line => {
+    const { opened_at: first, reopened_at: again, resolved_at: to, job, job_count: count } = problem;
+    const period = `${again === undefined ? '' : `first ${timeOfDay(first)}, again `}from ${timeOfDay(again ?? first)} to ${timeOfDay(to ?? first)}`;
+    const missing = counts[at];
+    const work = missing ? `. ${countText(missing, 'run')} not repeated` : '';
+    const state = missing === undefined ? 'fresh' : missing > 0 ? 'unrepeated' : 'succeeded';
+    return { id, title, state, detail: `${job ?? countText(count, 'job')}, ${period}${work}` };
+  });
+  return <Lines title="Recently resolved" lines={lines} />;
+}
+
+/** Returns how many runs of each problem weren't repeated. They are only counted again when the total has changed. */
+function useUnrepeatedCounts(problems: readonly ResolvedProblem[], owner: string): readonly (number | undefined)[] {
+  const total = useNotRepeated({ owner }).answer?.body.total;
+  const known = useRef(new Map<string, number>());
+  const counts = useQueries({
+    queries: problems.map(({ id: problem }) => ({
+      queryKey: ['not repeated', problem, owner, total],
+      queryFn: async () => {
+        const { body } = await request('GET /v1/not-repeated-runs', { query: { problem, owner, limit: 0 } });
+        known.current.set(problem, body.total);
+        return body.total;
+      },
+      enabled: total !== undefined && total > 0,
+      gcTime: 0,
+    })),
+  });
+  return problems.map(({ id }, at) => (total === 0 ? 0 : (counts[at]?.data ?? known.current.get(id))));
 }

@@ -9,6 +9,7 @@ import { useTeam } from '../../components/use-team.ts';
 import { useTitle } from '../../components/use-title.ts';
 import { countText, locale } from '../../format/formats.ts';
 import { PauseButton } from '../pauses/pauses.tsx';
+import { NotRepeated } from '../reruns/not-repeated.tsx';
 import { Acknowledged } from './acknowledge.tsx';
 import { ActiveRuns } from './active-runs.tsx';
 import { countOf, useProblems, useRenewProblems } from './count.tsx';
@@ -78,6 +79,7 @@ function ProblemsView() {
         <div className="stack">
           <NodeProblems nodes={body.nodes} />
           <Acknowledged causes={body.causes.filter(({ acknowledged }) => acknowledged !== null)} renew={renew} />
+          <NotRepeated scope={{ owner: team }} />
           <ActiveRuns active={body.active} />
           <Resolved owner={team} />
         </div>

@@ -8,12 +8,14 @@ import { useTitle } from '../../components/use-title.ts';
 import { countText, locale } from '../../format/formats.ts';
 import { chainPath, jobPath, runPath, whyPath } from '../../format/job-state.ts';
 import { problemStates } from '../../format/problem.ts';
+import type { StateName } from '../../format/states.ts';
 import { textOf as plainText, terminalLines } from '../../format/terminal-text.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
 import { isWebPage } from '../../format/web-page.ts';
+import { NotRepeated, RerunButton, useAskedFor } from '../reruns/not-repeated.tsx';
 import { Acknowledge, AcknowledgeButton, ReopenButton } from './acknowledge.tsx';
 import { useProblem, useRenewProblems } from './count.tsx';
-import { Solution } from './solution.tsx';
+import { isSolvedByRerun, Solution } from './solution.tsx';
 import { detailOf, relapseOf, runbookLabel, statusOf, workOf } from './words.ts';
 
 /** Shows what happened, to which jobs, and what was done. After the end of the problem, this is its account. */
@@ -43,7 +45,9 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
     job_count: count,
     blocked,
     actions,
+    not_repeated: unrepeated,
   } = problem;
+  const asked = useAskedFor({ problem: problem.id });
   const renew = useRenewProblems();
   const [isAcknowledging, setAcknowledging] = useState(false);
   const [refusal, setRefusal] = useState('');
@@ -55,11 +59,12 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
       </div>
       <section className="incident" aria-label="Status">
         <div className="item">
-          <State state={resolvedAt === null ? problemStates[cause?.state ?? 'lost'] : 'succeeded'} iconOnly />
+          <State state={stateOf(problem)} iconOnly />
           <div>
             <h2>{statusOf(problem)}</h2>
             {problem.reopened_at !== undefined && <p>{relapseOf(problem)}</p>}
             <p>{effectOf(problem)}</p>
+            {count > 0 && <p>{missingWorkOf(problem)}</p>}
             {resolvedAt === null && <p>{workOf(acknowledged)}</p>}
             {refusal !== '' && (
               <p className="refused" role="alert">
@@ -83,6 +88,11 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
               <Runbook url={runbooks[0].runbook} label="Runbook" />
             )}
             {cause !== null && <Solution cause={cause} owner="" renew={renew} onRefusal={setRefusal} />}
+            {unrepeated.total > 0 && (cause === null || !isSolvedByRerun(cause)) && (
+              <RerunButton asked={asked} className="button low">
+                Rerun {countText(unrepeated.total, 'run')}
+              </RerunButton>
+            )}
             {cause === null && node !== undefined && (
               <Link className="button low" href={`/nodes?node=${encodeURIComponent(node)}`}>
                 View node
@@ -103,6 +113,7 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
               </div>
             </Section>
           )}
+          <NotRepeated scope={{ problem: problem.id }} hasButton={false} />
           {jobs.length > 0 && (
             <Section
               title="Jobs"
@@ -110,7 +121,7 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
             >
               <ul className="problem-jobs">
                 {jobs.map((one) => (
-                  <AffectedJob key={one.problem.job} {...one} />
+                  <AffectedJob key={one.problem.job} {...one} isDone={isDone(one.problem.job, unrepeated)} />
                 ))}
               </ul>
             </Section>
@@ -188,9 +199,34 @@ const JobLink = ({ job }: { readonly job: string }) => (
   </Link>
 );
 
-const endLabels = { succeeded: 'Succeeded', cleared: 'Resolved', disabled: 'Disabled', deleted: 'Deleted' } as const;
+function stateOf({ resolved_at: resolvedAt, cause, not_repeated: { total } }: ProblemAccount): StateName {
+  if (resolvedAt === null) return problemStates[cause?.state ?? 'lost'];
+  return total === 0 ? 'succeeded' : 'unrepeated';
+}
 
-function AffectedJob({ problem, owner, end, failed_execution: failed }: ProblemAccount['jobs'][number]) {
+function missingWorkOf({ not_repeated: { total } }: ProblemAccount): string {
+  return total === 0 ? 'No run is left to repeat.' : `${countText(total, 'run was', 'runs were')} not repeated.`;
+}
+
+/** Whether a job has no runs left to repeat. Null if this isn't known, because only some of the runs are named. */
+function isDone(name: string, { total, runs }: ProblemAccount['not_repeated']): boolean | null {
+  if (runs.some(({ job }) => job === name)) return false;
+  return runs.length === total ? true : null;
+}
+
+type Affected = ProblemAccount['jobs'][number];
+
+/** A job is only green if it works, and if its work was done. */
+function Ended({ how, isDone }: Pick<NonNullable<Affected['end']>, 'how'> & { readonly isDone: boolean | null }) {
+  if (how === 'disabled' || how === 'deleted') return <State state="disabled" label={endLabels[how]} />;
+  if (isDone === false) return <State state="unrepeated" label={`${endLabels[how]}, not repeated`} />;
+  return <State state={isDone ? 'succeeded' : 'fresh'} label={endLabels[how]} />;
+}
+
+const endLabels = { succeeded: 'Works again', cleared: 'Resolved', disabled: 'Disabled', deleted: 'Deleted' } as const;
+
+function AffectedJob(props: Affected & { readonly isDone: boolean | null }) {
+  const { problem, owner, end, failed_execution: failed, isDone } = props;
   const { job, state, at, running = false } = problem;
   const execution = failed ?? (state === 'late' ? undefined : problem.execution);
   const isWhy = execution === undefined;
@@ -200,8 +236,10 @@ function AffectedJob({ problem, owner, end, failed_execution: failed }: ProblemA
       <Link className="one-line" href={jobPath(job)}>
         {job}
       </Link>
-      {end !== null || running ? (
-        <State state={end === null ? 'running' : 'succeeded'} label={end === null ? 'Running' : endLabels[end.how]} />
+      {end !== null ? (
+        <Ended how={end.how} isDone={isDone} />
+      ) : running ? (
+        <State state="running" />
       ) : (
         <span className="quiet one-line only-wide">
           {[owner, problem.alarm ?? detailOf(problem)].filter((part) => part !== '').join(' · ')}
@@ -226,7 +264,7 @@ function effectOf({
   const open = cause?.job_count ?? 0;
   const sentences = [
     open === 0 ? `It affected ${countText(count, 'job')}.` : `It affects ${countText(open, 'job')}.`,
-    open > 0 && open < count && `${countText(count - open, 'other job')} recovered.`,
+    open > 0 && open < count && `${countText(count - open, 'other job works', 'other jobs work')} again.`,
     failed > 0 && `${countText(failed, 'run')} did not succeed.`,
     missed > 0 && `${countText(missed, 'run')} did not start.`,
     late > 0 && `${countText(late, 'run')} started late.`,

@@ -2,14 +2,22 @@ import { jobActions } from '../../api/actions.ts';
 import { request } from '../../api/client.ts';
 import { rerunSteps } from '../../api/server-limits.ts';
 import type { Problem } from '../../format/problem.ts';
-import { rerunOrAsk } from '../reruns/start.ts';
+import { type Asked, rerunOrAsk } from '../reruns/start.ts';
 import type { Cause } from './words.ts';
 
-/** Repeats the latest runs of the jobs that aren't running. If a run is no longer stored, its job gets a new one. */
-export async function rerunJobs(cause: Cause, owner: string): Promise<void> {
-  const { job_count: count, latest, state } = cause;
-  if (count === 1 && state === 'partially_failed') await jobActions.runFailed(latest.job);
-  else await rerunOrAsk(count === 1 ? [latest] : await loadIdleJobs(cause, owner));
+/**
+ * Repeats the work that is missing because of a problem. `all` is the request for it. If no such runs are listed, for
+ * example after an import from Dkron, or if there are too many jobs, this repeats the latest runs of the jobs that
+ * aren't running, or starts new ones.
+ */
+export async function rerunJobs(cause: Cause, owner: string, all: Asked): Promise<void> {
+  const { id: problem, job_count: count, latest, state } = cause;
+  const { total, jobs, runs } = (await request('GET /v1/not-repeated-runs', { query: { problem, owner, limit: 1 } }))
+    .body;
+  if (total > 1 && jobs <= rerunSteps) await rerunOrAsk(all);
+  else if (count > 1) await rerunOrAsk({ runs: await loadIdleJobs(cause, owner) });
+  else if (state === 'partially_failed') await jobActions.runFailed(latest.job);
+  else await rerunOrAsk({ runs: total === 1 ? runs : [latest] });
 }
 
 /**

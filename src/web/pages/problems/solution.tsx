@@ -1,4 +1,4 @@
-import { type MouseEvent, useState } from 'react';
+import { type MouseEvent, type ReactElement, useState } from 'react';
 import { Link } from 'wouter';
 import { messageOf } from '../../api/client.ts';
 import { rerunSteps } from '../../api/server-limits.ts';
@@ -10,6 +10,7 @@ import { askToStop } from '../../components/stop-run.tsx';
 import { countText } from '../../format/formats.ts';
 import { jobPath, runPath, whyPath } from '../../format/job-state.ts';
 import { timeLimitOf } from '../../format/problem.ts';
+import { useAskedFor } from '../reruns/not-repeated.tsx';
 import { rerunJobs } from './rerun.ts';
 import type { Cause } from './words.ts';
 
@@ -22,8 +23,13 @@ interface Props {
 }
 
 /** The button that solves a problem. */
-export function Solution(props: Props) {
-  const { kind, code, state, is_node_down: isNodeDown = false, job_count: count, latest } = props.cause;
+export const Solution = (props: Props) => remedyOf(props.cause) ?? <Rerun {...props} />;
+
+export const isSolvedByRerun = (cause: Cause): boolean => remedyOf(cause) === null;
+
+/** Returns what to do instead of a rerun. Null if the runs should be repeated. */
+function remedyOf(cause: Cause): ReactElement | null {
+  const { kind, code, state, is_node_down: isNodeDown = false, job_count: count, latest } = cause;
   const { job, node, execution, since = '', usual_ms: usualMs = null } = latest;
   if (state === 'slow' && execution !== undefined) {
     return (
@@ -78,17 +84,18 @@ export function Solution(props: Props) {
       </Link>
     );
   }
-  return <Rerun {...props} />;
+  return null;
 }
 
 function Rerun({ cause, owner, renew, onRefusal }: Props) {
   const { state, job_count: count, running, latest } = cause;
   const [isBusy, setBusy] = useState(false);
+  const all = useAskedFor({ problem: cause.id, owner });
   const idle = Math.min(count - running, rerunSteps);
   if (idle <= 0) return <State state="running" label={count === 1 ? 'Running' : `${count} running`} />;
   const start = async (): Promise<void> => {
     setBusy(true);
-    onRefusal(await rerunJobs(cause, owner).then(() => '', messageOf));
+    onRefusal(await rerunJobs(cause, owner, all).then(() => '', messageOf));
     await renew();
     setBusy(false);
   };
@@ -97,9 +104,7 @@ function Rerun({ cause, owner, renew, onRefusal }: Props) {
     currentTarget.closest<HTMLElement>('[data-row]')?.focus();
     void start();
   };
-  const verb = state === 'missed' ? 'Run' : 'Rerun';
-  const jobs = `${verb} ${countText(idle, 'job')}`;
-  const single = state === 'missed' ? 'Run now' : state === 'partially_failed' ? 'Rerun on failed nodes' : 'Rerun';
+  const single = state === 'partially_failed' ? 'Rerun on failed nodes' : 'Rerun';
   return (
     <ActionButton
       needs="runner"
@@ -109,7 +114,7 @@ function Rerun({ cause, owner, renew, onRefusal }: Props) {
       onClick={click}
       {...(count === 1 ? { job: latest.job } : {})}
     >
-      {count === 1 ? single : jobs}
+      {count === 1 ? single : `Rerun ${countText(idle, 'job')}`}
     </ActionButton>
   );
 }

@@ -1,22 +1,26 @@
 import { Dialog, DialogDismiss, DialogHeading } from '@ariakit/react';
-import { useQuery } from '@tanstack/react-query';
+import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
+import { codeOf } from '../../api/client.ts';
 import { Problem } from '../../components/dialog-parts.tsx';
 import { Icon } from '../../components/icon.tsx';
+import { Notice } from '../../components/notice.tsx';
+import { Segments } from '../../components/segments.tsx';
 import { toggled } from '../../components/toggled.ts';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { countText } from '../../format/formats.ts';
-import { whenWords } from '../../format/time-of-day.ts';
+import { withLocalTimes } from '../../format/time-of-day.ts';
+import { detailsOf, limitedTo, rowsOf } from './plan-rows.ts';
 import { RerunProgress, StopRerun, useRerun } from './progress.tsx';
-import { type Asked, dialog, loadPlan, start, started } from './start.ts';
+import { type Asked, dialog, loadPlan, newRunsOf, type Plan, start, started } from './start.ts';
 
-/** The dialog to start several jobs, and afterwards their progress. Both are rendered on all pages. */
+/** The dialog to start several runs, and afterwards their progress. Both are rendered on all pages. */
 export function RerunDialog() {
   const asked = dialog.useQuestion();
   const id = started.useQuestion();
   return (
     <>
-      {asked !== null && <Choice {...asked} />}
+      {asked !== null && <Choice asked={asked} />}
       {id !== null && <Started key={id} id={id} />}
     </>
   );
@@ -24,25 +28,39 @@ export function RerunDialog() {
 
 const close = (): void => dialog.ask(null);
 
-const usePlan = (runs: Asked['runs']) =>
-  useQuery({ queryKey: ['rerun plan', runs], queryFn: () => loadPlan(runs), enabled: runs.length > 0, gcTime: 0 });
+const usePlan = (asked: Asked, enabled = true) =>
+  useQuery({
+    queryKey: ['rerun plan', asked],
+    queryFn: () => loadPlan(asked),
+    enabled,
+    gcTime: 0,
+    placeholderData: keepPreviousData,
+  });
 
-function Choice(asked: Asked) {
+function Choice({ asked }: { readonly asked: Asked }) {
   const [unchecked, setUnchecked] = useState<ReadonlySet<string>>(new Set());
+  const [latest, setLatest] = useState(false);
   const { attempt, error, isBusy } = useAttempt();
-  const runs = asked.runs.filter(({ job }) => !unchecked.has(job));
+  const whole = usePlan(asked);
+  const scoped = latest ? { ...asked, latest } : asked;
   // The rows come from the plan for all jobs, so that they stay in place when the selection changes.
-  const all = usePlan(asked.runs).data?.jobs ?? [];
-  const { data: plan, error: planError } = usePlan(runs);
-  const owners = new Map(all.map(({ job, owner }) => [job, owner]));
-  const listed = new Set(asked.runs.map(({ job }) => job));
-  const followers = all.filter(({ job }) => !listed.has(job));
+  const { data: all } = usePlan(scoped);
+  const { own, followers } = rowsOf(asked, all);
+  const checked = new Set(own.map(({ job }) => job).filter((job) => !unchecked.has(job)));
+  const wanted = all === undefined || unchecked.size === 0 ? scoped : limitedTo(scoped, all, checked);
+  const isEmpty = own.length > 0 && checked.size === 0;
+  const current = usePlan(wanted, !isEmpty);
+  const plan = isEmpty ? undefined : current.data;
+  const count = plan === undefined ? checked.size : plan.steps.length + newRunsOf(wanted).length;
+  const details = all === undefined ? undefined : detailsOf(asked, all);
+  const starting = new Set(plan?.steps.map(({ job }) => job));
   const following = new Set(plan?.jobs.filter(({ follows }) => follows).map(({ job }) => job));
-  const reasons = new Map(plan?.left_out.map(({ job, reason }) => [job, `The run ${reason}`]));
-  const count = runs.filter(({ job }) => !reasons.has(job)).length;
-  const toggle = (job: string): void => setUnchecked(toggled(unchecked, job));
-  const submit = async (): Promise<void> => {
-    const id = await start({ ...asked, runs: runs.filter(({ job }) => !reasons.has(job)) });
+  const submit = async (shown: Plan): Promise<void> => {
+    const id = await start(wanted, shown).catch(async (refusal: unknown) => {
+      if (codeOf(refusal) !== 'plan_changed') throw refusal;
+      await Promise.all([whole.refetch(), current.refetch()]);
+      throw new Error('The runs have changed in the meantime. Check the list, and start them again.');
+    });
     if (id !== null) started.ask(id);
     close();
   };
@@ -54,17 +72,27 @@ function Choice(asked: Asked) {
       hideOnInteractOutside={false}
       backdrop={<div className="backdrop" />}
     >
-      <DialogHeading>Start {countText(count, 'run')}?</DialogHeading>
+      <DialogHeading>Start {all === undefined && count === 0 ? 'runs' : countText(count, 'run')}?</DialogHeading>
+      {!('runs' in asked) && (whole.data !== undefined || whole.isError || latest) && (
+        <Extent whole={whole.data} latest={latest} setLatest={setLatest} />
+      )}
       <ul className="jobs-to-start" aria-label="Jobs to start">
-        {asked.runs.map(({ job, scheduled_at: at }) => (
+        {own.map(({ job, owner }) => (
           <li key={job}>
             <label>
-              <input className="pick" type="checkbox" checked={!unchecked.has(job)} onChange={() => toggle(job)} />
+              <input
+                className="pick"
+                type="checkbox"
+                checked={!unchecked.has(job)}
+                onChange={() => setUnchecked(toggled(unchecked, job))}
+              />
               {job}
             </label>
-            <span className="quiet">{owners.get(job)}</span>
+            <span className="quiet">{owner}</span>
             <span className="quiet">
-              {reasons.get(job) ?? (at === undefined ? 'New run' : whenWords(Date.parse(at)))}
+              {unchecked.has(job) && starting.has(job) && !current.isPlaceholderData
+                ? 'Starts anyway, because a blocked job waits for it'
+                : details?.get(job)}
             </span>
           </li>
         ))}
@@ -79,14 +107,15 @@ function Choice(asked: Asked) {
           </li>
         ))}
       </ul>
-      <Problem error={error ?? planError?.message ?? null} />
+      <Notes notes={plan?.notes ?? []} />
+      <Problem error={error ?? current.error?.message ?? null} />
       <div className="dialog-buttons">
         <DialogDismiss className="button">Cancel</DialogDismiss>
         <button
           className="button main"
           type="button"
-          disabled={isBusy || plan === undefined || count === 0}
-          onClick={() => attempt(submit)}
+          disabled={isBusy || plan === undefined || current.isPlaceholderData || count === 0}
+          onClick={() => plan !== undefined && attempt(() => submit(plan))}
         >
           Start
         </button>
@@ -94,6 +123,36 @@ function Choice(asked: Asked) {
     </Dialog>
   );
 }
+
+interface ExtentProps {
+  /** The plan for all runs. Undefined if the server has refused it, for example because they are too many. */
+  readonly whole: Plan | undefined;
+  readonly latest: boolean;
+  readonly setLatest: (latest: boolean) => void;
+}
+
+/** Offers to repeat only the latest run of each job, if that makes a difference. */
+function Extent({ whole, latest, setLatest }: ExtentProps) {
+  if (whole !== undefined && whole.steps.length === new Set(whole.steps.map(({ job }) => job)).size) return null;
+  const options = [
+    [false, whole === undefined ? 'All runs' : `All ${countText(whole.steps.length, 'run')}`],
+    [true, 'Latest run of each job'],
+  ] as const;
+  return <Segments label="Runs to repeat" options={options} value={latest} onSelect={setLatest} />;
+}
+
+const Notes = ({ notes }: Pick<Plan, 'notes'>) =>
+  notes.length > 0 && (
+    <Notice>
+      <ul aria-label="Notes">
+        {notes.map(({ job, message }) => (
+          <li key={`${job} ${message}`}>
+            <b>{job}</b>: {withLocalTimes(message)}
+          </li>
+        ))}
+      </ul>
+    </Notice>
+  );
 
 /** Floats above the page, so that no rows move. It disappears when all runs have ended. */
 function Started({ id }: { readonly id: number }) {

@@ -1,52 +1,81 @@
 import type { Operations } from '../../../../dist/api-types.d.ts';
 import { changeJobs } from '../../api/bulk-changes.ts';
 import { request } from '../../api/client.ts';
+import type { Selector } from '../../api/job-selection.ts';
 import { createQuestion } from '../../components/question.ts';
 
 export interface RunToStart {
   readonly job: string;
   /** The due time of the run to repeat. Undefined for a new run. */
   readonly scheduled_at?: string | undefined;
+  /** Distinguishes runs with the same due time. Without it, all of them are repeated. */
+  readonly id?: string | undefined;
 }
 
-export interface Asked {
+/** Runs that the user has chosen. */
+export interface Chosen {
   readonly runs: readonly RunToStart[];
   /** Starts new runs, for pages that show their progress themselves. */
   readonly startNew?: (jobs: readonly string[]) => unknown;
 }
 
+/** The runs of these jobs that weren't repeated. */
+export interface Unrepeated {
+  readonly selector: Selector;
+  readonly problem?: string | undefined;
+  /** Whether only the latest run of each job is meant. */
+  readonly latest?: boolean;
+}
+
+export type Asked = Chosen | Unrepeated;
+export type Plan = Operations['POST /v1/reruns/plan']['answer'];
+
 export const dialog = createQuestion<Asked>();
 /** The ID of the latest rerun that the dialog has started. */
 export const started = createQuestion<number>();
 
-const split = (runs: readonly RunToStart[]) => ({
-  runs: runs.flatMap(({ job, scheduled_at }) => (scheduled_at === undefined ? [] : [{ job, scheduled_at }])),
-  new_runs: runs.filter(({ scheduled_at: at }) => at === undefined).map(({ job }) => job),
-});
+/** Returns the jobs that get a new run, instead of repeating one. */
+export const newRunsOf = (asked: Asked): readonly string[] =>
+  'runs' in asked ? asked.runs.filter(({ scheduled_at: at }) => at === undefined).map(({ job }) => job) : [];
 
-export const loadPlan = async (runs: readonly RunToStart[]): Promise<Operations['POST /v1/reruns/plan']['answer']> =>
-  (await request('POST /v1/reruns/plan', { body: split(runs) })).body;
+function wishOf(asked: Asked) {
+  if ('runs' in asked) {
+    const runs = asked.runs.flatMap(({ job, scheduled_at, id }) =>
+      scheduled_at === undefined ? [] : { job, scheduled_at, ...(id !== undefined && { id }) },
+    );
+    return { runs };
+  }
+  const { selector, problem, latest = false } = asked;
+  return { selector, latest, ...(problem === undefined ? { not_repeated: true } : { problem }) };
+}
+
+export const loadPlan = async (asked: Asked): Promise<Plan> =>
+  (await request('POST /v1/reruns/plan', { body: { ...wishOf(asked), new_runs: [...newRunsOf(asked)] } })).body;
 
 async function runNow(names: readonly string[]): Promise<void> {
   const { refusal } = await changeJobs({ action: 'run', names: [...names] }, () => undefined);
   if (refusal !== null) throw new Error(refusal);
 }
 
-/** Starts the runs. Returns the ID of the rerun, or null if there are only new runs. */
-export async function start({ runs: all, startNew = runNow }: Asked): Promise<number | null> {
-  const { runs, new_runs: jobs } = split(all);
-  const rerun = runs.length === 0 ? null : (await request('POST /v1/reruns', { body: { runs } })).body.id;
-  if (jobs.length > 0) await startNew(jobs);
-  return rerun;
+/** Starts the runs of a plan. Returns the ID of the rerun, or null if there are only new runs. */
+export async function start(asked: Asked, plan: Plan): Promise<number | null> {
+  const jobs = newRunsOf(asked);
+  // If nothing can start, the server's error says why.
+  const isRerun = plan.steps.length > 0 || jobs.length === 0;
+  const rerun = isRerun ? await request('POST /v1/reruns', { body: { ...wishOf(asked), plan: plan.id } }) : null;
+  if ('runs' in asked && jobs.length > 0) await (asked.startNew ?? runNow)(jobs);
+  return rerun?.body.id ?? null;
 }
 
 /**
- * Starts a single job immediately, and returns true. If more than one job would start, including those that follow in a
- * chain, this opens the dialog instead.
+ * Starts a single run immediately, and returns true. If more would start, including the jobs that follow in a chain,
+ * or if the plan has notes, this opens the dialog instead.
  */
-export async function rerunOrAsk(runs: readonly RunToStart[]): Promise<boolean> {
-  const isAlone = runs.length === 1 && !(await loadPlan(runs)).jobs.some(({ follows }) => follows);
-  if (isAlone) await start({ runs });
-  else dialog.ask({ runs });
+export async function rerunOrAsk(asked: Asked): Promise<boolean> {
+  const plan = 'runs' in asked && asked.runs.length === 1 ? await loadPlan(asked) : null;
+  const isAlone =
+    plan !== null && plan.steps.length < 2 && plan.notes.length === 0 && !plan.jobs.some(({ follows }) => follows);
+  if (isAlone) await start(asked, plan);
+  else dialog.ask(asked);
   return isAlone;
 }

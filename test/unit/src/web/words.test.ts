@@ -4,7 +4,7 @@ import { linesBetween } from '../../../../src/web/format/changed-lines.ts';
 import { duration, fromNow, roughly } from '../../../../src/web/format/duration.ts';
 import { nextAttemptWords, repetitionWords } from '../../../../src/web/format/follow-up.ts';
 import { percent } from '../../../../src/web/format/formats.ts';
-import { jobState, nextRun, type Run } from '../../../../src/web/format/job-state.ts';
+import { historyOf, jobState, jobStateWords, nextRun, type Run } from '../../../../src/web/format/job-state.ts';
 import { lostWords, type Problem, problemSentence } from '../../../../src/web/format/problem.ts';
 import { scheduleWords, specWords } from '../../../../src/web/format/schedule.ts';
 import { nextMorning, timeOfDay } from '../../../../src/web/format/time-of-day.ts';
@@ -158,18 +158,47 @@ it("a schedule without a time zone is labelled with the cluster's zone, whatever
 });
 
 describe('the next run of a job', () => {
-  const job = { next: '2027-01-10T00:00:00Z', starts_at: null, expires_at: null };
-  const nowMs = Date.parse('2027-01-01T00:00:00Z');
+  const job = { next: '2027-01-10T00:00:00Z', expires_at: null };
   it.each([
     ['due', {}],
-    ['starts', { starts_at: job.next }],
-    ['due', { starts_at: '2026-12-31T00:00:00Z', expires_at: job.next }],
+    ['due', { expires_at: job.next }],
+    ['never', { first_due: '2027-01-12T03:00:00Z', expires_at: '2027-01-11T00:00:00Z' }],
     ['never', { expires_at: '2027-01-09T23:59:59Z' }],
     ['never', { next: '0001-01-01T00:00:00Z' }],
     ['paused', { paused_after_failures: 3 }],
   ])('is %s with %j', (type, changed) => {
-    expect(nextRun({ ...job, ...changed }, nowMs).type).toBe(type);
+    expect(nextRun({ ...job, ...changed }).type).toBe(type);
   });
+
+  it('is the first due time if the job starts in the future', () => {
+    expect(nextRun({ ...job, first_due: '2027-01-12T03:00:00Z' })).toEqual({ type: 'due', at: '2027-01-12T03:00:00Z' });
+  });
+});
+
+describe('whether a job works', () => {
+  const run = { id: 'a', started_at: '2027-01-10T00:00:00Z', duration_ms: 1 };
+  it.each<[string, Partial<Parameters<typeof jobState>[0]>]>([
+    ['Failed', { status: 'failed', runs: [{ ...run, state: 'succeeded' }] }],
+    ['Failed', { status: 'failed', runs: [{ ...run, state: 'failed', stop: 'replaced' }] }],
+    ['Succeeded', { runs: [{ ...run, state: 'lost' }] }],
+    ['Stopped', { runs: [{ ...run, state: 'failed', stop: 'request' }] }],
+    ['Blocked by orders and prices', { blocked_by: ['orders', 'prices'] }],
+    ['Blocked', { blocked_by: [] }],
+    ['Failed', { status: 'failed', blocked_by: ['orders'] }],
+  ])('is shown as "%s" with %j', (words, changed) => {
+    const job = { status: 'success', disabled: false, ...changed } as const;
+    expect(jobStateWords(jobState(job), job)).toBe(words);
+  });
+});
+
+it('the history of a job has a bar for each missed run, between those of its executions', () => {
+  const runs = ['12:00', '08:00'].map(
+    (time) => ({ state: 'succeeded', started_at: `2027-01-10T${time}:00Z` }) as const,
+  );
+  const missed = [{ state: 'missed', to: '2027-01-10T11:00:00Z', count: 3 }] as const;
+  const states = (most: number) => historyOf(runs, missed, most).map(({ state }) => state);
+  expect(states(20)).toEqual(['succeeded', 'missed', 'missed', 'missed', 'succeeded']);
+  expect(states(2)).toEqual(['succeeded', 'missed']);
 });
 
 describe('the description of a schedule', () => {
@@ -216,7 +245,7 @@ describe('the state shown for a job', () => {
     ['running', 'success', true, [run('running')]],
     ['disabled', 'failed', true, [run('failed')]],
     ['lost', 'failed', false, [run('lost')]],
-    ['stopped', 'failed', false, [run('failed', { stop: 'request' })]],
+    ['stopped', 'success', false, [run('failed', { stop: 'request' })]],
     ['failed', 'failed', false, [run('failed')]],
     ['partly', 'partially_failed', false, [run('succeeded')]],
     ['succeeded', 'success', false, [run('succeeded')]],

@@ -9,7 +9,7 @@ import { combined, Diff, reversed, type Setting } from '../../../components/diff
 import { RunStrip } from '../../../components/run-strip.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
 import { countText } from '../../../format/formats.ts';
-import { isUnwell, nextRun, runState } from '../../../format/job-state.ts';
+import { historyOf, isUnwell, nextRun, runState } from '../../../format/job-state.ts';
 import { stateWords } from '../../../format/states.ts';
 import { minuteWords } from '../../../format/time-of-day.ts';
 import { isExecution } from '../../jobs/job/runs.tsx';
@@ -67,7 +67,7 @@ export function Since({ runs }: { readonly runs: readonly RecentExecution[] }) {
   const result = failed === 0 ? (runs.some(isUnderWay) ? 'none failed' : 'all succeeded') : `${failed} failed`;
   return (
     <>
-      <RunStrip runs={bars} places={Math.min(drawnRuns, runs.length)} nowMs={Date.now()} />
+      <RunStrip entries={historyOf(bars, [], drawnRuns)} places={Math.min(drawnRuns, runs.length)} nowMs={Date.now()} />
       <p className={failed === runs.length ? 'failed' : 'quiet'}>
         {only === undefined ? `${count}, ${result}` : `1 run: ${stateWords[runState(only)].toLowerCase()}`}
       </p>

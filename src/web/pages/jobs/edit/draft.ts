@@ -15,6 +15,7 @@ const computed = [
   'next',
   'dependent_jobs',
   'runs',
+  'missed_runs',
   'usual_ms',
   'waits_for',
   'paused_after_failures',
@@ -160,6 +161,10 @@ const usualEvents = ['failure', 'not_run'];
  */
 export function withEvents(draft: Draft, before: Draft, isNew: boolean): Draft {
   const isFirst = (path: string): boolean => valueAt(before, path) === undefined && valueAt(draft, path) !== undefined;
+  const hasRecipients = (job: Draft): boolean => (valueAt(job, 'notify.to') ?? job.owner_email) !== undefined;
+  // Events without a recipient would be an error.
+  if (hasRecipients(before) && !hasRecipients(draft) && isSame(draft.notify, { on: usualEvents }))
+    return withValue(draft, 'notify', undefined);
   const isAdded = isFirst('notify.to') || (isNew && isFirst('owner_email'));
   return isAdded && valueAt(draft, 'notify.on') === undefined ? withValue(draft, 'notify.on', usualEvents) : draft;
 }

@@ -1,5 +1,5 @@
 import { Link } from 'wouter';
-import type { Job, RecentExecution } from '../../../../../dist/api-types.d.ts';
+import type { ListedJob, RecentExecution } from '../../../../../dist/api-types.d.ts';
 import { useClusterZone } from '../../../api/cluster-zone.ts';
 import { pauseOf, usePauses } from '../../../api/pauses.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
@@ -8,7 +8,7 @@ import { Icon } from '../../../components/icon.tsx';
 import { hasDueTimes } from '../../../components/past-times.tsx';
 import { State } from '../../../components/state.tsx';
 import { nextAttemptWords } from '../../../format/follow-up.ts';
-import { jobChainPath, jobPath } from '../../../format/job-state.ts';
+import { jobChainPath, jobPath, jobStateWords } from '../../../format/job-state.ts';
 import { scheduleWords } from '../../../format/schedule.ts';
 import type { StateName } from '../../../format/states.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
@@ -17,7 +17,7 @@ import { JobMenu } from '../list/job-menu.tsx';
 import type { ActionKind } from '../list/use-job-actions.ts';
 
 interface Props {
-  readonly job: Job;
+  readonly job: ListedJob;
   readonly state: StateName;
   /** The retry of the latest run, if one is planned. */
   readonly next: RecentExecution['next_attempt'];
@@ -36,7 +36,7 @@ export function JobHead({ job, state, next, start, runWith, backfill, rename }: 
       <div>
         <h1>
           <span className="one-line">{name}</span>
-          <State state={state} {...(next === undefined ? {} : { label: nextAttemptWords(next) })} />
+          <State state={state} label={next === undefined ? jobStateWords(state, job) : nextAttemptWords(next)} />
           {job.paused_after_failures !== undefined && !disabled && <State state="paused" />}
           {pause !== undefined && !disabled && (
             <State state="paused" label={`Paused until ${timeOfDay(pause.until)}`} />

@@ -1,12 +1,12 @@
 import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
 import { roughly } from '../../../format/duration.ts';
-import { runState, stateCounts } from '../../../format/job-state.ts';
+import { type HistoryEntry, stateCounts } from '../../../format/job-state.ts';
 import { type StateName, stateWords } from '../../../format/states.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
 
 interface Props {
   /** The runs to show, latest first. */
-  readonly runs: readonly RecentExecution[];
+  readonly entries: readonly HistoryEntry<RecentExecution>[];
   readonly selected: string | undefined;
   readonly select: (id: string) => void;
 }
@@ -22,15 +22,15 @@ const tookMs = ({ state, started_at, finished_at }: RecentExecution): number =>
  * A bar chart with the durations of the latest runs, in which failures are highlighted. Clicking on a bar selects the
  * run.
  */
-export function History({ runs, selected, select }: Props) {
-  const places = Math.max(30, runs.length);
-  const longestMs = Math.max(1, ...runs.map(tookMs));
+export function History({ entries, selected, select }: Props) {
+  const places = Math.max(30, entries.length);
+  const longestMs = Math.max(1, ...entries.map(({ run }) => (run === null ? 0 : tookMs(run))));
   const width = places * step - (step - barWidth);
-  const summary = stateCounts(runs);
+  const summary = stateCounts(entries);
   return (
     <section>
       <div className="section-head">
-        <h2>{runs.length === 1 ? 'Last run' : `Last ${runs.length} runs`}</h2>
+        <h2>{entries.length === 1 ? 'Last run' : `Last ${entries.length} runs`}</h2>
         <span className="push" />
         <span className="quiet one-line">{summary}</span>
       </div>
@@ -38,10 +38,20 @@ export function History({ runs, selected, select }: Props) {
         <span className="history-top">{roughly(longestMs)}</span>
         <span className="history-ground">0</span>
         <svg preserveAspectRatio="none" viewBox={`0 0 ${width} 56`} role="img" aria-label={`Last runs: ${summary}`}>
-          {runs.map((run, index) => {
+          {entries.map(({ state, run }, index) => {
             const x = (places - 1 - index) * step;
+            if (run === null) {
+              return (
+                <path
+                  key={x}
+                  className={`bar-${state}`}
+                  d={`M${x + 0.5} ${ground - 8.5}h${barWidth - 1}v12H${x + 0.5}z`}
+                >
+                  <title>{stateWords[state]}</title>
+                </path>
+              );
+            }
             const height = Math.max(3, Math.round((tookMs(run) / longestMs) * (ground - 3)));
-            const state = runState(run);
             return (
               // There is no keyboard support here, because the same runs can be selected in the table below.
               <g key={run.id} className={`history-run bar-${state}`} onPointerDown={() => select(run.id)}>

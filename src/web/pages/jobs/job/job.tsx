@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { type ComponentProps, useDeferredValue, useState } from 'react';
 import { Link, useLocation, useParams, useSearchParams } from 'wouter';
-import type { Execution, Job } from '../../../../../dist/api-types.d.ts';
+import type { Execution, ListedJob } from '../../../../../dist/api-types.d.ts';
 import { type ApiError, request } from '../../../api/client.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { executionsPerJob } from '../../../api/server-limits.ts';
@@ -14,9 +14,10 @@ import { needsValues, RunWith } from '../../../components/run-with.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { countText, pairTexts } from '../../../format/formats.ts';
-import { jobPath, jobState } from '../../../format/job-state.ts';
+import { historyOf, jobPath, jobState } from '../../../format/job-state.ts';
 import { useKeys } from '../../../layout/keys.ts';
 import { JobActivity } from '../../access/activity/job-activity.tsx';
+import { NotRepeated } from '../../reruns/not-repeated.tsx';
 import { Refusal } from '../list/refusal.tsx';
 import { type ActionKind, useJobActions } from '../list/use-job-actions.ts';
 import { Definition } from './facts.tsx';
@@ -40,7 +41,7 @@ export default function JobPage() {
   useTitle(name);
   const { answer, isPrevious, error, renew } = useLiveQuery(
     'GET /v1/jobs/{job}',
-    {},
+    { health: true },
     { path: { job: name }, concerns: ({ job, topic }) => job === name && topic !== 'execution', restMs: 500 },
   );
   const job = isPrevious ? undefined : answer?.body;
@@ -54,7 +55,7 @@ export default function JobPage() {
   return job === undefined ? null : <Shown key={name} job={job} renew={renew} />;
 }
 
-function Shown({ job, renew }: { readonly job: Job; readonly renew: () => void }) {
+function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => void }) {
   const { name } = job;
   const [, navigate] = useLocation();
   const [isDeleting, setDeleting] = useState(false);
@@ -83,6 +84,12 @@ function Shown({ job, renew }: { readonly job: Job; readonly renew: () => void }
     ...job,
     runs: runs.slice(0, 1).map((one) => ({ ...one, awaits_retry: one.next_attempt !== undefined })),
   });
+  const missed = unrun.filter((one) => one.state === 'missed');
+  const history = historyOf(
+    runs,
+    missed.map((one) => ({ ...one, state: one.blocked ? 'blocked' : 'missed' })),
+    drawnRuns,
+  );
   const shown = all ? runs : runs.slice(0, fewRuns);
   return (
     <>
@@ -101,6 +108,7 @@ function Shown({ job, renew }: { readonly job: Job; readonly renew: () => void }
       <Paused job={job} renew={renew} />
       <Incident job={job} />
       <PastRuns name={name} />
+      <NotRepeated scope={{ job: name }} className="panel" />
       <div className="columns">
         <div className="stack">
           {run === undefined ? (
@@ -108,7 +116,7 @@ function Shown({ job, renew }: { readonly job: Job; readonly renew: () => void }
           ) : (
             <OutputPane key={run.id} execution={run} />
           )}
-          {isWhole && runs.length > 0 && <History runs={runs.slice(0, drawnRuns)} selected={run?.id} select={select} />}
+          {isWhole && history.length > 0 && <History entries={history} selected={run?.id} select={select} />}
           {isWhole && runs.length + unrun.length + waiting.length > 0 && (
             <section>
               <div className="section-head">
@@ -156,7 +164,7 @@ function Shown({ job, renew }: { readonly job: Job; readonly renew: () => void }
 }
 
 interface WithValuesProps {
-  readonly job: Job;
+  readonly job: ListedJob;
   readonly renew: () => void;
 }
 
@@ -200,7 +208,7 @@ function RunAgain({ execution, ...others }: AgainProps) {
  * Loads the stored executions, the runs that wait, and the due times that were missed or skipped. `isLinked`: whether the address contains
  * a run, which may be an older one.
  */
-function useRuns({ name, retention }: Job, isLinked: boolean) {
+function useRuns({ name, retention }: ListedJob, isLinked: boolean) {
   const [all, setAll] = useState(false);
   const [needsAll] = useState(isLinked);
   const kept = retention?.count ?? executionsPerJob;
@@ -217,7 +225,7 @@ function useRuns({ name, retention }: Job, isLinked: boolean) {
 }
 
 /** Says that the schedule is paused because the job has failed too often, and offers to resume it. */
-function Paused({ job, renew }: { readonly job: Job; readonly renew: () => void }) {
+function Paused({ job, renew }: { readonly job: ListedJob; readonly renew: () => void }) {
   const { name, paused_after_failures: failures } = job;
   const mayResume = useRefusal('operator', name) === null;
   const { attempt, error } = useAttempt();
@@ -238,7 +246,7 @@ function Paused({ job, renew }: { readonly job: Job; readonly renew: () => void 
 }
 
 /** Warns if no node can run the job. */
-function NoNode({ job: { tags, disabled } }: { readonly job: Job }) {
+function NoNode({ job: { tags, disabled } }: { readonly job: ListedJob }) {
   const [, navigate] = useLocation();
   const nodes = useTargets(tags ?? {});
   if (nodes === null || nodes.length > 0 || disabled || tags === null) return null;

@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
-import type { Job } from '../../../../../dist/api-types.d.ts';
+import type { ListedJob } from '../../../../../dist/api-types.d.ts';
 import { request } from '../../../api/client.ts';
 import { pauseOf, usePauses } from '../../../api/pauses.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
@@ -55,7 +55,7 @@ export function NextRuns({ job, renew }: Omit<SkipProps, 'next'>) {
         <span className="quiet">
           <ZoneWords times={times} zone={timezone} />
         </span>
-        {times.length > 0 && next !== null && <SkipNext job={job} next={next} renew={renew} />}
+        {times.length > 0 && next !== null && <SkipNext job={job} next={job.first_due ?? next} renew={renew} />}
       </div>
       {times.length > 0 && <DueTimes times={times} zone={timezone} leftOut={leftOut} />}
       {times.length === 0 && <p className="quiet">{whyNone(job, data !== undefined)}</p>}
@@ -69,7 +69,7 @@ export function NextRuns({ job, renew }: Omit<SkipProps, 'next'>) {
 }
 
 interface SkipProps {
-  readonly job: Job;
+  readonly job: ListedJob;
   readonly next: string;
   readonly renew: () => void;
 }
@@ -100,7 +100,7 @@ function SkipNext({ job, next, renew }: SkipProps) {
   );
 }
 
-function whyNone(job: Job, isAnswered: boolean): string {
+function whyNone(job: ListedJob, isAnswered: boolean): string {
   const { disabled, parent_job: parent, schedule } = job;
   if (disabled) return 'The job is disabled. Enable it to schedule runs.';
   if (nextRun(job).type === 'paused') return 'The schedule is paused because the last runs have failed.';

@@ -1,3 +1,4 @@
+import { useState } from 'react';
 import type { Operations } from '../../../../../dist/api-types.d.ts';
 import { request } from '../../../api/client.ts';
 import { useLiveQuery } from '../../../api/live.ts';
@@ -5,16 +6,18 @@ import { useRefusal } from '../../../api/session.ts';
 import { Problem } from '../../../components/dialog-parts.tsx';
 import { State } from '../../../components/state.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
-import { pairTexts } from '../../../format/formats.ts';
+import { locale, pairTexts } from '../../../format/formats.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
+import { Pages, pageLength } from '../../runs/list/pages.tsx';
 
 type PlannedRun = Operations['GET /v1/jobs/{job}/planned-runs']['answer'][number];
 
 /** Lists runs that a user has planned for a later time. They can be cancelled. */
 export function PlannedRuns({ name }: { readonly name: string }) {
+  const [page, setPage] = useState(0);
   const { answer, renew } = useLiveQuery(
     'GET /v1/jobs/{job}/planned-runs',
-    {},
+    { _start: page * pageLength, _end: (page + 1) * pageLength },
     { path: { job: name }, concerns: ({ job }) => job === name },
   );
   const { attempt, error } = useAttempt();
@@ -22,11 +25,13 @@ export function PlannedRuns({ name }: { readonly name: string }) {
   const runs = answer?.body ?? [];
   const cancel = ({ id }: PlannedRun): void =>
     attempt(() => request('DELETE /v1/jobs/{job}/planned-runs/{run}', { path: { job: name, run: id } }).then(renew));
-  if (runs.length === 0) return null;
+  const total = answer?.total ?? 0;
+  if (total === 0) return null;
   return (
     <section aria-labelledby="planned-runs">
       <div className="section-head">
         <h2 id="planned-runs">Planned runs</h2>
+        <span className="quiet">{total.toLocaleString(locale)}</span>
       </div>
       <ul className="planned-runs">
         {runs.map((run) => (
@@ -42,6 +47,7 @@ export function PlannedRuns({ name }: { readonly name: string }) {
           </li>
         ))}
       </ul>
+      <Pages page={page} total={total} show={setPage} />
       <Problem error={error} />
     </section>
   );

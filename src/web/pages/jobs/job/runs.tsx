@@ -154,7 +154,7 @@ function NotStartedRow({ run, hasMemory }: NotStartedProps) {
     <tr>
       <td>
         <Link className="row-button" href={why} title="Show why">
-          <State state={run.state} />
+          <State state={!waits && run.blocked ? 'blocked' : run.state} />
         </Link>
       </td>
       <td>{whenWords(Date.parse(at))}</td>

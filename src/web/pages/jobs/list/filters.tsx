@@ -9,7 +9,7 @@ import { State } from '../../../components/state.tsx';
 import { TeamFilter } from '../../../components/team-filter.tsx';
 import { locale, pairTexts } from '../../../format/formats.ts';
 import type { StateName } from '../../../format/states.ts';
-import { type JobFilter, queryOf } from './job-filter.ts';
+import { type JobFilter, mayChangeList, queryOf } from './job-filter.ts';
 
 interface Props {
   readonly filter: JobFilter;
@@ -25,6 +25,8 @@ const searchAfterMs = 120;
 const chips: readonly (readonly [label: string, state: StateName, part: Partial<JobFilter>])[] = [
   ['Failing', 'failed', { status: 'failed' }],
   ['Partly failing', 'partly', { status: 'partially_failed' }],
+  ['Blocked', 'blocked', { work: 'blocked' }],
+  ['Not repeated', 'unrepeated', { work: 'not_repeated' }],
   ['Not run yet', 'fresh', { status: 'untriggered' }],
   ['Disabled', 'disabled', { disabled: true }],
 ];
@@ -109,14 +111,13 @@ function StateChip({ label, state, part, filter, change }: StateChipProps) {
 }
 
 /** Clears the filters that the chips set. Only one chip can be active at a time. */
-const noState = { status: null, disabled: null } as const;
+const noState = { status: null, disabled: null, work: null } as const;
 const countEveryMs = 2_000;
 
 /** Returns the number of matching jobs and keeps it up to date. */
 function useCount(filter: JobFilter): number | undefined {
   const query = { ...queryOf({ ...filter, sort: 'id', descending: false }), _start: 0, _end: 0 };
-  const concerns = ({ topic, type }: ServerEvent): boolean =>
-    topic === 'job' || (topic === 'launch' && (type === 'ended' || type === 'corrected'));
+  const concerns = (event: ServerEvent): boolean => event.topic === 'job' || mayChangeList(filter, event);
   return useLiveQuery('GET /v1/jobs', query, { concerns, restMs: countEveryMs }).answer?.total;
 }
 

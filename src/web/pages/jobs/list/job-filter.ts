@@ -12,6 +12,8 @@ export interface JobFilter {
   readonly search: string;
   readonly status: NonNullable<Query['status']> | null;
   readonly disabled: boolean | null;
+  /** Only jobs that are blocked by their parents, or that have runs which weren't repeated. */
+  readonly work: (typeof works)[number] | null;
   readonly owner: string;
   /** `key=value`, or empty for no filter. */
   readonly tag: string;
@@ -21,6 +23,7 @@ export interface JobFilter {
 }
 
 const statuses = ['success', 'failed', 'partially_failed', 'untriggered'] as const;
+const works = ['blocked', 'not_repeated'] as const;
 const sorts = [
   'id',
   'schedule',
@@ -36,6 +39,7 @@ export function readFilter(parameters: URLSearchParams): JobFilter {
     search: parameters.get('q') ?? '',
     status: oneOf(statuses, parameters.get('status')),
     disabled: disabled === null ? null : disabled === 'true',
+    work: oneOf(works, parameters.get('work')),
     owner: parameters.get('owner') ?? '',
     tag: parameters.get('tag') ?? '',
     metadata: parameters.get('metadata') ?? '',
@@ -52,6 +56,7 @@ export const writeFilter = (filter: JobFilter, before: URLSearchParams): URLSear
     q: filter.search,
     status: filter.status ?? '',
     disabled: filter.disabled === null ? '' : String(filter.disabled),
+    work: filter.work ?? '',
     owner: filter.owner,
     tag: filter.tag,
     metadata: filter.metadata,
@@ -59,12 +64,13 @@ export const writeFilter = (filter: JobFilter, before: URLSearchParams): URLSear
     order: filter.descending ? 'desc' : '',
   });
 
-export const isFiltered = ({ search, status, disabled, owner, tag, metadata }: JobFilter): boolean =>
-  [search, owner, tag, metadata].some((text) => text !== '') || status !== null || disabled !== null;
+export const isFiltered = ({ search, status, disabled, work, owner, tag, metadata }: JobFilter): boolean =>
+  [search, owner, tag, metadata].some((text) => text !== '') || status !== null || disabled !== null || work !== null;
 
 /** Whether an event may change which jobs the list contains, or their order, even if it is about a job that isn't listed. */
 export function mayChangeList(filter: JobFilter, { topic, type }: Pick<ServerEvent, 'topic' | 'type'>): boolean {
   if (topic === 'job') return type === 'created' || type === 'deleted' || isFiltered(filter) || filter.sort !== 'id';
+  if (filter.work !== null) return topic === 'launch' && type !== 'began';
   const dependsOnRuns = filter.status !== null || !['id', 'schedule'].includes(filter.sort);
   return dependsOnRuns && topic === 'launch' && (type === 'ended' || type === 'corrected');
 }
@@ -73,6 +79,7 @@ export const noFilter: Partial<JobFilter> = {
   search: '',
   status: null,
   disabled: null,
+  work: null,
   owner: '',
   tag: '',
   metadata: '',
@@ -82,8 +89,16 @@ export const noFilter: Partial<JobFilter> = {
  * Converts the filter to a selection of jobs, for pauses and bulk changes. Null if it has conditions that a selection
  * doesn't support.
  */
-export const selectionOf = ({ search, status, disabled, owner, tag, metadata }: JobFilter): JobSelection | null =>
-  search === '' && status === null && disabled === null ? { ...everyJob, owner, tag, metadata } : null;
+export const selectionOf = ({
+  search,
+  status,
+  disabled,
+  work,
+  owner,
+  tag,
+  metadata,
+}: JobFilter): JobSelection | null =>
+  search === '' && status === null && disabled === null && work === null ? { ...everyJob, owner, tag, metadata } : null;
 
 export function queryOf(filter: JobFilter): Query {
   return {
@@ -92,6 +107,7 @@ export function queryOf(filter: JobFilter): Query {
     ...(filter.search === '' ? {} : { search: filter.search }),
     ...(filter.status === null ? {} : { status: filter.status }),
     ...(filter.disabled === null ? {} : { disabled: filter.disabled }),
+    ...(filter.work === null ? {} : { [filter.work]: true }),
     ...(filter.owner === '' ? {} : { owner: filter.owner }),
     ...(filter.tag === '' ? {} : { tags: pairOf(filter.tag) }),
     ...(filter.metadata === '' ? {} : { metadata: pairOf(filter.metadata) }),

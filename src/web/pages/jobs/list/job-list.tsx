@@ -150,6 +150,8 @@ export function JobList(props: Props) {
  * and `other` the width of everything else in a cell, including its padding.
  */
 const nameSize = { character: 6.7, other: 44 } as const;
+/** The number of runs that weren't repeated is about as wide as this number of characters. */
+const countLength = 6;
 /** These sizes in pixels are for the column with schedules. A character counts half, because the text may take two lines. */
 const scheduleSize = { character: 3.1, other: 32, least: 160 } as const;
 
@@ -161,7 +163,7 @@ function useLongest(jobs: readonly ListedJob[]): CSSProperties {
   const longest = useRef({ name: 0, schedule: 0 });
   for (const job of jobs) {
     const { current } = longest;
-    const name = Math.max(current.name, (job.displayname || job.name).length);
+    const name = Math.max(current.name, (job.displayname || job.name).length + (job.not_repeated ? countLength : 0));
     longest.current = { name, schedule: Math.max(current.schedule, scheduleWords(job).length) };
   }
   const { name, schedule } = longest.current;

@@ -3,6 +3,7 @@ import { navigate } from 'wouter/use-browser-location';
 import type { ListedJob } from '../../../../../dist/api-types.d.ts';
 import { uiBase } from '../../../api/client.ts';
 import { useClusterZone } from '../../../api/cluster-zone.ts';
+import { useRefusal } from '../../../api/session.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { RunStrip } from '../../../components/run-strip.tsx';
@@ -11,11 +12,12 @@ import { FromNow } from '../../../components/times.tsx';
 import { useNow } from '../../../components/use-now.ts';
 import { awaitedBy } from '../../../format/after.ts';
 import { roughly } from '../../../format/duration.ts';
-import { countText } from '../../../format/formats.ts';
-import { isUnwell, jobState, nextRun } from '../../../format/job-state.ts';
+import { countText, locale } from '../../../format/formats.ts';
+import { historyOf, isUnwell, jobState, jobStateWords, nextRun } from '../../../format/job-state.ts';
 import { scheduleWords } from '../../../format/schedule.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
 import { zoneLabel } from '../../../format/zone.ts';
+import { dialog } from '../../reruns/start.ts';
 import { JobMenu } from './job-menu.tsx';
 import type { ShownJob } from './steady-order.ts';
 import { shownRuns } from './use-listed-jobs.ts';
@@ -42,6 +44,7 @@ interface Props {
 export const JobRow = memo(function JobRow(props: Props) {
   const { job, index, isSelected, isSelectable, actions } = props;
   const { name } = job;
+  const state = jobState(job);
   // Details are rendered later, because only the names are needed while scrolling.
   const isWhole = useDeferredValue(true, false);
   return (
@@ -59,8 +62,9 @@ export const JobRow = memo(function JobRow(props: Props) {
         )}
       </td>
       <td className="cell-name">
-        <State state={jobState(job)} iconOnly />
+        <State state={state} label={jobStateWords(state, job)} iconOnly />
         <NameLink name={name}>{job.displayname || name}</NameLink>
+        {job.not_repeated !== undefined && <Unrepeated name={name} count={job.not_repeated} />}
       </td>
       <td className="cell-words" title={job.schedule}>
         <span className="spec code">{job.parent_job === '' ? job.schedule : ''}</span>
@@ -80,6 +84,25 @@ export const JobRow = memo(function JobRow(props: Props) {
     </tr>
   );
 });
+
+/** Shows how many runs of the job weren't repeated. A click shows the plan of their rerun. */
+function Unrepeated({ name, count }: { readonly name: string; readonly count: number }) {
+  const mayRun = useRefusal('runner', name) === null;
+  const words = `${countText(count, 'run')} not repeated`;
+  return (
+    <button
+      className="row-button state unrepeated"
+      type="button"
+      title={mayRun ? `${words}. Rerun…` : words}
+      aria-label={mayRun ? `${words}: rerun ${name}` : words}
+      disabled={!mayRun}
+      onClick={() => dialog.ask({ selector: { names: [name] } })}
+    >
+      <Icon name="unrepeated" />
+      {count.toLocaleString(locale)}
+    </button>
+  );
+}
 
 /** Shows the time zone of the job's schedule, if its local time differs from that of the browser. */
 function ZoneLabel({ job }: { readonly job: ListedJob }) {
@@ -107,11 +130,12 @@ function NameLink({ name, children }: { readonly name: string; readonly children
 }
 
 function Details({ job, hasNoNode, pausedUntil, actions }: Props) {
-  const { name, runs = [] } = job;
+  const { name, runs = [], missed_runs: missed = [] } = job;
+  const history = historyOf(runs, missed, shownRuns);
   return (
     <>
       <td className="cell-strip">
-        {runs.length > 0 && <RunStrip runs={runs} places={shownRuns} nowMs={Date.now()} />}
+        {history.length > 0 && <RunStrip entries={history} places={shownRuns} nowMs={Date.now()} />}
       </td>
       <td className="only-wide">
         <LastRun job={job} isBad={isUnwell(jobState(job))} />
@@ -191,13 +215,21 @@ function NextRun({ job, hasNoNode, pausedUntil }: Pick<Props, 'job' | 'hasNoNode
     );
   }
   const awaited = awaitedBy(job);
+  if (jobState(job) === 'blocked' && awaited.length === 0) {
+    const words = jobStateWords('blocked', job).replace('B', 'b');
+    return (
+      <span className="blocked" title={words}>
+        {words}
+      </span>
+    );
+  }
   if (awaited.length > 0) return <span className="quiet">waits for {awaited.join(', ')}</span>;
   if (job.parent_job !== '')
     return <span className="quiet">after {job.after === undefined ? 'parent' : 'other jobs'}</span>;
   if (next.type === 'never') return <span className="quiet">{whyNever(job)}</span>;
   return (
     <>
-      {job.skips_next === true ? 'skips run ' : next.type === 'starts' && 'starts '}
+      {job.skips_next === true && 'skips run '}
       <FromNow at={next.at} zone={job.timezone} isDue />
     </>
   );

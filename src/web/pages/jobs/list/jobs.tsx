@@ -1,8 +1,8 @@
 import { lazy, Suspense, startTransition, useCallback, useMemo, useRef, useState } from 'react';
 import type { ListedJob } from '../../../../../dist/api-types.d.ts';
-import { everyJob } from '../../../api/job-selection.ts';
+import { everyJob, listedOnly, listedPrefix, selectorOf } from '../../../api/job-selection.ts';
 import { bulkChangeNames } from '../../../api/server-limits.ts';
-import { useRefusal } from '../../../api/session.ts';
+import { useRefusal, useWho } from '../../../api/session.ts';
 import { Confirm } from '../../../components/confirm.tsx';
 import { FormLink } from '../../../components/form-link.tsx';
 import { Icon } from '../../../components/icon.tsx';
@@ -12,6 +12,7 @@ import { locale } from '../../../format/formats.ts';
 import { useKeys } from '../../../layout/keys.ts';
 import { ActivityLink } from '../../access/activity/link.tsx';
 import { openPauseDialog } from '../../pauses/pause-selection.ts';
+import { RerunButton } from '../../reruns/not-repeated.tsx';
 import { dialog } from '../../reruns/start.ts';
 import { Empty } from './empty.tsx';
 import { Filters } from './filters.tsx';
@@ -51,6 +52,8 @@ export function Jobs() {
    * of the names of all jobs.
    */
   const everySelected = selection.isWholeList && !listed.isPrevious ? selectionOf(filter) : null;
+  const unrepeated = filter.work === 'not_repeated' && total !== 0 ? selectionOf({ ...filter, work: null }) : null;
+  const prefix = listedPrefix(useWho());
   const mayChange = useRefusal('operator') === null;
   const mayRun = useRefusal('runner') === null;
 
@@ -95,6 +98,11 @@ export function Jobs() {
         <h1>Jobs</h1>
         <span className="quiet">{total?.toLocaleString(locale)}</span>
         <span className="push" />
+        {unrepeated !== null && (
+          <RerunButton asked={{ selector: selectorOf(listedOnly(unrepeated, prefix)) }} className="button">
+            Rerun all…
+          </RerunButton>
+        )}
         <ActivityLink />
         <FormLink className="button main" href="/new">
           <Icon name="plus" />

@@ -138,7 +138,7 @@ export function useJobActions() {
     setRefused(null);
     setBusy(true);
     try {
-      return await rerunOrAsk([run]);
+      return await rerunOrAsk({ runs: [run] });
     } catch (error) {
       setRefused({ title: 'No job was started.', ...reasonOf(error), job: run.job });
       return false;

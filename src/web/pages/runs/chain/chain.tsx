@@ -2,10 +2,10 @@ import { useQuery } from '@tanstack/react-query';
 import { Link, Redirect, useParams, useSearchParams } from 'wouter';
 import type { ApiError } from '../../../api/client.ts';
 import { useEvents, useLiveQuery, useRenewal } from '../../../api/live.ts';
-import { ActionButton } from '../../../components/action-button.tsx';
 import { Problem } from '../../../components/dialog-parts.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
+import { StateIcon } from '../../../components/state.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { countText } from '../../../format/formats.ts';
@@ -14,12 +14,12 @@ import { minuteWords } from '../../../format/time-of-day.ts';
 import { ownZone } from '../../../format/zone.ts';
 import { useProblemsOf } from '../../problems/count.tsx';
 import { problemPath } from '../../problems/words.ts';
-import { rerunOrAsk } from '../../reruns/start.ts';
+import { RerunButton } from '../../reruns/not-repeated.tsx';
 import { Drawing } from './drawing.tsx';
 import { AddChild, removeParent } from './edit-links.tsx';
 import { JobRows } from './job-rows.tsx';
 import { type Graph, loadGraph } from './load-graph.ts';
-import { canRerun, type Neighbour } from './rows.ts';
+import { type Neighbour, runsToRepeat } from './rows.ts';
 
 /** Shows which jobs run after which, how one run of this chain went, and the runs before and after it. */
 export default function ChainPage() {
@@ -61,10 +61,10 @@ function Chain({ name }: { readonly name: string }) {
     { path: { job: name }, concerns: ({ job = '' }) => graph?.jobs.has(job) ?? true },
   );
   const { chain, neighbours = [] } = answer?.body ?? {};
-  const failed = chain?.runs.filter((one) => canRerun(chain.runs, one)) ?? [];
+  const failed = chain === undefined ? [] : runsToRepeat(chain);
   const problems = useProblemsOf(failed[0]?.job ?? '');
   const problem = failed.length === 0 || problems.isPrevious ? undefined : problems.answer?.body.causes[0];
-  const { attempt, error, isBusy } = useAttempt();
+  const { attempt, error } = useAttempt();
   const failure = graphError ?? runError;
   if (graph === undefined || answer === undefined) return failure && <Failure error={failure} />;
   const at = neighbours.findIndex(({ selected }) => selected);
@@ -103,18 +103,13 @@ function Chain({ name }: { readonly name: string }) {
           </Link>
         )}
         {failed.length > 0 && (
-          <ActionButton
-            needs="runner"
-            job={failed[0]?.job ?? ''}
-            className="button low"
-            disabled={isBusy}
-            onClick={() => attempt(() => rerunOrAsk(failed))}
-          >
+          <RerunButton asked={{ runs: failed }} job={failed[0]?.job} className="button low">
             Rerun
-          </ActionButton>
+          </RerunButton>
         )}
         <Problem error={error ?? runError?.message ?? null} />
       </div>
+      <OtherCycles jobs={graph.jobs} shown={chain?.not_repeated.length ?? 0} />
       <Drawing jobs={graph.jobs} name={name} states={neighbours[at]?.states ?? {}} />
       <JobRows
         name={name}
@@ -124,5 +119,22 @@ function Chain({ name }: { readonly name: string }) {
         unlink={(child) => attempt(() => removeParent(child, name))}
       />
     </>
+  );
+}
+
+/** Says that work is also missing in other cycles. A cycle in which no job has started has no run to show. */
+function OtherCycles({ jobs, shown }: { readonly jobs: Graph['jobs']; readonly shown: number }) {
+  const affected = [...jobs.values()].map(({ job }) => job).filter((job) => job.not_repeated !== undefined);
+  const total = affected.reduce((sum, job) => sum + (job.not_repeated ?? 0), 0);
+  if (total <= shown) return null;
+  const names = affected.map(({ name }) => name);
+  return (
+    <section className="panel chain-answer" aria-label="Not repeated">
+      <StateIcon state="unrepeated" />
+      <p>In the last 7 days, {countText(total, 'run of this chain was', 'runs of this chain were')} not repeated.</p>
+      <RerunButton asked={{ selector: { names } }} job={names[0]} className="button low">
+        Rerun all…
+      </RerunButton>
+    </section>
   );
 }

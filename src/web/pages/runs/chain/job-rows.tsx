@@ -80,6 +80,7 @@ function Row({
   const linked = jobs.get(job);
   const last = runs.at(-1);
   const when = linked && (linked.parents.length === 0 ? scheduleWords(linked.job) : afterWords(linked.job));
+  const isBlocked = chain?.not_repeated.some((one) => one.job === job && one.state === 'blocked');
   const leave = `Don't run ${job} after ${name}`;
   return (
     <li className={last?.critical ? 'critical' : undefined}>
@@ -112,15 +113,16 @@ function Row({
       <div className="track" aria-hidden="true">
         {chain && runs.map((run) => <Bars key={run.run ?? ''} chain={chain} run={run} />)}
       </div>
-      <p className={last?.late_ms === undefined ? 'note quiet' : 'note late'}>{last && noteOf(last, linked)}</p>
+      <p className={last?.late_ms === undefined ? 'note quiet' : 'note late'}>
+        {last && (isBlocked ? 'Blocked' : noteOf(last, linked))}
+      </p>
     </li>
   );
 }
 
-/** Why jobs are blocked is said only once, above the list. */
 function noteOf(run: ChainRun, job: GraphJob | undefined): string {
   const { state, late_ms: lateMs, delay, reason, started_at: started, ended_at: ended, repeats } = run;
-  if (state === 'not_started') return 'Blocked';
+  if (state === 'not_started') return `Didn't run: ${reason}`;
   if (lateMs !== undefined) return `${roughly(lateMs)} late: ${delay}`;
   const expected = ended === undefined ? job?.expected : null;
   if (started === undefined) return expected ? `Starts around ${timeOfDay(expected.beginsMs)}` : (reason ?? '');

@@ -11,9 +11,8 @@ interface Props {
 export function ChainState({ job, states }: Props) {
   const state = Object.hasOwn(states, job) ? states[job] : undefined;
   if (state === undefined) return <State state="fresh" label="Not run" iconOnly />;
-  return state === 'not_started' ? (
-    <State state="disabled" label="Blocked" iconOnly />
-  ) : (
-    <State state={shownRunStates[state]} iconOnly />
-  );
+  if (state !== 'not_started') return <State state={shownRunStates[state]} iconOnly />;
+  // If all other jobs have succeeded, a parent had nothing to do, and no work is missing.
+  const isIdle = Object.values(states).every((other) => other === 'succeeded' || other === 'not_started');
+  return isIdle ? <State state="skipped" label="Didn't run" iconOnly /> : <State state="blocked" iconOnly />;
 }

@@ -22,8 +22,8 @@ const ranges = [
 ] as const;
 
 const resultNames: readonly (readonly [result: Result, state: StateName, name: string])[] = [
-  ['failed', 'failed', 'Still failing'],
-  ['recovered', 'succeeded', 'Recovered'],
+  ['failed', 'failed', 'Failed'],
+  ['recovered', 'succeeded', 'Failed, then repeated'],
   ['stopped', 'stopped', 'Stopped'],
   ['missed', 'missed', 'Missed'],
   ['skipped', 'skipped', 'Skipped'],

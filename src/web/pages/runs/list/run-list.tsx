@@ -36,8 +36,8 @@ const statusesOf = (result: View['result']): readonly Status[] => {
 /** Words that follow the number of runs, as in "12 runs missed". */
 const shownWords = {
   all: '',
-  failed: ' still failing',
-  recovered: ' that recovered',
+  failed: ' that failed, and were not repeated',
+  recovered: ' that failed, and were repeated',
   stopped: ' stopped',
   missed: ' missed',
   skipped: ' skipped',
@@ -150,9 +150,9 @@ function Row({ run, time }: RowProps) {
     <tr data-row>
       <td>
         {status === 'recovered' ? (
-          <State state="succeeded" label="Recovered" />
+          <State state="succeeded" label="Repeated" />
         ) : (
-          <State state={shownRunStates[result]} />
+          <State state={run.blocked ? 'blocked' : shownRunStates[result]} />
         )}
       </td>
       <td className="name one-line">

@@ -8,6 +8,7 @@ import { useTitle } from '../../../components/use-title.ts';
 import { countText } from '../../../format/formats.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
 import { ActivityLink } from '../../access/activity/link.tsx';
+import { NotRepeated } from '../../reruns/not-repeated.tsx';
 import { ActiveRuns } from './active-runs.tsx';
 import { CopyLink } from './copy-link.tsx';
 import { Filters } from './filters.tsx';
@@ -85,8 +86,9 @@ function Report({ summary, view, change, team }: ComponentProps<typeof RunList>)
   return (
     <>
       <Gaps summary={summary} />
-      <Verdict summary={summary} />
+      <Verdict summary={summary} team={team} />
       <RunChart summary={summary} selected={view.selected} onSelect={(selected) => change({ selected })} />
+      <NotRepeated scope={{ owner: team }} className="panel" />
       <RunList summary={summary} view={view} change={change} team={team} />
       <Teams teams={summary.teams} />
     </>

@@ -18,7 +18,7 @@ export function Teams({ teams }: { readonly teams: RunSummary['teams'] }) {
             <th className="number">Runs</th>
             <th className="number">Failing</th>
             <th className="number">Not run</th>
-            <th className="number">Recovered</th>
+            <th className="number">Work again</th>
           </tr>
         </thead>
         <tbody>
@@ -28,9 +28,9 @@ export function Teams({ teams }: { readonly teams: RunSummary['teams'] }) {
                 {owner === '' ? <span className="quiet">No team</span> : <ViewLink team={owner}>{owner}</ViewLink>}
               </td>
               <td className="number">{runs.toLocaleString(locale)}</td>
-              <Count team={owner} count={failing} result="failed" state="failed" />
-              <Count team={owner} count={missed} result="missed" state="missed" />
-              <Count team={owner} count={recovered} result="recovered" />
+              <Count team={owner} count={failing} result="failed" />
+              <Count team={owner} count={missed} result="missed" />
+              <td className={recovered === 0 ? 'number quiet' : 'number'}>{recovered.toLocaleString(locale)}</td>
             </tr>
           ))}
         </tbody>
@@ -43,18 +43,17 @@ interface CountProps {
   readonly team: string;
   readonly count: number;
   readonly result: Result;
-  readonly state?: string;
 }
 
-function Count({ team, count, result, state }: CountProps) {
+function Count({ team, count, result }: CountProps) {
   const text = count.toLocaleString(locale);
   return (
     <td className="number">
       {count === 0 || team === '' ? (
         // The list can't be limited to runs without a team, so their number has no link.
-        <span className={count === 0 ? 'quiet' : state}>{text}</span>
+        <span className={count === 0 ? 'quiet' : result}>{text}</span>
       ) : (
-        <ViewLink team={team} result={result} {...(state === undefined ? {} : { className: state })}>
+        <ViewLink team={team} result={result} className={result}>
           {text}
         </ViewLink>
       )}

@@ -1,26 +1,36 @@
-import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import { countText, locale } from '../../../format/formats.ts';
-import { missedWords } from './missed-words.ts';
+import { useNotRepeated } from '../../reruns/not-repeated.tsx';
 import type { RunSummary } from './summary.ts';
 import { ViewLink } from './view-link.tsx';
 
-/** Summarises how the runs of the period went. What is left to do is on the Problems page. */
-export function Verdict({ summary }: { readonly summary: RunSummary }) {
-  const { jobs, runs, before } = summary;
-  const total = runs.succeeded + runs.failed;
+/** Summarises the period: which jobs don't work, and which work wasn't done. */
+export function Verdict({ summary, team }: { readonly summary: RunSummary; readonly team: string }) {
+  const { jobs, runs, before, not_repeated: unrepeated } = summary;
+  const total = runs.succeeded + runs.failed + runs.missed;
   const usual = before.succeeded + before.failed;
+  const ofWeek = useNotRepeated({ owner: team }).answer?.body.total ?? 0;
+  const failing = (
+    <>
+      <Figure count={jobs.failing} className="failed" />
+      {jobs.failing === 1 ? 'job' : 'jobs'} still failing
+    </>
+  );
+  const missing = (
+    <>
+      <Figure count={unrepeated.total} className="missed" />
+      {unrepeated.total === 1 ? 'run' : 'runs'} not repeated
+      {ofWeek > unrepeated.total && `, ${ofWeek.toLocaleString(locale)} in the last 7 days`}
+    </>
+  );
   return (
     <section className="verdict" aria-label="Summary">
-      <Figure count={jobs.failing} result="failed">
-        {jobs.failing === 1 ? 'job' : 'jobs'} still failing
-      </Figure>
-      <Figure count={runs.missed} result="missed">
-        {missedWords(summary)}
-      </Figure>
-      <Figure count={jobs.recovered} result="recovered">
-        {jobs.recovered === 1 ? 'job' : 'jobs'} failed, then recovered
-      </Figure>
+      {jobs.failing === 0 ? <span>{failing}</span> : <ViewLink result="failed">{failing}</ViewLink>}
+      <span>{missing}</span>
+      <span>
+        <Figure count={jobs.recovered} />
+        {jobs.recovered === 1 ? 'job failed, and works' : 'jobs failed, and work'} again
+      </span>
       {total === 0 ? (
         <span>
           <b>0</b>No runs in this range
@@ -30,7 +40,11 @@ export function Verdict({ summary }: { readonly summary: RunSummary }) {
           <b>{share(runs.succeeded, total)}</b>
           of {countText(total, 'run')} succeeded
           {usual > 0 && `, usually ${share(before.succeeded, usual)}`}
-          {runs.missed > 0 && `. ${countText(runs.missed, 'run')} missed`}
+          {runs.missed > 0 && (
+            <>
+              . <ViewLink result="missed">{runs.missed.toLocaleString(locale)} did not start</ViewLink>
+            </>
+          )}
         </span>
       )}
       {jobs.failing + jobs.missed > 0 && (
@@ -42,21 +56,9 @@ export function Verdict({ summary }: { readonly summary: RunSummary }) {
   );
 }
 
-interface FigureProps {
-  readonly count: number;
-  readonly result: 'failed' | 'missed' | 'recovered';
-  readonly children: ReactNode;
-}
-
-function Figure({ count, result, children }: FigureProps) {
-  const text = (
-    <>
-      <b className={count === 0 ? undefined : result}>{count.toLocaleString(locale)}</b>
-      {children}
-    </>
-  );
-  return count === 0 ? <span>{text}</span> : <ViewLink result={result}>{text}</ViewLink>;
-}
+const Figure = ({ count, className }: { readonly count: number; readonly className?: string }) => (
+  <b className={count === 0 ? undefined : className}>{count.toLocaleString(locale)}</b>
+);
 
 /** Formats a percentage. It is rounded down, so that it is only 100 % if no run has failed. */
 function share(part: number, total: number): string {

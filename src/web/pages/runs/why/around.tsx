@@ -3,7 +3,7 @@ import { State } from '../../../components/state.tsx';
 import { duration } from '../../../format/duration.ts';
 import { whyPath } from '../../../format/job-state.ts';
 import { briefTime } from './local-time.ts';
-import { type Explanation, outcomeStates, pathOf, wordsOf } from './outcomes.ts';
+import { type Explanation, pathOf, stateOfAnswer, wordsOf } from './outcomes.ts';
 
 /** Shows what happened before and after the time that the user asked about. This time is highlighted. */
 export function Around({ explanation: { job, at, around } }: { readonly explanation: Explanation }) {
@@ -38,7 +38,7 @@ export function Around({ explanation: { job, at, around } }: { readonly explanat
               </td>
               <td>
                 <Link href={pathOf(job, one)} title={one.run === undefined ? 'Show why' : 'Show run'}>
-                  <State state={outcomeStates[one.outcome]} label={wordsOf(one.outcome)} />
+                  <State state={stateOfAnswer(one)} label={wordsOf(one)} />
                 </Link>
               </td>
               <td className="number quiet">{one.duration_ms === undefined ? '–' : duration(one.duration_ms)}</td>

@@ -5,7 +5,7 @@ import { activityPath } from '../../../format/job-state.ts';
 import { specWords } from '../../../format/schedule.ts';
 import type { StateName } from '../../../format/states.ts';
 import { briefTime } from './local-time.ts';
-import { type Explanation, outcomeStates, pathOf } from './outcomes.ts';
+import { type Explanation, outcomeStates, pathOf, stateOfAnswer } from './outcomes.ts';
 
 type Fact = Explanation['facts'][number];
 
@@ -39,7 +39,7 @@ export function Facts({ explanation }: { readonly explanation: Explanation }) {
         return (
           <li key={`${fact.kind} ${fact.at} ${fact.text}`} className={isDecisive ? `decisive ${outcome}` : undefined}>
             <time>{fact.at !== null && briefTime(fact.at, at)}</time>
-            <StateIcon state={isDecisive ? outcomeStates[outcome] : stateOf(fact, at)} />
+            <StateIcon state={isDecisive ? stateOfAnswer(explanation) : stateOf(fact, at)} />
             <b>{kinds[fact.kind]}</b>
             <p>{textOf(explanation, fact)}</p>
           </li>

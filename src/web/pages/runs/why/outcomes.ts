@@ -20,7 +20,13 @@ const otherWords: Readonly<Partial<Record<WhyOutcome, string>>> = {
   not_stored: 'Not stored',
 };
 
-export const wordsOf = (outcome: WhyOutcome): string => otherWords[outcome] ?? stateWords[outcomeStates[outcome]];
+type Answer = Pick<Explanation, 'outcome' | 'decided_by'>;
+
+/** A run that was missed because of its parents is shown as blocked. */
+export const stateOfAnswer = ({ outcome, decided_by: kind }: Answer): StateName =>
+  outcome === 'missed' && kind === 'parent' ? 'blocked' : outcomeStates[outcome];
+
+export const wordsOf = (answer: Answer): string => otherWords[answer.outcome] ?? stateWords[stateOfAnswer(answer)];
 
 interface Timed {
   readonly at: string | null;

@@ -9,12 +9,14 @@ import { State } from '../../../components/state.tsx';
 import { StopWaiting } from '../../../components/stop-run.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
 import { useTitle } from '../../../components/use-title.ts';
-import { jobPath, runPath } from '../../../format/job-state.ts';
+import { healthOf, jobPath, runPath } from '../../../format/job-state.ts';
+import type { StateName } from '../../../format/states.ts';
 import { ownZone } from '../../../format/zone.ts';
+import { RerunButton } from '../../reruns/not-repeated.tsx';
 import { Around } from './around.tsx';
 import { Facts } from './facts.tsx';
 import { clockOf, dayOf } from './local-time.ts';
-import { type Explanation, outcomeStates } from './outcomes.ts';
+import { type Explanation, stateOfAnswer } from './outcomes.ts';
 import { Question } from './question.tsx';
 
 /** Explains why a job ran or didn't run at a certain time: the answer, and the facts that led to it. */
@@ -51,10 +53,11 @@ export default function WhyPage() {
       <div className="columns">
         <section aria-label="Answer">
           <div className="answer">
-            <State state={outcomeStates[body.outcome]} iconOnly />
+            <State state={stateOfAnswer(body)} iconOnly />
             <div>
               <h2>{body.answer}</h2>
               {body.detail !== '' && <p className="quiet">{body.detail}.</p>}
+              <Today explanation={body} />
               <Actions explanation={body} />
             </div>
           </div>
@@ -81,9 +84,31 @@ function timeWords(at: string): string {
   return at.slice(0, 10) === today.slice(0, 10) ? clockOf(at) : `${clockOf(at)} on ${dayOf(at, today)}`;
 }
 
+const healthWords: Readonly<Partial<Record<StateName, string>>> = {
+  succeeded: 'The job works.',
+  failed: 'The job is failing.',
+  partly: 'The job is failing on some nodes.',
+  blocked: 'The job is blocked by its parents.',
+};
+
+/** Says whether the job works now, and whether the work of this time is still missing. */
+function Today({ explanation: { job, not_repeated: unrepeated } }: { readonly explanation: Explanation }) {
+  const { answer, error, isPrevious } = useLiveQuery(
+    'GET /v1/jobs/{job}',
+    { health: true },
+    { path: { job }, concerns: (event) => event.job === job && event.topic !== 'execution' },
+  );
+  const health = answer === undefined || error !== null || isPrevious ? undefined : healthWords[healthOf(answer.body)];
+  return (
+    <p>
+      {health} {unrepeated !== undefined && <span className="unrepeated">This run was not repeated.</span>}
+    </p>
+  );
+}
+
 /** Buttons to open the run, to start a run that was skipped or missed, or to change the setting that prevented it. */
 function Actions({ explanation }: { readonly explanation: Explanation }) {
-  const { job, at, outcome, decided_by: decidedBy, around } = explanation;
+  const { job, at, outcome, decided_by: decidedBy, around, not_repeated: unrepeated } = explanation;
   const [, navigate] = useLocation();
   const { attempt, error, isBusy } = useAttempt();
   const mayRun = useRefusal('runner', job) === null;
@@ -96,13 +121,18 @@ function Actions({ explanation }: { readonly explanation: Explanation }) {
   };
   return (
     <div className="remedies">
+      {unrepeated !== undefined && (
+        <RerunButton asked={{ runs: [unrepeated] }} job={job} className="button main">
+          Rerun
+        </RerunButton>
+      )}
       {run !== undefined && (
         <Link className="button" href={runPath(run.job, run.execution)}>
           Show run
         </Link>
       )}
       {outcome === 'waiting' && <StopWaitingAt job={job} at={at} />}
-      {isUnrun && mayRun && (
+      {isUnrun && mayRun && unrepeated === undefined && (
         <button className="button" type="button" disabled={isBusy} onClick={() => attempt(backfill)}>
           <Icon name="run" />
           Run for {clockOf(at)}

@@ -5,7 +5,6 @@ import { uploadErrorTag } from '../../../../../src/state/nodes/targets.ts';
 import { limits } from '../../../../../src/state/problems/problem-ledger.ts';
 import { jobState } from '../../../../../src/web/format/job-state.ts';
 import { effectOf, relapseOf, runbookLabel, statusOf } from '../../../../../src/web/pages/problems/words.ts';
-import { missedWords } from '../../../../../src/web/pages/runs/list/missed-words.ts';
 import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 import { finishItem } from '../../../../support/state/state-harness.ts';
@@ -266,7 +265,7 @@ it('an outage of the server is one problem with its missed, late and interrupted
   run('often', 'success');
   pass(1_000);
   const summary = get('/v1/runs/summary');
-  expect(`${summary.runs.missed} ${missedWords(summary)}`).toBe('46 runs of 2 jobs did not start');
+  expect([summary.runs.missed, summary.jobs_with_missed_runs]).toEqual([46, 2]);
   expect([...summary.failing, ...summary.missed].map(({ problem }) => problem)).toEqual([onlyId(), onlyId()]);
 });
 

@@ -1,0 +1,56 @@
+import { countText } from '../../format/formats.ts';
+import { timeOfDay, whenWords } from '../../format/time-of-day.ts';
+import { type Asked, newRunsOf, type Plan } from './start.ts';
+
+/** A job that the user can leave out of a rerun. */
+export interface PlanRow {
+  readonly job: string;
+  readonly owner: string;
+}
+
+/** Returns the jobs that the rerun starts itself or can't start, and those that follow them. */
+export function rowsOf(
+  asked: Asked,
+  plan: Plan | undefined,
+): Readonly<Record<'own' | 'followers', readonly PlanRow[]>> {
+  if (plan === undefined)
+    return { own: 'runs' in asked ? asked.runs.map(({ job }) => ({ job, owner: '' })) : [], followers: [] };
+  const started = new Set([...plan.steps.map(({ job }) => job), ...newRunsOf(asked)]);
+  const isFollower = ({ job, follows }: Plan['jobs'][number]): boolean => follows && !started.has(job);
+  const known = new Set(plan.jobs.map(({ job }) => job));
+  const missing = new Set([...started, ...plan.left_out.map(({ job }) => job)].filter((job) => !known.has(job)));
+  return {
+    own: [...plan.jobs.filter((one) => !isFollower(one)), ...[...missing].map((job) => ({ job, owner: '' }))],
+    followers: plan.jobs.filter(isFollower),
+  };
+}
+
+/** Limits a request to some of the jobs of its plan. */
+export function limitedTo(asked: Asked, plan: Plan, jobs: ReadonlySet<string>): Asked {
+  if (!('runs' in asked)) return { ...asked, selector: { ...asked.selector, names: [...jobs] } };
+  const chosen = new Set(asked.runs.map(({ job }) => job));
+  // The plan also has the runs for which blocked jobs wait.
+  const added = plan.steps
+    .filter(({ job }) => !chosen.has(job))
+    .map(({ job, scheduled_at }) => ({ job, scheduled_at }));
+  return { ...asked, runs: [...asked.runs, ...added].filter(({ job }) => jobs.has(job)) };
+}
+
+/** Describes for each job which of its runs start, and why others don't. */
+export function detailsOf(asked: Asked, { steps, left_out: leftOut }: Plan): ReadonlyMap<string, string> {
+  const times = new Map<string, number[]>();
+  for (const { job, scheduled_at: at } of steps) {
+    if (!times.has(job)) times.set(job, []);
+    times.get(job)?.push(Date.parse(at));
+  }
+  const details = new Map(newRunsOf(asked).map((job) => [job, 'New run']));
+  for (const [job, all] of times) {
+    const first = whenWords(Math.min(...all));
+    details.set(job, all.length === 1 ? first : `${countText(all.length, 'run')} since ${timeOfDay(Math.min(...all))}`);
+  }
+  for (const { job, runs, reason } of leftOut) {
+    const sentence = runs === 1 ? `${times.has(job) ? 'One' : 'The'} run ${reason}` : `Each of ${runs} runs ${reason}`;
+    details.set(job, [details.get(job) ?? [], sentence].flat().join('. '));
+  }
+  return details;
+}

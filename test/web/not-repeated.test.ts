@@ -1,0 +1,199 @@
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import type { Locator, Page } from 'playwright-core';
+import { describe, expect, it } from 'vitest';
+import { waitUntil } from '../support/wait-until.ts';
+import { barriersOf } from './support/axe.ts';
+import { needsBrowser } from './support/browser.ts';
+import { startInterface } from './support/interface.ts';
+import { takePicture } from './support/pictures.ts';
+
+describe('work that was not done', needsBrowser, () => {
+  const { node, visit, create } = startInterface();
+  const shell = (command: string) => ({ shell: 'true', command });
+  const get = async (path: string) => JSON.parse((await node().request({ method: 'GET', path })).text);
+  const post = (path: string, body?: object) =>
+    node().request({ method: 'POST', path, ...(body && { body: JSON.stringify(body) }) });
+  const region = (page: Page, name: string): Locator => page.getByRole('region', { name, exact: true });
+  const rowOf = (page: Page, job: string): Locator => page.locator(`tr[data-job="${job}"]`);
+  const linesOf = (file: string): readonly string[] =>
+    existsSync(file) ? readFileSync(file, 'utf8').trim().split('\n') : [];
+
+  it('one rerun repairs a chain with two parents after three failed cycles and a missed one', async () => {
+    const [broken, reports] = [`${node().dataDir}/shop-is-down`, `${node().dataDir}/reports`];
+    // The schedule has exactly four due times, which must be in the same minute.
+    const offsets = [0, 2, 4, 14];
+    const soonMs = Math.ceil(Date.now() / 1_000) * 1_000 + 3_000;
+    const first = new Date(new Date(soonMs).getUTCSeconds() < 46 ? soonMs : Math.ceil(soonMs / 60_000) * 60_000);
+    const seconds = offsets.map((offset) => first.getUTCSeconds() + offset);
+    const schedule = `${seconds.join()} ${first.getUTCMinutes()} ${first.getUTCHours()} * * *`;
+    const dueMs = offsets.map((offset) => first.getTime() + offset * 1_000);
+    const parent = { schedule, timezone: 'UTC', catchup: { policy: 'all', window: '3s' } };
+    const fails = `if [ -e ${broken} ]; then echo 'error: the shop is down'; exit 1; fi`;
+    writeFileSync(broken, '');
+    await create(
+      { name: 'orders', ...parent, executor_config: shell(`${fails}; printf %s $CARILLON_SCHEDULED_AT`) },
+      { name: 'prices', ...parent, executor_config: shell('printf %s $CARILLON_SCHEDULED_AT') },
+      {
+        name: 'report',
+        schedule: '',
+        after: { jobs: ['orders', 'prices'] },
+        executor_config: shell(`echo $CARILLON_PARENT_OUTPUT $CARILLON_PARENT_2_OUTPUT >> ${reports}`),
+      },
+    );
+    const hasEnded = async (): Promise<boolean> =>
+      (await get('/v1/jobs/orders')).error_count === 3 && (await get('/v1/jobs/prices')).success_count === 3;
+    await waitUntil(hasEnded, { what: 'three cycles have ended', deadlineMs: 60_000 });
+    await node().kill();
+    await waitUntil(() => Date.now() > (dueMs[3] ?? 0) + 3_000, { what: 'the fourth cycle is missed' });
+    await node().boot();
+
+    await visit('/ui/jobs', async (page) => {
+      await rowOf(page, 'report')
+        .getByRole('button', { name: /^4 runs not repeated/ })
+        .waitFor();
+      await rowOf(page, 'report').getByText('Blocked by orders and prices', { exact: true }).waitFor();
+      await rowOf(page, 'prices').getByRole('img', { name: 'Last 4 runs: 1 missed, 3 succeeded' }).waitFor();
+      await takePicture(page, 'unrepeated-jobs');
+      await page.getByRole('button', { name: /Blocked 1$/ }).click();
+      await rowOf(page, 'orders').waitFor({ state: 'detached' });
+
+      await page.getByRole('link', { name: 'report', exact: true }).click();
+      await page.getByRole('heading', { level: 1, name: /Blocked by orders and prices/ }).waitFor();
+      await page.getByRole('img', { name: 'Last runs: 4 blocked' }).waitFor();
+      await region(page, 'Not repeated').getByRole('button', { name: 'Rerun 4 runs' }).waitFor();
+      expect(await barriersOf(page, 'blocked job')).toEqual([]);
+      await takePicture(page, 'unrepeated-job');
+
+      await region(page, 'Not repeated').getByRole('link', { name: /^Why/ }).last().click();
+      await page.getByRole('heading', { name: /^Didn't run: orders failed/ }).waitFor();
+      await page.getByText('The job is blocked by its parents. This run was not repeated.').waitFor();
+      await page.getByRole('button', { name: 'Rerun', exact: true }).click();
+      const dialog = page.getByRole('dialog');
+      await dialog.getByRole('list', { name: 'Jobs to start' }).getByText('orders').waitFor();
+      await dialog.getByRole('list', { name: 'Jobs that follow' }).getByText('report').waitFor();
+      await dialog.getByRole('button', { name: 'Cancel' }).click();
+      await takePicture(page, 'unrepeated-why');
+
+      await page.goto('/ui/jobs/report/chain');
+      await page.getByText('orders failed. report did not run.').waitFor();
+      await page.getByText('In the last 7 days, 9 runs of this chain were not repeated.').waitFor();
+      await takePicture(page, 'unrepeated-chain');
+
+      await page.goto('/ui/runs?range=day');
+      await region(page, 'Summary').getByText('9runs not repeated').waitFor();
+      await region(page, 'Not repeated').getByText('9 runs of 3 jobs').waitFor();
+      await takePicture(page, 'unrepeated-runs');
+
+      await page.goto('/ui/problems');
+      await page.getByRole('link', { name: 'error: the shop is down', exact: true }).click();
+      await region(page, 'Status').getByText('4 runs were not repeated.').waitFor();
+      await takePicture(page, 'unrepeated-problem');
+      rmSync(broken);
+      await region(page, 'Status')
+        .getByRole('button', { name: /^Rerun/ })
+        .click();
+      await page.getByRole('dialog', { name: 'Start 5 runs?' }).waitFor();
+      expect(await barriersOf(page, 'plan')).toEqual([]);
+      await takePicture(page, 'unrepeated-plan');
+      expect(linesOf(reports)).toEqual([]);
+      await dialog.getByRole('button', { name: 'Start' }).click();
+      await region(page, 'Status').getByTitle('Succeeded').waitFor();
+
+      await page.goto('/ui/jobs');
+      await waitUntil(() => linesOf(reports).length >= 4, { what: 'four reports' });
+      for (const job of ['orders', 'prices', 'report']) await rowOf(page, job).getByTitle('Succeeded').waitFor();
+      await page
+        .getByRole('button', { name: /not repeated/i })
+        .first()
+        .waitFor({ state: 'detached' });
+      await page.goto('/ui/problems');
+      await page.getByText('No problems').waitFor();
+      await region(page, 'Recently resolved').getByTitle('Succeeded').nth(1).waitFor();
+    });
+    const inputs = linesOf(reports).map((line) => line.split(' ').map(Date.parse));
+    expect(inputs.toSorted()).toEqual(dueMs.map((atMs) => [atMs, atMs]));
+    expect(await get('/v1/not-repeated-runs')).toMatchObject({ total: 0 });
+  });
+
+  it('a resolved problem still lists its runs, and offers to repeat the latest or all of them', async () => {
+    const [broken, done] = [`${node().dataDir}/bank-is-down`, `${node().dataDir}/paid`];
+    const command = `if [ -e ${broken} ]; then echo 'error: the bank is down'; exit 1; fi; echo $PARAM_ORDER >> ${done}`;
+    const names = ['pay', 'refund'];
+    await create(...names.map((name) => ({ name, params: [{ name: 'order' }], executor_config: shell(command) })));
+    const run = (name: string, order: string) => post(`/v1/jobs/${name}/run?wait`, { params: { order } });
+    writeFileSync(broken, '');
+    for (const order of ['1', '2', '3']) await run('pay', order);
+    for (const order of ['4', '5']) await run('refund', order);
+    rmSync(broken);
+    for (const name of names) await run(name, '9');
+    await visit('/ui/problems', async (page) => {
+      const resolved = region(page, 'Recently resolved').getByRole('listitem').filter({ hasText: 'the bank is down' });
+      await resolved.getByText(/5 runs not repeated$/).waitFor();
+      await resolved.getByRole('link').click();
+      await page.getByRole('heading', { name: /^Resolved after/ }).waitFor();
+      await region(page, 'Not repeated').getByText('order=3').waitFor();
+      expect(await page.getByRole('main').locator('.succeeded').count()).toBe(0);
+      await takePicture(page, 'unrepeated-resolved');
+      const dialog = page.getByRole('dialog');
+      await page.getByRole('button', { name: 'Rerun 5 runs' }).click();
+      await dialog.getByText('All 5 runs').waitFor();
+      await dialog.getByText('Latest run of each job').click();
+      await page.getByRole('dialog', { name: 'Start 2 runs?' }).getByRole('button', { name: 'Start' }).click();
+      await region(page, 'Status').getByText('3 runs were not repeated.').waitFor();
+      expect(linesOf(done).toSorted()).toEqual(['3', '5', '9', '9']);
+
+      await page.goto('/ui/runs?range=day');
+      const list = region(page, 'Runs')
+        .locator('tbody tr')
+        .filter({ hasText: /pay|refund/ });
+      await expect
+        .poll(() => list.locator('.state').allTextContents())
+        .toEqual(['Repeated', 'Failed', 'Repeated', 'Failed', 'Failed']);
+
+      await create({ name: 'pay', params: [{ name: 'order' }], retries: 1, executor_config: shell(command) });
+      await page.goto('/ui/jobs?work=not_repeated');
+      await page.getByRole('button', { name: 'Rerun all…' }).click();
+      await dialog
+        .getByRole('list', { name: 'Notes' })
+        .getByText(/^pay: the job was changed at \d\d:\d\d/)
+        .waitFor();
+      await dialog.getByRole('checkbox', { name: 'refund' }).uncheck();
+      await page.getByRole('dialog', { name: 'Start 2 runs?' }).getByRole('button', { name: 'Start' }).click();
+      await rowOf(page, 'pay')
+        .getByRole('button', { name: /not repeated/ })
+        .waitFor({ state: 'detached' });
+      expect(linesOf(done).toSorted()).toEqual(['1', '2', '3', '5', '9', '9']);
+
+      await rowOf(page, 'refund')
+        .getByRole('button', { name: /^1 run not repeated/ })
+        .click();
+      await page
+        .getByRole('dialog', { name: 'Start 1 run?' })
+        .getByRole('button', { name: 'Start', disabled: false })
+        .waitFor();
+      writeFileSync(broken, '');
+      await run('refund', '6');
+      rmSync(broken);
+      await dialog.getByRole('button', { name: 'Start' }).click();
+      await dialog.getByText(/^The runs have changed in the meantime/).waitFor();
+      await page.getByRole('dialog', { name: 'Start 2 runs?' }).getByRole('button', { name: 'Start' }).click();
+      await expect.poll(() => linesOf(done).toSorted()).toEqual(['1', '2', '3', '4', '5', '6', '9', '9']);
+    });
+  });
+
+  it('shows the first due time of a job that starts in the future, and all pages of its planned runs', async () => {
+    await create({ name: 'later', schedule: '0 0 3 1 6 *', timezone: 'UTC', starts_at: '2098-01-01T00:00:00Z' });
+    const at = new Date(Date.now() + 86_400_000).toISOString();
+    await create({ name: 'remind' });
+    await Promise.all(Array.from({ length: 52 }, () => post('/v1/jobs/remind/planned-runs', { at })));
+    await visit('/ui/jobs?q=later', async (page) => {
+      expect(await rowOf(page, 'later').locator('.cell-next time').getAttribute('datetime')).toBe(
+        '2098-06-01T03:00:00Z',
+      );
+      await page.goto('/ui/jobs/remind');
+      const planned = region(page, 'Planned runs');
+      await planned.getByRole('button', { name: 'Next' }).click();
+      await expect.poll(() => planned.getByRole('listitem').count()).toBe(2);
+    });
+  });
+});
