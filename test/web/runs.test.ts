@@ -14,6 +14,7 @@ describe('the Runs page', needsBrowser, () => {
     expect(JSON.parse(restored.text)).toMatchObject({ failed: [] });
   });
 
+  const night = '/ui/runs?range=night';
   const region = (page: Page, name: string) => page.getByRole('region', { name, exact: true });
   const rows = (page: Page) => region(page, 'Runs').locator('tbody tr');
   const choose = async (page: Page, menu: string, item: string): Promise<void> => {
@@ -34,7 +35,7 @@ describe('the Runs page', needsBrowser, () => {
   };
 
   it('summarizes last night, with the jobs that still fail and the runs that were not repeated', async () => {
-    await visit('/ui/runs', async (page) => {
+    await visit(night, async (page) => {
       // Statistics of earlier days can't be restored.
       await page.route('**/v1/runs/summary?*', async (route) => {
         const answer = await route.fetch();
@@ -44,7 +45,7 @@ describe('the Runs page', needsBrowser, () => {
       const verdict = region(page, 'Summary');
       await verdict.getByText('of 112 runs succeeded, usually 99.97 %. 2 did not start').waitFor();
       expect(await textOf(verdict)).toBe(
-        '6 jobs still failing 19 runs not repeated, 22 in the last 7 days 3 jobs failed, and work again 83.03 % of 112 runs succeeded, usually 99.97 %. 2 did not start View problems',
+        '6 jobs still failing, 8 including other times 19 runs not repeated, 22 in the last 7 days 3 jobs failed, and work again 83.03 % of 112 runs succeeded, usually 99.97 %. 2 did not start View problems',
       );
       await verdict.getByRole('link', { name: /did not start/ }).click();
       await shows(rows(page), [/Missed/, /Missed/]);
@@ -56,7 +57,7 @@ describe('the Runs page', needsBrowser, () => {
 
   // Phones don't show the table header, which changes the order.
   it.skipIf(isPhone)('restores the range, selection, team, result filter and order from a copied address', async () => {
-    await visit('/ui/runs', async (page) => {
+    await visit(night, async (page) => {
       await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
       const chart = page.getByRole('img', { name: /^Runs per 30 minutes, 18:00 to 08:00/ });
       const box = await chart.boundingBox();
@@ -68,7 +69,7 @@ describe('the Runs page', needsBrowser, () => {
       await page.mouse.up();
       await page.getByText('19:00–21:00: 46 runs, 13 failed').waitFor();
       await choose(page, 'All teams', 'Platform');
-      await choose(page, 'All results', 'Failed');
+      await choose(page, 'Not succeeded', 'Failed');
       await region(page, 'Runs').getByRole('button', { name: 'Job' }).click();
       await shows(rows(page), [/archive-logs/, /backup-media/]);
       await page.getByRole('button', { name: 'Copy link' }).click();
@@ -86,7 +87,7 @@ describe('the Runs page', needsBrowser, () => {
   });
 
   it('the Runs page offers the last 24 hours and custom periods', async () => {
-    await visit('/ui/runs', async (page) => {
+    await visit(night, async (page) => {
       await page.getByText('Last 24 h').click();
       await page.waitForURL('**/ui/runs?range=day');
       await page.getByRole('img', { name: /^Runs per 30 minutes/ }).waitFor();
@@ -105,7 +106,7 @@ describe('the Runs page', needsBrowser, () => {
   });
 
   it('never draws failures at a smaller scale than successful runs, and keeps a single failure visible', async () => {
-    await visit('/ui/runs', async (page) => {
+    await visit(night, async (page) => {
       const heights = async (kind: string): Promise<readonly number[]> => {
         const path = (await page.locator(`.chart .bar-${kind}`).getAttribute('d')) ?? '';
         return [...path.matchAll(/v([\d.]+)/g)].map(([, height]) => Number(height));
@@ -162,7 +163,7 @@ describe('the Runs page', needsBrowser, () => {
   });
 
   it('counts runs by team, with links to the runs of each team', async () => {
-    await visit('/ui/runs', async (page) => {
+    await visit(night, async (page) => {
       const teams = region(page, 'By team');
       const data = teams.getByRole('row').filter({ hasText: 'Data' });
       await data.waitFor();
@@ -176,7 +177,7 @@ describe('the Runs page', needsBrowser, () => {
   });
 
   it('the number of runs without a team is not a link, because there is no filter for such runs', async () => {
-    await visit('/ui/runs', async (page) => {
+    await visit(night, async (page) => {
       await page.route('**/v1/runs/summary?*', async (route) => {
         const answer = await route.fetch();
         const teams = [{ owner: '', runs: 5, failing: 2, missed: 0, recovered: 0 }];
@@ -191,7 +192,7 @@ describe('the Runs page', needsBrowser, () => {
   });
 
   it('the Runs page filters by team on the server, and other pages keep the selected team', async () => {
-    await visit('/ui/runs', async (page) => {
+    await visit(night, async (page) => {
       await region(page, 'By team').getByRole('link', { name: 'Finance' }).waitFor();
       const owners: (string | null)[] = [];
       page.on('request', (request) => {
@@ -213,7 +214,7 @@ describe('the Runs page', needsBrowser, () => {
   });
 
   it('lists runs in pages, newest first, with a filter for their results', async () => {
-    await visit('/ui/runs', async (page) => {
+    await visit(night, async (page) => {
       const list = region(page, 'Runs');
       await list.getByText('20 that did not succeed').waitFor();
       expect(await textOf(rows(page).nth(1))).toMatch(
@@ -232,7 +233,7 @@ describe('the Runs page', needsBrowser, () => {
   });
 
   it('searches the outputs of all runs in the period', async () => {
-    await visit('/ui/runs', async (page) => {
+    await visit(night, async (page) => {
       const field = page.getByRole('searchbox', { name: 'Search outputs' });
       await field.fill('TIMEOUT');
       await field.press('Enter');
@@ -293,9 +294,27 @@ describe('the Runs page', needsBrowser, () => {
     });
   });
 
+  it('opens with a range that ends now, remembers another one, and says what that range leaves out', async () => {
+    await create({ name: 'just-now', owner: 'Support', executor_config: { command: 'false' } });
+    await create({ name: 'fine', owner: 'Support' });
+    for (const job of ['just-now', 'fine']) await node().request({ method: 'POST', path: `/v1/jobs/${job}/run?wait` });
+    await visit('/ui/runs?owner=Support', async (page) => {
+      await region(page, 'Summary').getByText('1job still failing').waitFor();
+      await shows(rows(page), [/just-now/]);
+      await choose(page, 'Not succeeded', 'All results');
+      await shows(rows(page), [/fine/, /just-now/]);
+      await page.getByText('Last night').click();
+      await page.goto('/ui/runs');
+      await page.getByRole('radio', { name: 'Last night', checked: true }).waitFor();
+      await page.goto('/ui/runs?owner=Support&range=2020-01-01T00:00Z/2020-01-02T00:00Z');
+      await region(page, 'Summary').getByText('0jobs still failing, 1 including other times').waitFor();
+      expect(await page.locator('.chart .scale').allTextContents()).toEqual(['0']);
+    });
+  });
+
   it('the Runs page has no accessibility barriers at any width, in both themes', async () => {
     const found: string[] = [];
-    await visit('/ui/runs', async (page) => {
+    await visit(night, async (page) => {
       await rows(page).first().waitFor();
       for (const width of [390, 834, 1280, 1920])
         for (const dark of [false, true]) {

@@ -38,7 +38,7 @@ export interface ChartScale {
 }
 
 /** Number of runs that are drawn below the line. `failed` includes lost runs. */
-const problemsIn = ({ failed, stopped, missed }: Step): number => failed + stopped + missed;
+export const problemsIn = ({ failed, stopped, missed }: Step): number => failed + stopped + missed;
 
 const most = (steps: readonly Step[], countOf: (step: Step) => number): number => Math.max(1, ...steps.map(countOf));
 

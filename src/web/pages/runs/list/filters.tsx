@@ -16,8 +16,8 @@ interface Props {
 }
 
 const ranges = [
-  ['night', 'Last night'],
   ['day', 'Last 24 h'],
+  ['night', 'Last night'],
   ['custom', 'Custom'],
 ] as const;
 
@@ -48,12 +48,15 @@ export function Filters({ view, change }: Props) {
       )}
       <TeamFilter />
       <MenuProvider>
-        <MenuButton className={shown === undefined ? 'chip' : 'chip set'}>
-          {shown?.[2] ?? 'All results'} <Icon name="down" />
+        <MenuButton className={result === 'all' ? 'chip' : 'chip set'}>
+          {shown?.[2] ?? (result === 'all' ? 'All results' : 'Not succeeded')} <Icon name="down" />
         </MenuButton>
         <Menu className="menu" gutter={4} portal unmountOnHide aria-label="Result">
-          <MenuItem className="menu-item" onClick={() => change({ result: null })}>
+          <MenuItem className="menu-item" onClick={() => change({ result: 'all' })}>
             All results
+          </MenuItem>
+          <MenuItem className="menu-item" onClick={() => change({ result: null })}>
+            Not succeeded
           </MenuItem>
           {resultNames.map(([one, state, name]) => (
             <MenuItem key={one} className="menu-item" onClick={() => change({ result: one })}>

@@ -2,7 +2,16 @@ import { useState } from 'react';
 import type { Period } from '../../../components/time-axis.tsx';
 import { TimeChart } from '../../../components/time-chart.tsx';
 import { countText, locale } from '../../../format/formats.ts';
-import { type Bar, barsOf, type ChartScale, chartHeight, chartScale, chartWidth, type Step } from './chart-scale.ts';
+import {
+  type Bar,
+  barsOf,
+  type ChartScale,
+  chartHeight,
+  chartScale,
+  chartWidth,
+  problemsIn,
+  type Step,
+} from './chart-scale.ts';
 import { type RunSummary, sumOf, timeFormatOf } from './summary.ts';
 
 /** Space between two bars. */
@@ -45,7 +54,7 @@ export function RunChart({ summary, selected, onSelect }: Props) {
         selected={selected}
         onSelect={onSelect}
         onDrag={setDragged}
-        scale={<Scale scale={scale} />}
+        scale={<Scale scale={scale} runs={summary.runs} />}
       >
         <Bars
           steps={steps}
@@ -96,18 +105,24 @@ function pathOf({ kind, top, height }: Bar, x: number, width: number): string {
 /** Minimum height for a label of the scale. */
 const labelHeight = 16;
 
-function Scale({ scale: { zero, succeeded, problems, enlarged } }: { readonly scale: ChartScale }) {
+/** The ends of the scale only have a label if there are such runs, because it would otherwise look like their number. */
+function Scale({ scale, runs }: { readonly scale: ChartScale; readonly runs: Step }) {
+  const { zero, succeeded, problems, enlarged } = scale;
   const factor = enlarged < 1.5 ? '' : `, at ${Math.round(enlarged).toLocaleString(locale)}× scale`;
   return (
     <>
-      {zero >= labelHeight && <span className="scale top-of-scale">{succeeded.toLocaleString(locale)}</span>}
+      {runs.succeeded > 0 && zero >= labelHeight && (
+        <span className="scale top-of-scale">{succeeded.toLocaleString(locale)}</span>
+      )}
       <span className="scale" style={{ top: zero - labelHeight / 2 }}>
         0
       </span>
-      <span className="scale end-of-scale failed" title={`Failed and missed runs${factor}`}>
-        {problems.toLocaleString(locale)}
-        <span className="only-reader"> failed or missed runs{factor}</span>
-      </span>
+      {problemsIn(runs) > 0 && (
+        <span className="scale end-of-scale failed" title={`Failed and missed runs${factor}`}>
+          {problems.toLocaleString(locale)}
+          <span className="only-reader"> failed or missed runs{factor}</span>
+        </span>
+      )}
     </>
   );
 }

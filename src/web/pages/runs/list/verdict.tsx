@@ -1,4 +1,5 @@
 import { Link } from 'wouter';
+import { type ServerEvent, useLiveQuery } from '../../../api/live.ts';
 import { countText, locale } from '../../../format/formats.ts';
 import { useNotRepeated } from '../../reruns/not-repeated.tsx';
 import type { RunSummary } from './summary.ts';
@@ -10,10 +11,12 @@ export function Verdict({ summary, team }: { readonly summary: RunSummary; reado
   const total = runs.succeeded + runs.failed + runs.missed;
   const usual = before.succeeded + before.failed;
   const ofWeek = useNotRepeated({ owner: team }).answer?.body.total ?? 0;
+  const failingNow = useJobCount('failed', team) + useJobCount('partially_failed', team);
   const failing = (
     <>
       <Figure count={jobs.failing} className="failed" />
       {jobs.failing === 1 ? 'job' : 'jobs'} still failing
+      {failingNow > jobs.failing && `, ${failingNow.toLocaleString(locale)} including other times`}
     </>
   );
   const missing = (
@@ -47,13 +50,21 @@ export function Verdict({ summary, team }: { readonly summary: RunSummary; reado
           )}
         </span>
       )}
-      {jobs.failing + jobs.missed > 0 && (
+      {failingNow + jobs.failing + jobs.missed > 0 && (
         <Link className="button" href="/problems">
           View problems
         </Link>
       )}
     </section>
   );
+}
+
+/** Counts the enabled jobs that have a status now, whenever their runs were due. */
+function useJobCount(status: 'failed' | 'partially_failed', owner: string): number {
+  const query = { status, owner, disabled: false, _start: 0, _end: 0 };
+  const concerns = ({ topic, type }: ServerEvent): boolean =>
+    topic === 'job' || (topic === 'launch' && type !== 'began');
+  return useLiveQuery('GET /v1/jobs', query, { concerns, restMs: 3_000 }).answer?.total ?? 0;
 }
 
 const Figure = ({ count, className }: { readonly count: number; readonly className?: string }) => (

@@ -86,10 +86,11 @@ function readPeriod(text: string | null): Period | null {
   return fromMs < toMs ? { fromMs, toMs } : null;
 }
 
-export function readView(parameters: URLSearchParams, nowMs: number): View {
-  const range = parameters.get('range');
+/** `usual`: the range to show if the address has none. */
+export function readView(parameters: URLSearchParams, nowMs: number, usual: string | null): View {
+  const range = parameters.get('range') ?? usual;
   const custom = readPeriod(range);
-  const kind = custom !== null ? 'custom' : range === 'day' ? 'day' : 'night';
+  const kind = custom !== null ? 'custom' : range === 'night' ? 'night' : 'day';
   const period = custom ?? (kind === 'day' ? lastDay(nowMs) : lastNight(nowMs));
   const selected = readPeriod(parameters.get('selected'));
   const isInside = selected !== null && selected.fromMs >= period.fromMs && selected.toMs <= period.toMs;
@@ -111,7 +112,7 @@ export function changeView(before: URLSearchParams, change: ViewChange): URLSear
   const values: Record<string, string> = {};
   const { range, selected, result, find, sort, page } = change;
   if (range !== undefined) {
-    values.range = typeof range === 'object' ? periodText(range) : range === 'night' ? '' : range;
+    values.range = typeof range === 'object' ? periodText(range) : range;
     values.selected = '';
   }
   if (selected !== undefined) values.selected = selected === null ? '' : periodText(selected);
@@ -139,6 +140,8 @@ export function sharedAddress(address: string, { period }: View): string {
   return url.href;
 }
 
+const rangeKey = 'range of runs';
+
 /**
  * Returns the view, and a function that changes it. The view remains the same object until the address or the period
  * changes.
@@ -148,9 +151,13 @@ export function useView(nowMs: number): [view: View, change: (change: ViewChange
   // The end of periods such as the last 24 hours. It only changes every half hour, so that the charts don't move all
   // the time.
   const untilMs = (Math.floor(nowMs / halfHourMs) + 1) * halfHourMs - 1;
-  const view = useMemo(() => readView(parameters, untilMs), [parameters, untilMs]);
+  const view = useMemo(() => readView(parameters, untilMs, localStorage.getItem(rangeKey)), [parameters, untilMs]);
   const change = useCallback(
-    (one: ViewChange): void => setParameters((before) => changeView(before, one)),
+    (one: ViewChange): void => {
+      // Custom periods aren't remembered, because they would hide all later runs.
+      if (typeof one.range === 'string') localStorage.setItem(rangeKey, one.range);
+      setParameters((before) => changeView(before, one));
+    },
     [setParameters],
   );
   return [view, change];
