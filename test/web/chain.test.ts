@@ -62,6 +62,8 @@ describe('the page of a chain', needsBrowser, () => {
     await visit('/ui/jobs/join/graph', async (page) => {
       await page.getByText('No run of this chain is stored.').waitFor();
       await page.getByText('If join fails').waitFor();
+      // Parents are only changed in the form, which shows the effects.
+      expect(await page.getByRole('main').getByRole('button').count()).toBe(0);
       const runNight = () =>
         Promise.all(
           ['shop', 'bank'].map((job) => node().request({ method: 'POST', path: `/v1/jobs/${job}/run?wait` })),

@@ -493,26 +493,4 @@ describe('a job in the web UI', needsBrowser, () => {
       expect(await page.locator('.due li').count()).toBe(0);
     });
   });
-
-  it("a job can be added after another one and removed again, but the jobs can't form a cycle", async () => {
-    await create({ name: 'first' }, { name: 'second', parent_job: 'first' }, { name: 'third' });
-    await visit('/ui/jobs/second/chain', async (page) => {
-      const add = async (child: string): Promise<void> => {
-        await page
-          .getByRole('textbox', { name: 'Job to run after this one' })
-          .or(page.getByRole('combobox'))
-          .fill(child);
-        await page.getByRole('button', { name: 'Add', exact: true }).click();
-      };
-      await page.getByRole('button', { name: 'Add job' }).click();
-      await add('first');
-      await page.getByText('would close a cycle').waitFor();
-      await add('third');
-      await page.getByRole('link', { name: 'third' }).last().waitFor();
-      expect([(await jobOf('first')).parent_job, (await jobOf('third')).parent_job]).toEqual(['', 'second']);
-      await page.getByRole('button', { name: "Don't run third after second" }).click();
-      await page.getByRole('link', { name: 'third' }).last().waitFor({ state: 'detached' });
-      expect(await jobOf('third')).toMatchObject({ parent_job: '', schedule: '@manually' });
-    });
-  });
 });

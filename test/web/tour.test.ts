@@ -226,10 +226,6 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await page.getByRole('link', { name: 'Chain', exact: true }).click();
     await page.getByRole('heading', { name: /^Chain of/ }).waitFor();
     await look('chain');
-    await page.getByRole('button', { name: 'Add job' }).click();
-    await dialogOf(page).waitFor();
-    await look('job add child');
-    await close(page);
     await page.goBack();
     await page.getByRole('link', { name: 'Open log' }).click();
     await page.getByRole('button', { name: /^\d+ errors?, go to next$/ }).waitFor();

@@ -11,12 +11,6 @@ export function parentsOf({ parent_job: parent, after }: Follower): readonly str
   return parent === '' ? [] : [parent];
 }
 
-/** Returns the job with an additional parent. Unless `after.when` is `any`, the job then runs after all its parents. */
-export function withParent<Child extends Follower>(job: Child, parent: string): Child {
-  const jobs = [...new Set([...parentsOf(job), parent])];
-  return jobs.length === 1 ? { ...job, parent_job: parent } : { ...job, after: { ...job.after, jobs } };
-}
-
 /** Describes when the job runs, for example `After extract and load`. */
 export function afterWords(job: Follower): string {
   const { when, on } = job.after ?? {};

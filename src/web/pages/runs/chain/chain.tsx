@@ -3,10 +3,10 @@ import { Link, Redirect, useParams, useSearchParams } from 'wouter';
 import type { ApiError } from '../../../api/client.ts';
 import { useEvents, useLiveQuery, useRenewal } from '../../../api/live.ts';
 import { Problem } from '../../../components/dialog-parts.tsx';
+import { FormLink } from '../../../components/form-link.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { StateIcon } from '../../../components/state.tsx';
-import { useAttempt } from '../../../components/use-attempt.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { countText } from '../../../format/formats.ts';
 import { jobChainPath, jobPath } from '../../../format/job-state.ts';
@@ -16,7 +16,6 @@ import { useProblemsOf } from '../../problems/count.tsx';
 import { problemPath } from '../../problems/words.ts';
 import { RerunButton } from '../../reruns/not-repeated.tsx';
 import { Drawing } from './drawing.tsx';
-import { AddChild, removeParent } from './edit-links.tsx';
 import { JobRows } from './job-rows.tsx';
 import { type Graph, loadGraph } from './load-graph.ts';
 import { type Neighbour, runsToRepeat } from './rows.ts';
@@ -53,7 +52,7 @@ function useGraph(name: string) {
 function Chain({ name }: { readonly name: string }) {
   useTitle(`Chain of ${name}`);
   const run = useSearchParams()[0].get('run');
-  const { data: graph, error: graphError, refetch } = useGraph(name);
+  const { data: graph, error: graphError } = useGraph(name);
   const { answer, error: runError } = useLiveQuery(
     'GET /v1/jobs/{job}/chains',
     { timezone: ownZone, ...(run === null ? {} : { run }) },
@@ -64,7 +63,6 @@ function Chain({ name }: { readonly name: string }) {
   const failed = chain === undefined ? [] : runsToRepeat(chain);
   const problems = useProblemsOf(failed[0]?.job ?? '');
   const problem = failed.length === 0 || problems.isPrevious ? undefined : problems.answer?.body.causes[0];
-  const { attempt, error } = useAttempt();
   const failure = graphError ?? runError;
   if (graph === undefined || answer === undefined) return failure && <Failure error={failure} />;
   const at = neighbours.findIndex(({ selected }) => selected);
@@ -93,7 +91,10 @@ function Chain({ name }: { readonly name: string }) {
         <span className="push only-wide" />
         {step(neighbours[at - 1], 'Previous run', 'left')}
         {step(neighbours[at + 1], 'Next run', 'right')}
-        <AddChild name={name} onAdded={() => void refetch()} />
+        <FormLink className="button" href={`/new?parent=${encodeURIComponent(name)}`}>
+          <Icon name="plus" />
+          New job
+        </FormLink>
       </div>
       <div className="panel chain-answer">
         <p>{chain?.answer ?? 'No run of this chain is stored.'}</p>
@@ -107,17 +108,11 @@ function Chain({ name }: { readonly name: string }) {
             Rerun
           </RerunButton>
         )}
-        <Problem error={error ?? runError?.message ?? null} />
+        <Problem error={runError?.message ?? null} />
       </div>
       <OtherCycles jobs={graph.jobs} shown={chain?.not_repeated.length ?? 0} />
       <Drawing jobs={graph.jobs} name={name} states={neighbours[at]?.states ?? {}} />
-      <JobRows
-        name={name}
-        jobs={graph.jobs}
-        chain={chain}
-        neighbours={neighbours}
-        unlink={(child) => attempt(() => removeParent(child, name))}
-      />
+      <JobRows name={name} jobs={graph.jobs} chain={chain} neighbours={neighbours} />
     </>
   );
 }

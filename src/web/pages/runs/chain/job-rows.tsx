@@ -1,7 +1,5 @@
 import { useState } from 'react';
 import { Link } from 'wouter';
-import { ActionButton } from '../../../components/action-button.tsx';
-import { Icon } from '../../../components/icon.tsx';
 import { TimeAxis } from '../../../components/time-axis.tsx';
 import { useNow } from '../../../components/use-now.ts';
 import { afterWords } from '../../../format/after.ts';
@@ -25,7 +23,6 @@ interface Props {
   readonly jobs: Graph['jobs'];
   readonly chain: Chain | undefined;
   readonly neighbours: readonly Neighbour[];
-  readonly unlink: (child: string) => void;
 }
 
 /** One row for each job: its results in the neighbouring runs of the chain, and its times in the selected one. */
@@ -69,11 +66,9 @@ export function JobRows(props: Props) {
 }
 
 function Row({
-  name,
   jobs,
   chain,
   neighbours,
-  unlink,
   job,
   runs,
 }: Props & { readonly job: string; readonly runs: readonly ChainRun[] }) {
@@ -81,7 +76,6 @@ function Row({
   const last = runs.at(-1);
   const when = linked && (linked.parents.length === 0 ? scheduleWords(linked.job) : afterWords(linked.job));
   const isBlocked = chain?.not_repeated.some((one) => one.job === job && one.state === 'blocked');
-  const leave = `Don't run ${job} after ${name}`;
   return (
     <li className={last?.critical ? 'critical' : undefined}>
       <div className="chain-job">
@@ -91,17 +85,6 @@ function Row({
         <span className="quiet small one-line" title={when}>
           {when}
         </span>
-        {linked?.parents.includes(name) === true && (
-          <ActionButton
-            job={job}
-            className="button low plain square"
-            aria-label={leave}
-            title={leave}
-            onClick={() => unlink(job)}
-          >
-            <Icon name="close" />
-          </ActionButton>
-        )}
       </div>
       <div className="nights">
         {neighbours.map(({ run, states, selected }) => (
