@@ -99,4 +99,18 @@ describe('changes and reruns of several jobs', needsBrowser, () => {
       await takePicture(page, 'settings-backups');
     });
   });
+
+  it('marks an undone change, and moves no row under the pointer', async () => {
+    await create({ name: 'undone' }, { name: 'undone', retries: 2 });
+    await visit('/ui/activity?q=undone', async (page) => {
+      const rows = page.locator('.changes > li');
+      await rows.first().getByRole('button', { name: /^Undo/ }).click();
+      await rows.first().getByText('Undone', { exact: true }).waitFor();
+      await page.getByText('1 new entry').waitFor();
+      expect([await rows.count(), await rows.getByRole('button').count()]).toEqual([2, 0]);
+      expect(await get('/v1/jobs/undone')).toMatchObject({ retries: 0 });
+      await page.mouse.move(0, 0);
+      await rows.nth(1).getByText('Undone', { exact: true }).waitFor();
+    });
+  });
 });

@@ -20,7 +20,15 @@ import { findProblem } from '../../../src/state/problems/problem-reads.ts';
 import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { changeJson as bulkChangeJson, changeSchema, isAccessible } from '../jobs/bulk-changes.ts';
 import { actionsOnJob } from '../jobs/job-actions.ts';
-import { changeJson, changesOf, jobChangeSchema, RequestChanges, type ShownChange } from '../jobs/job-changes.ts';
+import {
+  changedProperties,
+  changeJson,
+  changesOf,
+  jobChangeSchema,
+  RequestChanges,
+  type ShownChange,
+  type Version,
+} from '../jobs/job-changes.ts';
 import { firstStepOf, rerunSummary, stepsOf, summaryJson } from '../reruns/rerun-json.ts';
 import { visibleTo } from '../reruns/reruns.ts';
 import { zoneOfTexts } from '../schedules/time-zone.ts';
@@ -47,6 +55,7 @@ const entrySchema = objectOf({
   bulk_change: optional(changeSchema),
   rerun: optional(rerunSummary),
   undoable: optional({ ...flag, description: 'Whether `change` or `bulk_change` can be undone.' }),
+  undone: optional({ ...flag, description: 'True if the settings are again as they were before the change.' }),
 });
 type Entry = Omit<ValueOf<typeof entrySchema>, 'at'> & { readonly atMs: WallMs | null };
 
@@ -204,11 +213,21 @@ function withProblem({ state }: Question, { action, about, atMs }: AuditRecord, 
   return { ...entry, text: `${entry.text}${note}`, problem: problem?.id };
 }
 
-function changeFields({ secrets }: Question, change: ShownChange): Pick<Entry, 'change' | 'undoable'> {
+function changeFields(
+  { state, secrets }: Question,
+  change: ShownChange,
+): Pick<Entry, 'change' | 'undoable' | 'undone'> {
   const { type, before, after } = change;
+  const json = changeJson(change, (job) => secrets.hide(job));
+  if (before === null || (type !== 'deleted' && after?.name !== before.name)) return { change: json, undoable: false };
+  const job = state.job(currentName(state, before.name));
+  const keys = after === null ? [] : changedProperties(before, after);
+  const isLike = (version: Version): boolean =>
+    job !== undefined && !changedProperties(job, version).some((key) => keys.includes(key));
   return {
-    change: changeJson(change, (job) => secrets.hide(job)),
-    undoable: before !== null && (type === 'deleted' || after?.name === before.name),
+    change: json,
+    undoable: after === null ? job === undefined : isLike(after),
+    undone: (after !== null && keys.length === 0 ? false : isLike(before)) || undefined,
   };
 }
 
@@ -221,10 +240,13 @@ function bulkEntry(
   const words = textOf({ action: bulkActions[action].audit, about: describeBulkChange(change) });
   const from = isAdmin ? by.from : undefined;
   if (!matches([by.who, from, words, ...names, ...(edit?.keys ?? [])].join(' '), id)) return [];
-  const isOpen = isComplete && changed > 0 && !all.some(({ undoes }) => undoes === id);
+  const undone = all.some(({ undoes }) => undoes === id) || undefined;
+  const isOpen = isComplete && changed > 0 && !undone;
   const undoable =
     isOpen && bulkActions[action].undo !== null && change.undoes === '' && isAccessible(caller, change, 'operator');
-  return [{ atMs: by.atMs, who: nameOf(by.who), from, text: words, bulk_change: bulkChangeJson(change), undoable }];
+  return [
+    { atMs: by.atMs, who: nameOf(by.who), from, text: words, bulk_change: bulkChangeJson(change), undoable, undone },
+  ];
 }
 
 type RerunJson = ValueOf<typeof rerunSummary>;

@@ -54,7 +54,7 @@ export const jobChangeSchema = named(
   }),
 );
 
-type Version = Omit<SubmittedJob, 'id'>;
+export type Version = Omit<SubmittedJob, 'id'>;
 
 /**
  * A change of a job, with the settings before and after it. `before` and `after` are null if these settings were not
@@ -323,12 +323,15 @@ function undoSettings(
     done({ ok: false, failure: jobNotFound(input.path.job) });
     return;
   }
-  const changed = definitionFields.map(({ property }) => property).filter((key) => !isSame(before, after, key));
+  const changed = changedProperties(before, after);
   const again = changed.filter((key) => !isSame(job, after, key));
   const message = `Later changes also modified ${again.map(keyOf).join(', ')}.`;
   if (again.length === 0) setVersion(input, services, { ...job, ...picked(before, changed) }, done, job);
   else done({ ok: false, failure: { code: 'change_overwritten', message } });
 }
+
+export const changedProperties = (before: Version, after: Version): readonly (keyof JobDefinition)[] =>
+  definitionFields.map(({ property }) => property).filter((key) => !isSame(before, after, key));
 
 const isSame = (a: Version, b: Version, key: keyof JobDefinition): boolean =>
   JSON.stringify(a[key]) === JSON.stringify(b[key]);

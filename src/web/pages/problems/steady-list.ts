@@ -19,13 +19,16 @@ export function useInUse(list: RefObject<Element | null>): readonly [isInUse: bo
   const [isPointed, setPointed] = useState(false);
   const [isFocused, setFocused] = useState(false);
   useEffect(() => {
-    if (!isFocused) return undefined;
+    if (!isFocused && !isPointed) return undefined;
+    // The list gets no event when the pointer leaves it from a button that was removed.
     const moved = ({ target }: PointerEvent): void => {
-      if (!(target instanceof Node && list.current?.contains(target))) setFocused(false);
+      if (target instanceof Node && list.current?.contains(target)) return;
+      setFocused(false);
+      setPointed(false);
     };
     addEventListener('pointermove', moved);
     return () => removeEventListener('pointermove', moved);
-  }, [isFocused, list]);
+  }, [isFocused, isPointed, list]);
   const listeners: Listeners = {
     onPointerEnter: () => setPointed(true),
     onPointerLeave: () => setPointed(false),

@@ -1,11 +1,13 @@
-import { useState } from 'react';
+import { useRef, useState } from 'react';
 import { Link, useSearchParams } from 'wouter';
 import { useRefusal } from '../../../api/session.ts';
 import { DocLink } from '../../../components/doc-link.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { SearchField } from '../../../components/search-field.tsx';
 import { useTitle } from '../../../components/use-title.ts';
+import { countText } from '../../../format/formats.ts';
 import { jobPath } from '../../../format/job-state.ts';
+import { useInUse } from '../../problems/steady-list.ts';
 import { EntryRow, useActivity, withKeys } from './entries.tsx';
 import { Restore, useVersions } from './versions.tsx';
 
@@ -27,6 +29,20 @@ export default function ActivityPage() {
   const linked = versions.find((_, at) => at > 0 && versions[at - 1]?.change.id === parameters.get('before'));
   const chosen = versions.find(({ change }) => change.id === picked) ?? linked;
   const show = (q: string): void => setParameters({ ...(job && { job }), ...(q && { q }) }, { replace: true });
+  const list = useRef<HTMLOListElement>(null);
+  const [isInUse, listeners] = useInUse(list);
+  const entries = withKeys(answer?.body.entries ?? []);
+  // A new entry would move another button under the pointer, so that a second click would undo something else. The
+  // versions of a job are not held back, because the current one must be visible.
+  const top = useRef<string>(undefined);
+  const held =
+    isInUse && job === ''
+      ? Math.max(
+          0,
+          entries.findIndex(([key]) => key === top.current),
+        )
+      : 0;
+  top.current = entries[held]?.[0];
   const close = (): void => {
     setPicked(undefined);
     show(search);
@@ -63,6 +79,9 @@ export default function ActivityPage() {
           value={search}
           onChange={show}
         />
+        <span className="quiet" role="status">
+          {held > 0 && countText(held, 'new entry', 'new entries')}
+        </span>
       </div>
       {error !== null && (
         <Notice isBad title={error.status === 404 ? `Job ${job} not found.` : "Couldn't load the activity."}>
@@ -70,8 +89,8 @@ export default function ActivityPage() {
         </Notice>
       )}
       <section className="panel">
-        <ol className="changes">
-          {withKeys(answer?.body.entries ?? []).map(([key, entry]) => (
+        <ol className="changes" ref={list} {...listeners}>
+          {entries.slice(held).map(([key, entry]) => (
             <EntryRow
               key={key}
               entry={entry}

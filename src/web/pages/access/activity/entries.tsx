@@ -46,7 +46,7 @@ interface Props {
 }
 
 export function EntryRow({ entry, version, restore, renew }: Props) {
-  const { at, who, job, change, bulk_change: bulk, rerun, undoable, from = change?.from } = entry;
+  const { at, who, job, change, bulk_change: bulk, rerun, undoable, undone, from = change?.from } = entry;
   const { attempt, error, isBusy } = useAttempt();
   const when = at === null ? 'Earlier' : minuteWords(at);
   const title = bulk === undefined ? entry.text : changeWords(bulk);
@@ -86,6 +86,7 @@ export function EntryRow({ entry, version, restore, renew }: Props) {
             Restore<span className="only-reader"> the definition of {when}</span>
           </ActionButton>
         )}
+        {undone === true && <span className="quiet">Undone</span>}
         {undoable === true && (version === undefined || change?.type !== 'deleted') && (
           <ActionButton
             {...(job && { job })}
