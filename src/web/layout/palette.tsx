@@ -1,36 +1,13 @@
 import { Combobox, ComboboxItem, ComboboxList, ComboboxProvider, Dialog } from '@ariakit/react';
-import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { type KeyboardEvent, useEffect, useEffectEvent, useRef, useState, useSyncExternalStore } from 'react';
-import { useLocation } from 'wouter';
-import type { ListedJob } from '../../../dist/api-types.d.ts';
-import { jobActions } from '../api/actions.ts';
-import { messageOf, request } from '../api/client.ts';
-import { type Role, refusalOf, useWho } from '../api/session.ts';
-import { Icon, type IconName } from '../components/icon.tsx';
+import { messageOf } from '../api/client.ts';
+import { Icon } from '../components/icon.tsx';
 import { State } from '../components/state.tsx';
-import { askToStop } from '../components/stop-run.tsx';
-import { locale } from '../format/formats.ts';
-import { jobPath, jobState, whyPath } from '../format/job-state.ts';
-import type { StateName } from '../format/states.ts';
-import { titleOf } from '../pages/docs/sections.ts';
-import { useFoundSections } from '../pages/docs/use-sections.ts';
-import { openPauseDialog } from '../pages/pauses/pause-selection.ts';
-import { switchTheme } from './theme.ts';
+import { type Command, useCommands } from './palette-commands.ts';
 
-interface Command {
-  readonly words: string;
-  readonly kind: string;
-  readonly icon: IconName | { readonly state: StateName };
-  readonly run: () => unknown;
-  /** The role that the command requires. Undefined if everyone may use it. */
-  readonly needs?: Role;
-}
-
-const shownJobs = 6;
-const shownSections = 4;
 const focusNow = (field: HTMLElement | null): void => field?.focus();
 
-/** The command palette, which finds jobs, pages and actions by a part of their name, and help by its text. */
+/** The command palette, which shows the results of `useCommands`. */
 export function Palette() {
   const [text, setText] = useState('');
   const search = text.trim();
@@ -84,7 +61,7 @@ export function Palette() {
             ref={focusNow}
             autoSelect="always"
             onKeyDown={pressed}
-            placeholder="Job, page or action"
+            placeholder="Job, node, run, page or action"
             aria-label="Job, page or action"
           />
           <kbd>Esc</kbd>
@@ -92,7 +69,7 @@ export function Palette() {
         <ComboboxList alwaysVisible aria-label="Results">
           {commands.map((command) => (
             <ComboboxItem
-              key={`${command.kind} ${command.words}`}
+              key={command.key ?? `${command.kind} ${command.words}`}
               className="palette-item"
               focusOnHover
               hideOnClick={false}
@@ -130,115 +107,6 @@ function Found({ text, search }: { readonly text: string; readonly search: strin
     </>
   );
 }
-
-interface Findings {
-  readonly commands: readonly Command[];
-  /**
-   * Whether the displayed results belong to the previous search text, because those for the current text haven't
-   * arrived yet.
-   */
-  readonly isOld: boolean;
-}
-
-function useCommands(search: string): Findings {
-  const [, navigate] = useLocation();
-  const client = useQueryClient();
-  const { data, isPlaceholderData, isPending } = useQuery({
-    queryKey: ['palette', search],
-    queryFn: ({ signal }) =>
-      request('GET /v1/jobs', { query: { search, _start: 0, _end: shownJobs, runs: 1 }, signal }),
-    enabled: search !== '',
-    gcTime: 5_000,
-    staleTime: 5_000,
-    placeholderData: (before) => before,
-  });
-  const go = (path: string) => () => navigate(path);
-  const who = useWho();
-  const isAllowed =
-    (job?: string) =>
-    ({ needs }: Command): boolean =>
-      needs === undefined || refusalOf(who, needs, job) === null;
-  const pages: readonly Command[] = [
-    { words: 'Jobs', kind: 'Page', icon: 'jobs', run: go('/jobs') },
-    { words: 'Problems', kind: 'Page', icon: 'problems', run: go('/problems') },
-    { words: 'Runs', kind: 'Page', icon: 'runs', run: go('/runs') },
-    { words: 'Activity: changes, reruns and audit log', kind: 'Page', icon: 'undo', run: go('/activity') },
-    { words: 'Schedule', kind: 'Page', icon: 'schedule', run: go('/schedule') },
-    { words: 'Move jobs', kind: 'Action', icon: 'schedule', run: go('/schedule?plan=true') },
-    { words: 'Nodes', kind: 'Page', icon: 'nodes', run: go('/nodes') },
-    { words: 'Crontabs', kind: 'Page', icon: 'nodes', run: go('/crontabs'), needs: 'admin' },
-    { words: 'Settings', kind: 'Page', icon: 'settings', run: go('/settings') },
-    { words: 'Backups', kind: 'Page', icon: 'download', run: go('/settings#backups'), needs: 'admin' },
-    { words: 'Help', kind: 'Page', icon: 'help', run: go('/docs/README') },
-    { words: 'New job', kind: 'Action', icon: 'plus', run: go('/new'), needs: 'operator' },
-    { words: 'Pause schedules…', kind: 'Action', icon: 'paused', run: openPauseDialog, needs: 'operator' },
-    { words: 'Light or dark theme', kind: 'Action', icon: 'theme', run: switchTheme },
-  ];
-  const matching = pages.filter(isAllowed()).filter(({ words }) => words.toLowerCase().includes(search.toLowerCase()));
-  const isOld = search !== '' && (isPending || isPlaceholderData);
-  const help = (useFoundSections(search) ?? [])
-    .slice(0, shownSections)
-    .map(
-      (section): Command => ({ words: titleOf(section), kind: 'Help', icon: 'help', run: go(`/${section.address}`) }),
-    );
-  if (search === '' || data === undefined) return { commands: matching, isOld };
-  const jobs: readonly Command[] = data.body.map((job) => ({
-    words: job.name,
-    kind: 'Job',
-    icon: { state: jobState(job) },
-    run: go(jobPath(job.name)),
-  }));
-  const [first] = data.body;
-  const all: Command = {
-    words: `Search jobs for ${search}`,
-    kind: data.total.toLocaleString(locale),
-    icon: 'search',
-    run: go(`/jobs?q=${encodeURIComponent(search)}`),
-  };
-  const renew = (): void => {
-    client.invalidateQueries().catch(() => undefined);
-  };
-  const actions = first === undefined ? [] : actionsOn(first, renew, go).filter(isAllowed(first.name));
-  return { commands: [...jobs, ...actions, ...(data.total > jobs.length ? [all] : []), ...matching, ...help], isOld };
-}
-
-const actionsOn = (
-  { name, disabled, runs: [latest] = [] }: ListedJob,
-  renew: () => void,
-  go: (path: string) => () => void,
-): readonly Command[] => [
-  {
-    words: `Run ${name} now`,
-    kind: 'Action',
-    icon: 'run',
-    run: () => jobActions.run(name).then(renew),
-    needs: 'runner',
-  },
-  ...(latest?.state === 'running' ? [stopAction(name, latest)] : []),
-  {
-    words: `${disabled ? 'Enable' : 'Disable'} ${name}`,
-    kind: 'Action',
-    icon: disabled ? 'enable' : 'disabled',
-    run: () => jobActions.setDisabled(name, !disabled).then(renew),
-    needs: 'operator',
-  },
-  { words: `Why did ${name} run, or not?`, kind: 'Action', icon: 'clock', run: go(whyPath(name)) },
-  {
-    words: `Edit ${name}`,
-    kind: 'Action',
-    icon: 'more',
-    run: go(`${jobPath(name)}/edit`),
-    needs: 'operator',
-  },
-];
-
-const stopAction = (name: string, run: { readonly id: string; readonly started_at: string }): Command => ({
-  words: `Stop ${name}…`,
-  kind: 'Action',
-  icon: 'stopped',
-  run: () => askToStop({ job_name: name, ...run }),
-  needs: 'runner',
-});
 
 let isOpen = false;
 const watchers = new Set<() => void>();

@@ -30,7 +30,9 @@ function scoreOf({ page, heading, text }: Section, word: string): number {
 }
 
 /** People who ask for help in the web interface rarely want to change the code. */
-const distanceOf = ({ address }: Section): number => (address.startsWith('docs/internals/') ? 4 : 1);
+export const isInternal = ({ address }: Section): boolean => address.startsWith('docs/internals/');
+
+const distanceOf = (section: Section): number => (isInternal(section) ? 4 : 1);
 
 const excerptLength = 160;
 

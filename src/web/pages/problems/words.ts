@@ -1,7 +1,8 @@
 import type { ProblemAccount, Problems } from '../../../../dist/api-types.d.ts';
 import { duration, roughly } from '../../format/duration.ts';
 import { locale } from '../../format/formats.ts';
-import { exitText, type Problem, timeLimitOf } from '../../format/problem.ts';
+import { exitText, type Problem, problemStates, timeLimitOf } from '../../format/problem.ts';
+import type { StateName } from '../../format/states.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
 
 export type Cause = Problems['causes'][number];
@@ -10,6 +11,10 @@ export const problemPath = (id: string): string => `/problems/${id}`;
 
 /** An outage that still lasts can't be stored, so it has no page yet. */
 export const hasPage = ({ code }: Cause): boolean => code !== 'no_leader';
+
+/** A node that is down has the same icon on all pages, whatever this has done to its jobs. */
+export const stateOfCause = ({ state, is_node_down: isNodeDown }: Cause): StateName =>
+  isNodeDown ? 'failed' : problemStates[state];
 
 /** Formats a time of day within a sentence: "at 14:32" or, for a different day, "Thu 14:32". */
 const atClock = (at: string): string => timeOfDay(at).replace(/^(?=\d\d:)/, 'at ');

@@ -1,5 +1,6 @@
 import { type ReactNode, useEffect } from 'react';
 import { Link } from 'wouter';
+import { useLocationProperty } from 'wouter/use-browser-location';
 import { useTitle } from '../../components/use-title.ts';
 import { LoginGroups } from '../access/login-groups.tsx';
 import { Tokens } from '../access/tokens.tsx';
@@ -25,11 +26,10 @@ const parts: readonly (readonly [id: string, label: string, part: () => ReactNod
 export default function Settings() {
   useTitle('Settings');
   // The sections didn't exist yet when the browser looked for the one in the address. Two former ones are now merged.
+  const hash = useLocationProperty(() => location.hash);
   useEffect(() => {
-    document
-      .getElementById(location.hash.slice(1).replace(/^(?:webhooks|summaries)$/, 'notifications'))
-      ?.scrollIntoView();
-  }, []);
+    document.getElementById(hash.slice(1).replace(/^(?:webhooks|summaries)$/, 'notifications'))?.scrollIntoView();
+  }, [hash]);
   return (
     <>
       <div className="head">
