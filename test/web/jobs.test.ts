@@ -23,6 +23,12 @@ describe('the Jobs page', needsBrowser, () => {
 
   it('offers to create a first job, then shows it and its runs live', async () => {
     await visit('/ui/', async (page) => {
+      const buffer = Buffer.from('# m h dom mon dow\n30 2 * * 1-5 backup\n');
+      await page.getByLabel('Restore a backup').setInputFiles({ name: 'mine', mimeType: 'text/plain', buffer });
+      await page.getByText('This is a crontab. To convert it to jobs, run: carillon jobs import mine').waitFor();
+      await page.getByRole('link', { name: 'Move from cron' }).click();
+      await page.getByRole('heading', { level: 1, name: 'From cron' }).waitFor();
+      await page.goBack();
       await page.getByRole('button', { name: 'Create hello' }).click();
       const row = page.getByRole('row').filter({ hasText: 'hello' });
       await row.getByText('Every 10 seconds').waitFor();

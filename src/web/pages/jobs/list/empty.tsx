@@ -2,6 +2,7 @@ import { useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { addressOf, request } from '../../../api/client.ts';
 import { useRefusal } from '../../../api/session.ts';
+import { DocLink } from '../../../components/doc-link.tsx';
 import { FormLink } from '../../../components/form-link.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
@@ -38,14 +39,14 @@ export function Empty() {
       <p className="lead">A job runs a command on a schedule. Create one and watch it run within seconds.</p>
       {error !== null && (
         <Notice isBad title="Couldn't create the jobs.">
-          {error}
+          {error} <DocLink page="README#migrate">How to import jobs</DocLink>
         </Notice>
       )}
       <div className="ways">
         <section>
           <h2>Start with an example</h2>
           <p className="quiet">
-            Creates <b>hello</b>, which prints the date every 10 seconds. You can change or delete it at any time.
+            Creates <b>hello</b>, which prints a line every 10 seconds. You can change or delete it at any time.
           </p>
           <button
             className="button main"
@@ -67,21 +68,23 @@ export function Empty() {
           <CopyButton text={command} />
         </section>
       </div>
+      <p className="quiet after-ways">
+        Have a crontab? <code>carillon jobs import crontab.txt</code> converts it to jobs.{' '}
+        <DocLink page="migrate/from-cron">Move from cron</DocLink>
+      </p>
       {mayImport && <ImportLink create={create} />}
     </div>
   );
 }
 
-/** Lets the user import a file. `create` runs the import, and displays the error if it fails. */
+/** Lets the user restore a backup. `create` runs the import, and displays the error if it fails. */
 const ImportLink = ({ create }: { readonly create: (work: () => Promise<unknown>) => void }) => (
   <p className="quiet after-ways">
-    Already have jobs?{' '}
     <label className="link file-link">
-      Import a file
+      Restore a backup
       <input
         className="only-reader"
         type="file"
-        accept=".json,application/json"
         onChange={({ target }) => {
           const [file] = target.files ?? [];
           target.value = '';
@@ -89,7 +92,7 @@ const ImportLink = ({ create }: { readonly create: (work: () => Promise<unknown>
         }}
       />
     </label>{' '}
-    from a backup of Dkron or Carillon.
+    of Dkron or Carillon.
   </p>
 );
 

@@ -5,6 +5,8 @@ import { request } from '../../../api/client.ts';
  * jobs, or the keys that the secrets lack.
  */
 export async function importJobs(file: File): Promise<void> {
+  const advice = adviceFor(await file.slice(0, inspectedBytes).text(), file.name);
+  if (advice !== null) throw new Error(advice);
   const form = new FormData();
   form.set('file', file);
   const { body } = await request('POST /v1/restore', { form });
@@ -14,6 +16,19 @@ export async function importJobs(file: File): Promise<void> {
     throw new Error(
       `The backup was restored, but this server lacks the key of its secrets (${body.missing_keys.join(', ')}). Add the old secrets.key to each server, or set the secrets again.`,
     );
+}
+
+const inspectedBytes = 65_536;
+
+/** Says what to do with a file that isn't a backup, because the server could only report a syntax error. */
+function adviceFor(start: string, name: string): string | null {
+  if (/^\s*[[{]/.test(start) || start.includes('\0')) return null;
+  const file = /^[\w.-]+$/.test(name) ? name : 'FILE';
+  if (/^\s*(?:@[a-z]+|[\d*][\d*,/-]*(?:[ \t]+[\w*,/-]+){4})[ \t]+\S/m.test(start))
+    return `This is a crontab. To convert it to jobs, run: carillon jobs import ${file}`;
+  if (/^(?:name|jobs|- name):/m.test(start))
+    return `This is a file of jobs. To create them, run: carillon apply ${file}`;
+  return `This isn't a backup. To convert the jobs of another scheduler, run: carillon jobs import ${file}`;
 }
 
 /**
