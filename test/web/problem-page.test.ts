@@ -111,6 +111,14 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
       await page.goto('/ui/jobs/orders');
       await page.getByRole('region', { name: 'Current problem' }).getByRole('link', { name: 'View problem' }).click();
       await page.waitForURL(`**${path}`);
+      const jobs = page.getByRole('region', { name: 'Jobs', exact: true }).getByRole('listitem');
+      await post('/v1/jobs/orders/run?wait');
+      await page.getByText('It affects 2 jobs. 3 runs did not succeed.').waitFor();
+      expect(await jobs.locator('a:first-child').allTextContents()).toEqual(['invoices', 'orders']);
+      const backgrounds = await page.evaluate<readonly string[]>(
+        `[...document.querySelectorAll('.incident .button')].map((one) => getComputedStyle(one).backgroundColor)`,
+      );
+      expect(backgrounds.map((colour) => colour === backgrounds.at(-1))).toEqual([false, false, true]);
       await page.getByRole('button', { name: /^Acknowledge/ }).click();
       await page.getByLabel('Your name').fill('Mira');
       await page.getByRole('button', { name: 'Acknowledge', exact: true }).click();
@@ -120,6 +128,7 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
       await page
         .getByRole('region', { name: 'What happened' })
         .getByText(/orders: Rerun/)
+        .first()
         .waitFor();
       await takePicture(page, 'problem-resolved');
     });
@@ -205,6 +214,7 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
       async (page) => {
         await page.getByRole('heading', { level: 1, name: 'Node gpu-1 is down' }).waitFor();
         await page.getByText('It affects 2 jobs. 2 runs did not succeed.').waitFor();
+        await page.getByRole('region', { name: 'Status' }).getByTitle('Failed').waitFor();
         expect(await openProblems()).toEqual([path]);
         await takePicture(page, 'problem-node');
         await agent.boot();

@@ -101,7 +101,7 @@ describe('tasks of users', needsBrowser, () => {
           .getByRole('listitem')
           .filter({ hasText: /Acknowledged the problem until .*08:00/ })
           .waitFor();
-        await problem.getByRole('button', { name: 'Reopen' }).click();
+        await problem.getByRole('button', { name: 'Unacknowledge' }).click();
         await problem.getByText('Nobody has acknowledged this problem.').waitFor();
 
         await change('invoices', { executor_config: { command: 'true' } });
@@ -183,8 +183,8 @@ describe('tasks of users', needsBrowser, () => {
       await page.getByRole('heading', { name: 'No jobs yet' }).waitFor();
       await page.getByRole('link', { name: 'Activity' }).click();
       await page.getByRole('button', { name: `Undo ${names.length} jobs deleted` }).click();
-      await page.getByText(`${names.length} jobs restored`).waitFor();
-      expect(await jobs()).toHaveLength(names.length);
+      await page.getByText('Undone', { exact: true }).waitFor();
+      await expect.poll(jobs).toHaveLength(names.length);
       await page.goto('/ui/settings/audit');
       await page.getByLabel('Search the activity').fill('oli deleted');
       await page

@@ -38,14 +38,14 @@ export const isLive = ({ statusText }: Member): boolean => statusText === 'alive
 /** Whether the node has failed. False if it was shut down properly and has left the cluster. */
 export const isDead = ({ statusText }: Member): boolean => statusText === 'failed';
 
-type Look = 'succeeded' | 'disabled' | 'lost';
+type Look = 'succeeded' | 'disabled' | 'failed';
 
 /** Text, icon and CSS class for each state of a node. */
 const memberStates: Readonly<Record<string, readonly [word: string, icon: Look, look: Look]>> = {
   alive: ['Up', 'succeeded', 'succeeded'],
   leaving: ['Draining', 'disabled', 'disabled'],
   left: ['Left the cluster', 'disabled', 'disabled'],
-  failed: ['Down', 'lost', 'lost'],
+  failed: ['Down', 'failed', 'failed'],
 };
 
 export const memberState = ({ statusText }: Member): readonly [word: string, icon: Look, look: Look] =>

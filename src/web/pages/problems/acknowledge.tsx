@@ -10,10 +10,9 @@ import { Problem } from '../../components/dialog-parts.tsx';
 import { State } from '../../components/state.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { locale } from '../../format/formats.ts';
-import { problemStates } from '../../format/problem.ts';
 import { nextMorning, timeOfDay } from '../../format/time-of-day.ts';
 import { WithJob } from './with-job.tsx';
-import { type Cause, problemPath, type Sentence, textOf, titleOf } from './words.ts';
+import { type Cause, problemPath, type Sentence, stateOfCause, textOf, titleOf } from './words.ts';
 
 /** While there is no leader, the disabled buttons in this component explain that changes can't be saved. */
 function WithLeader({ children }: { readonly children: ReactNode }) {
@@ -24,7 +23,7 @@ function WithLeader({ children }: { readonly children: ReactNode }) {
 export const AcknowledgeButton = ({ about, onClick }: { readonly about: string; readonly onClick: () => void }) => (
   <WithLeader>
     <ActionButton
-      className="button low plain"
+      className="button low"
       onClick={onClick}
       title="Stop the messages about this problem while someone is working on it"
     >
@@ -152,16 +151,16 @@ interface AcknowledgedProps {
 }
 
 /** Removes the acknowledgement of a problem. */
-export function ReopenButton({ cause, renew }: { readonly cause: Named; readonly renew: () => Promise<void> }) {
+export function UnacknowledgeButton({ cause, renew }: { readonly cause: Named; readonly renew: () => Promise<void> }) {
   const { attempt, error } = useAttempt();
   const path = { cause: cause.id };
-  const reopen = (): void =>
+  const remove = (): void =>
     attempt(() => request('DELETE /v1/causes/{cause}/acknowledgement', { path }).finally(renew));
   return (
     <>
       <Problem error={error} />
-      <ActionButton className="button low plain" onClick={reopen}>
-        Reopen<span className="only-reader">: {nameOf(cause)}</span>
+      <ActionButton className="button low" onClick={remove}>
+        Unacknowledge<span className="only-reader">: {nameOf(cause)}</span>
       </ActionButton>
     </>
   );
@@ -179,7 +178,7 @@ export function Acknowledged({ causes, renew }: AcknowledgedProps) {
       <ul>
         {causes.map((cause) => (
           <li className="item" key={cause.id} data-row>
-            <State state={problemStates[cause.state]} iconOnly />
+            <State state={stateOfCause(cause)} iconOnly />
             <div>
               <h3>
                 <Link href={problemPath(cause.id)}>{nameOf(cause)}</Link>
@@ -190,7 +189,7 @@ export function Acknowledged({ causes, renew }: AcknowledgedProps) {
               <p>{remarkOf(cause)}</p>
             </div>
             <div className="do">
-              <ReopenButton cause={cause} renew={renew} />
+              <UnacknowledgeButton cause={cause} renew={renew} />
             </div>
           </li>
         ))}

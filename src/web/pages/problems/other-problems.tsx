@@ -49,7 +49,7 @@ export const NodeProblems = ({ nodes }: Pick<Problems, 'nodes'>) => (
     lines={nodes.map(({ id, title, since, acknowledged }) => ({
       id,
       title,
-      state: 'lost',
+      state: 'failed',
       detail: `Since ${timeOfDay(since)}. ${acknowledged === null ? 'No job is affected' : `Acknowledged by ${acknowledged.who}`}`,
     }))}
   />

@@ -70,14 +70,16 @@ function ProblemsView() {
         <Notice title="The servers have different settings.">{body.settings.map(({ text }) => text).join('; ')}</Notice>
       )}
       <div className="columns">
-        <section aria-labelledby="open">
-          <h2 className="only-reader" id="open">
-            Open problems
-          </h2>
-          <HeldContext value={isPrevious ? 'Loading' : null}>{list}</HeldContext>
-        </section>
         <div className="stack">
           <NodeProblems nodes={body.nodes} />
+          <section aria-labelledby="open">
+            <h2 className="only-reader" id="open">
+              Open problems
+            </h2>
+            <HeldContext value={isPrevious ? 'Loading' : null}>{list}</HeldContext>
+          </section>
+        </div>
+        <div className="stack">
           <Acknowledged causes={body.causes.filter(({ acknowledged }) => acknowledged !== null)} renew={renew} />
           <NotRepeated scope={{ owner: team }} />
           <ActiveRuns active={body.active} />

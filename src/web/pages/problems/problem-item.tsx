@@ -4,13 +4,12 @@ import { useLiveQuery } from '../../api/live.ts';
 import { State } from '../../components/state.tsx';
 import { useNow } from '../../components/use-now.ts';
 import { chainPath, runPath } from '../../format/job-state.ts';
-import { problemStates } from '../../format/problem.ts';
 import { textOf as plainText, terminalLines } from '../../format/terminal-text.ts';
 import { AcknowledgeButton } from './acknowledge.tsx';
 import { ProblemJobs } from './problem-jobs.tsx';
 import { Solution } from './solution.tsx';
 import { WithJob } from './with-job.tsx';
-import { type Cause, effectOf, hasPage, problemPath, teamsOf, textOf, titleOf } from './words.ts';
+import { type Cause, effectOf, hasPage, problemPath, stateOfCause, teamsOf, textOf, titleOf } from './words.ts';
 
 export type Fate = 'Resolved' | 'Acknowledged';
 
@@ -34,7 +33,7 @@ export function ProblemItem({ cause, owner, fate, acknowledge, renew }: Props) {
   const team = teams === '' ? '' : ` · ${teams}`;
   return (
     <li className="problem" data-row tabIndex={-1}>
-      <State state={fate === null ? problemStates[cause.state] : 'succeeded'} iconOnly {...(fate && { label: fate })} />
+      <State state={fate === null ? stateOfCause(cause) : 'fresh'} iconOnly {...(fate && { label: fate })} />
       <div>
         <h3>{hasPage(cause) ? <Link href={problemPath(cause.id)}>{textOf(title)}</Link> : textOf(title)}</h3>
         {cause.job_count === 1 ? (

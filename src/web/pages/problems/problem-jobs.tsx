@@ -52,7 +52,11 @@ interface PartProps {
 function JobsPart({ cause, owner, start }: PartProps) {
   const { answer, error } = useProblemJobs({ cause: cause.id, owner, _start: start, _end: start + partSize }, false);
   const isInUse = useContext(InUseContext);
-  const jobs = useSteadyList(answer?.body.problems ?? [], ({ job }) => job, isInUse);
+  const jobs = useSteadyList(
+    (answer?.body.problems ?? []).toSorted((a, b) => (a.job < b.job ? -1 : 1)),
+    ({ job }) => job,
+    isInUse,
+  );
   const [found] = answer?.body.causes ?? [];
   const emails = found?.emails ?? [];
   if (answer === undefined && error !== null) return <p role="alert">{error.message}</p>;
@@ -87,7 +91,7 @@ function JobItem({ problem, isGone }: { readonly problem: Problem; readonly isGo
         {job}
       </Link>
       {isGone || running ? (
-        <State state={isGone ? 'succeeded' : 'running'} label={isGone ? 'Resolved' : 'Running'} />
+        <State state={isGone ? 'fresh' : 'running'} label={isGone ? 'Resolved' : 'Running'} />
       ) : (
         <span className="quiet one-line only-wide">{detailOf(problem)}</span>
       )}

@@ -2,6 +2,7 @@ import { useRef, useState } from 'react';
 import { useSearchParams } from 'wouter';
 import type { Problems } from '../../../../dist/api-types.d.ts';
 import { locale } from '../../format/formats.ts';
+import { problemStates } from '../../format/problem.ts';
 import { Acknowledge } from './acknowledge.tsx';
 import { useProblemOf } from './count.tsx';
 import { type Fate, ProblemItem } from './problem-item.tsx';
@@ -15,6 +16,13 @@ interface Props {
   readonly renew: () => Promise<void>;
 }
 
+const urgency = Object.keys(problemStates);
+const rankOf = ({ state, is_node_down: isNodeDown }: Cause): number => (isNodeDown ? -1 : urgency.indexOf(state));
+
+/** Unlike the order of the server, this one doesn't change when a job fails again. */
+const byUrgency = (a: Cause, b: Cause): number =>
+  rankOf(a) - rankOf(b) || Date.parse(b.since ?? '') - Date.parse(a.since ?? '') || (a.id < b.id ? -1 : 1);
+
 /**
  * Lists all open problems, with one entry for each cause. Entries don't move while the pointer or the focus is in the
  * list.
@@ -25,7 +33,7 @@ export function ProblemList({ problems, owner, renew }: Props) {
   const [isInUse, listeners] = useInUse(list);
   const [chosen, setChosen] = useState<Cause | null>(null);
   const [parameters, setParameters] = useSearchParams();
-  const listed = causes.filter(({ acknowledged }) => acknowledged === null);
+  const listed = causes.filter(({ acknowledged }) => acknowledged === null).sort(byUrgency);
   // Notifications link to this page with the parameter `acknowledge=JOB`, which opens the dialog for the problem of
   // that job.
   const linked = useProblemOf(parameters.get('acknowledge') ?? '');

@@ -7,16 +7,15 @@ import { State } from '../../components/state.tsx';
 import { useTitle } from '../../components/use-title.ts';
 import { countText, locale } from '../../format/formats.ts';
 import { chainPath, jobPath, runPath, whyPath } from '../../format/job-state.ts';
-import { problemStates } from '../../format/problem.ts';
 import type { StateName } from '../../format/states.ts';
 import { textOf as plainText, terminalLines } from '../../format/terminal-text.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
 import { isWebPage } from '../../format/web-page.ts';
 import { NotRepeated, RerunButton, useAskedFor } from '../reruns/not-repeated.tsx';
-import { Acknowledge, AcknowledgeButton, ReopenButton } from './acknowledge.tsx';
+import { Acknowledge, AcknowledgeButton, UnacknowledgeButton } from './acknowledge.tsx';
 import { useProblem, useRenewProblems } from './count.tsx';
 import { isSolvedByRerun, Solution } from './solution.tsx';
-import { detailOf, relapseOf, runbookLabel, statusOf, workOf } from './words.ts';
+import { detailOf, relapseOf, runbookLabel, stateOfCause, statusOf, workOf } from './words.ts';
 
 /** Shows what happened, to which jobs, and what was done. After the end of the problem, this is its account. */
 export default function ProblemPage() {
@@ -79,11 +78,12 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
               </div>
             )}
           </div>
-          <div className="do">
+          {/* The last button is the main one. */}
+          <div className="do ends-with-main">
             {resolvedAt === null && acknowledged === null && (
               <AcknowledgeButton about={title} onClick={() => setAcknowledging(true)} />
             )}
-            {acknowledged !== null && <ReopenButton cause={problem} renew={renew} />}
+            {acknowledged !== null && <UnacknowledgeButton cause={problem} renew={renew} />}
             {runbooks.length === 1 && runbooks[0] !== undefined && (
               <Runbook url={runbooks[0].runbook} label="Runbook" />
             )}
@@ -120,7 +120,7 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
               note={count > jobs.length ? `${jobs.length} of ${count.toLocaleString(locale)}` : count}
             >
               <ul className="problem-jobs">
-                {jobs.map((one) => (
+                {byName(jobs).map((one) => (
                   <AffectedJob key={one.problem.job} {...one} isDone={isDone(one.problem.job, unrepeated)} />
                 ))}
               </ul>
@@ -200,7 +200,7 @@ const JobLink = ({ job }: { readonly job: string }) => (
 );
 
 function stateOf({ resolved_at: resolvedAt, cause, not_repeated: { total } }: ProblemAccount): StateName {
-  if (resolvedAt === null) return problemStates[cause?.state ?? 'lost'];
+  if (resolvedAt === null) return cause === null ? 'failed' : stateOfCause(cause);
   return total === 0 ? 'succeeded' : 'unrepeated';
 }
 
@@ -215,6 +215,10 @@ function isDone(name: string, { total, runs }: ProblemAccount['not_repeated']): 
 }
 
 type Affected = ProblemAccount['jobs'][number];
+
+/** The order of the server changes with each failure. */
+const byName = (jobs: readonly Affected[]): readonly Affected[] =>
+  jobs.toSorted((a, b) => (a.problem.job < b.problem.job ? -1 : 1));
 
 /** A job is only green if it works, and if its work was done. */
 function Ended({ how, isDone }: Pick<NonNullable<Affected['end']>, 'how'> & { readonly isDone: boolean | null }) {

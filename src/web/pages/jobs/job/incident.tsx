@@ -3,11 +3,11 @@ import { Link } from 'wouter';
 import type { Job } from '../../../../../dist/api-types.d.ts';
 import { Icon } from '../../../components/icon.tsx';
 import { State } from '../../../components/state.tsx';
-import { problemSentence, problemStates } from '../../../format/problem.ts';
+import { problemSentence } from '../../../format/problem.ts';
 import { isWebPage } from '../../../format/web-page.ts';
-import { Acknowledge, AcknowledgeButton, ReopenButton } from '../../problems/acknowledge.tsx';
+import { Acknowledge, AcknowledgeButton, UnacknowledgeButton } from '../../problems/acknowledge.tsx';
 import { useProblemsOf, useRenewProblems } from '../../problems/count.tsx';
-import { hasPage, othersOf, problemPath, textOf, titleOf, workOf } from '../../problems/words.ts';
+import { hasPage, othersOf, problemPath, stateOfCause, textOf, titleOf, workOf } from '../../problems/words.ts';
 
 /** Shown while the job has a problem: who is working on it, and the runbook. The page of the problem has the rest. */
 export function Incident({ job: { name, metadata } }: { readonly job: Job }) {
@@ -22,7 +22,7 @@ export function Incident({ job: { name, metadata } }: { readonly job: Job }) {
   return (
     <section className="incident" aria-label="Current problem">
       <div className="item">
-        <State state={problemStates[problem.state]} iconOnly />
+        <State state={stateOfCause({ ...cause, state: problem.state })} iconOnly />
         <div>
           <h2>{problemSentence(problem, cause)}</h2>
           <p>{workOf(acknowledged)}</p>
@@ -40,7 +40,7 @@ export function Incident({ job: { name, metadata } }: { readonly job: Job }) {
           {acknowledged === null ? (
             <AcknowledgeButton about={textOf(titleOf(cause))} onClick={() => setAcknowledging(true)} />
           ) : (
-            <ReopenButton cause={cause} renew={renew} />
+            <UnacknowledgeButton cause={cause} renew={renew} />
           )}
           {isWebPage(runbook) && (
             <a className="button low" href={runbook} target="_blank" rel="noreferrer">
