@@ -53,12 +53,12 @@ describe('a job in the web UI', needsBrowser, () => {
           await dialog.getByText("The run has not started yet, and won't start.").waitFor();
           await dialog.getByRole('button', { name: 'Stop run' }).click();
         };
-        await rows.first().getByRole('button', { name: 'Stop…' }).click();
+        await rows.last().getByRole('button', { name: 'Stop…' }).click();
         await confirm();
         await expect.poll(() => rows.count()).toBe(2);
         await page.getByRole('row').filter({ hasText: 'Skipped' }).waitFor();
 
-        await rows.first().getByRole('link', { name: 'Waiting' }).click();
+        await rows.last().getByRole('link', { name: 'Waiting' }).click();
         await page.getByRole('main').getByRole('button', { name: 'Stop…' }).click();
         await confirm();
         await page.getByRole('heading', { name: 'Skipped: stopped before it had started' }).waitFor();
@@ -491,6 +491,29 @@ describe('a job in the web UI', needsBrowser, () => {
       await node().request({ method: 'POST', path: '/v1/jobs/announced/toggle' });
       await page.getByText('The job is disabled.').waitFor();
       expect(await page.locator('.due li').count()).toBe(0);
+    });
+  });
+
+  it('shows a placeholder while the runs are loading, and lists waiting runs latest first, like the others', async () => {
+    await create({ name: 'queued', max_executions: 1, executor_config: { command: 'sleep 600' } });
+    for (const _ of [1, 2, 3]) await node().request({ method: 'POST', path: '/v1/jobs/queued/run' });
+    await visit('/ui/jobs?q=queued', async (page) => {
+      let respond = (): void => undefined;
+      const held = new Promise<void>((resolve) => {
+        respond = resolve;
+      });
+      await page.route('**/v1/executions?*', (route) => held.then(() => route.continue()));
+      await page.getByRole('link', { name: 'queued' }).click();
+      await page.locator('.loading .skeleton').first().waitFor();
+      expect(await page.getByText(/^No run/).count()).toBe(0);
+      respond();
+      const links = page.locator('.runs').getByRole('link', { name: 'Waiting' });
+      await expect.poll(() => links.count()).toBe(2);
+      const addresses = await Promise.all((await links.all()).map((link) => link.getAttribute('href')));
+      const [upper = 0, lower = 0] = addresses.map((href) =>
+        Date.parse(new URLSearchParams(href?.split('?')[1]).get('at') ?? ''),
+      );
+      expect(upper).toBeGreaterThan(lower);
     });
   });
 });

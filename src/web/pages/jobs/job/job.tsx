@@ -8,6 +8,8 @@ import { executionsPerJob } from '../../../api/server-limits.ts';
 import { useRefusal } from '../../../api/session.ts';
 import { useTargets } from '../../../api/targets.ts';
 import { Confirm } from '../../../components/confirm.tsx';
+import { Problem } from '../../../components/dialog-parts.tsx';
+import { Loading } from '../../../components/loading.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { Backfill } from '../../../components/past-times.tsx';
 import { needsValues, RunWith } from '../../../components/run-with.tsx';
@@ -62,7 +64,7 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
   const [isRenaming, setRenaming] = useState(false);
   const { act, repeat, refused, forget } = useJobActions();
   const [parameters, setParameters] = useSearchParams();
-  const { runs, unrun, waiting, all, setAll } = useRuns(job, parameters.has('run'));
+  const { runs, unrun, waiting, all, setAll, isLoaded, error } = useRuns(job, parameters.has('run'));
   // During the first rendering, this is false, so that the heading and the output appear before the rest of the page.
   const isWhole = useDeferredValue(true, false);
   const run = runs.find(({ id }) => id === parameters.get('run')) ?? runs[0];
@@ -111,11 +113,19 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
       <NotRepeated scope={{ job: name }} className="panel" />
       <div className="columns">
         <div className="stack">
-          {run === undefined ? (
-            <p className="quiet">No runs yet. The output of a run appears here while it is active.</p>
-          ) : (
-            <OutputPane key={run.id} execution={run} />
+          {!isLoaded &&
+            (error === null ? (
+              <Loading className="" />
+            ) : (
+              <Problem error={`Couldn't load the runs: ${error.message}`} />
+            ))}
+          {isLoaded && run === undefined && (
+            <p className="quiet">
+              {job.success_count + job.error_count > 0 ? 'No runs are stored.' : 'No run has started yet.'} The output
+              of a run appears here while it is active.
+            </p>
           )}
+          {run !== undefined && <OutputPane key={run.id} execution={run} />}
           {isWhole && history.length > 0 && <History entries={history} selected={run?.id} select={select} />}
           {isWhole && runs.length + unrun.length + waiting.length > 0 && (
             <section>
@@ -221,7 +231,16 @@ function useRuns({ name, retention }: ListedJob, isLinked: boolean) {
   const queued = useLiveQuery('GET /v1/executions', { ...unrunQuery, state: 'waiting' }, { concerns });
   const waiting = (queued.answer?.body ?? []).filter(isWaiting);
   const unrun = [...(missed.answer?.body ?? []), ...(skipped.answer?.body ?? [])].filter(isUnrun);
-  return { runs: (executions.answer?.body ?? []).filter(isExecution), unrun, waiting, all, setAll };
+  const { answer, error } = executions;
+  return {
+    runs: (answer?.body ?? []).filter(isExecution),
+    unrun,
+    waiting,
+    all,
+    setAll,
+    isLoaded: answer !== undefined,
+    error,
+  };
 }
 
 /** Says that the schedule is paused because the job has failed too often, and offers to resume it. */

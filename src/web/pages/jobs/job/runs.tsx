@@ -74,7 +74,7 @@ export function Runs({ runs, unrun, waiting, selected, select, runAgain }: Props
         </tr>
       </thead>
       <tbody>
-        {waiting.map((run) => (
+        {waiting.toSorted((a, b) => Date.parse(b.scheduled_at) - Date.parse(a.scheduled_at)).map((run) => (
           <NotStartedRow
             key={`${run.scheduled_at} ${run.run} ${run.attempt} ${run.node_name}`}
             run={run}

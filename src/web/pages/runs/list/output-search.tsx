@@ -2,13 +2,13 @@ import { type FormEvent, useState } from 'react';
 import { Link } from 'wouter';
 import { useLiveQuery } from '../../../api/live.ts';
 import { Icon } from '../../../components/icon.tsx';
+import { Loading } from '../../../components/loading.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { State } from '../../../components/state.tsx';
 import type { Period } from '../../../components/time-axis.tsx';
 import { countText, locale } from '../../../format/formats.ts';
 import { runPath } from '../../../format/job-state.ts';
 import { minuteWords, whenWords } from '../../../format/time-of-day.ts';
-import { Loading } from './loading.tsx';
 
 interface FieldProps {
   /** The text that is currently searched for. */

@@ -1,5 +1,6 @@
 import { type ComponentProps, useEffect } from 'react';
 import { useLiveQuery } from '../../../api/live.ts';
+import { Loading } from '../../../components/loading.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { useNow } from '../../../components/use-now.ts';
 import { useRowKeys } from '../../../components/use-row-keys.ts';
@@ -12,7 +13,6 @@ import { NotRepeated } from '../../reruns/not-repeated.tsx';
 import { ActiveRuns } from './active-runs.tsx';
 import { CopyLink } from './copy-link.tsx';
 import { Filters } from './filters.tsx';
-import { Loading } from './loading.tsx';
 import { FoundOutputs } from './output-search.tsx';
 import { RunChart } from './run-chart.tsx';
 import { RunList } from './run-list.tsx';
