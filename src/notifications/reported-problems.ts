@@ -2,7 +2,7 @@ import type { TimeSliced } from '../common/time-slices.ts';
 import { type ExecutionId, executionId, type JobName, type WallMs, wallMs, wallMsOf } from '../common/units.ts';
 import type { StateReads } from '../state/machine/state-reader.ts';
 import { causeOfFailure, groupOf } from '../state/problems/causes.ts';
-import { jobSlices, openProblems, resolvedProblems, seenWith } from '../state/problems/problem-reads.ts';
+import { jobSlices, openProblems, partKey, resolvedProblems, seenWith } from '../state/problems/problem-reads.ts';
 import type { AffectedJob, Problem } from '../state/problems/records.ts';
 import { readFailure } from '../state/problems/stored-failure.ts';
 import { plainEnding } from '../state/runs/endings.ts';
@@ -84,7 +84,16 @@ function* findProblemsOf(state: Sources, jobs: readonly TroubledJob[]): TimeSlic
   return found;
 }
 
-function hasRun({ openedMs }: Problem, { runs, totals }: AffectedJob, { status, lastMs }: TroubledJob): boolean {
+type TroubledRun = Pick<TroubledJob, 'job' | 'status' | 'lastMs'>;
+
+/** Returns the stored problem of a single failed or missed run. */
+export const findProblemOfRun = (state: Pick<Sources, 'get' | 'scan'>, run: TroubledRun): Problem | undefined =>
+  [...resolvedProblems(state, run.lastMs), ...openProblems(state)].findLast((problem) => {
+    const affected = state.get('affectedJobs', partKey(problem.id, run.job));
+    return affected !== undefined && hasRun(problem, affected, run);
+  });
+
+function hasRun({ openedMs }: Problem, { runs, totals }: AffectedJob, { status, lastMs }: TroubledRun): boolean {
   const isMissed = status === 'missed';
   const stored = runs.filter(({ state }) => state !== 'late' && (state === 'missed') === isMissed);
   if (stored.some(({ dueMs, atMs }) => dueMs <= lastMs && lastMs <= (isMissed ? atMs : dueMs))) return true;

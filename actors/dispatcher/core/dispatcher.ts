@@ -65,7 +65,7 @@ function addTo<Key, Value>(lists: Map<Key, Value[]>, key: Key, value: Value): vo
 /** How long urgent results are collected for one log entry, and the minimum interval between such entries, in ms. */
 const GATHER_ENDS_MS = [5, 50] as const;
 
-const unresponsiveReason = `may still run: its node was not heard of for ${giveUpTimeoutMs / 1000} seconds`;
+const unresponsiveReason = `may still run: its node did not respond for ${giveUpTimeoutMs / 1000} seconds`;
 
 const unwatchedReason = 'may still run: no node was available that could stop it';
 

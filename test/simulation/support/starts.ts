@@ -9,7 +9,7 @@ import type { OneNode } from './one-node.ts';
 import type { Tally } from './tally.ts';
 
 /** Part of the output of an execution whose lease has expired. */
-export const lostLease = /not heard of for 30 seconds/;
+export const lostLease = /did not respond for 30 seconds/;
 
 /** Without faults, runs start at most this late. */
 const punctualWithinMs = 100;

@@ -2,7 +2,7 @@ import { wallMs, wallMsOf } from '../../../../src/common/units.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
 import { describeEnd } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
-import { isPause } from '../../../../src/state/runs/reasons.ts';
+import { isBlocked, isPause } from '../../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { describeStart, describeTrigger } from '../../../../src/state/runs/runs.ts';
 import { formatClock, formatDuration } from '../../../../src/state/schedules/local-time.ts';
@@ -216,7 +216,7 @@ function clusterFacts({
   }
   if (nodeProblem === null && caseMismatch !== null)
     facts.push(fact('nodes', `The job doesn't run on each node: ${caseMismatch}. Tags are case-sensitive`, null));
-  if (outcome?.kind === 'missed') {
+  if (outcome?.kind === 'missed' && !isBlocked(outcome.reason)) {
     const { firstMs, lastMs, count } = outcome;
     const range =
       count === 1 ? '1 due time was' : `${count} due times from ${times.at(firstMs)} to ${times.at(lastMs)} were`;

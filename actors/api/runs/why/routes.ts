@@ -1,4 +1,4 @@
-import { executionId, instantOfMs, jobName, type WallMs } from '../../../../src/common/units.ts';
+import { executionId, instantOfMs, type JobName, jobName, type WallMs } from '../../../../src/common/units.ts';
 import {
   count,
   flag,
@@ -12,9 +12,12 @@ import {
   type ValueOf,
 } from '../../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../../src/encoding/json-time.ts';
+import { titleOfProblem } from '../../../../src/notifications/problem-titles.ts';
+import { findProblemOfRun } from '../../../../src/notifications/reported-problems.ts';
 import { isJobName } from '../../../../src/state/jobs/definition/job-rules.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
-import { readLocalTime } from '../../../../src/state/schedules/local-time.ts';
+import { isFailedResult } from '../../../../src/state/runs/run-results.ts';
+import { LocalTimes, readLocalTime } from '../../../../src/state/schedules/local-time.ts';
 import { changesOf } from '../../jobs/job-changes.ts';
 import { unrepeatedJson, unrepeatedSchema } from '../../reruns/not-repeated.ts';
 import { localTime } from '../../server/query.ts';
@@ -48,6 +51,7 @@ const explanation = objectOf({
   },
   decided_by: { ...oneOf(factKinds), description: 'The kind of the facts that led to the answer.' },
   not_repeated: optional({ ...unrepeatedSchema, description: 'Set if the work of this time is still missing.' }),
+  problem: optional({ ...objectOf({ id: text, title: text }), description: 'The problem to which the run belongs.' }),
   facts: listOf(
     objectOf({
       kind: oneOf(factKinds),
@@ -113,7 +117,12 @@ const explainRun = route('GET /v1/jobs/:job/why', {
       );
     const situation = job.at(atMs);
     const [earlier = [], later = []] = job.around(situation).map((near) => near.map(neighbourOf));
-    const { outcome, answer, detail, decidedBy, facts } = explain(situation, earlier[0], later[0]);
+    const problem = problemOf(services, name, situation);
+    const { outcome, answer, detail, decidedBy, facts } = explain(
+      { ...situation, outage: problem?.outage },
+      earlier[0],
+      later[0],
+    );
     const timeOf = (ms: WallMs): string => formatInstant(instantOfMs(ms), job.zone.offsetMs(ms) / 1_000);
     return {
       job: name,
@@ -124,6 +133,7 @@ const explainRun = route('GET /v1/jobs/:job/why', {
       outcome,
       decided_by: decidedBy,
       not_repeated: situation.unrepeated === null ? undefined : unrepeatedJson(situation.unrepeated),
+      problem: problem && { id: problem.id, title: problem.title },
       facts: facts.map((fact) => ({
         kind: fact.kind,
         text: fact.text,
@@ -144,6 +154,17 @@ const explainRun = route('GET /v1/jobs/:job/why', {
 });
 
 export const whyRoutes = [explainRun];
+
+/** Returns the problem of a run that has failed or was missed. Undefined if none is stored. */
+function problemOf({ state }: Pick<Services, 'state'>, job: JobName, { outcome, atMs, times }: Situation) {
+  const isMissed = outcome?.kind === 'missed';
+  if (!isMissed && !isFailedResult(outcome?.kind ?? null)) return undefined;
+  const problem = findProblemOfRun(state, { job, status: isMissed ? 'missed' : 'failed', lastMs: atMs });
+  if (problem === undefined) return undefined;
+  const title = titleOfProblem(problem, new LocalTimes(times.zone, atMs, 'minute'));
+  const isOutage = outcome?.reason?.code === 'not_in_time' && problem.cause.code === 'no_server';
+  return { id: problem.id, title, outage: isOutage ? title.charAt(0).toLowerCase() + title.slice(1) : undefined };
+}
 
 const neighbourOf = (situation: Situation): Neighbour => ({
   ...reachVerdict(situation),

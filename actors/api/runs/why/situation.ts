@@ -68,6 +68,8 @@ export interface Situation {
   readonly repetition: StoredRun | null;
   /** Set if the work of that time is still missing. */
   readonly unrepeated: UnrepeatedRun | null;
+  /** Set if the run was missed during a known outage, such as `no server from 03:10 to 03:25`. */
+  readonly outage?: string | undefined;
   /** The attempts of the run that haven't started. */
   readonly waiting: readonly UnplacedWork[];
   /** Executions of other runs of the job that were active at the requested time. */

@@ -136,7 +136,11 @@ function verdictOnNote(situation: Situation): Verdict | null {
   const { text, kind } = describeSkip(outcome.reason, situation);
   const result = outcome.kind;
   if (!isBlocked(outcome.reason))
-    return { outcome: result, answer: `${result === 'missed' ? 'Missed' : 'Skipped'}: ${text}`, decidedBy: kind };
+    return {
+      outcome: result,
+      answer: `${result === 'missed' ? 'Missed' : 'Skipped'}: ${situation.outage ?? text}`,
+      decidedBy: kind,
+    };
   return { outcome: result, answer: `Didn't run: ${situation.blockage || text}`, decidedBy: kind };
 }
 

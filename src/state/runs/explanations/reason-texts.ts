@@ -117,7 +117,7 @@ export const reasonText = (reason: Reason | undefined): string =>
 /** Describes the reason briefly, for a list of runs. */
 export function describeReason(reason: Reason): string {
   const hasDetails = reason.values.length > 0 || reason.request !== undefined || reason.code === 'too_many_executions';
-  return hasDetails ? reasonText(reason) : explainSkip(reason).text;
+  return hasDetails && reason.code !== 'not_in_time' ? reasonText(reason) : explainSkip(reason).text;
 }
 
 /** Explains the reason to people. */
