@@ -108,7 +108,7 @@ describe('the Nodes page', needsBrowser, () => {
         });
       }
       await page.reload();
-      await row.getByText('100% failed').waitFor();
+      await row.getByText(/(\d+) of the last \1 failed/).waitFor();
       await page.getByRole('button', { name: 'web-1', exact: true }).press('Enter');
       await page.getByRole('button', { name: 'Drain web-1' }).press('Enter');
       const question = page.getByRole('dialog');

@@ -74,6 +74,16 @@ describe('work that was not done', needsBrowser, () => {
       await dialog.getByRole('button', { name: 'Cancel' }).click();
       await takePicture(page, 'unrepeated-why');
 
+      await page.goto('/ui/jobs/prices');
+      await page
+        .locator('.runs')
+        .getByText(/^No server launched it in time/)
+        .waitFor({ state: 'attached' });
+      await region(page, 'Not repeated').getByRole('link', { name: /^Why/ }).click();
+      await page.getByRole('heading', { name: /^Missed: no server (?:at|from) \d\d:\d\d/ }).waitFor();
+      await page.getByRole('link', { name: 'View problem' }).click();
+      await page.getByRole('heading', { level: 1, name: /^No server/ }).waitFor();
+
       await page.goto('/ui/jobs/report/chain');
       await page.getByText('orders failed. report did not run.').waitFor();
       await page.getByText('In the last 7 days, 9 runs of this chain were not repeated.').waitFor();

@@ -149,7 +149,7 @@ describe('the Runs page', needsBrowser, () => {
         /^Lost\s+was-lost.*Outcome unknown/s,
         /^Missed\s+was-missed/,
         /^Succeeded\s+was-skipped/,
-        /^Skipped\s+was-skipped.*Concurrent execution/s,
+        /^Skipped\s+was-skipped.*The previous run was still active/s,
       ]);
       const looks = await page.evaluate<readonly (readonly [colour: string, icon: string])[]>(
         `[...document.querySelectorAll('#runs tbody .state')].map((state) =>

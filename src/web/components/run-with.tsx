@@ -4,8 +4,8 @@ import { type FormEvent, type KeyboardEvent, type ReactNode, useId, useState } f
 import type { Job, RunInput } from '../../../dist/api-types.d.ts';
 import { request } from '../api/client.ts';
 import { useRefusal } from '../api/session.ts';
-import { useTargets } from '../api/targets.ts';
-import { pairTexts } from '../format/formats.ts';
+import { usePlacement, useTargets } from '../api/targets.ts';
+import { readRunOn, runOnWords } from '../format/run-on.ts';
 import { choicesOf, type Param } from '../format/run-params.ts';
 import { fieldTime } from '../format/time-of-day.ts';
 import { Problem, Select } from './dialog-parts.tsx';
@@ -203,8 +203,8 @@ interface OthersProps {
  */
 function Others({ job: { executor, tags, executor_config: config }, values, set }: OthersProps) {
   const nodes = useTargets({}) ?? [];
-  const wanted = pairTexts(tags);
-  const anyNode = wanted.length === 0 ? 'As in the job definition' : `Any node with ${wanted.join(', ')}`;
+  const placement = usePlacement();
+  const anyNode = placement === null ? 'As in the job definition' : runOnWords(readRunOn(tags, placement));
   const hasCommand = executor === 'shell' || config?.command !== undefined;
   return (
     <div>

@@ -1,4 +1,5 @@
 import type { Member } from '../../../dist/api-types.d.ts';
+import { pairTexts } from './formats.ts';
 
 export type Tags = Readonly<Record<string, string>>;
 
@@ -57,6 +58,13 @@ export function countWords(count: number | null): string {
   if (count === null) return 'Every matching node';
   if (count === 1) return 'One node';
   return count === 0 ? 'No node' : `${count} nodes`;
+}
+
+/** Describes the nodes of a job, for example "One node with role=web". */
+export function runOnWords({ count, tags }: RunOn): string {
+  const wanted = pairTexts(tags).join(', ');
+  if (wanted === '') return count === null ? 'Every node' : countWords(count);
+  return `${count === null ? 'Every node' : countWords(count)} with ${wanted}`;
 }
 
 type Node = Pick<Member, 'Name' | 'Tags' | 'Status' | 'cordon'>;

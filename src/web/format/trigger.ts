@@ -21,9 +21,9 @@ export function startWords(run: Started): string {
   return /^(?:by|after|manually)\b/.test(trigger) ? `Started ${trigger}` : `${capital(trigger)}, started`;
 }
 
-/** Describes why a run was missed or skipped. `reason` is the text of the API. */
-export const reasonWords = (reason: string): string =>
-  manualRun.test(reason) ? `Started manually: ${withoutTrigger(reason)}` : capital(reason);
+/** Describes why a run was missed or skipped. Both texts are those of the API. */
+export const reasonWords = (reason: string, explanation = withoutTrigger(reason)): string =>
+  manualRun.test(reason) ? `Started manually: ${explanation}` : capital(explanation);
 
 /** Removes the words about a manual run from the reason why it didn't start. */
 export const withoutTrigger = (reason: string): string => reason.replace(manualRun, '');

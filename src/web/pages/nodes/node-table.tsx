@@ -14,7 +14,7 @@ import { FromNow } from '../../components/times.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { useNow } from '../../components/use-now.ts';
 import { roughly } from '../../format/duration.ts';
-import { countText, locale, percent } from '../../format/formats.ts';
+import { countText, locale } from '../../format/formats.ts';
 import { jobPath } from '../../format/job-state.ts';
 import { capacityOf, isDead, isLive, isServer, memberState, tagsOf } from '../../format/member.ts';
 import { noLossWords } from '../../format/outage.ts';
@@ -185,12 +185,13 @@ function Uptime({ prefix, sinceMs }: { readonly prefix: string; readonly sinceMs
   );
 }
 
-/** Shows the percentage of a node's latest runs that failed. */
+/** Shows how many of a node's latest runs have failed. */
 function Failures({ load: { recent } }: { readonly load: Load }) {
   if (recent === undefined || recent.ended === 0 || recent.failed === 0) return null;
   return (
-    <span className="quiet" title={`${recent.failed} of the last ${recent.ended} runs`}>
-      , {percent(recent.failed / recent.ended)} failed
+    <span className="quiet">
+      {' '}
+      · {recent.failed} of the last {recent.ended} failed
     </span>
   );
 }

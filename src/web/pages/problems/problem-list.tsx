@@ -69,7 +69,8 @@ export function ProblemList({ problems, owner, renew }: Props) {
         ))}
       </ul>
       <p className="quiet foot">
-        {left > 0 && `${left.toLocaleString(locale)} older problems are not listed. `}Cleared by the next success
+        {left > 0 && `${left.toLocaleString(locale)} older problems are not listed. `}A problem is resolved when its
+        jobs succeed again.
       </p>
       {acknowledging !== null && <Acknowledge cause={acknowledging} onClose={close} renew={renew} />}
     </InUseContext>

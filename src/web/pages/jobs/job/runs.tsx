@@ -33,7 +33,7 @@ interface Props {
   readonly runAgain: (run: RecentExecution) => void;
 }
 
-/** Longer names of nodes are truncated, because they would leave no space for the trigger. */
+/** Longer names of nodes are truncated, because they would leave no space for the details. */
 const maxNodeLength = 32;
 
 /** Lists runs that wait, followed by all others, and due times that were missed or skipped, latest first. */
@@ -67,20 +67,22 @@ export function Runs({ runs, unrun, waiting, selected, select, runAgain }: Props
           <th>Duration</th>
           <th className="only-wide">Node</th>
           {hasMemory && <th className="only-broad">Memory</th>}
-          <th className="only-wide">Trigger</th>
+          <th className="only-wide">Details</th>
           <th className="only-wide">
             <span className="only-reader">Actions</span>
           </th>
         </tr>
       </thead>
       <tbody>
-        {waiting.toSorted((a, b) => Date.parse(b.scheduled_at) - Date.parse(a.scheduled_at)).map((run) => (
-          <NotStartedRow
-            key={`${run.scheduled_at} ${run.run} ${run.attempt} ${run.node_name}`}
-            run={run}
-            hasMemory={hasMemory}
-          />
-        ))}
+        {waiting
+          .toSorted((a, b) => Date.parse(b.scheduled_at) - Date.parse(a.scheduled_at))
+          .map((run) => (
+            <NotStartedRow
+              key={`${run.scheduled_at} ${run.run} ${run.attempt} ${run.node_name}`}
+              run={run}
+              hasMemory={hasMemory}
+            />
+          ))}
         {rows.map(({ run, launch }) =>
           run === null ? (
             <NotStartedRow key={`${launch.state} ${launch.from}`} run={launch} hasMemory={hasMemory} />
@@ -148,7 +150,7 @@ interface NotStartedProps {
 function NotStartedRow({ run, hasMemory }: NotStartedProps) {
   const waits = run.state === 'waiting';
   const at = waits ? run.scheduled_at : run.from;
-  const reason = waits ? waitingSentence(run) : reasonWords(run.reason);
+  const reason = waits ? waitingSentence(run) : reasonWords(run.reason, run.explanation);
   const why = whyPath(run.job_name, at);
   return (
     <tr>

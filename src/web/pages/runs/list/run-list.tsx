@@ -169,9 +169,9 @@ function Row({ run, time }: RowProps) {
   );
 }
 
-function reasonOf({ result, error, last_line: lastLine, reason = '' }: Run): string {
+function reasonOf({ result, error, last_line: lastLine, reason = '', explanation }: Run): string {
   if (result === 'succeeded') return '';
-  if (reason !== '') return reasonWords(reason);
+  if (reason !== '') return reasonWords(reason, explanation);
   if (lastLine !== undefined) return lastLine;
   if (error !== undefined) return endWords({ error });
   return result === 'lost' ? 'Outcome unknown' : '';

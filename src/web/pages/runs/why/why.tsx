@@ -12,6 +12,7 @@ import { useTitle } from '../../../components/use-title.ts';
 import { healthOf, jobPath, runPath } from '../../../format/job-state.ts';
 import type { StateName } from '../../../format/states.ts';
 import { ownZone } from '../../../format/zone.ts';
+import { problemPath } from '../../problems/words.ts';
 import { RerunButton } from '../../reruns/not-repeated.tsx';
 import { Around } from './around.tsx';
 import { Facts } from './facts.tsx';
@@ -108,7 +109,7 @@ function Today({ explanation: { job, not_repeated: unrepeated } }: { readonly ex
 
 /** Buttons to open the run, to start a run that was skipped or missed, or to change the setting that prevented it. */
 function Actions({ explanation }: { readonly explanation: Explanation }) {
-  const { job, at, outcome, decided_by: decidedBy, around, not_repeated: unrepeated } = explanation;
+  const { job, at, outcome, decided_by: decidedBy, around, not_repeated: unrepeated, problem } = explanation;
   const [, navigate] = useLocation();
   const { attempt, error, isBusy } = useAttempt();
   const mayRun = useRefusal('runner', job) === null;
@@ -129,6 +130,11 @@ function Actions({ explanation }: { readonly explanation: Explanation }) {
       {run !== undefined && (
         <Link className="button" href={runPath(run.job, run.execution)}>
           Show run
+        </Link>
+      )}
+      {problem !== undefined && (
+        <Link className="button" href={problemPath(problem.id)} title={problem.title}>
+          View problem
         </Link>
       )}
       {outcome === 'waiting' && <StopWaitingAt job={job} at={at} />}
