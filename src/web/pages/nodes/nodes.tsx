@@ -89,7 +89,7 @@ export default function NodesPage() {
             nodes={servers}
             leader={leaderName}
             loads={loads}
-            log={log.answer?.body ?? null}
+            log={servers.length > 1 ? (log.answer?.body ?? null) : null}
             onDone={onDone}
           />
           {agents.length > 0 && (

@@ -37,8 +37,11 @@ export function LoadChart({ load, planned, selected, onSelect }: Props) {
   const [fromMs, stepMs] = [Date.parse(load.from), load.step_seconds * 1_000];
   const [most, mostWaiting] = [Math.max(...values), Math.max(0, ...waiting)];
   const peakAt = timeOfDay(shown === 'runs' ? load.peak.at : fromMs + values.indexOf(most) * stepMs);
+  const amount = `${most.toLocaleString(locale)}${limit === null ? '' : ` of ${limit.toLocaleString(locale)}`}`;
+  // The chart of a constant load would be a plain block.
+  const isFlat = values.every((value) => value === most);
   const summary = [
-    `Peak of ${most.toLocaleString(locale)}${limit === null ? '' : ` of ${limit.toLocaleString(locale)}`} at ${peakAt}`,
+    isFlat ? `No peaks: at most ${amount} at a time` : `Peak of ${amount} at ${peakAt}`,
     ...(mostWaiting === 0 ? [] : [`up to ${countText(mostWaiting, 'run')} waiting`]),
     ...(after === undefined ? [] : [`${Math.max(...after).toLocaleString(locale)} after the move`]),
   ].join(', ');
@@ -49,7 +52,11 @@ export function LoadChart({ load, planned, selected, onSelect }: Props) {
   const yOf = (value: number): number => Math.round((chartHeight - (value / top) * chartHeight) * 10) / 10;
   const lineOf = (steps: readonly number[]): string =>
     steps.map((value, at) => `V${yOf(value)}H${((at + 1) / steps.length) * width}`).join('');
-  const series = ['runs', 'nodes', ...load.pools.map(({ name }) => `pool:${name}`)];
+  const series = [
+    'runs',
+    ...(load.matching_nodes > 1 ? ['nodes'] : []),
+    ...load.pools.map(({ name }) => `pool:${name}`),
+  ];
   const scale = (
     <>
       <span className="scale top-of-scale">{top.toLocaleString(locale)}</span>
@@ -66,26 +73,30 @@ export function LoadChart({ load, planned, selected, onSelect }: Props) {
           {summary}
         </span>
         <span className="push" />
-        <Select
-          aria-label="Load of"
-          value={shown}
-          options={series.map((one) => [one, seriesOf(load, one).title])}
-          onChange={setShown}
-        />
+        {series.length > 1 && (
+          <Select
+            aria-label="Load of"
+            value={shown}
+            options={series.map((one) => [one, seriesOf(load, one).title])}
+            onChange={setShown}
+          />
+        )}
       </div>
-      <TimeChart
-        label={`${title} in the next 24 hours. ${summary}`}
-        selected={selected}
-        onSelect={onSelect}
-        width={width}
-        height={chartHeight}
-        edgesMs={hoursIn({ fromMs, toMs: fromMs + values.length * stepMs })}
-        scale={scale}
-      >
-        <path className="skyline" d={`M0 ${chartHeight}${lineOf(values)}V${chartHeight}z`} />
-        {after !== undefined && <path className="planned" d={`M0 ${yOf(after[0] ?? 0)}${lineOf(after)}`} />}
-        {shownLimit !== null && <path className="limit" d={`M0 ${yOf(shownLimit)}H${width}`} />}
-      </TimeChart>
+      {!(isFlat && selected === null && after === undefined) && (
+        <TimeChart
+          label={`${title} in the next 24 hours. ${summary}`}
+          selected={selected}
+          onSelect={onSelect}
+          width={width}
+          height={chartHeight}
+          edgesMs={hoursIn({ fromMs, toMs: fromMs + values.length * stepMs })}
+          scale={scale}
+        >
+          <path className="skyline" d={`M0 ${chartHeight}${lineOf(values)}V${chartHeight}z`} />
+          {after !== undefined && <path className="planned" d={`M0 ${yOf(after[0] ?? 0)}${lineOf(after)}`} />}
+          {shownLimit !== null && <path className="limit" d={`M0 ${yOf(shownLimit)}H${width}`} />}
+        </TimeChart>
+      )}
     </section>
   );
 }

@@ -1,6 +1,8 @@
 import { type ReactNode, useEffect } from 'react';
 import { Link } from 'wouter';
 import { useLocationProperty } from 'wouter/use-browser-location';
+import { useLiveQuery } from '../../api/live.ts';
+import { useWho } from '../../api/session.ts';
 import { useTitle } from '../../components/use-title.ts';
 import { LoginGroups } from '../access/login-groups.tsx';
 import { Tokens } from '../access/tokens.tsx';
@@ -11,7 +13,7 @@ import { Pools } from '../pools/pools.tsx';
 import { Secrets } from '../secrets/secrets.tsx';
 import { Variables } from '../variables/variables.tsx';
 
-const parts: readonly (readonly [id: string, label: string, part: () => ReactNode])[] = [
+const allParts: readonly (readonly [id: string, label: string, part: () => ReactNode])[] = [
   ['tokens', 'Tokens', Tokens],
   ['login-groups', 'Login groups', LoginGroups],
   ['pools', 'Pools', Pools],
@@ -25,6 +27,10 @@ const parts: readonly (readonly [id: string, label: string, part: () => ReactNod
 /** The page for access rights and for settings that jobs share. */
 export default function Settings() {
   useTitle('Settings');
+  // Groups may exist without single sign-on on this server, for example while it is being set up.
+  const groups = useLiveQuery('GET /v1/login/groups', {}, { concerns: () => false }).answer?.body ?? [];
+  const hasGroups = useWho()?.single_sign_on === true || groups.length > 0;
+  const parts = allParts.filter(([, , part]) => part !== LoginGroups || hasGroups);
   // The sections didn't exist yet when the browser looked for the one in the address. Two former ones are now merged.
   const hash = useLocationProperty(() => location.hash);
   useEffect(() => {
