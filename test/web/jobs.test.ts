@@ -35,6 +35,10 @@ describe('the Jobs page', needsBrowser, () => {
       await row.getByText('Not run yet').waitFor({ state: 'attached' });
       await row.getByRole('img', { name: 'Last run: 1 succeeded' }).waitFor();
     });
+    // Other tests count the active runs.
+    await node().request({ method: 'POST', path: '/v1/jobs/hello/toggle' });
+    const running = async () => (await node().request({ method: 'GET', path: '/v1/executions?state=running' })).text;
+    await expect.poll(running).toBe('[]');
   });
 
   it('searches, sorts and filters on the server, and keeps all settings in its address', async () => {
