@@ -57,7 +57,7 @@ function findListWarnings(
   return [...drafts].slice(0, checkedJobs).flatMap((draft) => {
     const sent = { unknownKeys: unknownKeys.get(draft) ?? [] };
     return findWarnings(services, withPlaceholderMode(submittedJob(draft), 'basic'), sent).map(
-      (warning) => `job ${draft.name}: ${warning}`,
+      ({ text: warning }) => `job ${draft.name}: ${warning}`,
     );
   });
 }

@@ -25,8 +25,10 @@ import {
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import {
   findMailRecipients,
-  jobWarnings,
+  type JobWarning,
+  locateWarnings,
   unknownKeyWarnings,
+  warningsAbout,
 } from '../../../src/state/jobs/definition/job-warnings.ts';
 import {
   inheritedPlaceholderMode,
@@ -341,7 +343,15 @@ const saving = {
     200: [
       'With `check`: the job is valid.',
       jobSchema,
-      { ...warning, 'Carillon-Warnings': { description: 'All warnings, as a JSON array.', schema: text } },
+      {
+        ...warning,
+        'Carillon-Warnings': { description: 'All warnings, as a JSON array.', schema: text },
+        'Carillon-Warning-Fields': {
+          description:
+            'A JSON array with the `field` of each warning and, if a secret is missing, its name as `secret`.',
+          schema: text,
+        },
+      },
     ],
     201: ['The job as it was sent.', jobSchema, { ...location, ...warning }],
   },
@@ -364,10 +374,11 @@ const saving = {
     if (!whole.ok) throw new Refusal(whole.failure);
     const { job } = whole.value;
     const save = (hasMailServer?: boolean): Reply<never> => {
-      const warnings = headersOf(findWarnings(services, job, { unknownKeys, hasMailServer }));
+      const found = findWarnings(services, job, { unknownKeys, hasMailServer });
+      const warnings = headersOf(found.map(({ text }) => text));
       if (query.check === true) {
         checkOutcome(namingParent(refuseParent(services.state, job)));
-        return () => call.json(200, draftJson(draft), [...warnings, allWarnings(warnings)]);
+        return () => call.json(200, draftJson(draft), [...warnings, allWarnings(warnings), warningFields(found)]);
       }
       return ({ whenDone }) => {
         const saved = whenDone(() => {
@@ -488,6 +499,13 @@ const allWarnings = (warnings: readonly Header[]): Header => [
 
 const maxWarnings = 10;
 
+const warningFields = (warnings: readonly JobWarning[]): Header => [
+  'Carillon-Warning-Fields',
+  JSON.stringify(
+    warnings.slice(0, maxWarnings).map(({ field, secret }) => ({ field, secret: secret && headerText(secret) })),
+  ),
+];
+
 interface SentJob {
   readonly unknownKeys: readonly string[];
   readonly hasMailServer?: boolean | undefined;
@@ -501,7 +519,7 @@ export function findWarnings(
   services: Pick<Services, 'cluster' | 'nowMs' | 'rules' | 'state'>,
   job: SubmittedJob,
   { unknownKeys, hasMailServer }: SentJob,
-): readonly string[] {
+): readonly JobWarning[] {
   const { cluster, rules, nowMs, state } = services;
   const live = liveTags(cluster.regionMembers()).all;
   const nodes = live.length === 0 ? null : live;
@@ -525,9 +543,9 @@ export function findWarnings(
     hasMailServer,
   };
   return [
-    ...unknownKeyWarnings(unknownKeys, job.executor),
-    ...jobWarnings(job, context),
-    ...warnOfInvalidPlans(state, job),
+    ...warningsAbout('', unknownKeyWarnings(unknownKeys, job.executor)),
+    ...locateWarnings(job, context),
+    ...warningsAbout('params', warnOfInvalidPlans(state, job)),
   ];
 }
 

@@ -82,8 +82,21 @@ export interface WarningContext {
   readonly hasMailServer?: boolean | undefined;
 }
 
+/** `field`: the key that the warning is about, or empty. `secret`: a secret that doesn't exist. */
+export interface JobWarning {
+  readonly text: string;
+  readonly field: string;
+  readonly secret?: string;
+}
+
+export const warningsAbout = (field: string, texts: readonly string[]): readonly JobWarning[] =>
+  texts.map((text) => ({ text, field }));
+
+export const jobWarnings = (job: CheckedJob, context: WarningContext): readonly string[] =>
+  locateWarnings(job, context).map(({ text }) => text);
+
 /** Warns about settings that are accepted, as in Dkron, but have no effect or an unexpected one. */
-export function jobWarnings(
+export function locateWarnings(
   job: CheckedJob,
   {
     rules,
@@ -98,26 +111,37 @@ export function jobWarnings(
     clockChange,
     hasMailServer,
   }: WarningContext,
-): readonly string[] {
-  return [
-    ...placeholderWarnings(job, hasVariable),
-    ...executorWarnings(job),
+): readonly JobWarning[] {
+  const schedule = [
     ...(job.parentJob === '' ? scheduleWarnings(job, rules, nowMs) : []),
     ...(job.parentJob === '' && clockChange === 'wall_clock' ? clockChangeWarnings(job, rules, nowMs) : []),
+  ];
+  const tags = [
     ...(nodes === null ? [] : tagWarnings(neededTags(job), nodes)),
     ...(nodes === null || untagged === undefined ? [] : untaggedWarnings(neededTags(job), nodes, untagged)),
+  ];
+  const recipients = [
     ...recipientWarnings(job),
     ...(job.notify === null ? [] : unheardWarnings(job.notify)),
     ...usageWarnings(job),
     ...(hasWebhook === undefined ? [] : webhookWarnings(job, hasWebhook)),
     ...(hasMailServer === false ? mailWarnings(job) : []),
-    ...(job.pool === null || hasSize === undefined || hasSize(job.pool) ? [] : [unsized(job.pool)]),
-    ...(calendarDays === undefined ? [] : calendarWarnings(job, calendarDays, nowMs)),
-    ...(hasSecret === undefined
-      ? []
-      : findReferencedSecrets(job)
-          .filter((name) => !hasSecret(name))
-          .map(noSecret)),
+  ];
+  const secrets = findReferencedSecrets(job).filter((name) => hasSecret?.(name) === false);
+  return [
+    ...warningsAbout('executor_config', [...placeholderWarnings(job, hasVariable), ...executorWarnings(job)]),
+    ...warningsAbout('schedule', schedule),
+    ...warningsAbout('tags', tags),
+    ...warningsAbout('notify', recipients),
+    ...warningsAbout(
+      'pool',
+      job.pool === null || hasSize === undefined || hasSize(job.pool) ? [] : [unsized(job.pool)],
+    ),
+    ...warningsAbout('calendars', calendarDays === undefined ? [] : calendarWarnings(job, calendarDays, nowMs)),
+    ...secrets.map((secret) => {
+      const field = Object.values(job.envSecrets ?? {}).includes(secret) ? 'env_secrets' : 'executor_config';
+      return { text: noSecret(secret), field, secret };
+    }),
   ];
 }
 
