@@ -71,9 +71,9 @@ describe('pages with a lot of content', needsBrowser, () => {
 async function change(page: Page): Promise<void> {
   await fillCron(page, '0 0 2,14 * * *');
   await commandIn(page).fill('sh embed.sh --all');
-  await open(page, 'Retries');
+  await open(page, 'Timeout, retries');
   await page.getByLabel('Retries', { exact: true }).fill('3');
-  await page.getByLabel('Retry interval').fill('10 min');
+  await page.getByLabel('Retry interval').fill('soon');
   await page.getByLabel('Retry interval').blur();
   await page.getByText(/^1 error:/).waitFor();
   await page.getByRole('heading', { level: 1 }).scrollIntoViewIfNeeded();

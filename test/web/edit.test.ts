@@ -1,15 +1,16 @@
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
 import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { onlyInFull } from '../support/sample.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
 import { askedLook, needsBrowser, showAs } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';
-import { addChip, commandIn, fillCron, open, select } from './support/job-form.ts';
+import { addChip, commandIn, fillCron, open, select, summaryOf } from './support/job-form.ts';
 
 describe('the job form', needsBrowser, () => {
-  const { node, visit, create } = startInterface();
+  const { node, visit, create } = startInterface(() => [`--secrets-key=${Buffer.alloc(16, 7).toString('base64')}`]);
   let agent: NodeProcess | undefined;
   beforeAll(async () => {
     const flags = [fewThreads, `--retry-join=${node().gossipAddress}`, '--tag=role=gpu'];
@@ -53,12 +54,81 @@ describe('the job form', needsBrowser, () => {
     });
   });
 
+  it('begins with what should happen, and only opens the other settings if they have a value', async () => {
+    await create({ name: 'careful', retries: 2 });
+    await visit('/ui/new', async (page) => {
+      await page.getByText('Where?').waitFor();
+      const rows = page.locator('.form > .line > .label, .form summary > b').filter({ visible: true });
+      expect(await rows.allTextContents()).toEqual([
+        'What should happen?',
+        'When?',
+        'Where?',
+        'Who is notified?',
+        'Name',
+        'More settings',
+      ]);
+      await select(page, 'Run a container');
+      await page.getByLabel('Image').fill('alpine:3');
+      await select(page, 'In Kubernetes');
+      expect(await page.getByLabel('Image').inputValue()).toBe('alpine:3');
+      await page.goto('/ui/jobs/careful/edit');
+      await page.getByLabel('Retries', { exact: true }).waitFor();
+      expect(await page.getByLabel('If the previous run is active').isVisible()).toBe(false);
+      await open(page, 'Limits');
+      expect(await page.getByLabel('Queue limit').count()).toBe(0);
+      await page.getByLabel('If the previous run is active').selectOption('Queue the new run');
+      await page.getByLabel('Queue limit').waitFor();
+    });
+  });
+
+  it('creates a job that fails if its URL returns an error, with durations as the pages print them', async () => {
+    await visit('/ui/new', async (page) => {
+      await select(page, 'Call a URL');
+      await page.getByLabel('URL', { exact: true }).fill(`${node().url}/v1/jobs/no-such-job`);
+      await fillCron(page, '*/1 * * * *');
+      await page.getByRole('radio', { name: 'Minutes', checked: true }).waitFor();
+      await page.getByLabel('Every', { exact: true }).selectOption('15 minutes');
+      await page.getByLabel('Name', { exact: true }).fill('pinged');
+      await page.getByLabel("Team's email").fill('ops@example.com');
+      await open(page, 'Alarms');
+      await page.getByLabel('A run takes longer than').pressSequentially('10 min');
+      await page.getByLabel('No success for').fill('1 day 2 h');
+      await open(page, 'Parameters');
+      await page.getByLabel('Name 1', { exact: true }).fill('db');
+      await page.getByText(`The job reads it as \${param.db}.`).waitFor();
+      await save(page);
+      await page.waitForURL('**/ui/jobs/pinged');
+    });
+    await node().request({ method: 'POST', path: '/v1/jobs/pinged/run?wait' });
+    expect(await get('/v1/jobs/pinged')).toMatchObject({
+      status: 'failed',
+      schedule: '0 */15 * * * *',
+      notify: { slow_after: '10m', overdue_after: '26h' },
+    });
+  });
+
+  it('counts warnings next to the button, shows them at their fields, and creates a missing secret', async () => {
+    await create({ name: 'warned', env_secrets: { PGPASSWORD: 'prod-db' }, notify: { to: ['mail:ops@example.com'] } });
+    await visit('/ui/jobs/warned/edit', async (page) => {
+      const fieldOf = (path: string) => page.locator('.field', { has: page.locator(`[data-path="${path}"]`) });
+      await page.getByRole('button', { name: '2 warnings' }).click();
+      await fieldOf('notify.to').locator('.warning:focus').getByText('will receive no email').waitFor();
+      await commandIn(page).fill('date');
+      await fieldOf('env_secrets').getByRole('button', { name: 'Create secret' }).click();
+      await page.getByRole('dialog').getByLabel('Value').fill('correct horse');
+      await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click();
+      await page.getByRole('button', { name: '1 warning' }).waitFor();
+    });
+    expect(await get('/v1/secrets')).toMatchObject([{ name: 'prod-db' }]);
+    expect(await get('/v1/jobs/warned')).toMatchObject({ executor_config: { command: 'true' } });
+  });
+
   it('shows a cron expression in the fields if they can express it, and otherwise leaves it unchanged', async () => {
     const schedule = '0 0 9 * * MON every 2 weeks from 2027-01-04';
     await create({ name: 'fortnightly', schedule });
     await visit('/ui/jobs/fortnightly/edit', async (page) => {
       const cron = page.getByRole('textbox', { name: 'Cron expression' });
-      await page.getByText('Too complex for the fields above. Edit it here.').waitFor();
+      await page.getByText("The fields above don't apply to this schedule.").waitFor();
       expect(await cron.inputValue()).toBe(schedule);
       await commandIn(page).fill('date');
       await save(page);
@@ -125,15 +195,15 @@ describe('the job form', needsBrowser, () => {
     await visit('/ui/new', async (page) => {
       await page.getByLabel('Name', { exact: true }).fill('incomplete');
       for (const [action, missing] of [
-        ['Command', 'Enter a command'],
-        ['HTTP request', 'Enter a URL'],
-        ['Container', 'Enter an image'],
+        ['Run a command', 'Enter a command'],
+        ['Call a URL', 'Enter a URL'],
+        ['Run a container', 'Enter an image'],
       ] as const) {
         await select(page, action);
         await save(page);
         await page.getByText(missing, { exact: true }).waitFor();
       }
-      await select(page, 'Other');
+      await select(page, 'Something else');
       await page.getByLabel('Executor', { exact: true }).fill('nats');
       await save(page);
       await page.getByText('Enter url and subject', { exact: true }).waitFor();
@@ -154,16 +224,16 @@ describe('the job form', needsBrowser, () => {
         await tab.getByRole('button', { name: 'Restore' }).click();
       };
       await commandIn(page).fill('make coffee');
-      await select(page, 'HTTP request');
-      await page.getByLabel('URL').fill('http://127.0.0.1:9/');
+      await select(page, 'Call a URL');
+      await page.getByLabel('URL', { exact: true }).fill('http://127.0.0.1:9/');
       await page.reload();
       await restore(page);
-      expect(await page.getByLabel('URL').inputValue()).toBe('http://127.0.0.1:9/');
-      await select(page, 'Command');
+      expect(await page.getByLabel('URL', { exact: true }).inputValue()).toBe('http://127.0.0.1:9/');
+      await select(page, 'Run a command');
       expect(await commandIn(page).inputValue()).toBe('make coffee');
-      await select(page, 'JSON');
-      const json = page.getByRole('textbox', { name: 'Job definition as JSON' });
-      const unfinished = (await json.inputValue()).replace('coffee', 'coffee && date').replace(/}$/, '');
+      await select(page, 'YAML');
+      const json = page.getByRole('textbox', { name: 'Job definition as YAML' });
+      const unfinished = `${(await json.inputValue()).replace('coffee', 'coffee && date')}metadata: {`;
       await json.fill(unfinished);
 
       const context = page.context();
@@ -173,9 +243,9 @@ describe('the job form', needsBrowser, () => {
       const tab = await context.newPage();
       await tab.goto('/ui/jobs/drafted/edit');
       await restore(tab);
-      const restored = tab.getByRole('textbox', { name: 'Job definition as JSON' });
+      const restored = tab.getByRole('textbox', { name: 'Job definition as YAML' });
       expect(await restored.inputValue()).toBe(unfinished);
-      await restored.fill(`${unfinished.replace('"owner": "Data"', '"owner": "Search"')}}`);
+      await restored.fill(`${unfinished.replace('owner: Data', 'owner: Search')}}`);
       await save(tab);
       await tab.waitForURL('**/ui/jobs/drafted');
       await tab.goto('/ui/jobs/drafted/edit');
@@ -209,9 +279,9 @@ describe('the job form', needsBrowser, () => {
   it('validates a field when it loses the focus', async () => {
     await create({ name: 'left' });
     await visit('/ui/jobs/left/edit', async (page) => {
-      await open(page, 'Retries');
+      await open(page, 'Timeout, retries');
       const interval = page.getByLabel('Retry interval');
-      await interval.fill('10 min');
+      await interval.fill('soon');
       await page.getByText('Incomplete', { exact: true }).waitFor();
       expect(await page.locator('[aria-invalid]').count()).toBe(0);
       await interval.blur();
@@ -226,21 +296,21 @@ describe('the job form', needsBrowser, () => {
     await create({ name: 'wrong', retry: { interval: '5m' }, retries: 1 });
     await visit('/ui/jobs/wrong/edit', async (page) => {
       const focused = (path: string): Promise<void> => page.locator(`[data-path="${path}"]:focus`).waitFor();
-      await open(page, 'Retries');
-      await page.getByLabel('Retry interval').fill('10 min');
-      await open(page, 'Retries');
+      await open(page, 'Timeout, retries');
+      await page.getByLabel('Retry interval').fill('soon');
+      for (const section of ['Timeout, retries', 'More settings']) await summaryOf(page, section).click();
       await commandIn(page).fill('');
       await select(page, 'On a schedule');
       await select(page, 'Weekly');
       for (const day of await page.getByRole('group', { name: 'Days of the week' }).getByRole('checkbox').all())
         if (await day.isChecked()) await day.press('Space');
       await save(page);
+      await focused('executor_config.command');
+      await commandIn(page).fill('true');
+      await save(page);
       await page.locator('[aria-label="Monday"]:focus').waitFor();
       await page.getByText('Select at least one day', { exact: true }).waitFor();
       await page.getByLabel('Monday').press('Space');
-      await save(page);
-      await focused('executor_config.command');
-      await commandIn(page).fill('true');
       await save(page);
       // The section of this field was collapsed, and is opened automatically.
       await focused('retry.interval');
@@ -305,10 +375,10 @@ describe('the job form', needsBrowser, () => {
     });
   });
 
-  it('keeps working if the JSON contains values of the wrong type', async () => {
+  it('keeps working if the YAML contains values of the wrong type', async () => {
     await create({ name: 'mistyped' });
     await visit('/ui/jobs/mistyped/edit', async (page) => {
-      const json = page.getByRole('textbox', { name: 'Job definition as JSON' });
+      const json = page.getByRole('textbox', { name: 'Job definition as YAML' });
       const keys = [
         'schedule',
         'tags',
@@ -321,7 +391,7 @@ describe('the job form', needsBrowser, () => {
         'env_secrets',
       ];
       for (const wrong of [5, 'a', [null, 5], { a: 5, on: 5, jobs: 5, except: { b: 1 }, to: 5 }]) {
-        await select(page, 'JSON');
+        await select(page, 'YAML');
         const values = Object.fromEntries(keys.map((key) => [key, wrong]));
         await json.fill(JSON.stringify({ name: 'mistyped', executor: 'shell', ...values }));
         await select(page, 'Form');
@@ -334,13 +404,13 @@ describe('the job form', needsBrowser, () => {
     expect((await node().request({ method: 'PUT', path: '/v1/pools/disks', body: '{"size":3}' })).status).toBe(200);
     await create({ name: 'copies' });
     await visit('/ui/jobs/copies/edit', async (page) => {
-      for (const part of ['Limits', 'Placement', 'Retries', 'Notifications']) await open(page, part);
+      for (const part of ['Limits', 'Timeout, retries']) await open(page, part);
       await page.getByLabel('Pool').fill('disks');
       await page.getByText('Limit: 3 concurrent runs across all jobs in this pool').waitFor();
       await page.getByLabel('Node selection').selectOption('Same node while it is up');
       await page.getByLabel('Retry on another node').check();
-      await page.getByRole('group', { name: 'Notify when' }).getByLabel('the job succeeds again').check();
       await page.getByLabel('Recipients, one per line').fill('nobody');
+      await page.getByRole('group', { name: 'Notify when' }).getByLabel('the job succeeds again').check();
       await page.getByLabel('Recipients, one per line').blur();
       await page.getByText(/^"Recipients": /).waitFor();
       await page.getByLabel('Recipients, one per line').fill('me@example.com\nwebhook:http://127.0.0.1:9/a,b\n');
@@ -352,25 +422,25 @@ describe('the job form', needsBrowser, () => {
       pool: 'disks',
       placement: 'sticky',
       retry: { elsewhere: true },
-      notify: { on: ['recovery'], to: ['mail:me@example.com', 'webhook:http://127.0.0.1:9/a,b'] },
+      notify: { on: ['failure', 'recovery', 'not_run'], to: ['mail:me@example.com', 'webhook:http://127.0.0.1:9/a,b'] },
     });
   });
 
-  it("matches the job's JSON, and shows the changes before they are saved", async () => {
+  it("matches the job's YAML, and shows the changes before they are saved", async () => {
     await create({ name: 'edited', owner: 'Data' });
     await visit('/ui/jobs/edited/edit', async (page) => {
-      await open(page, 'Retries');
+      await open(page, 'Timeout, retries');
       await page.getByLabel('Retries', { exact: true }).fill('3');
-      await select(page, 'JSON');
-      const json = page.getByRole('textbox', { name: 'Job definition as JSON' });
-      const job = JSON.parse(await json.inputValue());
+      await select(page, 'YAML');
+      const json = page.getByRole('textbox', { name: 'Job definition as YAML' });
+      const job = parse(await json.inputValue());
       expect(job).toMatchObject({ retries: 3, owner: 'Data' });
-      expect(await page.locator('.json .new').count()).toBe(1);
+      expect(await page.locator('.yaml .new').count()).toBe(1);
       await json.fill('{ "name": "edited",');
       await page.getByRole('alert').waitFor();
       await json.fill(JSON.stringify({ ...job, retries: 4, owner: undefined }));
       await select(page, 'Form');
-      await page.getByText('4 retries').waitFor();
+      await page.locator('summary').getByText('4 retries').last().waitFor();
       expect(await page.locator('.diff p').allTextContents()).toEqual(['retries4', 'ownerData, removed']);
       // Another user changes the job before it is saved.
       await create({ name: 'edited', owner: 'Search', displayname: 'Theirs' });
@@ -391,11 +461,11 @@ describe('the job form', needsBrowser, () => {
       await page.getByRole('button', { name: 'Run now' }).waitFor();
       await page.keyboard.press('e');
       await commandIn(page).fill('make coffee');
-      await select(page, 'HTTP request');
-      await page.getByLabel('URL').fill('http://127.0.0.1:9/');
-      await select(page, 'Container');
+      await select(page, 'Call a URL');
+      await page.getByLabel('URL', { exact: true }).fill('http://127.0.0.1:9/');
+      await select(page, 'Run a container');
       await page.getByLabel('Image').fill('alpine:3');
-      await select(page, 'Command');
+      await select(page, 'Run a command');
       expect(await commandIn(page).inputValue()).toBe('make coffee');
       await select(page, 'On a schedule');
       await page.getByLabel('Time', { exact: true }).fill('05:00');
@@ -430,10 +500,10 @@ describe('the job form', needsBrowser, () => {
     await visit('/ui/jobs', async (page) => {
       await page.getByRole('heading', { name: 'Jobs' }).waitFor();
       await page.keyboard.press('n');
-      await page.locator('[data-path="name"]:focus').waitFor();
-      await page.keyboard.type('typed-by-keys');
+      await page.locator('[data-path="executor_config.command"]:focus').waitFor();
+      await page.keyboard.type('date');
       const reach = async (path: string): Promise<void> => {
-        for (let step = 0; step < 12; step += 1) {
+        for (let step = 0; step < 20; step += 1) {
           await page.keyboard.press('Tab');
           if ((await page.evaluate('document.activeElement.dataset.path')) === path) return;
         }
@@ -441,8 +511,8 @@ describe('the job form', needsBrowser, () => {
       };
       await reach('schedule');
       await page.keyboard.type('04:30');
-      await reach('executor_config.command');
-      await page.keyboard.type('date');
+      await reach('name');
+      await page.keyboard.type('typed-by-keys');
       await page.getByText('Daily at 04:30').waitFor();
       await page.keyboard.press('Control+Enter');
       await page.waitForURL('**/ui/jobs/typed-by-keys');
@@ -452,7 +522,7 @@ describe('the job form', needsBrowser, () => {
       await page.getByLabel('Variables, name 1').fill('STAGE');
       await page.getByLabel('Variables, value 1').fill('test');
       await page.getByLabel('Variables, name 2').fill('B');
-      await page.getByText('2 variables').waitFor();
+      await page.getByText('2 variables').last().waitFor();
       await page.keyboard.press('Control+Enter');
       await page.waitForURL('**/ui/jobs/typed-by-keys');
     });

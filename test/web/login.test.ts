@@ -7,7 +7,6 @@ import type { HttpAnswer } from '../support/api/http-client.ts';
 import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { barriersOf } from './support/axe.ts';
 import { needsBrowser, openBrowser, openPage, showAs } from './support/browser.ts';
-import { open } from './support/job-form.ts';
 import { looks, takePicture } from './support/pictures.ts';
 
 const secretsKey = Buffer.alloc(16, 7).toString('base64');
@@ -70,7 +69,6 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
     await page.getByRole('link', { name: 'Live' }).waitFor();
     expect(await page.evaluate('document.cookie')).toBe('');
 
-    await open(page, 'Team');
     await page.getByLabel('Team', { exact: true }).fill('Ann');
     expect((await asAdmin('DELETE', '/v1/tokens/ann')).status).toBe(200);
     // The next request shows the login. The preview of the change may have sent one already, which blocks real clicks.

@@ -29,10 +29,10 @@ describe('a job that runs on several nodes', needsBrowser, () => {
     const members = async (): Promise<string> => (await node().request({ method: 'GET', path: '/v1/members' })).text;
     await expect.poll(members).toContain('agent-1');
     await visit('/ui/jobs/upgrade/edit', async (page) => {
-      await open(page, 'Placement');
+      await open(page, 'Limits');
       await page.getByLabel('Maximum concurrent nodes').fill('1');
       await page.getByRole('button', { name: 'Save changes' }).press('Enter');
-      await page.getByText('1 node at a time').waitFor();
+      await page.getByText('1 node at a time').last().waitFor();
 
       await node().request({ method: 'POST', path: '/v1/jobs/upgrade/run?wait' });
       const [failed] = await failedRuns();

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { barriersOf } from './support/axe.ts';
 import { needsBrowser } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';
+import { open } from './support/job-form.ts';
 import { looks, takePicture } from './support/pictures.ts';
 
 describe('the dialogs to run a job with options and to backfill it', needsBrowser, () => {
@@ -159,7 +160,7 @@ describe('the dialogs to run a job with options and to backfill it', needsBrowse
   it('a dialog opens automatically when the user runs a job with a required parameter', async () => {
     await create({ name: 'declares' });
     await visit('/ui/jobs/declares/edit', async (page) => {
-      await page.getByText('Parameters', { exact: true }).click();
+      await open(page, 'Parameters');
       const row = (number: number) => page.getByRole('group', { name: `Parameter ${number}` });
       await row(1).getByLabel('Name').fill('day');
       await row(1).getByLabel('Default').fill('a b');

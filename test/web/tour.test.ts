@@ -260,14 +260,13 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
       await select(page, kind);
       await look(`new ${kind}`);
     }
-    for (const kind of ['Container', 'Other', 'Command', 'HTTP request']) {
+    for (const kind of ['Run a container', 'Something else', 'Run a command', 'Call a URL']) {
       await select(page, kind);
       const closed = page.locator('details:not([open]) > summary');
       while ((await closed.count()) > 0) await closed.first().click();
       await look(`new ${kind}`);
     }
     await page.getByLabel('Backoff factor').fill('2');
-    expect(await page.getByLabel('Expected status codes').getAttribute('placeholder')).toMatch(/^any/);
     await page.getByLabel('Headers, name 1').fill('Accept');
     await page.getByLabel('Headers, name 2').waitFor();
     await page.getByLabel('Name', { exact: true }).fill('Wrong');
@@ -286,9 +285,9 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await page.getByRole('link', { name: 'Edit' }).click();
     await page.getByRole('textbox', { name: 'Command' }).fill('sync --all');
     await look('edit');
-    await page.getByText('JSON', { exact: true }).click();
-    await page.getByRole('textbox', { name: 'Job definition as JSON' }).waitFor();
-    await look('edit JSON');
+    await page.getByText('YAML', { exact: true }).click();
+    await page.getByRole('textbox', { name: 'Job definition as YAML' }).waitFor();
+    await look('edit YAML');
     await page.getByText('Form', { exact: true }).click();
     const { text } = await node().request({ method: 'GET', path: '/v1/jobs/accounts-sync' });
     const theirs = { owner: 'Somebody else', executor_config: { command: 'sync --no' } };

@@ -142,7 +142,7 @@ export function addressOf<Name extends Operation>(operation: Name, { path, query
 }
 
 /** Decodes the characters that are escaped in the header, and removes an escape sequence that was cut off. */
-const textOfHeader = (value: string): string =>
+export const textOfHeader = (value: string): string =>
   value
     .replace(/\\u([\da-f]{4})/g, (_, code: string) => String.fromCharCode(Number.parseInt(code, 16)))
     .replace(/\\u?[\da-f]*$/, '');

@@ -11,9 +11,17 @@ export interface Repeat {
   readonly times: readonly string[];
   /** The minute of an hourly schedule, as typed by the user. It may be invalid. */
   readonly minute: string;
+  /** The number of minutes between the runs of the kind `minutely`. Undefined means 1. */
+  readonly step?: number;
 }
 
-export type RepeatKind = 'daily' | 'weekly' | 'monthly' | 'hourly';
+export type RepeatKind = 'daily' | 'weekly' | 'monthly' | 'hourly' | 'minutely';
+
+/** Other steps would leave a shorter gap at the end of each hour. */
+export const minuteSteps = [1, 2, 3, 4, 5, 6, 10, 12, 15, 20, 30];
+
+export const hasTimes = ({ kind }: Repeat): boolean => kind !== 'hourly' && kind !== 'minutely';
+
 /** A day of the month. `L` is the last one. */
 export type DayOfMonth = number | 'L';
 
@@ -62,7 +70,7 @@ export function readRepeat(schedule: string, { timezone, clockChange }: Schedule
   if (first === undefined || first === null) return null;
   if (rules.length === 1) return first;
   const days = daysOf(first);
-  if (!rules.every((rule) => rule !== null && rule.kind !== 'hourly' && daysOf(rule) === days)) return null;
+  if (!rules.every((rule) => rule !== null && hasTimes(rule) && daysOf(rule) === days)) return null;
   return withTimes(
     first,
     rules.flatMap((rule) => rule?.times ?? []),
@@ -83,7 +91,10 @@ function readRule(text: string, isFixed: boolean): Repeat | null {
   const [second, minute = '', hour = '', date = '', month, weekday = ''] = fields;
   if (fields.length !== 6 || second !== '0' || month !== '*') return null;
   if (hour === '*') {
-    if (date !== '*' || weekday !== '*' || !/^(?:\d{1,2}|-)$/.test(minute)) return null;
+    if (date !== '*' || weekday !== '*') return null;
+    const step = minuteSteps.find((one) => `*/${one}` === (minute === '*' ? '*/1' : minute));
+    if (step !== undefined) return { ...usualRepeat, kind: 'minutely', step };
+    if (!/^(?:\d{1,2}|-)$/.test(minute)) return null;
     return { ...usualRepeat, kind: 'hourly', minute: minute === missing ? '' : minute };
   }
   const days = readDays(date, weekday);
@@ -141,6 +152,8 @@ function valuesIn(text: string, least: number, most: number, names: readonly str
 
 /** Returns the cron expressions for the fields, separated by semicolons if there are several. */
 export function writeRepeat(repeat: Repeat): string {
+  const { step = 1 } = repeat;
+  if (repeat.kind === 'minutely') return `0 ${step === 1 ? '*' : `*/${step}`} * * * *`;
   if (repeat.kind === 'hourly') return `0 ${isMinute(repeat.minute) ? Number(repeat.minute) : missing} * * * *`;
   const days = daysOf(repeat);
   const hoursByMinute = new Map<number, Set<number>>();
@@ -240,7 +253,8 @@ const shortDays = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'];
 const listWords = (items: readonly string[]): string => new Intl.ListFormat('en-GB').format(items);
 
 /** Describes the schedule, for example "Weekdays at 02:00 and 14:00". */
-export function repeatWords({ kind, weekdays, dates, times, minute }: Repeat): string {
+export function repeatWords({ kind, weekdays, dates, times, minute, step = 1 }: Repeat): string {
+  if (kind === 'minutely') return step === 1 ? 'Every minute' : `Every ${step} minutes`;
   if (kind === 'hourly') return Number(minute) === 0 ? 'Hourly' : `Hourly at minute ${minute}`;
   const at = `at ${listWords(times)}`;
   if (kind === 'daily' || (kind === 'weekly' && weekdays.length === 7)) return `Daily ${at}`;

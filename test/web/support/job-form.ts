@@ -1,8 +1,13 @@
 import type { Page } from 'playwright-core';
 
-/** Opens a collapsed section. */
-export const open = (page: Page, section: string): Promise<void> =>
-  page.locator('summary', { has: page.getByText(section, { exact: true }) }).click();
+export const summaryOf = (page: Page, section: string) =>
+  page.locator('summary', { has: page.getByText(section, { exact: true }) });
+
+/** Opens a section under "More settings", unless it is already open. */
+export async function open(page: Page, section: string): Promise<void> {
+  for (const summary of [summaryOf(page, 'More settings'), summaryOf(page, section)])
+    if ((await summary.locator('..').getAttribute('open')) === null) await summary.click();
+}
 
 /** Selects one of several options that are next to each other, such as "Weekly". */
 export const select = (page: Page, option: string): Promise<void> =>

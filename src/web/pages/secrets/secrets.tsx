@@ -63,28 +63,40 @@ export function Secrets() {
         add={{ label: 'New secret', run: () => setChosen('') }}
       />
       {chosen !== null && (
-        <FormDialog
-          title={chosen === '' ? 'New secret' : `Secret ${chosen}`}
-          label="Save"
-          fields={[
-            {
-              name: 'secret',
-              label: 'Name',
-              value: chosen,
-              isFixed: chosen !== '',
-              hint: 'Jobs refer to the secret by this name',
-            },
-            { name: 'value', label: 'Value', control: <SecretValue />, hint: 'Used from the next run on' },
-          ]}
-          submit={async ({ secret = '', value = '' }) => {
-            if (chosen === '') await refuseExisting('secret', secret);
-            await request('PUT /v1/secrets/{secret}', { path: { secret }, body: { value: secretValueOf(value) } });
-            renew();
-            return null;
-          }}
-          onClose={() => setChosen(null)}
-        />
+        <SecretDialog name={chosen} isNew={chosen === ''} onSaved={renew} onClose={() => setChosen(null)} />
       )}
     </>
   );
 }
+
+interface DialogProps {
+  /** Empty if the user chooses the name. */
+  readonly name: string;
+  readonly isNew: boolean;
+  readonly onSaved: () => void;
+  readonly onClose: () => void;
+}
+
+export const SecretDialog = ({ name, isNew, onSaved, onClose }: DialogProps) => (
+  <FormDialog
+    title={isNew ? 'New secret' : `Secret ${name}`}
+    label="Save"
+    fields={[
+      {
+        name: 'secret',
+        label: 'Name',
+        value: name,
+        isFixed: name !== '',
+        hint: 'Jobs refer to the secret by this name',
+      },
+      { name: 'value', label: 'Value', control: <SecretValue />, hint: 'Used from the next run on' },
+    ]}
+    submit={async ({ secret = '', value = '' }) => {
+      if (isNew) await refuseExisting('secret', secret);
+      await request('PUT /v1/secrets/{secret}', { path: { secret }, body: { value: secretValueOf(value) } });
+      onSaved();
+      return null;
+    }}
+    onClose={onClose}
+  />
+);

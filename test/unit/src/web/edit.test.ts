@@ -14,6 +14,7 @@ import {
 } from '../../../../src/web/pages/jobs/edit/draft.ts';
 import {
   completeCron,
+  completeDuration,
   inWordsOfForm,
   mainFieldsOf,
   readRows,
@@ -22,7 +23,9 @@ import {
   writeRows,
 } from '../../../../src/web/pages/jobs/edit/fields.ts';
 import { gapsIn } from '../../../../src/web/pages/jobs/edit/gaps.ts';
+import { readJob, writeJob } from '../../../../src/web/pages/jobs/edit/job-yaml.ts';
 import { fieldOf, isErrorOf, plainSentence } from '../../../../src/web/pages/jobs/edit/server-errors.ts';
+import { textWithoutSecrets } from '../../../../src/web/pages/jobs/edit/typed-secrets.ts';
 import { ApiHarness, header, textOf } from '../../../support/api/api-harness.ts';
 
 const job = {
@@ -168,15 +171,55 @@ describe('the job form', () => {
   });
 
   it.each([
-    ['Shell', { executor_config: { shell: 'bash', cwd: '/srv', su: 'jobs' } }, 'With bash, in /srv, as jobs'],
-    ['Retries', { retries: 3, retry: { interval: '10m' } }, '3 retries, 10m apart'],
+    ['Environment', { executor_config: { shell: 'bash', cwd: '/srv', su: 'jobs' } }, 'With bash, in /srv, as jobs'],
+    ['Timeout, retries', { retries: 3, retry: { interval: '10m' } }, '3 retries, 10m apart'],
     ['Limits', { concurrency: 'forbid' }, 'No overlapping runs'],
     ['Parameters', { params: [{ name: 'since' }, { name: 'model' }] }, 'since, model'],
     ['Environment', { executor_config: { env: 'A=1,B=2' }, env_secrets: { C: 'c' } }, '2 variables, 1 secret'],
-    ['Team', { owner: 'ann', metadata: { a: 'b' } }, 'ann, a=b'],
+    ['Output, labels', { metadata: { a: 'b' } }, 'a=b'],
   ])('summarises the section %s: %j', (title, draft, words) => {
     const section = sectionsFor('shell').find((one) => one.title === title);
     expect(section && valuesIn(section, draft)).toBe(words);
+  });
+
+  it.each([
+    ['10 min', '10m'],
+    ['1 h 36 min', '1h36m'],
+    ['8.4 s', '8.4s'],
+    ['640 ms', '0.64s'],
+    ['1,000 days', '24000h'],
+    ['90m', '90m'],
+    ['10 months', '10 months'],
+    ['', ''],
+  ])('converts the duration "%s" to "%s"', (typed, duration) => {
+    expect(completeDuration(typed)).toBe(duration);
+  });
+
+  it.each([
+    [
+      'schedule: "30 2 * * *"\ncommand: echo $HOME',
+      { schedule: '0 30 2 * * *', executor: 'shell', executor_config: { command: 'echo $HOME', shell: 'true' } },
+    ],
+    [
+      'url: http://a/\nmethod: PUT',
+      { executor: 'http', executor_config: { url: 'http://a/', method: 'PUT', expectCode: '2xx' } },
+    ],
+    ['after: extract', { after: { jobs: ['extract'] } }],
+    ['{"retries": 2}', { retries: 2 }],
+    ['- a', 'The job must be a map with keys such as name and schedule'],
+    ['a: &x\n  b: *x', expect.any(String)],
+  ])('reads the YAML %j', (text, expected) => {
+    expect(readJob(text)).toEqual(expected);
+  });
+
+  it('a job is the same after it was converted to YAML and back', () => {
+    const tricky = { ...draftOf(job), executor_config: { command: 'a\n  b: #c\n', shell: 'true', timeout: '30' } };
+    expect(readJob(writeJob(tricky))).toEqual(tricky);
+  });
+
+  it('stores invalid YAML without its secrets', () => {
+    const text = 'params:\n  - default: abc1\nexecutor_config:\n  private_key: |\n    abc2\n    abc3\n  url: [';
+    expect(textWithoutSecrets(text)).toBe('params:\n  - default: •••\nexecutor_config:\n  private_key: •••\n  url: [');
   });
 
   it.each([

@@ -1,4 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
+import { lazy } from 'react';
 import { useParams, useSearchParams } from 'wouter';
 import { request } from '../../../api/client.ts';
 import { useRefusal } from '../../../api/session.ts';
@@ -9,7 +10,9 @@ import { usualRepeat, writeRepeat } from '../../../format/schedule-text.ts';
 import { ownZone } from '../../../format/zone.ts';
 import { copyOf, type Draft, draftOf } from './draft.ts';
 import { Editor } from './editor.tsx';
-import { ReadOnly } from './read-only.tsx';
+import { MissingSecretDialog } from './warnings.tsx';
+
+const ReadOnly = lazy(() => import('./read-only.tsx'));
 
 /**
  * Returns the initial settings of a new job. It runs on one node, even if the cluster runs jobs without tags on all
@@ -42,7 +45,12 @@ function NewJob() {
 
 export default function EditJob() {
   const { name } = useParams();
-  return name === undefined ? <NewJob /> : <Loaded key={name} name={name} isCopy={false} />;
+  return (
+    <>
+      {name === undefined ? <NewJob /> : <Loaded key={name} name={name} isCopy={false} />}
+      <MissingSecretDialog />
+    </>
+  );
 }
 
 function Loaded({ name, isCopy }: { readonly name: string; readonly isCopy: boolean }) {

@@ -1,4 +1,4 @@
-import { type ReactNode, useId, useState } from 'react';
+import { lazy, Suspense, useState } from 'react';
 import { useLocation } from 'wouter';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { Icon } from '../../../components/icon.tsx';
@@ -8,27 +8,20 @@ import { countText } from '../../../format/formats.ts';
 import { jobPath } from '../../../format/job-state.ts';
 import { LeaveGuard } from '../../../layout/leave-guard.tsx';
 import { Conflict } from './conflict.tsx';
-import { type Change, changes, type Draft, merged, textAt, valueAt } from './draft.ts';
-import { ExecutorFields } from './executor-fields.tsx';
-import { FieldView } from './field.tsx';
-import { type Field, ownerField, poolField, recipientsField, sectionsFor, valuesIn } from './fields.ts';
-import { Folded } from './folded.tsx';
-import type { FormState } from './form-state.ts';
+import { changes, type Draft, merged, textAt } from './draft.ts';
+import { reveal } from './folded.tsx';
+import { FormView } from './form-view.tsx';
 import type { Mistake } from './gaps.ts';
-import { OwnerName, PoolName } from './job-names.tsx';
-import { JsonView } from './json-view.tsx';
 import { OfferedDraft, useStoredDraft } from './offered-drafts.tsx';
-import { Line } from './parts.tsx';
-import { Changes, NextLine, NextRuns, Warnings } from './preview.tsx';
-import { ProcessorFields } from './processor-fields.tsx';
-import { Recipients } from './recipients.tsx';
+import { Changes, NextLine, NextRuns } from './preview.tsx';
 import { ConfirmMoreRuns, Effects } from './rehearsal.tsx';
-import { RunOnFields } from './run-on-fields.tsx';
-import { ScheduleFields } from './schedule-fields.tsx';
 import { restored } from './stored-drafts.ts';
 import { type JobForm, useForm } from './use-form.ts';
 import { useSave } from './use-save.ts';
 import { useSubmit } from './use-submit.ts';
+import { WarningList } from './warnings.tsx';
+
+const YamlView = lazy(() => import('./yaml-view.tsx'));
 
 interface Props {
   /** The stored job, or null if it is new. */
@@ -42,9 +35,9 @@ export function Editor({ before, start }: Props) {
   const name = textAt(start, 'name');
   useTitle(isNew ? 'New job' : `Edit ${name}`);
   const [, navigate] = useLocation();
-  const { draft, replace, aside, restore, form, mistakes, warnings, check, showAll } = useForm(start, isNew);
-  const [view, setView] = useState<'form' | 'json'>('form');
-  /** The text that the user has typed into the JSON view, if it is invalid. Otherwise null. */
+  const { draft, replace, aside, restore, form, mistakes, check, showAll } = useForm(start, isNew);
+  const [view, setView] = useState<'form' | 'yaml'>('form');
+  /** The text that the user has typed into the YAML view, if it is invalid. Otherwise null. */
   const [json, setJson] = useState<string | null>(null);
   const isBroken = json !== null;
   const [base, setBase] = useState(before);
@@ -87,7 +80,7 @@ export function Editor({ before, start }: Props) {
         restore={(one) => {
           restore(restored(one, base), new Map(one.aside));
           setJson(one.json);
-          if (one.json !== null) setView('json');
+          if (one.json !== null) setView('yaml');
         }}
       />
       {typed > 0 && (
@@ -109,13 +102,15 @@ export function Editor({ before, start }: Props) {
         />
       )}
       <div className="columns">
-        {view === 'json' ? (
-          <JsonView base={base} draft={draft} replace={replace} broken={json} setBroken={setJson} />
+        {view === 'yaml' ? (
+          <Suspense fallback={<div />}>
+            <YamlView base={base} draft={draft} replace={replace} broken={json} setBroken={setJson} />
+          </Suspense>
         ) : (
           <FormView form={form} isNew={isNew} changed={list} />
         )}
         <div className="stack">
-          {warnings.length > 0 && <Warnings list={warnings} />}
+          {view === 'yaml' && <WarningList list={form.warnings} />}
           <NextRuns draft={draft} />
           {!isNew && list.length > 0 && <Effects draft={draft} />}
           {!isNew && <Changes list={list} />}
@@ -145,94 +140,34 @@ export function Editor({ before, start }: Props) {
 
 const views = [
   ['form', 'Form'],
-  ['json', 'JSON'],
+  ['yaml', 'YAML'],
 ] as const;
 
-interface FormProps {
-  readonly form: JobForm;
-  readonly isNew: boolean;
-  readonly changed: readonly Change[];
-}
-
-/** Shows the name, the schedule and what to run. All other settings are collapsed. */
-function FormView({ form, isNew, changed }: FormProps) {
-  const nameId = useId();
-  const executor = textAt(form.draft, 'executor');
-  const isIn = (paths: readonly string[], path: string): boolean =>
-    paths.some((one) => path === one || path.startsWith(`${one}.`));
-  const foldOf = (title: string, paths: readonly string[], words: string, children: ReactNode) => (
-    <Folded
-      key={title}
-      title={title}
-      words={words}
-      isChanged={!isNew && changed.some(({ path }) => isIn(paths, path))}
-      mistakes={paths.filter((path) => form.errorAt(path) !== null).length}
-    >
-      {children}
-    </Folded>
-  );
-  return (
-    <div className="form">
-      {isNew && (
-        <Line label="Name" field={nameId}>
-          <FieldView
-            id={nameId}
-            field={{
-              path: 'name',
-              label: 'Name',
-              width: 'full',
-              hint: 'Lower-case letters, digits, - and _',
-            }}
-            form={form}
-            isFirst
-          />
-        </Line>
-      )}
-      <ScheduleFields form={form} />
-      <ExecutorFields form={form} />
-      <RunOnFields form={form} />
-      <div className="folds">
-        {sectionsFor(executor).map((section) =>
-          foldOf(
-            section.title,
-            section.fields.map(({ path }) => path),
-            valuesIn(section, form.draft) ||
-              (typeof section.none === 'string' ? section.none : section.none(form.draft)),
-            section.fields.map((field) => <PickedField key={field.path} field={field} form={form} />),
-          ),
-        )}
-        {foldOf(
-          'Output',
-          ['processors'],
-          Object.keys(valueAt(form.draft, 'processors') ?? {}).join(', ') || 'Stored with the run',
-          <ProcessorFields form={form} />,
-        )}
-      </div>
-    </div>
-  );
-}
-
-/** Shows a field. Some fields have a list of suggestions. */
-function PickedField({ field, form }: { readonly field: Field; readonly form: FormState }) {
-  if (field === poolField) return <PoolName form={form} />;
-  if (field === ownerField) return <OwnerName form={form} />;
-  if (field === recipientsField) return <Recipients form={form} />;
-  return <FieldView field={field} form={form} />;
-}
-
 interface VerdictProps {
-  readonly form: FormState;
+  readonly form: JobForm;
   readonly mistakes: readonly Mistake[];
   readonly isBroken: boolean;
   /** The reason why saving has failed, or null. */
   readonly problem: string | null;
 }
 
-/** Shows errors that don't belong to a single field or, if there are none, the number of errors in fields. */
+/** Shows errors that don't belong to a single field or, if there are none, the number of errors or warnings. */
 function Verdict({ form, mistakes, isBroken, problem }: VerdictProps) {
   const general = problem === null ? form.errorAt('') : `Not saved: ${problem}`;
   const shown = mistakes.map(({ path }) => form.errorAt(path ?? '')).filter((message) => message !== null);
   const count = shown.length + (isBroken ? 1 : 0);
+  if (count === 0 && general === null && form.warnings.length > 0) {
+    return (
+      <button
+        className="row-button state late"
+        type="button"
+        onClick={() => reveal(document.querySelector<HTMLElement>('.editor .warning'))}
+      >
+        <Icon name="warning" />
+        {countText(form.warnings.length, 'warning')}
+      </button>
+    );
+  }
   if (count === 0 && general === null)
     return <span className="quiet">{mistakes.length === 0 ? 'Valid' : 'Incomplete'}</span>;
   // If there is a single error, its message is repeated here, because it may be truncated next to a narrow field.

@@ -3,11 +3,12 @@ import { Select, Suggestions } from '../../../components/dialog-parts.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { fieldTime } from '../../../format/time-of-day.ts';
 import { readLines, readPairs, textAt, valueAt, writeLines, writePairs } from './draft.ts';
-import type { Field } from './fields.ts';
+import { completeDuration, completeSeconds, type Field } from './fields.ts';
 import type { FormState } from './form-state.ts';
 import { ParamFields } from './param-fields.tsx';
 import { focusNow } from './parts.tsx';
 import { Rows } from './rows.tsx';
+import { FieldWarnings } from './warnings.tsx';
 
 interface Props {
   readonly field: Field;
@@ -29,7 +30,7 @@ interface Props {
 export function FieldView({ field, form, id: labelledId, suggestions, isFirst = false, children }: Props) {
   const ownId = useId();
   const id = labelledId ?? ownId;
-  const { path, label, hint, width, kind = 'text' } = field;
+  const { path, label, example, hint = example && `For example ${example}`, width, kind = 'text' } = field;
   const error = form.errorAt(path);
   const className = ['field', width === 'full' ? 'whole' : width].filter(Boolean).join(' ');
   if (kind === 'flag') return <Flag field={field} form={form} className={className} />;
@@ -61,6 +62,7 @@ export function FieldView({ field, form, id: labelledId, suggestions, isFirst = 
           <span className="one-line">{error}</span>
         </p>
       )}
+      <FieldWarnings form={form} path={path} />
     </div>
   );
 }
@@ -108,6 +110,11 @@ function Control({ field, form, attributes }: ControlProps) {
       );
     case 'pairs':
       return <Written field={field} form={form} attributes={attributes} read={readPairs} write={writePairs} />;
+    case 'duration':
+    case 'seconds': {
+      const read = kind === 'duration' ? completeDuration : completeSeconds;
+      return <Written field={field} form={form} attributes={attributes} read={read} write={String} isCode={false} />;
+    }
     case 'environment':
     case 'headers':
       return (
@@ -124,7 +131,7 @@ function Control({ field, form, attributes }: ControlProps) {
     case 'params':
       return <ParamFields path={path} form={form} />;
     case 'lines':
-      return <Written field={field} form={form} attributes={attributes} read={readLines} write={writeLines} rows={4} />;
+      return <Written field={field} form={form} attributes={attributes} read={readLines} write={writeLines} rows={2} />;
     case 'time':
       return (
         <input
@@ -169,14 +176,15 @@ interface WrittenProps extends Pick<ControlProps, 'field' | 'form'> {
   readonly write: (value: unknown) => string;
   /** Number of lines of a text area. Undefined for a field with a single line. */
   readonly rows?: number;
+  readonly isCode?: boolean;
 }
 
-/** A text field for a map or list. The typed text is only replaced if the job's value was changed elsewhere. */
-export function Written({ field: { path, empty }, form, attributes, read, write, rows }: WrittenProps) {
+/** A text field whose text is converted, for example to a map. The typed text is only replaced if the job's value was changed elsewhere. */
+export function Written({ field: { path, empty }, form, attributes, read, write, rows, isCode = true }: WrittenProps) {
   const written = write(valueAt(form.draft, path) ?? '');
   const [text, setText] = useState(written);
   const common = {
-    className: 'input code',
+    className: isCode ? 'input code' : 'input',
     placeholder: empty,
     spellCheck: false,
     value: write(read(text)) === written ? text : written,
@@ -186,7 +194,11 @@ export function Written({ field: { path, empty }, form, attributes, read, write,
     },
     ...attributes,
   };
-  return rows === undefined ? <input autoComplete="off" {...common} /> : <textarea rows={rows} {...common} />;
+  return rows === undefined ? (
+    <input autoComplete="off" {...common} />
+  ) : (
+    <textarea rows={Math.max(rows, Math.min(8, common.value.split('\n').length))} {...common} />
+  );
 }
 
 /** A checkbox for each option. */

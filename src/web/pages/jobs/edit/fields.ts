@@ -16,6 +16,8 @@ export interface Field {
     | 'code'
     | 'area'
     | 'number'
+    | 'duration'
+    | 'seconds'
     | 'choice'
     | 'choices'
     | 'lines'
@@ -28,6 +30,10 @@ export interface Field {
   readonly hint?: string;
   /** Text that an empty field displays. It describes what happens without a value. */
   readonly empty?: string;
+  /** Shown below the field. Inside of it, an example would look like a value. */
+  readonly example?: string;
+  /** Whether the field has an effect. If not, it is only shown while it has a value. */
+  readonly applies?: (draft: Draft) => boolean;
   readonly options?: readonly (readonly [value: string, label: string])[];
   readonly width?: 'half' | 'wide' | 'full';
   /** The executors for which this field is shown. If undefined, the field is shown for all jobs. */
@@ -40,7 +46,11 @@ export interface Section {
   readonly title: string;
   readonly fields: readonly Field[];
   /** Text that is displayed if none of the fields has a value. */
-  readonly none: string | ((draft: Draft) => string);
+  readonly none: string;
+  /** The question of the form that these fields answer. Without it, they are under "More settings". */
+  readonly question?: 'what' | 'who';
+  /** Whether the section ends with the processors, which have their own component. */
+  readonly hasProcessors?: true;
   /** The executors for which this section is shown. If undefined, the section is shown for all jobs. */
   readonly executor?: KnownExecutor | readonly KnownExecutor[];
 }
@@ -61,11 +71,18 @@ export const recipientsField: Field = {
   path: 'notify.to',
   label: 'Recipients, one per line',
   kind: 'lines',
-  width: 'half',
-  empty: "the team's email, or\nmail:ops@example.com\nwebhook:https://…\nslack:TEAM#CHANNEL",
+  width: 'full',
+  empty: "the team's email",
+  example: 'ops@example.com, webhook:https://… or slack:TEAM#CHANNEL',
 };
 export const exceptField: Field = { path: 'calendars.except', label: 'Skip days in', kind: 'lines', width: 'half' };
-export const ownerField: Field = { path: 'owner', label: 'Team', empty: 'or person', words: (name) => name };
+export const ownerField: Field = {
+  path: 'owner',
+  label: 'Team',
+  width: 'half',
+  hint: 'The team or person that owns the job',
+  words: (name) => name,
+};
 
 const urlFields: readonly Field[] = [
   {
@@ -76,7 +93,7 @@ const urlFields: readonly Field[] = [
       (method) => [method, method || 'Select'] as const,
     ),
   },
-  { path: 'executor_config.url', label: 'URL', kind: 'code', width: 'wide', empty: 'https://' },
+  { path: 'executor_config.url', label: 'URL', kind: 'code', width: 'wide', example: 'https://example.com/refresh' },
 ];
 
 const commandField: Field = { path: 'executor_config.command', label: 'Command', kind: 'area', width: 'full' };
@@ -107,12 +124,10 @@ const exitCodes: readonly Field[] = [
   },
 ];
 
-const userWords = (name: string): string => `as ${name}`;
-const folderWords = (folder: string): string => `in ${folder}`;
 const countWords = (count: string, one: string): string => `${count} ${one}${count === '1' ? '' : 's'}`;
 
 const imageFields: readonly Field[] = [
-  { path: 'executor_config.image', label: 'Image', kind: 'code', width: 'full', empty: 'alpine:3' },
+  { path: 'executor_config.image', label: 'Image', kind: 'code', width: 'full', example: 'alpine:3' },
   commandField,
 ];
 
@@ -140,114 +155,72 @@ export const mainFieldsOf = (draft: Draft): readonly Field[] | undefined =>
     : executorFields.get(textAt(draft, 'executor'));
 
 /** Executors that run programs. */
-const programs = ['shell', 'container', 'kubernetes'] as const;
+export const programs = ['shell', 'container', 'kubernetes'] as const;
 
-/** Collapsed sections of the form. Each displays a summary of its values. */
+const environmentField: Field = { path: 'executor_config.env', label: 'Variables', kind: 'environment', width: 'full' };
+
+const secretsField: Field = {
+  path: 'env_secrets',
+  label: 'Variables from secrets',
+  kind: 'pairs',
+  width: 'full',
+  example: 'PGPASSWORD=prod-db',
+  words: (names) => countWords(String(Object.keys(readPairs(names)).length), 'secret'),
+};
+
+const folderField = (empty: string): Field => ({
+  path: 'executor_config.cwd',
+  label: 'Working directory',
+  kind: 'code',
+  width: 'half',
+  empty,
+  words: (folder) => `in ${folder}`,
+});
+
+const userField = (path: string, empty: string): Field => ({
+  path,
+  label: 'Run as',
+  kind: 'code',
+  width: 'half',
+  empty,
+  words: (name) => `as ${name}`,
+});
+
+const ofImage = "the image's default";
+
+const hasRecipients = (draft: Draft): boolean =>
+  valueAt(draft, 'notify') !== undefined || textAt(draft, 'owner_email') !== '';
+
+/** The settings of a job, except for its main fields, its schedule and its nodes. The most common ones come first. */
 const sections: readonly Section[] = [
-  {
-    title: 'Shell',
-    none: 'Only if the command needs one',
-    executor: 'shell',
-    fields: [
-      shellField,
-      {
-        path: 'executor_config.cwd',
-        label: 'Working directory',
-        kind: 'code',
-        width: 'half',
-        empty: "the node's directory",
-        words: folderWords,
-      },
-      {
-        path: 'executor_config.su',
-        label: 'Run as',
-        kind: 'code',
-        width: 'half',
-        empty: "the node's user",
-        words: userWords,
-      },
-      ...exitCodes,
-    ],
-  },
-  {
-    title: 'Shell',
-    none: 'Defined by the image',
-    executor: 'container',
-    fields: [
-      shellField,
-      {
-        path: 'executor_config.cwd',
-        label: 'Working directory',
-        kind: 'code',
-        width: 'half',
-        empty: "the image's default",
-        words: folderWords,
-      },
-      {
-        path: 'executor_config.user',
-        label: 'Run as',
-        kind: 'code',
-        width: 'half',
-        empty: "the image's default",
-        words: userWords,
-      },
-      {
-        path: 'executor_config.entrypoint',
-        label: 'Entrypoint',
-        kind: 'code',
-        width: 'half',
-        empty: "the image's default",
-      },
-      ...exitCodes,
-    ],
-  },
-  {
-    title: 'Cluster',
-    none: 'Default cluster and namespace',
-    executor: 'kubernetes',
-    fields: [
-      { path: 'executor_config.namespace', label: 'Namespace', kind: 'code', empty: "the agent's default" },
-      { path: 'executor_config.cluster', label: 'Cluster', kind: 'code', empty: "the agent's default" },
-      ...exitCodes,
-    ],
-  },
-  {
-    title: 'Request',
-    none: 'No headers, no body',
-    executor: 'http',
-    fields: [
-      { path: 'executor_config.headers', label: 'Headers', kind: 'headers', width: 'full' },
-      { path: 'executor_config.body', label: 'Body', kind: 'area', width: 'full', words: () => 'with a body' },
-      { path: 'executor_config.tlsRootCAsFile', label: 'CA certificates', kind: 'code', empty: 'path to a file' },
-      {
-        path: 'executor_config.tlsCertificateFile',
-        label: 'Client certificate',
-        kind: 'code',
-        empty: 'path to a file',
-      },
-      { path: 'executor_config.tlsCertificateKeyFile', label: 'Client key', kind: 'code', empty: 'path to a file' },
-      { path: 'executor_config.tlsNoVerifyPeer', label: 'Accept any certificate', kind: 'flag', width: 'full' },
-    ],
-  },
   {
     title: 'Response',
     none: 'Any status is a success',
+    question: 'what',
     executor: 'http',
     fields: [
-      { path: 'executor_config.expectCode', label: 'Expected status codes', width: 'half', empty: 'any, or 200,201' },
       {
-        path: 'executor_config.expectBody',
-        label: 'Expected body',
-        kind: 'code',
+        path: 'executor_config.expectCode',
+        label: 'Expected status codes',
         width: 'half',
-        empty: 'regular expression',
+        empty: 'any status, even an error',
+        example: '2xx or 200,404',
       },
     ],
   },
   {
-    title: 'Retries',
+    title: 'Timeout, retries',
     none: 'No retries',
     fields: [
+      {
+        path: 'executor_config.timeout',
+        label: 'Timeout',
+        kind: 'duration',
+        empty: 'none',
+        example: '30 min',
+        executor: programs,
+      },
+      { path: 'executor_config.timeout', label: 'Timeout in seconds', kind: 'seconds', empty: '30', executor: 'http' },
       {
         path: 'retries',
         label: 'Retries',
@@ -255,9 +228,15 @@ const sections: readonly Section[] = [
         empty: '0',
         words: (count) => (count === '1' ? '1 retry' : `${count} retries`),
       },
-      { path: 'retry.interval', label: 'Retry interval', empty: '10s', words: (interval) => `${interval} apart` },
+      {
+        path: 'retry.interval',
+        label: 'Retry interval',
+        kind: 'duration',
+        empty: '10s',
+        words: (interval) => `${interval} apart`,
+      },
       { path: 'retry.backoff', label: 'Backoff factor', kind: 'number', empty: '1' },
-      { path: 'retry.max_interval', label: 'Maximum interval', empty: '1h' },
+      { path: 'retry.max_interval', label: 'Maximum interval', kind: 'duration', empty: '1h' },
       {
         path: 'on_lost',
         label: 'If the node fails',
@@ -268,7 +247,6 @@ const sections: readonly Section[] = [
         ],
         words: () => 'rerun if the node fails',
       },
-      { path: 'retry.elsewhere', label: 'Retry on another node', kind: 'flag', width: 'full' },
       {
         path: 'pause_after_failures',
         label: 'Pause after failures in a row',
@@ -276,14 +254,133 @@ const sections: readonly Section[] = [
         empty: 'never',
         words: (count) => `pause after ${count} failures`,
       },
+      { path: 'retry.elsewhere', label: 'Retry on another node', kind: 'flag', width: 'full' },
     ],
+  },
+  {
+    title: 'Alarms',
+    none: 'None. They are sent to the recipients above',
+    fields: [
+      {
+        path: 'notify.slow_after',
+        label: 'A run takes longer than',
+        kind: 'duration',
+        width: 'half',
+        empty: 'no limit',
+        example: '20 min',
+      },
+      {
+        path: 'notify.overdue_after',
+        label: 'No success for',
+        kind: 'duration',
+        width: 'half',
+        empty: 'no limit',
+        example: '26 h',
+      },
+      { path: 'notify.done_by', label: 'Must be done by', width: 'half', empty: 'no deadline', example: '07:00' },
+      {
+        path: 'notify.memory_over',
+        label: 'Memory usage over',
+        width: 'half',
+        empty: 'no limit',
+        example: '2GB',
+        executor: 'shell',
+      },
+    ],
+  },
+  {
+    title: 'Environment',
+    none: 'No variables or secrets',
+    executor: 'shell',
+    fields: [
+      environmentField,
+      secretsField,
+      shellField,
+      folderField("the node's directory"),
+      userField('executor_config.su', "the node's user"),
+      ...exitCodes,
+    ],
+  },
+  {
+    title: 'Environment',
+    none: 'Defined by the image',
+    executor: 'container',
+    fields: [
+      environmentField,
+      { path: 'executor_config.mounts', label: 'Mounts', kind: 'code', width: 'wide', example: '/srv/data:/data:ro' },
+      { path: 'executor_config.network', label: 'Network', kind: 'code', empty: "the engine's default" },
+      shellField,
+      folderField(ofImage),
+      userField('executor_config.user', ofImage),
+      { path: 'executor_config.entrypoint', label: 'Entrypoint', kind: 'code', width: 'half', empty: ofImage },
+      {
+        path: 'executor_config.pull',
+        label: 'Pull',
+        kind: 'choice',
+        options: [
+          ['', 'If it is missing'],
+          ['always', 'Before each run'],
+          ['never', 'Never'],
+        ],
+      },
+      { path: 'executor_config.registry_user', label: 'Registry user', empty: 'none' },
+      {
+        path: 'executor_config.registry_password',
+        label: 'Registry password',
+        example: `\${secret.NAME}`,
+        words: () => 'with a password',
+      },
+      ...exitCodes,
+    ],
+  },
+  {
+    title: 'Environment',
+    none: 'Default cluster and namespace',
+    executor: 'kubernetes',
+    fields: [
+      environmentField,
+      secretsField,
+      {
+        path: 'executor_config.namespace',
+        label: 'Namespace',
+        kind: 'code',
+        width: 'half',
+        empty: "the agent's default",
+      },
+      { path: 'executor_config.cluster', label: 'Cluster', kind: 'code', width: 'half', empty: "the agent's default" },
+      ...exitCodes,
+    ],
+  },
+  {
+    title: 'Request',
+    none: 'No headers, no body',
+    executor: 'http',
+    fields: [
+      { path: 'executor_config.headers', label: 'Headers', kind: 'headers', width: 'full' },
+      { path: 'executor_config.body', label: 'Body', kind: 'area', width: 'full', words: () => 'with a body' },
+      {
+        path: 'executor_config.expectBody',
+        label: 'Expected body',
+        kind: 'code',
+        width: 'full',
+        empty: 'any',
+        hint: 'A regular expression that the response must match',
+      },
+      { path: 'executor_config.tlsRootCAsFile', label: 'CA certificates', kind: 'code', hint: 'Path to a file' },
+      { path: 'executor_config.tlsCertificateFile', label: 'Client certificate', kind: 'code', hint: 'Path to a file' },
+      { path: 'executor_config.tlsCertificateKeyFile', label: 'Client key', kind: 'code', hint: 'Path to a file' },
+      { path: 'executor_config.tlsNoVerifyPeer', label: 'Accept any certificate', kind: 'flag', width: 'full' },
+    ],
+  },
+  {
+    title: 'Parameters',
+    none: 'No parameters',
+    fields: [{ path: 'params', label: 'Parameters that can be set for each run', kind: 'params', width: 'full' }],
   },
   {
     title: 'Limits',
     none: 'Runs may overlap',
     fields: [
-      { path: 'executor_config.timeout', label: 'Timeout', empty: 'none, or 1h30m', executor: programs },
-      { path: 'executor_config.timeout', label: 'Timeout in seconds', empty: '30', executor: 'http' },
       {
         path: 'concurrency',
         label: 'If the previous run is active',
@@ -299,156 +396,24 @@ const sections: readonly Section[] = [
             rule
           ] ?? rule,
       },
-      { path: 'queue_limit', label: 'Queue limit', kind: 'number', empty: '1' },
+      {
+        path: 'queue_limit',
+        label: 'Queue limit',
+        kind: 'number',
+        empty: '1',
+        applies: ({ concurrency }) => concurrency === 'queue',
+      },
       { path: 'max_executions', label: 'Concurrency limit', kind: 'number', empty: 'no limit' },
       poolField,
       priorityField,
-      { path: 'executor_config.mem_limit', label: 'Memory limit', empty: 'none, or 512mb', executor: programs },
+      { path: 'executor_config.mem_limit', label: 'Memory limit', empty: 'none', example: '512mb', executor: programs },
       {
         path: 'executor_config.cpus',
         label: 'CPU limit',
-        empty: 'none, or 0.5',
+        empty: 'none',
+        example: '0.5',
         executor: ['container', 'kubernetes'],
       },
-    ],
-  },
-  {
-    title: 'Parameters',
-    none: 'No parameters',
-    fields: [{ path: 'params', label: 'Parameters that can be set for each run', kind: 'params', width: 'full' }],
-  },
-  {
-    title: 'Environment',
-    none: 'No variables',
-    executor: ['shell', 'kubernetes'],
-    fields: [
-      { path: 'executor_config.env', label: 'Variables', kind: 'environment', width: 'full' },
-      {
-        path: 'env_secrets',
-        label: 'Variables from secrets',
-        kind: 'pairs',
-        width: 'full',
-        empty: 'none, or PGPASSWORD=prod-db',
-        words: (names) => countWords(String(Object.keys(readPairs(names)).length), 'secret'),
-      },
-    ],
-  },
-  {
-    title: 'Environment',
-    none: 'Defined by the image',
-    executor: 'container',
-    fields: [{ path: 'executor_config.env', label: 'Variables', kind: 'environment', width: 'full' }],
-  },
-  {
-    title: 'Mounts, network',
-    none: 'No mounts, default network',
-    executor: 'container',
-    fields: [
-      { path: 'executor_config.mounts', label: 'Mounts', kind: 'code', width: 'wide', empty: '/srv/data:/data:ro' },
-      { path: 'executor_config.network', label: 'Network', kind: 'code', empty: "the engine's default" },
-    ],
-  },
-  {
-    title: 'Registry',
-    none: 'Pull the image if it is missing',
-    executor: 'container',
-    fields: [
-      {
-        path: 'executor_config.pull',
-        label: 'Pull',
-        kind: 'choice',
-        options: [
-          ['', 'If it is missing'],
-          ['always', 'Before each run'],
-          ['never', 'Never'],
-        ],
-      },
-      { path: 'executor_config.registry_user', label: 'Registry user', empty: 'none' },
-      {
-        path: 'executor_config.registry_password',
-        label: 'Registry password',
-        empty: `\${secret.NAME}`,
-        words: () => 'with a password',
-      },
-    ],
-  },
-  {
-    title: 'Notifications',
-    none: (draft) => {
-      const owner = textAt(draft, 'owner_email');
-      return owner === '' ? 'Nobody' : `${owner}, about every run`;
-    },
-    fields: [
-      {
-        path: 'notify.on',
-        label: 'Notify when',
-        kind: 'choices',
-        width: 'half',
-        options: [
-          ['failure', 'a run fails after all retries'],
-          ['recovery', 'the job succeeds again'],
-          ['not_run', 'a run is missed, or no node is available'],
-          ['missed', 'a run is missed or skipped for any reason'],
-          ['late', 'a run starts more than 10 s late'],
-          ['stopped', 'a run is stopped or replaced'],
-        ],
-      },
-      recipientsField,
-      { path: 'notify.done_by', label: 'Must be done by', kind: 'text', empty: '07:00' },
-      { path: 'notify.memory_over', label: 'Memory usage over', kind: 'text', empty: '2GB', executor: 'shell' },
-    ],
-  },
-  {
-    title: 'Missed runs',
-    none: 'Start runs missed in the last 60 s',
-    fields: [
-      {
-        path: 'catchup.policy',
-        label: 'Runs missed during an outage',
-        kind: 'choice',
-        options: [
-          ['', 'Run all'],
-          ['once', 'Run the latest'],
-          ['skip', 'Skip'],
-        ],
-      },
-      { path: 'catchup.window', label: 'Catch-up window', empty: '60s' },
-      { path: 'catchup.cap', label: 'Catch-up limit', kind: 'number', empty: `${catchupCap}` },
-    ],
-  },
-  {
-    title: 'Calendars',
-    none: 'Every day',
-    fields: [
-      { path: 'calendars.only', label: 'Run only on days in', kind: 'lines', width: 'half', empty: 'any day' },
-      {
-        path: 'clock_change',
-        label: 'If daylight saving time skips or repeats the time',
-        kind: 'choice',
-        width: 'half',
-        options: [
-          ['', 'Default of the cluster'],
-          ['once', 'Run once, as cron does'],
-          ['wall_clock', 'Skip the run, or run twice'],
-        ],
-      },
-    ],
-  },
-  {
-    title: 'Lifetime',
-    none: 'No end date, last 100 runs stored',
-    fields: [
-      { path: 'starts_at', label: 'First run after', kind: 'time', width: 'half' },
-      { path: 'expires_at', label: 'Last run before', kind: 'time', width: 'half' },
-      { path: 'retention.count', label: 'Stored runs', kind: 'number', width: 'half', empty: `${executionsPerJob}` },
-      { path: 'retention.age', label: 'Stored for', width: 'half', empty: 'no limit, or 720h' },
-      { path: 'ephemeral', label: 'Delete the job after its first success', kind: 'flag', width: 'full' },
-    ],
-  },
-  {
-    title: 'Placement',
-    none: 'Random nodes',
-    fields: [
       {
         path: 'placement',
         label: 'Node selection',
@@ -477,17 +442,79 @@ const sections: readonly Section[] = [
     ],
   },
   {
-    title: 'Team',
-    none: 'No team',
+    title: 'Dates, outages',
+    none: 'No end date; runs missed in the last 60 s are started',
     fields: [
-      ownerField,
-      { path: 'owner_email', label: 'Email', words: (address) => address },
-      { path: 'displayname', label: 'Display name', empty: "the job's name" },
-      { path: 'metadata', label: 'Metadata', kind: 'pairs', width: 'full', empty: 'team=web, ticket=42' },
+      {
+        path: 'catchup.policy',
+        label: 'Runs missed during an outage',
+        kind: 'choice',
+        options: [
+          ['', 'Run all'],
+          ['once', 'Run the latest'],
+          ['skip', 'Skip'],
+        ],
+      },
+      { path: 'catchup.window', label: 'Catch-up window', kind: 'duration', empty: '60s' },
+      { path: 'catchup.cap', label: 'Catch-up limit', kind: 'number', empty: `${catchupCap}` },
+      { path: 'starts_at', label: 'First run after', kind: 'time', width: 'half' },
+      { path: 'expires_at', label: 'Last run before', kind: 'time', width: 'half' },
+      { path: 'calendars.only', label: 'Run only on days in', kind: 'lines', width: 'half', empty: 'any day' },
+      {
+        path: 'clock_change',
+        label: 'If daylight saving time skips or repeats the time',
+        kind: 'choice',
+        width: 'half',
+        options: [
+          ['', 'Default of the cluster'],
+          ['once', 'Run once, as cron does'],
+          ['wall_clock', 'Skip the run, or run twice'],
+        ],
+      },
+      { path: 'ephemeral', label: 'Delete the job after its first success', kind: 'flag', width: 'full' },
       { path: 'disabled', label: 'Disabled', kind: 'flag', width: 'full' },
     ],
   },
+  {
+    title: 'Output, labels',
+    none: `The last ${executionsPerJob} runs are stored`,
+    fields: [
+      { path: 'retention.count', label: 'Stored runs', kind: 'number', empty: `${executionsPerJob}` },
+      { path: 'retention.age', label: 'Stored for', kind: 'duration', empty: 'no limit', example: '30 days' },
+      { path: 'displayname', label: 'Display name', empty: "the job's name" },
+      { path: 'metadata', label: 'Metadata', kind: 'pairs', width: 'full', example: 'runbook=https://…, ticket=42' },
+    ],
+    hasProcessors: true,
+  },
+  {
+    title: 'Team, notifications',
+    none: 'Nobody',
+    question: 'who',
+    fields: [
+      ownerField,
+      { path: 'owner_email', label: "Team's email", width: 'half', words: (address) => address },
+      recipientsField,
+      {
+        path: 'notify.on',
+        label: 'Notify when',
+        kind: 'choices',
+        width: 'full',
+        applies: hasRecipients,
+        options: [
+          ['failure', 'a run fails after all retries'],
+          ['recovery', 'the job succeeds again'],
+          ['not_run', 'a run is missed, or no node is available'],
+          ['missed', 'a run is missed or skipped for any reason'],
+          ['late', 'a run starts more than 10 s late'],
+          ['stopped', 'a run is stopped or replaced'],
+        ],
+      },
+    ],
+  },
 ];
+
+export const isShown = ({ path, applies }: Field, draft: Draft): boolean =>
+  applies === undefined || applies(draft) || valueAt(draft, path) !== undefined;
 
 /** Returns the sections for jobs with this executor. */
 export function sectionsFor(executor: string): readonly Section[] {
@@ -587,6 +614,46 @@ export function writeRows(kind: 'environment' | 'headers', rows: readonly Row[])
   if (filled.length === 0) return '';
   if (kind === 'environment') return filled.map((row) => row.join('=')).join(',');
   return JSON.stringify(filled.map((row) => row.join(': ')));
+}
+
+const unitsMs: readonly (readonly [name: RegExp, ms: number])[] = [
+  [/^ms$/, 1],
+  [/^(?:s|secs?|seconds?)$/, 1_000],
+  [/^(?:m|mins?|minutes?)$/, 60_000],
+  [/^(?:h|hrs?|hours?)$/, 3_600_000],
+  [/^(?:d|days?)$/, 86_400_000],
+  [/^(?:w|weeks?)$/, 604_800_000],
+];
+
+/** Parses a duration as the pages print it, such as "1 h 30 min". NaN if the text isn't one. */
+function durationMsOf(text: string): number {
+  const plain = text
+    .toLowerCase()
+    .replace(/,(?=\d{3}\b)/g, '')
+    .trim();
+  if (!/^(?:\d+(?:\.\d+)? *[a-z]+ *)+$/.test(plain)) return Number.NaN;
+  const parts = [...plain.matchAll(/([\d.]+) *([a-z]+)/g)].map(
+    ([, amount, unit = '']) => Number(amount) * (unitsMs.find(([name]) => name.test(unit))?.[1] ?? Number.NaN),
+  );
+  return Math.round(parts.reduce((sum, ms) => sum + ms));
+}
+
+/** Converts "10 min" to the format of the API. Other texts stay the same, and the server checks them. */
+export function completeDuration(text: string): string {
+  const ms = durationMsOf(text);
+  if (!Number.isSafeInteger(ms) || /^(?:[\d.]+(?:h|ms|m|s))+$/.test(text)) return text;
+  const parts = { h: Math.floor(ms / 3_600_000), m: Math.floor(ms / 60_000) % 60, s: (ms % 60_000) / 1_000 };
+  return (
+    Object.entries(parts)
+      .map(([unit, amount]) => (amount === 0 ? '' : amount + unit))
+      .join('') || '0s'
+  );
+}
+
+/** Converts "10 min" to a number of seconds. */
+export function completeSeconds(text: string): string {
+  const seconds = durationMsOf(text) / 1_000;
+  return Number.isSafeInteger(seconds) ? String(seconds) : text;
 }
 
 /** Converts a cron expression with the five fields of a crontab to six fields. */

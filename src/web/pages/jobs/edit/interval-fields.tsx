@@ -53,12 +53,14 @@ export function IntervalFields({ form }: { readonly form: FormState }) {
           {...common}
           id={`${id}-first`}
           className="input time-input"
-          placeholder="When saved"
+          placeholder="any time"
           value={interval.from}
           onChange={({ target }) => set({ from: target.value })}
         />
         <span className="quiet">
-          {interval.from === '' ? 'or a time of day, such as 06:00' : 'each day, last run until'}
+          {interval.from === ''
+            ? 'one interval after saving, unless you enter a time such as 06:00'
+            : 'each day, last run until'}
         </span>
         {interval.from !== '' && (
           <input

@@ -1,11 +1,11 @@
-import { valueAt } from './draft.ts';
-import { type Param, paramsIn } from './fields.ts';
+import { textAt, valueAt } from './draft.ts';
+import { type Param, paramsIn, programs } from './fields.ts';
 import type { FormState } from './form-state.ts';
 
 const texts = [
-  ['name', 'Name', 'day'],
-  ['default', 'Default', 'empty'],
-  ['help', 'Help', 'short description'],
+  ['name', 'Name'],
+  ['default', 'Default'],
+  ['help', 'Help'],
 ] as const;
 
 /** A table with the job's parameters. It always contains an additional empty row. */
@@ -23,15 +23,15 @@ export function ParamFields({ path, form }: { readonly path: string; readonly fo
       filled.filter((param) => Object.keys(param).length > 0),
     );
   };
-  return places.map(({ place, param }) => (
+  const rows = places.map(({ place, param }) => (
     <fieldset key={place} className="param-row">
       <legend className="only-reader">Parameter {place + 1}</legend>
-      {texts.map(([key, label, empty]) => (
+      {texts.map(([key, label]) => (
         <input
           key={key}
           className={key === 'help' ? 'input' : 'input code'}
           aria-label={`${label} ${place + 1}`}
-          placeholder={`${label}: ${empty}`}
+          placeholder={label}
           spellCheck={false}
           autoComplete="off"
           value={param[key] ?? ''}
@@ -43,7 +43,7 @@ export function ParamFields({ path, form }: { readonly path: string; readonly fo
       <input
         className="input code"
         aria-label={`Choices ${place + 1}`}
-        placeholder="Choices: any, or a,b"
+        placeholder="Choices, with commas"
         spellCheck={false}
         autoComplete="off"
         value={Array.isArray(param.choices) ? param.choices.join(',') : ''}
@@ -61,4 +61,19 @@ export function ParamFields({ path, form }: { readonly path: string; readonly fo
       </label>
     </fieldset>
   ));
+  return (
+    <>
+      {rows}
+      <p className="quiet">{usageOf(params, textAt(form.draft, 'executor'))}</p>
+    </>
+  );
+}
+
+/** Says how the job reads its parameters. */
+function usageOf(params: readonly Param[], executor: string): string {
+  const names = params.flatMap(({ name }) => (typeof name === 'string' && name !== '' ? name : []));
+  const isProgram = programs.some((one) => one === executor);
+  const referenceOf = (name: string): string => (isProgram ? `$PARAM_${name.toUpperCase()}` : `\${param.${name}}`);
+  if (names.length === 0) return `The job reads a parameter named day as ${referenceOf('day')}.`;
+  return `The job reads ${names.length === 1 ? 'it' : 'them'} as ${names.map(referenceOf).join(', ')}.`;
 }

@@ -6,7 +6,7 @@ import { Icon } from '../../../components/icon.tsx';
 import { State } from '../../../components/state.tsx';
 import { afterWords } from '../../../format/after.ts';
 import { roughly } from '../../../format/duration.ts';
-import { capital, locale } from '../../../format/formats.ts';
+import { locale } from '../../../format/formats.ts';
 import { jobChainPath } from '../../../format/job-state.ts';
 import { specWords } from '../../../format/schedule.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
@@ -18,23 +18,6 @@ import { useDebounced, usePreview } from './use-form.ts';
 
 const previewed = 7;
 const shownChildren = 5;
-
-/** Shows warnings, which don't prevent saving. */
-export function Warnings({ list }: { readonly list: readonly string[] }) {
-  return (
-    <section>
-      <div className="section-head">
-        <h2>Warnings</h2>
-      </div>
-      {list.map((warning) => (
-        <p key={warning} className="late state wraps">
-          <Icon name="warning" />
-          {capital(warning)}
-        </p>
-      ))}
-    </section>
-  );
-}
 
 /** Shows when the job will run if the current input is saved. */
 export function NextRuns({ draft }: { readonly draft: Draft }) {

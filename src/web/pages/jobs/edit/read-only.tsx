@@ -3,6 +3,7 @@ import { Notice } from '../../../components/notice.tsx';
 import { useTitle } from '../../../components/use-title.ts';
 import { jobPath } from '../../../format/job-state.ts';
 import type { Draft } from './draft.ts';
+import { writeJob } from './job-yaml.ts';
 
 interface Props {
   readonly name: string;
@@ -12,7 +13,7 @@ interface Props {
 }
 
 /** Shows the definition of a job to users who aren't allowed to change it. */
-export function ReadOnly({ name, job, refusal }: Props) {
+export default function ReadOnly({ name, job, refusal }: Props) {
   useTitle(name);
   const [, navigate] = useLocation();
   return (
@@ -24,7 +25,7 @@ export function ReadOnly({ name, job, refusal }: Props) {
         {refusal}.
       </Notice>
       <section className="definition" tabIndex={0} aria-label="Job definition">
-        <pre>{JSON.stringify(job, null, 2)}</pre>
+        <pre>{writeJob(job)}</pre>
       </section>
     </>
   );

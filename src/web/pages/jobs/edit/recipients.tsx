@@ -18,12 +18,14 @@ export function Recipients({ form }: { readonly form: FormState }) {
   const others = (data ?? []).filter((name) => !chosen.includes(name));
   return (
     <FieldView field={recipientsField} form={form}>
+      <p>
+        For example {recipientsField.example}. <DocLink page="reference/notifications">Set up email and chats</DocLink>
+      </p>
       {others.map((name) => (
         <button key={name} className="chip" type="button" onClick={() => form.set(path, [...chosen, name])}>
           Add {name}
         </button>
-      ))}{' '}
-      <DocLink page="reference/notifications">Set up email and chats</DocLink>
+      ))}
     </FieldView>
   );
 }

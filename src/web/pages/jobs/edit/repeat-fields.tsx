@@ -4,11 +4,14 @@ import { useClusterClockChange } from '../../../api/cluster-zone.ts';
 import { Select } from '../../../components/dialog-parts.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Segments } from '../../../components/segments.tsx';
+import { countText } from '../../../format/formats.ts';
 import {
   type DayOfMonth,
+  hasTimes,
   isDescriptor,
   isMinute,
   isTime,
+  minuteSteps,
   type Repeat,
   type RepeatKind,
   readRepeat,
@@ -28,7 +31,10 @@ const kinds: readonly (readonly [RepeatKind, string])[] = [
   ['weekly', 'Weekly'],
   ['monthly', 'Monthly'],
   ['hourly', 'Hourly'],
+  ['minutely', 'Minutes'],
 ];
+
+const steps = minuteSteps.map((step) => [step, countText(step, 'minute')] as const);
 
 const weekdays: readonly (readonly [day: number, short: string, name: string])[] = [
   [1, 'Mo', 'Monday'],
@@ -102,11 +108,22 @@ export function RepeatFields({ form }: { readonly form: FormState }) {
           />
         )}
         {hasNoDay && <FieldError>{error}</FieldError>}
-        {shown !== null && shown.kind !== 'hourly' && (
+        {shown !== null && hasTimes(shown) && (
           <Times times={shown.times} set={(times) => set({ times })} leave={() => form.leave('schedule')} />
         )}
         {shown?.kind === 'hourly' && (
           <Minute minute={shown.minute} set={(minute) => set({ minute })} leave={() => form.leave('schedule')} />
+        )}
+        {shown?.kind === 'minutely' && (
+          <Row label="Every">
+            <Select
+              aria-label="Every"
+              data-path="schedule"
+              value={shown.step ?? 1}
+              options={steps}
+              onChange={(step) => set({ step: Number(step) })}
+            />
+          </Row>
         )}
         {!hasNoDay && repeat !== null && <FieldError>{error}</FieldError>}
       </fieldset>
@@ -313,7 +330,7 @@ const readCron = (text: string): string =>
     .join('; ');
 const writeCron = (value: unknown): string => String(value).replace(/\s*;\s*/g, '\n');
 
-const fieldsHelp = 'Second, minute, hour, day of month, month, weekday. One expression per line.';
+const fieldsHelp = 'Five fields as in a crontab, or six with the second in front. One expression per line.';
 
 function Cron({ form, isKnown, error }: CronProps) {
   const id = useId();
@@ -341,7 +358,7 @@ function Cron({ form, isKnown, error }: CronProps) {
         }}
       />
       <p className={error === null ? 'help' : 'error'} id={`${id}-help`}>
-        {error ?? (isKnown ? fieldsHelp : `${fieldsHelp} Too complex for the fields above. Edit it here.`)}
+        {error ?? (isKnown ? fieldsHelp : `${fieldsHelp} The fields above don't apply to this schedule.`)}
       </p>
     </details>
   );

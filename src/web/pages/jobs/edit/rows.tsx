@@ -35,7 +35,7 @@ export function Rows({ field: { path, label }, kind, form, children }: Props) {
           <input
             className="input code"
             aria-label={`${label}, name ${place + 1}`}
-            placeholder={kind === 'headers' ? 'Accept' : 'NAME'}
+            placeholder="Name"
             spellCheck={false}
             autoComplete="off"
             value={name}
@@ -46,7 +46,7 @@ export function Rows({ field: { path, label }, kind, form, children }: Props) {
           <input
             className="input code"
             aria-label={`${label}, value ${place + 1}`}
-            placeholder={kind === 'headers' ? 'text/plain' : 'value, without commas'}
+            placeholder={kind === 'headers' ? 'Value' : 'Value, without commas'}
             spellCheck={false}
             autoComplete="off"
             value={value}

@@ -7,6 +7,7 @@ import { countWords, type RunOn, readRunOn, type Tags, writeRunOn } from '../../
 import { type Draft, isMap, readPairs, valueAt } from './draft.ts';
 import type { FormState } from './form-state.ts';
 import { Chips, FieldError, Line } from './parts.tsx';
+import { FieldWarnings } from './warnings.tsx';
 
 const every = 'every';
 
@@ -33,7 +34,7 @@ export function RunOnFields({ form }: { readonly form: FormState }) {
     set({ count: hasCount ? added.count : runOn.count, tags: { ...runOn.tags, ...added.tags } });
   };
   return (
-    <Line label="Run on">
+    <Line label="Where?">
       <Segments
         label="Run on"
         options={counts.map((count) => [count ?? every, countWords(count)] as const)}
@@ -50,7 +51,7 @@ export function RunOnFields({ form }: { readonly form: FormState }) {
             set({ ...runOn, tags: Object.fromEntries(tags) });
           }}
           label="Add tag"
-          placeholder="role=web"
+          placeholder="key=value"
           suggestions={[...new Set(members.flatMap(tagsOf))].sort()}
           onAdd={add}
         />
@@ -59,6 +60,7 @@ export function RunOnFields({ form }: { readonly form: FormState }) {
         </div>
       </div>
       <FieldError>{form.errorAt('tags')}</FieldError>
+      <FieldWarnings form={form} path="tags" />
     </Line>
   );
 }

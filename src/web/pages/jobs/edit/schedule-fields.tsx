@@ -10,6 +10,7 @@ import { ParentFields } from './parent-fields.tsx';
 import { FieldError, Line, Row } from './parts.tsx';
 import { RepeatFields } from './repeat-fields.tsx';
 import type { JobForm } from './use-form.ts';
+import { FieldWarnings } from './warnings.tsx';
 
 const kinds: readonly (readonly [kind: Kind, label: string])[] = [
   ['cron', 'On a schedule'],
@@ -36,13 +37,14 @@ export function ScheduleFields({ form }: { readonly form: JobForm }) {
     form.swap(['schedule', 'parent_job', 'after'], `when ${kind}`, `when ${selected}`, initial);
   };
   return (
-    <Line label="Trigger">
+    <Line label="When?">
       <Segments label="Trigger" options={kinds} value={kind} onSelect={select} isGrid />
       {kind === 'cron' && <RepeatFields form={form} />}
       {kind === 'every' && <IntervalFields form={form} />}
       {kind === 'once' && <TimeField form={form} />}
       {kind === 'parent' && <ParentFields form={form} />}
       {kind === 'manual' && <p className="quiet">Runs only when started in the UI, by the CLI or by the API.</p>}
+      <FieldWarnings form={form} path="schedule" />
     </Line>
   );
 }

@@ -50,18 +50,24 @@ const hide = (text: string, mark: string): string =>
 const literal = /"(?:[^"\\]|\\.)*"/g;
 
 /** The default value of a parameter, which may contain a secret. */
-const paramDefault = /("default"\s*:\s*")([^"]+)/g;
+const paramDefault = /("default"\s*:\s*"|\bdefault: +"?)([^"\n]+)/g;
 
-/** Removes the secrets from a JSON text, which may be invalid. */
+/** In YAML, the value of a secret key can be in the indented lines below it. */
+const secretBlock = new RegExp(`^( *)(${named}["']?: *)[|>].*(?:\\n\\1 .*|\\n(?=\\n))*`, 'gim');
+
+/** Removes the secrets from a text in YAML or JSON, which may be invalid. */
 export const textWithoutSecrets = (json: string): string =>
   hide(
-    json.replace(paramDefault, `$1${typed}`).replace(literal, (text) => {
-      try {
-        return JSON.stringify(hide(String(JSON.parse(text)), typed));
-      } catch {
-        return text;
-      }
-    }),
+    json
+      .replace(secretBlock, `$1$2${typed}`)
+      .replace(paramDefault, `$1${typed}`)
+      .replace(literal, (text) => {
+        try {
+          return JSON.stringify(hide(String(JSON.parse(text)), typed));
+        } catch {
+          return text;
+        }
+      }),
     typed,
   );
 

@@ -1,12 +1,13 @@
 import { queryOptions, useQuery, useQueryClient } from '@tanstack/react-query';
 import { type RefObject, useEffect, useRef, useState } from 'react';
-import { ApiError, request } from '../../../api/client.ts';
+import { ApiError, request, textOfHeader } from '../../../api/client.ts';
 import type { LeftOutTime } from '../../../components/due-times.tsx';
 import { bodyOf, type Draft, type Kind, kindOf, textAt, withEvents, withValue } from './draft.ts';
 import { inWordsOfForm } from './fields.ts';
-import type { FormState } from './form-state.ts';
+import type { FormState, Warning } from './form-state.ts';
 import { gapsIn, type Mistake } from './gaps.ts';
 import { parentsIn } from './parents.ts';
+import { placeWarning, type ServerWarning } from './place-warnings.ts';
 import { fieldOf, isErrorOf, plainSentence } from './server-errors.ts';
 import type { Aside } from './stored-drafts.ts';
 import { forgottenIn } from './typed-secrets.ts';
@@ -18,6 +19,7 @@ export interface JobForm extends FormState {
    * stored under the key `to` or, if there are none, with `initial`.
    */
   readonly swap: (paths: readonly string[], from: string, to: string, initial: Draft) => void;
+  readonly warnings: readonly Warning[];
   readonly kind: Kind;
   readonly setKind: (kind: Kind) => void;
 }
@@ -31,8 +33,6 @@ interface Form {
   readonly restore: (draft: Draft, aside: Aside) => void;
   readonly form: JobForm;
   readonly mistakes: readonly Mistake[];
-  /** The server's warnings about settings that are valid but may not do what was intended. */
-  readonly warnings: readonly string[];
   /** Validates the current input immediately. `mistakes` is only updated after a short delay. */
   readonly check: () => Promise<readonly Mistake[]>;
   /** Displays the errors of all fields, including those that the user hasn't visited. */
@@ -51,8 +51,16 @@ export function useForm(start: Draft, isNew: boolean): Form {
   const answer = useCheck(draft, isNew);
   const gaps = [...gapsIn(draft, kind), ...(isRestored ? forgottenIn(draft) : [])];
   const mistakes = withGaps(answer.mistakes, gaps, kind);
+  // Omits warnings that the form doesn't need: those about a setting that has an error, and the one about missing tags,
+  // because the form always shows where the job runs.
+  const warnings = answer.warnings
+    .filter(
+      ({ text }) => mistakes.every(({ path }) => path === null || !text.startsWith(path)) && !text.startsWith(noTags),
+    )
+    .map((warning) => placeWarning(warning, draft));
   const form: JobForm = {
     draft,
+    warnings,
     kind,
     setKind,
     set: (path, value) => setDraft((before) => withEvents(withValue(before, path, value), before, isNew)),
@@ -78,12 +86,7 @@ export function useForm(start: Draft, isNew: boolean): Form {
     setRestored(true);
     replace(next);
   };
-  // Omits warnings that the form doesn't need: those about a setting that has an error, and the one about missing tags,
-  // because the form always shows where the job runs.
-  const warnings = answer.warnings.filter(
-    (text) => mistakes.every(({ path }) => path === null || !text.startsWith(path)) && !text.startsWith(noTags),
-  );
-  return { draft, replace, aside, restore, form, mistakes, warnings, check, showAll: () => setAllShown(true) };
+  return { draft, replace, aside, restore, form, mistakes, check, showAll: () => setAllShown(true) };
 }
 
 /** The server's warning about missing tags begins with this text. */
@@ -110,7 +113,7 @@ export function useDebounced<Value>(value: Value): Value {
 
 interface Check {
   readonly mistakes: readonly Mistake[];
-  readonly warnings: readonly string[];
+  readonly warnings: readonly ServerWarning[];
 }
 
 const nothingFound: Check = { mistakes: [], warnings: [] };
@@ -150,7 +153,7 @@ async function checked(draft: Draft, signal: AbortSignal): Promise<Check> {
   let copy = draft;
   for (let checks = 0; checks < mostMistakes; checks += 1) {
     const { mistake, warnings } = await checkedOnce(copy, signal);
-    if (mistake === null) return { mistakes, warnings: mistakes.length === 0 ? warnings : [] };
+    if (mistake === null) return { mistakes, warnings: mistakes.every(({ path }) => path === 'name') ? warnings : [] };
     const isKnown = mistakes.some(({ path }) => path === mistake.path);
     if (!isKnown) mistakes.push(mistake);
     if (mistake.path === null) break;
@@ -166,13 +169,19 @@ const without = (draft: Draft, path: string): Draft => withValue(draft, path, ne
 interface CheckedOnce {
   /** The first error, or null if the server would accept the job. */
   readonly mistake: Mistake | null;
-  readonly warnings: readonly string[];
+  readonly warnings: readonly ServerWarning[];
 }
 
 async function checkedOnce(draft: Draft, signal: AbortSignal): Promise<CheckedOnce> {
   try {
     const { headers } = await request('POST /v1/jobs', { query: { check: true }, body: bodyOf(draft), signal });
-    return { mistake: null, warnings: JSON.parse(headers.get('Carillon-Warnings') ?? '[]') };
+    const texts: readonly string[] = JSON.parse(headers.get('Carillon-Warnings') ?? '[]');
+    const fields: readonly Omit<ServerWarning, 'text'>[] = JSON.parse(headers.get('Carillon-Warning-Fields') ?? '[]');
+    const warnings = texts.map((text, at) => {
+      const { field = '', secret } = fields[at] ?? {};
+      return { text: textOfHeader(text), field, secret: secret && textOfHeader(secret) };
+    });
+    return { mistake: null, warnings };
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     return { mistake: mistakeOf(error), warnings: [] };

@@ -1,6 +1,7 @@
 import { useQueryClient } from '@tanstack/react-query';
 import { useRef, useState } from 'react';
 import type { Draft } from './draft.ts';
+import { expand, reveal } from './folded.tsx';
 import type { Mistake } from './gaps.ts';
 import { type Rehearsal, rehearsalOf } from './rehearsal.tsx';
 import { isErrorOf } from './server-errors.ts';
@@ -8,7 +9,7 @@ import { isErrorOf } from './server-errors.ts';
 interface Options {
   readonly draft: Draft;
   readonly isNew: boolean;
-  /** Whether the JSON view contains invalid text. */
+  /** Whether the YAML view contains invalid text. */
   readonly isBroken: boolean;
   readonly check: () => Promise<readonly Mistake[]>;
   readonly showAll: () => void;
@@ -51,7 +52,6 @@ function showMistakes(mistakes: readonly Mistake[]): void {
   const fields = [...document.querySelectorAll<HTMLElement>('[data-path]')].filter(({ dataset }) =>
     mistakes.some(({ path }) => isErrorOf(dataset.path ?? '', path)),
   );
-  for (const field of fields) field.closest('details')?.setAttribute('open', '');
-  fields[0]?.focus();
-  fields[0]?.scrollIntoView({ block: 'center' });
+  for (const field of fields) expand(field);
+  reveal(fields[0]);
 }

@@ -11,8 +11,8 @@ interface Group {
 const removal = '-';
 
 const addAndRemove = (path: string, noun: string, example: string): readonly Field[] => [
-  { path, label: `Add ${noun}`, kind: 'pairs', width: 'full', empty: `${example}=…` },
-  { path: `${removal}${path}`, label: `Remove ${noun}`, width: 'full', empty: example },
+  { path, label: `Add ${noun}`, kind: 'pairs', width: 'full', example: `${example}=…` },
+  { path: `${removal}${path}`, label: `Remove ${noun}`, width: 'full', example },
 ];
 
 const answers = [
@@ -41,7 +41,7 @@ function fieldsOf(field: Field): readonly Field[] {
     path: sign + path,
     label: `${verb} ${noun}`,
     kind: 'lines',
-    empty: 'one per line',
+    hint: 'One per line',
   });
   return [edit(addition, 'Add'), edit(removal, 'Remove'), field];
 }
@@ -50,7 +50,7 @@ const ownGroups: readonly Group[] = [
   {
     title: 'Schedule',
     fields: [
-      { path: 'schedule', label: 'Schedule', kind: 'code', width: 'half', empty: '0 0 2 * * *, or @daily' },
+      { path: 'schedule', label: 'Schedule', kind: 'code', width: 'half', example: '0 2 * * * or @daily' },
       { path: 'timezone', label: 'Time zone', width: 'half', empty: "the cluster's default" },
       ...fieldsOf(exceptField),
     ],

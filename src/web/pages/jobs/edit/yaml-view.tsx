@@ -1,7 +1,7 @@
 import { useState } from 'react';
-import { messageOf } from '../../../api/client.ts';
 import { Icon } from '../../../components/icon.tsx';
 import type { Draft } from './draft.ts';
+import { readJob, writeJob } from './job-yaml.ts';
 
 interface Props {
   /** The stored job, so that changed lines can be highlighted. Null if it is new. */
@@ -18,13 +18,11 @@ interface Typed {
   readonly draft: Draft;
 }
 
-const write = (draft: Draft): string => JSON.stringify(draft, null, 2);
-
-/** A text editor for the job as JSON. */
-export function JsonView({ base, draft, replace, broken, setBroken }: Props) {
+/** A text editor for the job as YAML. */
+export default function YamlView({ base, draft, replace, broken, setBroken }: Props) {
   const [typed, setTyped] = useState<Typed | null>(null);
   // If the draft was typed here and hasn't changed since, its text is displayed as typed, without reformatting.
-  const text = broken ?? (typed?.draft === draft ? typed.text : write(draft));
+  const text = broken ?? (typed?.draft === draft ? typed.text : writeJob(draft));
   const read = broken === null ? null : readJob(broken);
   const error = typeof read === 'string' ? read : null;
   const change = (next: string): void => {
@@ -36,7 +34,7 @@ export function JsonView({ base, draft, replace, broken, setBroken }: Props) {
   };
   return (
     <div className="field">
-      <div className="json">
+      <div className="yaml">
         <ol aria-hidden="true">
           {linesOf(text, base).map(({ number, isChanged }) => (
             <li key={number} className={isChanged ? 'new' : ''} />
@@ -44,7 +42,7 @@ export function JsonView({ base, draft, replace, broken, setBroken }: Props) {
         </ol>
         <textarea
           className="input code"
-          aria-label="Job definition as JSON"
+          aria-label="Job definition as YAML"
           aria-invalid={error !== null || undefined}
           spellCheck={false}
           rows={Math.max(16, text.split('\n').length + 1)}
@@ -58,7 +56,7 @@ export function JsonView({ base, draft, replace, broken, setBroken }: Props) {
           <span>{error}</span>
         </p>
       )}
-      <p className="quiet">Changes are also applied to the form, and vice versa.</p>
+      <p className="quiet">Changes are also applied to the form, and vice versa. You can also paste JSON.</p>
     </div>
   );
 }
@@ -68,26 +66,7 @@ interface Line {
   readonly isChanged: boolean;
 }
 
-/**
- * Removes the comma at the end of a line. Otherwise, adding a line would also mark the line before it as changed,
- * because it needs a comma then.
- */
-const withoutComma = (line: string): string => line.replace(/,$/, '');
-
 function linesOf(text: string, base: Draft | null): readonly Line[] {
-  const saved = base === null ? null : new Set(write(base).split('\n').map(withoutComma));
-  return text
-    .split('\n')
-    .map((line, at) => ({ number: at + 1, isChanged: saved !== null && !saved.has(withoutComma(line)) }));
-}
-
-/** Parses the text. Returns an error message if it isn't valid. */
-function readJob(text: string): Draft | string {
-  try {
-    const value: unknown = JSON.parse(text);
-    if (typeof value === 'object' && value !== null && !Array.isArray(value)) return { ...value };
-    return 'The job must be a JSON object: { "name": … }';
-  } catch (error) {
-    return messageOf(error);
-  }
+  const saved = base === null ? null : new Set(writeJob(base).split('\n'));
+  return text.split('\n').map((line, at) => ({ number: at + 1, isChanged: saved !== null && !saved.has(line) }));
 }

@@ -1,0 +1,54 @@
+import type { ReactNode } from 'react';
+import { Segments } from '../../../components/segments.tsx';
+import { type Action, actionKeys, actionOf, actions } from './actions.ts';
+import { textAt } from './draft.ts';
+import { FieldView } from './field.tsx';
+import { type Field, mainFieldsOf } from './fields.ts';
+import { Line } from './parts.tsx';
+import type { JobForm } from './use-form.ts';
+
+const otherFields: readonly Field[] = [
+  { path: 'executor', label: 'Executor', example: 'kafka, nats or a plugin' },
+  { path: 'executor_config', label: 'Settings', kind: 'pairs', width: 'wide', example: 'topic=orders, key=7' },
+];
+
+const engines = [
+  ['container', 'On a node'],
+  ['kubernetes', 'In Kubernetes'],
+] as const;
+
+/** The first question of the form, and the fields of its answer. `children` follow these fields. */
+export function ActionFields({ form, children }: { readonly form: JobForm; readonly children: ReactNode }) {
+  const executor = textAt(form.draft, 'executor');
+  const selected = actionOf(form.draft);
+  const select = ({ id, initial }: Action): void => form.swap(actionKeys, `what ${selected.id}`, `what ${id}`, initial);
+  // The image and the command mean the same in both places, while the other settings differ.
+  const move = (to: string): void => {
+    const config = Object.fromEntries(
+      ['image', 'command']
+        .map((key) => [key, textAt(form.draft, `executor_config.${key}`)])
+        .filter(([, text]) => text !== ''),
+    );
+    form.swap(actionKeys, `engine ${executor}`, `engine ${to}`, { executor: to, executor_config: config });
+  };
+  return (
+    <Line label="What should happen?">
+      <Segments
+        label="Action"
+        options={actions.map(({ id, label }) => [id, label])}
+        value={selected.id}
+        onSelect={(id) => select(actions.find((one) => one.id === id) ?? selected)}
+        isGrid
+      />
+      {selected.id === 'container' && (
+        <Segments<string> label="Engine" options={engines} value={executor} onSelect={move} />
+      )}
+      <div className={executor === 'shell' ? 'fields sole' : 'fields'}>
+        {(mainFieldsOf(form.draft) ?? otherFields).map((field) => (
+          <FieldView key={field.path} field={field} form={form} />
+        ))}
+        {children}
+      </div>
+    </Line>
+  );
+}

@@ -1,0 +1,114 @@
+import { useEffect, useId, useRef } from 'react';
+import { ActionFields } from './action-fields.tsx';
+import { type Change, textAt, valueAt } from './draft.ts';
+import { FieldView } from './field.tsx';
+import {
+  type Field,
+  isShown,
+  ownerField,
+  poolField,
+  recipientsField,
+  type Section,
+  sectionsFor,
+  valuesIn,
+} from './fields.ts';
+import { Folded } from './folded.tsx';
+import type { FormState } from './form-state.ts';
+import { OwnerName, PoolName } from './job-names.tsx';
+import { Line } from './parts.tsx';
+import { ProcessorFields } from './processor-fields.tsx';
+import { Recipients } from './recipients.tsx';
+import { RunOnFields } from './run-on-fields.tsx';
+import { ScheduleFields } from './schedule-fields.tsx';
+import type { JobForm } from './use-form.ts';
+
+interface Props {
+  readonly form: JobForm;
+  readonly isNew: boolean;
+  readonly changed: readonly Change[];
+}
+
+const nameField: Field = { path: 'name', label: 'Name', width: 'full', hint: 'Lower-case letters, digits, - and _' };
+
+/** Asks what should happen, when, where, and who is notified. All other settings are under one heading. */
+export function FormView({ form, isNew, changed }: Props) {
+  const nameId = useId();
+  const box = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    if (isNew) box.current?.querySelector<HTMLElement>('textarea, input[data-path]')?.focus();
+  }, [isNew]);
+  const sections = sectionsFor(textAt(form.draft, 'executor'));
+  const fieldsOf = (question: Section['question']) =>
+    sections
+      .filter((one) => one.question === question)
+      .map((one) => <Fields key={one.title} section={one} form={form} />);
+  const more = sections.filter(({ question }) => question === undefined);
+  const stateOf = (paths: readonly string[]) => ({
+    isChanged: !isNew && changed.some(({ path }) => paths.some((one) => path === one || path.startsWith(`${one}.`))),
+    hasValue: paths.some((path) => valueAt(form.draft, path) !== undefined),
+    mistakes: paths.filter((path) => form.errorAt(path) !== null).length,
+    warnings: form.warnings.filter(({ path }) => paths.includes(path)).length,
+  });
+  const wordsOf = (section: Section): string =>
+    [
+      valuesIn(section, form.draft),
+      ...(section.hasProcessors ? Object.keys(valueAt(form.draft, 'processors') ?? {}) : []),
+    ]
+      .filter((words) => words !== '')
+      .join(', ');
+  const summary = more.map(wordsOf).filter((words) => words !== '');
+  return (
+    <div className="form" ref={box}>
+      <ActionFields form={form}>{fieldsOf('what')}</ActionFields>
+      <ScheduleFields form={form} />
+      <RunOnFields form={form} />
+      <Line label="Who is notified?">
+        <div className="fields">{fieldsOf('who')}</div>
+      </Line>
+      {isNew && (
+        <Line label="Name" field={nameId}>
+          <FieldView id={nameId} field={nameField} form={form} />
+        </Line>
+      )}
+      <div className="folds">
+        <Folded
+          title="More settings"
+          words={summary.join('. ') || 'Timeout, retries, alarms, secrets, parameters, limits'}
+          {...stateOf(more.flatMap(pathsOf))}
+        >
+          {more.map((section) => (
+            <Folded
+              key={section.title}
+              title={section.title}
+              words={wordsOf(section) || section.none}
+              {...stateOf(pathsOf(section))}
+            >
+              <div className="fields">
+                <Fields section={section} form={form} />
+                {section.hasProcessors && <ProcessorFields form={form} />}
+              </div>
+            </Folded>
+          ))}
+        </Folded>
+      </div>
+    </div>
+  );
+}
+
+const pathsOf = ({ fields, hasProcessors }: Section): readonly string[] => [
+  ...fields.map(({ path }) => path),
+  ...(hasProcessors ? ['processors'] : []),
+];
+
+const Fields = ({ section, form }: { readonly section: Section; readonly form: FormState }) =>
+  section.fields
+    .filter((field) => isShown(field, form.draft))
+    .map((field) => <PickedField key={field.path} field={field} form={form} />);
+
+/** Shows a field. Some fields have a list of suggestions. */
+function PickedField({ field, form }: { readonly field: Field; readonly form: FormState }) {
+  if (field === poolField) return <PoolName form={form} />;
+  if (field === ownerField) return <OwnerName form={form} />;
+  if (field === recipientsField) return <Recipients form={form} />;
+  return <FieldView field={field} form={form} />;
+}

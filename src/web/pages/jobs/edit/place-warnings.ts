@@ -1,0 +1,32 @@
+import { capital } from '../../../format/formats.ts';
+import { type Draft, textAt, valueAt } from './draft.ts';
+import { inWordsOfForm, isShown, mainFieldsOf, sectionsFor } from './fields.ts';
+import type { Warning } from './form-state.ts';
+
+/** A warning as the server reports it. `field` is a key of the job, or empty. */
+export interface ServerWarning {
+  readonly text: string;
+  readonly field?: string;
+  readonly secret?: string | undefined;
+}
+
+/** Finds the field of the form at which a warning is shown. If no field fits, that is the command or the URL. */
+export function placeWarning({ text, field = '', secret }: ServerWarning, draft: Draft): Warning {
+  const main = mainFieldsOf(draft)?.map(({ path }) => path) ?? ['executor_config'];
+  const others = sectionsFor(textAt(draft, 'executor'))
+    .flatMap(({ fields }) => fields)
+    .filter((one) => one.kind !== 'flag' && one.kind !== 'choices' && isShown(one, draft))
+    .map(({ path }) => path);
+  const paths = [...main, ...others, 'schedule', 'tags'];
+  const general: Readonly<Record<string, string>> = {
+    calendars: 'schedule',
+    notify: valueAt(draft, 'notify.to') === undefined ? 'owner_email' : 'notify.to',
+  };
+  // Many warnings begin with the exact key.
+  const [first = ''] = /^[\w.]+/.exec(text) ?? [];
+  const withSecret = paths.find((path) => textAt(draft, path).includes(`{secret.${secret}}`));
+  const path = [withSecret, first, field, general[field]].find((one) => one !== undefined && paths.includes(one));
+  const message =
+    secret === undefined ? capital(inWordsOfForm(text)) : `The secret ${secret} doesn't exist, so every run will fail.`;
+  return { path: path ?? main.at(-1) ?? '', message, secret };
+}
