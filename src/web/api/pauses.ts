@@ -1,4 +1,5 @@
 import type { ListedJob, Operations } from '../../../dist/api-types.d.ts';
+import { hasDueTimes } from '../../schedule/kinds.ts';
 import { useLiveQuery } from './live.ts';
 import { useWho } from './session.ts';
 

@@ -5,7 +5,7 @@ import { pauseOf, usePauses } from '../../../api/pauses.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { FormLink } from '../../../components/form-link.tsx';
 import { Icon } from '../../../components/icon.tsx';
-import { hasDueTimes } from '../../../components/past-times.tsx';
+import { canBackfill } from '../../../components/past-times.tsx';
 import { State } from '../../../components/state.tsx';
 import { nextAttemptWords } from '../../../format/follow-up.ts';
 import { jobChainPath, jobPath, jobStateWords } from '../../../format/job-state.ts';
@@ -88,7 +88,7 @@ export function JobHead({ job, state, next, start, runWith, backfill, rename }: 
       <JobMenu
         name={name}
         onRunWith={runWith}
-        onBackfill={hasDueTimes(job) ? backfill : undefined}
+        onBackfill={canBackfill(job) ? backfill : undefined}
         onRename={rename}
         onDelete={() => start('delete')}
         isLarge
