@@ -1,0 +1,110 @@
+/** The jobs of an online shop. Their scripts only print some lines and sleep. */
+export interface ShopJob {
+  readonly name: string;
+  readonly owner: string;
+  /** Further keys of the job, as in the API. */
+  readonly settings: Readonly<Record<string, unknown>>;
+  /** The usual duration. */
+  readonly seconds: number;
+  readonly lines: readonly string[];
+  /** Set if the job fails now, so that its script fails too. */
+  readonly error?: readonly string[];
+}
+
+const job = (
+  name: string,
+  owner: string,
+  settings: ShopJob['settings'] | string,
+  seconds: number,
+  ...lines: readonly string[]
+): ShopJob => ({
+  name,
+  owner,
+  settings: typeof settings === 'string' ? { schedule: settings } : settings,
+  seconds,
+  lines,
+});
+
+const after = (...jobs: readonly string[]) => (jobs.length === 1 ? { parent_job: jobs[0] } : { after: { jobs } });
+const coloured = (code: number, text: string): string => `\u001b[${code}m${text}\u001b[0m`;
+
+export const shopJobs: readonly ShopJob[] = [
+  job('access-log-rotate', 'Platform', '0 0 * * * *', 1, 'compressed 4 logs, 212 MB'),
+  job(
+    'accounts-sync',
+    'Finance',
+    { schedule: '0 */10 * * * *', retries: 2, concurrency: 'forbid' },
+    8,
+    '41 accounts changed',
+    'all accounts are in sync',
+  ),
+  {
+    ...job('ad-spend-import', 'Marketing', '0 15 * * * *', 2, 'fetching 12 campaigns', 'imported 288 rows'),
+    error: ['fetching 12 campaigns', 'error: the API token has expired', 'create a new token in the ads console'],
+  },
+  job('analytics-rollup', 'Data', '0 */15 * * * *', 25, 'reading 1,204,311 events', 'updated 14 tables'),
+  job('api-token-sweep', 'Security', '0 0 4 * * *', 1, 'revoked 3 unused tokens'),
+  job('audit-export', 'Security', '0 30 3 * * *', 12, 'exporting 48,102 records', 'uploaded the archive'),
+  job('backup-billing-db', 'Platform', '0 40 */6 * * *', 31, 'dumping 62 tables', 'saved 2.1 GB'),
+  job('backup-users-db', 'Platform', '0 0 3 * * *', 45, 'dumping 18 tables', 'saved 3.4 GB'),
+  job('cache-warm', 'Search', after('catalogue-search-index'), 48, 'requested the 5,000 most popular pages'),
+  job(
+    'catalogue-embeddings',
+    'Search',
+    '0 30 2,14 * * *',
+    660,
+    `loading model ${coloured(1, 'item-encoder')}`,
+    `${coloured(32, 'ready')} in 8.9 s`,
+    '212,480 items changed since the last run',
+    `batch  64/415 ${coloured(34, '###')}-----------------`,
+    `${coloured(33, 'warning')} item 88213 has no description, title used`,
+    `batch 192/415 ${coloured(34, '#########')}-----------`,
+    `${coloured(31, 'error')} item 90177: image is not readable, left out`,
+    `batch 240/415 ${coloured(34, '###########')}---------`,
+    'stored 212,479 vectors',
+  ),
+  job('catalogue-export', 'Search', '0 10 0 * * *', 170, 'writing 1,880,412 items', 'published the feed'),
+  job(
+    'catalogue-search-index',
+    'Search',
+    after('catalogue-embeddings'),
+    240,
+    'building 8 shards',
+    'switched to the new index',
+  ),
+  job('certificate-check', 'Security', '0 20 6 * * *', 2, '14 certificates are valid for more than 30 days'),
+  job('currency-rates', 'Finance', '0 5 * * * *', 1, 'updated 31 rates'),
+  job('invoice-mail', 'Finance', '0 0 9 1 * *', 180, 'sent 9,412 invoices'),
+  job('legacy-report', 'Data', '0 30 7 * * *', 300, 'wrote report.xls'),
+  job(
+    'orders-export',
+    'Data',
+    { schedule: '0 0 2 * * *', retries: 1 },
+    8,
+    'connecting to orders-db',
+    'exported 18,240 orders',
+  ),
+  job('prices-export', 'Data', '0 0 2 * * *', 5, 'exported 96,118 prices'),
+  job('sales-mail', 'Finance', after('sales-report'), 1, 'sent the report to 6 people'),
+  job(
+    'sales-report',
+    'Finance',
+    after('orders-export', 'prices-export'),
+    6,
+    'joining orders and prices',
+    'wrote the report',
+  ),
+  job('similar-items', 'Search', after('catalogue-embeddings'), 120, 'updated the neighbours of 212,479 items'),
+  job('stock-levels', 'Platform', '0 */20 * * * *', 2, 'read the stock of 3 warehouses'),
+];
+
+export const scriptPath = ({ name }: ShopJob): string => `jobs/${name}.sh`;
+
+export function scriptOf({ seconds, lines, error }: ShopJob): string {
+  const print = (line: string): string => `echo '${line}'`;
+  const body =
+    error === undefined
+      ? [...lines.slice(0, -1).map(print), `sleep ${seconds}`, ...lines.slice(-1).map(print)]
+      : [...error.map(print), 'exit 1'];
+  return ['# A made-up job of the demonstration.', ...body, ''].join('\n');
+}

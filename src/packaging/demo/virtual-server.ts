@@ -1,0 +1,239 @@
+import { assert } from '../../common/assert.ts';
+import { runToCompletion } from '../../common/time-slices.ts';
+import {
+  epoch,
+  type JobName,
+  jobName,
+  logIndex,
+  type NodeName,
+  nodeName,
+  type WallMs,
+  wallMs,
+  wallMsOfInstant,
+  wallNsOf,
+} from '../../common/units.ts';
+import { cronExtensions } from '../../schedule/cron-extensions.ts';
+import { IntlZones } from '../../schedule/time-zones.ts';
+import { decodeJob, submittedJob } from '../../state/jobs/definition/job-json.ts';
+import { ScheduleRules } from '../../state/jobs/definition/schedule-rules.ts';
+import { everyJob } from '../../state/jobs/job-selector.ts';
+import { applyCommand } from '../../state/machine/apply.ts';
+import type { Change } from '../../state/machine/changes.ts';
+import { commandLevel } from '../../state/machine/command-levels.ts';
+import type { Command } from '../../state/machine/commands.ts';
+import { Ledger } from '../../state/machine/ledger.ts';
+import { decodeEntry, encodeEntry } from '../../state/machine/log-entries.ts';
+import { RecordReader } from '../../state/machine/record-reader.ts';
+import { StateReader } from '../../state/machine/state-reader.ts';
+import { stateWrites } from '../../state/machine/state-writes.ts';
+import { problemsOfJob } from '../../state/problems/problem-reads.ts';
+import { planUnrepeated } from '../../state/reruns/plan.ts';
+import { rerunCauses } from '../../state/reruns/records.ts';
+import { reasonText } from '../../state/runs/explanations/reason-texts.ts';
+import { because } from '../../state/runs/reasons.ts';
+import { unrepeatedRuns } from '../../state/runs/unrepeated/unrepeated-reads.ts';
+import type { Store } from '../../store/port.ts';
+
+/** What the command of a job does. */
+export interface Behaviour {
+  readonly durationMs: number;
+  readonly lines: readonly string[];
+  readonly fails: boolean;
+}
+
+interface Options {
+  readonly node: string;
+  readonly zone: string;
+  readonly fromMs: number;
+  /** The end of the history. Runs are cut short so that none is active then, because the real server would lose it. */
+  readonly untilMs: number;
+  readonly behave: (job: string, nowMs: number) => Behaviour;
+}
+
+type Start = Extract<Change, { type: 'executionOpened' }>['start'];
+
+/** The default of `retry.interval`. */
+const retryAfterMs = 10_000;
+
+/**
+ * A single server in virtual time. It applies the commands that its scheduler, its dispatcher and its users would
+ * propose to the real state machine, so all results, chains and problems follow the rules of this release.
+ */
+export class VirtualServer {
+  readonly #store: Store;
+  readonly #state: StateReader;
+  readonly #ledger: Ledger;
+  readonly #rules: ScheduleRules;
+  readonly #options: Options;
+  readonly #node: NodeName;
+  #nowMs: WallMs;
+  #index = 0;
+  #events: { readonly atMs: number; readonly happen: () => void }[] = [];
+  readonly #running = new Map<Start, WallMs>();
+  /** The due times that have passed while the server is down. Null while it is up. */
+  #missed: Map<JobName, WallMs[]> | null = null;
+
+  constructor(store: Store, options: Options) {
+    this.#store = store;
+    this.#state = new StateReader(store);
+    this.#ledger = new Ledger(new RecordReader(store));
+    this.#rules = new ScheduleRules(new IntlZones(options.zone), cronExtensions);
+    this.#options = options;
+    this.#node = nodeName(options.node);
+    this.#nowMs = wallMs(options.fromMs);
+    this.#apply({ type: 'adoptRules', level: commandLevel });
+    this.#apply({ type: 'setClockChange', clockChange: 'once', timezone: options.zone, isChosen: false });
+  }
+
+  at(atMs: number, happen: () => void): void {
+    this.#events.push({ atMs, happen });
+  }
+
+  /** Lets everything happen until the end of the history. */
+  run(): void {
+    for (;;) {
+      const event = this.#events.sort((a, b) => a.atMs - b.atMs).shift();
+      if (event === undefined || event.atMs > this.#options.untilMs) return;
+      this.#nowMs = wallMs(Math.max(this.#nowMs, event.atMs));
+      event.happen();
+    }
+  }
+
+  /** Creates or changes a job. A change must keep the schedule. */
+  save(who: string, json: object): void {
+    const decoded = decodeJob(new TextEncoder().encode(JSON.stringify(json)));
+    assert(decoded.ok && decoded.unknownKeys.length === 0, 'the jobs of the demonstration must be valid');
+    const job = submittedJob(decoded.value);
+    const isNew = this.#state.job(job.name) === undefined;
+    const next = job.parentJob === '' ? this.#rules.next(job, this.#nowMs, this.#nowMs) : null;
+    this.#apply({ type: 'setJob', nowMs: this.#nowMs, job, next, ...this.#signedBy(who), keepsFormer: true });
+    if (isNew && next !== null) this.at(wallMsOfInstant(next), () => this.#due(job.name));
+  }
+
+  /** Repeats the runs of a job that weren't repeated yet. */
+  rerun(who: string, name: string): void {
+    const sources = { state: this.#state, rules: this.#rules, nowMs: this.#nowMs };
+    const runs = unrepeatedRuns(this.#state, jobName(name));
+    const plan = runToCompletion(planUnrepeated(sources, [runs], { prefixes: [''], mayUseInput: () => true }));
+    assert(typeof plan !== 'string' && runs[0] !== undefined, 'there must be a run to repeat');
+    const request = {
+      fromMs: runs[0].atMs,
+      toMs: this.#nowMs,
+      causes: rerunCauses,
+      selector: everyJob,
+      skipsRecovered: false,
+    };
+    const nowNs = wallNsOf(this.#nowMs);
+    this.#apply({
+      type: 'startRerun',
+      nowNs,
+      plan: plan.id,
+      who,
+      request,
+      atOnce: 1,
+      steps: plan.steps,
+      ...this.#signedBy(who),
+    });
+  }
+
+  acknowledge(who: string, name: string, note: string): void {
+    const names = [jobName(name)];
+    for (const {
+      problem: { id: cause },
+    } of problemsOfJob(this.#state, jobName(name))) {
+      const value = { cause, who, note, atMs: this.#nowMs, untilMs: null, jobs: 1, prefix: '', state: 'failed', names };
+      this.#apply({ type: 'acknowledge', cause, value, ...this.#signedBy(who) });
+    }
+  }
+
+  crash(): void {
+    this.#missed = new Map();
+  }
+
+  /** Records what the crash has interrupted and prevented. */
+  restart(): void {
+    const missed = this.#missed ?? [];
+    this.#missed = null;
+    for (const start of [...this.#running.keys()])
+      this.#finish(start, 'lost', 'execution lost: it may have been running when its machine was restarted');
+    const reason = reasonText(because('not_in_time', 'all', '60s', 100));
+    const items = [...missed].map(([name, times]) => ({
+      ...this.#scheduleOf(name),
+      fromMs: wallMs(Math.min(...times)),
+      toMs: wallMs(Math.max(...times)),
+      count: times.length,
+      gapsMs: times.slice(1).map((atMs, at) => atMs - (times[at] ?? 0)),
+      reason,
+    }));
+    this.#apply({ type: 'missed', items });
+  }
+
+  #signedBy(who: string) {
+    return { by: { who, from: '127.0.0.1', atMs: this.#nowMs } };
+  }
+
+  #scheduleOf(name: JobName) {
+    const job = this.#state.job(name);
+    assert(job !== undefined, 'jobs are never deleted');
+    return { name, scheduleRevision: job.scheduleRevision, next: this.#rules.next(job, job.anchorMs, this.#nowMs) };
+  }
+
+  #due(name: JobName): void {
+    const schedule = this.#scheduleOf(name);
+    if (schedule.next !== null) this.at(wallMsOfInstant(schedule.next), () => this.#due(name));
+    if (this.#state.job(name)?.disabled) return;
+    if (this.#missed !== null) this.#missed.set(name, [...(this.#missed.get(name) ?? []), this.#nowMs]);
+    else {
+      const item = { ...schedule, scheduledAtMs: this.#nowMs, targets: this.#targets };
+      this.#apply({ type: 'launch', nowNs: wallNsOf(this.#nowMs), items: [item] });
+    }
+  }
+
+  get #targets() {
+    return [{ node: this.#node, epoch: epoch(1) }];
+  }
+
+  #begin(start: Start): void {
+    const { durationMs, lines, fails } = this.#options.behave(start.job, this.#nowMs);
+    const output = [...(fails ? ['exit status 1'] : []), ...lines, ''].join('\n');
+    this.#running.set(start, this.#nowMs);
+    this.at(Math.min(this.#options.untilMs, this.#nowMs + Math.round(durationMs)), () => {
+      if (this.#missed === null && this.#running.has(start)) this.#finish(start, fails ? 'failed' : 'success', output);
+    });
+  }
+
+  #finish(start: Start, outcome: 'success' | 'failed' | 'lost', output: string): void {
+    const { job, stamp, node } = start;
+    const [startedAtNs, nowNs] = [wallNsOf(this.#running.get(start) ?? this.#nowMs), wallNsOf(this.#nowMs)];
+    this.#running.delete(start);
+    const result = { outcome, output: new TextEncoder().encode(output), droppedBytes: 0 };
+    const item = {
+      job,
+      stamp,
+      node,
+      startedAtNs,
+      finishedAtNs: nowNs,
+      retryAtMs: wallMs(this.#nowMs + retryAfterMs),
+      ...result,
+    };
+    this.#apply({ type: 'finish', nowNs, items: [item] });
+  }
+
+  #apply(proposed: Command): void {
+    this.#index += 1;
+    // With the name of the real node, its first commands would count as repetitions of these.
+    const origin = { node: nodeName('made-up'), actor: 'api', epoch: 1, sequence: this.#index };
+    const { command } = decodeEntry(encodeEntry(origin, proposed));
+    const changes: Change[] = [];
+    const result = applyCommand(this.#ledger, logIndex(this.#index), origin, command, changes);
+    assert(result.type !== 'refused', `the command ${command.type} must be accepted`);
+    this.#store.publish(stateWrites(this.#ledger.drain(), logIndex(this.#index)));
+    for (const change of changes) {
+      if (change.type === 'executionOpened') this.#begin(change.start);
+      if (change.type !== 'workOpened') continue;
+      const { job, stamp, dueAtMs } = change.work;
+      const items = [{ job, stamp, targets: this.#targets }];
+      this.at(dueAtMs, () => this.#apply({ type: 'assign', nowNs: wallNsOf(this.#nowMs), items }));
+    }
+  }
+}

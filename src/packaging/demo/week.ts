@@ -1,0 +1,133 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { jobName, wallMs } from '../../common/units.ts';
+import { cronExtensions } from '../../schedule/cron-extensions.ts';
+import { IntlZones } from '../../schedule/time-zones.ts';
+import { ScheduleRules } from '../../state/jobs/definition/schedule-rules.ts';
+import { lmdbStores } from '../../store/lmdb-store.ts';
+import type { Store } from '../../store/port.ts';
+import { type ShopJob, scriptOf, scriptPath, shopJobs } from './shop.ts';
+import { type Behaviour, VirtualServer } from './virtual-server.ts';
+
+const SECOND = 1_000;
+const MINUTE = 60 * SECOND;
+const HOUR = 60 * MINUTE;
+const DAY = 24 * HOUR;
+
+export interface Demo {
+  /** The working directory of the server. Its data directory is the folder `data` in it. */
+  readonly folder: string;
+  readonly node: string;
+  readonly zone: string;
+  readonly nowMs: number;
+  /** Whether the teams get emails, which needs a mail server. */
+  readonly hasRecipients?: boolean;
+}
+
+/** The options of `carillon recover` that create the log for the state that `writeDemo` has written. */
+export const logArguments = (folder: string): readonly string[] => [
+  'recover',
+  `--data-dir=${join(folder, 'data')}`,
+  '--rebuild-log',
+  '--yes',
+];
+
+/** Writes the scripts of the shop's jobs, and the state of a server that has run them for a week. */
+export async function writeDemo(demo: Demo): Promise<void> {
+  mkdirSync(join(demo.folder, 'jobs'), { recursive: true });
+  for (const job of shopJobs) writeFileSync(join(demo.folder, scriptPath(job)), scriptOf(job));
+  const store = lmdbStores(join(demo.folder, 'data')).open('state', 'write');
+  try {
+    playWeek(store, demo);
+    await new Promise<void>((resolve, reject) =>
+      store.makeDurable((error) => (error === null ? resolve() : reject(error))),
+    );
+  } finally {
+    await new Promise<void>((resolve) => store.close(resolve));
+  }
+}
+
+/** Returns the latest 03:00 after which there was time for the whole outage. */
+function lastNightMs({ zone, nowMs }: Demo): number {
+  const timing = {
+    name: jobName('night'),
+    schedule: '0 0 3 * * *',
+    timezone: zone,
+    clockChange: 'once',
+    calendars: null,
+  } as const;
+  const fromMs = wallMs(nowMs - 2 * DAY);
+  let latestMs: number = fromMs;
+  for (const atMs of new ScheduleRules(new IntlZones(zone), cronExtensions).dueTimes(timing, fromMs, fromMs)) {
+    if (atMs + 90 * MINUTE > nowMs) break;
+    latestMs = atMs;
+  }
+  return latestMs;
+}
+
+/**
+ * What has happened:
+ * - Four days ago, a report was disabled.
+ * - Three days ago, the disk of a backup was full. Its run was repeated.
+ * - Two days ago, a job got retries, and a retry of another one succeeded.
+ * - Last night, the export of the orders failed, which blocked the sales report. Then the server was down for 83
+ *   minutes. Nobody has repeated these runs.
+ * - For five hours, an import has been failing. Somebody is working on it.
+ */
+function playWeek(store: Store, demo: Demo): void {
+  const { node, zone, nowMs } = demo;
+  const nightMs = lastNightMs(demo);
+  const during = (fromMs: number, forMs: number) => (atMs: number) => atMs >= fromMs && atMs < fromMs + forMs;
+  const diskFullMs = nightMs - 3 * DAY;
+  const failures: Readonly<Record<string, readonly [when: (atMs: number) => boolean, ...lines: string[]]>> = {
+    'accounts-sync': [during(nowMs - (nowMs % HOUR) - 2 * DAY, 5 * SECOND), 'error: the CRM responded with 503'],
+    'backup-billing-db': [during(diskFullMs, 6 * HOUR), 'dumping 62 tables', 'pg_dump: error: No space left on device'],
+    'orders-export': [
+      during(nightMs - 3 * HOUR, 2 * DAY),
+      'connecting to orders-db',
+      'FATAL: too many connections for role "export"',
+      'no orders were exported',
+    ],
+  };
+  const behave = (name: string, atMs: number): Behaviour => {
+    const { seconds = 0, lines = [], error } = shopJobs.find((job) => job.name === name) ?? {};
+    const [isFailing = () => error !== undefined && atMs > nowMs - 5 * HOUR, ...errorLines] = failures[name] ?? [];
+    // Durations vary by a fifth, without a visible pattern.
+    const durationMs = seconds * SECOND * (0.8 + 0.4 * (Math.abs(Math.sin(atMs) * 10_000) % 1));
+    return isFailing(atMs)
+      ? { durationMs: Math.min(durationMs * 0.4, 4 * SECOND), lines: error ?? errorLines, fails: true }
+      : { durationMs, lines, fails: false };
+  };
+  const server = new VirtualServer(store, { node, zone, fromMs: nowMs - 7 * DAY, untilMs: nowMs, behave });
+  const save = (who: string, name: string, changes: object = {}): void => {
+    for (const job of shopJobs) if (job.name === name) server.save(who, { ...definitionOf(job, demo), ...changes });
+  };
+  // Parents have to exist before their children.
+  const depthOf = ({ settings }: ShopJob): number =>
+    'schedule' in settings
+      ? 0
+      : 1 + Math.max(0, ...shopJobs.filter(({ name }) => name === settings.parent_job).map(depthOf));
+  for (const { name } of shopJobs.toSorted((a, b) => depthOf(a) - depthOf(b))) save('ci', name);
+  server.at(nightMs - 4 * DAY + 8 * HOUR + 12 * MINUTE, () => save('priya', 'legacy-report', { disabled: true }));
+  server.at(diskFullMs + 6 * HOUR + 14 * MINUTE, () => server.rerun('mira', 'backup-billing-db'));
+  server.at(nightMs - 2 * DAY + 13 * HOUR + 41 * MINUTE, () => save('priya', 'catalogue-embeddings', { retries: 2 }));
+  server.at(nightMs + 20 * SECOND, () => server.crash());
+  server.at(nightMs + 83 * MINUTE, () => server.restart());
+  server.at(nowMs - 50 * MINUTE, () => server.acknowledge('jonas', 'ad-spend-import', 'I have asked for a new token'));
+  server.run();
+}
+
+function definitionOf(job: ShopJob, { node, hasRecipients = false }: Demo): object {
+  const { name, owner, settings } = job;
+  const notify = { on: ['failure', 'not_run'], to: [`mail:${owner.toLowerCase()}@example.com`] };
+  return {
+    name,
+    owner,
+    executor: 'shell',
+    executor_config: { command: `sh ${scriptPath(job)}` },
+    // Nodes that join later don't have the scripts.
+    tags: { node },
+    ...settings,
+    ...(hasRecipients && { notify }),
+  };
+}
