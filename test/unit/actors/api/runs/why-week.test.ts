@@ -181,7 +181,7 @@ const questions: readonly (readonly [job: string, at: string, answer: string])[]
     '2027-03-27 06:00',
     'Not due at 06:00: the previous due time was 06:00 on Thu 25 March, the next one is 06:00 on Mon 29 March',
   ],
-  ['feed', '2027-03-24 14:20', 'Missed: no server launched it in time, for example because there was no leader'],
+  ['feed', '2027-03-24 14:20', 'Missed: no server from 14:00 to 14:40'],
   ['feed', '2027-03-24 14:50', 'Succeeded on n0 after 1 min'],
   ['invoices', '2027-03-25 23:00', 'Skipped: schedules were paused (database upgrade)'],
   ['invoices', '2027-03-26 23:00', 'Succeeded on n0 after 1 min'],

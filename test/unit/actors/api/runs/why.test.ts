@@ -62,11 +62,11 @@ describe('why a job ran', () => {
         },
       ],
       around: [
-        { at: '2027-03-22T01:00:00+01:00', outcome: 'not_stored' },
-        { at: '2027-03-22T02:00:00+01:00', outcome: 'succeeded', run, duration_ms: 5_000 },
-        { at: '2027-03-22T03:00:00+01:00', outcome: 'succeeded', run, duration_ms: 60_000 },
-        { at: '2027-03-22T04:00:00+01:00', outcome: 'upcoming' },
-        { at: '2027-03-22T05:00:00+01:00', outcome: 'upcoming' },
+        { at: '2027-03-22T01:00:00+01:00', outcome: 'not_stored', decided_by: 'definition' },
+        { at: '2027-03-22T02:00:00+01:00', outcome: 'succeeded', decided_by: 'run', run, duration_ms: 5_000 },
+        { at: '2027-03-22T03:00:00+01:00', outcome: 'succeeded', decided_by: 'run', run, duration_ms: 60_000 },
+        { at: '2027-03-22T04:00:00+01:00', outcome: 'upcoming', decided_by: 'definition' },
+        { at: '2027-03-22T05:00:00+01:00', outcome: 'upcoming', decided_by: 'definition' },
       ],
     });
   });
@@ -304,12 +304,7 @@ const states: readonly (readonly [state: string, outcome: string, answer: string
     'Missed: more than 1000 executions of the job would have been waiting',
     () => launch({ waits: true, nodes: Array.from({ length: 1_001 }, (__, at) => `n${at}`) }),
   ],
-  [
-    'missed',
-    'missed',
-    'Missed: no server launched it in time, for example because there was no leader',
-    () => world.missed('report', NOON, NOON, 1),
-  ],
+  ['missed', 'missed', 'Missed: no server at 12:00', () => world.missed('report', NOON, NOON, 1)],
 ];
 
 it.each(states)('explains a run that is %s', (_, outcome, answer, prepare) => {
@@ -474,7 +469,7 @@ it('names the run that has repeated a missed due time, and its result', () => {
   world.assign('2027-03-22T12:10:00+01:00');
   world.finish('report');
   expect(world.ask('report', '12:00').answer).toBe(
-    'Missed: no server launched it in time, for example because there was no leader. Backfill of 12:00 by ben succeeded at 12:11',
+    'Missed: no server at 12:00. Backfill of 12:00 by ben succeeded at 12:11',
   );
 });
 
