@@ -1,18 +1,56 @@
-import { wallMsOfInstant } from '../../common/units.ts';
-import { readTime } from '../../encoding/json-time.ts';
-import { reasonText } from '../runs/explanations/reason-texts.ts';
+import { instantOfMs, wallMsOfInstant } from '../../common/units.ts';
+import { formatInstant, readTime } from '../../encoding/json-time.ts';
 import { because, type Reason, type ReasonCode, reasonCodes } from '../runs/reasons.ts';
 import type { RunNote } from '../runs/records.ts';
 import { missedReason } from '../schedules/catchup.ts';
 
-/** Releases up to 0.6 store reasons as texts. These ones aren't the text that is shown. Their values follow a colon. */
-const storedAsCodes: Readonly<Partial<Record<ReasonCode, string>>> = {
-  paused: 'schedule_paused',
-  node_cordoned: 'node_cordoned',
+const asCode =
+  (name: string) =>
+  (...values: string[]): string =>
+    values.join('') === '' ? name : `${name}: ${values.join(' ')}`;
+
+/**
+ * The texts that releases up to 0.6 store for reasons, and that backups contain. They must never change, even if the
+ * texts that users see do.
+ */
+const storedTexts: Readonly<Record<ReasonCode, string | ((...values: string[]) => string)>> = {
+  disabled: 'job is disabled',
+  not_yet_valid: 'job is not due to start yet',
+  expired: 'job is expired',
+  overlap: 'concurrent execution (forbid)',
+  replaced: 'a newer launch takes its place (replace)',
   schedule_moved: 'schedule_moved',
-  run_stopped: 'run_stopped',
-  rollout_stopped: 'rollout_stopped',
-  disabled_during_run: 'disabled_during_run',
+  rolled_back: 'may have run: the cluster came back from an older copy of its data',
+  passed_before_restore: 'its time passed between the backup and the restore, so it may already have run',
+  too_many_runs: '16384 launches of the job have not ended: it takes no more',
+  too_many_executions: '1000 executions of the job wait: no more may',
+  job_deleted: 'the job was deleted',
+  job_deleted_during_run: 'the job was deleted during the run',
+  rerun_stopped: 'the rerun was stopped',
+  paused_again: 'the schedule was paused again',
+  quarantined: (why) => `job is quarantined: ${why}`,
+  paused: asCode('schedule_paused'),
+  paused_by_failures: (failures) => `schedule_paused: ${failures} failures in a row`,
+  queue_limit: (limit) => `as many launches wait as may (queue_limit ${limit})`,
+  no_targets: (job) => `no target nodes found to run job ${job}`,
+  job_missing: (job) => `there is no job ${job}`,
+  node_cordoned: asCode('node_cordoned'),
+  run_stopped: asCode('run_stopped'),
+  cancelled: (who = '') => (who === '' ? 'cancelled' : `cancelled by ${who}`),
+  rollout_stopped: asCode('rollout_stopped'),
+  disabled_during_run: asCode('disabled_during_run'),
+  rest_left_out: (times) => `${times} more past due times were left out, since one could not run`,
+  missing_variable: (name) => `the variable ${name} does not exist`,
+  missing_parameter: (name) =>
+    `${name} is required and has no default, so that only who gives it can run the job: give it a default, or the job the schedule @manually`,
+  not_in_time: (...catchup) =>
+    `not launched in time (catchup ${catchup.map((part, at) => (at === 2 ? `at most ${part}` : part)).join(', ')})`,
+  refused: (message) => message,
+  nothing_to_do: 'nothing to do',
+  blocked: (...parents) => `blocked by ${parents.join(' and ')}`,
+  results_expired: (within) => `its parents ended more than ${within} apart (after.within)`,
+  repeated_meanwhile: 'another run has done this work in the meantime',
+  skipped_by_user: 'a user skipped this run',
 };
 
 /** The groups of each pattern are the values of the reason. */
@@ -37,7 +75,7 @@ const patterns: readonly (readonly [ReasonCode, RegExp])[] = [
 ];
 
 const withoutValues: ReadonlyMap<string, ReasonCode> = new Map(
-  reasonCodes.map((code) => [reasonText(because(code)), code]),
+  reasonCodes.map((code) => [storedTextOf(because(code)), code]),
 );
 
 /** `kind`: see `Run.absence`. */
@@ -64,14 +102,10 @@ function withoutRequest(text: string, kind: RunNote['kind']): Reason {
 }
 
 /** Returns the text that release 0.6 stores for a reason. */
-export function storedTextOf(reason: Reason): string {
-  const { code, values } = reason;
-  const shown = reasonText(reason);
-  const [name, details] =
-    code === 'paused_by_failures'
-      ? [storedAsCodes.paused, `${values[0]} failures in a row`]
-      : [storedAsCodes[code], values.join(' ')];
-  if (name === undefined) return shown;
-  const request = shown.slice(0, shown.length - reasonText({ code, values }).length);
-  return `${request}${name}${details === '' ? '' : `: ${details}`}`;
+export function storedTextOf({ code, values, request, requestedMs }: Reason): string {
+  const stored = storedTexts[code];
+  const text = typeof stored === 'string' ? stored : stored(...values);
+  if (request === undefined) return text;
+  if (requestedMs === undefined) return `run by hand: ${text}`;
+  return `run by hand${request === 'plan' ? ', planned' : ''} for ${formatInstant(instantOfMs(requestedMs))}: ${text}`;
 }
