@@ -215,7 +215,7 @@ export class OutputArchive {
     }
   }
 
-  #failed(queue: Queue, upload: Upload, reason: string): void {
+  #failed(queue: Queue, upload: Upload, { reason, brief }: UploadFailure): void {
     queue.waiting.push(upload);
     const pauseMs = PAUSES_MS[Math.min(queue.failures, PAUSES_MS.length - 1)] ?? 0;
     // While the storage is down, the same error would be logged for each output.
@@ -226,7 +226,7 @@ export class OutputArchive {
         reason,
       });
     queue.failures += 1;
-    queue.reason = briefly(reason);
+    queue.reason = brief.slice(0, REASON_CHARACTERS);
     if (queue.isPaused) return;
     queue.isPaused = true;
     this.#options.timers.after(pauseMs, () => {
@@ -236,7 +236,7 @@ export class OutputArchive {
   }
 
   /** Returns null if the upload is over, and otherwise the reason why it must be repeated. */
-  async #upload(upload: Upload): Promise<string | null> {
+  async #upload(upload: Upload): Promise<UploadFailure | null> {
     const path = this.#pathOf(upload);
     const found = await stat(`${path}.log`).catch(() => null);
     // The node was killed while it was deleting the files of a complete upload.
@@ -248,7 +248,7 @@ export class OutputArchive {
       this.#log.error('an output could not be stored in S3 for a week, so it was deleted', {
         job,
         id,
-        reason: failure,
+        reason: failure.reason,
       });
     }
     await rm(`${path}.log`, { force: true });
@@ -257,10 +257,10 @@ export class OutputArchive {
   }
 
   /** Returns null if the storage has confirmed that it has the output. */
-  async #send({ job, id, settings }: Upload, path: string, bytes: number): Promise<string | null> {
+  async #send({ job, id, settings }: Upload, path: string, bytes: number): Promise<UploadFailure | null> {
     const { accounts, send } = this.#options;
     const account = findS3Account(accounts, settings);
-    if (account === undefined) return unknownS3Account(settings.config);
+    if (account === undefined) return failureOf(unknownS3Account(settings.config));
     const url = outputUrl(account, job, id);
     const headers = { 'content-type': 'text/plain; charset=utf-8' };
     const file = { path: `${path}.log`, bytes };
@@ -270,22 +270,25 @@ export class OutputArchive {
         timeoutMs: limits.uploadMs,
       });
       if (status === 200) return null;
-      return `the storage responded with ${status}: ${text.slice(0, notificationLimits.shownAnswerCharacters)}`;
+      const [, code] = /<Code>(\w+)<\/Code>/.exec(text) ?? [];
+      const refusal = `the storage responded with ${status}`;
+      return {
+        reason: `${refusal}: ${text.slice(0, notificationLimits.shownAnswerCharacters)}`,
+        brief: code === undefined ? refusal : `${refusal} (${code})`,
+      };
     } catch (error) {
-      return error instanceof Error ? error.message : String(error);
+      return failureOf(error instanceof Error ? error.message : String(error));
     }
   }
 }
 
-/** Keeps only the status and the code of a response. Its text differs for each request, and can contain the access key. */
-function briefly(reason: string): string {
-  const [status] = /^the storage responded with \d+/.exec(reason) ?? [];
-  const [, code] = /<Code>(\w+)<\/Code>/.exec(reason) ?? [];
-  return (status === undefined ? reason : code === undefined ? status : `${status} (${code})`).slice(
-    0,
-    REASON_CHARACTERS,
-  );
+interface UploadFailure {
+  readonly reason: string;
+  /** Without the text of the response, which differs for each request, and can contain the access key. */
+  readonly brief: string;
 }
+
+const failureOf = (reason: string): UploadFailure => ({ reason, brief: reason });
 
 const lastLine = ({ success, error }: ExecutionResult): Uint8Array =>
   encodeText(success || error === '' ? '' : `[carillon: ${error}]\n`);

@@ -9,9 +9,6 @@ import { describeEnding } from './ending-texts.ts';
 
 export const capital = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1);
 
-/** The end of the text about a cordoned node. The Nodes page shows these details. */
-const cordonDetails = /, because \S+ cordoned it on .*$/;
-
 export function titleOfCause({ code, values }: ProblemCause): string {
   const [first = '', second, third] = values;
   switch (code) {
@@ -39,7 +36,7 @@ export function titleOfCause({ code, values }: ProblemCause): string {
         : 'No server was available';
     case 'no_node':
       if (second === undefined) return first === '' ? 'No node was available' : `No node matches ${first}`;
-      return capital(second.replace(/^no running node has the tags /, 'no node matches ').replace(cordonDetails, ''));
+      return capital(second);
     case 'obstacle': {
       const reason = reasonCodes.find((known) => known === first);
       return reason === undefined ? first : capital(explainSkip({ code: reason, values: values.slice(1) }).text);

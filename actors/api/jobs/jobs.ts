@@ -348,7 +348,7 @@ const saving = {
         'Carillon-Warnings': { description: 'All warnings, as a JSON array.', schema: text },
         'Carillon-Warning-Fields': {
           description:
-            'A JSON array with the `field` of each warning and, if a secret is missing, its name as `secret`.',
+            'A JSON array with the `field` of each warning and, if a secret is missing, its name as `secret`. `untagged` marks the warning that a job without tags runs on all nodes.',
           schema: text,
         },
       },
@@ -502,7 +502,9 @@ const maxWarnings = 10;
 const warningFields = (warnings: readonly JobWarning[]): Header => [
   'Carillon-Warning-Fields',
   JSON.stringify(
-    warnings.slice(0, maxWarnings).map(({ field, secret }) => ({ field, secret: secret && headerText(secret) })),
+    warnings
+      .slice(0, maxWarnings)
+      .map(({ field, secret, untagged }) => ({ field, untagged, secret: secret && headerText(secret) })),
   ),
 ];
 

@@ -13,7 +13,7 @@ import type { KnownLine } from '../../../src/importers/crontab/reported-lines.ts
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { limits as changeLimits } from '../../../src/state/machine/changes.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import { hasNode, type LiveTags, liveTags, noNodeReason } from '../../../src/state/nodes/live-tags.ts';
+import { explainMissingNode, hasNode, type LiveTags, liveTags } from '../../../src/state/nodes/live-tags.ts';
 import { causeOf, causeOfMissingNode, causeOfObstacle } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import type { JobCondition, ProblemCause } from '../../../src/state/problems/records.ts';
@@ -102,8 +102,8 @@ class ConditionSearch {
       if (index % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
       const job = state.job(name);
       if (job === undefined || nowMs() - dueAtMs <= changeLimits.lateNotificationThresholdMs) continue;
-      const noNode = noNodeReason(job, this.#live);
-      const cause = noNode === null ? causeOf('not_started', [reason], '') : causeOfMissingNode(job, noNode);
+      const noNode = explainMissingNode(job, this.#live);
+      const cause = noNode === null ? causeOf('not_started', [reason], '') : causeOfMissingNode(job, noNode.title);
       this.#add(job, cause, {
         state: 'late',
         sinceMs: dueAtMs,
@@ -219,11 +219,11 @@ class ConditionSearch {
       if (read % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
       const job = state.job(name);
       if (job === undefined || (lacks === 'dueTime' && open.has(name))) continue;
-      const reason = lacks === 'node' ? noNodeReason(job, this.#live) : null;
+      const reason = lacks === 'node' ? explainMissingNode(job, this.#live) : null;
       const hasExpired = job.expiresAt !== null && wallMsOfInstant(job.expiresAt) < nowMs();
       const noTime = hasExpired ? 'it expired before its first run' : 'its schedule has no future due times';
       if (reason !== null)
-        this.#add(job, causeOfMissingNode(job, reason), { state: 'never_runs', explanation: reason });
+        this.#add(job, causeOfMissingNode(job, reason.title), { state: 'never_runs', explanation: reason.text });
       else if (lacks === 'dueTime')
         this.#add(job, causeOf('no_next_run', [name]), { state: 'never_runs', explanation: noTime });
     }

@@ -17,6 +17,7 @@ import { problemLimits } from '../../../src/state/problems/limits.ts';
 import { causeCodes, runTroubles } from '../../../src/state/problems/records.ts';
 import { unrepeatedSchema } from '../reruns/not-repeated.ts';
 import { endingSchema } from '../runs/execution-texts.ts';
+import { perhapsExplained } from '../runs/launch-schemas.ts';
 import { problemListLimits } from './limits.ts';
 
 /** The possible problems of a job. The worst one comes first. */
@@ -60,6 +61,7 @@ const problem = objectOf({
   }),
   next: optional({ ...time, description: 'Next due time.' }),
   error: optional({ ...text, description: 'Why the job has this problem.' }),
+  ...perhapsExplained,
   alarm: optional({ ...text, description: 'Set if the job is past its `overdue_after` or `done_by`.' }),
   last_line: optional({ ...text, description: 'The line of the output that best explains the failure.' }),
   ending: optional(endingSchema),

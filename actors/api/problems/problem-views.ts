@@ -11,6 +11,7 @@ import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts
 import type { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import type { Activity } from '../runs/activity.ts';
 import { endingJson, usualDurations } from '../runs/execution-texts.ts';
+import { explainedJson } from '../runs/launch-schemas.ts';
 import { timeOf, timeOfNs, timeOrNull } from '../server/answers.ts';
 import type { OwnedJob, ProblemWithJobs } from './open-problems.ts';
 import type { causeSchema, ProblemState, ShownProblem } from './problem-schemas.ts';
@@ -105,7 +106,14 @@ function runDetails(
   const { dueMs, atMs, execution } = run;
   const at = timeOf(atMs);
   if (run.state === 'missed')
-    return { at, scheduled_at: at, count: misses, next: nextOf(state, job), error: reasonText(reason ?? undefined) };
+    return {
+      at,
+      scheduled_at: at,
+      count: misses,
+      next: nextOf(state, job),
+      error: reasonText(reason ?? undefined),
+      ...(reason && explainedJson(reason)),
+    };
   if (run.state === 'late') return { at, since: timeOf(dueMs), late_ms: atMs - dueMs, execution, node };
   if (execution === '') return { at };
   const lastSuccess = state.job(job)?.lastSuccess ?? null;

@@ -1,16 +1,17 @@
 import { executionId, type JobName, type Stamp, type WallMs } from '../../../src/common/units.ts';
 import { objectOf, oneOf, text, time } from '../../../src/encoding/json-schema.ts';
 import { describeRepetition, endOrStartOf, findRepetition } from '../../../src/state/runs/explanations/repetition.ts';
-import { runId, type StoredRun } from '../../../src/state/runs/runs.ts';
+import { runId, type StoredRun, starterOf } from '../../../src/state/runs/runs.ts';
 import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { type TriggerSources, triggerOf } from '../runs/run-members.ts';
-import { startedStates } from '../runs/run-schemas.ts';
+import { startedBy, startedStates } from '../runs/run-schemas.ts';
 import { timeOf } from '../server/answers.ts';
 
 export const repeatedBy = {
   ...objectOf({
     run: { ...text, description: 'Id of that run.' },
     trigger: { ...text, description: 'What started that run, such as `rerun of 02:00 by ben`.' },
+    started_by: startedBy,
     state: oneOf(startedStates),
     execution: { ...text, description: 'Id of the last execution of that run.' },
     at: { ...time, description: 'When it ended or, while it is running, when it started.' },
@@ -32,6 +33,7 @@ export function shownRepetition(sources: TriggerSources, repetition: StoredRun |
   return {
     run: runId(runStamp),
     trigger: triggerOf(sources, last),
+    started_by: starterOf(last),
     state: result ?? ('running' as const),
     execution: executionId(last.stamp, last.node),
     at: timeOf(endOrStartOf(repetition)),

@@ -29,6 +29,7 @@ import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts
 import { because } from '../../../src/state/runs/reasons.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { withVisibleNames } from '../jobs/job-selection.ts';
+import { explainedJson, perhapsExplained } from '../runs/launch-schemas.ts';
 import { timeOf, timeOrNull } from '../server/answers.ts';
 
 const limits = {
@@ -142,6 +143,7 @@ const steps = listOf(
     },
     ended_at: nullable(time),
     reason: { ...text, description: 'Why the step was cancelled, or has not started on all nodes.' },
+    ...perhapsExplained,
   }),
 );
 
@@ -249,15 +251,17 @@ export function rerunJson(
   return {
     ...summaryJson(rerun, steps[0]),
     steps: steps.map((step) => {
-      const { planned, state, runStamp, endedAtMs, reason } = step;
+      const { planned, state, runStamp, endedAtMs } = step;
       const wasStopped = state === 'waiting' && !isActive;
+      const reason = wasStopped ? because('rerun_stopped') : step.reason;
       return {
         ...plannedFields(planned),
         state: wasStopped ? 'cancelled' : state,
         nodes: nodesOf(reads, step),
         launch: runStamp === null ? null : String(runStamp),
         ended_at: timeOrNull(endedAtMs),
-        reason: reasonText(wasStopped ? because('rerun_stopped') : reason),
+        reason: reasonText(reason),
+        ...(reason && explainedJson(reason)),
       };
     }),
     left_out: leftOut?.map(leftOutFields),

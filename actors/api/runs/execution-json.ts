@@ -37,7 +37,7 @@ import { nextAttempts, shownAttempt } from './next-attempts.ts';
 import { inputJson } from './run-input.ts';
 import { runOf } from './run-members.ts';
 import type { HeldTimes } from './running.ts';
-import { waitReasonOf } from './wait-reasons.ts';
+import { waitCodeOf, waitReasonOf } from './wait-reasons.ts';
 
 /**
  * Returns a function that replaces the dates in the parameters of an execution in the same way as when it started. The job
@@ -186,7 +186,7 @@ export function recentExecutions(
 type WaitingExecution = ValueOf<typeof waitingExecutionSchema>;
 
 export const heldJson = (
-  { job, dueAtMs, reason }: HeldRun,
+  { job, dueAtMs, reason, awaitsLeader }: HeldRun,
   { due, launches }: HeldTimes,
   owner: string,
 ): WaitingExecution => ({
@@ -198,6 +198,7 @@ export const heldJson = (
   due_times: due,
   launches,
   reason,
+  waits_for: awaitsLeader ? 'leader' : 'launch',
   owner: owner || undefined,
 });
 
@@ -218,6 +219,7 @@ export function waitingJson(
     run: runId(work.runStamp),
     node_name: work.node ?? undefined,
     reason: next?.text ?? waitReasonOf(work, services.nowMs()),
+    waits_for: waitCodeOf(work, services.nowMs()),
     owner: owner || undefined,
   };
 }

@@ -20,7 +20,8 @@ import { recentProperties } from './execution-properties.ts';
 import { explained, noted } from './launch-schemas.ts';
 import { runListLimits } from './limits.ts';
 import { runInput } from './run-input.ts';
-import { runIdSchema, trigger } from './run-schemas.ts';
+import { runIdSchema, startedBy, trigger } from './run-schemas.ts';
+import { waitCodes } from './wait-reasons.ts';
 
 const execution = {
   id: { ...text, description: '`STAMP-NODE`, where `STAMP` is a unique number with 19 digits.' },
@@ -37,6 +38,7 @@ const execution = {
   attempt: integer(1),
   run: runIdSchema,
   trigger,
+  started_by: startedBy,
   late_end: optional({
     ...oneOf(['success', 'failed']),
     description: 'Result, if the execution ended after it was considered lost.',
@@ -108,6 +110,7 @@ export const waitingExecutionSchema = named(
       description: 'Number of runs that would start for these due times if the job could run now.',
     }),
     reason: text,
+    waits_for: { ...oneOf(waitCodes), description: 'The reason as a code. Later releases may add codes.' },
     owner: optional({ ...text, description: 'Owner of the job. Omitted if it has none.' }),
   }),
 );

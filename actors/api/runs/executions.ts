@@ -43,7 +43,7 @@ import {
   unrunLaunchSchema,
   waitingExecutionSchema,
 } from './execution-schemas.ts';
-import { explainedJson, notedJson } from './launches.ts';
+import { notedJson } from './launches.ts';
 import { runListLimits } from './limits.ts';
 import { runOf } from './run-members.ts';
 import { executionStates } from './run-schemas.ts';
@@ -334,7 +334,7 @@ const listAllExecutions = route('GET /v1/executions', {
       if (state === 'missed' || state === 'skipped') {
         const { total, records } = services.state.recentNotes(state, asked);
         answerEach(
-          mapLazily(records, (note) => ({ job_name: note.job, ...notedJson(note), ...explainedJson(note.reason) })),
+          mapLazily(records, (note) => ({ job_name: note.job, ...notedJson(note) })),
           total,
         );
       } else if (state === 'waiting') answerWaiting(answerEach, services, asked);

@@ -10,6 +10,8 @@ import {
   text,
   time,
 } from '../../../src/encoding/json-schema.ts';
+import { explainSkip } from '../../../src/state/runs/explanations/reason-texts.ts';
+import { isBlocked, type Reason } from '../../../src/state/runs/reasons.ts';
 import { runIdSchema } from './run-schemas.ts';
 
 /** Due times at which a job did not run. */
@@ -25,13 +27,24 @@ export const noted = {
 export const explained = {
   explanation: { ...text, description: 'The reason in words for people. They may change.' },
   blocked: optional({ ...flag, description: 'True if the job did not start because of its parents.' }),
+  manual: optional({ ...flag, description: 'True if a user had requested the run.' }),
 };
+
+export const explainedJson = (reason: Reason) => ({
+  explanation: explainSkip(reason).text,
+  blocked: isBlocked(reason) || undefined,
+  manual: reason.request !== undefined || undefined,
+});
+
+/** For objects that don't always have a reason. */
+export const perhapsExplained = { ...explained, explanation: optional(explained.explanation) };
 
 export const notedLaunchSchema = named(
   'NotedLaunch',
   objectOf({
     job: text,
     ...noted,
+    ...explained,
   }),
 );
 

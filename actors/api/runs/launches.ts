@@ -1,10 +1,9 @@
 import { executionId, type WallMs } from '../../../src/common/units.ts';
 import { either, listOf, oneOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import type { RecentPage, RecentQuery } from '../../../src/state/machine/reads.ts';
-import { explainSkip, reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
+import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { awaitsNode, type HeldRun } from '../../../src/state/runs/held-runs.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
-import { isBlocked, type Reason } from '../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord, RunNote, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { timeOf, timeOfNs } from '../server/answers.ts';
@@ -13,6 +12,7 @@ import { route } from '../server/route.ts';
 import { findJob, type Services } from '../server/services.ts';
 import { latenessMs } from './execution-texts.ts';
 import {
+  explainedJson,
   heldLaunchSchema,
   lateLaunchSchema,
   lostLaunchSchema,
@@ -123,11 +123,7 @@ export const notedJson = (note: RunNote) => ({
   to: timeOf(note.toMs),
   count: note.count,
   reason: reasonText(note.reason),
-});
-
-export const explainedJson = (reason: Reason) => ({
-  explanation: explainSkip(reason).text,
-  blocked: isBlocked(reason) || undefined,
+  ...explainedJson(note.reason),
 });
 
 const startedJson = ({ stamp, runStamp, node, scheduledAtMs }: ExecutionRecord) => ({

@@ -14,9 +14,9 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
+import { isDotSegment } from '../../../src/state/jobs/params.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { isSamePlan, otherTimeMessage } from '../../../src/state/runs/apply-planned-run.ts';
-import { isDotSegment } from '../../../src/state/jobs/params.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import {
   findPlan,
@@ -39,6 +39,7 @@ import { refuse, reject } from '../server/refusals.ts';
 import type { QueryValues, Reply } from '../server/route.ts';
 import { propose, route } from '../server/route.ts';
 import { findJob, type Services } from '../server/services.ts';
+import { explainedJson, perhapsExplained } from './launch-schemas.ts';
 import { givenParams, inputOf, readRunKey } from './run-input.ts';
 
 const limits = {
@@ -60,6 +61,7 @@ const plannedRun = objectOf({
     description: 'Lists only contain runs that are `planned` or `not_run`.',
   },
   reason: { ...text, description: 'Why the run could not start when it was due. Empty if it is still planned.' },
+  ...perhapsExplained,
   run: optional({ ...text, description: 'Id of the run, once it has started.' }),
   result: optional({ ...oneOf(dueOutcomes), description: 'How the run has ended.' }),
   ended_at: optional(time),
@@ -286,6 +288,7 @@ function plannedRunJson({ state, rules }: Reads, run: PlannedRecord): ValueOf<ty
     by: startedBy?.who ?? '',
     state: isUnrun ? 'not_run' : isCancelled ? 'cancelled' : runStamp === 0n ? 'planned' : 'started',
     reason: reasonText(reason),
+    ...(reason && explainedJson(reason)),
     run: runStamp === 0n ? undefined : runId(runStamp),
     result: result ?? undefined,
     ended_at: result === null || isCancelled ? undefined : zoned(endedAtMs),

@@ -1,6 +1,6 @@
 import { wallMsOf, wallNs } from '../../../src/common/units.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
-import { describeTrigger, runId } from '../../../src/state/runs/runs.ts';
+import { describeTrigger, runId, starterOf } from '../../../src/state/runs/runs.ts';
 import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import type { Services } from '../server/services.ts';
 
@@ -23,4 +23,5 @@ export function triggerOf({ state, rules }: TriggerSources, started: Started): s
 export const runOf = (sources: TriggerSources, execution: ExecutionRecord) => ({
   run: runId(execution.runStamp),
   trigger: triggerOf(sources, execution),
+  started_by: starterOf(execution),
 });

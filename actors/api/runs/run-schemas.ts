@@ -1,4 +1,5 @@
-import { text } from '../../../src/encoding/json-schema.ts';
+import { starterKinds } from '../../../src/common/starters.ts';
+import { listOf, named, objectOf, oneOf, optional, text } from '../../../src/encoding/json-schema.ts';
 
 export const runIdSchema = {
   ...text,
@@ -11,6 +12,18 @@ export const trigger = {
   description:
     'What started the run, such as `by ann`, `rerun of 02:00 by ben`, `after the pause` or `by backup-db`. `manually` if the name of the user is unknown. If the run had a different command or environment than the job, the text ends with ` (different command)` or ` (different environment)`. Empty if the run was scheduled.',
 };
+
+export const startedBy = optional(
+  named('Starter', {
+    ...objectOf({
+      how: oneOf(starterKinds),
+      who: optional(text),
+      parents: optional(listOf(text)),
+      differs: optional(oneOf(['command', 'environment'])),
+    }),
+    description: 'The parts of `trigger`, for programs. Omitted if the run was scheduled.',
+  }),
+);
 
 /** The states by which the list of all executions can be filtered. */
 export const executionStates = [

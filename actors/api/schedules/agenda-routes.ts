@@ -7,9 +7,12 @@ import { hasNode, liveTags } from '../../../src/state/nodes/live-tags.ts';
 import { tagsWithName } from '../../../src/state/nodes/targets.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { skippedDueMs } from '../../../src/state/pauses/skipped-run.ts';
+import { describeReason, pauseReasonOf } from '../../../src/state/runs/explanations/reason-texts.ts';
+import { isPause, type Reason } from '../../../src/state/runs/reasons.ts';
 import { tagsOf } from '../jobs/job-index/columns.ts';
 import { shownRepetition } from '../reruns/repetitions.ts';
 import { durationMs, usualDurations } from '../runs/execution-texts.ts';
+import { explainedJson } from '../runs/launch-schemas.ts';
 import { nextAttempts } from '../runs/next-attempts.ts';
 import { runOf } from '../runs/run-members.ts';
 import { timeOf } from '../server/answers.ts';
@@ -108,6 +111,12 @@ const JOBS_PER_SLICE = 20;
 type ShownEntry = ValueOf<typeof agendaSchema>['entries'][number];
 type ShownJob = ShownEntry['jobs'][number];
 
+const reasonJson = (reason: Reason) => ({
+  reason: describeReason(reason),
+  ...explainedJson(reason),
+  pause: isPause(reason) && reason.request === undefined ? pauseReasonOf(reason) : undefined,
+});
+
 function* entriesJson(
   services: Pick<Services, 'state' | 'rules' | 'nowMs'>,
   { entries }: Agenda,
@@ -125,7 +134,7 @@ function* entriesJson(
       read += 1;
       if (read % JOBS_PER_SLICE === 0) yield;
     }
-    shown.push({ at: timeOf(atMs), state, count, reason: reason || undefined, jobs });
+    shown.push({ at: timeOf(atMs), state, count, ...(reason && reasonJson(reason)), jobs });
   }
   return shown;
 }

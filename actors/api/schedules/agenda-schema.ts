@@ -11,8 +11,9 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { afterRules, awaitedEnds } from '../../../src/state/jobs/records.ts';
 import { repeatedBy } from '../reruns/repetitions.ts';
+import { perhapsExplained } from '../runs/launch-schemas.ts';
 import { nextAttempt } from '../runs/next-attempts.ts';
-import { trigger } from '../runs/run-schemas.ts';
+import { startedBy, trigger } from '../runs/run-schemas.ts';
 import { agendaStates } from './agenda.ts';
 import { agendaLimits } from './limits.ts';
 
@@ -34,6 +35,7 @@ const job = objectOf({
   node: optional(text),
   run: optional({ ...text, description: 'Id of a past run, if its executions are stored.' }),
   trigger: optional(trigger),
+  started_by: startedBy,
   duration_ms: optional(count),
   next_attempt: optional(nextAttempt),
   repeated_by: optional(repeatedBy),
@@ -65,6 +67,11 @@ export const agendaSchema = objectOf({
       state: oneOf(agendaStates),
       count: { ...count, description: 'Number of jobs.' },
       reason: optional({ ...text, description: 'Why the runs were skipped or missed.' }),
+      ...perhapsExplained,
+      pause: optional({
+        ...text,
+        description: 'If they were skipped because of a pause: its reason, which may be empty.',
+      }),
       jobs: { ...listOf(job), description: 'The first of these jobs, sorted by name.' },
     }),
   ),

@@ -9,6 +9,7 @@ import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { hasJob, type PlannedRecord } from '../../../src/state/runs/plan-ledger.ts';
 import { upcomingPlans } from '../../../src/state/runs/planned-runs.ts';
+import type { Reason } from '../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { StoredRun } from '../../../src/state/runs/runs.ts';
 import { runStates } from '../runs/run-schemas.ts';
@@ -51,8 +52,8 @@ interface AgendaItem {
 export interface AgendaEntry {
   readonly atMs: WallMs;
   readonly state: AgendaState;
-  /** The stored reason why the runs were skipped or missed. Empty for runs with any other state. */
-  readonly reason: string;
+  /** The stored reason why the runs were skipped or missed. Undefined for runs with any other state. */
+  readonly reason: Reason | undefined;
   readonly count: number;
   /** The first `AgendaQuery.jobsPerEntry` runs, sorted by job name. */
   readonly items: readonly AgendaItem[];
@@ -65,6 +66,9 @@ export interface Agenda {
   readonly hidden: number;
 }
 
+/** Runs share an entry if it shows the same reason for them. */
+const keyOf = (reason: Reason | undefined): string => (reason === undefined ? '' : describeReason(reason));
+
 /** Groups runs by minute, state and reason. Counts all runs of an entry, but stores only a few of them. */
 class Entries {
   readonly #itemsPerEntry: number;
@@ -75,9 +79,9 @@ class Entries {
   }
 
   /** Adds one run of each job in `added`, which must be sorted by name. */
-  add(state: AgendaState, reason: string, added: readonly JobName[], at: Omit<AgendaItem, 'job'>): void {
+  add(state: AgendaState, reason: Reason | undefined, added: readonly JobName[], at: Omit<AgendaItem, 'job'>): void {
     const atMs = startOfMinute(at.atMs);
-    const key = `${atMs} ${state} ${reason}`;
+    const key = `${atMs} ${state} ${keyOf(reason)}`;
     const entry = this.#entries.get(key) ?? { atMs, state, reason, count: 0, items: [] };
     this.#entries.set(key, entry);
     entry.count += added.length;
@@ -149,7 +153,7 @@ function* addUpcoming(
     steps += STEPS_PER_SCHEDULE;
     if (isHidden) for (const job of jobs) hidden.add(job);
     for (const atMs of isHidden ? [] : due.between(fromMs > nowMs ? fromMs : nowMs, toMs)) {
-      entries.add('upcoming', '', jobs, { atMs, run: null });
+      entries.add('upcoming', undefined, jobs, { atMs, run: null });
       steps += 1;
     }
     if (steps < STEPS_PER_SLICE) continue;
@@ -172,7 +176,8 @@ function* addTriggered(
     if (isFrequent && !hasFrequent) hidden.add(name);
     else
       for (const atMs of startsMs)
-        if (atMs >= Math.max(fromMs, nowMs) && atMs < toMs) entries.add('upcoming', '', [name], { atMs, run: null });
+        if (atMs >= Math.max(fromMs, nowMs) && atMs < toMs)
+          entries.add('upcoming', undefined, [name], { atMs, run: null });
   }
 }
 
@@ -184,7 +189,7 @@ function addPlanned({ state }: Sources, query: AgendaQuery, { entries, nowMs }: 
     if (atMs < Math.max(query.fromMs, nowMs) || atMs >= query.toMs) continue;
     const job = state.listedJob(name);
     if (job !== undefined && isSelected(job, query) && query.hasNode(job.tagPairs))
-      entries.add('upcoming', '', [name], { atMs, run: null, isPlanned: true });
+      entries.add('upcoming', undefined, [name], { atMs, run: null, isPlanned: true });
   }
 }
 
@@ -240,8 +245,8 @@ function addRunsOf(
 ): void {
   /** The entries in which this job was already counted. */
   const added = new Set<string>();
-  const add = (kind: AgendaState, reason: string, atMs: WallMs, run: ExecutionRecord | null): void => {
-    const key = `${startOfMinute(atMs)} ${kind} ${reason}`;
+  const add = (kind: AgendaState, reason: Reason | undefined, atMs: WallMs, run: ExecutionRecord | null): void => {
+    const key = `${startOfMinute(atMs)} ${kind} ${keyOf(reason)}`;
     const repetition = findRepetition(stored, atMs, run?.runStamp ?? null);
     if (!added.has(key)) entries.add(kind, reason, [name], { atMs, run, repetition });
     added.add(key);
@@ -263,12 +268,13 @@ function addRunsOf(
     if (!isInPeriod(dueMs) || (running === undefined && !isWaiting)) continue;
     open.add(dueMs);
     if (isSelectedRun(run))
-      add(running === undefined ? 'waiting' : 'running', '', dueMs, running ?? run.executions.at(-1) ?? null);
+      add(running === undefined ? 'waiting' : 'running', undefined, dueMs, running ?? run.executions.at(-1) ?? null);
   }
   const heldMs = active.get(name) ?? null;
   if (hasNode(tagPairs)) {
-    if (heldMs !== null && isInPeriod(heldMs)) add('waiting', '', heldMs, null);
-    for (const { scheduledAtMs } of waiting) if (!open.has(scheduledAtMs)) add('waiting', '', scheduledAtMs, null);
+    if (heldMs !== null && isInPeriod(heldMs)) add('waiting', undefined, heldMs, null);
+    for (const { scheduledAtMs } of waiting)
+      if (!open.has(scheduledAtMs)) add('waiting', undefined, scheduledAtMs, null);
   }
   for (const range of outcomes.between(fromMs, toMs)) {
     const { kind, reason } = range;
@@ -277,12 +283,7 @@ function addRunsOf(
       if (open.has(atMs) || !isSelectedRun(run)) continue;
       // If the job didn't run when it was due, all runs for this due time have repeated it.
       const isUnrun = kind === 'skipped' || kind === 'missed';
-      add(
-        kind,
-        reason === undefined ? '' : describeReason(reason),
-        atMs,
-        isUnrun ? null : (run?.executions.at(-1) ?? null),
-      );
+      add(kind, reason, atMs, isUnrun ? null : (run?.executions.at(-1) ?? null));
     }
   }
 }

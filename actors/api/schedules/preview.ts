@@ -12,7 +12,7 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { formatInstant, type ZonedInstant } from '../../../src/encoding/json-time.ts';
 import { clockChangeRules } from '../../../src/schedule/zone-table.ts';
-import { nameError, type Timing } from '../../../src/state/jobs/definition/job-rules.ts';
+import { type LeftOutTime, nameError, type Timing } from '../../../src/state/jobs/definition/job-rules.ts';
 import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import { skippedDueMs } from '../../../src/state/pauses/skipped-run.ts';
 import { mayAccessJob } from '../access/authentication.ts';
@@ -24,11 +24,21 @@ export const previewSchema = named(
   'Preview',
   objectOf({
     next: { ...listOf(time), maxItems: jobLimits.previewedDueTimes },
-    left_out: optional({ ...listOf(objectOf({ time, why: text })), maxItems: jobLimits.previewedDueTimes }),
+    left_out: optional({
+      ...listOf(
+        objectOf({ time, why: text, by: oneOf(['calendar', 'clock_change', 'user']), calendar: optional(text) }),
+      ),
+      maxItems: jobLimits.previewedDueTimes,
+    }),
   }),
 );
 
 const listed = (names = ''): readonly string[] => names.split(',').filter((name) => name !== '');
+
+const reasonOf = ({ calendar }: LeftOutTime) =>
+  calendar === null
+    ? { why: 'skipped by daylight saving time', by: 'clock_change' as const }
+    : { why: `calendar ${calendar}`, by: 'calendar' as const, calendar };
 
 const previewSchedule = route('GET /v1/schedule/preview', {
   id: 'previewSchedule',
@@ -76,10 +86,13 @@ const previewSchedule = route('GET /v1/schedule/preview', {
     if (!preview.ok) throw new Refusal({ code: 'schedule_invalid', message: preview.error, field: 'spec' });
     const timeOf = (time: ZonedInstant): string => formatInstant(time.instant, time.offsetSeconds);
     const skipped = preview.dueTimes.filter(({ instant }) => wallMsOfInstant(instant) === skippedMs);
-    const leftOut = [...preview.leftOut, ...skipped.map((time) => ({ ...time, why: 'skipped by a user' }))]
+    const leftOut = [
+      ...preview.leftOut.map((time) => ({ ...time, reason: reasonOf(time) })),
+      ...skipped.map((time) => ({ ...time, reason: { why: 'skipped by a user', by: 'user' as const } })),
+    ]
       .sort((a, b) => compareInstants(a.instant, b.instant))
       .slice(0, jobLimits.previewedDueTimes)
-      .map((time) => ({ time: timeOf(time), why: time.why }));
+      .map((time) => ({ time: timeOf(time), ...time.reason }));
     const next = preview.dueTimes.filter((time) => !skipped.includes(time)).slice(0, count);
     return { next: next.map(timeOf), ...(leftOut.length === 0 ? {} : { left_out: leftOut }) };
   },

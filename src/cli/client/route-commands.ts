@@ -21,9 +21,9 @@ const commands: ReadonlyMap<string, string> = new Map([
   ['POST /v1/reruns/plan', 'jobs rerun --from TIME'],
 ]);
 
-/** Rewrites a message of the server for people who use the command line. */
+/** Replaces the routes in a message of the server with commands. A route in parentheses already follows its command. */
 export const withCommands = (message: string): string =>
-  message.replace(/(?<=') or (?:POST|DELETE) \/v1\/\S+/g, '').replace(/(?:GET|POST) \/v1\/[\w/{}?=-]+/g, (route) => {
+  message.replace(/ \((?:POST|DELETE) \/v1\/\S+\)/g, '').replace(/(?:GET|POST) \/v1\/[\w/{}?=-]+/g, (route) => {
     const command = commands.get(route);
     return command === undefined ? route : `'carillon ${command}'`;
   });

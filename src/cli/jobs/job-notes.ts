@@ -61,7 +61,7 @@ async function executionsIn(client: ApiClient, query: string): Promise<Listed<'G
 export function reasonOf(
   problem: AnyExecution | Listed<'GET /v1/runs'> | Answer<'GET /v1/problems'>['problems'][number],
 ): string {
-  const [error, lastLine] = [shownReason(textOf(problem, 'error')), textOf(problem, 'last_line')];
+  const [error, lastLine] = [shownReason(problem, 'error'), textOf(problem, 'last_line')];
   const isMore = lastLine !== '' && lastLine !== error;
   const reason = isMore && error !== '' ? `${error}: ${lastLine}` : error || lastLine;
   return reason.length > NOTE_CHARACTERS ? `${reason.slice(0, NOTE_CHARACTERS - 1)}…` : reason;

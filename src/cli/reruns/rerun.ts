@@ -105,7 +105,7 @@ const leftOutRow = (runs: Plan['left_out'][number]) => [
   textOf(runs, 'job'),
   String(numberOf(runs, 'runs')),
   shownTime(textOf(runs, 'from')),
-  shownReason(textOf(runs, 'reason')),
+  textOf(runs, 'reason'),
 ];
 
 async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost): Promise<void> {
@@ -249,7 +249,7 @@ async function showRerun(client: ApiClient, id: string, { json }: RerunOptions, 
   const rows = objectsOf(rerun, 'steps').map((step) => [
     ...stepRow(step).slice(0, 2),
     stepState(step),
-    shownReason(textOf(step, 'reason')),
+    shownReason(step),
   ]);
   const columns = ['SCHEDULED', 'JOB', 'STATE', 'REASON'];
   host.output.out(`${renderTable(rerunColumns, [rerunRow(rerun)], paint)}\n${renderTable(columns, rows, paint)}`);

@@ -8,7 +8,6 @@ import { type ApiOptions, addApiOptions, parseCount } from '../program/shared.ts
 import { type CliHost, untilInterrupted } from '../program/types.ts';
 import { type Paint, painter, type StyleName, shownDuration } from '../show/table.ts';
 import { statusWord } from '../show/words.ts';
-import { shownReason } from './execution-requests.ts';
 
 interface EventsOptions extends ApiOptions {
   readonly topics?: string;
@@ -133,7 +132,7 @@ function detailsOf(event: JsonObject): readonly string[] {
       return [statusWord(text('status')) || 'nothing ran'];
     case 'launch skipped':
     case 'launch missed':
-      return [...rangeOf(event), shownReason(text('reason'))];
+      return [...rangeOf(event), text('reason')];
     case 'execution started':
       return [text('execution'), ...attemptOf(event)];
     case 'execution ended': {

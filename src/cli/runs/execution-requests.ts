@@ -1,6 +1,5 @@
-import { isJsonObject, type KeyOf, memberOf, textOf } from '../../encoding/json-object.ts';
+import { isJsonObject, type JsonObject, type KeyOf, memberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import { manualRunWords } from '../../state/runs/explanations/reason-texts.ts';
 import type { AnyExecution, AnyJob, Listed } from '../client/answer-types.ts';
 import { type ApiClient, codeOf, objectsIn, refusalOf } from '../client/api-client.ts';
 import type { CliHost } from '../program/types.ts';
@@ -59,12 +58,9 @@ export function reportHttpStatus(execution: AnyExecution, { output }: Pick<CliHo
   if (text !== '') output.error(`${text}\n`);
 }
 
-/**
- * Converts the reason why a run was missed or skipped from the text in the API to the text that the web interface shows.
- * The text in the API must not change, because programs search for it.
- */
-export const shownReason = (reason: string): string =>
-  reason.startsWith(manualRunWords) ? `started manually${reason.slice(manualRunWords.length)}` : reason;
+/** Returns why a run was missed or skipped, in the words of the web interface if a user had requested it. */
+export const shownReason = (run: JsonObject, key: 'reason' | 'error' = 'reason'): string =>
+  run.manual === true ? `started manually: ${textOf(run, 'explanation')}` : textOf(run, key);
 
 export const idOf = (execution: AnyExecution): string => textOf(execution, 'id');
 

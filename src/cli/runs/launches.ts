@@ -81,6 +81,6 @@ function reasonOf(launch: Listed<'GET /v1/launches'>): string {
     case 'lost':
       return `the node that ran ${execution} failed`;
     default:
-      return shownReason(textOf(launch, 'reason'));
+      return shownReason(launch);
   }
 }

@@ -20,7 +20,14 @@ const runtimeFile = at('node_modules', '.carillon-runtime');
 const runtime = `${process.platform} ${process.arch} ${major}`;
 const web = at('dist', 'web');
 /** What the built web interface depends on. */
-const webInputs = ['src/packaging/build/build-web.mjs', 'src/web', 'docs', 'package-lock.json'];
+const webInputs = [
+  'src/packaging/build/build-web.mjs',
+  'src/web',
+  'src/common',
+  'src/schedule',
+  'docs',
+  'package-lock.json',
+];
 /** Inputs of the compiled code. `src/web` is excluded from `src`, because it is built separately. */
 const inputs = ['src', 'actors', 'bench', 'tsconfig.json', 'tsconfig.build.json', 'package.json', 'package-lock.json'];
 /** If an installation takes longer, it has hung, and its lock is taken over. */

@@ -66,17 +66,23 @@ export const cordonText = ({ node, by, sinceMs }: Cordon): string =>
 export type PlacedJob = Parameters<typeof neededTags>[0];
 
 /** Returns why no node can run the job at the moment, or null if one can. */
-export function noNodeReason(job: PlacedJob, live: LiveTags): string | null {
+export const noNodeReason = (job: PlacedJob, live: LiveTags): string | null =>
+  explainMissingNode(job, live)?.text ?? null;
+
+/** Like `noNodeReason`. `title` is the shorter text for the title of a problem. */
+export function explainMissingNode(job: PlacedJob, live: LiveTags): { text: string; title: string } | null {
   const needed = neededTags(job);
   if (hasNode(needed, live)) return null;
   const wanted = parseTags(needed);
   const { cardinality, tags } = wanted;
-  if (cardinality <= 0) return 'the tags of the job request 0 nodes';
+  const plain = (text: string) => ({ text, title: text });
+  if (cardinality <= 0) return plain('the tags of the job request 0 nodes');
   const cordoned = live.cordoned.find((node) => matchesTags(wanted, node.tags));
-  if (cordoned !== undefined) return cordonText(cordoned);
+  if (cordoned !== undefined) return { text: cordonText(cordoned), title: cordonEffect(cordoned.node) };
   const problem = kubernetesProblem(wanted, live.all);
-  if (problem !== null) return problem;
+  if (problem !== null) return plain(problem);
   const mismatch = describeCaseMismatch(job.tags, live.all);
   const hint = mismatch === null ? '' : `; ${mismatch} (tags are case-sensitive)`;
-  return `no running node has the tags ${tags.map(([key, value]) => `${key}=${value}`).join(' and ')}${hint}`;
+  const missing = `${tags.map(([key, value]) => `${key}=${value}`).join(' and ')}${hint}`;
+  return { text: `no running node has the tags ${missing}`, title: `no node matches ${missing}` };
 }

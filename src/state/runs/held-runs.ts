@@ -24,6 +24,7 @@ const STALLED_MS = 30_000;
 export interface HeldRun {
   /** Set if it waits for a node that is offline. */
   readonly awaitsNode?: true;
+  readonly awaitsLeader?: true;
   readonly job: JobName;
   readonly dueAtMs: WallMs;
   readonly reason: string;
@@ -77,6 +78,7 @@ export function readHeldRuns(
     job: job.name,
     dueAtMs,
     reason: reasonOf(job, nowMs() - dueAtMs, cluster, live),
+    ...(cluster.leaderlessSince() !== null && { awaitsLeader: true as const }),
   }));
 }
 

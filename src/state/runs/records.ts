@@ -1,4 +1,5 @@
 import { assert } from '../../common/assert.ts';
+import { starterKinds } from '../../common/starters.ts';
 import {
   type Epoch,
   type ExecutionId,
@@ -149,7 +150,7 @@ export type RunInput = Static<typeof runInput>;
  * runs again on the nodes on which it has not succeeded. `one_node`: the same for a node that a user has selected.
  */
 export const startedBy = record({
-  how: oneOf('request', 'plan', 'rerun', 'backfill', 'pause', 'parents', 'failed_nodes', 'one_node'),
+  how: oneOf(...starterKinds),
   /** The name of the user or token. Empty if it is unknown. */
   who: text(),
   /** The runs of other jobs that have triggered the run. */

@@ -1,4 +1,4 @@
-import { assertNever } from '../../common/assert.ts';
+import { describeStarter, isAdverbial, type Starter } from '../../common/starters.ts';
 import { idOfStamp, type Stamp, stamp, stampOfText, type WallMs } from '../../common/units.ts';
 import type { ExecutionRecord, Run, RunInput, RunResult, StartedBy } from './records.ts';
 
@@ -24,8 +24,9 @@ export const stampOfRunId = (id: string): Stamp | null =>
  * due time of a repeated run. With `input`, the text also says whether the run had a different command or environment
  * than the job.
  */
-export function describeTrigger({ input, ...run }: TriggeredRun & WithInput, timeOf: (atMs: WallMs) => string): string {
-  return `${describeStarter(run, timeOf)}${isTrialRun({ input }) ? ` (different ${input?.command === undefined ? 'environment' : 'command'})` : ''}`;
+export function describeTrigger(run: TriggeredRun & WithInput, timeOf: (atMs: WallMs) => string): string {
+  const starter = starterOf(run);
+  return starter === undefined ? '' : describeStarter(starter, () => timeOf(run.scheduledAtMs));
 }
 
 interface WithInput {
@@ -36,36 +37,25 @@ interface TriggeredRun extends Pick<Run, 'cause' | 'scheduledAtMs'> {
   readonly startedBy?: StartedBy | undefined;
 }
 
-function describeStarter({ cause, startedBy, scheduledAtMs }: TriggeredRun, timeOf: (atMs: WallMs) => string): string {
-  if (startedBy === undefined) return { schedule: '', manual: 'manually', parent: 'by its parent' }[cause];
-  const { how, who, parents = [] } = startedBy;
-  // Without tokens, the user is unknown.
-  const by = who === '' || who === 'local' ? '' : ` by ${who}`;
-  switch (how) {
-    case 'request':
-      return by === '' ? 'manually' : by.slice(1);
-    case 'plan':
-      return `planned${by}`;
-    case 'rerun':
-    case 'backfill':
-      return `${how} of ${timeOf(scheduledAtMs)}${by}`;
-    case 'pause':
-      return 'after the pause';
-    case 'failed_nodes':
-      return `rerun on failed nodes${by}`;
-    case 'one_node':
-      return `on one node${by}`;
-    case 'parents':
-      return `by ${parents.map(({ job }) => job).join(' and ')}`;
-    default:
-      return assertNever(how);
-  }
+/** Undefined for scheduled runs. */
+export function starterOf({ cause, startedBy, input }: TriggeredRun & WithInput): Starter | undefined {
+  if (startedBy === undefined && cause === 'schedule') return undefined;
+  const { how = cause === 'parent' ? 'parents' : 'request', who = '', parents } = startedBy ?? {};
+  return {
+    how,
+    // Without tokens, the user is unknown.
+    who: who === '' || who === 'local' ? undefined : who,
+    parents: how === 'parents' ? parents?.map(({ job }) => job) : undefined,
+    differs: isTrialRun({ input }) ? (input?.command === undefined ? 'environment' : 'command') : undefined,
+  };
 }
 
-/** Describes the start of a run that `describeTrigger` has described, such as `Started by ann`. */
-export function describeStart(trigger: string): string {
-  if (trigger === '') return 'Started';
-  return `Started ${/^(?:by|after|manually|on)\b/.test(trigger) ? '' : 'as '}${trigger}`;
+/** Describes the start of a run, such as `Started by ann`. */
+export function describeStart(run: TriggeredRun & WithInput, timeOf: (atMs: WallMs) => string): string {
+  const starter = starterOf(run);
+  return starter === undefined
+    ? 'Started'
+    : `Started ${isAdverbial(starter) ? '' : 'as '}${describeTrigger(run, timeOf)}`;
 }
 
 /** Whether a run has repeated an earlier one for the same due time. */

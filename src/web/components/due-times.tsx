@@ -66,10 +66,9 @@ export function DueTimes({ times, zone, leftOut = [] }: Props) {
 export type LeftOutTime = NonNullable<Preview['left_out']>[number];
 
 /** Explains why a time is skipped. If the reason is a calendar that has a name for the day, that name is displayed. */
-function Reason({ of: { time, why } }: { readonly of: LeftOutTime }) {
-  const date = time.slice(0, 10);
-  const name = useCalendars().find((calendar) => why === `calendar ${calendar.name}`)?.days[date];
-  return name || why.replace(/^skipped by /, '');
+function Reason({ of: { time, by, calendar } }: { readonly of: LeftOutTime }) {
+  const day = useCalendars().find(({ name }) => name === calendar)?.days[time.slice(0, 10)];
+  return day || { calendar: `calendar ${calendar}`, clock_change: 'daylight saving time', user: 'a user' }[by];
 }
 
 function Shift({ change: { atMs, byMs }, timeZone }: { readonly change: ClockChange; readonly timeZone: string }) {

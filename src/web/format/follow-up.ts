@@ -1,6 +1,7 @@
 import type { RecentExecution } from '../../../dist/api-types.d.ts';
+import { nameRun } from '../../common/starters.ts';
+import { capital } from './formats.ts';
 import { timeOfDay } from './time-of-day.ts';
-import { triggerWords } from './trigger.ts';
 
 type NextAttempt = Pick<NonNullable<RecentExecution['next_attempt']>, 'attempt' | 'attempts' | 'at'>;
 
@@ -28,10 +29,4 @@ export const repetitionWords = ({
 }: Pick<RecentExecution, 'scheduled_at' | 'repeated_by'>): string =>
   repetition === undefined
     ? ''
-    : `${subjectOf(triggerWords({ scheduled_at, trigger: repetition.trigger }))} ${endWords[repetition.state]} ${timeOfDay(repetition.at)}`;
-
-/** Completes words such as "After the pause", so that a sentence can begin with them. */
-function subjectOf(trigger: string): string {
-  if (/^(?:Rerun|Backfill)\b/.test(trigger)) return trigger;
-  return trigger === 'Manually' ? 'Manual run' : `Run ${trigger.slice(0, 1).toLowerCase()}${trigger.slice(1)}`;
-}
+    : `${capital(nameRun(repetition.started_by ?? { how: 'rerun' }, () => timeOfDay(scheduled_at)))} ${endWords[repetition.state]} ${timeOfDay(repetition.at)}`;

@@ -3,7 +3,6 @@ import { duration } from './duration.ts';
 import { capital, locale } from './formats.ts';
 import type { StateName } from './states.ts';
 import { timeOfDay } from './time-of-day.ts';
-import { withoutTrigger } from './trigger.ts';
 
 export type Problem = Problems['problems'][number];
 
@@ -29,7 +28,7 @@ export function problemSentence(problem: Problem, cause?: Cause): string {
     case 'lost':
       return lostWords(node ?? '');
     case 'missed':
-      return `Missed ${count === 1 ? 'a run' : `${count.toLocaleString(locale)} runs`}: ${title === '' ? withoutTrigger(error) : title.slice(0, 1).toLowerCase() + title.slice(1)}`;
+      return `Missed ${count === 1 ? 'a run' : `${count.toLocaleString(locale)} runs`}: ${title === '' ? (problem.explanation ?? error) : title.slice(0, 1).toLowerCase() + title.slice(1)}`;
     case 'late':
       if (node === undefined) return `Due since ${timeOfDay(since)}, but not started: ${error}`;
       return `Started ${duration(lateMs)} late on ${node}; was due at ${timeOfDay(since)}`;
@@ -62,37 +61,23 @@ function failure(problem: Problem, why: readonly string[]): string {
   return [`${capital(first)}${where}${attempts}`, ...rest].join(': ');
 }
 
-function reasonsOf({ error = '', last_line: lastLine = '' }: Problem): readonly string[] {
-  if (isOutOfTime(lastLine)) return [endWords({ error, last_line: lastLine })];
-  return [exitText(error), lastLine].filter((part) => part !== '');
+function reasonsOf(problem: Problem): readonly string[] {
+  if (timeLimitOf(problem) !== null) return [endWords(problem)];
+  return [errorWords(problem), problem.last_line ?? ''].filter((part) => part !== '');
 }
 
-type Ending = Pick<Problem, 'error' | 'last_line'>;
-
-/** Matches the last line of output if a job was stopped because of its time limit. */
-const timeLimit = /execution time exceeding defined timeout (\S+)\. /;
-const isOutOfTime = (lastLine: string): boolean => timeLimit.test(lastLine);
-
-const unitsMs: ReadonlyMap<string | undefined, number> = new Map([
-  ['h', 3_600_000],
-  ['m', 60_000],
-  ['s', 1_000],
-  ['ms', 1],
-]);
+type Ending = Pick<Problem, 'error' | 'ending'>;
 
 /** Returns the time limit that the run has exceeded, such as "10 min". Null if the run ended for another reason. */
-export function timeLimitOf({ last_line: lastLine = '' }: Ending): string | null {
-  const [, limit] = timeLimit.exec(lastLine) ?? [];
-  if (limit === undefined) return null;
-  const parts = [...limit.matchAll(/([\d.]+)(h|ms|m|s)/g)];
-  return duration(parts.reduce((sum, [, value, unit]) => sum + Number(value) * (unitsMs.get(unit) ?? 0), 0));
-}
+export const timeLimitOf = ({ ending }: Ending): string | null =>
+  ending?.code === 'time_limit' && ending.value !== '' ? duration(Number(ending.value)) : null;
 
 /** Describes how a failed run ended. */
 export function endWords(run: Ending): string {
   const limit = timeLimitOf(run);
-  return limit === null ? capital(exitText(run.error ?? '') || 'failed') : `Timed out after ${limit}`;
+  return limit === null ? capital(errorWords(run) || 'failed') : `Timed out after ${limit}`;
 }
 
-/** Changes "exit status 1" to "exit code 1". Other error messages are returned unchanged. */
-export const exitText = (error: string): string => error.replace(/^exit status (\d+)$/, 'exit code $1');
+/** Returns "exit code 1", or the message of the executor if it says more, as those about pods may. */
+export const errorWords = ({ error = '', ending }: Ending): string =>
+  ending?.code === 'exit' && error.endsWith(` ${ending.value}`) ? `exit code ${ending.value}` : error;

@@ -4,27 +4,26 @@ import { nextAttemptWords } from './follow-up.ts';
 import { capital } from './formats.ts';
 import type { StateName } from './states.ts';
 
-/**
- * Describes what an execution is waiting for. The reason from the API ends with the relevant setting in parentheses.
- */
-export function waitingSentence({ reason, attempt, attempts, due_at: at, node_name: node }: WaitingExecution): string {
+/** Describes what an execution is waiting for. */
+export function waitingSentence(execution: WaitingExecution): string {
+  const { reason, waits_for: code, attempt, attempts, due_at: at, node_name: node } = execution;
   if (attempts !== undefined) return nextAttemptWords({ attempt, attempts, at });
-  const [, setting = ''] = /\(([^()]*)\)$/.exec(reason) ?? [];
-  switch (setting) {
-    case 'retries':
+  switch (code) {
+    case 'retry':
       return `Waiting for attempt ${attempt}${node === undefined ? '' : ` on ${node}`}`;
-    case 'concurrency queue':
+    case 'queue':
       return 'Waiting for the previous run';
-    case 'concurrency replace':
+    case 'replace':
       return 'Waiting for the previous run to stop';
-    case 'max_executions':
+    case 'job':
       return 'The job has reached its concurrency limit';
     case 'pool':
       return 'Waiting for a free slot in the pool';
-    case '--max-executions':
+    case 'node':
       return node === undefined ? 'Waiting for a free slot on a node' : `Waiting for a free slot on ${node}`;
+    case 'leader':
+      return 'Due: starts when a leader is elected';
     default:
-      if (reason.startsWith('there has been no leader')) return 'Due: starts when a leader is elected';
       return capital(reason);
   }
 }

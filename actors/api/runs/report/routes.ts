@@ -17,7 +17,7 @@ import { refuse, reject } from '../../server/refusals.ts';
 import { type QueryValues, route } from '../../server/route.ts';
 import { findJob, type Services } from '../../server/services.ts';
 import { durationMs, failureJson } from '../execution-texts.ts';
-import { explainedJson } from '../launches.ts';
+import { explainedJson } from '../launch-schemas.ts';
 import { runListLimits } from '../limits.ts';
 import { runOf, type TriggerSources } from '../run-members.ts';
 import { runStatuses } from '../run-schemas.ts';

@@ -13,8 +13,8 @@ import { reportLimits } from '../../../../src/state/runs/report/limits.ts';
 import { repeatedBy } from '../../reruns/repetitions.ts';
 import { localTime } from '../../server/query.ts';
 import { endingSchema } from '../execution-texts.ts';
-import { explained } from '../launch-schemas.ts';
-import { runResults, runStatuses, trigger } from '../run-schemas.ts';
+import { perhapsExplained } from '../launch-schemas.ts';
+import { runResults, runStatuses, startedBy, trigger } from '../run-schemas.ts';
 
 /** The parameters with which both routes select runs. */
 export const period = {
@@ -116,12 +116,12 @@ export const reportedRun = objectOf({
   execution: optional({ ...text, description: 'Omitted if it is no longer stored.' }),
   run: optional({ ...text, description: 'Id of the run. Omitted if its executions are no longer stored.' }),
   trigger: optional(trigger),
+  started_by: startedBy,
   duration_ms: optional(count),
   error: optional(text),
   last_line: optional({ ...text, description: 'The line of the output that best explains the failure.' }),
   ending: optional(endingSchema),
   reason: optional({ ...text, description: 'Why the run was stopped, missed or skipped.' }),
-  ...explained,
-  explanation: optional(explained.explanation),
+  ...perhapsExplained,
   repeated_by: optional(repeatedBy),
 });

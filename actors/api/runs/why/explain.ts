@@ -4,7 +4,7 @@ import { describeEnd } from '../../../../src/state/runs/explanations/delay-reaso
 import { runLimits } from '../../../../src/state/runs/limits.ts';
 import { isBlocked, isPause } from '../../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
-import { describeStart, describeTrigger } from '../../../../src/state/runs/runs.ts';
+import { describeStart } from '../../../../src/state/runs/runs.ts';
 import { formatClock, formatDuration } from '../../../../src/state/schedules/local-time.ts';
 import { latenessMs, startOf } from '../execution-texts.ts';
 import type { Explanation, Fact, FactKind, Neighbour, Situation } from './situation.ts';
@@ -237,8 +237,7 @@ function runFacts(run: ExecutionRecord, kind: 'run' | 'previous', { times }: Sit
   const { node, attempt, outcome, stop, stoppedBy, late, cause } = run;
   const lateMs = latenessMs(run);
   const isLate = cause === 'schedule' && attempt === 1 && lateMs > runLimits.lateStartThresholdMs;
-  const trigger = describeTrigger(run, (atMs) => times.at(atMs));
-  const start = attempt === 1 ? describeStart(trigger) : `Attempt ${attempt} started`;
+  const start = attempt === 1 ? describeStart(run, (atMs) => times.at(atMs)) : `Attempt ${attempt} started`;
   const delay = isLate ? `, ${formatDuration(lateMs)} late` : '';
   const started = fact(kind, `${start} on ${node}${delay}`, startOf(run), { run });
   if (outcome === 'running') return [started];

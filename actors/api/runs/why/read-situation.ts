@@ -339,8 +339,8 @@ export class JobTimes {
     const preview = rules.preview({ ...job, startsAt: null }, anchorMs, range);
     const found = preview.ok ? preview.leftOut.find(({ instant }) => wallMsOfInstant(instant) === atMs) : undefined;
     if (found === undefined) return null;
-    const calendar = /^calendar (.*)$/.exec(found.why)?.[1];
-    if (calendar === undefined) return { type: 'clock_change' };
+    const { calendar } = found;
+    if (calendar === null) return { type: 'clock_change' };
     const day = dateOfDay(Math.floor((atMs + this.#jobZone.offsetMs(atMs)) / 86_400_000));
     return { type: 'calendar', calendar, label: state.get('calendars', calendar)?.days[day] ?? '' };
   }

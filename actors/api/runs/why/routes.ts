@@ -63,6 +63,7 @@ const explanation = objectOf({
         ...objectOf({
           schedule: text,
           timezone: { ...text, description: 'Time zone of the schedule.' },
+          has_parents: optional(flag),
           created: flag,
           by: text,
         }),
@@ -174,7 +175,13 @@ const neighbourOf = (situation: Situation): Neighbour => ({
 
 function definitionJson({ job, by, isCreated }: DefinitionInForce, { jobTimes }: Situation) {
   const who = by === null || by.who === 'local' ? '' : by.who;
-  return { schedule: job.schedule, timezone: jobTimes.zone.name, created: isCreated, by: who };
+  return {
+    schedule: job.schedule,
+    timezone: jobTimes.zone.name,
+    has_parents: job.parentJob !== '' || undefined,
+    created: isCreated,
+    by: who,
+  };
 }
 
 const runJson = (sources: TriggerSources, run: ExecutionRecord | null): ValueOf<typeof runSchema> | undefined =>

@@ -31,7 +31,8 @@ export interface TimedJobs {
 
 /** A time that matches the schedule but is skipped, for example because of a calendar. */
 export interface LeftOutTime extends ZonedInstant {
-  readonly why: string;
+  /** Null if daylight saving time skips it. */
+  readonly calendar: string | null;
 }
 
 export interface PreviewRange {

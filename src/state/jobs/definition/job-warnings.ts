@@ -87,6 +87,8 @@ export interface JobWarning {
   readonly text: string;
   readonly field: string;
   readonly secret?: string;
+  /** Set if the job runs on all nodes, because it has no tags. */
+  readonly untagged?: boolean;
 }
 
 export const warningsAbout = (field: string, texts: readonly string[]): readonly JobWarning[] =>
@@ -116,10 +118,7 @@ export function locateWarnings(
     ...(job.parentJob === '' ? scheduleWarnings(job, rules, nowMs) : []),
     ...(job.parentJob === '' && clockChange === 'wall_clock' ? clockChangeWarnings(job, rules, nowMs) : []),
   ];
-  const tags = [
-    ...(nodes === null ? [] : tagWarnings(neededTags(job), nodes)),
-    ...(nodes === null || untagged === undefined ? [] : untaggedWarnings(neededTags(job), nodes, untagged)),
-  ];
+  const everywhere = nodes === null || untagged === undefined ? [] : untaggedWarnings(neededTags(job), nodes, untagged);
   const recipients = [
     ...recipientWarnings(job),
     ...(job.notify === null ? [] : unheardWarnings(job.notify)),
@@ -131,7 +130,8 @@ export function locateWarnings(
   return [
     ...warningsAbout('executor_config', [...placeholderWarnings(job, hasVariable), ...executorWarnings(job)]),
     ...warningsAbout('schedule', schedule),
-    ...warningsAbout('tags', tags),
+    ...warningsAbout('tags', nodes === null ? [] : tagWarnings(neededTags(job), nodes)),
+    ...everywhere.map((text) => ({ text, field: 'tags', untagged: true })),
     ...warningsAbout('notify', recipients),
     ...warningsAbout(
       'pool',

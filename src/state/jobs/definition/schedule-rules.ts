@@ -110,14 +110,13 @@ export class ScheduleRules implements JobRules {
     const isDue = new Set(dueTimes.map(({ instant }) => instant.join()));
     const leftOut = timesOf(whole.schedule, jobLimits.previewedDueTimes)
       .filter(({ instant }) => !isDue.has(instant.join()) && (last === null || compareInstants(instant, last) < 0))
-      .map((time) => ({ ...time, why: this.#whyLeftOut(timing, time) }));
+      .map((time) => ({ ...time, calendar: this.#closingCalendar(timing, time) }));
     return { ok: true, dueTimes, leftOut };
   }
 
-  #whyLeftOut({ calendars }: Timing, { instant, offsetSeconds }: ZonedInstant): string {
+  #closingCalendar({ calendars }: Timing, { instant, offsetSeconds }: ZonedInstant): string | null {
     const day = Math.floor((instant[0] + offsetSeconds) / SECONDS_PER_DAY);
-    const calendar = calendars ? findClosingCalendar(calendars, this.#calendars, day) : null;
-    return calendar === null ? 'skipped by daylight saving time' : `calendar ${calendar}`;
+    return calendars ? findClosingCalendar(calendars, this.#calendars, day) : null;
   }
 
   #dueTimes(schedule: Schedule, timezone: string, anchorMs: WallMs, { after, count }: PreviewRange): ZonedInstant[] {

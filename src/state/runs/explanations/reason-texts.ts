@@ -102,7 +102,7 @@ const fill = (sentence: Sentence, { values }: Reason): string =>
   typeof sentence === 'string' ? sentence : sentence(...values);
 
 /** The first words of the text if a run that a user has requested could not start. */
-export const manualRunWords = 'run by hand';
+const manualRunWords = 'run by hand';
 
 function describeRequest({ request, requestedMs }: Reason): string {
   if (request === undefined) return '';
@@ -126,6 +126,10 @@ export function explainSkip(reason: Reason): SkipText {
   return { kind, text: fill(explanation, reason) };
 }
 
+/** Returns why schedules were paused. Empty if the user gave no reason. */
+export const pauseReasonOf = ({ code, values: [value = ''] }: Reason): string =>
+  code === 'paused' ? value : `${value} failures in a row`;
+
 interface SkipContext {
   readonly times: LocalTimes;
   readonly nowMs: number;
@@ -136,8 +140,7 @@ interface SkipContext {
 /** Explains the reason to people, with the end of the pause if schedules are still paused. */
 export function describeSkip(reason: Reason, { times, pauses, nowMs }: SkipContext): SkipText {
   if (!isPause(reason)) return explainSkip(reason);
-  const [value = ''] = reason.values;
-  const why = reason.code === 'paused' ? value : `${value} failures in a row`;
+  const why = pauseReasonOf(reason);
   const until = pauses.find(({ untilMs }) => untilMs > nowMs);
   const end = until === undefined ? 'schedules were paused' : `schedules are paused until ${times.at(until.untilMs)}`;
   return { text: why === '' ? end : `${end} (${why})`, kind: 'pause' };

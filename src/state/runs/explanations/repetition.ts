@@ -1,6 +1,7 @@
+import { nameRun } from '../../../common/starters.ts';
 import { type Stamp, type WallMs, wallMs, wallMsOf } from '../../../common/units.ts';
 import type { RunResult } from '../records.ts';
-import { describeTrigger, isRepetition, type StoredRun } from '../runs.ts';
+import { isRepetition, type StoredRun, starterOf } from '../runs.ts';
 
 /**
  * Returns the latest run that has repeated the run for a due time. Null if there is none. `runs` are all runs of the job,
@@ -26,13 +27,8 @@ export function endOrStartOf({ result, executions }: Pick<StoredRun, 'result' | 
 /** Describes a run that has repeated another one, such as `rerun of 02:00 by ben succeeded at 07:12`. */
 export function describeRepetition(run: StoredRun, timeOf: (atMs: WallMs) => string): string {
   const ended = run.result === null ? 'has been running since' : `${endWords[run.result]} at`;
-  return `${subjectOf(describeTrigger(run, timeOf))} ${ended} ${timeOf(endOrStartOf(run))}`;
-}
-
-/** Completes a text such as `after the pause`, so that a sentence can begin with it. */
-function subjectOf(trigger: string): string {
-  if (/^(?:rerun|backfill)\b/.test(trigger)) return trigger;
-  return trigger === 'manually' ? 'manual run' : `run ${trigger}`;
+  const subject = nameRun(starterOf(run) ?? { how: 'rerun' }, () => timeOf(run.scheduledAtMs));
+  return `${subject} ${ended} ${timeOf(endOrStartOf(run))}`;
 }
 
 /** How a run ended, in the past tense. */

@@ -1,7 +1,7 @@
 import type { ProblemAccount, Problems } from '../../../../dist/api-types.d.ts';
 import { duration, roughly } from '../../format/duration.ts';
 import { locale } from '../../format/formats.ts';
-import { exitText, type Problem, problemStates, timeLimitOf } from '../../format/problem.ts';
+import { errorWords, type Problem, problemStates, timeLimitOf } from '../../format/problem.ts';
 import type { StateName } from '../../format/states.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
 
@@ -16,8 +16,10 @@ export const hasPage = ({ code }: Cause): boolean => code !== 'no_leader';
 export const stateOfCause = ({ state, is_node_down: isNodeDown }: Cause): StateName =>
   isNodeDown ? 'failed' : problemStates[state];
 
+const isToday = (at: string): boolean => new Date(at).toDateString() === new Date(Date.now()).toDateString();
+
 /** Formats a time of day within a sentence: "at 14:32" or, for a different day, "Thu 14:32". */
-const atClock = (at: string): string => timeOfDay(at).replace(/^(?=\d\d:)/, 'at ');
+const atClock = (at: string): string => `${isToday(at) ? 'at ' : ''}${timeOfDay(at)}`;
 
 const number = (value: number): string => value.toLocaleString(locale);
 
@@ -86,12 +88,9 @@ export function effectOf(cause: Cause, nowMs = Date.now()): Sentence {
     const usual = usualMs === null ? `Failed ${timesOf(latest)}` : `Usually ${roughly(usualMs)}`;
     return { job: null, words: [usual, change].filter((part) => part !== '').join('. ') };
   }
-  const effect = cause.code === 'no_next_run' ? neverDueWords(latest) : effectOnJob(latest);
+  const effect = cause.code === 'no_next_run' ? `is no longer due: ${latest.error}` : effectOnJob(latest);
   return { job: latest.job, words: change === '' ? effect : `${effect}. ${change}` };
 }
-
-const neverDueWords = ({ error = '' }: Problem): string =>
-  error.startsWith('it expired') ? error.replace(/^it /, '') : 'is no longer due';
 
 /** How many other jobs started late because of an outage: ", 3 started late". */
 const lateStartsOf = ({ started_late: count = 0 }: Cause): string =>
@@ -158,9 +157,9 @@ function timesOf({ at, since, failures, scheduled_at: due }: Problem): string {
   if (failures > 2) return `${number(failures)} times since ${timeOfDay(since)}`;
   // A rerun has the due time of the run that it repeats.
   const isRerun = due === undefined || Date.parse(due) <= Date.parse(since);
-  const [first, last] = [atClock(since), atClock(isRerun ? at : due)];
-  if (first === last) return `twice ${first}`;
-  return `${first} and ${first.startsWith('at ') ? last.slice(3) : last.replace(/^at /, 'today ')}`;
+  const [first, lastAt] = [atClock(since), isRerun ? at : due];
+  if (first === atClock(lastAt)) return `twice ${first}`;
+  return `${first} and ${isToday(lastAt) && !isToday(since) ? 'today ' : ''}${timeOfDay(lastAt)}`;
 }
 
 const namedTeams = 3;
@@ -181,10 +180,10 @@ export function detailOf({ state, error = '', attempt = 1, failures = 1, ...othe
       return `${duration(lateMs)} ${others.execution === undefined ? 'overdue' : 'late'}`;
     case 'never_runs':
     case 'runs_twice':
-      return error.replace(/^no running node has the tags /, '');
+      return error;
     default:
       return [
-        exitText(error),
+        errorWords({ error, ...others }),
         ...(attempt > 1 ? [`${attempt} attempts`] : []),
         ...(failures > 1 ? [`${number(failures)} runs in a row`] : []),
       ]

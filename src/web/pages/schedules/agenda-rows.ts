@@ -1,4 +1,5 @@
 import type { Operations } from '../../../../dist/api-types.d.ts';
+import { reasonWords } from '../../format/trigger.ts';
 
 export type Entry = Operations['GET /v1/agenda']['answer']['entries'][number];
 export type Item = Entry['jobs'][number];
@@ -65,9 +66,6 @@ export function hoursOf(entries: readonly Entry[], startsMs: readonly number[] =
   return [...hours].sort(([a], [b]) => a - b).map(([startMs, found]) => ({ startMs, entries: found }));
 }
 
-const isPaused = ({ state, reason = '' }: Entry): boolean =>
-  state === 'skipped' && reason.startsWith('schedule paused');
-
 /**
  * States of runs that count as problems. Consecutive runs with the same problem are shown together, even if they were
  * due at different times.
@@ -82,7 +80,7 @@ function joined(entries: readonly Entry[]): readonly (readonly [Entry, ...Entry[
   const groups: [Entry, ...Entry[]][] = [];
   for (const entry of entries) {
     const last = groups.at(-1);
-    const isSame = last?.[0].state === entry.state && last[0].reason === entry.reason;
+    const isSame = last?.[0].state === entry.state && reasonWords(last[0]) === reasonWords(entry);
     if (last !== undefined && isSame && problems.includes(entry.state)) last.push(entry);
     else groups.push([entry]);
   }
@@ -93,9 +91,10 @@ function joined(entries: readonly Entry[]): readonly (readonly [Entry, ...Entry[
 export function rowsOf(entries: readonly Entry[]): readonly Row[] {
   return joined(entries).flatMap((group): readonly Row[] => {
     const [first] = group;
-    const { state, reason = '' } = first;
+    const { state, pause } = first;
+    const reason = reasonWords(first);
     const count = countRuns(group);
-    if (isPaused(first)) return [{ type: 'paused', atMs: timeOf(first), reason, count }];
+    if (pause !== undefined) return [{ type: 'paused', atMs: timeOf(first), reason: pause, count }];
     const items = group.flatMap(({ jobs }) => jobs);
     const isFew = count <= (state === 'upcoming' ? fewUpcoming : 1);
     if (!isFew || items.length < count)

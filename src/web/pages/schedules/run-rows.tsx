@@ -77,13 +77,12 @@ type PausedRow = Extract<Row, { type: 'paused' }>;
 
 /** Shows runs that were skipped because of a pause. The end of a pause is only known while the pause is active. */
 function Paused({
-  row: { atMs, count, reason },
+  row: { atMs, count, reason: why },
   pauses,
 }: {
   readonly row: PausedRow;
   readonly pauses: readonly Pause[];
 }) {
-  const why = reason.replace(/^schedule paused(?:: )?/, '');
   const pause = pauses.find((one) => one.reason === why && Date.parse(one.from) < atMs + minuteMs);
   const by = pause === undefined || pause.by === 'local' ? '' : pause.by;
   const about = [by, why].filter((part) => part !== '').join(': ');
@@ -125,9 +124,7 @@ function Run({ state, reason, item, time }: RunProps) {
         </Link>
       </span>
       <span className="one-line quiet note">
-        {[isUnrun ? reasonWords(reason) : timingOf(item, clusterZone), repeated]
-          .filter((text) => text !== '')
-          .join('. ')}
+        {[isUnrun ? reason : timingOf(item, clusterZone), repeated].filter((text) => text !== '').join('. ')}
       </span>
       {isUnrun ? (
         <Link className="link" href={whyPath(job, item.at)}>
@@ -164,7 +161,7 @@ function timingOf(item: Item, clusterZone: string): string {
   if (item.paused_until !== undefined) return `Paused until ${timeOfDay(item.paused_until)}`;
   if (item.next_attempt !== undefined) return nextAttemptWords(item.next_attempt);
   if (item.planned === true) return 'Planned run';
-  if (item.trigger) return triggerWords({ trigger: item.trigger, scheduled_at: item.at });
+  if (item.started_by !== undefined) return triggerWords({ ...item, scheduled_at: item.at });
   const zone = isAtHour(item.schedule) ? zoneLabel({ ...item, next: item.at }, clusterZone) : '';
   const words = scheduleWords(item);
   return zone === '' ? words : `${words}, ${zone.replace(/^.*\//, '').replaceAll('_', ' ')} time`;
@@ -209,7 +206,7 @@ function Group({ row, query }: { readonly row: GroupRow; readonly query: GroupQu
             </b>
           </span>
           <span className="one-line quiet note">
-            {reason !== '' && `${reasonWords(reason)}: `}
+            {reason !== '' && `${reason}: `}
             {shown.join(', ')}
             {others > 0 && shown.length > 0 && ` and ${others.toLocaleString(locale)} more`}
             <Icon name="right" />
@@ -240,7 +237,7 @@ function GroupRuns({
     queryFn: async ({ signal }) => {
       const { body } = await request('GET /v1/agenda', { query: { ...query, ...period, jobs: listedRuns }, signal });
       return body.entries
-        .filter((entry) => entry.state === state && (entry.reason ?? '') === reason)
+        .filter((entry) => entry.state === state && reasonWords(entry) === reason)
         .flatMap(({ jobs }) => jobs);
     },
     gcTime: 0,

@@ -39,17 +39,16 @@ describe('a time without seconds', () => {
 });
 
 it.each([
-  ['', 'Schedule', 'Scheduled'],
-  ['by ann', 'By ann', 'Started by ann'],
-  ['after the pause', 'After the pause', 'Started after the pause'],
-  ['rerun of 13:05 by ben', 'Rerun of 09:05 by ben', 'Rerun of 09:05 by ben, started'],
-  ['backfill of Thu 13:05', 'Backfill of 09:05', 'Backfill of 09:05, started'],
-  ['manually', 'Manually', 'Started manually'],
-])('the trigger "%s" is shown as "%s", or as "%s" in a sentence', (trigger, words, start) => {
+  [undefined, 'Schedule', 'Scheduled'],
+  [{ how: 'request', who: 'ann' }, 'By ann', 'Started by ann'],
+  [{ how: 'pause' }, 'After the pause', 'Started after the pause'],
+  [{ how: 'rerun', who: 'ben' }, 'Rerun of 09:05 by ben', 'Rerun of 09:05 by ben, started'],
+  [{ how: 'backfill' }, 'Backfill of 09:05', 'Backfill of 09:05, started'],
+  [{ how: 'request' }, 'Manually', 'Started manually'],
+] as const)('the starter %j is shown as "%s", or as "%s" in a sentence', (starter, words, start) => {
   vi.useFakeTimers({ now: new Date(2027, 0, 20, 14) });
   onTestFinished(() => void vi.useRealTimers());
-  // The API returns the due time in the time zone of the job.
-  const run = { trigger, scheduled_at: new Date(2027, 0, 20, 9, 5).toISOString() };
+  const run = { ...(starter && { started_by: starter }), scheduled_at: new Date(2027, 0, 20, 9, 5).toISOString() };
   expect([triggerWords(run), startWords(run)]).toEqual([words, start]);
 });
 
@@ -131,7 +130,7 @@ it.each([
     'No node matches role=gpu',
     'Missed a run: no node matches role=gpu',
   ],
-  ['missed', 'run by hand: no target nodes found to run job a', '', 'Missed a run: no target nodes found to run job a'],
+  ['missed', 'run by hand: no target nodes found to run job a', '', 'Missed a run: no node had its tags'],
   [
     'never_runs',
     'the node n1 starts no new jobs, because ann cordoned it',
@@ -141,7 +140,9 @@ it.each([
   ['never_runs', 'it expired yesterday', 'No next run', 'It expired yesterday'],
 ])('the page of a job describes a problem with state %s, error "%s" and title "%s"', (state, error, title, words) => {
   const code = title === 'No next run' ? 'no_next_run' : 'no_node';
-  expect(problemSentence({ job: 'a', state, error } as Problem, { code, title })).toBe(words);
+  expect(
+    problemSentence({ job: 'a', state, error, explanation: 'no node had its tags' } as Problem, { code, title }),
+  ).toBe(words);
 });
 
 it('the page of an overdue job says that it is overdue, not that it missed a run', () => {
@@ -289,7 +290,15 @@ it.each([
   [100, 1, 'Runs once, 100 or more due'],
 ])('a job due %i times without a leader, with %i runs to launch, is described as "%s"', (due, launches, words) => {
   const at = '2027-01-10T00:00:00Z';
-  const held = { job_name: 'a', state: 'waiting', scheduled_at: at, due_at: at, attempt: 1, reason: '' } as const;
+  const held = {
+    job_name: 'a',
+    state: 'waiting',
+    scheduled_at: at,
+    due_at: at,
+    attempt: 1,
+    reason: '',
+    waits_for: 'leader',
+  } as const;
   expect(fateOf({ ...held, due_times: due, launches })).toEqual([launches === 0 ? 'skipped' : 'waiting', words]);
 });
 
@@ -301,7 +310,15 @@ describe('a run with a follow-up', () => {
   it('is described with its next attempt, also in the list of waiting runs', () => {
     const words = 'Failed, attempt 2 of 3 at 14:16';
     expect(nextAttemptWords({ attempt: 2, attempts: 3, at })).toBe(words);
-    const waiting = { job_name: 'a', state: 'waiting', scheduled_at: at, due_at: at, attempt: 2, reason: '' } as const;
+    const waiting = {
+      job_name: 'a',
+      state: 'waiting',
+      scheduled_at: at,
+      due_at: at,
+      attempt: 2,
+      reason: '',
+      waits_for: 'retry',
+    } as const;
     expect(waitingSentence({ ...waiting, attempts: 3 })).toBe(words);
   });
 
@@ -309,7 +326,15 @@ describe('a run with a follow-up', () => {
     ['succeeded', 'Rerun of 14:16 by ben succeeded at 14:16'],
     ['running', 'Rerun of 14:16 by ben has been running since 14:16'],
   ] as const)('is described with the run that has repeated it, which %s', (state, words) => {
-    const repetition = { trigger: 'rerun of 02:00 by ben', state, at, run: '', execution: '', text: '' };
+    const repetition = {
+      trigger: '',
+      started_by: { how: 'rerun', who: 'ben' } as const,
+      state,
+      at,
+      run: '',
+      execution: '',
+      text: '',
+    };
     expect(repetitionWords({ scheduled_at: at, repeated_by: repetition })).toBe(words);
   });
 });

@@ -8,6 +8,7 @@ export interface ServerWarning {
   readonly text: string;
   readonly field?: string;
   readonly secret?: string | undefined;
+  readonly untagged?: boolean | undefined;
 }
 
 /** Finds the field of the form at which a warning is shown. If no field fits, that is the command or the URL. */

@@ -54,9 +54,7 @@ export function useForm(start: Draft, isNew: boolean): Form {
   // Omits warnings that the form doesn't need: those about a setting that has an error, and the one about missing tags,
   // because the form always shows where the job runs.
   const warnings = answer.warnings
-    .filter(
-      ({ text }) => mistakes.every(({ path }) => path === null || !text.startsWith(path)) && !text.startsWith(noTags),
-    )
+    .filter(({ text, untagged }) => !untagged && mistakes.every(({ path }) => path === null || !text.startsWith(path)))
     .map((warning) => placeWarning(warning, draft));
   const form: JobForm = {
     draft,
@@ -88,9 +86,6 @@ export function useForm(start: Draft, isNew: boolean): Form {
   };
   return { draft, replace, aside, restore, form, mistakes, check, showAll: () => setAllShown(true) };
 }
-
-/** The server's warning about missing tags begins with this text. */
-const noTags = 'the job has no tags';
 
 /** Adds errors about missing settings to those from the server. Each field has at most one error. */
 function withGaps(mistakes: readonly Mistake[], gaps: readonly Mistake[], kind: Kind): readonly Mistake[] {
@@ -178,8 +173,8 @@ async function checkedOnce(draft: Draft, signal: AbortSignal): Promise<CheckedOn
     const texts: readonly string[] = JSON.parse(headers.get('Carillon-Warnings') ?? '[]');
     const fields: readonly Omit<ServerWarning, 'text'>[] = JSON.parse(headers.get('Carillon-Warning-Fields') ?? '[]');
     const warnings = texts.map((text, at) => {
-      const { field = '', secret } = fields[at] ?? {};
-      return { text: textOfHeader(text), field, secret: secret && textOfHeader(secret) };
+      const { field = '', secret, untagged } = fields[at] ?? {};
+      return { text: textOfHeader(text), field, untagged, secret: secret && textOfHeader(secret) };
     });
     return { mistake: null, warnings };
   } catch (error) {

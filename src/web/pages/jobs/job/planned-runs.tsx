@@ -8,7 +8,6 @@ import { State } from '../../../components/state.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
 import { locale, pairTexts } from '../../../format/formats.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
-import { withoutTrigger } from '../../../format/trigger.ts';
 import { Pages, pageLength } from '../../runs/list/pages.tsx';
 
 type PlannedRun = Operations['GET /v1/jobs/{job}/planned-runs']['answer'][number];
@@ -54,7 +53,7 @@ export function PlannedRuns({ name }: { readonly name: string }) {
   );
 }
 
-function detailsOf({ state, reason, by, params }: PlannedRun): string {
-  if (state === 'not_run') return `Not started: ${withoutTrigger(reason ?? '')}`;
+function detailsOf({ state, explanation = '', by, params }: PlannedRun): string {
+  if (state === 'not_run') return `Not started: ${explanation}`;
   return [by === 'local' ? '' : by, ...pairTexts(params)].filter((part) => part !== '').join(', ');
 }

@@ -9,7 +9,7 @@ import { duration, elapsedMs, tookMs } from '../../../format/duration.ts';
 import { nextAttemptWords, repetitionWords } from '../../../format/follow-up.ts';
 import { countText } from '../../../format/formats.ts';
 import { runState, whyPath } from '../../../format/job-state.ts';
-import { exitText } from '../../../format/problem.ts';
+import { errorWords } from '../../../format/problem.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
 import { reasonWords, triggerWords } from '../../../format/trigger.ts';
 import { waitingSentence } from '../../../format/waiting.ts';
@@ -150,7 +150,7 @@ interface NotStartedProps {
 function NotStartedRow({ run, hasMemory }: NotStartedProps) {
   const waits = run.state === 'waiting';
   const at = waits ? run.scheduled_at : run.from;
-  const reason = waits ? waitingSentence(run) : reasonWords(run.reason, run.explanation);
+  const reason = waits ? waitingSentence(run) : reasonWords(run);
   const why = whyPath(run.job_name, at);
   return (
     <tr>
@@ -208,5 +208,5 @@ function startedBy(run: RecentExecution): string {
     status === undefined ? '' : `response status ${status}`,
     run.stopped_by === undefined ? '' : `stopped by ${run.stopped_by}`,
   ];
-  return parts.filter((part) => part !== '').join(', ') + (error === undefined ? '' : `: ${exitText(error)}`);
+  return parts.filter((part) => part !== '').join(', ') + (error === undefined ? '' : `: ${errorWords(run)}`);
 }

@@ -142,8 +142,7 @@ interface RowProps {
 
 function Row({ run, time }: RowProps) {
   const { job, owner, scheduled_at: at, execution, duration_ms: duration, result, status } = run;
-  const started = { trigger: run.trigger ?? '', scheduled_at: at };
-  const reason = [run.trigger ? triggerWords(started) : '', reasonOf(run)].filter((part) => part !== '').join(': ');
+  const reason = [run.started_by ? triggerWords(run) : '', reasonOf(run)].filter((part) => part !== '').join(': ');
   const repetition = repetitionWords(run);
   const why = [reason, repetition].filter((text) => text !== '').join('. ');
   return (
@@ -169,10 +168,11 @@ function Row({ run, time }: RowProps) {
   );
 }
 
-function reasonOf({ result, error, last_line: lastLine, reason = '', explanation }: Run): string {
+function reasonOf(run: Run): string {
+  const { result, error, last_line: lastLine, reason = '' } = run;
   if (result === 'succeeded') return '';
-  if (reason !== '') return reasonWords(reason, explanation);
+  if (reason !== '') return reasonWords({ explanation: reason, ...run });
   if (lastLine !== undefined) return lastLine;
-  if (error !== undefined) return endWords({ error });
+  if (error !== undefined) return endWords(run);
   return result === 'lost' ? 'Outcome unknown' : '';
 }

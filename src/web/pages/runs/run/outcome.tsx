@@ -23,7 +23,7 @@ export const lastGood = (run: RecentExecution, runs: readonly RecentExecution[])
 export function RunEnd({ run, runs }: RunProps) {
   const { repeated_by: repetition } = run;
   // A rerun has the due time of the run that it repeats. `group` is the start of the run in ns.
-  const atMs = run.trigger === '' ? Date.parse(run.scheduled_at) : Math.floor(run.group / 1e6);
+  const atMs = run.started_by === undefined ? Date.parse(run.scheduled_at) : Math.floor(run.group / 1e6);
   const when = whenWords(atMs).replace('Today', 'today');
   return (
     <p className="quiet">
@@ -65,8 +65,10 @@ function endOf(run: RecentExecution, runs: readonly RecentExecution[]): string {
 
 function whyFailed(run: RecentExecution): string {
   const status = run.values?.http_status;
-  const isUnexpected = run.error === 'received response code does not match the expected code';
-  return isUnexpected && status !== undefined ? `HTTP ${statusWords(status)}` : endWords(run);
+  if (status === undefined) return endWords(run);
+  return run.ending?.code === 'http_status'
+    ? `HTTP ${statusWords(status)}`
+    : `${endWords(run)} (HTTP ${statusWords(status)})`;
 }
 
 /** Returns the time from the start of the run's first attempt until the end of the given attempt. */

@@ -68,7 +68,7 @@ function textOf({ job }: Explanation, fact: Fact): ReactNode {
     const words = specWords(schedule) ?? schedule;
     return (
       <>
-        {schedule === '' ? text.replace(/\. .*$/, '') : `${words}, ${timezone}`}.{' '}
+        {definition.has_parents ? 'Runs after other jobs' : `${words || 'No schedule'}, ${timezone}`}.{' '}
         <Link className="link" href={activityPath(job)}>
           {by === '' ? 'History' : `${created ? 'Created' : 'Changed'} by ${by}`}
         </Link>

@@ -40,7 +40,7 @@ it('carillon launches lists runs that were skipped or held back, with the reason
 it('a manual run that could not start has the same reason as in the web interface', async () => {
   api.create({ name: 'gpu', schedule: '@manually', tags: { role: 'gpu' } });
   expect((await api.cli(['jobs', 'run', 'gpu'])).exitCode).not.toBe(0);
-  const reason = 'started manually: no target nodes found to run job gpu';
+  const reason = 'started manually: no running node had the tags of the job';
   for (const command of ['launches', 'jobs list']) {
     const { out } = await api.cli(command.split(' '));
     expect(out).toContain(reason);
