@@ -30,6 +30,7 @@ import {
 import { findRepetition } from '../../../../src/state/runs/explanations/repetition.ts';
 import { replacesResult } from '../../../../src/state/runs/history/outcome-ranges.ts';
 import { type DueRange, StoredOutcomes } from '../../../../src/state/runs/history/stored-outcomes.ts';
+import { isBlocked } from '../../../../src/state/runs/reasons.ts';
 import { absentRuns, type ExecutionRecord, noteOf, type RunNote } from '../../../../src/state/runs/records.ts';
 import { isEarlier } from '../../../../src/state/runs/run-ledger.ts';
 import type { StoredRun } from '../../../../src/state/runs/runs.ts';
@@ -41,7 +42,7 @@ import type { ClusterMember } from '../../nodes/cluster-view.ts';
 import { zoneOfTexts } from '../../schedules/time-zone.ts';
 import type { Services } from '../../server/services.ts';
 import { startOf, usualMs } from '../execution-texts.ts';
-import type { DefinitionInForce, DueInfo, RunSituation, Situation } from './situation.ts';
+import type { DefinitionInForce, DueInfo, ParentSituation, RunSituation, Situation } from './situation.ts';
 
 /** A definition with the period in which it was in force. The end is exclusive, and infinite for the current one. */
 interface Version extends DefinitionInForce {
@@ -150,7 +151,12 @@ export class JobTimes {
       }
       return found;
     };
-    const runs = this.#executions.map(({ scheduledAtMs }) => scheduledAtMs);
+    const runs = [
+      ...this.#executions.map(({ scheduledAtMs }) => scheduledAtMs),
+      // Blocked cycles have neither executions nor due times of their own.
+      ...this.#unrepeated.flatMap(({ state, atMs }) => (state === 'blocked' ? atMs : [])),
+      ...this.#notes.flatMap(({ reason, fromMs, toMs }) => (isBlocked(reason) ? [fromMs, toMs] : [])),
+    ];
     return [
       walk(({ atMs, due }) => Math.max(due.previousMs ?? -Infinity, ...runs.filter((runMs) => runMs < atMs))),
       walk(({ atMs, due }) => Math.min(due.nextMs ?? Infinity, ...runs.filter((runMs) => runMs > atMs))),
@@ -200,6 +206,9 @@ export class JobTimes {
     const live = liveTags(cluster.regionMembers());
     const unrepeated = this.#unrepeated.find((run) => run.atMs === atMs) ?? null;
     const times = new LocalTimes(this.zone, atMs);
+    const outcome = this.#outcomes.of(atMs) ?? this.#noteAt(atMs);
+    const findParent = (parent: string): ParentSituation =>
+      isBlocked(outcome?.reason) ? this.#parentInCycle(parent, atMs, unrepeated) : findLastRun(state, parent, atMs);
     return {
       atMs,
       nowMs: this.#nowMs,
@@ -211,7 +220,7 @@ export class JobTimes {
       deleted: this.#deleted,
       quarantine: job?.quarantine ?? null,
       due,
-      outcome: this.#outcomes.of(atMs) ?? this.#noteAt(atMs),
+      outcome,
       waitedFor: this.#outcomes.waitOf(atMs),
       record,
       runs,
@@ -228,7 +237,7 @@ export class JobTimes {
       pauses: definition === null ? [] : this.#pausesAt(atMs, definition.job),
       pausedAfterFailures: job !== undefined && isPausedByFailures(job) ? job.failuresInRow : null,
       isSkipped: skippedDueMs(this.#sources.rules, job, this.#nowMs) === atMs,
-      parents: definition === null ? [] : parentsOf(definition.job).map((parent) => findLastRun(state, parent, atMs)),
+      parents: definition === null ? [] : parentsOf(definition.job).map(findParent),
       parentDelay: definition === null || atMs > this.#nowMs ? '' : this.#parentDelay(definition.job, atMs),
       awaitedParents: job === undefined ? [] : (awaitedParents(job)?.jobs ?? []),
       nodeProblem: placed === null ? null : noNodeReason(placed, live),
@@ -238,6 +247,21 @@ export class JobTimes {
       poolSize: state.get('pools', definition?.job.pool ?? '')?.size ?? null,
       leaderlessSinceMs: cluster.leaderlessSince(),
     };
+  }
+
+  /** Returns what a parent did in a blocked cycle. Its run for this cycle only began when the cycle was due, or later. */
+  #parentInCycle(parent: string, cycleMs: WallMs, blocked: UnrepeatedRun | null): ParentSituation {
+    const { state, rules } = this.#sources;
+    const name = jobName(parent);
+    const forMs = blocked?.blockedBy?.find(({ job }) => job === name)?.work.forMs ?? cycleMs;
+    const stamp = blocked?.follows?.find(({ job }) => job === name)?.runStamp;
+    const runs = state.runs(name);
+    const run = runs.find(({ runStamp }) => runStamp === stamp) ?? runs.find(({ purpose }) => purpose?.forMs === forMs);
+    const outcome = new StoredOutcomes(state, name, rules).of(forMs);
+    const isAbsent = outcome?.kind === 'missed' || outcome?.kind === 'skipped';
+    const reads = { runs: () => (run === undefined ? [] : [run]), waitingWork: () => state.waitingWork(name) };
+    const last = findLastRun(reads, parent, this.#nowMs);
+    return last.run === null && isAbsent ? { ...last, absentMs: forMs } : last;
   }
 
   /** Returns everything that is known about one run. Null if it isn't stored. */

@@ -83,7 +83,7 @@ export interface Situation {
   /** Whether the requested time is the next due time, and a user has skipped it. */
   readonly isSkipped: boolean;
   /** The latest run of each parent job before the requested time. */
-  readonly parents: readonly LastRun[];
+  readonly parents: readonly ParentSituation[];
   /**
    * Why the parents haven't triggered the job since it last ran, such as `import failed at 02:14`. This can be a job further
    * up the chain. Empty if no reason is known.
@@ -175,4 +175,9 @@ export interface Explanation extends Verdict {
   readonly detail: string;
   /** In chronological order. */
   readonly facts: readonly Fact[];
+}
+
+export interface ParentSituation extends LastRun {
+  /** Set if the parent didn't run in the cycle that was blocked: the time of this cycle. */
+  readonly absentMs?: WallMs;
 }
