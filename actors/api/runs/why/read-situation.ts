@@ -1,6 +1,7 @@
 import {
   instantOfMs,
   type JobName,
+  jobName,
   type Stamp,
   type WallMs,
   wallMs,
