@@ -142,6 +142,7 @@ class NotifierActor implements Actor<NotifierCommand> {
       job: (name: JobName) => this.#reader.job(name),
       deletedJob: (name: JobName) => this.#deletedJob(name),
       executions: (job: JobName, runStamp: Stamp) => this.#reader.executionsOfRun({ job, runStamp }),
+      openExecutions: (job: JobName) => this.#reader.openExecutions(job),
       output: (record: ExecutionRecord) => this.#reader.output(record),
       untagged: () => this.#reader.untagged() ?? this.#defaultUntagged,
       webhook: (name: string) => this.#reader.get('webhooks', name),
@@ -173,7 +174,7 @@ class NotifierActor implements Actor<NotifierCommand> {
       notes: (name) => this.#reader.notes(name),
       waitingWork: (name) => this.#reader.waitingWork(name),
       runs: (name) => this.#reader.runs(name),
-      openExecutions: (name) => this.#reader.openExecutions(name),
+      openExecutions: reads.openExecutions,
       hasRules: (level) => (this.#reader.single('ruleLevel') ?? 0) >= level,
     });
     this.#eachSecond();

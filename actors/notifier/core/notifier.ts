@@ -56,6 +56,7 @@ interface NotifierReads {
   deletedJob(name: JobName): (Addressee & { readonly id: string }) | undefined;
   /** All stored executions of a run. */
   executions(job: JobName, runStamp: Stamp): readonly ExecutionRecord[];
+  openExecutions(job: JobName): readonly ExecutionRecord[];
   output(execution: ExecutionRecord): Uint8Array;
   webhook(name: string): NamedWebhook | undefined;
   /** Whether another server has the settings for this channel. */
@@ -131,6 +132,7 @@ export class NotifierCore {
       job: (name) => reads.job(name),
       audiencesOf: (name) => this.#audiencesOf(name),
       run: (job, runStamp, id) => (id === undefined ? this.#successOf(job, runStamp) : this.run(job, runStamp, id)),
+      runningExecution: (job, id) => reads.openExecutions(job).find((one) => idOf(one) === id),
       inputOf: (job, runStamp) => describeInput(reads.tables.get('runs', keyOfRun(job, runStamp))),
     };
     this.problems = new ProblemMessages(sources);
@@ -529,7 +531,7 @@ const noPolicy: NotifyPolicy = { on: [], to: [] };
 /** Parameters with their default values are the same for each run, so only those of requested runs say which one it was. */
 function describeInput(run: Run | undefined): readonly string[] {
   if (run?.purpose === undefined || run.purpose.id === '') return [];
-  const params = Object.entries(run.input?.params ?? {}).map(([name, value]) => `${name}=${value}`);
+  const params = Object.entries(run.input?.params ?? {}).flatMap(([name, value]) => (value === '' ? [] : `${name}=${value}`));
   return [...params, ...(run.purpose.key === undefined ? [] : [`key ${run.purpose.key}`])];
 }
 

@@ -89,11 +89,10 @@ export function decide(
   const recovered = subscriptions.filter((one) => one.untold.some(({ type }) => type === 'recovery'));
   // An all-clear includes the news that has waited for it, unless the recipient knows nothing about the problem.
   const isKnown = last !== undefined && !wasOver && recovered.length > 0;
-  if (untold.length > 0 && !isKnown)
-    return afterPause(
-      untold,
-      untold.every(({ affected }) => affected.end?.how === 'succeeded'),
-    );
+  const isOver = untold.every(({ affected }) => affected.end?.how === 'succeeded');
+  if (untold.length > 0 && !isKnown) return afterPause(untold, isOver);
+  // A late success doesn't undo a missed deadline.
+  if (untold.some(({ event }) => event.type === 'deadline')) return { type: 'news', items: untold, sequel: 'again', isOver };
   const [first] = recovered;
   const wasOnlyLate =
     recovered.length === 1 && first?.affected.latest?.run.state === 'late' && first.affected.alarms.length === 0;

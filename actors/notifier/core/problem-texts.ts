@@ -29,7 +29,7 @@ import type { JobInProblem } from '../../../src/state/problems/problem-reads.ts'
 import { openDurationMs, openSince } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob, JobAlarm, Problem, ProblemCause, RunEvidence } from '../../../src/state/problems/records.ts';
 import { plainEnding } from '../../../src/state/runs/endings.ts';
-import type { LateStartCause } from '../../../src/state/runs/records.ts';
+import type { ExecutionRecord, LateStartCause } from '../../../src/state/runs/records.ts';
 import { countUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { formatDuration, type LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { soleExecution } from './executions.ts';
@@ -39,6 +39,7 @@ export interface TextSources {
   job(name: JobName): JobRecord | undefined;
   /** Reads an execution with its output. Without an ID, the one that explains the result of the run. */
   run(job: JobName, runStamp: Stamp, id?: string): NotifiedExecution | null;
+  runningExecution(job: JobName, id: string): ExecutionRecord | undefined;
   /** Returns the parameters and the idempotency key of a run, such as `day=2026-03-01`. */
   inputOf(job: JobName, runStamp: Stamp): readonly string[];
   labelOf(job: JobName): JobLabel;
@@ -97,7 +98,7 @@ function writeTrouble(
 ): Notification {
   const { job: name } = event;
   if ('alarm' in event)
-    return alarmNotification(name, event.alarm, event.type === 'slow' ? slowRun(name, event.alarm) : null);
+    return alarmNotification(name, event.alarm, event.type === 'slow' ? slowRun(sources, name, event.alarm) : null);
   const { evidence } = event;
   const { runStamp, execution, dueMs, atMs, count } = evidence.run;
   if (event.type === 'late') {
@@ -140,10 +141,11 @@ function lateReasonOf(cause: ProblemCause, problem: Problem | undefined, { node 
   return kindOf(cause) === 'late' || problem === undefined ? '' : titleOfProblem(problem, null);
 }
 
-function slowRun(job: JobName, { execution, sinceMs }: JobAlarm): NotifiedExecution {
+function slowRun(sources: TextSources, job: JobName, { execution, sinceMs }: JobAlarm): NotifiedExecution {
+  const { runStamp = stamp(0n), attempt = 1 } = sources.runningExecution(job, execution) ?? {};
   const node = nodeOf(execution as ExecutionId);
   const begun = { node, outcome: 'running', startedAtNs: wallNsOf(sinceMs), finishedAtNs: wallNs(0n) } as const;
-  return soleExecution({ ...begun, id: execution, job, runStamp: stamp(0n), attempt: 1, output: '' });
+  return soleExecution({ ...begun, id: execution, job, runStamp, attempt, output: '' });
 }
 
 const countJobs = (count: number, adjective = ''): string => `${count} ${adjective}${count === 1 ? 'job' : 'jobs'}`;

@@ -47,8 +47,10 @@ export function troubleOfFailure(runs: RunLedger, run: Run): Trouble {
   const { job, runStamp, scheduledAtMs: dueMs, result } = run;
   const executions = runs.executionsOf(run);
   const attempts = lastAttempts(executions);
-  // If the run has only failed because it didn't start on all nodes, it has no failed execution.
-  const last = attempts.findLast((one) => !hasSucceeded(one)) ?? attempts.at(-1);
+  const unsuccessful = attempts.filter((one) => !hasSucceeded(one));
+  // A stop says nothing about the cause. If the run has only failed because it didn't start on all nodes,
+  // it has no failed execution.
+  const last = unsuccessful.findLast(({ stop }) => stop === null) ?? unsuccessful.at(-1) ?? attempts.at(-1);
   // If a rerun on the failed nodes fails everywhere, the job has still succeeded on the other nodes before.
   const isPartial = result === 'partially_failed' || (run.series?.succeeded.length ?? 0) > 0;
   const state = isPartial ? 'partially_failed' : result === 'lost' ? result : 'failed';
@@ -67,7 +69,7 @@ export function troubleOfFailure(runs: RunLedger, run: Run): Trouble {
   const { code, value, error, line, context } = ending;
   const { node = nodeName(''), attempt = 0 } = last ?? {};
   const cause = causeOfFailure(job, node, ending);
-  const others = attempts.filter((one) => one !== last && !hasSucceeded(one));
+  const others = unsuccessful.filter((one) => one !== last);
   const named = others
     .slice(0, NAMED_NODES)
     .map((one) => ({ node: one.node, cause: causeOfFailure(job, one.node, endingOf(one)) }));

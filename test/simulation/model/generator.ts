@@ -59,6 +59,12 @@ export const drawnKeys: Readonly<Record<string, (dice: Dice) => unknown>> = {
   ephemeral: (dice) => dice.oneIn(40, true),
   'executor_config.nothing_to_do_codes': (dice) => dice.oneIn(4, '9'),
   'executor_config.no_retry_codes': (dice) => dice.oneIn(10, '1'),
+  'notify.on': (dice) => ['failure', ...dice.pick([], ['recovery'], ['recovery'], ['recovery', 'not_run'], ['recovery', 'missed'])],
+  'notify.repeat': (dice) => dice.oneIn(2, dice.pick('once', 'once', '45s')),
+  'notify.after_failures': (dice) => dice.oneIn(4, dice.pick(2, 3)),
+  'notify.slow_after': (dice) => dice.oneIn(3, '10s'),
+  'notify.overdue_after': (dice) => dice.oneIn(3, '35s'),
+  'notify.done_by': (dice) => dice.oneIn(4, dice.pick('00:01', '00:02')),
 };
 
 /** The keys that `drawJob` draws itself. */
@@ -142,6 +148,7 @@ export function drawScenario(seed: number): Scenario {
   return {
     seed,
     servers: isCalm ? 1 : dice.pick(1, 1, 3),
+    waits: dice.oneIn(16, true) ?? false,
     jobs,
     phases: jobs.flatMap((job) => drawPhases(dice, job)),
     actions: actions.sort((a, b) => a.atS - b.atS),

@@ -1,3 +1,4 @@
+import type { Received } from '../support/receivers.ts';
 import type { Action, Scenario } from './scenario.ts';
 
 /** One start of a command. All times are milliseconds since the simulation began. */
@@ -27,8 +28,8 @@ export type Deed = Action & { readonly atMs: number; readonly untilMs: number; r
 /** What the API says about a job. */
 export interface JobView {
   readonly isFailing: boolean;
-  /** Whether an open problem says that the job has failed. */
-  readonly hasProblem: boolean;
+  /** What each open problem says about the job, such as `failed`. */
+  readonly problems: readonly string[];
   readonly isPausedByFailures: boolean;
   /** The times of the runs that it lists as not repeated. */
   readonly notRepeatedMs: readonly number[];
@@ -45,7 +46,9 @@ export interface History {
   readonly processes: readonly Process[];
   readonly deeds: readonly Deed[];
   readonly views: readonly View[];
+  readonly received: readonly Received[];
   /** From this time on, all machines work and all commands succeed, and a user repeats everything that is listed. */
   readonly repairMs: number;
+  /** The model ignores commands after this time, all of which succeed. Waiting messages still arrive. */
   readonly endMs: number;
 }

@@ -1,11 +1,13 @@
+import { checkAlarms } from './alarm-rules.ts';
 import { type Contradiction, checkRuns } from './run-rules.ts';
 import { formatScenario, type Job, parentsOf, type Scenario } from './scenario.ts';
 import { Work } from './work.ts';
 import { play } from './world.ts';
 
 /** Plays a scenario, and returns the first contradiction to each rule of the model. */
-export function findContradictions(scenario: Scenario): readonly Contradiction[] {
-  const all = [...checkRuns(new Work(play(scenario)))];
+export async function findContradictions(scenario: Scenario): Promise<readonly Contradiction[]> {
+  const work = new Work(await play(scenario));
+  const all = [...checkRuns(work), ...checkAlarms(work)];
   return all.filter(({ rule }, at) => all.findIndex((other) => other.rule === rule) === at);
 }
 
@@ -22,6 +24,7 @@ function* simpler(scenario: Scenario): Generator<Scenario> {
     };
   }
   if (servers > 1) yield { ...scenario, servers: 1 };
+  if (scenario.waits === true) yield { ...scenario, waits: false };
   for (const at of actions.keys()) yield { ...scenario, actions: actions.toSpliced(at, 1) };
   for (const at of phases.keys()) yield { ...scenario, phases: phases.toSpliced(at, 1) };
   for (const [at, job] of jobs.entries())
@@ -36,10 +39,10 @@ function* simpler(scenario: Scenario): Generator<Scenario> {
 }
 
 /** Returns the smallest scenario that it finds with a contradiction to the same rule, in the format of a file. */
-export function shrink(given: Scenario, found: Contradiction): string {
+export async function shrink(given: Scenario, found: Contradiction): Promise<string> {
   let [scenario, { details }] = [given, found];
   for (let at = 0, next = [...simpler(scenario)][0]; next !== undefined; next = [...simpler(scenario)][at]) {
-    const same = findContradictions(next).find(({ rule }) => rule === found.rule);
+    const same = (await findContradictions(next)).find(({ rule }) => rule === found.rule);
     if (same === undefined) at += 1;
     else [scenario, details] = [next, same.details];
   }

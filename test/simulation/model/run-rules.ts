@@ -70,7 +70,7 @@ export function isFailing(work: Work, job: Job, atMs: number): Answer {
 }
 
 /** Whether a run may have been lost before its command started. The model only knows this for due times. */
-const mayFailUnseen = (work: Work, job: Job, atMs: number): boolean =>
+export const mayFailUnseen = (work: Work, job: Job, atMs: number): boolean =>
   work.disturbedUntil(0, atMs, /Agent/) > 0 &&
   (dueTimes(job, 60_000).length < 2 || work.deeds(job, /run|backfill|pause/, 0, atMs).length > 0);
 
@@ -84,8 +84,9 @@ function* checkStates(work: Work): Generator<Contradiction> {
       if (view.isFailing !== expected)
         yield { rule: expected ? 'a failing job is green' : 'a working job is red', details };
       const wasDisabled = job.disabled !== undefined || work.deeds(job, /disable/, atMs, atMs).length > 0;
-      if (expected && !view.hasProblem && !wasDisabled) yield { rule: 'a failing job has no problem', details };
-      if (!expected && (view.hasProblem || view.isPausedByFailures))
+      const hasProblem = view.problems.some((state) => /failed|lost/.test(state));
+      if (expected && !hasProblem && !wasDisabled) yield { rule: 'a failing job has no problem', details };
+      if (!expected && (hasProblem || view.isPausedByFailures))
         yield { rule: 'a working job has a problem', details };
     }
 }

@@ -14,9 +14,9 @@ export interface Job {
   readonly retries?: number;
   readonly retry?: { readonly interval: string };
   readonly executor_config?: Readonly<Record<string, string>>;
+  /** The simulation adds a recipient for each channel. */
   readonly notify?: {
     readonly on?: readonly string[];
-    readonly to?: readonly string[];
     readonly repeat?: string;
     readonly after_failures?: number;
     readonly slow_after?: string;
@@ -53,6 +53,8 @@ export type Action = { readonly atS: number } & (
 export interface Scenario {
   readonly seed: number;
   readonly servers: number;
+  /** Whether it goes on until the longest pauses between messages are over. Otherwise, a shutdown sends what is left. */
+  readonly waits?: boolean;
   readonly jobs: readonly Job[];
   readonly phases: readonly Phase[];
   readonly actions: readonly Action[];
@@ -70,8 +72,8 @@ export const msOf = (duration: string): number =>
   Number.parseFloat(duration) * (duration.endsWith('ms') ? 1 : duration.endsWith('s') ? 1_000 : 3_600_000);
 
 /** Writes one line for each part, so that a failing scenario can be saved in `test/interaction/combinations`. */
-export const formatScenario = ({ seed, servers, jobs, phases, actions }: Scenario): string =>
-  Object.entries({ cluster: [{ seed, servers }], job: jobs, phase: phases, action: actions })
+export const formatScenario = ({ jobs, phases, actions, ...cluster }: Scenario): string =>
+  Object.entries({ cluster: [cluster], job: jobs, phase: phases, action: actions })
     .flatMap(([word, parts]) => parts.map((part) => `${word} ${JSON.stringify(part)}\n`))
     .join('');
 

@@ -51,6 +51,8 @@ export function dueTimes({ schedule = '' }: Job, endMs: number): readonly number
   return all.filter((atMs) => atMs > CREATED_S * 1_000 && atMs < endMs);
 }
 
+const workOf = (inputs: readonly Run[]): string => inputs.map(({ job, work }) => `${job.name}(${work})`).join('+');
+
 const isFault = ({ type }: Deed): boolean => /^(kill|cut)/.test(type);
 
 /** Whether runs of the job can wait for capacity or for each other. */
@@ -124,9 +126,10 @@ export class Work {
     const isPart = request?.type === 'runOn' && job.tags.kind === 'agent';
     const repeated = isPart
       ? earlier.findLast((run) => !run.isPart)
-      : earlier.find(
-          ({ processes: [one] }) =>
-            first.cause === 'manual' && one?.scheduledMs === first.scheduledMs && one.order === first.order,
+      : earlier.find(({ processes: [one], work }) =>
+          inputs.length > 0
+            ? work === workOf(inputs)
+            : first.cause === 'manual' && one?.scheduledMs === first.scheduledMs && one.order === first.order,
         );
     const isRequested =
       inputs.length > 0
@@ -136,10 +139,7 @@ export class Work {
     const purpose = repeated ?? {
       isRequested,
       forMs: Math.min(...(inputs.length > 0 ? dated.map(({ forMs }) => forMs) : [first.scheduledMs])),
-      work:
-        inputs.length > 0
-          ? inputs.map(({ job, work }) => `${job.name}(${work})`).join('+')
-          : `${first.scheduledMs}${first.order}`,
+      work: inputs.length > 0 ? workOf(inputs) : `${first.scheduledMs}${first.order}`,
     };
     return {
       ...{ job, processes, inputs, isPart, listedMs: repeated?.listedMs ?? first.scheduledMs },

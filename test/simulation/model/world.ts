@@ -1,9 +1,12 @@
+import { setImmediate } from 'node:timers/promises';
 import { assert } from '../../../src/common/assert.ts';
 import type { ExecutionRequest } from '../../../src/state/jobs/executors.ts';
 import { textOf } from '../../support/api/api-harness.ts';
 import { Fleet } from '../support/fleet.ts';
 import type { OneNode } from '../support/one-node.ts';
+import { Receivers } from '../support/receivers.ts';
 import type { Deed, History, JobView, Process, View } from './history.ts';
+import { recipientsOf, titleOf } from './messages.ts';
 import { type Action, agents, CREATED_S, type Job, type Scenario } from './scenario.ts';
 
 const MIDNIGHT_MS = Date.UTC(2026, 0, 1);
@@ -14,11 +17,16 @@ const VIEW_INTERVAL_MS = 7_000;
 /** After the last fault, leases expire, slow commands end, and retries begin within this time. */
 const SETTLE_MS = 35_000;
 const REPAIR_MS = 40_000;
+/** The longest pause between two messages to a person is ten minutes. */
+const LAST_MESSAGES_MS = 620_000;
+/** The promises of the notifiers are settled this often. */
+const TURN_MS = 100;
 
 /** Plays a scenario in a simulated cluster. Like a user, it only sees the API and what the commands do. */
 class World {
   readonly #scenario: Scenario;
   readonly #fleet: Fleet;
+  readonly #receivers = new Receivers(() => this.#nowMs);
   readonly #processes: Process[] = [];
   readonly #deeds: Deed[] = [];
   readonly #views: View[] = [];
@@ -30,7 +38,7 @@ class World {
 
   constructor(scenario: Scenario) {
     this.#scenario = scenario;
-    this.#fleet = new Fleet(scenario.seed, { servers: scenario.servers, agents: agents.length });
+    this.#fleet = new Fleet(scenario.seed, { servers: scenario.servers, agents: agents.length, receivers: this.#receivers });
     for (const agent of this.#fleet.agents) agent.machine.behave = (request) => this.#begin(agent, request);
   }
 
@@ -38,7 +46,7 @@ class World {
     return this.#fleet.simulation.nowMs;
   }
 
-  play(): History {
+  async play(): Promise<History> {
     const { jobs, actions, phases } = this.#scenario;
     this.#fleet.simulation.runFor(CREATED_S * 1_000 + 100);
     if (jobs.some(({ pool }) => pool !== undefined)) this.#require('PUT', '/v1/pools/shared', { size: 1 });
@@ -47,20 +55,30 @@ class World {
     const endsS = [...actions.map((one) => one.atS + ('forS' in one ? one.forS : 0)), ...phases.map(({ toS }) => toS)];
     const repairMs = Math.ceil(Math.max(30, ...endsS)) * 1_000 + SETTLE_MS + 550;
     this.#agenda.push({ atMs: repairMs, act: () => this.#act({ atS: Math.floor(repairMs / 2_000) * 2 + 1, type: 'rerun' }) });
-    this.#runUntil(repairMs + REPAIR_MS);
+    await this.#runUntil(repairMs + REPAIR_MS);
+    const [endMs, processes] = [this.#nowMs, structuredClone(this.#processes)];
+    await this.#awaitLastMessages();
     for (const { node } of this.#fleet.all)
       for (const event of node.events) if (event.type === 'actorFailed') throw new Error(event.error);
-    const [processes, deeds, views] = [this.#processes, this.#deeds, this.#views];
-    return { scenario: this.#scenario, processes, deeds, views, repairMs, endMs: this.#nowMs };
+    const [deeds, views] = [this.#deeds, this.#views];
+    return { scenario: this.#scenario, processes, deeds, views, received: this.#receivers.received, repairMs, endMs };
   }
 
-  #runUntil(endMs: number): void {
+  async #awaitLastMessages(): Promise<void> {
+    this.#nextViewMs = Number.POSITIVE_INFINITY;
+    if (this.#scenario.waits === true) await this.#runUntil(this.#nowMs + LAST_MESSAGES_MS);
+    else this.#fleet.leader()?.stop();
+    await this.#runUntil(this.#nowMs + 8_000);
+  }
+
+  async #runUntil(endMs: number): Promise<void> {
     while (this.#nowMs < endMs) {
       const [next] = this.#agenda.sort((a, b) => a.atMs - b.atMs);
-      const atMs = Math.min(next?.atMs ?? endMs, this.#nextViewMs, endMs);
+      const atMs = Math.min(next?.atMs ?? endMs, this.#nextViewMs, this.#nowMs + TURN_MS, endMs);
       this.#fleet.simulation.runFor(Math.max(0, atMs - this.#nowMs));
       if (atMs === next?.atMs) this.#agenda.shift()?.act();
-      else this.#look();
+      else if (atMs === this.#nextViewMs) this.#look();
+      await setImmediate();
     }
   }
 
@@ -68,6 +86,8 @@ class World {
     this.#names.set(job.name, job.name);
     this.#require('POST', '/v1/jobs', {
       ...job,
+      displayname: titleOf(job),
+      ...(job.notify && { notify: { ...job.notify, to: recipientsOf(job) } }),
       executor: 'shell',
       executor_config: { ...job.executor_config, command: job.name },
     });
@@ -166,6 +186,7 @@ class World {
         return cause && this.#send('PUT', `/v1/problems/${cause.id}/acknowledgement`, {});
       }
       case 'breakReceivers':
+        this.#receivers.downUntilMs = Math.max(this.#receivers.downUntilMs, this.#nowMs + action.forS * 1_000);
         return null;
       case 'cutAgent': {
         const { network } = this.#fleet.simulation;
@@ -219,7 +240,7 @@ class World {
       if (job === undefined) continue;
       jobs.set(first, {
         isFailing: job.status.endsWith('failed'),
-        hasProblem: problems.some((one) => one.job === name && /failed|lost/.test(one.state)),
+        problems: problems.flatMap((one) => (one.job === name ? one.state : [])),
         isPausedByFailures: job.paused_after_failures !== undefined,
         notRepeatedMs: notRepeated.flatMap((one) => (one.job === name ? msOfText(one.scheduled_at) : [])),
       });
@@ -245,4 +266,4 @@ class World {
   }
 }
 
-export const play = (scenario: Scenario): History => new World(scenario).play();
+export const play = (scenario: Scenario): Promise<History> => new World(scenario).play();

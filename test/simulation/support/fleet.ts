@@ -7,6 +7,7 @@ import { Simulation } from '../host/simulation.ts';
 import type { SimulationTable } from '../host/table.ts';
 import { EtcdTwin } from './etcd-twin.ts';
 import { OneNode } from './one-node.ts';
+import type { Receivers } from './receivers.ts';
 import type { HttpEnd } from './simulated-http.ts';
 
 export interface FleetShape {
@@ -21,6 +22,8 @@ export interface FleetShape {
   /** The log is stored in an etcd that all servers share. */
   readonly isInEtcd?: boolean;
   readonly hasLogOnly?: boolean;
+  /** If this is given, the servers have notifiers. */
+  readonly receivers?: Receivers;
   /** Returns the command level that a server is seen to announce, so that it can pose as one of an earlier release. */
   readonly levelOf?: (server: string) => number;
   /** Changes the table of each node's actors. */
@@ -67,6 +70,7 @@ export class Fleet {
         nodes,
         keepsFewEntries,
         hasLogOnly,
+        receivers: shape.receivers,
         adapt,
         ...log,
       });

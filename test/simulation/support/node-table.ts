@@ -4,6 +4,7 @@ import { executorActor } from '../../../actors/executor/actor.ts';
 import { definition as logDefinition } from '../../../actors/log/actor.ts';
 import { definition as membershipDefinition } from '../../../actors/membership/actor.ts';
 import { definition as monitorDefinition } from '../../../actors/monitor/actor.ts';
+import { definition as notifierDefinition } from '../../../actors/notifier/actor.ts';
 import { processorActor } from '../../../actors/processor/actor.ts';
 import { definition as schedulerDefinition } from '../../../actors/scheduler/actor.ts';
 import { definition as stateDefinition } from '../../../actors/state/actor.ts';
@@ -14,6 +15,7 @@ import { outputLimits } from '../../../src/state/outputs/limits.ts';
 import { type SimulationTable, simulationRow } from '../host/table.ts';
 import { driverDefinition } from './driver.ts';
 import type { EtcdTwin } from './etcd-twin.ts';
+import type { Receivers } from './receivers.ts';
 import { rosterDefinition } from './roster.ts';
 
 /** The role of a simulated node in its cluster. */
@@ -32,6 +34,8 @@ export interface NodePlace {
   readonly etcd?: EtcdTwin;
   /** No jobs run on this server: it only has the log, the state and a client. */
   readonly hasLogOnly?: boolean;
+  /** If this is given, a server has a notifier, which sends its messages there. */
+  readonly receivers?: Receivers | undefined;
   /** Changes the table of the node's actors. */
   readonly adapt?: (table: SimulationTable) => SimulationTable;
 }
@@ -135,12 +139,22 @@ export function nodeTable(place: NodePlace, isWatched: boolean, maxExecutions: n
         });
   const worker = simulationRow({ id: 'executor', ...work, definition: executorActor, config: executor });
   if (!isServer) return { groups, children: [gossip, worker] };
+  const account = { host: 'mail.example', port: 25, username: '', password: '', from: '', subjectPrefix: '' };
+  const settings = { mail: { account, payload: '' }, preWebhook: null, webhook: null, cronitorEndpoint: '', slackTeams: {} };
+  const notifier = simulationRow({
+    id: 'notifier',
+    group: 'reporting',
+    shutdownMs: 5_000,
+    definition: notifierDefinition,
+    config: { nodeName: name, publicUrl: '', settings },
+  });
   const table: SimulationTable = {
     groups,
     children: [
       gossip,
       simulationRow({ id: 'log', ...cluster, definition: logDefinition, config: log }),
       simulationRow({ id: 'state', ...cluster, definition: stateDefinition, config: { nodeName: name } }),
+      ...(place.receivers === undefined ? [] : [notifier]),
       simulationRow({
         id: 'monitor',
         group: 'reporting',

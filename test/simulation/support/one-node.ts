@@ -18,6 +18,7 @@ import type { Simulation } from '../host/simulation.ts';
 import type { SimulatedWorld } from '../host/thread.ts';
 import type { DriverCommand } from './driver.ts';
 import { loneServer, type NodePlace, nodeTable } from './node-table.ts';
+import type { Receivers } from './receivers.ts';
 import { createSimulatedExecutor, SimulatedMachine } from './simulated-executor.ts';
 import { SimulatedHttp } from './simulated-http.ts';
 
@@ -62,6 +63,7 @@ export class OneNode {
   readings = 0;
 
   readonly #localZone: string;
+  readonly #receivers: Receivers | undefined;
   readonly simulation: Simulation;
   /** Whether a watchdog terminates threads that hang. */
   readonly isWatched: boolean;
@@ -81,6 +83,7 @@ export class OneNode {
     this.isWatched = isWatched;
     this.maxExecutions = maxExecutions;
     this.#localZone = place.localZone ?? 'UTC';
+    this.#receivers = place.receivers;
     const { adapt = (own) => own } = place;
     this.node = simulation.addNode(place.name, adapt(nodeTable(place, isWatched, maxExecutions)), (actor, world) =>
       actor === 'log' && place.etcd !== undefined ? { etcd: place.etcd.connect(world) } : this.#ports(actor, world),
@@ -171,6 +174,14 @@ export class OneNode {
       case 'processor':
         return {
           open: () => ({ byName: new Map([['simulated', shouting(world)]]), close: (done: () => void) => done() }),
+        };
+      case 'notifier':
+        return {
+          store,
+          senders: this.#receivers?.sendersFor(world),
+          secretKeys: new SecretKeys(null),
+          timers: world,
+          rules: localRules(this.#localZone),
         };
       case 'monitor':
         return {

@@ -46,6 +46,7 @@ function createNotifier(): Notifier {
     untagged: () => 'all' as const,
     webhook: () => undefined,
     hasChannelElsewhere: () => false,
+    openExecutions: () => [],
     tables: reader,
   };
   const account = { host: 'mx', port: 25, username: '', password: '', from: '', subjectPrefix: '' };

@@ -1,0 +1,76 @@
+import type { Received } from '../support/receivers.ts';
+import type { Job } from './scenario.ts';
+
+export const channels = ['email', 'chat', 'webhook', 'ping'] as const;
+export type Channel = (typeof channels)[number];
+
+/** What emails and chat messages call each event. The first pattern that matches counts. */
+const words = {
+  recovery: /succeeded again|Resolved after|but has succeeded on/,
+  overdue: /not succeeded (since|for)/,
+  deadline: /not done (by|in time)/,
+  slow: /has been running|taking too long/,
+  missed: /did not run/,
+  failure: /failed|interrupted|lost/,
+} as const;
+export type Event = keyof typeof words;
+
+/** What one message says about one job. */
+export interface Message {
+  readonly atMs: number;
+  readonly event: Event;
+  /** Whether it adds that the job has succeeded since. */
+  readonly isOver: boolean;
+  readonly text: string;
+  /** Only webhooks name the execution, and the stamp of its run. */
+  readonly execution?: string;
+  readonly group?: string;
+}
+
+export const titleOf = ({ name }: Job): string => `job_${name}`;
+
+/** Two jobs share an email address, so that messages are combined. */
+export function addressOf({ name }: Job, channel: Channel): string {
+  if (channel === 'email') return `team${Math.ceil(name.charCodeAt(0) / 2)}@example.com`;
+  return `http://${channel}.example/${name}`;
+}
+
+export function recipientsOf(job: Job): readonly string[] {
+  const { on = [] } = job.notify ?? {};
+  return [
+    `mail:${addressOf(job, 'email')}`,
+    `slack:${addressOf(job, 'chat')}`,
+    `webhook:${addressOf(job, 'webhook')}`,
+    ...[...on, 'slow', 'overdue', 'deadline'].map((event) => `${event}:ping:${addressOf(job, 'ping')}?${event}`),
+  ];
+}
+
+const eventOf = (name: string): Event => (name === 'not_run' ? 'missed' : (name as Event));
+const eventIn = (text: string): Event | undefined =>
+  (Object.keys(words) as Event[]).find((event) => words[event].test(text.split(': ')[0] ?? ''));
+
+function readForPeople({ atMs, text: whole }: Received, job: Job): readonly Message[] {
+  const [head = '', ...rest] = whole.split('\n');
+  const isOver = /succeeded since$/.test(head) || new RegExp(`succeeded since: .*\\b${job.name}x*\\b`).test(whole);
+  return [head, ...rest].flatMap((line) => {
+    const [, own] = line.split(titleOf(job));
+    if (own === undefined) return [];
+    // In a list, the first line may say what has happened to all jobs.
+    const text = eventIn(own) === undefined ? head : line;
+    const event = eventIn(text);
+    if (event === undefined) throw new Error(`the model doesn't understand this message: ${whole}`);
+    return { atMs, event, text, isOver: isOver || /succeeded since$|has succeeded since\./i.test(`${whole}\n${line}`) };
+  });
+}
+
+/** Returns what the recipient in a channel was told about a job, in the order of arrival. */
+export function messagesOf(received: readonly Received[], job: Job, channel: Channel): readonly Message[] {
+  return received.flatMap((one): readonly Message[] => {
+    const [address, query = ''] = one.to.split('?');
+    if (address !== addressOf(job, channel)) return [];
+    if (channel === 'ping') return [{ atMs: one.atMs, event: eventOf(query), isOver: false, text: '' }];
+    if (channel !== 'webhook') return readForPeople(one, job);
+    const { event, text, execution, group } = JSON.parse(one.text);
+    return [{ atMs: one.atMs, event: eventOf(event), isOver: /succeeded since$/.test(text), text, execution, group }];
+  });
+}
