@@ -105,11 +105,8 @@ const changedFiles = (patch) =>
  */
 function stormFor(patch) {
   if (options.fleet || basename(patch).startsWith('fleet-')) return 'fleet';
-  if (basename(patch).startsWith('rollback-')) return 'rollback';
-  if (basename(patch).startsWith('pause-')) return 'pause';
-  if (basename(patch).startsWith('rerun-')) return 'rerun';
-  if (basename(patch).startsWith('result-')) return 'result';
-  if (basename(patch).startsWith('rollout-')) return 'rollout';
+  const [, named] = /^(rollback|pause|rerun|result|rollout|model)-/.exec(basename(patch)) ?? [];
+  if (named !== undefined) return named;
   const files = changedFiles(patch).filter((path) => path !== '');
   if (files.every((path) => path.startsWith('actors/log/core/'))) return 'raft';
   if (files.every((path) => path.startsWith('actors/log/etcd/'))) return 'etcd';

@@ -6,6 +6,7 @@ const options = readOptions('npm run sim -- [options]', {
   seeds: { default: '1', pattern: oneOrMore, about: 'number of seeds' },
   fleet: { about: 'simulate three or five servers with agents instead of a single node' },
   etcd: { about: 'like --fleet, but with the log in etcd' },
+  model: { about: 'instead: compare drawn combinations of jobs, actions and faults with the model' },
   boundaries: {
     about:
       'instead: repeat a short run, and simulate a crash of the machine, of the node and of each actor after\n' +
@@ -23,7 +24,8 @@ const options = readOptions('npm run sim -- [options]', {
   },
 });
 const isFleet = options.fleet || options.etcd;
-const file = isFleet ? 'fleet-storm.test.ts' : options.boundaries ? 'boundaries.test.ts' : 'one-node.test.ts';
+const ofOneNode = options.boundaries ? 'boundaries.test.ts' : 'one-node.test.ts';
+const file = options.model ? 'model.test.ts' : isFleet ? 'fleet-storm.test.ts' : ofOneNode;
 await runSimulation(`test/simulation/${file}`, ['test/simulation/seeds.txt'], {
   SIM_SEED: options.seed,
   SIM_SEEDS: options.seeds,

@@ -2,6 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { it } from 'vitest';
 import { assert } from '../../src/common/assert.ts';
 import type { SimulatedNode } from './host/node.ts';
+import { drawScenario } from './model/generator.ts';
+import { findContradictions } from './model/judge.ts';
 import { ourFault } from './support/disk-faults.ts';
 import { complaining, stormOfEtcd } from './support/etcd-storm.ts';
 import { FleetStorm } from './support/fleet-storm.ts';
@@ -86,7 +88,7 @@ function complaintsOf({ events, logLines }: SimulatedNode): string[] {
 }
 
 /** Chaos tests that create their own cluster. `HUNT_STORM` selects one of them for each patch. */
-const clusterStorms: Readonly<Record<string, (seed: number) => void>> = {
+const clusterStorms: Readonly<Record<string, (seed: number) => unknown>> = {
   raft: (seed) => stormOfRaft(seed, 1 + (seed % 5)),
   membership: stormOfMembership,
   rollback: stormOfRollback,
@@ -96,15 +98,19 @@ const clusterStorms: Readonly<Record<string, (seed: number) => void>> = {
   result: stormOfResults,
   etcd: stormOfEtcd,
   snapshots: stormOfSnapshots,
+  async model(seed) {
+    const [found] = await findContradictions(drawScenario(seed));
+    if (found !== undefined) throw new Error(`${found.rule}: ${found.details}`);
+  },
 };
 
 /**
  * Runs one of the `clusterStorms`. Here, too, problems that the product itself has detected don't prove that the
  * checkers work.
  */
-function clusterFailureOf(storm: (seed: number) => void, seed: number): Found | null {
+async function clusterFailureOf(storm: (seed: number) => unknown, seed: number): Promise<Found | null> {
   try {
-    storm(seed);
+    await storm(seed);
     return null;
   } catch (error) {
     const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
@@ -136,7 +142,7 @@ function* seedsToTry(): Generator<number> {
   for (let seed = Number(firstSeed); ; seed += 1) if (String(seed) !== known) yield seed;
 }
 
-it('a simulation detects the mutated code', { timeout: 24 * 3_600_000 }, () => {
+it('a simulation detects the mutated code', { timeout: 24 * 3_600_000 }, async () => {
   let seeds = 0;
   let found: Failure | null = null;
   let ownFailure: Failure | null = null;
@@ -148,7 +154,7 @@ it('a simulation detects the mutated code', { timeout: 24 * 3_600_000 }, () => {
   for (const seed of seedsToTry()) {
     report(seed);
     const storm = clusterStorms[STORM ?? ''];
-    const failure = storm === undefined ? failureOf(seed) : clusterFailureOf(storm, seed);
+    const failure = storm === undefined ? failureOf(seed) : await clusterFailureOf(storm, seed);
     if (failure?.isOwn === true) ownFailure ??= failure;
     else found = failure;
     seeds += 1;

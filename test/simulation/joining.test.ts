@@ -111,7 +111,7 @@ describe('servers that join and leave a cluster', () => {
     if (away === undefined) throw new Error('there must be a follower');
     away.crash();
     expect(fleet.request(leader, 'DELETE', '/v1/jobs/gone')).toMatchObject({ answer: { status: 200 } });
-    fleet.simulation.runFor(25_000);
+    fleet.simulation.runFor(60_000);
     away.node.start();
     fleet.simulation.runUntil(() => away.node.metrics.readCounters().get('snapshots_installed') === 1, 20_000);
     fleet.simulation.runFor(3_000);

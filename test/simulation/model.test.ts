@@ -1,18 +1,41 @@
-import { expect, it, vi } from 'vitest';
-import { drawScenario } from './model/generator.ts';
+import { readdirSync, readFileSync } from 'node:fs';
+import { describe, expect, it, vi } from 'vitest';
+import { scheduleKinds } from '../../src/schedule/kinds.ts';
+import { configKeys } from '../../src/state/jobs/executors.ts';
+import { definitionFields, keyOf } from '../../src/state/jobs/job-fields.ts';
+import { drawnKeys, drawScenario, irrelevantKeys, schedules, structuralKeys } from './model/generator.ts';
 import { findContradictions, shrink } from './model/judge.ts';
+import { parseScenario } from './model/scenario.ts';
 
 vi.setConfig({ testTimeout: 24 * 3_600_000 });
 
 /** `npm run sim -- --model` sets these. */
 const first = Number(process.env.SIM_SEED ?? 1);
-const count = Number(process.env.SIM_SEEDS ?? 12);
+const count = Number(process.env.SIM_SEEDS ?? 8);
+const isCampaign = process.env.SIM_SEED !== undefined;
 
-it('Carillon agrees with the model about drawn combinations of jobs, actions and faults', () => {
+it('Carillon agrees with the model about drawn combinations of jobs, actions and faults', async () => {
   for (let seed = first; seed < first + count; seed += 1) {
     const scenario = drawScenario(seed);
-    const [found] = findContradictions(scenario);
+    const [found] = await findContradictions(scenario);
     if (found !== undefined)
-      expect.fail(`seed ${seed}; save this in test/interaction/combinations:\n${shrink(scenario, found)}`);
+      expect.fail(`seed ${seed}; save this in test/interaction/combinations:\n${await shrink(scenario, found)}`);
   }
+});
+
+describe.skipIf(isCampaign)('Carillon agrees with the model about the scenario', () => {
+  const folder = 'test/interaction/combinations';
+  it.each(isCampaign ? [''] : readdirSync(folder))('%s', async (file) => {
+    expect(await findContradictions(parseScenario(readFileSync(`${folder}/${file}`, 'utf8')))).toEqual([]);
+  });
+});
+
+it('the generator draws each key of a job and each kind of schedule, or says why it is irrelevant', () => {
+  const ofJobs = definitionFields.flatMap(({ key, type }) =>
+    type.kind === 'parts' ? Object.keys(type.parts).map((part) => `${key}.${keyOf(part)}`) : key,
+  );
+  const ofExecutors = [...configKeys.values()].flat().map((key) => `executor_config.${key}`);
+  const known = [...Object.keys(drawnKeys), ...structuralKeys, ...Object.values(irrelevantKeys).flat()];
+  expect(known.toSorted()).toEqual([...new Set([...ofJobs, ...ofExecutors])].sort());
+  expect(Object.keys(schedules).sort()).toEqual(Object.keys(scheduleKinds).sort());
 });

@@ -2,6 +2,7 @@ import { executionId, type JobName, type WallMs, wallMs, wallMsOf } from '../../
 import type { JobRecord } from '../jobs/records.ts';
 import { type Change, isLateStart } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { reaches } from '../runs/job-health.ts';
 import { purposeOf } from '../runs/purposes.ts';
 import { isBlocked, isPause } from '../runs/reasons.ts';
 import type { RunNote } from '../runs/records.ts';
@@ -126,7 +127,7 @@ function runEnded(ledger: Ledger, run: Run, isLate: boolean, nowMs: WallMs): rea
   const recoveries: Recovery[] = [];
   let order: number | undefined;
   for (const { problem, affected } of problems.ofJob(run.job)) {
-    const hasRecovered = hasSucceeded && isCaughtUp(job, affected, run);
+    const hasRecovered = hasSucceeded && isCaughtUp(job, affected, run, nowMs);
     const isOver = affected.awaits === 'success' ? hasRecovered : run.cause === 'schedule' && !isLate;
     const awaits = isOver ? null : affected.awaits;
     const alarms = endAlarms(affected, (alarm) =>
@@ -145,16 +146,16 @@ function runEnded(ledger: Ledger, run: Run, isLate: boolean, nowMs: WallMs): rea
 }
 
 /** After failures, the job has to work again. After other trouble, it has to succeed for the last missed time or a later one. */
-function isCaughtUp(job: JobRecord | undefined, { failures, runs }: AffectedJob, success: Run): boolean {
+function isCaughtUp(job: JobRecord | undefined, { failures, runs }: AffectedJob, success: Run, nowMs: WallMs): boolean {
   const missedMs = runs.map(({ state, atMs, dueMs }) => (state === 'missed' ? atMs : state === 'late' ? dueMs : 0));
   const doneMs = Math.max(success.purpose?.nodes === undefined ? success.scheduledAtMs : 0, job?.lastDone?.forMs ?? 0);
-  return (failures === 0 || job?.failure == null) && doneMs >= Math.max(0, ...missedMs);
+  return (failures === 0 || job?.failure == null) && missedMs.every((atMs) => reaches(doneMs, atMs, nowMs));
 }
 
 /** Only a success for the latest time ends an alarm. After a deadline, a rerun of the night before doesn't. */
 const endsAlarm = (job: JobRecord | undefined, { forMs = wallMs(0) }: JobAlarm, success: Run, nowMs: WallMs): boolean =>
   job === undefined ||
-  (job.lastDone?.atMs === nowMs && job.lastDone.forMs >= Math.max(forMs, purposeOf(success)?.forMs ?? 0));
+  (job.lastDone?.atMs === nowMs && reaches(job.lastDone.forMs, Math.max(forMs, purposeOf(success)?.forMs ?? 0), nowMs));
 
 function jobChanged(ledger: Ledger, { schedule, how }: Extract<Change, { type: 'jobSet' }>, nowMs: WallMs): void {
   const job = ledger.job(schedule.name);

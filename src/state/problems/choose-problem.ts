@@ -16,7 +16,7 @@ import {
   problemKeys,
   resolvedProblems,
 } from './problem-reads.ts';
-import type { Problem, ProblemCause, RunEvidence } from './records.ts';
+import type { AffectedJob, Problem, ProblemCause, RunEvidence } from './records.ts';
 import type { Trouble } from './run-troubles.ts';
 
 /*
@@ -87,13 +87,22 @@ const withMissedRuns = (outage: Problem): Problem => ({ ...outage, cause: causeO
 const isOtherError = ({ cause: known }: Problem, cause: ProblemCause): boolean =>
   kindOf(cause) === 'failure' && cause.code !== 'unknown_error' && groupOf(known) !== groupOf(cause);
 
-/** A job that now fails for another reason no longer belongs to the problem that it has shared with other jobs. */
-export function leaveOtherError(problems: ProblemLedger, job: JobRecord, { cause }: Trouble, nowMs: WallMs): void {
+/**
+ * A job that now fails for another reason no longer belongs to the problem that it has shared with other jobs. Returns the
+ * alarms that it takes along.
+ */
+export function leaveOtherError(
+  problems: ProblemLedger,
+  job: JobRecord,
+  { cause }: Trouble,
+  nowMs: WallMs,
+): AffectedJob['alarms'] {
   const known = problems.ofJob(job.name).find(({ problem }) => kindOf(problem.cause) === 'failure');
-  if (known === undefined || known.problem.jobs === 1 || !isOtherError(known.problem, cause)) return;
+  if (known === undefined || known.problem.jobs === 1 || !isOtherError(known.problem, cause)) return [];
   const { alarms } = known.affected;
-  const left = { ...known.affected, awaits: null, alarms: alarms.map((one) => ({ ...one, isOver: true })) };
+  const left = { ...known.affected, awaits: null, alarms: alarms.filter(({ isOver }) => isOver) };
   problems.relieve(known.problem.id, left, clearedAt(nowMs));
+  return alarms.filter(({ isOver }) => !isOver);
 }
 
 /** The problem of a single job gets its new error as the cause. Whoever has acknowledged it didn't know that error. */

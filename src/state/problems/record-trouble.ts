@@ -19,12 +19,14 @@ export function recordTrouble(problems: ProblemLedger, job: JobRecord, given: Tr
     problems.report(runEventOf(job.name, undefined, trouble.evidence));
     return;
   }
-  leaveOtherError(problems, job, trouble, nowMs);
+  const alarms = leaveOtherError(problems, job, trouble, nowMs);
   const problem = chooseProblem(problems, job, trouble, nowMs);
   const occurrence = occurrenceOf(job, problem, trouble, nowMs);
   if (run.state === 'late' && isLateStartKnown(problems, problem, job.name, trouble)) return;
   if (occurrence.isAftermath && problems.countIfRecovered(problem, job.name, run)) return;
-  problems.affect(problem, occurrence, (before, revision) => withRun(before, job, problem, trouble, revision));
+  problems.affect(problem, occurrence, (before, revision) =>
+    withRun({ ...before, alarms: [...before.alarms, ...alarms] }, job, problem, trouble, revision),
+  );
   problems.report(runEventOf(job.name, problem.id, trouble.evidence));
   if (kindOf(trouble.cause) === 'outage' && problem.jobs === 0) takeOverInterrupted(problems, problem.id, nowMs);
 }

@@ -2,6 +2,7 @@ import type { WallMs } from '../../common/units.ts';
 import { stamp, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import type { Progress } from '../jobs/records.ts';
 import { isFailedStatus } from '../machine/changes.ts';
+import { scheduleLimits } from '../schedules/limits.ts';
 import type { Run, RunPurpose, RunResult } from './records.ts';
 import { statusOfResult } from './run-results.ts';
 
@@ -20,6 +21,10 @@ const healthOf = ({ status, failure, failuresInRow, lastDone, blocked }: Health,
   blocked: blocked !== null && blocked.forMs > forMs ? blocked : null,
 });
 
+/** A time in the future was recorded while the clock was ahead, so no real run has to reach it. */
+export const reaches = (forMs: number, recordedMs: number, nowMs: WallMs): boolean =>
+  forMs >= recordedMs || recordedMs > nowMs + scheduleLimits.clockAheadMs;
+
 /** A failure always counts, whenever it ends and whatever time it was for. */
 export function afterFailure(
   before: Health,
@@ -28,7 +33,7 @@ export function afterFailure(
   nowMs: WallMs,
 ): Health {
   const { failure } = before;
-  const isLatest = failure === null || purpose.forMs >= failure.forMs;
+  const isLatest = failure === null || reaches(purpose.forMs, failure.forMs, nowMs);
   const [node] = purpose.nodes?.length === 1 ? purpose.nodes : [];
   const isOnOneNode = node !== undefined && (failure === null || failure.node === node);
   return {
@@ -52,10 +57,10 @@ export function afterSuccess(before: Health, purpose: RunPurpose, isIdle: boolea
   const { failure, lastDone } = before;
   const { forMs, nodes } = purpose;
   const isEnough = nodes === undefined || (failure?.node !== undefined && nodes.includes(failure.node));
-  const works = failure === null || (isEnough && forMs >= failure.forMs);
-  const isLatest = nodes === undefined && forMs >= (lastDone?.forMs ?? 0);
-  const realForMs =
-    isIdle || nodes !== undefined ? lastDone?.realForMs : wallMs(Math.max(forMs, lastDone?.realForMs ?? 0));
+  const works = failure === null || (isEnough && reaches(forMs, failure.forMs, nowMs));
+  const isLatest = nodes === undefined && reaches(forMs, lastDone?.forMs ?? 0, nowMs);
+  const isRealWork = !isIdle && nodes === undefined && reaches(forMs, lastDone?.realForMs ?? 0, nowMs);
+  const realForMs = isRealWork ? forMs : lastDone?.realForMs;
   const latest = isLatest ? { forMs, atMs: nowMs } : lastDone;
   return {
     ...healthOf(before, purpose),

@@ -4,10 +4,12 @@ import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { childrenOf } from '../runs/chains/after.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { addRun } from '../runs/history/outcome-ranges.ts';
 import { runLimits } from '../runs/limits.ts';
 import { noteOf, type Run, type RunNote } from '../runs/records.ts';
+import { dropUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
 import type { RewindClock } from './command-fields.ts';
 import { scheduleLimits } from './limits.ts';
 import type { TimeRange } from './time-range.ts';
@@ -53,8 +55,23 @@ export function applyRewind(
       next: stored.schedule === '' ? stored.next : (next ?? ZERO_INSTANT),
     };
     putAndNotify(ledger, job, 'updated', out);
+    forgetMissesAhead(ledger, job, nowMs);
   }
   return DONE;
+}
+
+/** These runs will still take place, and so will those of the jobs after them. */
+function forgetMissesAhead(ledger: Ledger, first: JobRecord, nowMs: WallMs): void {
+  const jobs = new Map([[first.name, first]]);
+  for (const job of jobs.values()) {
+    dropUnrepeated(
+      ledger,
+      job.name,
+      ({ state, atMs }) => atMs <= nowMs || !['missed', 'blocked'].includes(state),
+      nowMs,
+    );
+    for (const child of childrenOf(ledger, job)) jobs.set(child.name, child);
+  }
 }
 
 type Followed = Pick<JobRecord, 'effectiveFromMs' | 'highWaterMs'>;

@@ -1,4 +1,5 @@
 import { Prng } from '../../../bench/support/prng.ts';
+import { placementRules, priorities } from '../../../src/state/jobs/records.ts';
 import { type Action, agents, type Job, type Phase, type Scenario } from './scenario.ts';
 
 const names = ['a', 'b', 'c', 'd', 'e'];
@@ -46,6 +47,12 @@ export const drawnKeys: Readonly<Record<string, (dice: Dice) => unknown>> = {
   'retention.count': (dice) => dice.oneIn(2, dice.pick(1, 1, 2)),
   'retention.age': (dice) => dice.oneIn(6, '5s'),
   'catchup.policy': (dice) => dice.oneIn(2, dice.pick('skip', 'skip', 'once', 'all')),
+  'catchup.window': (dice) => dice.oneIn(10, '15s'),
+  'catchup.cap': (dice) => dice.oneIn(10, 2),
+  queue_limit: (dice) => dice.pick(1, 3),
+  placement: (dice) => dice.oneIn(8, dice.pick(...placementRules)),
+  priority: (dice) => dice.oneIn(8, dice.pick(...priorities)),
+  run_timeout: (dice) => dice.oneIn(8, '20s'),
   on_lost: (dice) => dice.oneIn(6, 'rerun'),
   max_executions: (dice) => dice.oneIn(12, 1),
   pool: (dice) => dice.oneIn(12, 'shared'),
@@ -59,7 +66,10 @@ export const drawnKeys: Readonly<Record<string, (dice: Dice) => unknown>> = {
   ephemeral: (dice) => dice.oneIn(40, true),
   'executor_config.nothing_to_do_codes': (dice) => dice.oneIn(4, '9'),
   'executor_config.no_retry_codes': (dice) => dice.oneIn(10, '1'),
-  'notify.on': (dice) => ['failure', ...dice.pick([], ['recovery'], ['recovery'], ['recovery', 'not_run'], ['recovery', 'missed'])],
+  'notify.on': (dice) => [
+    'failure',
+    ...dice.pick([], ['recovery'], ['recovery'], ['recovery', 'not_run'], ['recovery', 'missed']),
+  ],
   'notify.repeat': (dice) => dice.oneIn(2, dice.pick('once', 'once', '45s')),
   'notify.after_failures': (dice) => dice.oneIn(4, dice.pick(2, 3)),
   'notify.slow_after': (dice) => dice.oneIn(3, '10s'),
@@ -77,6 +87,29 @@ export const structuralKeys = [
   'after.on',
   'after.within',
 ];
+
+const ofExecutors = (keys: string): readonly string[] => keys.split(/\s+/).map((key) => `executor_config.${key}`);
+
+/** The keys that aren't drawn, by the reason. */
+export const irrelevantKeys: Readonly<Record<string, readonly string[]>> = {
+  'the simulation sets it': ['displayname', 'notify.to', 'executor', 'executor_config.command'],
+  'it only describes the job, or is the default of notify.to': ['owner', 'owner_email', 'metadata'],
+  'it only changes due times or pauses': [
+    ...['timezone', 'clock_change', 'calendars.except', 'calendars.only'],
+    ...['retry.backoff', 'retry.max_interval'],
+  ],
+  'it is about single runs, and is no trouble of the job': ['notify.memory_over', 'notify.cpu_over', 'notify.faster_than'],
+  'it only decides what a process does, and whether it fails': [
+    'processors',
+    'env_secrets',
+    ...ofExecutors(`shell env cwd payload timeout mem_limit success_codes su image entrypoint user mounts network cpus pull
+      registry_user registry_password template namespace cluster url method headers body expectCode expectBody debug
+      tlsNoVerifyPeer tlsRootCAsFile tlsCertificateFile tlsCertificateKeyFile brokerAddress topic key message tlsEnable
+      tlsInsecureSkipVerify saslUsername saslPassword saslMechanism subject userName password exchange queue.name
+      queue.create queue.durable queue.auto_delete queue.exclusive message.body message.base64Body message.content_type
+      message.delivery_mode message.messageId project data attributes`),
+  ],
+};
 
 function drawJob(dice: Dice, name: string, earlier: readonly string[], periodS: number): Job {
   const job: Record<string, unknown> = { name };
@@ -99,7 +132,10 @@ function drawJob(dice: Dice, name: string, earlier: readonly string[], periodS: 
     const [value, [key = '', inner]] = [draw(dice), path.split('.')];
     if (value !== undefined) job[key] = inner === undefined ? value : { ...(job[key] as object), [inner]: value };
   }
-  return JSON.parse(JSON.stringify(job));
+  if (job.concurrency !== 'queue') job.queue_limit = undefined;
+  const drawn: Job = JSON.parse(JSON.stringify(job));
+  // The model couldn't tell which attempt such a retry repeats if there is one on each node.
+  return drawn.tags.kind === 'agent' ? { ...drawn, retry: { interval: drawn.retry?.interval ?? '1s' } } : drawn;
 }
 
 function drawPhases(dice: Dice, { name: job, executor_config: config }: Job): readonly Phase[] {
@@ -148,7 +184,7 @@ export function drawScenario(seed: number): Scenario {
   return {
     seed,
     servers: isCalm ? 1 : dice.pick(1, 1, 3),
-    waits: dice.oneIn(16, true) ?? false,
+    waits: dice.oneIn(30, true) ?? false,
     jobs,
     phases: jobs.flatMap((job) => drawPhases(dice, job)),
     actions: actions.sort((a, b) => a.atS - b.atS),

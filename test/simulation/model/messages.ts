@@ -10,7 +10,7 @@ const words = {
   overdue: /not succeeded (since|for)/,
   deadline: /not done (by|in time)/,
   slow: /has been running|taking too long/,
-  missed: /did not run/,
+  missed: /did not run|(missed|skipped) \d+ runs/,
   failure: /failed|interrupted|lost/,
 } as const;
 export type Event = keyof typeof words;

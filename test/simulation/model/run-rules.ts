@@ -86,8 +86,7 @@ function* checkStates(work: Work): Generator<Contradiction> {
       const wasDisabled = job.disabled !== undefined || work.deeds(job, /disable/, atMs, atMs).length > 0;
       const hasProblem = view.problems.some((state) => /failed|lost/.test(state));
       if (expected && !hasProblem && !wasDisabled) yield { rule: 'a failing job has no problem', details };
-      if (!expected && (hasProblem || view.isPausedByFailures))
-        yield { rule: 'a working job has a problem', details };
+      if (!expected && (hasProblem || view.isPausedByFailures)) yield { rule: 'a working job has a problem', details };
     }
 }
 
@@ -113,7 +112,9 @@ function* checkNotRepeated(work: Work): Generator<Contradiction> {
           yield { rule: "work that wasn't done is not listed", details: `${describe(first)} at ${Math.round(atMs)}` };
       }
       const isKnown = (ms: number): boolean =>
-        runs.some(({ listedMs }) => listedMs === ms) && parentsOf(job).length === 0;
+        runs.some(({ listedMs }) => listedMs === ms) &&
+        parentsOf(job).length === 0 &&
+        !(job.schedule?.endsWith('after the last run') && work.disturbedUntil(0, ms) > 0);
       for (const ms of notRepeatedMs.filter(
         (one) =>
           isKnown(one) &&
@@ -260,19 +261,14 @@ function* checkStarts(work: Work, job: Job): Generator<Contradiction> {
         isPoll(one) && isOwn(input) && !isPoll(other)
           ? successes(other).find((run) => isOwn(run) && run.forMs > input.untilMs && isInTime(run))
           : undefined;
-      const later = work.of(one).filter((run) => run.fromMs >= input.fromMs && may(run, 'success'));
-      const hasPolled =
-        next !== undefined &&
-        work
-          .of(one)
-          .some(
-            (run) =>
-              run.forMs > next.forMs &&
-              must(run, 'idle') &&
-              run.untilMs - input.fromMs < withinMs &&
-              run.untilMs < endMs - 15_000,
-          );
-      if (next !== undefined && hasPolled && mustRun([input, next]) && !usesAny(later))
+      const isEmptyPoll = (run: Run): boolean =>
+        must(run, 'idle') && run.untilMs - input.fromMs < withinMs && run.untilMs < endMs - 15_000;
+      const poll = next && work.of(one).find((run) => run.forMs > next.forMs && isEmptyPoll(run));
+      if (next === undefined || poll === undefined) continue;
+      const later = work
+        .of(one)
+        .filter((run) => run.fromMs >= input.fromMs && run.fromMs <= poll.untilMs && may(run, 'success'));
+      if (mustRun([input, next]) && !usesAny(later))
         yield {
           rule: 'an empty poll erases a result',
           details: `${job.name} after ${describe(input)} and ${describe(next)}`,
@@ -286,7 +282,9 @@ function* checkRepair(work: Work): Generator<Contradiction> {
   const isBusy = processes.some(({ cause, endMs }) => cause === 'manual' && endMs > work.history.endMs - 15_000);
   for (const [name, { notRepeatedMs }] of isBusy ? [] : (views.at(-1)?.jobs ?? [])) {
     const line = lineOf(work, work.job(name));
-    const isFree = line.every((job) => !work.maySkip(job, repairMs) && !mayWait(job) && job.after?.within === undefined);
+    const isFree = line.every(
+      (job) => !work.maySkip(job, repairMs) && !mayWait(job) && job.after?.within === undefined,
+    );
     const left = notRepeatedMs.filter((ms) => ms < repairMs - 10_000);
     if (isFree && left.length > 0) yield { rule: 'a rerun of everything leaves work', details: `${name} for ${left}` };
   }

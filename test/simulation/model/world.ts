@@ -2,12 +2,13 @@ import { setImmediate } from 'node:timers/promises';
 import { assert } from '../../../src/common/assert.ts';
 import type { ExecutionRequest } from '../../../src/state/jobs/executors.ts';
 import { textOf } from '../../support/api/api-harness.ts';
+import { complaining } from '../support/etcd-storm.ts';
 import { Fleet } from '../support/fleet.ts';
 import type { OneNode } from '../support/one-node.ts';
 import { Receivers } from '../support/receivers.ts';
 import type { Deed, History, JobView, Process, View } from './history.ts';
 import { recipientsOf, titleOf } from './messages.ts';
-import { type Action, agents, CREATED_S, type Job, type Scenario } from './scenario.ts';
+import { type Action, agents, CREATED_S, type Job, msOf, type Scenario } from './scenario.ts';
 
 const MIDNIGHT_MS = Date.UTC(2026, 0, 1);
 const timeText = (ms: number): string => new Date(MIDNIGHT_MS + ms).toISOString();
@@ -38,7 +39,11 @@ class World {
 
   constructor(scenario: Scenario) {
     this.#scenario = scenario;
-    this.#fleet = new Fleet(scenario.seed, { servers: scenario.servers, agents: agents.length, receivers: this.#receivers });
+    this.#fleet = new Fleet(scenario.seed, {
+      servers: scenario.servers,
+      agents: agents.length,
+      receivers: this.#receivers,
+    });
     for (const agent of this.#fleet.agents) agent.machine.behave = (request) => this.#begin(agent, request);
   }
 
@@ -54,12 +59,16 @@ class World {
     for (const action of actions) this.#agenda.push({ atMs: action.atS * 1_000, act: () => this.#act(action) });
     const endsS = [...actions.map((one) => one.atS + ('forS' in one ? one.forS : 0)), ...phases.map(({ toS }) => toS)];
     const repairMs = Math.ceil(Math.max(30, ...endsS)) * 1_000 + SETTLE_MS + 550;
-    this.#agenda.push({ atMs: repairMs, act: () => this.#act({ atS: Math.floor(repairMs / 2_000) * 2 + 1, type: 'rerun' }) });
+    this.#agenda.push({
+      atMs: repairMs,
+      act: () => this.#act({ atS: Math.floor(repairMs / 2_000) * 2 + 1, type: 'rerun' }),
+    });
     await this.#runUntil(repairMs + REPAIR_MS);
     const [endMs, processes] = [this.#nowMs, structuredClone(this.#processes)];
     await this.#awaitLastMessages();
     for (const { node } of this.#fleet.all)
-      for (const event of node.events) if (event.type === 'actorFailed') throw new Error(event.error);
+      for (const event of node.events)
+        if (event.type === 'actorFailed') throw new Error(`${complaining}: ${event.error}`);
     const [deeds, views] = [this.#deeds, this.#views];
     return { scenario: this.#scenario, processes, deeds, views, received: this.#receivers.received, repairMs, endMs };
   }
@@ -112,10 +121,11 @@ class World {
     };
     this.#processes.push(process);
     const does = trial ?? phase?.does;
-    const exitCode = does === 'fail' ? 1 : does === 'idle' ? 9 : 0;
+    const [ownMs, limitMs] = [does === 'slow' ? 27_300 : job === 'b' ? 2_300 : 300, msOf(config.timeout ?? '1h')];
+    const exitCode = does === 'fail' || ownMs > limitMs ? 1 : does === 'idle' ? 9 : 0;
     return {
       config: {
-        run_ms: does === 'slow' ? '27300' : job === 'b' ? '2300' : '300',
+        run_ms: String(Math.min(ownMs, limitMs)),
         exit_code: String(exitCode),
         output: exitCode === 1 ? `error: ${job} is broken\n` : 'fine\n',
       },

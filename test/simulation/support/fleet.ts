@@ -35,10 +35,9 @@ export interface FleetShape {
 /** Encodes messages like a real node. Messages of `roster.ts`, which takes the place of gossip, are only copied. */
 function carry(envelope: Envelope, to: string, levelOf: FleetShape['levelOf']): Envelope | null {
   if (envelope.to !== 'membership') return messageCodec.carry(envelope, to);
-  const copy = structuredClone(envelope);
-  const { member } = copy.body as { member?: { readonly name: string; commandLevel: number } };
-  if (member !== undefined && levelOf !== undefined) member.commandLevel = levelOf(member.name);
-  return copy;
+  const body = envelope.body as { readonly member?: { readonly name: string } };
+  if (body.member === undefined || levelOf === undefined) return { ...envelope };
+  return { ...envelope, body: { ...body, member: { ...body.member, commandLevel: levelOf(body.member.name) } } };
 }
 
 /** Several nodes with virtual time that form a cluster: servers s1 to sN, agents a1 to aN. */

@@ -93,7 +93,9 @@ export function checkRetention(reader: StateReader, begun: readonly Begun[], now
     tally.count(wanted === null ? 'retention: default count not exceeded' : 'retention: count not exceeded');
     if ((wanted?.age ?? null) === null) continue;
     const endedBefore = BigInt(nowMs - agingMs - agedWithinMs) * 1_000_000n;
-    const tooOld = records.filter(({ finishedAtNs }) => finishedAtNs < endedBefore);
+    // The latest run is always kept.
+    const earlier = records.filter(({ runStamp }) => records.some((other) => other.runStamp > runStamp));
+    const tooOld = earlier.filter(({ finishedAtNs }) => finishedAtNs < endedBefore);
     expect(tooOld.map(idOf), `${name}: executions above the maximum age`).toEqual([]);
     tally.count('retention: age not exceeded');
   }

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { relinquishVote } from '../../../actors/membership/actor.ts';
 import type { Member, MembersEvent, MembershipCommand } from '../../../actors/membership/protocol.ts';
 import { epoch, type MonoMs, monoMs, type NodeName } from '../../../src/common/units.ts';
@@ -24,7 +25,7 @@ class Roster {
   readonly #watchers = new Map<string, Ref<MembersEvent>>();
   readonly #heard = new Map<NodeName, { readonly member: Member; readonly atMs: MonoMs }>();
   #self: Member;
-  #told = '';
+  #told: readonly Member[] = [];
   #whenLater: () => void = () => undefined;
 
   constructor(context: Context<RosterCommand>, config: RosterConfig) {
@@ -109,9 +110,11 @@ class Roster {
 
   #tell(): void {
     const members = this.#members();
-    const text = JSON.stringify(members);
-    if (text === this.#told) return;
-    this.#told = text;
+    // Most greetings change nothing, and comparing them as text would take a tenth of the simulation's time.
+    const isSame = (one: Member, at: number): boolean => one === this.#told[at] || isDeepStrictEqual(one, this.#told[at]);
+    const isKnown = members.length === this.#told.length && members.every(isSame);
+    this.#told = members;
+    if (isKnown) return;
     for (const watcher of this.#watchers.values()) this.#context.send(watcher, { type: 'members', members });
   }
 }

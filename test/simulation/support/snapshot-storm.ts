@@ -1,4 +1,5 @@
 import { expect } from 'vitest';
+import { limits as stateLimits } from '../../../actors/state/actor.ts';
 import { limits } from '../../../actors/state/snapshots.ts';
 import { Prng } from '../../../bench/support/prng.ts';
 import type { Store } from '../../../src/store/port.ts';
@@ -20,6 +21,8 @@ export const write = (fleet: Fleet, name: string, count: number): void => {
     const end = fleet.request(fleet.leader() ?? fleet.awaitLeader(), 'POST', '/v1/jobs', JSON.stringify(job));
     expect(end).toMatchObject({ answer: { status: 201 } });
   }
+  // The log only deletes entries that the state has flushed.
+  fleet.simulation.runFor(stateLimits.stateFlushMs + 100);
 };
 
 /** Crashes a server right after this number of writes to its stores, counted from the first part of a snapshot. */

@@ -107,9 +107,10 @@ export class Stops {
       if (job !== name) continue;
       const id = executionId(stamp, node);
       const record = executions.find((one) => one.stamp === stamp && one.node === node);
-      // A newer launch may already have stopped it before.
+      // A newer launch may already have stopped it before. If it had failed by itself, only its retry was cancelled.
+      const isRetried = executions.some((one) => one.repeats === id);
       assert(
-        record !== undefined && record.stop !== null,
+        record !== undefined && (record.stop !== null || (record.outcome !== 'running' && !isRetried)),
         `the stop of ${id} of ${job} was acknowledged, but is not recorded`,
       );
       if (record.outcome === 'failed') this.#tally.count('P5: stopped execution ended as failed');

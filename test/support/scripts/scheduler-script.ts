@@ -265,7 +265,7 @@ function describe(command: Sent, nowMs: WallMs): readonly string[] {
   if (command.type !== 'due') return [`${now} ${maintenanceText(command)}`];
   const missed = command.missed.map(({ name, fromMs, toMs, count, reason }) => {
     const range = count === 1 ? timeText(fromMs) : `${count} times from ${timeText(fromMs)} to ${timeText(toMs)}`;
-    return `${now} missed ${name}: ${range}, ${reason}`;
+    return `${now} missed ${name}: ${range}${reason === '' ? '' : `, ${reason}`}`;
   });
   const launches = command.launches.map(({ name, scheduledAtMs }) => {
     const due = timeText(scheduledAtMs);

@@ -1,5 +1,5 @@
 import type { Stamp } from '../../../common/units.ts';
-import { type JobName, type WallNs, wallMs, wallNs, wallNsOf } from '../../../common/units.ts';
+import { type JobName, type WallNs, wallMs, wallMsOf, wallNs, wallNsOf } from '../../../common/units.ts';
 import { crc32c } from '../../../encoding/crc32c.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import type { JobRecord } from '../../jobs/records.ts';
@@ -15,6 +15,7 @@ import { runLimits } from '../limits.ts';
 import type { ExecutionRecord, Run } from '../records.ts';
 import { keyOfRun, startedRuns } from '../records.ts';
 import { visitExecutions } from '../run-ledger.ts';
+import { isFailedResult } from '../run-results.ts';
 import { unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 
 export const limits = {
@@ -63,7 +64,8 @@ export function isTurnToDrop({ name, retention, successCount, errorCount }: JobR
  * number; `prune` deletes the rest.
  */
 export function dropSurplus(ledger: Ledger, job: JobRecord): number {
-  return drop(ledger, job, { endedBefore: null, nowNs: wallNs(0n), most: limits.executionsPerPrune });
+  const keptSinceMs = wallMsOf(ledger.lastStampNs);
+  return drop(ledger, job, { endedBefore: null, nowNs: wallNs(0n), most: limits.executionsPerPrune, keptSinceMs });
 }
 
 /** Deletes surplus executions, and those that are too old by the clock of the leader. */
@@ -94,6 +96,8 @@ interface Dropping {
   /** The time by the clock of the leader. */
   readonly nowNs: WallNs;
   readonly most: number;
+  /** A launch can end a failed run by replacing its retry. The problem still needs the error of such a run. */
+  readonly keptSinceMs?: number;
 }
 
 /**
@@ -112,7 +116,7 @@ export type RetentionReads = Pick<TableReader, 'get' | 'scan'> & Pick<StateReads
 export function findExpired(
   reads: RetentionReads,
   job: JobRecord,
-  { endedBefore, nowNs, most }: Dropping,
+  { endedBefore, nowNs, most, keptSinceMs = Number.POSITIVE_INFINITY }: Dropping,
   protectsRuns: boolean,
 ) {
   const expired: (readonly [ExecutionRecord, Run | undefined])[] = [];
@@ -120,10 +124,12 @@ export function findExpired(
   let surplus = countSurplusExecutions(job);
   if (surplus === 0 && endedBefore === null) return { expired, nextEndNs };
   const needed = protectsRuns ? runsNeededByChildren(reads, job) : null;
+  const isUnexamined = (run: Run | undefined): boolean =>
+    run !== undefined && (run.result === null || (isFailedResult(run.result) && run.endedAtMs >= keptSinceMs));
   const isCurrent = ({ runStamp }: ExecutionRecord, run: Run | undefined): boolean =>
     runStamp === job.latestRun ||
     (runStamp === job.latestOtherRun && runStamp > job.latestRun) ||
-    (run ?? reads.get('runs', keyOfRun(job.name, runStamp)))?.result === null;
+    isUnexamined(run ?? reads.get('runs', keyOfRun(job.name, runStamp)));
   visitExecutions(reads, job.name, (record, run) => {
     if (record.outcome === 'running' || (protectsRuns && isCurrent(record, run))) return true;
     const isSurplus = surplus > 0;

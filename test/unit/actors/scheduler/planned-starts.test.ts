@@ -21,6 +21,13 @@ it('5,000 runs that are due at once all start once, although fewer may wait', { 
   state.restart();
 
   const starts = new PlannedStarts(state.reader);
+  // Runs that wait for room in the queue cause no further commands.
+  for (let second = 0; second < 60; second += 1) {
+    state.nowMs = wallMs(state.nowMs + 1_000);
+    const command = starts.takeDue(state.nowMs, monoMs(state.nowMs), state.nowMs);
+    expect(command !== null).toBe(second < count / 200);
+    if (command !== null) state.apply(command);
+  }
   let mostOpen = 0;
   for (let round = 0; round < 20 && state.job(job).successCount < count; round += 1) {
     // The runs become due faster than they end.

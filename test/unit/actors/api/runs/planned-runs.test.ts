@@ -120,6 +120,48 @@ describe('a service that plans runs with its own keys, and only has the role run
     expect(read('order-1')).toMatchObject([200, { params: { day: 'x' }, result: 'succeeded' }]);
   });
 
+  it('cannot use a key again for another time', () => {
+    const at = (time: string) => ask('POST', path, 'order-1', { at: time });
+    expect(at('22:00')).toMatchObject([201, { at: '2026-11-21T22:00:00Z' }]);
+    expect(at('23:00')).toMatchObject([400, { code: 'run_invalid', message: expect.stringContaining('use PUT') }]);
+    expect(at('90m')).toMatchObject([400, { code: 'run_invalid' }]);
+    pass(20 * HOUR);
+    for (const same of ['22:00', '2026-11-21T22:00:00Z']) expect(at(same)).toMatchObject([201, { result: 'succeeded' }]);
+  });
+
+  it('can move a run, and plan a cancelled one again, until it has started', () => {
+    const move = (at: string) => ask('PUT', `${path}/order-1`, '', { at });
+    expect(move('2h')).toMatchObject([404, { code: 'planned_run_not_found' }]);
+    plan('order-1');
+    expect(move('2h')).toMatchObject([200, { id: 'order-1', at: '2026-11-21T09:05:00Z', params: { day: 'x' } }]);
+    pass(HOUR);
+    expect(ask('DELETE', `${path}/order-1`)).toMatchObject([200, { state: 'cancelled' }]);
+    expect(move('3h')).toMatchObject([200, { state: 'planned', at: '2026-11-21T11:05:00Z' }]);
+    pass(2 * HOUR);
+    expect(api.state.job('a').successCount).toBe(0);
+    pass(HOUR);
+    expect([api.state.job('a').successCount, move('1h')]).toMatchObject([1, [409, { code: 'planned_run_started' }]]);
+  });
+
+  it('reads why its run has not started after the job was deleted, of which the user was warned', () => {
+    for (const key of ['order-1', 'order-2']) plan(key);
+    api.asksForTokens = false;
+    api.signature = { by: { who: 'ann', from: '', atMs: api.state.nowMs }, keepsFormer: true };
+    const body = JSON.stringify({ name: 'a', schedule: '@manually', params: [{ name: 'date' }] });
+    for (const { headers } of [api.send('POST', '/v1/jobs', { body }), api.send('DELETE', '/v1/jobs/a')])
+      expect(JSON.stringify(headers)).toContain('2 planned runs');
+    expect(read('order-1')).toMatchObject([200, { state: 'not_run', reason: expect.stringContaining('deleted') }]);
+  });
+
+  it('can page through more runs than one response contains', () => {
+    for (let order = 0; order < 1_200; order += 1) plan(`order-${order}`);
+    const pageAt = (query: string) => api.send('GET', `${path}${query}`, { headers: { authorization } });
+    const pages = ['', '?_start=1000'].map(pageAt);
+    const ids = pages.map((page) => JSON.parse(textOf(page)).map(({ id }: { id: string }) => id));
+    expect([ids.map(({ length }) => length), new Set(ids.flat()).size]).toEqual([[1_000, 200], 1_200]);
+    for (const { headers } of pages) expect(JSON.stringify(headers)).toMatch(/X-Total-Count\W+1200/i);
+  });
+
   it('can cancel a run until it starts, and a repeated request does not plan it again', () => {
     for (const key of ['order-1', 'order-2']) plan(key);
     expect(ask('DELETE', `${path}/order-1`)).toMatchObject([200, { state: 'cancelled' }]);
