@@ -43,6 +43,15 @@ async function beginBackfill(node: NodeProcess): Promise<void> {
   expect(status, text).toBe(202);
 }
 
+/** Runs the first of two parents. The second one only runs after the upgrade. */
+async function beginWaitingChild(node: NodeProcess): Promise<void> {
+  const dkron = new DkronClient(node);
+  const job = { tags: { region: 'global:1' }, executor_config: { command: 'true' } };
+  for (const name of ['orders', 'prices']) await dkron.create({ ...job, name, schedule: '@manually' });
+  await dkron.create({ ...job, name: 'report', schedule: '', after: { jobs: ['orders', 'prices'] } });
+  await dkron.run('orders', '?wait');
+}
+
 /** Waits until each node has started a job. */
 async function untilAllRun(nodes: readonly NodeProcess[], observer: Observer): Promise<void> {
   const heard = observer.starts.length;
@@ -96,6 +105,7 @@ describe.runIf(earlier !== '')('three servers of an earlier release', () => {
         executor_config: { command: 'echo a; sleep 1.2; echo b', shell: 'true' },
       });
       await beginBackfill(await leaderOf(nodes));
+      await beginWaitingChild(await leaderOf(nodes));
       const fromMs = Math.ceil(Date.now() / 1_000) * 1_000 + 1_000;
       for (const agent of nodes.filter(({ isAgent }) => isAgent)) await hit(agent);
       for (const node of servers) {
@@ -136,6 +146,13 @@ describe.runIf(earlier !== '')('three servers of an earlier release', () => {
       });
       const numbers = await repeated();
       expect(numbers).toEqual([...new Set(numbers)].sort((a, b) => a - b));
+      const dkron = new DkronClient(asked);
+      expect(await dkron.executions('report')).toEqual([]);
+      await dkron.run('prices', '?wait');
+      await waitUntil(async () => (await dkron.job('report')).success_count === 1, {
+        what: 'the child runs with the result from before the upgrade',
+        deadlineMs: 30_000,
+      });
       await endTicks(asked, ticks);
       expect((await judge(asked, observer, due, hits)).slice(0, 20)).toEqual([]);
     } finally {

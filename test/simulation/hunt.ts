@@ -4,6 +4,7 @@ import { assert } from '../../src/common/assert.ts';
 import type { SimulatedNode } from './host/node.ts';
 import { drawScenario } from './model/generator.ts';
 import { findContradictions } from './model/judge.ts';
+import { savedScenarios } from './model/scenario.ts';
 import { ourFault } from './support/disk-faults.ts';
 import { complaining, stormOfEtcd } from './support/etcd-storm.ts';
 import { FleetStorm } from './support/fleet-storm.ts';
@@ -98,9 +99,12 @@ const clusterStorms: Readonly<Record<string, (seed: number) => unknown>> = {
   result: stormOfResults,
   etcd: stormOfEtcd,
   snapshots: stormOfSnapshots,
+  /** Seed 0 stands for the saved scenarios. */
   async model(seed) {
-    const [found] = await findContradictions(drawScenario(seed));
-    if (found !== undefined) throw new Error(`${found.rule}: ${found.details}`);
+    for (const scenario of seed === 0 ? savedScenarios().values() : [drawScenario(seed)]) {
+      const [found] = await findContradictions(scenario);
+      if (found !== undefined) throw new Error(`${found.rule}: ${found.details}`);
+    }
   },
 };
 

@@ -1,11 +1,10 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import { describe, expect, it, vi } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { scheduleKinds } from '../../src/schedule/kinds.ts';
 import { configKeys } from '../../src/state/jobs/executors.ts';
 import { definitionFields, keyOf } from '../../src/state/jobs/job-fields.ts';
 import { drawnKeys, drawScenario, irrelevantKeys, schedules, structuralKeys } from './model/generator.ts';
 import { findContradictions, shrink } from './model/judge.ts';
-import { parseScenario } from './model/scenario.ts';
+import { savedScenarios } from './model/scenario.ts';
 
 vi.setConfig({ testTimeout: 24 * 3_600_000 });
 
@@ -23,11 +22,8 @@ it('Carillon agrees with the model about drawn combinations of jobs, actions and
   }
 });
 
-describe.skipIf(isCampaign)('Carillon agrees with the model about the scenario', () => {
-  const folder = 'test/interaction/combinations';
-  it.each(isCampaign ? [''] : readdirSync(folder))('%s', async (file) => {
-    expect(await findContradictions(parseScenario(readFileSync(`${folder}/${file}`, 'utf8')))).toEqual([]);
-  });
+it.each(isCampaign ? [] : [...savedScenarios()])('Carillon agrees with the model about %s', async (_, scenario) => {
+  expect(await findContradictions(scenario)).toEqual([]);
 });
 
 it('the generator draws each key of a job and each kind of schedule, or says why it is irrelevant', () => {

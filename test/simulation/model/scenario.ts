@@ -1,3 +1,5 @@
+import { readdirSync, readFileSync } from 'node:fs';
+
 /** A job as clients send it to the API. Only the keys that the model reads are declared. */
 export interface Job {
   readonly name: string;
@@ -82,3 +84,11 @@ export function parseScenario(text: string): Scenario {
     text.split('\n').flatMap((line) => (line.startsWith(`${word} `) ? [JSON.parse(line.slice(word.length))] : []));
   return { ...all('cluster')[0], jobs: all('job'), phases: all('phase'), actions: all('action') };
 }
+
+const savedFolder = 'test/interaction/combinations';
+
+/** Returns the scenarios that are saved as files, by the names of these. */
+export const savedScenarios = (): ReadonlyMap<string, Scenario> =>
+  new Map(
+    readdirSync(savedFolder).map((file) => [file, parseScenario(readFileSync(`${savedFolder}/${file}`, 'utf8'))]),
+  );

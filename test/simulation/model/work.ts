@@ -168,8 +168,10 @@ export class Work {
             : 'success',
     ]);
     const mayRetry = last.some((one) => one.end !== 'success' && one.attempt <= (job.retries ?? 0));
+    // A run that replaces another one only waits until that has stopped.
+    const queueMs = mayWait({ ...job, concurrency: job.concurrency === 'queue' ? 'queue' : 'forbid' }) ? 60_000 : 3_000;
     const waitMs =
-      (mayRetry ? msOf(job.retry?.interval ?? '1s') : 0) + (mayWait(job) && (mayRetry || isOnAll) ? 60_000 : 0);
+      (mayRetry ? msOf(job.retry?.interval ?? '1s') : 0) + (mayWait(job) && (mayRetry || isOnAll) ? queueMs : 0);
     const beganMs =
       first.cause === 'manual' && !mayWait(job)
         ? first.startMs

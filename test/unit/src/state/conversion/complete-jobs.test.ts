@@ -1,0 +1,88 @@
+import { expect, it } from 'vitest';
+import { jobName, wallMs } from '../../../../../src/common/units.ts';
+import { release08Level } from '../../../../../src/state/machine/command-levels.ts';
+import { Ledger } from '../../../../../src/state/machine/ledger.ts';
+import { PREVIOUS_STATE_FORMAT } from '../../../../../src/state/machine/state-meta.ts';
+import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
+import { forgetUnrepeated } from '../../../../../src/state/runs/unrepeated/unrepeated-ledger.ts';
+import { unrepeatedRuns } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
+
+const name = jobName('a');
+const previousRelease = (): StateHarness => new StateHarness(undefined, release08Level - 1);
+
+/** Removes what release 0.7 doesn't store, converts the state, and adopts the newer rules. */
+function upgrade(before: StateHarness): StateHarness {
+  const ledger = new Ledger(before.reader);
+  for (const { name: job } of before.reader.jobsAfter('', 10)) {
+    forgetUnrepeated(ledger, job);
+    const stored = ledger.job(job);
+    if (stored !== undefined) ledger.changeProgress(stored, { failure: null, lastDone: null, failuresInRow: 0 });
+    for (const { purpose: _, ...run } of before.reader.runs(job)) ledger.runs.put(run);
+  }
+  const counters = { ...before.reader.meta(), origin: 1, format: PREVIOUS_STATE_FORMAT };
+  const { tables, singles } = ledger.drain();
+  before.store.publish(stateWrites({ tables, singles: { ...singles, counters } }, before.reader.appliedIndex()));
+  const after = new StateHarness(before.store);
+  after.nowMs = before.nowMs;
+  after.adoptRules();
+  return after;
+}
+
+/** Runs a job for the due time that is ten seconds after the previous one. */
+function launch(state: StateHarness, job: string, outcome: 'success' | 'failed'): void {
+  state.nowMs = wallMs(state.nowMs + 10_000);
+  state.launch(job, 0);
+  for (const record of state.running(job)) state.finish(record, outcome);
+}
+
+function withResults(...outcomes: readonly ('success' | 'failed')[]): StateHarness {
+  const state = previousRelease();
+  state.setJob(name, { schedule: '@every 10s' });
+  for (const outcome of outcomes) launch(state, name, outcome);
+  return state;
+}
+
+const unrepeatedSeconds = ({ reader }: StateHarness): readonly number[] =>
+  unrepeatedRuns(reader, name).map(({ atMs }) => (atMs - T0) / 1_000);
+
+it('a job that has failed since its last success is failing, and all its failures are not repeated', () => {
+  const state = upgrade(withResults('failed', 'success', 'failed', 'failed'));
+  expect(state.job(name)).toMatchObject({
+    failuresInRow: 2,
+    failure: { forMs: T0 + 40_000 },
+    lastDone: { forMs: T0 + 20_000 },
+  });
+  expect(unrepeatedSeconds(state)).toEqual([10, 30, 40]);
+});
+
+it('a trial neither repeats a due time nor ends a failure', () => {
+  const before = withResults('failed');
+  before.nowMs = wallMs(before.nowMs + 1_000);
+  before.run(name, ['n0'], { params: {}, command: 'true' });
+  before.finishAll(name);
+  const state = upgrade(before);
+  expect([state.job(name).failure?.forMs, unrepeatedSeconds(state)]).toEqual([T0 + 10_000, [10]]);
+});
+
+it('a manual run that has failed is a request, and no due time', () => {
+  const before = withResults();
+  before.run(name);
+  for (const record of before.running(name)) before.finish(record, 'failed');
+  expect(unrepeatedRuns(upgrade(before).reader, name)).toMatchObject([{ purpose: { id: expect.stringMatching(/./) } }]);
+});
+
+it('a child that waits for its second parent runs when that has succeeded', () => {
+  const before = previousRelease();
+  for (const parent of ['orders', 'prices']) before.setJob(parent, { schedule: '@every 1h' });
+  before.setJob(name, {
+    schedule: '',
+    after: { jobs: ['orders', 'prices'], when: 'all', on: 'success', within: null },
+  });
+  launch(before, 'orders', 'success');
+  const state = upgrade(before);
+  expect(state.assignAll()).toBe(0);
+  launch(state, 'prices', 'success');
+  state.assignAll();
+  expect(state.running(name)).toHaveLength(1);
+});
