@@ -77,7 +77,7 @@ it('a child that waits for its second parent runs when that has succeeded', () =
   for (const parent of ['orders', 'prices']) before.setJob(parent, { schedule: '@every 1h' });
   before.setJob(name, {
     schedule: '',
-    after: { jobs: ['orders', 'prices'], when: 'all', on: 'success', within: null },
+    after: { jobs: ['orders', 'prices'], when: 'all', on: 'success', within: '12h' },
   });
   launch(before, 'orders', 'success');
   const state = upgrade(before);
