@@ -167,7 +167,7 @@ export const flagTable = [
     'public-url',
     '',
     'url',
-    'URL at which browsers reach this server. The login provider redirects them to it. Required behind a proxy that changes the path or uses HTTPS. Not in Dkron.',
+    'URL at which browsers reach this server. Notifications only contain links if it is set, and the login provider redirects to it. Required behind a proxy that changes the path or uses HTTPS. Not in Dkron.',
   ),
   list(
     'trusted-proxy',

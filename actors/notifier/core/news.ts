@@ -3,7 +3,7 @@ import type { JobEvent, Recovery, RunEvent, TroubleEvent } from '../../../src/st
 import type { ToldJob } from '../../../src/state/problems/records.ts';
 import type { Listener } from './listeners.ts';
 
-/* The only rules that decide whether a recipient hears of the trouble of a job, and of its end. */
+/* The only rules that decide whether a recipient hears of the trouble of a job, and of its end (guarantee P10). */
 
 /** What a recipient knows about a job. `untilMs`: it was told everything before this time, by an earlier release. */
 export interface Knowledge extends ToldJob {

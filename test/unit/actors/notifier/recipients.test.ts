@@ -10,7 +10,7 @@ import type { WayOfEnding } from '../../../../src/state/runs/endings.ts';
 import { NotifiedWorld } from '../../../support/state/notified-world.ts';
 import { finishItem, type StateHarness } from '../../../support/state/state-harness.ts';
 
-/* People and programs get the same news. Each job has an email address and a webhook as its recipients. */
+/* People and programs get the same news (guarantee P10). Each job has an email address and a webhook as its recipients. */
 
 let world: NotifiedWorld;
 let state: StateHarness;
