@@ -41,7 +41,8 @@ export function Notifications() {
       {webhooks.dialog}
       {summaries.dialog}
       <p className="quiet">
-        <DocLink page="reference/notifications">Set up emails, chat messages and webhooks</DocLink>
+        <DocLink page="reference/notifications">Set up emails, chat messages and webhooks</DocLink>. Messages only
+        contain links if the servers are started with <code>--public-url</code>.
       </p>
       {chosen !== null && (
         <FormDialog
