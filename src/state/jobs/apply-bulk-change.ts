@@ -1,8 +1,8 @@
 import { type LogIndex, type WallMs, wallNs } from '../../common/units.ts';
+import { storedTextOf } from '../conversion/previous-reasons.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { reasonText } from '../runs/explanations/reason-texts.ts';
 import { startRequestedRun } from '../runs/requested-runs.ts';
 import { keepRuns } from '../schedules/moves.ts';
 import { applyDeleteJob, applySetDisabled, applySetJob } from './apply-job.ts';
@@ -100,7 +100,7 @@ function changeJob(
     const startedBy = { how: 'request', who: ledger.requester } as const;
     const run = { job: name, scheduledAtMs: nowMs, input: undefined, startedBy, waitsForOthers: false };
     const begun = startRequestedRun(ledger, run, nowNs, out);
-    return begun.type === 'refused' ? { problem: reasonText(begun.reason) } : 'changed';
+    return begun.type === 'refused' ? { problem: storedTextOf(begun.reason) } : 'changed';
   }
   if (change.action === 'delete') {
     const id = ledger.idOf(name);
