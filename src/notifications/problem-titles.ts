@@ -1,7 +1,7 @@
 import { STATUS_CODES } from 'node:http';
 import { assertNever } from '../common/assert.ts';
-import type { Problem, ProblemCause } from '../state/problems/records.ts';
-import { explainSkip } from '../state/runs/explanations/reason-texts.ts';
+import type { Problem, ProblemCause, RunEvidence } from '../state/problems/records.ts';
+import { explainSkip, reasonText } from '../state/runs/explanations/reason-texts.ts';
 import { reasonCodes } from '../state/runs/reasons.ts';
 import type { LateStartCause } from '../state/runs/records.ts';
 import type { LocalTimes } from '../state/schedules/local-time.ts';
@@ -26,6 +26,10 @@ export function titleOfCause({ code, values }: ProblemCause): string {
       return 'Memory limit exceeded';
     case 'unknown_error':
       return 'Error no longer stored';
+    case 'incomplete': {
+      const reason = reasonCodes.find((known) => known === first);
+      return reason === undefined ? first : reasonText({ code: reason, values: values.slice(1) });
+    }
     case 'node_down':
       return `Node ${first} went down`;
     case 'no_contact':
@@ -73,6 +77,10 @@ export function titleOfCause({ code, values }: ProblemCause): string {
       return assertNever(code);
   }
 }
+
+/** A run that has only failed because it didn't start on all nodes has no error of an executor. */
+export const errorOfRun = ({ cause, error }: RunEvidence): string =>
+  cause?.code === 'incomplete' ? titleOfCause(cause) : error;
 
 /** The title of a problem on its page, in lists and in messages. Without `times`, it contains no time of day. */
 export function titleOfProblem({ cause, downTags, openedMs, lastMs }: Problem, times: LocalTimes | null): string {

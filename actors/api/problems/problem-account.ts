@@ -1,7 +1,7 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { type ExecutionId, type JobName, nodeOf, wallMs } from '../../../src/common/units.ts';
 import { listOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
-import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
+import { errorOfRun, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
 import { kindOf, nodeOfCause } from '../../../src/state/problems/causes.ts';
 import {
   findProblem,
@@ -127,8 +127,8 @@ function latestLog(jobs: readonly OwnedJob[]): ValueOf<typeof accountSchema>['lo
     })
     .sort((a, b) => b.failure.run.atMs - a.failure.run.atMs);
   if (latest === undefined) return null;
-  const { run, error, line, context } = latest.failure;
-  const lines = [...new Set([error, line, ...context])].filter((one) => one !== '');
+  const { run, line, context } = latest.failure;
+  const lines = [...new Set([errorOfRun(latest.failure), line, ...context])].filter((one) => one !== '');
   return { job: latest.job, execution: run.execution, lines };
 }
 

@@ -1,6 +1,6 @@
 import { type JobName, nodeOf, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
-import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
+import { errorOfRun, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { findBlockedJobs } from '../../../src/state/problems/blocked-jobs.ts';
 import { kindOf } from '../../../src/state/problems/causes.ts';
@@ -102,7 +102,7 @@ function runDetails(
   state: StateReads,
 ): Omit<ShownProblem, 'job' | 'state'> {
   const { job, failures, misses, sinceMs } = affected;
-  const { run, node, attempt, startedMs, error, line, reason } = evidence;
+  const { run, node, attempt, startedMs, line, reason } = evidence;
   const { dueMs, atMs, execution } = run;
   const at = timeOf(atMs);
   if (run.state === 'missed')
@@ -129,7 +129,7 @@ function runDetails(
     failures,
     scheduled_at: timeOf(dueMs),
     changed_at: change ? timeOf(change.by.atMs) : undefined,
-    error: error || undefined,
+    error: errorOfRun(evidence) || undefined,
     last_line: line || undefined,
     ending: evidence.way && endingJson(evidence.way),
   };

@@ -20,7 +20,7 @@ import {
   withPause,
   withRemark,
 } from '../../../src/notifications/notifications.ts';
-import { describeDelay, titleOfCause, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
+import { describeDelay, errorOfRun, titleOfCause, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
 import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
 import { findBlockedJobs } from '../../../src/state/problems/blocked-jobs.ts';
 import { kindOf, shorten } from '../../../src/state/problems/causes.ts';
@@ -57,7 +57,8 @@ export type Sequel = 'first' | 'more' | 'again' | 'relapse';
 
 /** Stands for an execution that retention has deleted, or whose output isn't needed. */
 function runOfEvidence(job: JobName, evidence: RunEvidence): NotifiedExecution {
-  const { run, node, attempt, startedMs, error, line, way, cause } = evidence;
+  const { run, node, attempt, startedMs, line, way, cause } = evidence;
+  const error = errorOfRun(evidence);
   const outcome = run.state === 'lost' ? 'lost' : 'failed';
   const ended = { node, outcome, startedAtNs: wallNsOf(startedMs), finishedAtNs: wallNsOf(run.atMs) } as const;
   const { execution: id, runStamp } = run;

@@ -31,6 +31,7 @@ const kinds: Readonly<Record<CauseCode, ProblemKind>> = {
   time_limit: 'failure',
   memory_limit: 'failure',
   unknown_error: 'failure',
+  incomplete: 'failure',
   node_down: 'node',
   no_contact: 'node',
   no_server: 'outage',

@@ -54,6 +54,8 @@ export const causeCodes = [
   'time_limit',
   'memory_limit',
   'unknown_error',
+  /** The code of the reason why a run hasn't started on all its nodes, and its values. */
+  'incomplete',
   /** The node. */
   'node_down',
   'no_contact',

@@ -4,7 +4,6 @@ import { limits as changeLimits } from '../machine/changes.ts';
 import { cordonEffect } from '../nodes/live-tags.ts';
 import type { Ending } from '../runs/endings.ts';
 import { plainEnding } from '../runs/endings.ts';
-import { reasonText } from '../runs/explanations/reason-texts.ts';
 import type { ExecutionRecord, Run, RunNote } from '../runs/records.ts';
 import type { RunLedger } from '../runs/run-ledger.ts';
 import { hasSucceeded, lastAttempts } from '../runs/run-results.ts';
@@ -40,11 +39,13 @@ export const noEvidence = {
   reason: null,
 } as const;
 
+const noEnding = plainEnding({ code: 'error', value: '' });
+
 /** Number of further nodes whose errors are stored with a failed run. */
 const NAMED_NODES = 10;
 
 export function troubleOfFailure(runs: RunLedger, run: Run): Trouble {
-  const { job, runStamp, scheduledAtMs: dueMs, result } = run;
+  const { job, runStamp, scheduledAtMs: dueMs, result, reason } = run;
   const executions = runs.executionsOf(run);
   const attempts = lastAttempts(executions);
   const unsuccessful = attempts.filter((one) => !hasSucceeded(one));
@@ -59,16 +60,15 @@ export function troubleOfFailure(runs: RunLedger, run: Run): Trouble {
   const reads = {
     outputPart: (one: ExecutionRecord, start: number, end?: number) => runs.output(one).subarray(start, end),
   };
-  const incomplete = {
-    ...plainEnding({ code: 'error', value: '' }, reasonText(run.reason)),
-    key: run.reason?.code ?? '',
-  };
-  const endingOf = (one?: ExecutionRecord): Ending =>
-    (one && readFailure(reads, one)) ?? { ...incomplete, cause: incomplete.error };
-  const ending = endingOf(last);
+  const failure = last && readFailure(reads, last);
+  const endingOf = (one: ExecutionRecord): Ending => readFailure(reads, one) ?? noEnding;
+  const ending = failure ?? noEnding;
   const { code, value, error, line, context } = ending;
   const { node = nodeName(''), attempt = 0 } = last ?? {};
-  const cause = causeOfFailure(job, node, ending);
+  const cause =
+    failure == null && reason !== undefined
+      ? causeOf('incomplete', [reason.code, ...reason.values], reason.code)
+      : causeOfFailure(job, node, ending);
   const others = unsuccessful.filter((one) => one !== last);
   const named = others
     .slice(0, NAMED_NODES)

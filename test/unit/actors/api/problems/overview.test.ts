@@ -2,19 +2,21 @@ import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { problemListLimits } from '../../../../../actors/api/problems/limits.ts';
 import { noProblems } from '../../../../../actors/api/problems/problems-json.ts';
 
-import { instantOfMs, jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
+import { instantOfMs, jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
 import { tableKey } from '../../../../../src/state/machine/keys.ts';
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
 import { rowOf } from '../../../../../src/state/machine/tables.ts';
 import { problemLimits } from '../../../../../src/state/problems/limits.ts';
+import { openProblems, raisedAlarms } from '../../../../../src/state/problems/problem-reads.ts';
 import { emptyMinute, minuteKey, minuteOf } from '../../../../../src/state/runs/history/minute-stats.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { problemSentence } from '../../../../../src/web/format/problem.ts';
 import { detailOf, effectOf } from '../../../../../src/web/pages/problems/words.ts';
 import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
+import { finishItem } from '../../../../support/state/state-harness.ts';
 
 let api: ApiHarness;
 beforeEach(() => {
@@ -220,6 +222,46 @@ describe('job problems', () => {
     pass(61_000);
     expect(titles()).toEqual(['no route: a', 'b is taking longer than usual: b']);
     expect(get('/v1/problems').problems).toMatchObject([{}, { state: 'slow', usual_ms: 5 }]);
+  });
+
+  it.each([
+    ['an hour if it usually takes a minute', 60_000, 3_600_000, '1 h'],
+    ['ten times as long as usual', 720_000, 7_200_000, '2 h'],
+  ])('a run raises one alarm when it has taken %s', (_, usualMs, limitMs, limit) => {
+    api.state.setJob('a');
+    pass(10_000);
+    api.state.launch('a', 0);
+    pass(usualMs);
+    const nowNs = wallNsOf(api.state.nowMs);
+    const items = api.state
+      .running('a')
+      .map((record) => ({ ...finishItem(record, 'success', '', api.state.nowMs), finishedAtNs: nowNs }));
+    api.state.apply({ type: 'finish', nowNs, items });
+    pass(10_000);
+    api.state.launch('a', 0);
+    const alarmsAfter = (ms: number) => {
+      pass(ms);
+      api.watchProblems();
+      return raisedAlarms(api.state.reader, jobName('a'));
+    };
+    expect(alarmsAfter(limitMs - 10_000)).toEqual([]);
+    const raised = alarmsAfter(20_000);
+    expect(raised).toMatchObject([{ event: 'slow', isUnasked: true, limit }]);
+    expect(alarmsAfter(limitMs)).toEqual(raised);
+  });
+
+  it('the problem of a run that did not start on all nodes stores the reason as a code', () => {
+    api.state.setJob('a', { rollout: { atOnce: 2, stopAfter: null } });
+    pass(10_000);
+    api.state.launch('a', 0, ['n0', 'n1', 'n2']);
+    for (const disabled of [true, false]) {
+      api.state.apply({ type: 'setDisabled', nowMs: api.state.nowMs, name: jobName('a'), disabled, next: null });
+      for (const record of api.state.running('a').slice(0, 1)) api.state.finish(record, 'success', '');
+      api.state.assignAll();
+    }
+    const error = 'not started on 1 more node, because the job was disabled';
+    expect(get('/v1/problems')).toMatchObject({ causes: [{ title: error }], problems: [{ error }] });
+    expect(openProblems(api.state.reader)).toMatchObject([{ cause: { values: ['disabled_during_run', '1'] } }]);
   });
 
   it('listing problems reads no output', () => {
