@@ -533,6 +533,7 @@ describe('job problems', () => {
         since: '2026-11-21T07:05:10Z',
         count: 5,
         error: 'not launched in time (catchup all, 60s, at most 100)',
+        explanation: 'no server launched it in time, for example because there was no leader',
       },
     ]);
     run('a', 'success');
@@ -733,7 +734,7 @@ describe('job problems', () => {
   it('problems show which tags no running node has, in the title and in the web UI', () => {
     api.state.setJob('gpu', { tags: { role: 'gpu', zone: 'a:1' } });
     expect(titles()).toEqual(['No node matches role=gpu and zone=a: gpu']);
-    expect(detailOf(get('/v1/problems').problems[0])).toBe('role=gpu and zone=a');
+    expect(detailOf(get('/v1/problems').problems[0])).toBe('no running node has the tags role=gpu and zone=a');
   });
 });
 
