@@ -4,7 +4,7 @@ import { eventsIn, type JobEvent, recoveryIn, type TroubleEvent } from '../../..
 import { validAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob, Problem, ToldRecipient } from '../../../src/state/problems/records.ts';
 import { LONGEST_PAUSE_MS, pauseAfter } from './job-lists.ts';
-import { concerns, isNews, type Knowledge } from './news.ts';
+import { awaitsEnd, concerns, isNews, type Knowledge } from './news.ts';
 import type { NewsItem, Sequel } from './problem-texts.ts';
 import type { Audience } from './told-jobs.ts';
 
@@ -51,6 +51,12 @@ function isOpen({ id }: Problem, { affected, listener, told }: Subscription): bo
   return recovery !== undefined && isNews(recovery, listener, told);
 }
 
+/** A message shows one event of each job. An alarm says more than another failure of a job that is known to fail. */
+function mainNewsOf({ untold, told }: Subscription): TroubleEvent | undefined {
+  const troubles = untold.filter(isTrouble);
+  return (awaitsEnd(told, 'failure') ? troubles.findLast((event) => 'alarm' in event) : undefined) ?? troubles.at(-1);
+}
+
 /** `last`: the messages about this problem so far. */
 export function decide(
   problem: Problem,
@@ -62,7 +68,7 @@ export function decide(
   const { sentMs = 0, isOver: wasOver = false, allClears = 0 } = last ?? {};
   const messages = messagesInRow(last, nowMs);
   const untold = subscriptions.flatMap((one): readonly Item[] => {
-    const event = one.untold.findLast(isTrouble);
+    const event = mainNewsOf(one);
     return event === undefined ? [] : [{ ...one, event }];
   });
   const afterPause = (items: readonly Item[], isOver: boolean): Decision => {
