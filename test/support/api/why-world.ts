@@ -1,7 +1,16 @@
 import type { ClusterMember } from '../../../actors/api/nodes/cluster-view.ts';
 import type { MemberStatus } from '../../../actors/membership/protocol.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
-import { epoch, type JobName, jobName, nodeName, type WallMs, wallMs, wallNsOf } from '../../../src/common/units.ts';
+import {
+  epoch,
+  instantOfMs,
+  type JobName,
+  jobName,
+  nodeName,
+  type WallMs,
+  wallMs,
+  wallNsOf,
+} from '../../../src/common/units.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
 import type { ExecutionRecord, Target } from '../../../src/state/runs/records.ts';
@@ -34,6 +43,8 @@ interface End {
 }
 
 const MINUTE_MS = 60_000;
+
+const instantOf = (time?: string) => (time === undefined ? null : instantOfMs(wallMs(Date.parse(time))));
 
 /**
  * A cluster in virtual time, whose jobs run exactly as a test describes. Times are in UTC unless they have an offset.
@@ -81,7 +92,7 @@ export class WhyWorld {
 
   /**
    * Launches a due time. `lateMs`: how long after it the servers launch it. `absentNodes`: offline nodes that run the job
-   * when they return.
+   * when they return. `next`: the following due time, from which chains know the length of a cycle.
    */
   launch(
     name: string,
@@ -92,12 +103,14 @@ export class WhyWorld {
       waits = false,
       awaitsNode = false,
       absentNodes = [],
+      next,
     }: {
       readonly nodes?: readonly string[];
       readonly lateMs?: number;
       readonly waits?: boolean;
       readonly awaitsNode?: boolean;
       readonly absentNodes?: readonly string[];
+      readonly next?: string;
     } = {},
   ): void {
     const scheduledAtMs = this.clock(due);
@@ -107,7 +120,7 @@ export class WhyWorld {
       return waits ? { ...target, waits } : target;
     });
     const { scheduleRevision } = this.api.state.job(name);
-    const item = { name: jobName(name), scheduleRevision, scheduledAtMs, targets, next: null };
+    const item = { name: jobName(name), scheduleRevision, scheduledAtMs, targets, next: instantOf(next) };
     const absent = absentNodes.length === 0 ? {} : { absentNodes: absentNodes.map(nodeName) };
     const items = [{ ...item, ...absent, ...(awaitsNode ? { awaitsNode } : {}) }];
     this.apply({ type: 'launch', nowNs: wallNsOf(this.api.state.nowMs), items });
@@ -119,11 +132,14 @@ export class WhyWorld {
   }
 
   /** Records due times that no server launched. */
-  missed(name: string, from: string, to: string, count: number): void {
+  missed(name: string, from: string, to: string, count: number, next?: string): void {
     const { scheduleRevision } = this.api.state.job(name);
     const range = { fromMs: wallMs(Date.parse(from)), toMs: wallMs(Date.parse(to)), count };
     const reason = 'not launched in time (catchup all, 60s, at most 100)';
-    this.apply({ type: 'missed', items: [{ name: jobName(name), scheduleRevision, ...range, reason, next: null }] });
+    this.apply({
+      type: 'missed',
+      items: [{ name: jobName(name), scheduleRevision, ...range, reason, next: instantOf(next) }],
+    });
   }
 
   /** A user stops the first running execution of a job. */

@@ -33,8 +33,7 @@ describe('the rows of the agenda', () => {
   });
 
   it('the agenda combines all runs that a pause prevented', () => {
-    const reason = 'schedule paused: kernel update';
-    const entries = ['13:00', '13:20'].map((clock) => entry(clock, 'skipped', 'a', { reason }));
+    const entries = ['13:00', '13:20'].map((clock) => entry(clock, 'skipped', 'a', { pause: 'kernel update' }));
     expect(shown(rowsOf(entries))).toEqual(['13:00 paused']);
   });
 

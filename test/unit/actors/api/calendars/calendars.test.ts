@@ -91,12 +91,17 @@ describe('calendars', () => {
   it('are named in the schedule preview as the reason for omitted times', () => {
     set(['2027-03-27']);
     job({ schedule: '0 30 2 * * *', timezone: 'Europe/Berlin', calendars: { except: ['holidays'] } });
-    const left = (why: string, time: string) => ({ time, why });
+    const holiday = {
+      time: '2027-03-27T02:30:00+01:00',
+      why: 'calendar holidays',
+      by: 'calendar',
+      calendar: 'holidays',
+    };
     const expected = {
       next: ['2027-03-26T02:30:00+01:00', '2027-03-29T02:30:00+02:00'],
       left_out: [
-        left('calendar holidays', '2027-03-27T02:30:00+01:00'),
-        left('skipped by daylight saving time', '2027-03-28T03:00:00+02:00'),
+        holiday,
+        { time: '2027-03-28T03:00:00+02:00', why: 'skipped by daylight saving time', by: 'clock_change' },
       ],
     };
     const from = 'n=2&from=2027-03-25T12:00:00Z';
@@ -107,7 +112,7 @@ describe('calendars', () => {
       'GET',
       `/v1/schedule/preview?${spelled}&${from}&starts_at=2027-03-27T00:00:00Z&expires_at=2027-03-28T00:00:00Z`,
     );
-    expect(ended[1]).toEqual({ next: [], left_out: [left('calendar holidays', '2027-03-27T02:30:00+01:00')] });
+    expect(ended[1]).toEqual({ next: [], left_out: [holiday] });
   });
 });
 

@@ -218,7 +218,7 @@ describe('the list of executions of all jobs', () => {
     const [c, b, a] = ask().rows;
     expect([a?.error, a?.last_line]).toEqual(['exit status 1', '<b>"last']);
     expect([b?.error, b?.last_line]).toEqual(['exit status 2', undefined]);
-    expect([c?.error, c?.last_line]).toEqual(['the node died', 'x'.repeat(256)]);
+    expect([c?.error, c?.last_line]).toEqual(['the node died', 'x'.repeat(300)]);
   });
 
   it('shows the usual duration of running executions', () => {

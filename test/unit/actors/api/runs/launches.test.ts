@@ -99,6 +99,7 @@ describe('launches in the API', () => {
           to: '2026-11-21T07:05:22Z',
           count: 3,
           reason: 'not launched in time (catchup all, 60s, at most 100)',
+          explanation: 'no server launched it in time, for example because there was no leader',
         },
         {
           job: 'a',
@@ -107,6 +108,7 @@ describe('launches in the API', () => {
           to: '2026-11-21T07:05:10Z',
           count: 1,
           reason: 'not launched in time (catchup all, 60s, at most 100)',
+          explanation: 'no server launched it in time, for example because there was no leader',
         },
       ],
     });
@@ -123,6 +125,7 @@ describe('launches in the API', () => {
         to: '2026-11-21T07:05:10Z',
         count: 1,
         reason: 'job is expired',
+        explanation: 'the job had expired',
       },
     ]);
   });

@@ -37,7 +37,7 @@ describe('planned runs', () => {
     expect(send('POST', path, { at: '22:00', params: { day: 'x' } })).toEqual([201, run]);
     expect(send('GET', path)).toEqual([200, [run]]);
     expect(send('GET', '/v1/planned-runs')).toEqual([200, [run]]);
-    const cancelled = { ...run, state: 'cancelled', reason: 'cancelled', result: 'skipped' };
+    const cancelled = { ...run, state: 'cancelled', reason: 'cancelled', explanation: 'cancelled', result: 'skipped' };
     for (const method of ['DELETE', 'DELETE', 'GET'])
       expect(send(method, `${path}/${run.id}`)).toEqual([200, cancelled]);
     expect(send('DELETE', `${path}/other`)).toMatchObject([404, { code: 'planned_run_not_found' }]);

@@ -104,16 +104,25 @@ describe('GET /v1/runs/summary', () => {
     expect(names(summary().failing)).toEqual(['Exit code 3: b', 'Ended by a signal (killed): a']);
   });
 
-  it('groups jobs as their problems do, even if their last errors differ', () => {
+  it('groups jobs as their problems do, even if the problem only counts their runs', () => {
     for (const name of ['a', 'b']) set(name);
     for (const name of ['a', 'b']) run(name, 1, 'failed', 'exit status 1\nno route\n');
-    for (let hour = 2; hour < 15; hour += 1) run('b', hour, 'failed', 'exit status 1\ndisk full\n');
+    for (let hour = 2; hour < 15; hour += 1) run('b', hour, 'failed', 'exit status 1\nno route\n');
     const [{ id }] = JSON.parse(textOf(api.send('GET', '/v1/problems'))).causes;
     // The problem only counts the runs of the first period, and lists those of the second one.
     for (const hour of [3, 15]) {
       const { failing } = get(`/summary?from=${timeText(0)}&to=${timeText(hour)}`);
       expect([names(failing), failing[0].problem]).toEqual([['no route: b a'], id]);
     }
+  });
+
+  it('lists a job under its new error, which has a separate problem', () => {
+    for (const name of ['a', 'b']) set(name);
+    for (const name of ['a', 'b']) run(name, 1, 'failed', 'exit status 1\nno route\n');
+    run('b', 2, 'failed', 'exit status 1\ndisk full\n');
+    const { failing } = get(`/summary?from=${timeText(0)}&to=${timeText(3)}`);
+    expect(names(failing)).toEqual(['disk full: b', 'no route: a']);
+    expect(failing[0].problem).not.toBe(failing[1].problem);
   });
 
   it('names the error of a run that belongs to no problem', () => {

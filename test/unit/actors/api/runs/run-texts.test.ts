@@ -67,7 +67,7 @@ describe('a run that was repeated', () => {
     const [repetition, first] = get('/v1/executions?job=backup');
     expect([repetition.repeated_by, first.repeated_by]).toEqual([
       undefined,
-      { ...ended, execution: repetition.id, run: repetition.run },
+      { ...ended, started_by: { how: 'backfill', who: 'ben' }, execution: repetition.id, run: repetition.run },
     ]);
     expect(world.ask('backup', '02:00').answer).toContain('. Backfill of 02:00 by ben succeeded at 07:12');
   });

@@ -774,17 +774,16 @@ it('names the runs of the parents in a blocked cycle, and lists the other blocke
   world.set('sales', { after: { jobs: ['orders', 'prices'] }, timezone: 'Europe/Berlin' });
   const dueAt = (hour: number): string => `2027-03-22T0${hour}:00:00+01:00`;
   for (const hour of [1, 2, 3]) {
-    for (const name of ['orders', 'prices']) world.launch(name, dueAt(hour), { lateMs: 20 });
-    world.clock(`2027-03-22T0${hour}:05:00+01:00`);
+    for (const name of ['orders', 'prices']) world.launch(name, dueAt(hour), { next: dueAt(hour + 1) });
     world.finish('orders', { outcome: 'failed' });
     world.finish('prices');
   }
   world.clock('2027-03-22T04:10:00+01:00');
-  for (const name of ['orders', 'prices']) world.missed(name, dueAt(4), dueAt(4), 1);
+  for (const name of ['orders', 'prices']) world.missed(name, dueAt(4), dueAt(4), 1, dueAt(5));
   const parentsAt = (hour: number) =>
     world.ask('sales', dueAt(hour)).facts.flatMap(({ kind, text }) => (kind === 'parent' ? text : []));
-  expect(parentsAt(1)).toEqual(['orders failed at 01:05', 'prices succeeded at 01:05']);
-  expect(parentsAt(2)).toEqual(['orders failed at 02:05', 'prices succeeded at 02:05']);
+  expect(parentsAt(1)).toEqual(['orders failed at 01:01', 'prices succeeded at 01:01']);
+  expect(parentsAt(2)).toEqual(['orders failed at 02:01', 'prices succeeded at 02:01']);
   expect(parentsAt(4)).toEqual(["orders didn't run at 04:00", "prices didn't run at 04:00"]);
   expect(world.ask('sales', dueAt(2)).around.map(({ at }) => at)).toEqual([1, 2, 3, 4].map(dueAt));
 });
