@@ -12,7 +12,7 @@ import {
   time,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
-import { configKeys } from '../../../src/state/jobs/executors.ts';
+import { configKeys } from '../../../src/state/jobs/executor-keys.ts';
 import { readFailure } from '../../../src/state/problems/stored-failure.ts';
 import type { ExecutionRecord, RunRef } from '../../../src/state/runs/records.ts';
 import { hasSucceeded, lastAttempts } from '../../../src/state/runs/run-results.ts';

@@ -3,7 +3,7 @@ import { isJsonObject, type JsonObject } from '../../../src/encoding/json-object
 import { flag, readJson, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor } from '../../../src/state/access/sessions.ts';
 import { findNearest } from '../../../src/state/jobs/definition/job-warnings.ts';
-import { configKeys } from '../../../src/state/jobs/executors.ts';
+import { configKeys } from '../../../src/state/jobs/executor-keys.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { cordonText, liveTags, noNodeReason } from '../../../src/state/nodes/live-tags.ts';
 import { neededTags } from '../../../src/state/nodes/targets.ts';

@@ -161,120 +161,12 @@ export const runsOutsideNodes = ({
 
 export type ExecutorName = (typeof executorNames)[number];
 
-/** Keys that all executors for brokers and services accept. */
-const ofClients = ['timeout', 'debug'];
-
 /**
  * Returns the key without the suffix `.file`. For executors that support it, `password.file` names a file that contains
  * the `password`.
  */
 export const resolveConfigKey = (executor: string, key: string): string =>
   clientKinds.some((kind) => kind === executor) ? key.replace(/\.file$/, '') : key;
-
-/** Whether the `timeout` of this executor is a number of seconds, instead of a duration such as `90s`. */
-export const hasTimeoutInSeconds = (executor: string): boolean =>
-  executor === 'http' || clientKinds.some((kind) => kind === executor);
-
-/** The time limit of such an executor if the job sets none. */
-export const defaultTimeoutSeconds = (executor: string): number => (executor === 'gcppubsub' ? 15 : 30);
-
-export const exitCodeKeys = ['success_codes', 'no_retry_codes', 'nothing_to_do_codes'] as const;
-
-/** The `executor_config` keys that each executor accepts. */
-export const configKeys: ReadonlyMap<string, readonly string[]> = new Map([
-  ['shell', ['command', 'shell', 'env', 'cwd', 'payload', 'timeout', 'mem_limit', ...exitCodeKeys, 'su']],
-  [
-    'container',
-    [
-      'image',
-      'command',
-      'shell',
-      'entrypoint',
-      'env',
-      'cwd',
-      'user',
-      'mounts',
-      'network',
-      'timeout',
-      'mem_limit',
-      'cpus',
-      ...exitCodeKeys,
-      'pull',
-      'registry_user',
-      'registry_password',
-    ],
-  ],
-  [
-    'kubernetes',
-    ['image', 'command', 'template', 'env', 'namespace', 'cluster', 'timeout', 'mem_limit', 'cpus', ...exitCodeKeys],
-  ],
-  [
-    'http',
-    [
-      'url',
-      'method',
-      'headers',
-      'body',
-      'timeout',
-      'expectCode',
-      'expectBody',
-      'no_retry_codes',
-      'debug',
-      'tlsNoVerifyPeer',
-      'tlsRootCAsFile',
-      'tlsCertificateFile',
-      'tlsCertificateKeyFile',
-    ],
-  ],
-  [
-    'kafka',
-    [
-      'brokerAddress',
-      'topic',
-      'key',
-      'message',
-      'tlsEnable',
-      'tlsInsecureSkipVerify',
-      'saslUsername',
-      'saslPassword',
-      'saslMechanism',
-      ...ofClients,
-    ],
-  ],
-  ['nats', ['url', 'subject', 'message', 'userName', 'password', ...ofClients]],
-  [
-    'rabbitmq',
-    [
-      'url',
-      'exchange',
-      'queue.name',
-      'queue.create',
-      'queue.durable',
-      'queue.auto_delete',
-      'queue.exclusive',
-      'message.body',
-      'message.base64Body',
-      'message.content_type',
-      'message.delivery_mode',
-      'message.messageId',
-      ...ofClients,
-    ],
-  ],
-  ['grpc', ['url', 'body', 'headers', 'expectCode', ...ofClients]],
-  ['gcppubsub', ['project', 'topic', 'data', 'attributes', ...ofClients]],
-]);
-
-/** Keys that each executor requires. Without them, every run fails. */
-export const neededKeys: ReadonlyMap<string, readonly string[]> = new Map([
-  ['shell', ['command']],
-  ['container', ['image']],
-  ['http', ['url', 'method']],
-  ['kafka', ['brokerAddress', 'topic']],
-  ['nats', ['url', 'subject']],
-  ['rabbitmq', ['url', 'queue.name']],
-  ['grpc', ['url']],
-  ['gcppubsub', ['project', 'topic']],
-]);
 
 /** Names of all built-in processors. */
 export const processorNames = [

@@ -1,6 +1,7 @@
 import type { StringMap } from '../../common/string-map.ts';
 import type { RunInput } from '../runs/records.ts';
 import { runDateError } from '../runs/run-dates.ts';
+import { isLiteralKey } from './executor-keys.ts';
 import { executorsWithEnvironment } from './executors.ts';
 import type { JobParameter } from './records.ts';
 
@@ -88,14 +89,6 @@ export type PlaceholderKind = 'param' | 'secret' | 'value' | 'var' | 'run';
 /** Returns the value for a placeholder. If there is none, returns undefined, and the placeholder is left unchanged. */
 export type PlaceholderLookup = (kind: PlaceholderKind, name: string) => string | undefined;
 
-/**
- * Placeholders in these settings are not replaced, because a value could inject further commands, mounts or variables.
- */
-const unfilledKeys: ReadonlySet<string> = new Set(['command', 'entrypoint', 'env', 'mounts']);
-
-const isUnfilled = (executor: string, key: string): boolean =>
-  unfilledKeys.has(key) || (executor === 'kubernetes' && key === 'template');
-
 const placeholder = /\$\{(param|secret|value|var|run)\.([\w-]+|(?<=run\.)[^${}"]+)\}/g;
 const stringOrPlaceholder = new RegExp(`${/"(?:[^"\\]|\\.)*"/.source}|${placeholder.source}`, 'g');
 
@@ -123,7 +116,7 @@ export const findPlaceholders = (settings: StringMap): readonly Placeholder[] =>
 
 /** Whether `fillPlaceholders` or `fillEnvironment` reads the placeholders in this setting. Otherwise they are just text. */
 export const hasPlaceholders = (executor: string, key: string): boolean =>
-  key === 'env' ? executorsWithEnvironment.includes(executor) : executor !== 'shell' && !isUnfilled(executor, key);
+  key === 'env' ? executorsWithEnvironment.includes(executor) : executor !== 'shell' && !isLiteralKey(executor, key);
 
 /**
  * Takes the variables whose values contain placeholders out of the setting `env`, and replaces the placeholders. They
@@ -153,7 +146,7 @@ export function fillEnvironment(
 export function fillPlaceholders(settings: StringMap, lookup: PlaceholderLookup, executor = ''): StringMap {
   const filled = Object.entries(settings).map(([key, text]): [string, string] => [
     key,
-    isUnfilled(executor, key) || !text.includes('${') ? text : fillText(key, text, lookup),
+    isLiteralKey(executor, key) || !text.includes('${') ? text : fillText(key, text, lookup),
   ]);
   return Object.fromEntries(filled);
 }
@@ -202,6 +195,6 @@ function isJson(text: string): boolean {
 
 /** Returns the names of all placeholders of this kind that `fillPlaceholders` would replace. */
 export function findPlaceholderNames(settings: StringMap, wanted: PlaceholderKind, executor = ''): readonly string[] {
-  const found = findPlaceholders(settings).filter(({ key, kind }) => kind === wanted && !isUnfilled(executor, key));
+  const found = findPlaceholders(settings).filter(({ key, kind }) => kind === wanted && !isLiteralKey(executor, key));
   return [...new Set(found.map(({ name }) => name))];
 }

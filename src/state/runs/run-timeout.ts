@@ -2,7 +2,7 @@ import type { StringMap } from '../../common/string-map.ts';
 import type { JobName, NodeName, Stamp } from '../../common/units.ts';
 import { nodeOf, stampOf, wallMsOf } from '../../common/units.ts';
 import { goDurationMs } from '../../encoding/go-text.ts';
-import { configKeys, defaultTimeoutSeconds, hasTimeoutInSeconds } from '../jobs/executors.ts';
+import { executorKeys } from '../jobs/executor-keys.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { ExecutionRecord } from './records.ts';
 
@@ -29,10 +29,10 @@ export function withTimeLeft(
   { executor, executorConfig }: Pick<JobRecord, 'executor' | 'executorConfig'>,
   leftMs: number,
 ): StringMap | null {
-  if (!Number.isFinite(leftMs) || configKeys.get(executor)?.includes('timeout') !== true) return executorConfig;
-  const [unit, own] = [hasTimeoutInSeconds(executor) ? '' : 's', executorConfig?.timeout ?? ''];
-  const ownMs =
-    goDurationMs(unit === '' ? `${own || defaultTimeoutSeconds(executor)}s` : own) || Number.POSITIVE_INFINITY;
+  const key = executorKeys.get(executor)?.get('timeout');
+  if (!Number.isFinite(leftMs) || key === undefined) return executorConfig;
+  const [unit, own] = [key.type === 'seconds' ? '' : 's', executorConfig?.timeout ?? ''];
+  const ownMs = goDurationMs(unit === '' ? `${own || key.defaultSeconds}s` : own) || Number.POSITIVE_INFINITY;
   return ownMs <= leftMs
     ? executorConfig
     : { ...executorConfig, timeout: `${Math.max(1, Math.ceil(leftMs / 1_000))}${unit}` };

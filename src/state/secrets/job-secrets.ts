@@ -1,5 +1,7 @@
 import type { StringMap } from '../../common/string-map.ts';
 import { crontabKey } from '../crontabs/crontab-key.ts';
+import type { ConfigKey } from '../jobs/executor-keys.ts';
+import { executorKeys } from '../jobs/executor-keys.ts';
 import { findPasswords, findPasswordsInVariable, HIDDEN, type PasswordPlace, secretNames } from './masked-command.ts';
 
 interface HasRecipients {
@@ -14,22 +16,14 @@ type Row = Readonly<Record<string, Finder>>;
 
 const nothing: Row = {};
 
-/**
- * The config keys with secrets of all built-in executors and processors. The command of a `shell` job isn't hidden,
- * because users and Dkron's clients need to read it.
- */
+function rowOf(keys: ReadonlyMap<string, ConfigKey>): Row {
+  const secrets = [...keys].flatMap(([name, { secret }]) => (secret === undefined ? [] : [[name, secret] as const]));
+  return secrets.length === 0 ? nothing : Object.fromEntries(secrets);
+}
+
+/** The config keys with secrets of all built-in executors and processors. */
 export const secretKeys: Readonly<Record<'executors' | 'processors', Readonly<Record<string, Row>>>> = {
-  executors: {
-    shell: nothing,
-    container: { registry_password: 'whole' },
-    kubernetes: nothing,
-    http: { url: 'addresses', headers: 'headers' },
-    kafka: { saslPassword: 'whole' },
-    nats: { url: 'addresses', password: 'whole' },
-    rabbitmq: { url: 'addresses' },
-    grpc: { url: 'addresses', headers: 'headers' },
-    gcppubsub: nothing,
-  },
+  executors: Object.fromEntries([...executorKeys].map(([name, keys]) => [name, rowOf(keys)])),
   processors: {
     elasticsearch: { url: 'addresses' },
     email: nothing,

@@ -7,7 +7,7 @@ import {
   splitCommand,
   withoutQuotedText,
 } from '../../../state/jobs/definition/shell-config.ts';
-import { hasTimeoutInSeconds } from '../../../state/jobs/executors.ts';
+import { hasTimeoutInSeconds } from '../../../state/jobs/executor-keys.ts';
 
 interface Completed {
   readonly job: JsonObject;

@@ -1,7 +1,8 @@
 import { assertNever } from '../../../common/assert.ts';
 import type { JsonObject } from '../../../encoding/json-object.ts';
 import type { Schema } from '../../../encoding/json-schema.ts';
-import { clientKinds, configKeys, executorNames } from '../executors.ts';
+import { configKeys } from '../executor-keys.ts';
+import { clientKinds, executorNames } from '../executors.ts';
 import { definitionFields, type FieldType, keyOf, namedFields, type Part } from '../job-fields.ts';
 import { fileFormat, formatKey, renamedFromKey, sectionKeys, sections } from './file-format.ts';
 import { placeholderModeKey } from './placeholder-modes.ts';

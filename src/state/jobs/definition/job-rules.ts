@@ -6,7 +6,9 @@ import type { ScheduleSpec } from '../../../schedule/schedule.ts';
 import type { ClockChangeRule } from '../../../schedule/zone-table.ts';
 import type { CalendarRecord } from '../../calendars/records.ts';
 import { readRecipient } from '../../notifications/recipients.ts';
-import { executorsWithEnvironment, exitCodeKeys, runsOutsideNodes } from '../executors.ts';
+import type { ConfigKey } from '../executor-keys.ts';
+import { executorKeys } from '../executor-keys.ts';
+import { executorsWithEnvironment, runsOutsideNodes } from '../executors.ts';
 import { type FieldType, jobFields, keyOf, leastOf, namedFields, type Part } from '../job-fields.ts';
 import { jobLimits } from '../limits.ts';
 import { declarationError, getParamVariableName, unattendedError } from '../params.ts';
@@ -162,27 +164,24 @@ function scheduleError(job: JobDraft, rules: JobRules, wording: Wording): string
 }
 
 function shellError(job: JobDraft, rules: JobRules, isPlain: boolean): JobError | null {
-  const config = job.executorConfig;
-  const timeout = config?.timeout ?? '';
-  if (timeout !== '' && rules.duration(timeout) === null) {
-    const message = isPlain
-      ? withValue('executor_config.timeout must be a duration such as 90s or 1h30m', timeout)
-      : 'Error parsing job timeout value';
-    return { field: 'executor_config.timeout', message };
-  }
-  const memoryLimit = config?.mem_limit ?? '';
-  const detail = memoryLimit === '' ? null : rules.memoryLimitError(memoryLimit);
-  if (detail !== null) {
-    const message = isPlain
-      ? withValue('executor_config.mem_limit must be a size such as 512MB or 2GB', memoryLimit)
-      : `Error parsing job memory limit value: ${detail}`;
-    return { field: 'executor_config.mem_limit', message };
-  }
-  const largestCode = job.executor === 'http' ? 599 : largestExitCodes[isForWindows(job) ? 'windows' : 'unix'];
-  for (const key of exitCodeKeys) {
-    const codesError = rules.successCodesError(config?.[key] ?? '', largestCode);
-    const field = `executor_config.${key}`;
-    if (codesError !== null) return { field, message: `${field} ${codesError}` };
+  const errorOf = (field: string, { type }: ConfigKey, value: string): string | null => {
+    if (type === 'duration' && rules.duration(value) === null)
+      return isPlain
+        ? withValue(`${field} must be a duration such as 90s or 1h30m`, value)
+        : 'Error parsing job timeout value';
+    const ofSize = type === 'size' ? rules.memoryLimitError(value) : null;
+    if (ofSize !== null)
+      return isPlain
+        ? withValue(`${field} must be a size such as 512MB or 2GB`, value)
+        : `Error parsing job memory limit value: ${ofSize}`;
+    if (type !== 'exitCodes') return null;
+    const ofCodes = rules.successCodesError(value, largestExitCodes[isForWindows(job) ? 'windows' : 'unix']);
+    return ofCodes === null ? null : `${field} ${ofCodes}`;
+  };
+  for (const [name, key] of executorKeys.get('shell') ?? []) {
+    const [field, value] = [`executor_config.${name}`, job.executorConfig?.[name] ?? ''];
+    const error = value === '' ? null : at(field, errorOf(field, key, value));
+    if (error !== null) return error;
   }
   return null;
 }

@@ -14,14 +14,9 @@ import { isDueInDefaultZone } from '../../schedules/local-time.ts';
 import { HIDDEN, hasHiddenPassword } from '../../secrets/masked-command.ts';
 import { findReferencedSecrets } from '../../secrets/stored-secrets.ts';
 import type { UntaggedRule } from '../../settings/records.ts';
-import {
-  configKeys,
-  executorsWithEnvironment,
-  hasTimeoutInSeconds,
-  neededKeys,
-  resolveConfigKey,
-  runsOutsideNodes,
-} from '../executors.ts';
+import type { ValueType } from '../executor-keys.ts';
+import { configKeys, executorKeys, neededKeys } from '../executor-keys.ts';
+import { resolveConfigKey, runsOutsideNodes } from '../executors.ts';
 import { keyOf, namedFields } from '../job-fields.ts';
 import type { SubmittedJob } from '../records.ts';
 import type { JobRules } from './job-rules.ts';
@@ -278,9 +273,11 @@ function executorWarnings(job: CheckedJob): readonly string[] {
       ? ['executor_config has neither image nor template, so every run will fail']
       : []),
     ...(executor === 'shell' || executor === 'container' ? commandWarnings(config, isForWindows(job)) : []),
-    ...(executorsWithEnvironment.includes(executor) ? environmentWarnings(config) : []),
     ...(executor === 'http' ? requestWarnings(config) : []),
-    ...(hasTimeoutInSeconds(executor) ? [...timeoutWarnings(executor, config), ...flagWarnings(config)] : []),
+    ...[...(executorKeys.get(executor) ?? [])].flatMap(([name, { type }]) => {
+      const warning = type && config[name] && valueWarnings[type]?.(config[name], name, executor);
+      return warning ? `executor_config.${name} ${warning}` : [];
+    }),
   ];
 }
 
@@ -341,13 +338,6 @@ function* commandWarnings(config: StringMap, isWindows: boolean): Generator<stri
   }
 }
 
-function* environmentWarnings({ env = '' }: StringMap): Generator<string> {
-  const cut = env.split(',').filter((entry) => entry.trim() !== '' && !entry.includes('='));
-  if (cut.length > 0) {
-    yield `executor_config.env is split at commas, so ${JSON.stringify(cut[0])} is ignored. If it is part of a value, set the variable in the command instead`;
-  }
-}
-
 /** Warnings for a command that runs without a shell. */
 function* splitWarnings(command: string): Generator<string> {
   const split = splitCommand(command);
@@ -372,7 +362,7 @@ function* expansionWarnings(command: string): Generator<string> {
 
 /** Warns about values that the http executor ignores, or that make every run fail. */
 function* requestWarnings(config: StringMap): Generator<string> {
-  const { url = '', headers = '', expectCode = '', tlsNoVerifyPeer = '' } = config;
+  const { url = '', headers = '', expectCode = '' } = config;
   if (url !== '' && !url.startsWith('${') && !/^https?:\/\/[^/]/i.test(url)) {
     yield `executor_config.url must start with http:// or https:// and a host; otherwise every run will fail`;
   }
@@ -386,27 +376,34 @@ function* requestWarnings(config: StringMap): Generator<string> {
   } else if (!codes.every((code) => /^(?:[1-9]\d\d|[1-5]xx)$/i.test(code.trim()))) {
     yield `executor_config.expectCode must be a list of statuses such as 200,204 or 2xx, but is ${JSON.stringify(expectCode)}. Responses that match no entry count as failures`;
   }
-  if (tlsNoVerifyPeer !== '' && !parseGoBool(tlsNoVerifyPeer).ok) {
-    yield 'executor_config.tlsNoVerifyPeer is ignored, because it must be true or false';
-  }
 }
 
-/** Warns about settings that look like booleans, but that Dkron compares as texts. */
-function* flagWarnings({ debug = '', tlsEnable = '', tlsInsecureSkipVerify = '' }: StringMap): Generator<string> {
-  if (/^(?:false|no|off|0)$/i.test(debug))
-    yield `executor_config.debug is ${JSON.stringify(debug)}, but any value turns it on: remove this key`;
-  for (const [key, value] of Object.entries({ tlsEnable, tlsInsecureSkipVerify })) {
-    if (value !== 'true' && /^(?:true|yes|on|1)$/i.test(value))
-      yield `executor_config.${key} is ${JSON.stringify(value)}, which counts as false: set "${key}": "true"`;
-  }
-}
+/** Returns the rest of a sentence that begins with the key. Null if the value is fine. */
+type ValueWarning = (value: string, key: string, executor: string) => string | null;
 
-function* timeoutWarnings(executor: string, { timeout = '' }: StringMap): Generator<string> {
-  if (timeout === '' || timeout.includes('${') || parseGoInteger(timeout).ok) return;
-  const seconds = Math.ceil((durationMsOf(timeout) ?? 30_000) / 1_000);
-  const effect = executor === 'http' ? 'is ignored' : 'makes every run fail';
-  yield `executor_config.timeout ${effect}, because it must be a number of seconds, such as ${seconds}`;
-}
+const valueWarnings: Readonly<Partial<Record<ValueType, ValueWarning>>> = {
+  variables(value) {
+    const cut = value.split(',').find((entry) => entry.trim() !== '' && !entry.includes('='));
+    return cut === undefined
+      ? null
+      : `is split at commas, so ${JSON.stringify(cut)} is ignored. If it is part of a value, set the variable in the command instead`;
+  },
+  seconds(value, _, executor) {
+    if (value.includes('${') || parseGoInteger(value).ok) return null;
+    const seconds = Math.ceil((durationMsOf(value) ?? 30_000) / 1_000);
+    const effect = executor === 'http' ? 'is ignored' : 'makes every run fail';
+    return `${effect}, because it must be a number of seconds, such as ${seconds}`;
+  },
+  flag: (value) => (parseGoBool(value).ok ? null : 'is ignored, because it must be true or false'),
+  exactFlag: (value, key) =>
+    value !== 'true' && /^(?:true|yes|on|1)$/i.test(value)
+      ? `is ${JSON.stringify(value)}, which counts as false: set "${key}": "true"`
+      : null,
+  presence: (value) =>
+    /^(?:false|no|off|0)$/i.test(value)
+      ? `is ${JSON.stringify(value)}, but any value turns it on: remove this key`
+      : null,
+};
 
 function isHeaderList(text: string): boolean {
   if (text === '') return true;

@@ -1,7 +1,8 @@
 import { isJsonObject } from '../../../encoding/json-object.ts';
 import { withSecondsField } from '../../../schedule/foreign-schedules.ts';
 import { goDurationOf } from '../../../schedule/spelled-durations.ts';
-import { exitCodeKeys } from '../executors.ts';
+import type { ValueType } from '../executor-keys.ts';
+import { keysByName } from '../executor-keys.ts';
 import { type FieldType, keyOf, namedFields, type Part } from '../job-fields.ts';
 import { renamedFromKey } from './file-format.ts';
 
@@ -139,29 +140,30 @@ const listed = (items: readonly unknown[]): string | null => {
   return texts.every((text) => typeof text === 'string' && !text.includes(',')) ? texts.join(',') : null;
 };
 
-/** Executor settings that contain a list, and how it is written as text. Null if that is impossible. */
-const writers: Readonly<Record<string, (value: readonly unknown[] | Values) => string | null>> = {
+type Writer = (value: readonly unknown[] | Values) => string | null;
+
+const writeList: Writer = (value) => (Array.isArray(value) ? listed(value) : null);
+
+/** How a list or a map is written as text, for the types of settings that allow this. Null if it is impossible. */
+const writers: Readonly<Partial<Record<ValueType, Writer>>> = {
   headers: (value) => {
     const lines = pairsOf(value, ': ');
     return lines === null ? null : JSON.stringify(lines);
   },
-  env: (value) => listed(pairsOf(value, '=') ?? [null]),
+  variables: (value) => listed(pairsOf(value, '=') ?? [null]),
   // A comma in the options of a mount, as in `/srv:/data:ro,z`, doesn't begin a new mount.
   mounts: (value) =>
     Array.isArray(value) && value.every((mount) => typeof textOf(mount) === 'string') ? value.join(',') : null,
-  ...Object.fromEntries(
-    exitCodeKeys.map((key) => [key, (value: unknown) => (Array.isArray(value) ? listed(value) : null)]),
-  ),
-  expectCode: (value) => (Array.isArray(value) ? listed(value) : null),
+  exitCodes: writeList,
+  statuses: writeList,
   command: (value) => (Array.isArray(value) ? commandOf(value) : null),
-  entrypoint: (value) => (Array.isArray(value) ? commandOf(value) : null),
-  attributes: (value) => {
+  jsonMap: (value) => {
     const texts = isJsonObject(value) ? mapValues(value, textOf) : null;
     return texts !== null && Object.values(texts).every((one) => typeof one === 'string')
       ? JSON.stringify(texts)
       : null;
   },
-  body: (value) => (findInexactNumber(value) === undefined ? JSON.stringify(value) : null),
+  json: (value) => (findInexactNumber(value) === undefined ? JSON.stringify(value) : null),
 };
 
 /** Returns a number that has lost digits when it was parsed, such as an ID with 19 digits. */
@@ -188,12 +190,16 @@ function commandOf(words: readonly unknown[]): string | null {
   return texts.map((text) => (/^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`)).join(' ');
 }
 
+function writerOf(setting: string): Writer | undefined {
+  const type = keysByName.get(setting)?.type;
+  return type && writers[type];
+}
+
 /** Whether this setting of an executor can also be written as a list or a map. */
-export const hasCollectionForm = (setting: string): boolean => Object.hasOwn(writers, setting);
+export const hasCollectionForm = (setting: string): boolean => writerOf(setting) !== undefined;
 
 const configOf = (config: Values): Values =>
   mapValues(config, (value, key) => {
     if (typeof value !== 'object' || value === null) return textOf(value);
-    const write = Object.hasOwn(writers, key) ? writers[key] : undefined;
-    return write?.(value as readonly unknown[] | Values) ?? value;
+    return writerOf(key)?.(value as readonly unknown[] | Values) ?? value;
   });

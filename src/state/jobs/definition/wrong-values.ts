@@ -1,6 +1,7 @@
 import { isJsonObject } from '../../../encoding/json-object.ts';
 import type { JsonKind } from '../../../encoding/json-reader.ts';
 import { isSecretName } from '../../secrets/job-secrets.ts';
+import { keysByName } from '../executor-keys.ts';
 
 /** An example for each key of a job. Error messages show them. */
 export const exampleJob = {
@@ -24,15 +25,9 @@ export const exampleJob = {
   processors: { log: {} },
   concurrency: 'forbid',
   executor: 'shell',
-  executor_config: {
-    command: 'df -h',
-    env: 'LEVEL=1,MODE=full',
-    headers: '["Accept: text/plain"]',
-    mounts: '/srv/data:/data:ro',
-    success_codes: '0,3',
-    expectCode: '200,204',
-    attributes: '{"team": "web"}',
-  },
+  executor_config: Object.fromEntries(
+    [...keysByName].flatMap(([name, { example }]) => (example ? [[name, example]] : [])),
+  ),
   status: 'success',
   next: '2027-01-04T09:00:00Z',
   ephemeral: true,
@@ -66,6 +61,7 @@ export const exampleJob = {
   rollout: { at_once: 1, stop_after: 2 },
   pause_after_failures: 10,
   priority: 'high',
+  run_timeout: '2h',
 } as const;
 
 const firstKeys = (value: Readonly<Record<string, unknown>>): object =>

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { neededKeys } from '../../../../src/state/jobs/executors.ts';
+import { neededKeys } from '../../../../src/state/jobs/executor-keys.ts';
 import { secretKeys } from '../../../../src/state/secrets/job-secrets.ts';
 import type { Draft } from '../../../../src/web/pages/jobs/edit/draft.ts';
 import { gapsIn, neededBy } from '../../../../src/web/pages/jobs/edit/gaps.ts';
@@ -68,11 +68,14 @@ describe('unsaved input in the browser', () => {
 });
 
 describe('the settings without which a job cannot be saved', () => {
-  it.each([...neededKeys])('are those that the %s executor requires', (executor, keys) => {
-    expect(neededBy(executor)).toEqual(keys);
-    const draft = { name: 'a', schedule: '@daily', executor };
-    expect(gapsIn(draft, 'cron').length).toBeGreaterThan(0);
-    const config = Object.fromEntries(keys.map((key) => [key, 'x']));
-    expect(gapsIn({ ...draft, executor_config: config }, 'cron')).toEqual([]);
-  });
+  it.each([...neededKeys].filter(([, keys]) => keys.length > 0))(
+    'are those that the %s executor requires',
+    (executor, keys) => {
+      expect(neededBy(executor)).toEqual(keys);
+      const draft = { name: 'a', schedule: '@daily', executor };
+      expect(gapsIn(draft, 'cron').length).toBeGreaterThan(0);
+      const config = Object.fromEntries(keys.map((key) => [key, 'x']));
+      expect(gapsIn({ ...draft, executor_config: config }, 'cron')).toEqual([]);
+    },
+  );
 });

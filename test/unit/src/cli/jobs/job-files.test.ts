@@ -8,7 +8,7 @@ import { contentOfText, jobsInText } from '../../../../../src/cli/jobs/apply/job
 import { jobYaml } from '../../../../../src/cli/jobs/apply/job-yaml.ts';
 import { jobFileSchemaText } from '../../../../../src/state/jobs/definition/file-schema.ts';
 import { decodeJob, submittedJob } from '../../../../../src/state/jobs/definition/job-json.ts';
-import { configKeys } from '../../../../../src/state/jobs/executors.ts';
+import { configKeys } from '../../../../../src/state/jobs/executor-keys.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 import { cli, noTerminal } from '../../../../support/cli/cli.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
