@@ -64,12 +64,12 @@ describe('the web UI', needsBrowser, () => {
     await title.waitFor();
     let answer = (): void => undefined;
     const isAnswered = new Promise<void>((resolve) => (answer = resolve));
-    await page.route('**/v1/jobs/no-such-job', async (route) => {
+    await page.route('**/v1/jobs/no-such-job?*', async (route) => {
       await isAnswered;
       await route.continue();
     });
     // The job may have been created before the page received events.
-    const isRepeated = page.waitForRequest('**/v1/jobs/no-such-job');
+    const isRepeated = page.waitForRequest('**/v1/jobs/no-such-job?*');
     connectEvents();
     await isRepeated;
     expect(await title.isVisible()).toBe(true);

@@ -38,7 +38,7 @@ describe('the documentation in the web interface', needsBrowser, () => {
   it("comes after the user's own things and actions in the command palette", async () => {
     await create(
       { name: 'a-db-backup' },
-      { name: 'db-backup', executor_config: { shell: 'true', command: 'echo error: disk is full; exit 1' } },
+      { name: 'db-backup', executor_config: { shell: 'true', command: 'printf "error: disk is %s" full; exit 1' } },
     );
     await visit('/ui/jobs', async (page) => {
       const enter = async (text: string, first: RegExp, address: string): Promise<void> => {

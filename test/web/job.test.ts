@@ -437,7 +437,7 @@ describe('a job in the web UI', needsBrowser, () => {
     await create({ name: 'ticks', schedule: '@every 1s' });
     await visit('/ui/jobs/ticks', async (page) => {
       await page.getByRole('button', { name: 'Run now' }).waitFor();
-      await page.route('**/v1/jobs/ticks', async (route) => {
+      await page.route('**/v1/jobs/ticks?*', async (route) => {
         await delay(1_500);
         // The page may have cancelled the request.
         await route.continue().catch(() => undefined);
