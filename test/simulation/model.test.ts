@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { scheduleKinds } from '../../src/schedule/kinds.ts';
-import { configKeys } from '../../src/state/jobs/executors.ts';
+import { configKeys } from '../../src/state/jobs/executor-keys.ts';
 import { definitionFields, keyOf } from '../../src/state/jobs/job-fields.ts';
 import { drawnKeys, drawScenario, irrelevantKeys, schedules, structuralKeys } from './model/generator.ts';
 import { findContradictions, shrink } from './model/judge.ts';

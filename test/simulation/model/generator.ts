@@ -181,12 +181,14 @@ export function drawScenario(seed: number): Scenario {
   const jobs = names.slice(0, dice.between(2, 5)).map((name, at) => drawJob(dice, name, names.slice(0, at), periodS));
   const isCalm = dice.pick(true, false);
   const actions = Array.from({ length: dice.between(1, 8) }, () => drawAction(dice, jobs, isCalm));
-  return {
-    seed,
-    servers: isCalm ? 1 : dice.pick(1, 1, 3),
-    waits: dice.oneIn(30, true) ?? false,
-    jobs,
-    phases: jobs.flatMap((job) => drawPhases(dice, job)),
-    actions: actions.sort((a, b) => a.atS - b.atS),
-  };
+  const servers = isCalm ? 1 : dice.pick(1, 1, 3);
+  const waits = dice.oneIn(30, true) ?? false;
+  const phases = jobs.flatMap((job) => drawPhases(dice, job));
+  // Most commands are short, so a fault would rarely hit one.
+  const faults = actions.filter(({ type }) => /^(kill|cut)/.test(type));
+  const hit = faults.map(({ atS }): Phase => {
+    const toS = Math.floor(atS);
+    return { job: dice.pick(...jobs).name, fromS: toS - periodS, toS, does: 'slow' };
+  });
+  return { seed, servers, waits, jobs, phases: [...phases, ...hit], actions: actions.sort((a, b) => a.atS - b.atS) };
 }

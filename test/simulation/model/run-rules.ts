@@ -214,9 +214,8 @@ function* checkStarts(work: Work, job: Job): Generator<Contradiction> {
       Math.max(...inputs.map((one) => one.fromMs)),
       Math.max(...inputs.map((one) => one.untilMs)),
     ];
-    return (
-      !work.maySkip(job, fromMs, untilMs) && !mayWait(job) && work.disturbedUntil(fromMs, untilMs, /killAgent/) === 0
-    );
+    const hasTime = !mayWait(job) || untilMs < endMs - 60_000;
+    return hasTime && !work.maySkip(job, fromMs, untilMs) && work.disturbedUntil(fromMs, untilMs, /killAgent/) === 0;
   };
   const [first, second] = parents;
   if (first === undefined || job.after?.on === 'failure') return;
