@@ -35,9 +35,10 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
       .filter(({ to }) => to.includes(`${team}@example.com`))
       .map(({ text }) => text.replace(/=\r\n|\r\n(?= )/g, ''));
 
-  async function mailTo(team: string, subject: RegExp): Promise<string> {
-    const find = () => mailsTo(team).find((mail) => subject.test(header(mail, 'Subject')));
-    await waitUntil(() => find() !== undefined, { what: `an email with the subject ${subject}`, deadlineMs: 90_000 });
+  /** Replies keep the subject of the first email, so the news is in their first line. */
+  async function mailTo(team: string, news: RegExp): Promise<string> {
+    const find = () => mailsTo(team).find((mail) => news.test(/\r\n\r\n(.*)/.exec(mail)?.[1] ?? ''));
+    await waitUntil(() => find() !== undefined, { what: `an email that begins with ${news}`, deadlineMs: 90_000 });
     return find() ?? '';
   }
 
