@@ -145,6 +145,16 @@ describe('a plan', () => {
     ]);
   });
 
+  it('leaves out the failed run of a child that follows any end, because its repeated parent starts it again', () => {
+    const night = new Night('extract');
+    night.set('cleanup', { schedule: '', after: { jobs: ['extract'], on: 'end' } });
+    night.run('extract', 1, 'failed');
+    night.end('cleanup', 'failed');
+    const plan = night.plan();
+    expect(plan.steps.map(shown)).toEqual(['extract 01:00 failed']);
+    expect(reasons(plan)).toEqual(['cleanup 1: starts when extract has succeeded']);
+  });
+
   it('a job that waits for several parents only starts if all of them have results for the same time', () => {
     const night = new Night('extract', 'other');
     night.set('both', { schedule: '', after: { jobs: ['extract', 'other'], within: '1h' } });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { epoch, jobName, wallNs } from '../../../../../src/common/units.ts';
+import { epoch, jobName, wallMs, wallNs } from '../../../../../src/common/units.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { because } from '../../../../../src/state/runs/reasons.ts';
 import { NODE, StateHarness, T0 } from '../../../../support/state/state-harness.ts';
@@ -11,6 +11,17 @@ function one(harness: StateHarness, name = 'job1') {
 }
 
 describe('scheduled launches (P1)', () => {
+  it('of a job with `forbid` do not overlap if they are in the same command (P3)', () => {
+    const harness = new StateHarness();
+    harness.setJob('job1', { concurrency: 'forbid' });
+    const { name, scheduleRevision } = harness.job('job1');
+    const item = { name, scheduleRevision, targets: [{ node: NODE, epoch: epoch(1) }], next: null };
+    const items = [10_000, 20_000].map((afterMs) => ({ ...item, scheduledAtMs: wallMs(T0 + afterMs) }));
+    harness.apply({ type: 'launch', nowNs: wallNs(BigInt(T0 + 20_000) * 1_000_000n), items });
+    expect(harness.running('job1')).toHaveLength(1);
+    expect(harness.reader.notes(name)).toMatchObject([{ reason: because('overlap'), fromMs: T0 + 20_000 }]);
+  });
+
   it('leave a limited number of notes per job if they are skipped', () => {
     const harness = new StateHarness();
     harness.setJob('job1', { disabled: true });
