@@ -1,4 +1,5 @@
 import type { Suite } from '../frame/suite.ts';
+import { busyServerBeside } from './busy-server.ts';
 import type { Lineup } from './contenders.ts';
 import { failoverBeside } from './failover.ts';
 import { idleBeside } from './idle.ts';
@@ -25,4 +26,5 @@ export const besideSuites = (lineup: Lineup): readonly Suite[] => [
   restartBeside(lineup),
   failoverBeside(lineup),
   smallClusterBeside(lineup),
+  busyServerBeside(lineup),
 ];

@@ -29,7 +29,7 @@ export const waitsBetweenLaunches = (lineup: Lineup, serversOf: ServersOf, effor
   name: `waiting for three servers with ${launchesPerSecond} shell jobs a second, p50`,
   async run() {
     const rounds = await Rounds.run(lineup, effort.amount(3, 1), (one) =>
-      measure(serversOf(one), effort.amount(24, 2)),
+      measure(serversOf(one), effort.amount(16, 2)),
     );
     const readings = [
       rounds.readings('create a job, 1 connection', 'ms', ({ createMs }) => createMs),
