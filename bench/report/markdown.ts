@@ -11,7 +11,7 @@ interface Row {
 
 const ourName = 'Carillon';
 
-/** Formats a run as the section "Results" of docs/reference/benchmarks.md. */
+/** Formats a run as tables for docs/reference/benchmarks.md. */
 export function markdownResults({ machine, smoke, suites }: Report): string {
   const { cores, processor, memoryGiB, fileSystem, node, loadBefore } = machine;
   const host = `${cores} CPU cores (${processor}), ${memoryGiB} GiB of memory, ${fileSystem} and Node.js ${node}`;
