@@ -203,7 +203,7 @@ spec:
               type: RuntimeDefault
           resources:
             limits:
-              memory: 1Gi
+              memory: 2Gi
             requests:
               memory: 512Mi
           volumeMounts:

@@ -50,12 +50,12 @@ server:
     fsGroup: 1000
   # Unless the container runs as root or is given privileges, the chart adds what Pod Security `restricted` requires.
   securityContext: {}
-  # Enough for 50,000 jobs. If jobs run on the servers, add the memory of their processes.
+  # Meant for up to 50,000 jobs. If jobs run on the servers, add the memory of their processes.
   resources:
     requests:
       memory: 512Mi
     limits:
-      memory: 1Gi
+      memory: 2Gi
   nodeSelector: {}
   tolerations: []
   # Empty: servers keep apart where they can.
