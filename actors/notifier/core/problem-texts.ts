@@ -248,7 +248,9 @@ function writeList(sources: TextSources, problem: Problem, items: readonly NewsI
     variants.length > 1 ? `, and ${variants.length} similar errors` : variants.map((one) => `; ${one}`).join('');
   const cause = kindOf(problem.cause) === 'late' ? lateCauseOf(problem, title) : `${error}${further}`;
   const hasDetails =
-    variants.length > 0 || items.some(({ event }) => 'evidence' in event && event.evidence.others !== undefined);
+    variants.length > 0 ||
+    new Set(news.map(({ verb }) => verb)).size > 1 ||
+    items.some(({ event }) => 'evidence' in event && event.evidence.others !== undefined);
   const summary = `${listVerbs(sorted)}${sequel === 'again' || sequel === 'relapse' ? ' again' : ''}: ${cause}`;
   return listOf(sorted, {
     title: countJobs(news.length, sequel === 'more' ? 'more ' : ''),
