@@ -275,7 +275,10 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
     await page.getByRole('heading', { name: "You can't create jobs." }).waitFor();
     await page.goto('/ui/jobs/guarded/edit');
     await page.getByText('Requires the operator role; victor has the viewer role.').waitFor();
-    await page.getByRole('region', { name: 'Job definition' }).getByText(/command: .true./).waitFor();
+    await page
+      .getByRole('region', { name: 'Job definition' })
+      .getByText(/command: .true./)
+      .waitFor();
     expect(await page.getByRole('button', { name: /Save/ }).count()).toBe(0);
     expect(await barriersOf(page, 'definition')).toEqual([]);
     expect(complaints).toEqual([]);

@@ -531,7 +531,9 @@ const noPolicy: NotifyPolicy = { on: [], to: [] };
 /** Parameters with their default values are the same for each run, so only those of requested runs say which one it was. */
 function describeInput(run: Run | undefined): readonly string[] {
   if (run?.purpose === undefined || run.purpose.id === '') return [];
-  const params = Object.entries(run.input?.params ?? {}).flatMap(([name, value]) => (value === '' ? [] : `${name}=${value}`));
+  const params = Object.entries(run.input?.params ?? {}).flatMap(([name, value]) =>
+    value === '' ? [] : `${name}=${value}`,
+  );
   return [...params, ...(run.purpose.key === undefined ? [] : [`key ${run.purpose.key}`])];
 }
 

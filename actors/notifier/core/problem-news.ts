@@ -98,7 +98,8 @@ export function decide(
   const isOver = untold.every(({ affected }) => affected.end?.how === 'succeeded');
   if (untold.length > 0 && !isKnown) return afterPause(untold, isOver);
   // A late success doesn't undo a missed deadline.
-  if (untold.some(({ event }) => event.type === 'deadline')) return { type: 'news', items: untold, sequel: 'again', isOver };
+  if (untold.some(({ event }) => event.type === 'deadline'))
+    return { type: 'news', items: untold, sequel: 'again', isOver };
   const [first] = recovered;
   const wasOnlyLate =
     recovered.length === 1 && first?.affected.latest?.run.state === 'late' && first.affected.alarms.length === 0;

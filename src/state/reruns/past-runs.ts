@@ -8,6 +8,7 @@ import { type OutcomeReads, StoredOutcomes } from '../runs/history/stored-outcom
 import { forDueTime, forRequest, isSameWork, repeating } from '../runs/purposes.ts';
 import { isBlocked } from '../runs/reasons.ts';
 import type { DueOutcome, Run, RunPurpose } from '../runs/records.ts';
+import { isFailedResult } from '../runs/run-results.ts';
 import { isRepetition, isRequestedRun, isTrialRun, type StoredRun } from '../runs/runs.ts';
 import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
 import { mayBeCounted, unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
@@ -30,7 +31,7 @@ export interface MissedPeriod {
 
 /** A stored job, or a deleted one. */
 export type PastJob = Pick<JobRecord, 'lastDone' | 'unrepeated' | 'openRuns' | 'anchorMs'> &
-  Pick<JobRecord, 'name' | 'schedule' | 'timezone' | 'startsAt' | 'clockChange' | 'calendars'>;
+  Pick<JobRecord, 'name' | 'parentJob' | 'schedule' | 'timezone' | 'startsAt' | 'clockChange' | 'calendars'>;
 
 /** A run that didn't succeed. */
 export interface PastRun extends Omit<PlannedStep, 'after' | 'cause' | 'purpose'> {
@@ -155,9 +156,13 @@ function findInHistory(
     const { input, startedBy: { parents } = { parents: undefined } } = original ?? {};
     const purpose = original?.purpose ?? (runStamp === undefined ? forDueTime(atMs) : forRequest(atMs, runStamp));
     const isCounted = result !== 'skipped' && mayBeCounted(job, purpose.forMs);
+    // A child can fail several times for one cycle, which is listed under its first run. The history doesn't know the cycle.
+    const isFurtherRun =
+      job.parentJob !== '' && isFailedResult(result) && (original ?? runStamp) === undefined && !isCounted;
     const settled =
       (outcomes.isRepeated(atMs, runStamp) ? 'has succeeded since' : null) ??
       (own.some((run) => run.result === null) ? 'is running now' : null) ??
+      (isFurtherRun ? 'is for the same cycle as another run' : null) ??
       (result === 'stopped' ? 'was stopped by a user' : null) ??
       (result === 'replaced' ? 'was replaced by a newer run' : null) ??
       describeRecovery(job, Math.max(atMs, ...own.map(({ endedAtMs }) => endedAtMs)), request.skipsRecovered);

@@ -148,7 +148,8 @@ function* checkFailures(reader: Reader): Generator<Finding> {
   const reminders = repeatMs === 0 ? times.length : Math.floor(spanMs / repeatMs);
   const pauses = job.pause_after_failures === undefined ? 0 : 1 + rows.length + work.deeds(job, /resume/).length;
   const allowed = Math.min(possibleFailures.length, rows.length + reminders + pauses);
-  if (messages.length > allowed + reader.doubles('failure')) yield ['a failure is repeated', messages.at(-1)?.atMs ?? 0];
+  if (messages.length > allowed + reader.doubles('failure'))
+    yield ['a failure is repeated', messages.at(-1)?.atMs ?? 0];
 }
 
 /** The last message about failures and recoveries becomes true in time, and stays so. */
@@ -166,14 +167,21 @@ function* checkRecoveries(reader: Reader): Generator<Finding> {
   }
   for (const { untilMs } of reader.reportableFailures) {
     const dueMs = reader.afterFaults(untilMs);
-    if (dueMs < endMs && keepsFailing(untilMs, dueMs) && lastAt(dueMs)?.event === 'recovery' && !reader.isSilenced(dueMs))
+    if (
+      dueMs < endMs &&
+      keepsFailing(untilMs, dueMs) &&
+      lastAt(dueMs)?.event === 'recovery' &&
+      !reader.isSilenced(dueMs)
+    )
       yield ['the last message says that a failing job works', dueMs];
   }
   if (!reader.wants('recovery')) return;
   for (const { atMs } of isPerson ? views.slice(-1) : views) {
     const troubles = reader.runs.filter((run) => run.fromMs <= atMs + SLACK_MS && !must(run, 'success', 'idle'));
     const sinceMs = Math.max(...troubles.map(({ untilMs }) => untilMs), 0);
-    const success = reader.runs.find(({ fromMs, untilMs }) => fromMs > sinceMs && isFailing(work, job, untilMs) === false);
+    const success = reader.runs.find(
+      ({ fromMs, untilMs }) => fromMs > sinceMs && isFailing(work, job, untilMs) === false,
+    );
     if (success === undefined || success.untilMs > atMs || isFailing(work, job, atMs) !== false) continue;
     // People hear of the end when all their jobs in the problem work again.
     const team = scenario.jobs.filter((one) => addressOf(one, reader.channel) === addressOf(job, reader.channel));
@@ -228,7 +236,12 @@ function* checkOverdue(reader: Reader): Generator<Finding> {
     const beforeMs = messages[at - 1]?.atMs ?? Number.NEGATIVE_INFINITY;
     const mayRemind = atMs - beforeMs >= (reader.repeatMs || Number.POSITIVE_INFINITY) - SLACK_MS;
     const isDelayed = reader.isPerson || !reader.isUndisturbed(0, atMs);
-    if (!mayRemind && isWatched(reader) && reader.doubles('overdue') === 0 && !(isDelayed && reader.repeatMs === 45_000))
+    if (
+      !mayRemind &&
+      isWatched(reader) &&
+      reader.doubles('overdue') === 0 &&
+      !(isDelayed && reader.repeatMs === 45_000)
+    )
       if (!reader.maySucceed(beforeMs - GATHER_MS, atMs)) yield ['an overdue job is reported twice', atMs];
   }
 }
@@ -270,12 +283,23 @@ function* checkMisses(reader: Reader): Generator<Finding> {
       yield ["a run that didn't start is not reported", forMs];
   }
   const mayMissUnseen =
-    parentsOf(job).length > 0 || mayWait(job) || work.maySkip(job, 0, work.history.endMs) || !reader.isUndisturbed(0, work.history.endMs);
+    parentsOf(job).length > 0 ||
+    mayWait(job) ||
+    work.maySkip(job, 0, work.history.endMs) ||
+    !reader.isUndisturbed(0, work.history.endMs);
   for (const [at, { atMs }] of messages.entries()) {
     if (!mayMissUnseen && !absences.some(({ forMs }) => forMs <= atMs)) yield ['a missed run is invented', atMs];
     const beforeMs = messages[at - 1]?.atMs ?? Number.NEGATIVE_INFINITY;
-    const hasRun = work.of(job).some((run) => !must(run, 'absent') && run.untilMs > beforeMs - 60_000 && run.fromMs < atMs);
-    if (at > 0 && reader.wants('not_run') && !hasRun && reader.doubles('missed') === 0 && !mayFailUnseen(work, job, atMs))
+    const hasRun = work
+      .of(job)
+      .some((run) => !must(run, 'absent') && run.untilMs > beforeMs - 60_000 && run.fromMs < atMs);
+    if (
+      at > 0 &&
+      reader.wants('not_run') &&
+      !hasRun &&
+      reader.doubles('missed') === 0 &&
+      !mayFailUnseen(work, job, atMs)
+    )
       yield ['not_run is repeated', atMs];
   }
 }

@@ -98,7 +98,11 @@ export const irrelevantKeys: Readonly<Record<string, readonly string[]>> = {
     ...['timezone', 'clock_change', 'calendars.except', 'calendars.only'],
     ...['retry.backoff', 'retry.max_interval'],
   ],
-  'it is about single runs, and is no trouble of the job': ['notify.memory_over', 'notify.cpu_over', 'notify.faster_than'],
+  'it is about single runs, and is no trouble of the job': [
+    'notify.memory_over',
+    'notify.cpu_over',
+    'notify.faster_than',
+  ],
   'it only decides what a process does, and whether it fails': [
     'processors',
     'env_secrets',

@@ -31,6 +31,7 @@ function* simpler(scenario: Scenario): Generator<Scenario> {
     for (const key of Object.keys(job)) {
       const isNeeded =
         ['name', 'schedule', 'parent_job', 'after', 'tags'].includes(key) ||
+        (key === 'concurrency' && job.queue_limit !== undefined) ||
         (key === 'retry' && job.retries !== undefined) ||
         (key === 'executor_config' && phases.some((phase) => phase.job === job.name && phase.does === 'idle'));
       const { [key]: _, ...rest } = job;

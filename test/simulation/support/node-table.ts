@@ -140,7 +140,13 @@ export function nodeTable(place: NodePlace, isWatched: boolean, maxExecutions: n
   const worker = simulationRow({ id: 'executor', ...work, definition: executorActor, config: executor });
   if (!isServer) return { groups, children: [gossip, worker] };
   const account = { host: 'mail.example', port: 25, username: '', password: '', from: '', subjectPrefix: '' };
-  const settings = { mail: { account, payload: '' }, preWebhook: null, webhook: null, cronitorEndpoint: '', slackTeams: {} };
+  const settings = {
+    mail: { account, payload: '' },
+    preWebhook: null,
+    webhook: null,
+    cronitorEndpoint: '',
+    slackTeams: {},
+  };
   const notifier = simulationRow({
     id: 'notifier',
     group: 'reporting',

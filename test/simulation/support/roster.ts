@@ -111,7 +111,8 @@ class Roster {
   #tell(): void {
     const members = this.#members();
     // Most greetings change nothing, and comparing them as text would take a tenth of the simulation's time.
-    const isSame = (one: Member, at: number): boolean => one === this.#told[at] || isDeepStrictEqual(one, this.#told[at]);
+    const isSame = (one: Member, at: number): boolean =>
+      one === this.#told[at] || isDeepStrictEqual(one, this.#told[at]);
     const isKnown = members.length === this.#told.length && members.every(isSame);
     this.#told = members;
     if (isKnown) return;

@@ -126,7 +126,8 @@ describe('a service that plans runs with its own keys, and only has the role run
     expect(at('23:00')).toMatchObject([400, { code: 'run_invalid', message: expect.stringContaining('use PUT') }]);
     expect(at('90m')).toMatchObject([400, { code: 'run_invalid' }]);
     pass(20 * HOUR);
-    for (const same of ['22:00', '2026-11-21T22:00:00Z']) expect(at(same)).toMatchObject([201, { result: 'succeeded' }]);
+    for (const same of ['22:00', '2026-11-21T22:00:00Z'])
+      expect(at(same)).toMatchObject([201, { result: 'succeeded' }]);
   });
 
   it('can move a run, and plan a cancelled one again, until it has started', () => {
