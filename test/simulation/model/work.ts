@@ -123,7 +123,11 @@ export class Work {
       (id) => this.runs.find((run) => run.processes.some((one) => one.id === id)) ?? [],
     );
     const request = this.history.deeds.find(({ run }) => run === first.run);
-    const isPart = request?.type === 'runOn' && job.tags.kind === 'agent';
+    // If the latest run has only had this node, a run on it is the whole work.
+    const isOnlyNode = (earlier.findLast((run) => !run.isPart)?.processes ?? []).every(
+      ({ node, scheduledMs }) => node === first.node && scheduledMs !== first.scheduledMs,
+    );
+    const isPart = request?.type === 'runOn' && job.tags.kind === 'agent' && !(isOnlyNode && earlier.length > 0);
     const repeated = isPart
       ? earlier.findLast((run) => !run.isPart)
       : earlier.find(({ processes: [one], work }) =>
