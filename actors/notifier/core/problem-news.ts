@@ -97,8 +97,9 @@ export function decide(
   const isKnown = last !== undefined && !wasOver && recovered.length > 0;
   const isOver = untold.every(({ affected }) => affected.end?.how === 'succeeded');
   if (untold.length > 0 && !isKnown) return afterPause(untold, isOver);
-  // A late success doesn't undo a missed deadline.
-  if (untold.some(({ event }) => event.type === 'deadline'))
+  // A late success doesn't undo a missed deadline, and an all-clear only lists the jobs that report recoveries.
+  const listed = new Set(recovered.map(({ job }) => job));
+  if (untold.some(({ job, event }) => event.type === 'deadline' || !listed.has(job)))
     return { type: 'news', items: untold, sequel: 'again', isOver };
   const [first] = recovered;
   const wasOnlyLate =

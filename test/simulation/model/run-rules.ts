@@ -165,6 +165,8 @@ function* checkInputs(work: Work, job: Job): Generator<Contradiction> {
     if (
       run.processes[0]?.inputs.includes('') &&
       !run.inputs.some(({ mayBeLate }) => mayBeLate) &&
+      // Retention doesn't keep results for the run at the end of a pause.
+      work.deeds(job, /pause/, 0, run.fromMs).length === 0 &&
       work.disturbedUntil(0, run.fromMs, /Agent/) === 0
     )
       yield { rule: 'a child lacks the result of a parent', details };
