@@ -66,7 +66,7 @@ export const inStandIn = {
 };
 
 /** These tests load all cores on purpose, so `.ci/run` runs nothing beside them, and only when they are due. */
-export const runAlone = filesIn('test/cluster', ['heavy', 'many-failures', 'overload']);
+export const runAlone = filesIn('test/cluster', ['heavy', 'overload']);
 
 /**
  * Files that `npm test` leaves out, because they take long, and cheaper tests or the simulations cover their main
@@ -91,6 +91,7 @@ export const notInSample = [
     'follow-and-stop',
     'generated-clients',
     'heavy',
+    'kubernetes-results',
     'many-failures',
     'migration',
     'migration-page',
@@ -108,12 +109,14 @@ export const notInSample = [
   ...filesIn('test/simulation', ['boundaries', 'campaigns', 'fleet-storm', 'mutants']),
   ...filesIn('test/web', [
     'accessibility',
+    'edit',
     'foreign-pages',
     'frame',
     'job',
     'many-jobs',
     'nodes',
     'pauses',
+    'problem-page',
     'problems',
     'rehearsal',
     'rollout',

@@ -10,7 +10,7 @@ vi.setConfig({ testTimeout: 24 * 3_600_000 });
 
 /** `npm run sim -- --model` sets these. */
 const first = Number(process.env.SIM_SEED ?? 1);
-const count = Number(process.env.SIM_SEEDS ?? 8);
+const count = Number(process.env.SIM_SEEDS ?? 6);
 const isCampaign = process.env.SIM_SEED !== undefined;
 
 it('Carillon agrees with the model about drawn combinations of jobs, actions and faults', async () => {

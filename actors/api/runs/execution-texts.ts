@@ -5,6 +5,7 @@ import { objectOf, oneOf, optional, text } from '../../../src/encoding/json-sche
 import { describeEnding } from '../../../src/notifications/ending-texts.ts';
 import { latenessNs } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import { shorten } from '../../../src/state/problems/causes.ts';
 import { readFailure } from '../../../src/state/problems/stored-failure.ts';
 import type { WayOfEnding } from '../../../src/state/runs/endings.ts';
 import { endingCodes } from '../../../src/state/runs/endings.ts';
@@ -20,8 +21,11 @@ export function failureJson(state: Pick<StateReads, 'outputPart'>, execution: Ex
   const failure = readFailure(state, execution);
   if (failure === null) return {};
   const { error, line } = failure;
-  return { error: error || undefined, last_line: line || undefined, ending: endingJson(failure) };
+  return { error: error || undefined, last_line: shorten(line, LINE_CHARACTERS) || undefined, ending: endingJson(failure) };
 }
+
+/** Nodes of earlier releases don't shorten the line. */
+const LINE_CHARACTERS = 300;
 
 export const endingJson = ({ code, value }: WayOfEnding) => ({
   code,

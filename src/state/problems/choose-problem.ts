@@ -112,10 +112,8 @@ function problemOfFailure(problems: ProblemLedger, job: JobRecord, { cause, evid
   if (known === undefined) return problems.withCause(cause, atMs);
   if (!isOtherError(known, cause)) return groupOf(known.cause) === groupOf(cause) ? { ...known, cause } : known;
   if (known.jobs > 1) return known;
-  const acknowledgements = known.acknowledgements.filter(({ untilMs }) => untilMs !== null);
-  const changed = { ...known, cause, acknowledgements };
-  const isKnown = acknowledgements.length === known.acknowledgements.length;
-  return isKnown ? changed : withEvent(changed, { type: 'worsened', atMs });
+  const changed = { ...known, cause, acknowledgements: [] };
+  return known.acknowledgements.length === 0 ? changed : withEvent(changed, { type: 'worsened', atMs });
 }
 
 function problemOfOutage(

@@ -47,7 +47,9 @@ export function areDueTogether({ firstDueMs }: Parents, one: Timed, other: Timed
   const [rareMs, frequentMs] = [firstDueMs[rare.parent], firstDueMs[frequent.parent]];
   const usualMs = rareMs === undefined || frequentMs === undefined ? null : frequentMs - rareMs;
   // In the first cycle, the parent that is due later joins the one that hasn't been due again yet.
-  if (usualMs === null && !isMoreFrequent(frequent, rare))
+  // Backfills and reruns end in any order, so their closest due times belong together.
+  const isInOrder = !one.purpose.isBelated && !other.purpose.isBelated;
+  if (usualMs === null && isInOrder && !isMoreFrequent(frequent, rare))
     return -frequent.purpose.gapMs < apartMs && apartMs < rare.purpose.gapMs;
   const sinceMs = apartMs - (isMoreFrequent(frequent, rare) ? 0 : (usualMs ?? 0)) + frequent.purpose.gapMs / 2;
   return sinceMs >= 0 && sinceMs < rare.purpose.gapMs;

@@ -108,7 +108,7 @@ it('an acknowledged job that fails with a new error has the same problem, with t
   api.state.setJob('a');
   run('a', 'failed');
   const id = onlyId();
-  acknowledge(id, { note: 'restarts' });
+  acknowledge(id, { note: 'restarts', until: '1h' });
   run('a', 'failed', 'disk full');
   expect(get('/v1/problems').causes).toMatchObject([
     {

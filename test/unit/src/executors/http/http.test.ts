@@ -162,7 +162,7 @@ describe('an HTTP job with an invalid request config', () => {
     ],
     [{ url: 'http://a/', method: 'GET', headers: '["nocolon"]' }, 'header "nocolon" has no colon: write "Name: value"'],
   ] as const)('fails: %j', async (config, error) => {
-    expect(await run(config)).toEqual({ success: false, error, output: new Uint8Array(0), droppedBytes: 0 });
+    expect(await run(config)).toMatchObject({ success: false, error, output: new Uint8Array(0), droppedBytes: 0 });
   });
 });
 

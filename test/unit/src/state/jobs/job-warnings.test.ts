@@ -61,6 +61,8 @@ describe('job warnings', () => {
     expect(warned(inProcessor)).toEqual([
       '${secret.db} is not replaced in the settings of webhook: secrets can only be used in executor_config and env_secrets',
     ]);
+    const pinged = { notify: { on: ['start'], to: ['ping:https://a/?rid=${run.id}'] } };
+    expect(warned({ ...command, ...pinged })).toEqual(warned(command));
     expect(warned(command)).toEqual(warned({ ...command, params }));
     const template = '{"spec":{"containers":[{"name":"main","image":"a","args":["${param.dya}"]}]}}';
     expect(warned({ executor: 'kubernetes', executor_config: { template }, params })).toEqual([

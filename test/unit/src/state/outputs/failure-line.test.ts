@@ -77,16 +77,6 @@ const outputs: readonly (readonly [string, string, string])[] = [
     '[ERROR] Failed to execute goal: Compilation failure',
   ],
   [
-    'a job that exceeded its timeout',
-    "ERROR: slow answer\n50 %\nshell: Job 'a' execution time exceeding defined timeout 2s. Job was killed",
-    "shell: Job 'a' execution time exceeding defined timeout 2s. Job was killed",
-  ],
-  [
-    'a job that was stopped by request',
-    'ERROR: slow answer\n[carillon: stopped by request]\n',
-    '[carillon: stopped by request]',
-  ],
-  [
     'an error with consequences',
     'connection to server at "db-4", port 5432 failed: Connection refused\nIs the server running on that host?\nERROR: backup is incomplete\n',
     'connection to server at "db-4", port 5432 failed: Connection refused',
@@ -100,6 +90,13 @@ const outputs: readonly (readonly [string, string, string])[] = [
   ['commands that the shell prints', '+ echo error\nerror\n', 'error'],
   ['only a stack trace', '\tat a.b(C.java:1)\n\t... 6 more\n', '... 6 more'],
 ];
+
+it.each([
+  "shell: Job 'a' execution time exceeding defined timeout 2s. Job was killed",
+  '[carillon: stopped by request]',
+])('the reason why Carillon has ended a job takes precedence over its errors: %s', (remark) => {
+  expect(explainFailure(`ERROR: slow answer\n50 %\n${remark}\n`, remark).line).toBe(remark);
+});
 
 describe('findFailureLine', () => {
   it.each(outputs)('finds the line that explains the failure: %s', (_, output, line) =>

@@ -4,7 +4,7 @@ import { titleOfCause } from '../../../../../src/notifications/problem-titles.ts
 import { singleKey } from '../../../../../src/state/machine/keys.ts';
 import { StateReader } from '../../../../../src/state/machine/state-reader.ts';
 import { singleRowOf } from '../../../../../src/state/machine/tables.ts';
-import { cordonText } from '../../../../../src/state/nodes/live-tags.ts';
+import { cordonEffect } from '../../../../../src/state/nodes/live-tags.ts';
 import { causeOfMissingNode } from '../../../../../src/state/problems/causes.ts';
 import { limits } from '../../../../../src/state/problems/problem-ledger.ts';
 import { jobsOf, openProblems, problemsOfJob } from '../../../../../src/state/problems/problem-reads.ts';
@@ -78,7 +78,7 @@ it('an outage of 10,000 jobs is one problem, costs each failure at most three wr
 it('the problem of a cordoned node has the same title, whether the leader or a manual run notices it first', () => {
   const [name = ''] = create(1);
   const job = state.job(name);
-  const explanation = cordonText({ node: NODE, by: 'ann', sinceMs: state.nowMs });
+  const explanation = cordonEffect(NODE);
   const reason = { ...because('node_cordoned', NODE), request: 'manual' } as const;
   const { cause } = troubleOfMiss(job, noteOf(runOfAbsence(skippedAt(job.name, state.nowMs, reason), stamp(1n))));
   expect([cause, causeOfMissingNode(job, explanation)].map(titleOfCause)).toEqual(
