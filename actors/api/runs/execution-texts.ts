@@ -21,7 +21,11 @@ export function failureJson(state: Pick<StateReads, 'outputPart'>, execution: Ex
   const failure = readFailure(state, execution);
   if (failure === null) return {};
   const { error, line } = failure;
-  return { error: error || undefined, last_line: shorten(line, LINE_CHARACTERS) || undefined, ending: endingJson(failure) };
+  return {
+    error: error || undefined,
+    last_line: shorten(line, LINE_CHARACTERS) || undefined,
+    ending: endingJson(failure),
+  };
 }
 
 /** Nodes of earlier releases don't shorten the line. */

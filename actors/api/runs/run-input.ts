@@ -10,6 +10,7 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { sortedMap } from '../../../src/encoding/json-writer.ts';
+import { findInexactNumber } from '../../../src/state/jobs/definition/usual-forms.ts';
 import { isWithinInputLimit } from '../../../src/state/jobs/params.ts';
 import type { RunInput } from '../../../src/state/runs/records.ts';
 import { isRunKey } from '../../../src/state/runs/run-keys.ts';
@@ -22,10 +23,13 @@ export const givenParams: Schema<StringMap> = {
   example: '{"day":"2026-12-01"}',
   additionalProperties: {
     ...text,
-    read: (given, field) =>
-      ['string', 'number', 'boolean'].includes(typeof given)
+    read(given, field) {
+      if (findInexactNumber(given) !== undefined)
+        reject(field, `${field} is a number that would lose digits: put quotes around it`);
+      return ['string', 'number', 'boolean'].includes(typeof given)
         ? String(given)
-        : reject(field, `${field} must be a string`),
+        : reject(field, `${field} must be a string`);
+    },
   },
 };
 

@@ -43,7 +43,10 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
     const timezone = textOf(latest, 'timezone');
     const time = timesIn(timezone);
     const isActive = executions.some(isRunning);
-    const isWaiting = textOf(latest, 'outcome') === 'waiting' && job.blocked_by === undefined && !textOf(job, 'status').endsWith('failed');
+    const isWaiting =
+      textOf(latest, 'outcome') === 'waiting' &&
+      job.blocked_by === undefined &&
+      !textOf(job, 'status').endsWith('failed');
     const state = isWaiting ? 'waiting' : healthText(job) || 'not run yet';
     const lines = [
       `${name}: ${job.disabled === true ? 'disabled' : isActive ? 'running' : state}`,

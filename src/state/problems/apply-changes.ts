@@ -180,10 +180,8 @@ function relieveAll({ problems }: Ledger, job: JobName, end: JobEnd): void {
     const isAboutDisabled =
       problem.cause.code === 'runs_nowhere' || (problem.cause.code === 'quarantine' && end.how === 'disabled');
     const condition = isAboutDisabled ? affected.condition : null;
-    problems.relieve(
-      problem.id,
-      { ...affected, awaits: null, condition, alarms: endAlarms(affected, () => true) },
-      end,
-    );
+    // The runs of a disabled job continue, so an alarm about a slow one would be raised again.
+    const alarms = endAlarms(affected, ({ event }) => event !== 'slow' || end.how === 'deleted');
+    problems.relieve(problem.id, { ...affected, awaits: null, condition, alarms }, end);
   }
 }

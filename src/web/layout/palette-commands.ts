@@ -198,7 +198,7 @@ function useThings(enabled: boolean, go: Go) {
     queryFn: ({ signal }) =>
       Promise.all([
         request('GET /v1/members', { signal }).catch(() => null),
-        request('GET /v1/problems', { query: { _end: 0 }, signal }).catch(() => null),
+        request('GET /v1/problems', { query: { _end: 100 }, signal }).catch(() => null),
         request('GET /v1/resolved-problems', { query: { timezone: ownZone }, signal }).catch(() => null),
         request('GET /v1/secrets', { signal }).catch(() => null),
       ]),

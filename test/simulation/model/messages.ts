@@ -11,7 +11,7 @@ const words = {
   deadline: /not done (by|in time)/,
   slow: /has been running|taking too long/,
   missed: /did not run|(missed|skipped) \d+ runs/,
-  failure: /failed|interrupted|lost/,
+  failure: /failed|interrupted|lost|not succeed on all/,
 } as const;
 export type Event = keyof typeof words;
 

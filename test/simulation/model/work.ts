@@ -192,7 +192,8 @@ export class Work {
     // An attempt may have been lost before it started, and nodes stop limited jobs if they lose contact.
     const mayLose = isCutOff ? isOnAll || isLimited || job.on_lost !== undefined : overMs > 0 && (isLimited || isOnAll);
     if (mayLose || (isOnAll && mayWait(job) && this.deeds(job, /disable/).length > 0)) outcomes.add('failure');
-    if (isCutOff && job.on_lost !== undefined) outcomes.add('success').add('idle');
+    // A retry moves to another node if its own is away.
+    if (isCutOff && (job.on_lost !== undefined || (isOnAll && mayRetry))) outcomes.add('success').add('idle');
     const fromMs = overMs > 0 ? Math.min(endMs, first.startMs) : endMs;
     return {
       outcomes: [...outcomes],
@@ -226,7 +227,8 @@ export class Work {
       const isFirst = ({ processes: [one] }: Run): boolean =>
         one?.cause === 'schedule' || (order !== '' && overMs === 0 && !this.maySkip(job, forMs));
       if (own.some(isFirst)) return [];
-      const maySkip = this.maySkip(job, forMs) || (order !== '' && own.length > 0);
+      const maySkip =
+        this.maySkip(job, forMs) || (order !== '' && own.length > 0) || forMs > this.history.endMs - 10_000;
       const outcomes: Outcome[] = [
         'absent',
         ...(overMs > 0 ? (['failure'] as const) : []),

@@ -81,7 +81,9 @@ function* defaultWarnings({ params }: CheckedJob): Generator<string> {
 }
 
 function* otherPlaceWarnings({ processors, notify }: CheckedJob): Generator<string> {
-  const to = (notify?.to ?? []).map((one) => (/^(?:[a-z_]+:)?ping:/.test(one) ? one.replaceAll(/\$\{run\.id\}/g, '') : one));
+  const to = (notify?.to ?? []).map((one) =>
+    /^(?:[a-z_]+:)?ping:/.test(one) ? one.replaceAll(/\$\{run\.id\}/g, '') : one,
+  );
   const places = { ...processors, notify: { to: to.join(' ') } };
   for (const [place, settings] of Object.entries(places)) {
     const foreign = Object.entries(settings)

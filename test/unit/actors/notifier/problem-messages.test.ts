@@ -132,7 +132,7 @@ describe('a database that fails', () => {
 
 it('an acknowledged problem causes no messages until its time limit, or until it affects more jobs', async () => {
   const [first = '', second = ''] = create(2);
-  end([first], 'failed');
+  end([first], 'failed', 'disk full');
   await pass(5);
   acknowledge(state.nowMs + 200_000);
   end([first], 'failed', 'disk full');

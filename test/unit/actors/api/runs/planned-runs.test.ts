@@ -57,6 +57,7 @@ describe('planned runs', () => {
     [{ at: '2026-02-30 09:00' }, /^at must be a time such as/],
     [{ at: '2026-11-21T07:00:00Z' }, /must be in the future/],
     [{ at: '22:00', command: 'rm' }, /^unknown key "command": expected at, params$/],
+    [{ at: '22:00', params: { day: 2 ** 53 + 2 } }, /would lose digits: put quotes around it$/],
     [{ at: '22:00', params: { moon: 'full' } }, /moon/],
   ])('are refused with the body %j', (body, message) => {
     expect(send('POST', path, body)).toMatchObject([

@@ -130,7 +130,12 @@ describe.each(modes)('a shell job in %s mode', (mode) => {
 
   it.each(mistakes)('rejects the config %j: %s', async (config, error) => {
     const result = await jobs.start(placed(config)).ended;
-    expect(result).toMatchObject({ success: false, error: inFolder(error), output: new Uint8Array(0), droppedBytes: 0 });
+    expect(result).toMatchObject({
+      success: false,
+      error: inFolder(error),
+      output: new Uint8Array(0),
+      droppedBytes: 0,
+    });
   });
 
   it.each(successes)('a shell job with the config %j writes %j', async (config, output) => {
