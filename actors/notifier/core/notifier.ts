@@ -111,6 +111,8 @@ export class NotifierCore {
   #gone: NotifiedExecution | null = null;
   /** The latest ephemeral jobs. They are deleted after a success, and their definitions are not stored. */
   readonly #ephemeral = new Map<JobName, Addressee>();
+  /** Their permanent IDs, under which it is stored what recipients know of their failures. */
+  readonly #ephemeralIds = new Map<JobName, string>();
   readonly #combined: CombinedMessages;
   #settings: NotificationSettings;
 
@@ -457,7 +459,8 @@ export class NotifierCore {
     const addressee = stored ?? this.#ephemeral.get(job) ?? deleted;
     const listeners = addressee === undefined ? [] : this.#listeners.of(addressee);
     if (listeners.length === 0) return [];
-    const jobId = (deleted?.id ?? reads.tables.get('jobIds', job)) || job;
+    const jobId = (deleted?.id ?? reads.tables.get('jobIds', job) ?? this.#ephemeralIds.get(job)) || job;
+    if (stored?.ephemeral === true) forgetOldest(this.#ephemeralIds.set(job, jobId));
     return listeners.map((listener) => ({ job, jobId, listener }));
   }
 

@@ -62,6 +62,15 @@ const posts = (): readonly Readonly<Record<string, string>>[] =>
   world.requests.splice(0).map(({ body }) => JSON.parse(body));
 const events = (): readonly unknown[] => posts().map(({ event }) => event);
 
+it('an ephemeral job that is deleted after its success reports its earlier failure once', async () => {
+  create('a', {}, { ephemeral: true });
+  run('a', refused);
+  await world.pass(4);
+  run('a');
+  await world.pass(4);
+  expect(events()).toEqual(['failure', 'recovery']);
+});
+
 describe('`after_failures`', () => {
   it.each([4, 3])('counts %i failures although retention keeps two runs', async (failures) => {
     create('a', { afterFailures: 4 }, { retention: { count: 2, age: null } });
