@@ -76,7 +76,12 @@ export function writeSummary(facts: SummaryFacts): RunSummaryMessage {
   const successes =
     succeeded === 0
       ? []
-      : [`${hasProblems || countJobs('recovered') > 0 ? '' : 'all '}${counted(succeeded, 'run')} succeeded`.replace('all 1 ', '1 ')];
+      : [
+          `${hasProblems || countJobs('recovered') > 0 ? '' : 'all '}${counted(succeeded, 'run')} succeeded`.replace(
+            'all 1 ',
+            '1 ',
+          ),
+        ];
   const result = [...problems, ...successes].join(', ') || 'no runs';
   const jobLine = ({ error, problem }: JobGroup, { job, lastMs, recoveredMs, runs, execution }: GroupedJob): Line => {
     const count = runs === 1 ? '' : `${counted(runs, 'run')}, last `;

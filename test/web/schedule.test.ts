@@ -35,7 +35,7 @@ const examples: Readonly<Record<string, Example>> = {
   'new-york-close': { schedule: '0 0 13 * * MON-FRI', timezone: 'America/New_York', usual: 4 * minute },
 };
 
-function entryOf(time: string, state: Entry['state'], names: string, reason?: string): Entry {
+function entryOf(time: string, state: Entry['state'], names: string, why: Partial<Entry> = {}): Entry {
   const at = new Date(`2027-03-${time.replace(' ', 'T')}:00+01:00`).toISOString();
   const jobs = names.split(' ').map((job) => {
     const { schedule = '0 0 2 * * *', timezone = '', took, usual = 3 * minute, after } = examples[job] ?? {};
@@ -52,7 +52,7 @@ function entryOf(time: string, state: Entry['state'], names: string, reason?: st
     const run = { execution: '1-batch-2', node: 'batch-2', ...(took === undefined ? {} : { duration_ms: took }) };
     return state === 'skipped' ? timing : { ...timing, ...run };
   });
-  return { at, state, count: jobs.length, jobs, ...(reason === undefined ? {} : { reason }) };
+  return { at, state, count: jobs.length, jobs, ...why };
 }
 
 const earlyHours = Array.from({ length: 14 }, (_, hour) => `26 ${String(hour).padStart(2, '0')}`);
@@ -60,10 +60,10 @@ const earlyHours = Array.from({ length: 14 }, (_, hour) => `26 ${String(hour).pa
 const entries: readonly Entry[] = [
   ...earlyHours.flatMap((hour) => [
     hour.endsWith('03')
-      ? entryOf(`${hour}:00`, 'skipped', 'ledger-export', 'the previous run was still active')
+      ? entryOf(`${hour}:00`, 'skipped', 'ledger-export', { explanation: 'the previous run was still active' })
       : entryOf(`${hour}:00`, 'succeeded', 'ledger-export'),
     hour.endsWith('13')
-      ? entryOf(`${hour}:00`, 'skipped', 'vat-check', 'schedule paused: kernel update on db-4')
+      ? entryOf(`${hour}:00`, 'skipped', 'vat-check', { pause: 'kernel update on db-4' })
       : entryOf(`${hour}:00`, 'succeeded', 'vat-check'),
     entryOf(`${hour}:30`, 'succeeded', 'currency-rates'),
   ]),

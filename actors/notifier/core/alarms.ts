@@ -238,7 +238,9 @@ export class Alarms {
   #countsFrom(job: JobRecord): number {
     let pausedMs = this.#pausedMs.get(job.name);
     if (pausedMs === undefined) {
-      pausedMs = this.#skippedRuns(this.#chainOf(job), ({ reason }) => isPause(reason)).at(-1)?.toMs ?? wallMs(0);
+      // Nobody has decided that a job needn't run if its own failures have paused it.
+      pausedMs =
+        this.#skippedRuns(this.#chainOf(job), ({ reason }) => reason.code === 'paused').at(-1)?.toMs ?? wallMs(0);
       this.#pausedMs.set(job.name, pausedMs);
     }
     return Math.max(job.effectiveFromMs, pausedMs);

@@ -1,5 +1,5 @@
 import { addressOf, type Channel, channels, type Event, type Message, messagesOf } from './messages.ts';
-import { type Contradiction, isFailing, mayFailUnseen } from './run-rules.ts';
+import { type Contradiction, isFailing, lineOf, mayFailUnseen } from './run-rules.ts';
 import { agents, CREATED_S, type Job, msOf, parentsOf } from './scenario.ts';
 import { dueTimes, may, mayWait, must, type Run, SLACK_MS, type Work } from './work.ts';
 
@@ -113,6 +113,7 @@ function describes({ text, execution }: Message, run: Run): boolean {
   const { processes, job, mayBeLate } = run;
   if (execution !== undefined && !mayBeLate && !processes.some(({ id }) => id === execution)) return false;
   if (mayBeLate || processes.length === 0 || processes.some(({ end }) => end === 'stopped') || text === '') return true;
+  if (text.includes('not succeed on all nodes')) return !must(run, 'failure');
   const named = agents.filter((node) => text.includes(node));
   const last = job.tags.kind === 'agent' ? agents.map((node) => processes.findLast((one) => one.node === node)) : [];
   const failed = [...last, processes.at(-1)].flatMap((one) => (one?.end === 'failure' ? one.node : []));
@@ -195,7 +196,8 @@ function* checkRecoveries(reader: Reader): Generator<Finding> {
 /** Whether nothing suspends the job's alarms. */
 const isWatched = ({ work, job }: Reader): boolean =>
   [job.disabled, job.starts_at, job.expires_at, job.ephemeral].every((key) => key === undefined) &&
-  work.deeds(job, /pause|disable/).length === 0;
+  work.deeds(job, /disable/).length === 0 &&
+  lineOf(work, job).every((one) => work.deeds(one, /pause/).length === 0);
 
 function* checkSlowRuns(reader: Reader): Generator<Finding> {
   const { work, job } = reader;
@@ -230,7 +232,9 @@ function* checkOverdue(reader: Reader): Generator<Finding> {
   const messages = reader.about('overdue');
   for (const [at, { atMs }] of messages.entries()) {
     const isRecent = (run: Run): boolean => run.fromMs > atMs - limitMs + GATHER_MS && run.untilMs < atMs - GATHER_MS;
-    const isOwn = ({ processes: [first] }: Run): boolean => first?.cause === 'schedule';
+    // A success for an earlier time than another one doesn't count.
+    const isOwn = ({ processes: [first], forMs }: Run): boolean =>
+      first?.cause === 'schedule' && !successes.some((other) => other.forMs > forMs && other.fromMs < atMs);
     if (atMs < limitMs || successes.some((run) => must(run, 'success', 'idle') && isOwn(run) && isRecent(run)))
       yield ['a job that works is reported as overdue', atMs];
     const beforeMs = messages[at - 1]?.atMs ?? Number.NEGATIVE_INFINITY;

@@ -130,7 +130,7 @@ function* checkNotRepeated(work: Work): Generator<Contradiction> {
 const rootsOf = (run: Run): readonly Run[] => (run.inputs.length === 0 ? [run] : run.inputs.flatMap(rootsOf));
 
 /** Returns the jobs before this one, and the job itself. */
-const lineOf = (work: Work, job: Job): readonly Job[] => [
+export const lineOf = (work: Work, job: Job): readonly Job[] => [
   job,
   ...parentsOf(job).flatMap((name) => lineOf(work, work.job(name))),
 ];
