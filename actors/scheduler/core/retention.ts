@@ -29,6 +29,8 @@ export class RetentionSchedule {
   readonly #agesMs = new Map<JobName, number>();
   /** When to check each job. The job whose last check was longest ago comes first. */
   readonly #dueMs = new Map<JobName, number>();
+  /** Jobs whose finished executions are all protected. A new run can release them long before it ends. */
+  readonly #keeping = new Set<JobName>();
   #nextCheckMs: MonoMs = monoMs(0);
 
   scanStarted(): void {
@@ -41,6 +43,7 @@ export class RetentionSchedule {
     else if (change.type === 'executionEnded') this.#ended(change.job, change.hasSurplus, nowMs);
     else if (change.type === 'jobDeleted') {
       this.#agesMs.delete(change.name);
+      this.#keeping.delete(change.name);
       this.#dueMs.delete(change.name);
     }
   }
@@ -57,7 +60,7 @@ export class RetentionSchedule {
     if (!this.#agesMs.has(name) && !hasSurplus) return;
     // The previous run may be older than the job allows, and was only kept because it was the latest one.
     const [dueMs, knownMs] = [nowMs + CHECK_INTERVAL_MS, this.#dueMs.get(name)];
-    if (knownMs === undefined || (hasSurplus && knownMs > dueMs)) this.#dueMs.set(name, dueMs);
+    if (knownMs === undefined || this.#keeping.delete(name) || (hasSurplus && knownMs > dueMs)) this.#dueMs.set(name, dueMs);
   }
 
   /** Returns the jobs to check now. The caller passes each one that still exists to `checked`. */
@@ -70,7 +73,10 @@ export class RetentionSchedule {
       due.push(name);
       if (due.length === schedulerLimits.historiesPerPruneTurn) break;
     }
-    for (const name of due) this.#dueMs.delete(name);
+    for (const name of due) {
+      this.#dueMs.delete(name);
+      this.#keeping.delete(name);
+    }
     return due;
   }
 
@@ -89,8 +95,9 @@ export class RetentionSchedule {
     };
     const { expired, nextEndNs } = findExpired(reads, job, dropping, protectsRuns);
     if (expired.length === 0) {
-      if (ageMs !== null && nextEndNs !== null)
-        this.#dueMs.set(job.name, wallMsOf(nextEndNs) + ageMs + gatherMs(ageMs));
+      if (ageMs === null || job.executionsKept === job.executionsRunning) return null;
+      if (nextEndNs === null) this.#keeping.add(job.name);
+      this.#dueMs.set(job.name, (nextEndNs === null ? nowMs : wallMsOf(nextEndNs)) + ageMs + gatherMs(ageMs));
       return null;
     }
     // A command deletes a limited number of executions and can get lost, so the job is checked again.
