@@ -60,7 +60,8 @@ export class RetentionSchedule {
     if (!this.#agesMs.has(name) && !hasSurplus) return;
     // The previous run may be older than the job allows, and was only kept because it was the latest one.
     const [dueMs, knownMs] = [nowMs + CHECK_INTERVAL_MS, this.#dueMs.get(name)];
-    if (knownMs === undefined || this.#keeping.delete(name) || (hasSurplus && knownMs > dueMs)) this.#dueMs.set(name, dueMs);
+    if (knownMs === undefined || this.#keeping.delete(name) || (hasSurplus && knownMs > dueMs))
+      this.#dueMs.set(name, dueMs);
   }
 
   /** Returns the jobs to check now. The caller passes each one that still exists to `checked`. */

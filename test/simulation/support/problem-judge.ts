@@ -51,6 +51,8 @@ class ProblemJudge {
   #sequence = 0;
   /** Jobs that have failed, missed a run or become overdue since their last success. This doesn't read the problems. */
   readonly #troubled = new Set<JobName>();
+  /** The latest due time that each job has missed. */
+  readonly #missedMs = new Map<JobName, number>();
   /** Runs with another command than their job. */
   readonly #trials = new Set<Stamp>();
 
@@ -204,6 +206,7 @@ class ProblemJudge {
         this.#expectOne(job, 'failed run in one problem', (run) => run.runStamp === runStamp && run.state !== 'late');
     } else if (change.type === 'launchNoted' && change.note.result === 'missed' && isEnabled(change.note.job)) {
       const { job, fromMs, toMs, reason } = change.note;
+      this.#missedMs.set(job, Math.max(toMs, this.#missedMs.get(job) ?? 0));
       this.#troubled.add(job);
       // Only these reasons are about whole due times. Otherwise, a time can be missed on several nodes, or repeatedly.
       if (reason.code === 'not_in_time' && isStored(job))
@@ -241,7 +244,8 @@ class ProblemJudge {
     const run = this.#reader.get('runs', keyOfRun(job, success));
     const isLatest =
       run !== undefined && run.purpose === undefined && this.#reader.runs(job, 1)[0]?.runStamp === success;
-    return isLatest && this.#reader.job(job)?.failure === null;
+    const isCaughtUp = run !== undefined && run.scheduledAtMs >= (this.#missedMs.get(job) ?? 0);
+    return isLatest && isCaughtUp && this.#reader.job(job)?.failure === null;
   }
 
   #partsOf(job: JobName): readonly AffectedJob[] {
