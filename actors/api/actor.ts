@@ -1,6 +1,6 @@
 import { assertNever } from '../../src/common/assert.ts';
 import { type LogIndex, logIndex, type MonoMs, monoMs, type NodeName } from '../../src/common/units.ts';
-import { describeServedAddresses } from '../../src/config/addresses.ts';
+import { type Address, describeServedAddresses, formatAddress } from '../../src/config/addresses.ts';
 import type { LoginConfig } from '../../src/config/login.ts';
 import type { CalendarReader } from '../../src/importers/calendars/calendar-reader.ts';
 import { Timers } from '../../src/runtime/callback-timers.ts';
@@ -59,7 +59,6 @@ import type {
   HttpHandler,
   HttpServer,
   HttpServerFactory,
-  ListenOutcome,
   WebSocketListener,
 } from './server/http.ts';
 import type { Services, WebFile } from './server/services.ts';
@@ -200,6 +199,8 @@ export interface ApiConfig {
   readonly nodeName: NodeName;
   /** An empty host stands for all addresses of the machine, and port 0 for any free port. */
   readonly httpAddress: { readonly host: string; readonly port: number };
+  /** An additional address that only serves the inbound routes. */
+  readonly inboundAddress?: Address | null;
   readonly ui: boolean;
   readonly version: string;
   readonly region: string;
@@ -291,8 +292,9 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #outputs: OutputSubscription;
   readonly #stateSubscription: StateSubscription;
   readonly #events: EventHub;
-  readonly #api: Api;
   readonly #server: HttpServer;
+  /** Also contains the server of the inbound address, if there is one. */
+  readonly #servers: HttpServer[];
   readonly #certificate: CertificateWatch | null;
   readonly #secretKeys: SecretKeyWatch;
   readonly #crontabs: HostCrontabs;
@@ -357,16 +359,26 @@ class ApiActor implements Actor<ApiCommand> {
       announce: () => this.#secretKeys.announce(),
     });
     const services = this.#services(ports);
-    this.#api = new Api(services);
     this.#problemWatch = new ProblemWatch(services);
     this.#crontabs = services.crontabs;
     const { certificate: look } = ports;
-    const renewed = (): void => this.#server.renewCertificate();
+    const renewed = (): void => {
+      for (const server of this.#servers) server.renewCertificate();
+    };
     this.#certificate = look === null ? null : new CertificateWatch(context, { use: 'http', look, renewed });
-    this.#server = ports.server(this.#handler());
+    this.#server = ports.server(this.#handler(new Api(services)));
+    this.#servers = [this.#server];
+    const { inboundAddress = null } = config;
+    const inbound = inboundAddress && ports.server(this.#handler(new Api(services, 'inbound')));
+    if (inbound !== null) this.#servers.push(inbound);
     this.#everySecond();
-    const { host, port } = config.httpAddress;
-    this.#server.listen(host, port, (outcome) => context.enter(() => this.#listening(outcome)));
+    const serveApi = (): void => this.#listen(this.#server, config.httpAddress, (address) => this.#ready(address));
+    if (inbound === null || inboundAddress === null) serveApi();
+    else
+      this.#listen(inbound, inboundAddress, (address) => {
+        context.log.info('listening for inbound connections', { address: formatAddress(address) });
+        serveApi();
+      });
   }
 
   receive(message: ApiCommand, reply: ReplyToken | null): void {
@@ -495,7 +507,12 @@ class ApiActor implements Actor<ApiCommand> {
     this.#whenStopped = done;
     this.#context.arm(DRAIN_TIMER, monoMs(this.#context.monoNow() + DRAIN_MS));
     this.#events.closeAll();
-    this.#server.drain(() => this.#context.enter(() => this.#stopped()));
+    let draining = this.#servers.length;
+    const drained = (): void => {
+      draining -= 1;
+      if (draining === 0) this.#stopped();
+    };
+    for (const server of this.#servers) server.drain(() => this.#context.enter(drained));
   }
 
   #stopped(): void {
@@ -503,7 +520,7 @@ class ApiActor implements Actor<ApiCommand> {
     if (done === null) return;
     this.#whenStopped = null;
     this.#context.disarm(DRAIN_TIMER);
-    this.#server.close();
+    for (const server of this.#servers) server.close();
     done();
   }
 
@@ -523,13 +540,17 @@ class ApiActor implements Actor<ApiCommand> {
     this.#consistency.applied(event.appliedIndex);
   }
 
-  #listening(outcome: ListenOutcome): void {
-    const { host, port } = this.#config.httpAddress;
-    if (!outcome.ok) {
-      this.#context.stopNode(exitCodes.httpAddress, `cannot serve HTTP on ${host}:${port}: ${outcome.error}`);
-      return;
-    }
-    const where = describeServedAddresses({ host, port: outcome.port }, this.#config);
+  #listen(server: HttpServer, { host, port }: Address, listening: (address: Address) => void): void {
+    server.listen(host, port, (outcome) =>
+      this.#context.enter(() => {
+        if (outcome.ok) listening({ host, port: outcome.port });
+        else this.#context.stopNode(exitCodes.httpAddress, `cannot serve HTTP on ${host}:${port}: ${outcome.error}`);
+      }),
+    );
+  }
+
+  #ready(address: Address): void {
+    const where = describeServedAddresses(address, this.#config);
     const { engine, packageName = engine } = this.#server;
     this.#context.log.info(`Carillon ${this.#config.version} is ready: ${where}`, { engine, package: packageName });
     this.#context.ready();
@@ -539,14 +560,14 @@ class ApiActor implements Actor<ApiCommand> {
    * Returns the handler for the HTTP server. Each request is queued like a message to this actor, so that the actor
    * handles one at a time.
    */
-  #handler(): HttpHandler {
-    const api = this.#api;
+  #handler(api: Api): HttpHandler {
     const counted = <Head extends AnswerHead>(answer: Head): Head => {
       this.#context.count(answerCounters[Math.floor(answer.status / 100)] ?? '');
       return answer;
     };
     return {
       bodyLimit: (method, target) => api.bodyLimit(method, target),
+      isInbound: (method, target) => api.isInbound(method, target),
       refuseBody: (reason, limitBytes) => counted(api.refuseBody(reason, limitBytes)),
       failed: (error) => counted(api.failed(error)),
       handle: ({ request, answer, stream, address, upgrade, onAborted }) =>

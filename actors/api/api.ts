@@ -39,8 +39,8 @@ interface Pattern {
  */
 export class Router {
   /**
-   * Routes by method, number of path segments, and second segment, such as `jobs`, which is never a parameter. Routes
-   * with the fewest parameters come first, because fixed segments take precedence.
+   * Routes by method, number of path segments, and the first segment after `/v1` or `/`, which is never a parameter.
+   * Routes with the fewest parameters come first, because fixed segments take precedence.
    */
   readonly #byShape = new Map<string, Pattern[]>();
   readonly #wildcards: readonly { readonly route: Route; readonly prefix: string }[];
@@ -50,8 +50,8 @@ export class Router {
    */
   #latest: { readonly method: string; readonly path: string; readonly match: Match } | null = null;
 
-  constructor(hasInterface: boolean) {
-    const known = routes.filter((route) => hasInterface || !route.isInterface);
+  constructor(hasInterface: boolean, served: readonly Route[] = routes) {
+    const known = served.filter((route) => hasInterface || !route.isInterface);
     this.#wildcards = known
       .filter(({ pattern }) => pattern.endsWith('*'))
       .map((route) => ({ route, prefix: route.pattern.slice(0, -1) }));
@@ -96,7 +96,7 @@ export class Router {
 
 /** The first one of `segments` is empty, because a path begins with a slash. */
 const shapeOf = (method: string, segments: readonly string[]): string =>
-  `${method} ${segments.length} ${segments[2] ?? ''}`;
+  `${method} ${segments.length} ${segments[segments[1] === 'v1' ? 2 : 1] ?? ''}`;
 
 const countParameters = ({ segments }: Pattern): number => segments.filter((segment) => segment.startsWith(':')).length;
 
@@ -122,20 +122,33 @@ function matchSegments(pattern: readonly string[], segments: readonly string[]):
 const converting =
   'This server is converting the data of an earlier release: use another server, or wait. Its log shows the progress.';
 
-/** Handles the requests to one node. It does no I/O itself: everything it needs comes from `services`. */
+const isInbound = ({ access }: Route): boolean => access === 'inbound';
+
+/** Handles the requests to one address of a node. It does no I/O itself: everything it needs comes from `services`. */
 export class Api implements HttpHandler {
   readonly #services: Services;
+  readonly #address: 'api' | 'inbound';
   readonly #router: Router;
 
-  constructor(services: Services) {
+  /** The `inbound` address only serves the inbound routes. */
+  constructor(services: Services, address: 'api' | 'inbound' = 'api', all: readonly Route[] = routes) {
     this.#services = services;
-    this.#router = new Router(services.node.ui);
+    this.#address = address;
+    this.#router = new Router(services.node.ui, address === 'api' ? all : all.filter(isInbound));
   }
 
   bodyLimit(method: string, target: string): number {
+    return this.#routeOf(method, target)?.bodyBytes ?? 0;
+  }
+
+  isInbound(method: string, target: string): boolean {
+    return this.#address === 'inbound' || this.#routeOf(method, target)?.access === 'inbound';
+  }
+
+  #routeOf(method: string, target: string): Route | undefined {
     const path = decodePercent(splitTarget(target).path, false);
     const match = path === null ? null : this.#router.match(method, path);
-    return match?.type === 'route' ? match.route.bodyBytes : 0;
+    return match?.type === 'route' ? match.route : undefined;
   }
 
   refuseBody(reason: BodyRefusal, limitBytes: number): HttpAnswer {
@@ -144,6 +157,8 @@ export class Api implements HttpHandler {
         return textError('overloaded', 'Too many requests with a body are waiting: try again in a moment.');
       case 'malformed':
         return textError('bad_framing', sentenceOf('bad_framing'));
+      case 'too_slow':
+        return textError('body_too_slow', sentenceOf('body_too_slow'));
       case 'too_large':
         return textError('body_too_large', `Unable to parse payload: the body is larger than ${limitBytes} bytes.`);
       default:
@@ -194,9 +209,9 @@ export class Api implements HttpHandler {
           otherSlash(rawPath) + request.target.slice(rawPath.length),
         ),
       );
-    } else if (isCrossSite(request)) {
+    } else if (!isInbound(match.route) && isCrossSite(request)) {
       exchange.answer(emptyError('foreign_page', sentenceOf('foreign_page')));
-    } else if (!this.#services.access.isKnownHost(request.headers.host)) {
+    } else if (!isInbound(match.route) && !this.#services.access.isKnownHost(request.headers.host)) {
       exchange.answer(jsonError('foreign_name'));
     } else if (match.route.pattern !== '/health' && this.#services.state.isConverting()) {
       exchange.answer(jsonError('not_ready', converting));
@@ -205,9 +220,24 @@ export class Api implements HttpHandler {
     } else {
       const routed = { exchange, route: match.route, parameters: match.parameters, query: new Query(query) };
       const secret = this.#services.sessions === null ? '' : secretIn(request.headers);
-      if (this.#services.sessions?.isDue(secret) === true) this.#whenConfirmed(secret, routed);
+      if (isInbound(match.route)) this.#serveInbound(routed);
+      else if (this.#services.sessions?.isDue(secret) === true) this.#whenConfirmed(secret, routed);
       else this.#serve(routed);
     }
+  }
+
+  /**
+   * A token in the request is not checked, because it may be the secret of the route, and wrong ones must not slow down
+   * other clients at the same address. The response doesn't name the server.
+   */
+  #serveInbound(request: RoutedRequest, isCurrent = false): void {
+    const { exchange, route, parameters, query } = request;
+    if (!isCurrent && this.#mustWait(request)) {
+      this.#whenCurrent(request, () => this.#serveInbound(request, true));
+      return;
+    }
+    const call = new Call(exchange, query, [], null, (failure) => messageOf(failure, this.#services.cluster));
+    route.serve(call, parameters, this.#services);
   }
 
   /** Serves the request after the OpenID provider has confirmed the login of the client. */
@@ -234,7 +264,7 @@ export class Api implements HttpHandler {
     const admission = admit(this.#services, exchange, route.access, { job: job ?? '', isCurrent: !lacksTokens });
     const isUnknown = lacksTokens && !admission.ok && admission.failure.code === 'token_unknown';
     if (isUnknown || (!isCurrent && admission.ok && this.#mustWait(request))) {
-      this.#whenCurrent(request);
+      this.#whenCurrent(request, () => this.#serve(request, true));
     } else if (!admission.ok) {
       exchange.answer(jsonError(admission.failure.code, messageOf(admission.failure, this.#services.cluster)));
     } else {
@@ -285,7 +315,7 @@ export class Api implements HttpHandler {
     return query.isOn('consistent') || (cluster.leader() !== null && needsLatest);
   }
 
-  #whenCurrent(request: RoutedRequest): void {
+  #whenCurrent(request: RoutedRequest, serve: () => void): void {
     let hasClient = true;
     request.exchange.onAborted(() => {
       hasClient = false;
@@ -295,7 +325,7 @@ export class Api implements HttpHandler {
       // server since then.
       if (!hasClient) return;
       const code = this.#services.cluster.leader() === null ? 'no_leader' : 'not_ready';
-      if (isReached) this.#guard(request.exchange, () => this.#serve(request, true));
+      if (isReached) this.#guard(request.exchange, serve);
       else request.exchange.answer(emptyError(code, messageOf({ code, message: '' }, this.#services.cluster)));
     });
   }

@@ -53,9 +53,10 @@ export function httpServerFactory(
   choice: HttpServerChoice,
   warn: Warn,
   options: HttpServerOptions = {},
+  openFiles = openFileLimit(),
 ): HttpServerFactory {
   return (handler) => {
-    const { server, packageName } = makeServer(choice, handler, warn, options);
+    const { server, packageName } = makeServer(choice, handler, warn, options, connectionLimit(openFiles));
     let key = '';
     return {
       engine: server.engine,
@@ -83,8 +84,8 @@ function makeServer(
   handler: HttpHandler,
   warn: Warn,
   options: HttpServerOptions,
+  mostConnections: number,
 ): { readonly server: HttpServer; readonly packageName: string } {
-  const mostConnections = connectionLimit(openFileLimit());
   if (choice === 'auto') {
     const loaded = loadUws();
     if (loaded.ok)
@@ -198,6 +199,12 @@ export async function openPorts(config: ApiPortsConfig, world: PortsContext): Pr
 const serverChoice = ({ httpServer, login }: ApiPortsConfig): HttpServerChoice =>
   login.trustedProxies.length > 0 ? 'node' : httpServer;
 
+/** Two addresses share the file descriptors, so that connections from the internet can't use up those of the API. */
+function openFilesPerAddress({ inboundAddress = null }: ApiPortsConfig): number | null {
+  const openFiles = openFileLimit();
+  return openFiles === null || inboundAddress === null ? openFiles : Math.floor(openFiles / 2);
+}
+
 const portsOf = (config: ApiPortsConfig, world: PortsContext): Omit<ApiPorts, 'loginProvider'> => ({
   certificate: certificateLook(config),
   state: () => new ApiStateReader(lmdbStores(config.dataDirectory).open('state', 'read'), () => wallMs(Date.now())),
@@ -208,6 +215,7 @@ const portsOf = (config: ApiPortsConfig, world: PortsContext): Omit<ApiPorts, 'l
       tls: config.tls,
       proxyHeaders: config.login.proxyHeaders,
     },
+    openFilesPerAddress(config),
   ),
   rules: localRules(config.localZone),
   secrets: new JobSecrets(config.declaredSecrets),

@@ -139,7 +139,7 @@ export async function resolveAdvertised(host: ConfigHost, written: string, bound
  * Returns this machine's address. On a machine without a network it is a loopback address, so that a single node can
  * still run.
  */
-function ownAddress(host: ConfigHost): string {
+export function ownAddress(host: ConfigHost): string {
   const template = expandTemplate('{{ GetPrivateIP }}', host.addresses());
   if (template.ok) return template.text.replace(/^\[|\]$/g, '');
   return host.addresses().find(({ address }) => isUsable(address))?.address ?? '127.0.0.1';
@@ -155,10 +155,22 @@ function isLinkLocal(address: string): boolean {
 
 const refuse = (problem: string): AddressResult => ({ ok: false, problem });
 
+export const isEveryAddress = (host: string): boolean => host === '' || host === '0.0.0.0' || host === '::';
+
+/** Reads a URL to which paths are appended, and returns it with a slash at the end. Empty if there is no valid one. */
+export function readBaseUrl(written: string, refuseUrl: (problem: string) => void): string {
+  if (written === '') return '';
+  const url = URL.canParse(written) ? new URL(written) : null;
+  if (url === null || !/^https?:$/.test(url.protocol) || url.search + url.hash + url.username !== '') {
+    refuseUrl(`${written} is not valid; expected a URL such as https://jobs.example.com/`);
+    return '';
+  }
+  return url.href.replace(/\/?$/, '/');
+}
+
 /** Returns the URL of a server on this machine. If it listens on all interfaces, `localhost` is used. */
 export function localUrl({ host, port }: Address, isTls: boolean): string {
-  const isEvery = host === '' || host === '0.0.0.0' || host === '::';
-  return `${isTls ? 'https' : 'http'}://${isEvery ? 'localhost' : host.includes(':') ? `[${host}]` : host}:${port}`;
+  return `${isTls ? 'https' : 'http'}://${formatAddress({ host: isEveryAddress(host) ? 'localhost' : host, port })}`;
 }
 
 /** Returns a text for users that contains the addresses of the web UI and the API. */

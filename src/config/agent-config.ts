@@ -56,6 +56,10 @@ export interface AgentConfig {
   /** The address under which other nodes can reach this one. */
   readonly advertiseAddress: Address;
   readonly httpAddress: Address;
+  /** An additional address that only serves the inbound routes. Null if there is none. */
+  readonly inboundAddress: Address | null;
+  /** The URL at which other hosts reach the inbound routes, ending in a slash. Empty if they can't. */
+  readonly inboundUrl: string;
   /** Host names under which a proxy forwards requests to the API, in lower case. */
   readonly httpNames: readonly string[];
   readonly httpServer: HttpServerChoice;

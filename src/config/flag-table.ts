@@ -66,6 +66,18 @@ export const flagTable = [
     'Address at which other nodes can reach this one. Default: the address of `--bind-addr`.',
   ),
   text('http-addr', '127.0.0.1:8080', 'address', 'Address of the HTTP API; `:8080` listens on all interfaces.'),
+  text(
+    'inbound-addr',
+    '',
+    'address',
+    'Additional address that [may be public](../operate/security.md#the-inbound-address), because it serves nothing of the API, such as `:8090`. Not in Dkron.',
+  ),
+  text(
+    'inbound-url',
+    '',
+    'url',
+    'URL at which other hosts reach `--inbound-addr`, if a proxy or NAT is in between. Default: the address of `--inbound-addr`, `--public-url`, or the address of `--http-addr`. Not in Dkron.',
+  ),
   list(
     'http-name',
     'name',

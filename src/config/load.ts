@@ -36,6 +36,7 @@ import {
 import { type ConfigFile, readConfigFile, resolvePath, textMap } from './file.ts';
 import type { FlagNameOf } from './flag-table.ts';
 import type { ConfigHost } from './host.ts';
+import { readInbound } from './inbound.ts';
 import { loginNotices, readLogin } from './login.ts';
 import { pluginDirectories, readPlugins } from './plugins.ts';
 import { configPath, type GivenFlags, mergeSettings, type Settings, unknownVariables } from './settings.ts';
@@ -150,6 +151,11 @@ class ConfigReader {
     const accounts = accountFiles.read();
     this.#problems.push(...accountFiles.problems);
     const keepsLogInEtcd = this.#choice('log', ['own', 'etcd']) === 'etcd';
+    const api = {
+      httpAddress: this.#httpAddress(),
+      httpTls: readHttpTls(this.#host, settings, refuse),
+      login: readLogin(this.#host, settings, refuse),
+    };
     const config: AgentConfig = {
       nodeName: nodeName(this.#nodeName(given?.token.identity.name ?? null)),
       server: isServer,
@@ -158,12 +164,11 @@ class ConfigReader {
         'advertise-addr',
         await resolveAdvertised(this.#host, settings.text('advertise-addr'), bindAddress),
       ),
-      httpAddress: this.#httpAddress(),
+      ...api,
+      ...readInbound(this.#host, settings, api, refuse),
       httpNames: settings.list('http-name').map((name) => name.toLowerCase()),
       httpServer: this.#choice('http-server', ['auto', 'node']),
       insecureOpen: settings.boolean('insecure-open'),
-      httpTls: readHttpTls(this.#host, settings, refuse),
-      login: readLogin(this.#host, settings, refuse),
       rpcPort,
       advertiseRpcPort: advertisedRpcPort > 0 ? advertisedRpcPort : rpcPort,
       expectsOthers: needsOthers,

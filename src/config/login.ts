@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { isLoopback } from '../platform/loopback.ts';
+import { readBaseUrl } from './addresses.ts';
 import { resolvePath } from './file.ts';
 import type { ConfigHost } from './host.ts';
 import type { Settings } from './settings.ts';
@@ -65,7 +66,7 @@ export function readLogin(host: ConfigHost, settings: Settings, refuse: Refuse):
   }
   return {
     oidc: readOidc(host, settings, refuse),
-    publicUrl: readPublicUrl(settings, refuse),
+    publicUrl: readBaseUrl(settings.text('public-url'), (problem) => refuse('public-url', problem)),
     trustedProxies,
     proxyHeaders: readProxyHeaders(settings, trustedProxies.length > 0, refuse),
   };
@@ -106,17 +107,6 @@ function isNetwork(text: string): boolean {
   const version = isIP(address);
   if (version === 0 || rest.length > 0) return false;
   return length === undefined || (/^\d{1,3}$/.test(length) && Number(length) <= (version === 4 ? 32 : 128));
-}
-
-function readPublicUrl(settings: Settings, refuse: Refuse): string {
-  const written = settings.text('public-url');
-  if (written === '') return '';
-  const url = URL.canParse(written) ? new URL(written) : null;
-  if (url === null || !/^https?:$/.test(url.protocol) || url.search + url.hash + url.username !== '') {
-    refuse('public-url', `${written} is not valid; expected a URL such as https://jobs.example.com/`);
-    return '';
-  }
-  return url.href.replace(/\/?$/, '/');
 }
 
 function readOidc(host: ConfigHost, settings: Settings, refuse: Refuse): OidcConfig | null {

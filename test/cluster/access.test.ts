@@ -67,7 +67,7 @@ afterAll(async () => {
  * Returns the error code that this caller must get for a route with this access rule. Null if the caller has access.
  */
 function refusalOf(caller: Caller, access: string): string | null {
-  if (access === 'anybody') return null;
+  if (access === 'anybody' || access === 'inbound') return null;
   if (caller === 'nobody') return 'token_needed';
   if (caller === 'wrong' || caller === 'expired') return 'token_unknown';
   const isTooLow = (roles as readonly string[]).indexOf(caller) < roles.findIndex((role) => access.startsWith(role));

@@ -2,7 +2,9 @@ import { cpSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { loadUws, repackagedUws } from '../../actors/api/server/uws-package.ts';
-import { withNode } from '../support/processes/node-process.ts';
+import { send } from '../support/api/http-client.ts';
+import { freePorts } from '../support/processes/free-ports.ts';
+import { fewThreads, withNode } from '../support/processes/node-process.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
@@ -44,6 +46,14 @@ describe('the HTTP server of a node', () => {
       const headers = { 'X-Forwarded-User': Buffer.from('José').toString('latin1') };
       const { text } = await node.request({ method: 'GET', path: '/v1/whoami', headers });
       expect(text).toContain('logged in as José');
+    });
+  });
+
+  it('serves nothing of the API at --inbound-addr', async () => {
+    const [port = 0] = await freePorts(1);
+    await withNode({ flags: [fewThreads, `--inbound-addr=127.0.0.1:${port}`] }, async (node) => {
+      const request = { method: 'GET', path: '/v1/jobs' };
+      expect([(await node.request(request)).status, (await send(port, request)).status]).toEqual([200, 404]);
     });
   });
 

@@ -339,6 +339,11 @@ interface Rule {
  */
 export const accessRules = {
   anybody: { role: null, jobs: 'none' },
+  /**
+   * The route authenticates its clients itself, so tokens are ignored, and other sites and host names are accepted. It is
+   * also served at `--inbound-addr`.
+   */
+  inbound: { role: null, jobs: 'none' },
   viewer: { role: 'viewer', jobs: 'none' },
   'viewer of the job': { role: 'viewer', jobs: 'named' },
   'viewer of the asked job': { role: 'viewer', jobs: 'asked' },

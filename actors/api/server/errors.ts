@@ -38,6 +38,7 @@ export const apiErrors = {
   route_not_found: [404, 'The route does not exist: /ui/docs/api/routes lists all routes.'],
   not_acceptable: [404, 'Only text/html is available here: send Accept: text/html, or use /v1.'],
   body_too_large: [413, 'The body exceeds the maximum size for this route.'],
+  body_too_slow: [408, 'The body did not arrive in time: send it right after the headers.'],
   servers_too_old: [409, 'Some servers run a version that does not support this yet: upgrade all servers first.'],
   no_leader: [503, 'The cluster has no leader, so nothing can be changed: try again in a moment.'],
   overloaded: [503, 'The server is overloaded: try again in a moment.'],

@@ -113,15 +113,17 @@ export interface Exchange {
 }
 
 /**
- * Why a body is refused: it is larger than allowed, all requests together use too much memory, or its length is not
- * given in a valid way.
+ * Why a body is refused: it is larger than allowed, it arrives too slowly, all requests together use too much memory, or
+ * its length is not given in a valid way.
  */
-export type BodyRefusal = 'too_large' | 'overloaded' | 'malformed';
+export type BodyRefusal = 'too_large' | 'too_slow' | 'overloaded' | 'malformed';
 
 /** Handles the requests that an HTTP server receives. */
 export interface HttpHandler {
   /** Maximum size of the request's body in bytes. 0: the body is discarded. */
   bodyLimit(method: string, target: string): number;
+  /** Whether the request may come from the internet. Its body then has lower limits of time and memory. */
+  isInbound?(method: string, target: string): boolean;
   refuseBody(reason: BodyRefusal, limitBytes: number): HttpAnswer;
   /** Returns the response to send if `handle` has thrown an exception. */
   failed(error: unknown): HttpAnswer;

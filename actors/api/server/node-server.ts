@@ -186,6 +186,7 @@ const IDLE_TIMEOUT_MS = 12_000;
 /** Time limits for receiving the headers of a request, and the whole request. After that, the request is cancelled. */
 const HEADERS_TIMEOUT_MS = 15_000;
 const REQUEST_TIMEOUT_MS = 300_000;
+const TIMEOUT_CHECK_MS = 5_000;
 
 /**
  * An HTTP server based on Node's own one, for platforms on which uWebSockets.js can't be loaded. It needs about twice
@@ -214,6 +215,8 @@ export class NodeServer implements HttpServer {
       keepAliveTimeout: IDLE_TIMEOUT_MS,
       headersTimeout: HEADERS_TIMEOUT_MS,
       requestTimeout: REQUEST_TIMEOUT_MS,
+      connectionsCheckingInterval: TIMEOUT_CHECK_MS,
+      handshakeTimeout: HEADERS_TIMEOUT_MS,
       maxHeaderSize: httpLimits.requestHeaderBytes,
     };
     const serve = (request: IncomingMessage, response: ServerResponse): void => {
@@ -295,13 +298,14 @@ export class NodeServer implements HttpServer {
   }
 
   #receive(request: IncomingMessage, pending: PendingResponse): void {
-    const limitBytes = this.#handler.bodyLimit(request.method ?? '', request.url ?? '');
+    const { method = '', url = '' } = request;
+    const limitBytes = this.#handler.bodyLimit(method, url);
     const declaredBytes = Number(request.headers['content-length']) || 0;
     if (this.#intake.refuseDeclared(pending, declaredBytes, limitBytes)) {
       request.resume();
       return;
     }
-    const body = this.#intake.bodyBuffer(pending, limitBytes);
+    const body = this.#intake.bodyBuffer(pending, method, url, limitBytes);
     request.on('data', (chunk: Buffer) => this.#intake.receive(pending, body, chunk));
     request.on('end', () => this.#intake.received(pending, body, () => headOf(request, this.#proxyHeaders)));
   }

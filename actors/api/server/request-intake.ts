@@ -15,6 +15,10 @@ export const limits = {
    * How much of an oversized request body is read and discarded after the 413 response. Then the connection is closed.
    */
   discardedBodyBytes: 64 << 20,
+  /** Like `bufferedBodyBytes`, for inbound requests. They are counted separately, so that they can't block the API. */
+  bufferedInboundBytes: 64 << 20,
+  /** Time limit for the body of an inbound request. Then the response is 408, and the connection is closed. */
+  inboundBodyMs: 10_000,
 } as const;
 
 /**
@@ -26,10 +30,15 @@ const SMALL_TOGETHER = 256;
 
 /** Limits the memory for the request bodies of all clients together. */
 class BodyBudget {
+  readonly #maxBytes: number;
   #heldBytes = 0;
 
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
+  }
+
   take(bytes: number): boolean {
-    if (this.#heldBytes + bytes > limits.bufferedBodyBytes) return false;
+    if (this.#heldBytes + bytes > this.#maxBytes) return false;
     this.#heldBytes += bytes;
     return true;
   }
@@ -42,6 +51,8 @@ class BodyBudget {
 /** Collects the body of one request. If it is too large, all of it is discarded. */
 class BodyBuffer {
   readonly limitBytes: number;
+  /** Ends the request if its body is late. */
+  deadline: NodeJS.Timeout | undefined;
   readonly #budget: BodyBudget;
   #chunks: Uint8Array[] = [];
   /** Number of small chunks at the end of `#chunks`. */
@@ -69,7 +80,7 @@ class BodyBuffer {
   add(chunk: Uint8Array): void {
     const tooLarge = this.#heldBytes + chunk.length > this.limitBytes;
     if (this.#refusal === null && (tooLarge || !this.#budget.take(chunk.length))) {
-      this.release();
+      this.#discard();
       this.#refusal = tooLarge ? 'too_large' : 'overloaded';
     }
     if (this.#refusal !== null) {
@@ -89,8 +100,13 @@ class BodyBuffer {
     return only !== undefined && this.#chunks.length === 1 ? only : Buffer.concat(this.#chunks);
   }
 
-  /** Frees the memory. Can be called repeatedly. */
+  /** Called when no more of the body is needed. Can be called repeatedly. */
   release(): void {
+    clearTimeout(this.deadline);
+    this.#discard();
+  }
+
+  #discard(): void {
     this.#budget.give(this.#heldBytes);
     this.#heldBytes = 0;
     this.#chunks = [];
@@ -231,7 +247,8 @@ const NO_BODY = new Uint8Array(0);
  */
 export class RequestIntake {
   readonly #handler: HttpHandler;
-  readonly #budget = new BodyBudget();
+  readonly #budget = new BodyBudget(limits.bufferedBodyBytes);
+  readonly #inboundBudget = new BodyBudget(limits.bufferedInboundBytes);
   #openRequests = 0;
   #drained: (() => void) | null = null;
 
@@ -264,9 +281,15 @@ export class RequestIntake {
     return true;
   }
 
-  bodyBuffer(pending: PendingResponse, limitBytes: number): BodyBuffer {
-    const body = new BodyBuffer(limitBytes, this.#budget);
+  bodyBuffer(pending: PendingResponse, method: string, target: string, limitBytes: number): BodyBuffer {
+    const isInbound = this.#handler.isInbound?.(method, target) === true;
+    const body = new BodyBuffer(limitBytes, isInbound ? this.#inboundBudget : this.#budget);
     pending.onAborted(() => body.release());
+    const giveUp = (): void => {
+      body.release();
+      pending.answer(this.#handler.refuseBody('too_slow', limitBytes), true);
+    };
+    if (isInbound) body.deadline = setTimeout(giveUp, limits.inboundBodyMs);
     return body;
   }
 
@@ -277,6 +300,7 @@ export class RequestIntake {
     if (!pending.isOpen) return true;
     body.add(chunk);
     if (!body.isEndless) return false;
+    body.release();
     pending.answer(this.#handler.refuseBody(body.refusal ?? 'too_large', body.limitBytes), true);
     return true;
   }

@@ -377,7 +377,7 @@ export class UwsServer implements HttpServer {
       this.#intake.handle(pending, headOf(head));
       return;
     }
-    const body = this.#intake.bodyBuffer(pending, limitBytes);
+    const body = this.#intake.bodyBuffer(pending, head.method, head.target, limitBytes);
     response.onData((chunk, isLast) => {
       const isAnswered = this.#intake.receive(pending, body, new Uint8Array(chunk));
       if (isLast && !isAnswered) this.#intake.received(pending, body, () => headOf(head));

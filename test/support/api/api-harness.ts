@@ -111,7 +111,7 @@ export class ApiHarness {
     () => undefined,
     (job, id) => storedOutput(this.state.reader, job, id),
   );
-  readonly api: Api;
+  api: Api;
   readonly #fleet: Fleet;
   readonly #turns: (() => void)[] = [];
   #problemReads = 0;

@@ -84,6 +84,8 @@ describe('the default settings', () => {
       server: true,
       bindAddress: { host: '127.0.0.1', port: 8946 },
       advertiseAddress: { host: '127.0.0.1', port: 8946 },
+      inboundAddress: null,
+      inboundUrl: '',
       httpNames: [],
       httpServer: 'auto',
       insecureOpen: false,
@@ -502,5 +504,32 @@ describe("Dkron's settings for repeated starts", () => {
   it('are accepted in the configuration file, and in the environment', async () => {
     const files = { '/work/config/dkron.yml': JSON.stringify(settings) };
     expect(await problems({}, { files, environment: { DKRON_AGENT_RUN_MAX_RETRIES: '7' } })).toEqual([]);
+  });
+});
+
+describe('the inbound address', () => {
+  const machine: FakeMachine = {
+    addresses: [{ interfaceName: 'eth0', address: '10.0.0.7', family: 4, loopback: false }],
+  };
+
+  it.each<readonly [Flags, string]>([
+    [{}, ''],
+    [{ 'inbound-addr': ':8090' }, 'http://10.0.0.7:8090/'],
+    [{ 'inbound-addr': '127.0.0.1:8090' }, 'http://127.0.0.1:8090/'],
+    [{ 'http-addr': ':8080' }, 'http://10.0.0.7:8080/'],
+    [{ 'http-addr': ':8080', 'public-url': 'https://jobs.example.com/x' }, 'https://jobs.example.com/x/'],
+    [{ 'inbound-addr': '[fd00::7]:8090', 'public-url': 'https://private.example.com' }, 'http://[fd00::7]:8090/'],
+    [{ 'inbound-addr': ':8090', 'inbound-url': 'https://in.example.com' }, 'https://in.example.com/'],
+  ])('with %j, other hosts use the URL %j', async (flags, url) => {
+    expect((await load(flags, machine)).config.inboundUrl).toBe(url);
+  });
+
+  it.each<readonly [Flags, string]>([
+    [{ 'inbound-addr': 'host' }, '--inbound-addr: host has no port'],
+    [{ 'inbound-addr': ':0' }, 'must not be 0'],
+    [{ 'inbound-addr': ':8080' }, 'the API already uses the port 8080'],
+    [{ 'inbound-url': 'in.example.com' }, '--inbound-url: in.example.com is not valid'],
+  ])('%j is refused', async (flags, problem) => {
+    expect(await problems(flags)).toEqual([expect.stringContaining(problem)]);
   });
 });

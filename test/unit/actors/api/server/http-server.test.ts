@@ -1,5 +1,5 @@
 import { connect, createServer } from 'node:net';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { httpServerFactory } from '../../../../../actors/api/ports.ts';
 import type {
   AnswerStream,
@@ -39,6 +39,10 @@ class EchoHandler implements HttpHandler {
   bodyLimit(_method: string, target: string): number {
     if (target === '/throw-early') throw new Error('early');
     return target.startsWith('/body') ? LIMIT : 0;
+  }
+
+  isInbound(_method: string, target: string): boolean {
+    return target.endsWith('/inbound');
   }
 
   refuseBody(reason: BodyRefusal): HttpAnswer {
@@ -123,6 +127,23 @@ describe.each(engines)('HTTP server on %s', (engine, make) => {
   const alive = async (): Promise<void> => {
     expect((await send(port, { method: 'GET', path: '/alive' })).status).toBe(200);
   };
+
+  it('closes an inbound request whose body is late, and waits for that of another request', async () => {
+    const [inbound, other] = [await RawSocket.open(port), await RawSocket.open(port)];
+    const begun = vi.spyOn(handler, 'isInbound');
+    const timers = vi.spyOn(globalThis, 'setTimeout');
+    await other.write('POST /body HTTP/1.1\r\nHost: h\r\nContent-Length: 4\r\n\r\nab');
+    await inbound.write('POST /body/inbound HTTP/1.1\r\nHost: h\r\nContent-Length: 4\r\n\r\nab');
+    await waitUntil(() => begun.mock.calls.length === 2, { what: 'both requests have begun' });
+    const deadlines = timers.mock.calls.filter(([, delayMs]) => delayMs === limits.inboundBodyMs);
+    timers.mockRestore();
+    for (const [expire] of deadlines) expire();
+    await waitUntil(() => inbound.closed, { what: 'the inbound connection is closed' });
+    expect(inbound.received).toContain('too_slow');
+    await other.write('cd');
+    expect(await other.outcome()).toBe(200);
+    other.destroy();
+  });
 
   it('passes all headers that the routes need to the request handler', async () => {
     const sent = {
