@@ -37,6 +37,7 @@ import type { DispatcherCommand } from '../dispatcher/protocol.ts';
 import { Proposer } from '../log/client.ts';
 import type { LeadershipEvent, LogCommand } from '../log/protocol.ts';
 import type { StateCommand, StateEvent } from '../state/protocol.ts';
+import { AwaitedDeadlines } from './awaited-deadlines.ts';
 import { BulkChanges, type TimedJob } from './bulk-changes.ts';
 import { ClockTrust } from './core/clock-trust.ts';
 import { schedulerLimits } from './core/limits.ts';
@@ -117,6 +118,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
   readonly #pauseEnds: PauseEnds;
   readonly #bulkChanges: BulkChanges;
   readonly #plannedStarts: PlannedStarts;
+  readonly #awaited: AwaitedDeadlines;
   readonly #clocks: ClockWatch;
   readonly #rewinds: ClockRewinds;
   readonly #clockTrust: ClockTrust;
@@ -143,6 +145,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     this.#zone = new DefaultZone(context, this.#reader, ports.localZone, config.clockChange ?? 'wall_clock');
     this.#pauseEnds = new PauseEnds(this.#reader);
     this.#plannedStarts = new PlannedStarts(this.#reader);
+    this.#awaited = new AwaitedDeadlines(this.#reader);
     const zones = new ZonesWithDefault(ports.zones, () => this.#zone.current);
     const calendars = new StoredCalendars(this.#reader);
     this.#schedules = new ScheduleInterner(zones, ports.extensions, calendars);
@@ -171,6 +174,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     switch (message.type) {
       case 'leadership':
         this.#leadership = message;
+        this.#awaited.leadershipChanged(message, this.#context.wallNow(), this.#context.monoNow());
         break;
       case 'following':
       case 'changed':
@@ -218,6 +222,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
       const changes = this.#bulkChanges.takeDue(nowMs, atMs, (job) => this.#nextRun(job, nowMs));
       for (const command of [...this.#pauseEnds.takeDue(nowMs, atMs, isRecorded), ...changes]) this.#maintain(command);
       this.#maintain(this.#plannedStarts.takeDue(nowMs, atMs, reachedMs));
+      this.#maintain(this.#awaited.takeDue(nowMs, atMs, reachedMs));
     }
     if (this.#scanned && this.#scannedUpTo === null) this.#context.gauge('scheduler_jobs', this.#planner.jobCount);
     const dueInMs = (this.#planner.nextDeadline() ?? Number.POSITIVE_INFINITY) - nowMs;
@@ -226,6 +231,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
       ...leaderDeadlines.map((deadline) => (deadline ?? Number.POSITIVE_INFINITY) - atMs),
       this.#pauseEnds.nextInMs(nowMs, atMs),
       this.#plannedStarts.nextInMs(atMs),
+      this.#awaited.nextInMs(atMs),
       this.#rules.nextInMs(),
     );
     // A follower launches nothing, so it doesn't wake up for due times.

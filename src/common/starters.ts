@@ -10,6 +10,9 @@ export const starterKinds = [
   'parents',
   'failed_nodes',
   'one_node',
+  'ping',
+  'late_ping',
+  'webhook',
 ] as const;
 
 /** What started a run that wasn't scheduled. Servers and browsers describe it, each in their own time zone. */
@@ -45,13 +48,18 @@ function describeKind({ how, who, parents }: Starter, dueTime: () => string): st
       return `on one node${by}`;
     case 'parents':
       return `by ${parents?.join(' and ') ?? 'its parent'}`;
+    case 'ping':
+    case 'webhook':
+      return `by a ${how}`;
+    case 'late_ping':
+      return `by a late ping for ${dueTime()}`;
     default:
       return assertNever(how);
   }
 }
 
 /** Whether the words of `describeStarter` can follow "Started". The others name a kind of run. */
-export const isAdverbial = ({ how }: Starter): boolean => ['request', 'pause', 'one_node', 'parents'].includes(how);
+export const isAdverbial = ({ how }: Starter): boolean => !['plan', 'rerun', 'backfill', 'failed_nodes'].includes(how);
 
 /** Names the run, so that a sentence can begin with it: `manual run`, `run after the pause` or `rerun of 02:00`. */
 export function nameRun(starter: Starter, dueTime: () => string): string {

@@ -1,4 +1,5 @@
 import { STATUS_CODES } from 'node:http';
+import { describeOffset } from '../state/inbound/offset-text.ts';
 import type { Ending, WayOfEnding } from '../state/runs/endings.ts';
 import { formatDuration } from '../state/schedules/local-time.ts';
 
@@ -16,6 +17,9 @@ export function describeEnding({ code, value }: WayOfEnding): string {
     no_contact: '',
     lost: value,
     error: '',
+    no_ping: value === '' ? 'no ping arrived' : `no ping arrived in time; ${describeOffset(Number(value))}`,
+    no_result: `no result within ${limit}`,
+    unheard: `no result within ${limit}, but no server could receive one for a part of this time`,
   };
   return texts[code];
 }

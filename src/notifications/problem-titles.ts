@@ -24,6 +24,11 @@ export function titleOfCause({ code, values }: ProblemCause): string {
       return capital(describeEnding({ code: third === 'no_response' ? third : code, value: second ?? '' }));
     case 'memory_limit':
       return 'Memory limit exceeded';
+    case 'silence':
+      if (first === 'no_ping') return capital(describeEnding({ code: first, value: second ?? '' }));
+      return first === 'unheard'
+        ? 'No result arrived, possibly because no server was available'
+        : 'No result arrived in time';
     case 'unknown_error':
       return 'Error no longer stored';
     case 'incomplete': {

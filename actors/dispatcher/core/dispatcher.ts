@@ -15,6 +15,7 @@ import {
   wallMsOf,
 } from '../../../src/common/units.ts';
 import { compareBytewise } from '../../../src/encoding/bytes.ts';
+import { noNode } from '../../../src/state/inbound/records.ts';
 import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
@@ -224,6 +225,9 @@ export class DispatcherCore {
         const node = this.#executions.ended(change.id, change.outcome);
         if (node !== null) addTo(ended, node, change.id);
         this.#placement.executionEnded(now, change.job);
+      } else if (change.type === 'executionDetached') {
+        const node = this.#executions.ended(change.id, 'success');
+        if (node !== null) addTo(ended, node, change.id);
       } else if (change.type === 'launchEnded') {
         this.#placement.runEnded(now, change.job);
         // If the run never started, it may have occupied capacity of its job while it waited for a pool or a node.
@@ -406,7 +410,8 @@ export class DispatcherCore {
     const { begunAtNs } = execution;
     const ended = begunAtNs === null ? finished : { ...finished, startedAtNs: begunAtNs };
     execution.ended = ended;
-    if (execution.start.processors === null) this.processed(now, finished.id, finished.output);
+    if (execution.start.processors === null || finished.resultWithinMs !== undefined)
+      this.processed(now, finished.id, finished.output);
     else out.push({ type: 'process', start: execution.start, finished: ended });
   }
 
@@ -419,9 +424,10 @@ export class DispatcherCore {
     const { id, job } = finished;
     const stored = job === null ? undefined : this.#stored.execution(currentName(this.#stored, job), id);
     const record = stored ?? this.#stored.get('attempts', lostAttemptKey(id));
-    if (record?.outcome === 'lost' && record.late === null)
+    // That an application has accepted the call says nothing about its result.
+    if (record?.outcome === 'lost' && record.late === null && finished.resultWithinMs === undefined)
       this.#ends.add(now.monoMs, annotationOf(record, finished, now));
-    else if (record?.outcome !== 'running')
+    else if (record?.outcome !== 'running' || record.awaitsUntilMs !== undefined)
       for (const node of this.#findWatchers(nodeOf(id))) out.push({ type: 'acknowledgeEnds', node, ids: [id] });
   }
 
@@ -548,6 +554,7 @@ export class DispatcherCore {
     const known = this.#executions.get(start.id);
     if (known !== undefined && known.start.epoch >= start.epoch) return;
     this.#rollback.allotted(start.stamp);
+    if (start.node === noNode) return;
     this.#placement.workPlaced(now, start.stamp);
     const execution = this.#executions.add(start, false, this.#leases.awakeMs(now.monoMs));
     const { worker } = this.#nodes.of(start.node);

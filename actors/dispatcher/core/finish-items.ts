@@ -12,8 +12,8 @@ import { detailsOf } from '../../../src/state/runs/execution-result.ts';
 import { noRetry } from '../../../src/state/runs/launch-rules.ts';
 import type { FinishedWork } from '../../../src/state/runs/node-messages.ts';
 import type { ExecutionRecord, StopReason } from '../../../src/state/runs/records.ts';
+import { retryAt, retryPauseMs } from '../../../src/state/runs/retry-pauses.ts';
 import type { OpenExecution } from './types.ts';
-import { retryAt, retryPauseMs } from './waiting-work.ts';
 
 /** Creates the log item that records how an execution ended. `output` is what the job's processors returned. */
 export function createFinishItem(

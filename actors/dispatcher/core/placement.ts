@@ -416,11 +416,11 @@ export class Placement {
     const jobs = new Map<JobName, LaunchItem[]>();
     const hasPriorities = launches.some(({ priority }) => priority !== undefined);
     for (const due of hasPriorities ? launches.toSorted(byPriority) : launches) {
-      const targets = this.#pick(due, true);
-      const { tags, placement: _, priority: _priority, awaitsAbsentNodes, ...launch } = due;
+      const { tags, placement: _, priority: _priority, awaitsAbsentNodes, expectsPing, ...launch } = due;
+      const targets = expectsPing ? [] : this.#pick(due, true);
       const awaitsAny = awaitsAbsentNodes === true && (targets.length === 0 || !this.#heldUp.joinNextRun(due));
       const absentNodes = awaitsAny ? this.#nodes.absent(tags) : [];
-      const isWaiting = targets.length === 0 && absentNodes.length === 0;
+      const isWaiting = targets.length === 0 && absentNodes.length === 0 && !expectsPing;
       const awaitsNode = isWaiting && now.monoMs < this.#returnUntilMs(due.name, tags);
       const item = {
         ...launch,

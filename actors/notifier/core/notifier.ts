@@ -211,6 +211,8 @@ export class NotifierCore {
       case 'executionStopping':
       case 'executionWaiting':
       case 'launchBegan':
+      case 'duePassed':
+      case 'executionDetached':
       case 'parentEnded':
       case 'poolFreed':
       case 'untaggedSet':

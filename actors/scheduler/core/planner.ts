@@ -365,11 +365,13 @@ export class Planner {
   #handOver(entry: Entry, nowMs: WallMs, batch: Batch): void {
     const { schedule, job } = entry;
     assert(schedule !== null && entry.plannedMs === 0, 'a due job must have a schedule and no pending launch');
-    const { name, scheduleRevision, tags, anchorMs, catchup, placement, priority, awaitsAbsentNodes } = job;
+    const { name, scheduleRevision, tags, anchorMs, catchup, placement, priority, awaitsAbsentNodes, expectsPing } =
+      job;
     const rule = {
       ...(placement === undefined ? {} : { placement }),
       ...(priority === undefined ? {} : { priority }),
       ...(awaitsAbsentNodes === undefined ? {} : { awaitsAbsentNodes }),
+      ...(expectsPing === undefined ? {} : { expectsPing }),
     };
     const bounds = {
       ...boundsOf(entry, schedule),

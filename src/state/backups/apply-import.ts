@@ -3,6 +3,7 @@ import { type JobName, type LogIndex, laterStamp, type WallMs, wallMs, wallMsOfI
 import { openAnchorMs } from '../../schedule/after-end.ts';
 import type { ClockChangeRule } from '../../schedule/zone-table.ts';
 import { addConvertedAttempt, convertNote, storeConvertedRun, withPurpose } from '../conversion/convert-runs.ts';
+import { applySetJobUrl } from '../inbound/job-urls.ts';
 import { applySetJob, jobSchedule, putAndNotify } from '../jobs/apply-job.ts';
 import type { FormerName } from '../jobs/history-records.ts';
 import type { Change } from '../machine/changes.ts';
@@ -110,6 +111,8 @@ function importJob(
   const identity = id === undefined ? {} : { jobId: id };
   const result = applySetJob(ledger, { nowMs, job, next: job.next, ...identity }, changes, index);
   if (result.type === 'refused') return { job: job.name, code: result.code, message: result.message };
+  // A job that already has a URL keeps it.
+  if (item.urlSecret !== undefined) applySetJobUrl(ledger, { job: job.name, secret: item.urlSecret, replaces: false });
   const stored = ledger.job(job.name);
   if (existed || stored === undefined) {
     out.push(...changes);
@@ -190,7 +193,7 @@ function importExecution(ledger: Ledger, { record, output }: Item<'execution'>):
   if (job === undefined || record.outcome === 'running' || runs.open(record) !== undefined) return false;
   if (runs.execution(record.job, record.stamp, record.node) !== undefined) return false;
   ledger.raiseLastStamp(record.stamp);
-  const { startedAs: _, shortOutput: __, ...restored } = { ...record, outputBytes: output.length };
+  const { startedAs: _, shortOutput: __, awaitsUntilMs: ___, ...restored } = { ...record, outputBytes: output.length };
   const attempt = runs.withOutput(restored, output);
   const run = runs.get(record);
   if (run === undefined) storeConvertedRun(runs, [attempt]);

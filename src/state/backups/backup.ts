@@ -507,6 +507,7 @@ function attachmentsIn(snapshot: StoredTables, isPrevious: boolean): (job: JobNa
   const pauses = activePauses(snapshot);
   return (job) => {
     const [id, firstName] = [snapshot.get('jobIds', job), snapshot.get('firstNames', job)];
+    const urlSecret = snapshot.get('jobUrls', job);
     const dueInPauses = pauses.flatMap((pause) => {
       const paused = snapshot.get('pausedJobs', pausedJobKey(pause, job));
       return paused === undefined ? [] : [{ pause: pause.id, paused }];
@@ -524,6 +525,7 @@ function attachmentsIn(snapshot: StoredTables, isPrevious: boolean): (job: JobNa
           : [],
       ),
       ...ifAny('dueInPauses', dueInPauses),
+      ...(urlSecret === undefined ? {} : { urlSecret }),
     };
   };
 }

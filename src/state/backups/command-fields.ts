@@ -29,6 +29,8 @@ const stored = <Value>({ encode, decode }: RecordCodec<Value>): Shape<Value> => 
   read: (plain, here) => decode(bytes.read(plain, here)),
 });
 
+const { urlSecret, ...earlierAttachments } = jobAttachments;
+
 /** A record from a backup. Executions in a backup are always finished. Codes must never be changed or reused. */
 export const importItem = tagged({
   job: [
@@ -39,10 +41,11 @@ export const importItem = tagged({
       anchorMs: wallMs,
       highWaterMs: wallMs,
       quarantine: nullable(text()),
-      ...jobAttachments,
+      ...earlierAttachments,
       /** Undefined if it is 0. */
       failuresInRow: later(count()),
       skipsNext: later(flag),
+      urlSecret,
     }),
   ],
   execution: [2, record({ record: stored<PreviousExecution>(tables.attempts), output: bytes })],
@@ -70,6 +73,6 @@ export const importFields = record({
 export type Import = Static<typeof importFields>;
 
 export function importLevel(item: ImportItem): number {
-  if (item.type === 'job') return jobLevel(item.job);
+  if (item.type === 'job') return item.urlSecret === undefined ? jobLevel(item.job) : release08Level;
   return item.type === 'settings' && item.clockChange !== undefined ? release08Level : oldestLevel;
 }

@@ -46,4 +46,6 @@ export const jobAttachments = {
   plannedRuns: later(listOf(plannedRun)),
   /** The pauses during which the job was due. */
   dueInPauses: later(listOf(record({ pause: text(), paused: pausedJob }))),
+  /** See the table `jobUrls`. */
+  urlSecret: later(text()),
 };

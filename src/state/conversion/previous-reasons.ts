@@ -51,6 +51,14 @@ const storedTexts: Readonly<Record<ReasonCode, string | ((...values: string[]) =
   results_expired: (within) => `its parents ended more than ${within} apart (after.within)`,
   repeated_meanwhile: 'another run has done this work in the meantime',
   skipped_by_user: 'a user skipped this run',
+  job_disabled: (job) => `job ${job} is disabled`,
+  job_is_heartbeat: (job) => `job ${job} is a heartbeat`,
+  invalid_parameter: (_, name) => `the parameter ${name} is missing or invalid`,
+  unset_variable: (name) => `the variable ${name} doesn't exist`,
+  later_ping: 'later_ping',
+  no_longer_expected: 'no_longer_expected',
+  unheard: 'unheard',
+  later_delivery: 'later_delivery',
 };
 
 /** The groups of each pattern are the values of the reason. */

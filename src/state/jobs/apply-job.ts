@@ -15,6 +15,9 @@ import {
 import { openAnchorMs } from '../../schedule/after-end.ts';
 import type { CalendarRule } from '../../schedule/calendars.ts';
 import { isDueAfterEnd } from '../../schedule/kinds.ts';
+import { awaitResult } from '../inbound/deadlines.ts';
+import { catchupOf } from '../inbound/grace.ts';
+import { forgetInbound } from '../inbound/job-records.ts';
 import type { Change, JobChange, JobSchedule } from '../machine/changes.ts';
 import { type CommandResult, DONE, type Refused, refused } from '../machine/command-results.ts';
 import { type Ledger, recountJob } from '../machine/ledger.ts';
@@ -243,7 +246,7 @@ export function jobSchedule(job: JobRecord): JobSchedule {
     calendars: job.calendars,
     startsAt: job.startsAt,
     expiresAt: job.expiresAt,
-    catchup: job.catchup,
+    catchup: catchupOf(job),
     tags: neededTags(job),
     scheduleRevision: job.scheduleRevision,
     effectiveFromMs: job.effectiveFromMs,
@@ -257,6 +260,7 @@ export function jobSchedule(job: JobRecord): JobSchedule {
     ...(job.rollout !== null && job.catchup !== null && job.catchup.policy !== 'skip'
       ? { awaitsAbsentNodes: true }
       : {}),
+    ...(job.heartbeat !== null && { expectsPing: true }),
     ...(hasAlarm(job) ? { hasAlarm: true } : {}),
   };
 }
@@ -280,7 +284,9 @@ function removeChild(ledger: Ledger, parentName: string, child: JobName): void {
 /** Requests that a running execution is stopped. If this was already requested, the first reason is retained. */
 export function stopExecution(ledger: Ledger, record: ExecutionRecord, reason: StopReason, out: Change[]): void {
   if (record.stop !== null) return;
-  ledger.runs.putExecution({ ...record, stop: reason, ...(reason === 'request' ? stopRequester(ledger) : {}) });
+  const stopped = { ...record, stop: reason, ...(reason === 'request' ? stopRequester(ledger) : {}) };
+  if (record.awaitsUntilMs === undefined) ledger.runs.putExecution(stopped);
+  else awaitResult(ledger, stopped, record.awaitsUntilMs);
   const { job, stamp, node, runStamp } = record;
   out.push({ type: 'executionStopping', id: executionId(stamp, node), job, runStamp, reason });
 }
@@ -333,6 +339,7 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   ledger.overlay.table('parentCycles').delete(name);
   forgetCycles(ledger, name);
   forgetUnrepeated(ledger, name);
+  forgetInbound(ledger, name);
   ledger.runs.plans.wake(ledger.idOf(name));
   for (const parent of parentsOf(job)) removeChild(ledger, parent, name);
   ledger.deleteJob(name);

@@ -1,5 +1,6 @@
 import type { JobName, WallMs } from '../../common/units.ts';
 import { amount, record, type Static, text } from '../../encoding/shapes.ts';
+import { moveInbound } from '../inbound/job-records.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
@@ -29,6 +30,7 @@ export function applyRenameJob(ledger: Ledger, { name, to, nowMs }: RenameJob, o
   const descendants = rename.descendants(job);
   rename.moveRecords();
   const renamed = ledger.putJob({ ...job, name: to, parentEnds: rename.ends(job.parentEnds) });
+  moveInbound(ledger, renamed, name);
   out.push({ type: 'jobRenamed', name, to });
   for (const parent of parentsOf(renamed)) {
     const stored = ledger.job(parent);
@@ -102,6 +104,8 @@ class Renaming {
     this.#moveOne(overlay.table('jobIds'));
     this.#moveOne(overlay.table('jobStats'));
     this.#moveOne(overlay.table('parentCycles'));
+    this.#moveOne(overlay.table('pings'));
+    this.#moveOne(overlay.table('deliveries'));
     const firstNames = overlay.table('firstNames');
     firstNames.put(to, firstNames.get(from) ?? from);
     firstNames.delete(from);

@@ -60,8 +60,19 @@ export type ContinueBulkChange = Static<typeof continueBulkChangeFields>;
  * Returns the command level that servers need to read this job. If a later release adds keys to jobs, add a condition
  * for them here.
  */
-export const jobLevel = (job: SubmittedJob): number =>
-  job.clockChange === 'wall_clock' || job.runTimeout !== null ? release08Level : oldestLevel;
+export function jobLevel({
+  clockChange,
+  runTimeout,
+  heartbeat,
+  trigger,
+  executor,
+  executorConfig,
+}: SubmittedJob): number {
+  const isSigned = executor === 'http' && Boolean(executorConfig?.sign);
+  return clockChange === 'wall_clock' || isSigned || (runTimeout ?? heartbeat ?? trigger) !== null
+    ? release08Level
+    : oldestLevel;
+}
 
 export const bulkChangeItemLevel = ({ definition }: BulkChangeItem): number =>
   definition === undefined ? oldestLevel : jobLevel(definition);

@@ -113,6 +113,9 @@ const declared: Readonly<Record<ExecutorName, Readonly<Record<string, ConfigKey>
     tlsRootCAsFile: text,
     tlsCertificateFile: text,
     tlsCertificateKeyFile: text,
+    sign: { isLiteral: true, example: 'shop-key' },
+    result_within: { type: 'duration', isLiteral: true, example: '2h' },
+    proxy: { secret: 'addresses', example: 'http://proxy.example.com:3128' },
   },
   kafka: {
     brokerAddress: required,

@@ -17,6 +17,7 @@ import {
   type ServerSettings,
   type SubmittedJob,
   serverSettings,
+  triggerSenders,
 } from './records.ts';
 
 export const limits = {
@@ -33,6 +34,8 @@ export const limits = {
   /** Largest `retry.backoff` of a job, and its longest pause between attempts: 30 days. */
   maxRetryBackoff: 100,
   maxRetryPauseMs: 2_592_000_000,
+  /** Longest `heartbeat.grace` and `heartbeat.timeout`: 30 days. */
+  maxHeartbeatWaitMs: 2_592_000_000,
 } as const;
 
 /**
@@ -214,7 +217,11 @@ export const jobFields: Fields = {
     type: text,
     about: "IANA time zone of a cron schedule; if empty, the cluster's default time zone applies",
   },
-  schedule: { type: text, default: 'required, unless the job runs after other jobs', about: 'when the job runs' },
+  schedule: {
+    type: text,
+    default: 'required, unless other jobs or webhooks start the job',
+    about: 'when the job runs',
+  },
   owner: { type: text, about: 'person or team that is responsible for the job' },
   ownerEmail: { type: text, about: "the owner's email address" },
   successCount: { type: int, isComputed: true, about: 'number of successful runs' },
@@ -539,6 +546,49 @@ export const jobFields: Fields = {
     about:
       'time limit for a run together with its retries, such as `1h`; it shortens the `timeout` of each attempt, and no retry starts after it',
   },
+  heartbeat: {
+    type: {
+      kind: 'parts',
+      parts: {
+        grace: {
+          type: duration(1_000, limits.maxHeartbeatWaitMs),
+          default: '10m',
+          about: 'how long before or after its due time a run may begin',
+        },
+        timeout: {
+          type: duration(1_000, limits.maxHeartbeatWaitMs),
+          default: '12h',
+          about: 'how long after its start ping a run must end',
+        },
+        postOnly: { type: flag, default: false, about: 'refuses pings with GET and HEAD, such as link previews' },
+      },
+    },
+    unset: '',
+    about: 'the job runs elsewhere: at each due time, Carillon expects a ping instead of starting something',
+  },
+  trigger: {
+    type: {
+      kind: 'parts',
+      parts: {
+        from: {
+          type: oneOf(triggerSenders),
+          default: 'url',
+          about:
+            'how the sender proves who it is: as `github`, `gitlab` or `stripe` do, with `standard` webhooks, with a bearer `token`, or only with the secret `url`',
+        },
+        secret: { type: text, default: null, unset: 'required, unless `from` is `url`', about: 'name of a secret' },
+        when: { type: map, default: null, unset: 'every delivery', about: 'values that fields and headers must have' },
+        params: {
+          type: map,
+          default: null,
+          unset: 'none',
+          about: 'maps parameters to the fields and headers that they contain',
+        },
+      },
+    },
+    unset: '',
+    about: 'starts the job when a webhook arrives at its URL',
+  },
 };
 
 /** A job field with its property name and JSON key. */
@@ -604,6 +654,8 @@ export function jobRecordOf(definition: JobDefinition, settings: ServerSettings,
     pauseAfterFailures: definition.pauseAfterFailures,
     priority: definition.priority,
     runTimeout: definition.runTimeout,
+    heartbeat: definition.heartbeat,
+    trigger: definition.trigger,
     successCount: progress.successCount,
     errorCount: progress.errorCount,
     lastSuccess: progress.lastSuccess,

@@ -10,34 +10,60 @@ const limits = {
   runInputBytes: 32 << 10,
 } as const;
 
-type Resolved = { readonly ok: true; readonly values: StringMap } | { readonly ok: false; readonly message: string };
+/** Why the parameters of a run are invalid: a code, the parameter, and details. Runs that didn't start store it. */
+export type ParameterProblem = readonly string[];
 
-const refuse = (message: string): Resolved => ({ ok: false, message });
+type Resolved =
+  | { readonly ok: true; readonly values: StringMap }
+  | { readonly ok: false; readonly problem: ParameterProblem; readonly message: string };
+
+const refuse = (problem: ParameterProblem): Resolved => ({
+  ok: false,
+  problem,
+  message: describeParameterProblem(...problem),
+});
+
+export function describeParameterProblem(code = '', name = '', ...details: readonly string[]): string {
+  const [value, ...choices] = details;
+  if (code === 'unknown')
+    return `there is no parameter ${JSON.stringify(name)}: the job ${value === undefined ? 'has none' : `has ${details.join(', ')}`}`;
+  if (code === 'required') return `the parameter ${name} is required`;
+  if (code === 'zero_byte') return `the parameter ${name} has a zero byte`;
+  return `the parameter ${name} must be one of ${choices.join(', ')}, and not ${JSON.stringify(value)}`;
+}
+
+/** Returns the parameters of a job. Those that its trigger sets don't have to be declared. */
+export function paramsOf({
+  params,
+  trigger,
+}: {
+  readonly params: readonly JobParameter[] | null;
+  readonly trigger?: { readonly params: StringMap | null } | null;
+}): readonly JobParameter[] {
+  const implied = Object.keys(trigger?.params ?? {}).filter((name) => !params?.some((one) => one.name === name));
+  return [...(params ?? []), ...implied.sort().map((name) => ({ name, default: null, choices: null, help: null }))];
+}
 
 /** Returns the values of all parameters for a run, given the values that were passed to it. */
 export function resolveParams(declared: readonly JobParameter[], given: StringMap): Resolved {
   const unknown = Object.keys(given).find((name) => !declared.some((param) => param.name === name));
-  if (unknown !== undefined) {
-    const names = declared.map(({ name }) => name).join(', ');
-    return refuse(
-      `there is no parameter ${JSON.stringify(unknown)}: the job ${names === '' ? 'has none' : `has ${names}`}`,
-    );
-  }
+  if (unknown !== undefined) return refuse(['unknown', unknown, ...declared.map(({ name }) => name)]);
   const values: Record<string, string> = {};
   for (const param of declared) {
     const value = Object.hasOwn(given, param.name) ? (given[param.name] ?? '') : (param.default ?? '');
-    const error = valueError(param, value);
-    if (error !== null) return refuse(error);
+    const problem = findValueProblem(param, value);
+    if (problem !== null) return refuse(problem);
     values[param.name] = value;
   }
   return { ok: true, values };
 }
 
-function valueError({ name, required, choices }: JobParameter, value: string): string | null {
-  if (value === '') return required === true ? `the parameter ${name} is required` : null;
-  if (value.includes('\0')) return `the parameter ${name} has a zero byte`;
-  if (choices === null || choices.length === 0 || choices.includes(value)) return null;
-  return `the parameter ${name} must be one of ${choices.join(', ')}, and not ${JSON.stringify(value)}`;
+function findValueProblem({ name, required, choices }: JobParameter, value: string): ParameterProblem | null {
+  if (value === '') return required === true ? ['required', name] : null;
+  if (value.includes('\0')) return ['zero_byte', name];
+  return choices === null || choices.length === 0 || choices.includes(value)
+    ? null
+    : ['choice', name, value, ...choices];
 }
 
 /** Checks parameter declarations. Returns an error message, or null if they are valid. */
@@ -50,7 +76,8 @@ export function declarationError(declared: readonly JobParameter[]): string | nu
     if (names.has(name)) return `${name} is declared twice`;
     names.add(name);
     const usual = param.default ?? '';
-    const error = usual === '' ? null : (runDateError(usual) ?? valueError(param, usual));
+    const problem = findValueProblem(param, usual);
+    const error = usual === '' ? null : (runDateError(usual) ?? (problem && describeParameterProblem(...problem)));
     if (error !== null) return `the default: ${error}`;
   }
   return null;

@@ -94,6 +94,29 @@ export interface RolloutPolicy {
   readonly stopAfter: number | null;
 }
 
+/** A job that runs elsewhere, and reports with pings. Both durations are Go durations, as written by the user. */
+export interface Heartbeat {
+  /** How far from its due time a run may begin. */
+  readonly grace: string;
+  /** How long a run may take after its start ping. */
+  readonly timeout: string;
+  readonly postOnly?: boolean;
+}
+
+/** How senders of webhooks prove who they are. With `url`, the secret in the URL is enough. */
+export const triggerSenders = ['github', 'gitlab', 'stripe', 'standard', 'token', 'url'] as const;
+
+/** Starts a job when a webhook arrives. */
+export interface Trigger {
+  readonly from: (typeof triggerSenders)[number];
+  /** The name of a secret. */
+  readonly secret: string | null;
+  /** The values that a delivery must have, by their paths. */
+  readonly when: StringMap | null;
+  /** The paths of the values that become parameters, by the names of these. */
+  readonly params: StringMap | null;
+}
+
 /** The part of a job that users define. Empty maps are stored as null, because Dkron's API returns null for them. */
 export interface JobDefinition {
   readonly name: JobName;
@@ -154,6 +177,8 @@ export interface JobDefinition {
   readonly priority: Priority | null;
   /** A Go duration that limits all attempts of a run on a node together. */
   readonly runTimeout: string | null;
+  readonly heartbeat: Heartbeat | null;
+  readonly trigger: Trigger | null;
 }
 
 /** Whether the schedule is paused because of failed runs. It continues after a success. */

@@ -35,6 +35,8 @@ const internalChanges = [
   'untaggedSet',
   'timezoneSet',
   'rolledBack',
+  'duePassed',
+  'executionDetached',
 ] as const;
 type ObservedChange = Exclude<Change, { type: (typeof internalChanges)[number] }>;
 

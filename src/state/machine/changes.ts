@@ -25,6 +25,7 @@ import {
   text,
 } from '../../encoding/shapes.ts';
 import type { AuditRecord } from '../access/records.ts';
+import { noNode } from '../inbound/records.ts';
 import type { JobRecord, JobStatus, PlacementRule, Priority } from '../jobs/records.ts';
 import type { Cordon } from '../nodes/records.ts';
 import type { NotifyPolicy } from '../notifications/notify-policy.ts';
@@ -86,6 +87,8 @@ export type JobSchedule = Pick<
     readonly hasSurplus: boolean;
     /** Whether nodes that are offline at the due time run the job when they return. */
     readonly awaitsAbsentNodes?: true;
+    /** Whether the job is a heartbeat, and so needs no node. */
+    readonly expectsPing?: true;
     /** Whether the job's `notify` has an alarm for slow or overdue runs. */
     readonly hasAlarm?: true;
     /** Whether the job has due times. False if it is disabled or quarantined, or if it is triggered by other jobs. */
@@ -163,6 +166,8 @@ export const startFields = record({
 export interface ExecutionStart extends Static<typeof startFields> {
   /** See `ExecutionRecord.startedAs`. It isn't sent, because the dispatcher replaces the name of the job with it. */
   readonly startedAs?: JobName;
+  /** See `RunInput.delivery`. It isn't sent either. */
+  readonly delivery?: string;
 }
 
 /** The end of an execution whose job was deleted while it was running. */
@@ -297,7 +302,13 @@ export type Change =
       readonly runStamp: Stamp;
       readonly cause: Cause;
       readonly scheduledAtMs: WallMs;
+      /** Whether it is the run of a heartbeat, which may begin before the scheduler has launched its due time. */
+      readonly isPinged?: true;
     }
+  /** A due time of a heartbeat is recorded, without a new run. */
+  | { readonly type: 'duePassed'; readonly job: JobName }
+  /** The node has done its part, but the attempt goes on until the application reports its result. */
+  | { readonly type: 'executionDetached'; readonly id: ExecutionId }
   | {
       readonly type: 'launchEnded';
       readonly job: JobName;
@@ -342,6 +353,7 @@ export const isWorkChange = (change: Change): boolean =>
 const nonWorkChanges: ReadonlySet<Change['type']> = new Set([
   'executionWaiting',
   'launchBegan',
+  'duePassed',
   'launchNoted',
   'parentEnded',
   'problemChanged',
@@ -356,7 +368,10 @@ const lateNs = BigInt(limits.lateNotificationThresholdMs) * 1_000_000n;
 
 /** Whether the execution is the first attempt of a scheduled run, and started so late that users can be notified. */
 export const isLateStart = ({ start }: Extract<Change, { type: 'executionOpened' }>): boolean =>
-  start.cause === 'schedule' && start.attempt === 1 && start.assignedAtNs - wallNsOf(start.scheduledAtMs) > lateNs;
+  start.cause === 'schedule' &&
+  start.attempt === 1 &&
+  start.node !== noNode &&
+  start.assignedAtNs - wallNsOf(start.scheduledAtMs) > lateNs;
 
 export const isFailedStatus = (status: string): boolean => status === 'failed' || status === 'partially_failed';
 

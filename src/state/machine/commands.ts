@@ -6,6 +6,7 @@ import type { Requester } from '../access/records.ts';
 import { backupCommands } from '../backups/commands.ts';
 import { calendarCommands } from '../calendars/commands.ts';
 import { crontabCommands } from '../crontabs/commands.ts';
+import { inboundCommands } from '../inbound/commands.ts';
 import { jobCommands } from '../jobs/commands.ts';
 import { nodeCommands } from '../nodes/commands.ts';
 import { notificationCommands } from '../notifications/commands.ts';
@@ -103,6 +104,7 @@ export const commands = {
   ...backupCommands,
   ...crontabCommands,
   ...settingCommands,
+  ...inboundCommands,
 };
 
 type Commands = typeof commands;
@@ -135,6 +137,7 @@ export type MaintenanceCommand = Extract<
       | 'correctNextRuns'
       | 'resumeSchedules'
       | 'continueBulkChange'
-      | 'startPlannedRuns';
+      | 'startPlannedRuns'
+      | 'expireAwaited';
   }
 >;

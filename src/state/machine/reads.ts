@@ -1,4 +1,5 @@
 import { type ExecutionId, type JobName, type NodeName, type WallMs, wallNsOf } from '../../common/units.ts';
+import { noNode } from '../inbound/records.ts';
 import type { DeletedJobRecord, JobChangeRecord } from '../jobs/history-records.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { runLimits } from '../runs/limits.ts';
@@ -56,9 +57,9 @@ export const hasRun = (
   job: Pick<JobRecord, 'successCount' | 'errorCount' | 'executionsRunning'> | undefined,
 ): boolean => job !== undefined && job.successCount + job.errorCount + job.executionsRunning > 0;
 
-/** Delay between due time and start. Negative if the clock of the node is behind. */
-export const latenessNs = ({ startedAtNs, scheduledAtMs }: ExecutionRecord): bigint =>
-  startedAtNs - wallNsOf(scheduledAtMs);
+/** Delay between due time and start. Negative if the clock of the node is behind. 0 if Carillon didn't start the job. */
+export const latenessNs = ({ startedAtNs, scheduledAtMs, node }: ExecutionRecord): bigint =>
+  node === noNode ? 0n : startedAtNs - wallNsOf(scheduledAtMs);
 
 const LATE_NS = BigInt(runLimits.lateStartThresholdMs) * 1_000_000n;
 

@@ -1,5 +1,6 @@
 import { calendarRefusals } from '../calendars/refusals.ts';
 import { crontabRefusals } from '../crontabs/refusals.ts';
+import { inboundRefusals } from '../inbound/refusals.ts';
 import { jobRefusals } from '../jobs/refusals.ts';
 import { pauseRefusals } from '../pauses/refusals.ts';
 import { rerunRefusals } from '../reruns/refusals.ts';
@@ -24,6 +25,7 @@ export const refusals = {
   ...secretRefusals,
   ...variableRefusals,
   ...crontabRefusals,
+  ...inboundRefusals,
 } as const satisfies ErrorTexts;
 
 export type RefusalCode = keyof typeof refusals;

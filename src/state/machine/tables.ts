@@ -3,6 +3,7 @@ import { amount, count, flag, text } from '../../encoding/shapes.ts';
 import { accessSingles, accessTables } from '../access/tables.ts';
 import { calendarTables } from '../calendars/tables.ts';
 import { crontabTables } from '../crontabs/tables.ts';
+import { inboundSingles, inboundTables } from '../inbound/tables.ts';
 import { jobSingles, jobTables } from '../jobs/tables.ts';
 import { nodeTables } from '../nodes/tables.ts';
 import { notificationSingles, notificationTables } from '../notifications/tables.ts';
@@ -52,6 +53,7 @@ export const tables = {
   ...problemTables,
   ...notificationTables,
   ...crontabTables,
+  ...inboundTables,
 } as const;
 
 export type Table = keyof typeof tables;
@@ -76,6 +78,7 @@ export const singles = {
   ...accessSingles,
   ...problemSingles,
   ...notificationSingles,
+  ...inboundSingles,
 } as const;
 
 export type Single = keyof typeof singles;

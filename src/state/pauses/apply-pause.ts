@@ -90,8 +90,8 @@ function resumeJob(
     return null;
   }
   ledger.pauses.forget(name, nowMs);
-  const { dueMs: scheduledAtMs, follows, purpose = forDueTime(scheduledAtMs) } = paused;
-  const step = { job: name, scheduledAtMs, cause: 'skipped', after: [], purpose } as const;
+  const { dueMs: scheduledAtMs, follows, input, purpose = forDueTime(scheduledAtMs) } = paused;
+  const step = { job: name, scheduledAtMs, cause: 'skipped', after: [], purpose, ...(input && { input }) } as const;
   return follows === undefined ? step : { ...step, follows };
 }
 

@@ -8,7 +8,7 @@ import type { DueTimes } from '../runs/history/outcome-ranges.ts';
 import { isFirstAttempt } from '../runs/launch-rules.ts';
 import { forDueTime } from '../runs/purposes.ts';
 import { because } from '../runs/reasons.ts';
-import type { ParentEnd, Run, RunParent, RunPurpose, UnplacedWork } from '../runs/records.ts';
+import type { ParentEnd, Run, RunInput, RunParent, RunPurpose, UnplacedWork } from '../runs/records.ts';
 import type { SchedulePause } from './records.ts';
 
 interface PausedTimes extends DueTimes {
@@ -18,6 +18,8 @@ interface PausedTimes extends DueTimes {
   readonly purpose: RunPurpose;
   /** The stamp of the run, if it had already begun. */
   readonly runStamp?: Stamp;
+  /** Only if a webhook would have started the job. */
+  readonly input?: RunInput;
 }
 
 /**
@@ -51,7 +53,7 @@ export function skipIfPaused(
 function recordPaused(
   ledger: Ledger,
   job: JobRecord,
-  { follows, purpose, ...due }: PausedTimes,
+  { follows, purpose, input, ...due }: PausedTimes,
   pauses: readonly SchedulePause[],
   out: Change[],
 ): void {
@@ -59,11 +61,20 @@ function recordPaused(
   if (pause === undefined) return;
   const before = ledger.pauses.pausedJob(pause, job.name);
   const trigger =
-    follows === undefined
-      ? ({ cause: 'schedule' } as const)
-      : ({ cause: 'parent', startedBy: startedByParents(follows) } as const);
+    input !== undefined
+      ? ({ cause: 'manual', startedBy: { how: 'webhook', who: '' } } as const)
+      : follows === undefined
+        ? ({ cause: 'schedule' } as const)
+        : ({ cause: 'parent', startedBy: startedByParents(follows) } as const);
   const reason = because('paused', pause.reason);
-  const absence = { ...due, ...trigger, job: job.name, kind: 'skipped', reason, isDue: follows === undefined } as const;
+  const absence = {
+    ...due,
+    ...trigger,
+    job: job.name,
+    kind: 'skipped',
+    reason,
+    isDue: trigger.cause === 'schedule',
+  } as const;
   // A run that was already waiting when the pause began may be recorded after later due times.
   const latest =
     before !== undefined && before.dueMs > due.toMs
@@ -71,14 +82,17 @@ function recordPaused(
       : {
           dueMs: due.toMs,
           purpose,
+          input,
           follows: follows?.map((parent) => ({ endedAtMs: due.toMs, origins: [], ...parent })),
         };
   ledger.pauses.putPausedJob(pause, job.name, {
     note: recordAbsence(ledger, absence, out, before?.note),
     dueMs: latest.dueMs,
-    isOwed: before?.isOwed === true || pauses.some(({ onResume }) => onResume === 'run-once'),
+    isOwed:
+      before?.isOwed === true || (job.heartbeat === null && pauses.some(({ onResume }) => onResume === 'run-once')),
     ...(latest.follows && { follows: latest.follows }),
     ...(latest.purpose && { purpose: latest.purpose }),
+    ...(latest.input && { input: latest.input }),
   });
 }
 
@@ -165,6 +179,7 @@ function skipWaiting(
     count: 1,
     runStamp,
     purpose: run.purpose ?? forDueTime(scheduledAtMs),
+    ...(run.input?.delivery !== undefined && { input: run.input }),
   };
   recordPaused(ledger, job, run.cause === 'parent' ? { ...due, follows: parentEndsOf(run) } : due, pauses, out);
   return true;

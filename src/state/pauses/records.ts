@@ -1,7 +1,7 @@
 import type { Stamp, WallMs } from '../../common/units.ts';
 import { amount, flag, later, listOf, long, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
 import { jobSelector } from '../jobs/job-selector.ts';
-import { parentEnd, runPurpose } from '../runs/records.ts';
+import { parentEnd, runInput, runPurpose } from '../runs/records.ts';
 
 /** What happens when a pause ends: each job that was due runs once, or not at all. */
 export const resumeRules = ['run-once', 'skip'] as const;
@@ -39,5 +39,7 @@ export const pausedJob = record({
   follows: later(listOf(parentEnd)),
   /** Undefined if release 0.7 has stored the record. */
   purpose: later(runPurpose),
+  /** Only if a webhook would have started the job. */
+  input: later(runInput),
 });
 export type PausedJob = Static<typeof pausedJob>;

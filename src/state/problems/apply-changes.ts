@@ -59,8 +59,10 @@ function recordAbsence(ledger: Ledger, note: RunNote, nowMs: WallMs): void {
   const job = ledger.job(note.job);
   if (job === undefined || isPause(note.reason) || note.reason.code === 'run_stopped') return;
   const trouble = troubleOfMiss(job, note);
+  // The grace time of a heartbeat can end long after the outage.
+  const seenMs = note.reason.code === 'unheard' ? wallMs(Math.max(note.toMs, Number(note.reason.values[0]))) : nowMs;
   // The problem of a blocked job is that of its parent.
-  if (note.result === 'missed' && !isBlocked(note.reason)) recordTrouble(problems, job, trouble, nowMs);
+  if (note.result === 'missed' && !isBlocked(note.reason)) recordTrouble(problems, job, trouble, seenMs);
   else if (job.notify !== null) {
     const event = runEventOf(job.name, undefined, asEvent(problems, job, trouble.evidence));
     problems.report(note.result === 'missed' ? event : { ...event, isSkipped: true });

@@ -31,6 +31,7 @@ const kinds: Readonly<Record<CauseCode, ProblemKind>> = {
   time_limit: 'failure',
   memory_limit: 'failure',
   unknown_error: 'failure',
+  silence: 'failure',
   incomplete: 'failure',
   node_down: 'node',
   no_contact: 'node',
@@ -100,6 +101,11 @@ export function causeOfFailure(job: JobName, node: string, { code, value, error,
       return causeOf('time_limit', [cause, value, code], key);
     case 'memory_limit':
       return causeOf(code, [cause], key);
+    case 'no_ping':
+      return causeOf('silence', [code, value], value === '' ? code : `${code} ${job}`);
+    case 'no_result':
+    case 'unheard':
+      return causeOf('silence', [code, ''], code);
     default:
       if (cause !== '') return causeOf('error', [cause], key);
       if (code === 'signal') return causeOf(code, [value], job);

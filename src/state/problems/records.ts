@@ -84,6 +84,8 @@ export const causeCodes = [
   'deadline',
   /** Why outputs can't be stored in S3, a node that has tried it, and the number of such nodes. */
   'uploads_refused',
+  /** The code and the value of the ending of an attempt that runs elsewhere. */
+  'silence',
   /** An outage that still lasts. It is never stored. */
   'no_leader',
 ] as const;

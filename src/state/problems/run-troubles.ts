@@ -1,4 +1,5 @@
 import { executionId, nodeName, stamp, type WallMs, wallMsOf, wallNs } from '../../common/units.ts';
+import { noNode } from '../inbound/records.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { limits as changeLimits } from '../machine/changes.ts';
 import { cordonEffect } from '../nodes/live-tags.ts';
@@ -96,7 +97,7 @@ export function troubleOfMiss(job: JobRecord, { reason, fromMs, toMs, count }: R
   const run = { state: 'missed', runStamp: stamp(0n), dueMs: fromMs, atMs: toMs, count, execution: '' } as const;
   const evidence = { ...noEvidence, run, startedMs: fromMs, reason };
   const trouble = (cause: ProblemCause): Trouble => ({ cause, evidence, sinceMs: fromMs });
-  if (reason.code === 'not_in_time') return trouble(causeOf('no_server', ['missed'], ''));
+  if (reason.code === 'not_in_time' || reason.code === 'unheard') return trouble(causeOf('no_server', ['missed'], ''));
   if (reason.code === 'no_targets') return trouble(causeOfMissingNode(job));
   if (reason.code === 'node_cordoned') return trouble(causeOfMissingNode(job, ...reason.values.map(cordonEffect)));
   return trouble(reason.code === 'quarantined' ? causeOf('quarantine') : causeOfObstacle(reason));
@@ -110,6 +111,7 @@ export function findLateStart(runs: RunLedger, run: Run): ExecutionRecord | unde
   const [first] = executions;
   return first?.attempt === 1 &&
     first.outcome !== 'lost' &&
+    first.node !== noNode &&
     executions.every(({ startedAtNs }) => wallMsOf(startedAtNs) > lateFromMs)
     ? first
     : undefined;

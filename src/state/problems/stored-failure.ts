@@ -10,5 +10,7 @@ export function readFailure(state: Pick<StateReads, 'outputPart'>, execution: Ex
   const ending = execution.ending ?? previousEnding(execution, (start, end) => state.outputPart(execution, start, end));
   // The stored sentence says that the attempt may still be running.
   const value = 'its node later reported that it failed';
-  return execution.late === 'failed' ? { ...ending, value, error: `execution lost: ${value}` } : ending;
+  return execution.late === 'failed' && ending.code === 'lost'
+    ? { ...ending, value, error: `execution lost: ${value}` }
+    : ending;
 }

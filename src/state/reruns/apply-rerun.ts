@@ -6,11 +6,11 @@ import type { Ledger } from '../machine/ledger.ts';
 import { dropIfWaiting, dropWaiting } from '../pauses/pause-rules.ts';
 import { recordNotRepeated, recordSkippedRun } from '../runs/absences.ts';
 import { settleRun } from '../runs/apply-finish.ts';
-import { checkRun, type RunReads } from '../runs/apply-launch.ts';
+import { checkRequestedRun, checkRun } from '../runs/check-run.ts';
 import { hasTooManyRuns, tooManyRuns } from '../runs/launch-rules.ts';
 import { forDueTime, forRequest, repeating } from '../runs/purposes.ts';
 import { because } from '../runs/reasons.ts';
-import type { Begun, RunInput, WorkRef } from '../runs/records.ts';
+import type { Begun, WorkRef } from '../runs/records.ts';
 import { startAfterPause, startRequestedRun } from '../runs/requested-runs.ts';
 import { findRecord, mayBeCounted, unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
 import type { StartBackfill, StartRerun, StopRerun } from './command-fields.ts';
@@ -185,16 +185,6 @@ function hasEnded({ reruns }: Ledger, rerun: Rerun, step: number): boolean {
   return state !== 'waiting' && state !== 'running';
 }
 
-/**
- * Returns why a run can't be repeated with the current definition of its job. Null if it can. Disabled jobs are always
- * rejected. Users can manually start disabled jobs that are triggered by others, but wouldn't expect a rerun to do so.
- */
-export function findStepObstacle(ledger: RunReads, name: JobName, input: RunInput | undefined): string | null {
-  if (ledger.job(name)?.disabled === true) return `job ${name} is disabled`;
-  const checked = checkRun(ledger, name, input);
-  return checked.ok ? null : checked.refusal.message;
-}
-
 /** Starts the run of a step. */
 function beginStep(ledger: Ledger, rerun: Rerun, at: number, step: PlannedStep, nowNs: WallNs, out: Change[]): Begun {
   const { id, kind, who } = rerun;
@@ -204,8 +194,8 @@ function beginStep(ledger: Ledger, rerun: Rerun, at: number, step: PlannedStep, 
   // The input is stored even if it is empty. This tells `applyRewind` that the due time of the manual run may be in the
   // past.
   const input = inputOfStep(rerun, step) ?? { params: {} };
-  const obstacle = findStepObstacle(ledger, job, input);
-  if (obstacle !== null) return { type: 'refused', reason: because('refused', obstacle) };
+  const checked = checkRequestedRun(ledger, job, input);
+  if (!checked.ok) return { type: 'refused', reason: checked.reason };
   const { repeats, follows } = step;
   const purpose =
     step.purpose ?? repeating(repeats === undefined ? forDueTime(scheduledAtMs) : forRequest(scheduledAtMs, repeats));

@@ -10,10 +10,11 @@ import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/state-reader.ts';
 import { shortHash } from '../problems/causes.ts';
 import { awaitsAll, lineOf, parentsOf } from '../runs/chains/after.ts';
+import { checkRequestedRun } from '../runs/check-run.ts';
+import { reasonText } from '../runs/explanations/reason-texts.ts';
 import type { RunInput, WorkRef } from '../runs/records.ts';
 import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
 import { findUnrepeated, unrepeatedKey } from '../runs/unrepeated/unrepeated-reads.ts';
-import { findStepObstacle } from './apply-rerun.ts';
 import { findLostCycles, findLostResults, followersIn } from './followers.ts';
 import { rerunLimits } from './limits.ts';
 import { orderSteps } from './order.ts';
@@ -333,12 +334,12 @@ const mayHaveRuns = ({ lastError, notesKept, unrepeated }: JobRecord, { fromMs }
   notesKept > 0 || unrepeated !== null || (lastError !== null && wallMsOfInstant(lastError) >= fromMs);
 
 function obstacleOf(job: JobRecord, { input, isInputLost }: PastRun, { mayUseInput }: Planner): string | null {
-  if (isInputLost && job.params !== null)
+  if (isInputLost && (job.params ?? job.trigger) !== null)
     return "can't be repeated: its parameters are no longer stored, because of the job's retention";
   if (input !== undefined && !mayUseInput(job, input))
     return "can't be repeated: the run used a different command, environment or node, which requires the operator role for the job and its secrets";
-  const obstacle = findStepObstacle({ job: () => job }, job.name, input);
-  return obstacle === null ? null : `can't be repeated: ${obstacle}`;
+  const checked = checkRequestedRun({ job: () => job }, job.name, input);
+  return checked.ok ? null : `can't be repeated: ${reasonText(checked.reason)}`;
 }
 
 /** Lists the requested runs of deleted jobs among the runs that are left out. Only their due times are still stored. */

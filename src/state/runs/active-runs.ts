@@ -34,6 +34,7 @@ export function* readRunning(state: StateReads): TimeSliced<Running> {
     for (const record of runs.flatMap((run) => state.run(run)?.executions ?? [])) {
       if (record.outcome !== 'running') continue;
       if (executions.length < runLimits.listedLaunches) executions.push(record);
+      if (record.awaitsUntilMs !== undefined) continue;
       const load = loads.get(record.node) ?? { running: 0, jobs: [] };
       loads.set(record.node, load);
       load.running += 1;

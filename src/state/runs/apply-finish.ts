@@ -7,8 +7,10 @@ import {
   stamp,
   stampOf,
   type WallNs,
+  wallMs,
   wallMsOf,
 } from '../../common/units.ts';
+import { awaitResult, dropDeadline, withMoreOutput } from '../inbound/deadlines.ts';
 import { applyDeleteJob, stopExecution, stopRequester } from '../jobs/apply-job.ts';
 import type { JobRecord, Progress } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
@@ -133,13 +135,14 @@ function launchChild(ledger: Ledger, start: ChildStart, chain: PauseRule, atNs: 
 }
 
 /**
- * Starts a run without a node, with the default parameters, unless the rules of its job prevent this. Because of
- * `concurrency`, the run may have to wait for others.
+ * Starts a run without a node, unless the rules of its job prevent this. Because of `concurrency`, the run may have to
+ * wait for others. Without `input`, it gets the default parameters.
  */
-export function startByRules(ledger: Ledger, given: Omit<NewRun, 'input'>, out: Change[]): Begun {
+export function startByRules(ledger: Ledger, given: NewRun, out: Change[]): Begun {
   const stored = ledger.job(given.job);
   if (stored === undefined) return { type: 'refused', reason: because('job_missing', given.job) };
-  const job = ledger.withVariables(stored);
+  if (stored.heartbeat !== null) return { type: 'refused', reason: because('job_is_heartbeat', given.job) };
+  const job = given.input === undefined ? ledger.withVariables(stored) : { ...stored, params: null };
   // A rerun can complete several cycles at once. Their runs wait for each other, instead of being skipped or replaced.
   const takesTurns =
     given.cause === 'parent' && given.purpose?.isBelated && isExclusive(job) && ledger.hasRules(release08Level);
@@ -150,7 +153,7 @@ export function startByRules(ledger: Ledger, given: Omit<NewRun, 'input'>, out: 
     ? { waitsFor: job.openRuns > 0 ? 'queue' : null }
     : admitRun(ledger, given, out);
   if ('reason' in admission) return { type: 'refused', reason: admission.reason };
-  const runStamp = openUnplacedRun(ledger, { ...given, ...defaultInput(job) }, admission.waitsFor, out);
+  const runStamp = openUnplacedRun(ledger, { ...defaultInput(job), ...given }, admission.waitsFor, out);
   return runStamp === null ? { type: 'blocked' } : { type: 'started', runStamp };
 }
 
@@ -160,7 +163,7 @@ type Admission = { readonly waitsFor: WaitCause | null } | { readonly reason: Re
 /** Applies the job's `concurrency` setting to a run that should start now. With `replace`, current runs are stopped. */
 export function admitRun(
   ledger: Ledger,
-  { job: name, nowNs }: Pick<NewRun, 'job' | 'nowNs'>,
+  { job: name, nowNs, input }: Pick<NewRun, 'job' | 'nowNs' | 'input'>,
   out: Change[],
 ): Admission {
   const job = ledger.job(name);
@@ -175,7 +178,10 @@ export function admitRun(
   }
   if (job.concurrency !== 'queue') return { waitsFor: null };
   const most = job.queueLimit ?? 1;
-  return job.runsWaiting < most ? { waitsFor: 'queue' } : { reason: because('queue_limit', most) };
+  // A delivery always gets a place, and an older one then gives way.
+  return job.runsWaiting < most || input?.delivery !== undefined
+    ? { waitsFor: 'queue' }
+    : { reason: because('queue_limit', most) };
 }
 
 /** Stops all running executions of a job, and drops its waiting attempts. */
@@ -247,10 +253,15 @@ function finishOne(ledger: Ledger, item: FinishItem, nowNs: WallNs, out: Change[
   const job = ledger.job(item.job);
   if (record === undefined) {
     const renamed = ledger.renamed(item);
-    if (renamed === null) correctDeletedRun(ledger, item, out);
-    else finishOne(ledger, renamed, nowNs, out);
+    if (renamed !== null) finishOne(ledger, renamed, nowNs, out);
+    else if (item.resultWithinMs === undefined) correctDeletedRun(ledger, item, out);
     return;
   }
+  if (item.resultWithinMs !== undefined) {
+    awaitLateResult(ledger, record, item, out);
+    return;
+  }
+  dropDeadline(ledger, record);
   if (job === undefined) {
     finishDeleted(ledger, endOf(record, item), item.output, nowNs, out);
     return;
@@ -288,6 +299,23 @@ function finishOne(ledger: Ledger, item: FinishItem, nowNs: WallNs, out: Change[
   else endOfNode(ledger, ended, nowNs, out);
 }
 
+/** The application has accepted the call, so the attempt goes on without its node. */
+function awaitLateResult(ledger: Ledger, record: ExecutionRecord, item: FinishItem, out: Change[]): void {
+  if (record.outcome !== 'running' || record.awaitsUntilMs !== undefined) return;
+  const { startedAtNs, output, resultWithinMs = 0, measured } = item;
+  const [job, assignedMs] = [ledger.job(record.job), wallMsOf(record.startedAtNs)];
+  const untilMs = Math.min(
+    assignedMs + resultWithinMs,
+    job === undefined ? Infinity : deadlineOf(ledger.runs, job, record),
+  );
+  const accepted = withMoreOutput(ledger, { ...record, startedAtNs, ...detailsOf({ measured }) }, output);
+  awaitResult(ledger, accepted, wallMs(Math.ceil(untilMs)));
+  out.push({ type: 'executionDetached', id: executionId(record.stamp, record.node) });
+}
+
+/** Removes what only an attempt has that is running elsewhere. */
+const withoutWait = ({ awaitsUntilMs: _, shortOutput: __, ...record }: ExecutionRecord): ExecutionRecord => record;
+
 /** If an execution couldn't be stopped, and has ended by itself, its own result counts. */
 function withoutProgress(running: ExecutionRecord, { outcome }: FinishItem): ExecutionRecord {
   if (running.progress === undefined) return running;
@@ -299,7 +327,7 @@ function withoutProgress(running: ExecutionRecord, { outcome }: FinishItem): Exe
 
 /** Returns the record of an execution that has ended. */
 const endOf = (record: ExecutionRecord, item: FinishItem): ExecutionRecord => ({
-  ...withoutProgress(record, item),
+  ...(record.awaitsUntilMs === undefined ? withoutProgress(record, item) : withoutWait(record)),
   startedAtNs: item.startedAtNs,
   finishedAtNs: item.finishedAtNs,
   outcome: item.outcome,

@@ -13,12 +13,13 @@ import {
   ZERO_INSTANT,
 } from '../../common/units.ts';
 import { hasFixedDueTimes, isDueAfterEnd } from '../../schedule/kinds.ts';
+import { expectPing, hasEarlyPing, withoutEarlyPing } from '../inbound/due-pings.ts';
+import { catchupOf } from '../inbound/grace.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import { changedJob } from '../jobs/job-fields.ts';
-import { resolveParams } from '../jobs/params.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change, ExecutionStart } from '../machine/changes.ts';
-import { type CommandResult, DONE, type Refused, refused } from '../machine/command-results.ts';
+import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import { type Ledger, raiseHighWater } from '../machine/ledger.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
 import { skipIfPaused, skipWaitingIfPaused, skipWaitingRuns } from '../pauses/pause-rules.ts';
@@ -28,11 +29,11 @@ import { dropPassedRanges } from '../schedules/apply-rewind.ts';
 import { missedReason } from '../schedules/catchup.ts';
 import { isBeforeInterval } from '../schedules/interval-after-end.ts';
 import { currentSchedule } from '../schedules/past-schedules.ts';
-import { missingVariableReason } from '../variables/variables.ts';
 import { recordAbsence, recordDroppedWork, recordSkippedRun } from './absences.ts';
 import { admitRun, dropUnplacedWork, endDisabledRun, settleRun } from './apply-finish.ts';
 import { beginRun, type NewRun, openUnplacedRun, openUnplacedWork } from './begin-launch.ts';
 import { queueFull, waitOf } from './capacity.ts';
+import { checkRun } from './check-run.ts';
 import type {
   Assign,
   AssignItem,
@@ -48,7 +49,6 @@ import { rolledBackMark } from './command-fields.ts';
 import { concludeAbsence, concludeMissed } from './conclude-run.ts';
 import { reasonText } from './explanations/reason-texts.ts';
 import { forgetExecution } from './history/deleted-runs.ts';
-import type { DueTimes } from './history/outcome-ranges.ts';
 import { dropSurplus, hasSurplusExecutions, isTurnToDrop } from './history/retention.ts';
 import {
   defaultInput,
@@ -104,6 +104,10 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
   });
   const { name, scheduledAtMs, targets } = item;
   const due = { fromMs: scheduledAtMs, toMs: scheduledAtMs, count: 1 };
+  if (hasEarlyPing(ledger, job, scheduledAtMs)) {
+    out.push({ type: 'duePassed', job: name });
+    return;
+  }
   if (scheduledAtMs <= job.movedUntilMs || stored.skipsNext) {
     const code = scheduledAtMs <= job.movedUntilMs ? 'schedule_moved' : 'skipped_by_user';
     recordSkippedRun(ledger, name, scheduledAtMs, because(code), out);
@@ -121,13 +125,17 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
     concludeAbsence(ledger, { job: name, purpose, atMs: scheduledAtMs, recordedMs: wallMsOf(nowNs), reason }, out);
   };
   const absent = item.absentNodes ?? [];
-  const hasNode = targets.length + absent.length > 0 || item.awaitsNode === true;
+  const hasNode = targets.length + absent.length > 0 || item.awaitsNode === true || job.heartbeat !== null;
   const filled = ledger.withVariables(job);
   const reason =
     findRunObstacle(filled, scheduledAtMs, ledger.findMissingVariable(job.params)) ??
     (hasNode ? null : because('no_targets', name));
   if (reason !== null) {
     skip(reason);
+    return;
+  }
+  if (job.heartbeat !== null) {
+    expectPing(ledger, job, purpose, out);
     return;
   }
   // The job runs now, so it doesn't have to run again because of a pause that has just ended.
@@ -169,7 +177,7 @@ const usualNextMs = ({ highWaterMs, effectiveFromMs, schedule }: JobRecord, { sc
 
 const isLate = (dueMs: WallMs, nowNs: WallNs): boolean => wallMsOf(nowNs) - dueMs > runLimits.lateStartThresholdMs;
 
-function openRun(
+export function openRun(
   ledger: Ledger,
   planned: NewRun,
   targets: readonly Target[],
@@ -310,14 +318,14 @@ export function executionStart(
   return record.input === undefined ? start : withInput(start, record.input);
 }
 
-function withInput(start: ExecutionStart, { params, command, env }: RunInput): ExecutionStart {
+function withInput(start: ExecutionStart, { params, command, env, delivery }: RunInput): ExecutionStart {
   const executorConfig = {
     ...start.executorConfig,
     ...(command === undefined ? {} : { command }),
     ...(env === undefined ? {} : { env }),
   };
   const given = Object.keys(params).length === 0 ? {} : { params };
-  return { ...start, executorConfig, ...given };
+  return { ...start, executorConfig, ...given, ...(delivery !== undefined && { delivery }) };
 }
 
 /**
@@ -380,36 +388,6 @@ function listAsRerun(ledger: Ledger, { job, runStamp }: RunRef, nowNs: WallNs): 
   ledger.runs.put({ ...run, rerun: { rerun: id, step: 0 } });
 }
 
-export type CheckedRun =
-  | { readonly ok: true; readonly job: JobRecord; readonly input: { readonly input?: RunInput } }
-  | { readonly ok: false; readonly refusal: Refused };
-
-/** The job to run. Without the other functions, variables in parameters are not replaced. */
-export type RunReads = Pick<Ledger, 'job'> &
-  Partial<Pick<Ledger, 'withVariables' | 'fillParams' | 'findMissingVariable'>>;
-
-/** Checks whether a job can be run manually with this input, and adds the default parameters. */
-export function checkRun(ledger: RunReads, name: JobName, given: RunInput | undefined): CheckedRun {
-  const job = ledger.job(name);
-  if (job === undefined) return { ok: false, refusal: refused('job_not_found', `there is no job ${name}`) };
-  if (job.disabled && job.parentJob === '')
-    return { ok: false, refusal: refused('job_disabled', `job ${name} is disabled: enable it first`) };
-  const params = given?.params ?? {};
-  const { params: declared } = ledger.withVariables?.(job) ?? job;
-  const values = ledger.fillParams?.(params) ?? params;
-  const resolved = resolveParams(declared ?? [], values);
-  if (!resolved.ok) {
-    const defaults = (job.params ?? []).filter((param) => !Object.hasOwn(values, param.name));
-    const missing = ledger.findMissingVariable?.(defaults) ?? null;
-    return {
-      ok: false,
-      refusal: refused('run_invalid', missing === null ? resolved.message : missingVariableReason(missing)),
-    };
-  }
-  const isGiven = job.params !== null || given !== undefined;
-  return { ok: true, job, input: isGiven ? { input: { ...given, params: resolved.values } } : {} };
-}
-
 /** Records due times that were missed, or skipped because of a pause (guarantee P1). */
 export function applyMissed(ledger: Ledger, command: Missed, out: Change[]): CommandResult {
   for (const item of command.items) {
@@ -419,16 +397,20 @@ export function applyMissed(ledger: Ledger, command: Missed, out: Change[]): Com
     if (stored === null) continue;
     const { name, fromMs, toMs, count, reason, next, gapsMs } = item;
     const schedule = currentSchedule(stored, ledger.timezone);
-    const dueTimes: DueTimes = { fromMs, toMs, count, gapsMs, schedule };
+    const dueTimes = withoutEarlyPing(ledger, stored, { fromMs, toMs, count, gapsMs, schedule });
     const highWaterMs = raiseHighWater(stored, toMs);
     const job = ledger.changeProgress(stored, { highWaterMs, next: next ?? ZERO_INSTANT, skipsNext: false });
+    if (dueTimes === null) {
+      out.push({ type: 'duePassed', job: name });
+      continue;
+    }
     if (stored.skipsNext && count === 1) {
       recordSkippedRun(ledger, name, fromMs, because('skipped_by_user'), out);
       continue;
     }
     const nextMs = nextDueMsOf(job, item);
     if (skipIfPaused(ledger, stored, { ...dueTimes, purpose: forDueTime(toMs, nextMs) }, out)) continue;
-    const why = reason === rolledBackMark ? because('rolled_back') : missedReason(job.catchup);
+    const why = reason === rolledBackMark ? because('rolled_back') : missedReason(catchupOf(job));
     recordAbsence(ledger, { ...dueTimes, job: name, kind: 'missed', reason: why, cause: 'schedule', isDue: true }, out);
     concludeMissed(ledger, { job: name, reason: why, recordedMs: command.nowMs ?? toMs }, dueTimes, nextMs, out);
   }

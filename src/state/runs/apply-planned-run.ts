@@ -4,15 +4,15 @@ import type { Change } from '../machine/changes.ts';
 import { release08Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { findStepObstacle } from '../reruns/apply-rerun.ts';
 import { recordUnstartedPlan } from './absences.ts';
+import { checkRequestedRun } from './check-run.ts';
 import { concludeAbsence, unrepeatedOf } from './conclude-run.ts';
 import { runLimits } from './limits.ts';
 import { findPlan, hasJob, type PlannedRecord, recordOfPlan, withoutStart } from './plan-ledger.ts';
 import { forPlan } from './purposes.ts';
 import { because } from './reasons.ts';
 import type { Begun, PlannedRun, PlannedRunRef, Run, RunInput } from './records.ts';
-import { checkRequestedRun, startRequestedRun } from './requested-runs.ts';
+import { startRequestedRun } from './requested-runs.ts';
 import { reusedKeyMessage } from './run-keys.ts';
 import { isTrialRun } from './runs.ts';
 import { takeUnrepeated } from './unrepeated/unrepeated-ledger.ts';
@@ -154,11 +154,11 @@ function startPlannedRun(ledger: Ledger, run: PlannedRecord, nowNs: WallNs, out:
   const nowMs = wallMsOf(nowNs);
   const isCurrent = hasJob(plans.reads, run);
   const request = { job, scheduledAtMs, input, plan, startedBy, waitsForOthers: false };
-  const obstacle = isCurrent ? findStepObstacle(ledger, job, input) : null;
+  const checked = isCurrent ? checkRequestedRun(ledger, job, input) : null;
   const begun: Begun =
-    isCurrent && obstacle === null
+    checked?.ok === true
       ? startRequestedRun(ledger, request, nowNs, out)
-      : { type: 'refused', reason: obstacle === null ? because('job_deleted') : because('refused', obstacle) };
+      : { type: 'refused', reason: checked?.reason ?? because('job_deleted') };
   if (begun.type !== 'refused') return;
   const ended = withoutStart(run, begun.reason, nowMs);
   plans.addEnded(ended);

@@ -19,6 +19,12 @@ export const endingCodes = [
   'lost',
   /** Any other error of an executor, such as an invalid setting. */
   'error',
+  /** A heartbeat has sent no ping. If its pings arrive at other times: how many milliseconds after the due time. */
+  'no_ping',
+  /** An attempt that runs elsewhere has reported no result. The limit in milliseconds. */
+  'no_result',
+  /** The same, if no server could receive the result for a part of this time. */
+  'unheard',
 ] as const;
 
 const wayFields = { code: oneOf(...endingCodes), value: text() };

@@ -10,7 +10,7 @@ import {
   sortedStringMap,
   text,
 } from '../../encoding/shapes.ts';
-import { oldestLevel } from '../machine/command-levels.ts';
+import { oldestLevel, release08Level } from '../machine/command-levels.ts';
 import { ending } from './endings.ts';
 
 /** What a node has measured during an execution. Undefined if it wasn't measured, for example by an older release. */
@@ -55,6 +55,8 @@ export const resultDetails = {
   hadNothingToDo: later(flag),
   /** Absent if a node of an earlier release has run the attempt. Servers of that release ignore it. */
   ending: later(ending),
+  /** Set if an application has only accepted the call. It reports the result within this time after the start. */
+  resultWithinMs: later(count()),
 };
 export type ResultDetails = StaticFields<typeof resultDetails>;
 
@@ -67,6 +69,7 @@ const levels: { readonly [Name in keyof ResultDetails]-?: number } = {
   pod: oldestLevel,
   hadNothingToDo: oldestLevel,
   ending: oldestLevel,
+  resultWithinMs: release08Level,
 };
 const names = Object.keys(levels) as readonly (keyof ResultDetails)[];
 

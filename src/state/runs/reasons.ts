@@ -45,7 +45,7 @@ export const reasonCodes = [
   'missing_parameter',
   /** The job's `catchup`: its policy and, if they apply, its window and its cap. */
   'not_in_time',
-  /** The message with which a request for this run would have been refused. */
+  /** Only under the rules of release 0.7: the message with which a request for this run would have been refused. */
   'refused',
   'skipped_by_user',
   /** The run has succeeded, but starts no other jobs. */
@@ -55,6 +55,19 @@ export const reasonCodes = [
   /** The job's `after.within`. */
   'results_expired',
   'repeated_meanwhile',
+  /** The job. These four are the reasons for which a request for this run would have been refused. */
+  'job_disabled',
+  'job_is_heartbeat',
+  /** A `ParameterProblem`. */
+  'invalid_parameter',
+  /** The variable. */
+  'unset_variable',
+  /** A ping for a later due time has arrived within the grace time of this one. */
+  'later_ping',
+  'no_longer_expected',
+  /** When the outage ended during which the ping may have been sent. */
+  'unheard',
+  'later_delivery',
 ] as const;
 export type ReasonCode = (typeof reasonCodes)[number];
 
@@ -102,6 +115,7 @@ const obstacles: ReadonlySet<ReasonCode> = new Set([
   'rolled_back',
   'blocked',
   'results_expired',
+  'unheard',
 ] as const);
 
 const choices: ReadonlySet<ReasonCode> = new Set(['cancelled', 'run_stopped', 'replaced', 'job_deleted'] as const);

@@ -141,6 +141,8 @@ export const runInput = record({
   env: absentAsNull(text()),
   /** Runs on this node, regardless of the job's `tags`. */
   node: absentAsNull(text<NodeName>()),
+  /** The webhook delivery that has started the run: the key of its body in `deliveryBodies`. */
+  delivery: later(text()),
 });
 export type RunInput = Static<typeof runInput>;
 
@@ -148,6 +150,7 @@ export type RunInput = Static<typeof runInput>;
  * What has started a run other than the schedule of its job. `request`: a user. `plan`: a user who has requested the run
  * for a later time. `pause`: the job runs once after a pause. `parents`: other jobs have ended. `failed_nodes`: the job
  * runs again on the nodes on which it has not succeeded. `one_node`: the same for a node that a user has selected.
+ * `ping`: a heartbeat has run although it wasn't due. `late_ping`: it has made up for its last due time.
  */
 export const startedBy = record({
   how: oneOf(...starterKinds),
@@ -168,7 +171,17 @@ export type StopReason = Static<typeof stopReason>;
 export const executionStates = ['running', 'success', 'failed', 'lost'] as const;
 export type ExecutionState = (typeof executionStates)[number];
 
-const { values, outputTimes, droppedLines, measured, pod, ...laterDetails } = resultDetails;
+const {
+  values,
+  outputTimes,
+  droppedLines,
+  measured,
+  pod,
+  hadNothingToDo,
+  ending,
+  resultWithinMs: _,
+  ...laterDetails
+} = resultDetails;
 
 /** An attempt that is stored apart from its run. Backups have this format. */
 export const execution = record({
@@ -226,6 +239,10 @@ export const execution = record({
   repeats: later(text<ExecutionId>()),
   /** The output, unless it is so long that it is in the table `outputs`. */
   shortOutput: later(bytes),
+  hadNothingToDo,
+  ending,
+  /** Only while an attempt runs elsewhere, and no node watches it: when it is lost, unless its result has arrived. */
+  awaitsUntilMs: later(amount<WallMs>()),
   ...laterDetails,
 });
 

@@ -1,12 +1,11 @@
 import { type JobName, type WallMs, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { PlannedStep } from '../reruns/records.ts';
 import { startByRules } from './apply-finish.ts';
-import { type CheckedRun, checkRun, type RunReads } from './apply-launch.ts';
 import { type NewRun, openUnplacedRun, startedByParents } from './begin-launch.ts';
+import { checkRequestedRun } from './check-run.ts';
 import { concludeAbsence } from './conclude-run.ts';
 import { hasTooManyRuns, isExclusive } from './launch-rules.ts';
 import { forDueTime } from './purposes.ts';
@@ -32,7 +31,7 @@ export function startRequestedRun(
   if (!waitsForOthers && scheduledAtMs <= (ledger.rollback?.untilMs ?? 0))
     return { type: 'refused', reason: because('rolled_back') };
   const checked = checkRequestedRun(ledger, name, input);
-  if (!checked.ok) return { type: 'refused', reason: because('refused', checked.refusal.message) };
+  if (!checked.ok) return { type: 'refused', reason: checked.reason };
   const { job } = checked;
   if (waitsForOthers && isExclusive(job) && isBusy(ledger, job, nowNs)) return { type: 'blocked' };
   if (hasTooManyRuns(job)) return { type: 'refused', reason: because('too_many_runs') };
@@ -48,7 +47,7 @@ export function startRequestedRun(
  */
 export function startAfterPause(
   ledger: Ledger,
-  { job, scheduledAtMs, follows, purpose = forDueTime(scheduledAtMs) }: PlannedStep,
+  { job, scheduledAtMs, follows, input, purpose = forDueTime(scheduledAtMs) }: PlannedStep,
   { who, rerun }: { readonly who: string; readonly rerun: RerunRef },
   nowNs: WallNs,
   out: Change[],
@@ -58,8 +57,15 @@ export function startAfterPause(
       ? ({ cause: 'manual', startedBy: { how: 'pause', who } } as const)
       : ({ cause: 'parent', startedBy: startedByParents(follows), follows } as const);
   const run = { job, scheduledAtMs, stampAtNs: nowNs, nowNs, ...trigger, ignoresPauses: false };
-  const begun = startByRules(ledger, { ...run, purpose, rerun }, out);
-  const missed = { job, purpose, atMs: scheduledAtMs, recordedMs: wallMsOf(nowNs), ...(follows && { follows }) };
+  const begun = startByRules(ledger, { ...run, purpose, rerun, ...(input && { input }) }, out);
+  const missed = {
+    job,
+    purpose,
+    atMs: scheduledAtMs,
+    recordedMs: wallMsOf(nowNs),
+    ...(follows && { follows }),
+    ...(input && { input }),
+  };
   if (begun.type === 'refused') concludeAbsence(ledger, { ...missed, reason: begun.reason }, out);
   return begun;
 }
@@ -67,13 +73,3 @@ export function startAfterPause(
 /** Whether another run of the job is unfinished, or is about to start because a pause has ended. */
 const isBusy = (ledger: Ledger, { name, openRuns }: JobRecord, nowNs: WallNs): boolean =>
   openRuns > 0 || ledger.pauses.endedFor(name, wallMsOf(nowNs)).length > 0;
-
-/**
- * Like `checkRun`, but always refuses disabled jobs, even if they are triggered by other jobs. The run doesn't have a
- * node yet, and work of a disabled job is dropped when it would get one.
- */
-export function checkRequestedRun(ledger: RunReads, name: JobName, input: RunInput | undefined): CheckedRun {
-  const checked = checkRun(ledger, name, input);
-  if (!checked.ok || !checked.job.disabled) return checked;
-  return { ok: false, refusal: refused('job_disabled', `job ${name} is disabled: enable it first`) };
-}

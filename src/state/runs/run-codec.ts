@@ -1,6 +1,7 @@
+import type { WallMs } from '../../common/units.ts';
 import { epoch, type JobName, jobName, nodeName, stamp, wallMs, wallNs } from '../../common/units.ts';
 import type { FieldReader, Plain } from '../../encoding/msgpack.ts';
-import { bytes, count, flag, later, oneOf, record, text, wrong } from '../../encoding/shapes.ts';
+import { amount, bytes, count, flag, later, oneOf, record, text, wrong } from '../../encoding/shapes.ts';
 import { encodeFields, fields, openFields, type RecordCodec } from '../machine/table-row.ts';
 import { resultDetails } from './execution-result.ts';
 import { outsideProgress } from './outside-progress.ts';
@@ -15,7 +16,17 @@ import {
   stopReason,
 } from './records.ts';
 
-const { values, outputTimes, droppedLines, measured, pod, ...laterDetails } = resultDetails;
+const {
+  values,
+  outputTimes,
+  droppedLines,
+  measured,
+  pod,
+  hadNothingToDo,
+  ending,
+  resultWithinMs: _,
+  ...laterDetails
+} = resultDetails;
 
 export const executionCodec: RecordCodec<ExecutionRecord> = fields(execution);
 
@@ -34,6 +45,9 @@ const attemptTail = record({
   startedAs: later(text<JobName>()),
   pod,
   progress: later(outsideProgress),
+  hadNothingToDo,
+  ending,
+  awaitsUntilMs: later(amount<WallMs>()),
   ...laterDetails,
 });
 

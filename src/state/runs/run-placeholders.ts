@@ -59,9 +59,11 @@ export function resolvePlaceholders(
   { variable, fillDates }: ClusterValues,
 ): { readonly start: ExecutionStart; readonly problem: string | null } {
   const { params, executor, executorConfig } = given;
-  const dated = params === undefined ? given : { ...given, params: fillDates(params) };
+  // The values of a webhook come from outside, so they stay as they are.
+  const own = given.delivery === undefined ? params : undefined;
+  const dated = own === undefined ? given : { ...given, params: fillDates(own) };
   const isStrict = hasStrictPlaceholders(executorConfig);
-  const inParams = isStrict ? Object.values(params ?? {}).flatMap((value) => dateFormatError(value) ?? []) : [];
+  const inParams = isStrict ? Object.values(own ?? {}).flatMap((value) => dateFormatError(value) ?? []) : [];
   const used = findPlaceholders(executorConfig ?? {}).filter(
     (one) => hasPlaceholders(executor, one.key) && (isStrict || isBasicPlaceholder(one, Object.keys(params ?? {}))),
   );

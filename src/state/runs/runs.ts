@@ -60,7 +60,8 @@ export function describeStart(run: TriggeredRun & WithInput, timeOf: (atMs: Wall
 
 /** Whether a run has repeated an earlier one for the same due time. */
 export const isRepetition = ({ cause, startedBy }: Pick<TriggeredRun, 'cause' | 'startedBy'>): boolean =>
-  cause === 'manual' && ['rerun', 'backfill', 'pause', 'failed_nodes', 'one_node'].includes(startedBy?.how ?? '');
+  cause === 'manual' &&
+  ['rerun', 'backfill', 'pause', 'failed_nodes', 'one_node', 'late_ping'].includes(startedBy?.how ?? '');
 
 /** Whether a user has requested this very run, or it repeats such a run. Other runs of the job can have the same time. */
 export const isRequestedRun = (run: Pick<TriggeredRun, 'cause' | 'startedBy'>): boolean =>

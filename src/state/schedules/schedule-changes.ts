@@ -44,6 +44,7 @@ export type DueLaunch = Omit<LaunchItem, 'targets' | 'absentNodes'> & {
   readonly placement?: PlacementRule;
   readonly priority?: Priority;
   readonly awaitsAbsentNodes?: true;
+  readonly expectsPing?: true;
 };
 
 export type PlannerEffect =
@@ -67,13 +68,15 @@ export function plannerInput(
     case 'jobRenamed':
       return { type: 'jobDeleted', name: change.name };
     case 'launchBegan': {
-      const { cause, job, scheduledAtMs } = change;
-      return cause === 'schedule' ? { type: 'recorded', name: job, upToMs: scheduledAtMs } : null;
+      const { cause, job, scheduledAtMs, isPinged } = change;
+      return cause === 'schedule' && !isPinged ? { type: 'recorded', name: job, upToMs: scheduledAtMs } : null;
     }
     case 'launchNoted':
       // The missed or skipped run may have been a manual one. Therefore, only the job record shows which due times have
       // been recorded.
       return { type: 'readAgain', name: change.note.job };
+    case 'duePassed':
+      return { type: 'readAgain', name: change.job };
     case 'rolledBack':
       return { type: 'rolledBack', untilMs: change.untilMs };
     default:

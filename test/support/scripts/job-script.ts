@@ -1,5 +1,4 @@
 import { deepStrictEqual } from 'node:assert';
-import { retryPauseMs } from '../../../actors/dispatcher/core/waiting-work.ts';
 import { assertNever } from '../../../src/common/assert.ts';
 import {
   epoch,
@@ -27,6 +26,7 @@ import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts
 import { readOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import { noRetry, retryPauses } from '../../../src/state/runs/launch-rules.ts';
 import type { ExecutionRecord, Target, UnplacedWork } from '../../../src/state/runs/records.ts';
+import { retryPauseMs } from '../../../src/state/runs/retry-pauses.ts';
 import { backupBytes, restoreBytes } from '../state/backups.ts';
 import { StateHarness, T0 } from '../state/state-harness.ts';
 import { readTimeline } from '../state/timeline.ts';
@@ -600,6 +600,8 @@ function changeText(change: Change): string | null {
       return `bulk change ${change.id} began`;
     case 'problemChanged':
     case 'jobEvent':
+    case 'duePassed':
+    case 'executionDetached':
       return null;
     case 'pauseChanged':
       return `pause ${change.pause.id} ${change.how}`;

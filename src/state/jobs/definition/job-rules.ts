@@ -5,6 +5,7 @@ import type { ZonedInstant } from '../../../encoding/json-time.ts';
 import type { ScheduleSpec } from '../../../schedule/schedule.ts';
 import type { ClockChangeRule } from '../../../schedule/zone-table.ts';
 import type { CalendarRecord } from '../../calendars/records.ts';
+import { findInboundError } from '../../inbound/job-rules.ts';
 import { readRecipient } from '../../notifications/recipients.ts';
 import type { ConfigKey } from '../executor-keys.ts';
 import { executorKeys } from '../executor-keys.ts';
@@ -128,6 +129,7 @@ export function findJobError(job: JobDraft, rules: JobRules, wording: Wording = 
     (job.executor === 'shell' ? shellError(job, rules, isPlain) : null) ??
     (job.executor === 'container' ? containerError(job.executorConfig ?? {}) : null) ??
     (runsOutsideNodes(job) ? kubernetesError(job.executorConfig ?? {}) : null) ??
+    findInboundError(job) ??
     ownFieldError(job, { duration: (text) => rules.duration(text), isPlain })
   );
 }
@@ -156,7 +158,7 @@ export function nameError(name: string): string | null {
 }
 
 function scheduleError(job: JobDraft, rules: JobRules, wording: Wording): string | null {
-  if (job.schedule === '' && (job.parentJob !== '' || job.after !== null)) return null;
+  if (job.schedule === '' && (job.parentJob !== '' || job.after !== null || job.trigger !== null)) return null;
   if (job.schedule.trim() === '' && wording === 'plain' && job.parentJob === '' && job.after === null)
     return 'the job has no schedule. To run it only on request, set "schedule": "@manually"';
   const error = rules.scheduleError(job, wording);
@@ -389,9 +391,9 @@ function notifyError({ notify, ownerEmail }: JobDraft, rules: OwnRules): JobErro
   return at('notify.repeat', 'notify.repeat must be "each", "once" or a duration such as 12h');
 }
 
-function paramsError({ params, schedule, parentJob }: JobDraft): string | null {
+function paramsError({ params, schedule, parentJob, trigger }: JobDraft): string | null {
   const declared = params ?? [];
-  const isByHand = schedule === '@manually' && parentJob === '';
+  const isByHand = (schedule === '@manually' || (schedule === '' && trigger !== null)) && parentJob === '';
   const error = declarationError(declared) ?? (isByHand ? null : unattendedError(declared));
   return error === null ? null : `params: ${error}`;
 }

@@ -1,6 +1,6 @@
 import { instantOfMs } from '../../../common/units.ts';
 import { formatInstant } from '../../../encoding/json-time.ts';
-import { describeMissingParameter } from '../../jobs/params.ts';
+import { describeMissingParameter, describeParameterProblem } from '../../jobs/params.ts';
 import type { SchedulePause } from '../../pauses/records.ts';
 import type { LocalTimes } from '../../schedules/local-time.ts';
 import { missingVariableReason } from '../../variables/variables.ts';
@@ -96,6 +96,14 @@ const wordings: Readonly<Record<ReasonCode, Wording>> = {
   results_expired: ['parent', (within) => `its parents ended more than ${within} apart (after.within)`],
   repeated_meanwhile: ['run', 'another run has done this work in the meantime'],
   skipped_by_user: ['pause', 'a user skipped this run'],
+  job_disabled: ['run', (job) => `job ${job} is disabled`],
+  job_is_heartbeat: ['run', (job) => `job ${job} is a heartbeat, so it can only be started where it runs`],
+  invalid_parameter: ['run', describeParameterProblem],
+  unset_variable: ['run', missingVariableReason],
+  later_ping: ['overlap', 'a later run began within its grace time'],
+  no_longer_expected: ['period', 'the job was changed while it waited for the ping'],
+  unheard: ['leader', 'no ping arrived, but no server could receive one for a part of the grace time'],
+  later_delivery: ['overlap', 'a later delivery took its place in the queue'],
 };
 
 const fill = (sentence: Sentence, { values }: Reason): string =>

@@ -1,0 +1,65 @@
+import { joinTail } from '../../common/tail-buffer.ts';
+import type { JobName, WallMs } from '../../common/units.ts';
+import { executionId, wallMs } from '../../common/units.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import { outputLimits } from '../outputs/limits.ts';
+import type { FinishItem } from '../runs/command-fields.ts';
+import { timeKey } from '../runs/plan-ledger.ts';
+import type { ExecutionRecord } from '../runs/records.ts';
+import type { WaitingDueTime } from './records.ts';
+
+/* The table `awaited` is sorted by deadline. Its keys contain no name, so a rename only changes the values. */
+
+const attemptKey = ({ awaitsUntilMs = wallMs(0), stamp, node }: ExecutionRecord): string =>
+  timeKey(awaitsUntilMs) + executionId(stamp, node);
+
+const dueTimeKey = (jobId: string, { dueMs, untilMs }: WaitingDueTime): string =>
+  `${timeKey(untilMs)}${jobId} ${dueMs}`;
+
+/** Returns the time that a key of the table begins with. */
+export const deadlineOfKey = (key: string): WallMs => wallMs(Number(key.slice(0, timeKey(wallMs(0)).length)));
+
+/** Stores an attempt that runs elsewhere. If a user has stopped it, it only waits for the scheduler to end it. */
+export function awaitResult(ledger: Ledger, record: ExecutionRecord, untilMs: WallMs): void {
+  dropDeadline(ledger, record);
+  const awaiting = { ...record, awaitsUntilMs: record.stop === null ? untilMs : wallMs(0) };
+  const { job, scheduledAtMs: dueMs, stamp, node } = record;
+  ledger.runs.putExecution(awaiting);
+  ledger.overlay.table('awaited').put(attemptKey(awaiting), { job, dueMs, execution: executionId(stamp, node) });
+}
+
+export function dropDeadline({ overlay }: Ledger, record: ExecutionRecord): void {
+  if (record.awaitsUntilMs !== undefined) overlay.table('awaited').delete(attemptKey(record));
+}
+
+export function awaitPing(ledger: Ledger, job: JobName, due: WaitingDueTime): void {
+  ledger.overlay.table('awaited').put(dueTimeKey(ledger.idOf(job), due), { job, dueMs: due.dueMs });
+}
+
+export function dropPingDeadline(ledger: Ledger, job: JobName, due: WaitingDueTime): void {
+  ledger.overlay.table('awaited').delete(dueTimeKey(ledger.idOf(job), due));
+}
+
+/** Returns an attempt that runs elsewhere with more output. Only the end of a long output is kept. */
+export function withMoreOutput(ledger: Ledger, record: ExecutionRecord, more: Uint8Array): ExecutionRecord {
+  const { output, droppedBytes } = outputWith(ledger, record, more);
+  const { shortOutput: _, ...rest } = record;
+  return ledger.runs.withOutput({ ...rest, outputBytes: output.length, droppedBytes }, output);
+}
+
+const NEWLINE = 10;
+
+/** Each piece of output begins on a new line. */
+export function outputWith(
+  { runs }: Ledger,
+  record: ExecutionRecord,
+  more: Uint8Array,
+): Pick<FinishItem, 'output' | 'droppedBytes'> {
+  const before = runs.output(record);
+  const needsBreak = more.length > 0 && (before.at(-1) ?? NEWLINE) !== NEWLINE;
+  const output = joinTail([before, Uint8Array.from(needsBreak ? [NEWLINE] : []), more], outputLimits.outputBytes);
+  return {
+    output,
+    droppedBytes: record.droppedBytes + before.length + Number(needsBreak) + more.length - output.length,
+  };
+}

@@ -1,0 +1,48 @@
+import type { JobName } from '../../common/units.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import type { TableReader } from '../machine/overlay.ts';
+import { inboundLimits } from './limits.ts';
+import type { Delivery } from './records.ts';
+
+/** Returns the earlier delivery that has one of these keys. */
+export const findDelivery = (
+  state: Pick<TableReader, 'get'>,
+  job: JobName,
+  keys: readonly string[],
+): Delivery | undefined =>
+  state.get('deliveries', job)?.findLast((known) => known.keys.some((key) => keys.includes(key)));
+
+/** Whether the bodies that unfinished runs need leave room for another one. */
+export function hasRoomFor(ledger: Ledger, job: JobRecord, bodyBytes: number): boolean {
+  const needed = neededDeliveries(ledger, job);
+  const kept = (ledger.overlay.table('deliveries').get(job.name) ?? []).filter(({ id }) => needed.has(id));
+  const keptBytes = kept.reduce((sum, one) => sum + one.bodyBytes, 0);
+  return kept.length < inboundLimits.deliveriesPerJob && keptBytes + bodyBytes <= inboundLimits.deliveryBytesPerJob;
+}
+
+const neededDeliveries = ({ runs }: Ledger, job: JobRecord): ReadonlySet<string | undefined> =>
+  new Set(runs.openRunsOf(job).map(({ input }) => input?.delivery));
+
+/** Stores a delivery with its body. Beyond the limits, the oldest ones that no run needs are deleted. */
+export function storeDelivery(
+  ledger: Ledger,
+  job: JobRecord,
+  added: Omit<Delivery, 'bodyBytes'>,
+  body: Uint8Array,
+): void {
+  const [table, bodies] = [ledger.overlay.table('deliveries'), ledger.overlay.table('deliveryBodies')];
+  const needed = neededDeliveries(ledger, job);
+  const earlier = table.get(job.name) ?? [];
+  let surplus = earlier.length + 1 - inboundLimits.deliveriesPerJob;
+  let surplusBytes = earlier.reduce((sum, one) => sum + one.bodyBytes, body.length) - inboundLimits.deliveryBytesPerJob;
+  const kept = earlier.flatMap((one): readonly Delivery[] => {
+    if (needed.has(one.id) || (surplus <= 0 && (surplusBytes <= 0 || one.bodyBytes === 0))) return [one];
+    bodies.delete(one.id);
+    surplusBytes -= one.bodyBytes;
+    surplus -= 1;
+    return surplus >= 0 ? [] : [{ ...one, bodyBytes: 0 }];
+  });
+  bodies.put(added.id, body);
+  table.put(job.name, [...kept, { ...added, bodyBytes: body.length }]);
+}
