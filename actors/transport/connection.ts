@@ -1,24 +1,19 @@
 import { assertNever } from '../../src/common/assert.ts';
 import type { MonoMs } from '../../src/common/units.ts';
-import type { ClusterKey, Keyring } from '../../src/security/keyring.ts';
-import { SEALED_PIECE_EXTRA_BYTES, StreamSeal } from '../../src/security/sealing.ts';
 import {
-  type ChannelName,
   encodePlainFrame,
   type Frame,
   type FrameFault,
   type FrameKind,
   FrameReader,
   frameHeader,
-  type Hello,
-  handshakes,
   join,
   joinMessages,
-  protocolRange,
-  type RefusalReason,
   splitMessages,
-  type Welcome,
-} from './frames.ts';
+} from '../../src/encoding/frames.ts';
+import type { ClusterKey, Keyring } from '../../src/security/keyring.ts';
+import { SEALED_PIECE_EXTRA_BYTES, StreamSeal } from '../../src/security/sealing.ts';
+import { type ChannelName, type Hello, handshakes, protocolRange, type RefusalReason, type Welcome } from './frames.ts';
 import { transportLimits } from './limits.ts';
 import type { Socket, SocketListener, SocketPort } from './sockets.ts';
 

@@ -1,13 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { Conversation, type ConversationEvent, type Identity } from '../../../../actors/transport/connection.ts';
-import {
-  encodePlainFrame,
-  HEADER_BYTES,
-  type Hello,
-  handshakes,
-  type RefusalReason,
-} from '../../../../actors/transport/frames.ts';
+import { type Hello, handshakes, type RefusalReason } from '../../../../actors/transport/frames.ts';
+import { encodePlainFrame, HEADER_BYTES } from '../../../../src/encoding/frames.ts';
 import { type ClusterKey, Keyring } from '../../../../src/security/keyring.ts';
 import { HANDSHAKE_RANDOM_BYTES } from '../../../../src/security/sealing.ts';
 

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { messageCodec } from '../../../../actors/transport/message-registry.ts';
 import {
   encodePlainFrame,
   type Frame,
@@ -7,8 +8,7 @@ import {
   FrameReader,
   joinMessages,
   splitMessages,
-} from '../../../../actors/transport/frames.ts';
-import { messageCodec } from '../../../../actors/transport/message-registry.ts';
+} from '../../../../src/encoding/frames.ts';
 import { DecodeError } from '../../../../src/encoding/msgpack.ts';
 import { nodeMessages } from '../../../support/cluster/node-messages.ts';
 
