@@ -6,6 +6,7 @@ import type { CalendarReader } from '../../src/importers/calendars/calendar-read
 import { Timers } from '../../src/runtime/callback-timers.ts';
 import type { MetricsSource } from '../../src/runtime/counters.ts';
 import { exitCodes } from '../../src/runtime/exit-codes.ts';
+import { orderedTurns } from '../../src/runtime/ordered-turns.ts';
 import {
   type Actor,
   type ActorDefinition,
@@ -38,6 +39,7 @@ import { Api } from './api.ts';
 import { HostCrontabs } from './crontabs/host-crontabs.ts';
 import { JobListing } from './jobs/job-index/listing.ts';
 import { JobJsonCache } from './jobs/job-json-cache.ts';
+import { AgentSockets } from './nodes/agent-sockets.ts';
 import { ActorRequests } from './nodes/cluster-requests.ts';
 import { KnownCluster, LeaderClient, SecretKeyWatch } from './nodes/cluster-view.ts';
 import { OutputSubscription } from './outputs/followers.ts';
@@ -93,6 +95,7 @@ const streamInTurns = (turns: Turns, stream: AnswerStream): AnswerStream => ({
 
 const listenInTurns = (turns: Turns, listener: WebSocketListener): WebSocketListener => ({
   opened: (socket) => turns.enter(() => listener.opened(socket)),
+  received: (message) => turns.enter(() => listener.received?.(message)),
   drained: () => turns.enter(() => listener.drained()),
   closed: () => turns.enter(() => listener.closed()),
 });
@@ -201,6 +204,8 @@ export interface ApiConfig {
   readonly httpAddress: { readonly host: string; readonly port: number };
   /** An additional address that only serves the inbound routes. */
   readonly inboundAddress?: Address | null;
+  /** See `AgentConfig`. */
+  readonly inboundUrl?: string;
   readonly ui: boolean;
   readonly version: string;
   readonly region: string;
@@ -299,6 +304,7 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #secretKeys: SecretKeyWatch;
   readonly #crontabs: HostCrontabs;
   readonly #keySharing: SecretKeySharing;
+  readonly #agentSockets: AgentSockets;
   #appliedIndex: LogIndex = logIndex(0);
   #whenStopped: (() => void) | null = null;
 
@@ -307,6 +313,7 @@ class ApiActor implements Actor<ApiCommand> {
     this.#config = config;
     this.#standstill = new Standstill(context.monoNow());
     this.#state = ports.state();
+    this.#agentSockets = new AgentSockets(context);
     this.#defaultZone = new StoredDefaultZone(this.#state);
     this.#listing = new JobListing(this.#state, (afterMs) => {
       context.arm(LISTING_TIMER, monoMs(context.monoNow() + afterMs));
@@ -421,6 +428,11 @@ class ApiActor implements Actor<ApiCommand> {
       case 'hostRead':
         this.#crontabs.hostRead(message);
         return;
+      case 'writeSocket':
+      case 'closeSocket':
+      case 'resetSockets':
+        this.#agentSockets.perform(message);
+        return;
       case 'linkLost':
         return;
       case 'shareSecretKeys':
@@ -437,7 +449,11 @@ class ApiActor implements Actor<ApiCommand> {
     if (actor === 'log') {
       this.#context.send(localRef<LogCommand>('log'), { type: 'watchLeadership', watcher: self });
     } else if (actor === 'membership') {
-      this.#context.send(localRef<MembershipCommand>('membership'), { type: 'watchMembers', watcher: self });
+      this.#context.send(localRef<MembershipCommand>('membership'), {
+        type: 'watchMembers',
+        watcher: self,
+        withOutbound: true,
+      });
       this.#secretKeys.announce();
     } else if (actor === 'state') {
       this.#context.send(localRef<StateCommand>('state'), { type: 'watchState', watcher: self, of: 'texts' });
@@ -507,6 +523,7 @@ class ApiActor implements Actor<ApiCommand> {
     this.#whenStopped = done;
     this.#context.arm(DRAIN_TIMER, monoMs(this.#context.monoNow() + DRAIN_MS));
     this.#events.closeAll();
+    this.#agentSockets.closeAll();
     let draining = this.#servers.length;
     const drained = (): void => {
       draining -= 1;
@@ -577,7 +594,10 @@ class ApiActor implements Actor<ApiCommand> {
             answer: (given) => answer(counted(given)),
             stream: (head) => streamInTurns(this.#context, stream(counted(head))),
             address,
-            upgrade: upgrade === null ? null : (listener) => upgrade(listenInTurns(this.#context, listener)),
+            upgrade:
+              upgrade === null
+                ? null
+                : (listener) => upgrade(listenInTurns({ enter: orderedTurns(this.#context) }, listener)),
             onAborted: (listener) => onAborted(() => this.#context.enter(listener)),
           }),
         ),
@@ -601,7 +621,7 @@ class ApiActor implements Actor<ApiCommand> {
   }
 
   #services(ports: ApiPorts): Services {
-    const { nodeName, version, region, encrypted, ui } = this.#config;
+    const { nodeName, version, region, encrypted, ui, inboundUrl = '' } = this.#config;
     const context = this.#context;
     const clock = {
       nowMs: () => context.wallNow(),
@@ -614,7 +634,7 @@ class ApiActor implements Actor<ApiCommand> {
     const rules = ports.rules(calendars, () => this.#defaultZone.read());
     return {
       ...clock,
-      node: { name: nodeName, version, region, encrypted, ui },
+      node: { name: nodeName, version, region, encrypted, ui, inboundUrl },
       state: this.#state,
       jobPage: (query, done) => this.#listing.page(query, done),
       jobIndex: (done) => this.#listing.index(done),
@@ -628,6 +648,7 @@ class ApiActor implements Actor<ApiCommand> {
       requests: this.#requests,
       cluster: this.#cluster,
       crontabs: new HostCrontabs(context, clock.nowMs),
+      agentSockets: this.#agentSockets,
       access: this.#access,
       tokenRateLimiter: new TokenRateLimiter(),
       sessions: this.#sessions(ports),

@@ -2,6 +2,7 @@ import type { NodeName } from '../../src/common/units.ts';
 import type { Replies } from '../../src/runtime/types.ts';
 import type { OutputEvent } from '../dispatcher/protocol.ts';
 import type { HostEvent } from '../fleet/protocol.ts';
+import type { SocketCommand } from '../hub/protocol.ts';
 import type { LeadershipEvent, LogRefusal } from '../log/protocol.ts';
 import type { MembersEvent } from '../membership/protocol.ts';
 import type { ProposalApplied, StateTextEvent } from '../state/protocol.ts';
@@ -39,5 +40,6 @@ export type ApiCommand =
   | OutputEvent
   | LinkEvent
   | HostEvent
+  | SocketCommand
   | ShareSecretKeys
   | DispatcherRestarted;

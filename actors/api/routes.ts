@@ -21,6 +21,8 @@ import { drainRoutes } from './nodes/drains.ts';
 import { encryptionKeyRoutes } from './nodes/encryption-keys.ts';
 import { nodeLoadRoutes } from './nodes/load.ts';
 import { memberRoutes } from './nodes/members.ts';
+import { outboundAgentRoutes } from './nodes/outbound-agents.ts';
+import { registrationTokenRoutes } from './nodes/registration-tokens.ts';
 import { serverRoutes } from './nodes/servers.ts';
 import { statusRoutes } from './nodes/status.ts';
 import { runSummaryRoutes } from './notifications/run-summaries.ts';
@@ -94,6 +96,8 @@ export const routes: readonly Route[] = [
   ...metricsRoutes,
   ...statusRoutes,
   ...memberRoutes,
+  ...outboundAgentRoutes,
+  ...registrationTokenRoutes,
   ...drainRoutes,
   ...serverRoutes,
   ...nodeLoadRoutes,

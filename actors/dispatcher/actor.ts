@@ -192,8 +192,9 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     if (actor === 'state')
       this.#context.send(localRef<StateCommand>(actor), { type: 'watchState', watcher, of: 'work' });
     if (actor === 'membership')
-      this.#context.send(localRef<MembershipCommand>(actor), { type: 'watchMembers', watcher });
-    if (actor === 'transport') this.#context.send(localRef<TransportCommand>(actor), { type: 'watchLinks', watcher });
+      this.#context.send(localRef<MembershipCommand>(actor), { type: 'watchMembers', watcher, withOutbound: true });
+    if (actor === 'transport' || actor === 'relay')
+      this.#context.send(localRef<TransportCommand>(actor), { type: 'watchLinks', watcher });
     if (actor === 'log') this.#context.send(localRef<LogCommand>('log'), { type: 'watchLeadership', watcher });
     if (actor === 'scheduler') this.#sentLaunchDemand = null;
     if (actor === 'processor') this.#step((_, out) => this.#core.processorStarted(out));

@@ -2,6 +2,7 @@ import type { NodeName } from '../../src/common/units.ts';
 import { isLoopback } from '../../src/platform/loopback.ts';
 import { openStoredSecret, type SecretKeys } from '../../src/security/secret-keys.ts';
 import type { ExecutionStart, StartSecrets } from '../../src/state/machine/changes.ts';
+import { outboundTag } from '../../src/state/nodes/targets.ts';
 import type { SecretRecord } from '../../src/state/secrets/records.ts';
 import { findReferencedSecrets } from '../../src/state/secrets/stored-secrets.ts';
 import type { Member } from '../membership/protocol.ts';
@@ -19,8 +20,11 @@ export class SecretDelivery {
   readonly #options: DeliveryOptions;
   readonly #keys: SecretKeys;
   readonly #findSecret: (name: string) => SecretRecord | undefined;
-  /** Nodes on this machine. Secrets may be sent to them unencrypted, because the data never leaves the machine. */
-  #nearby: ReadonlySet<NodeName> = new Set();
+  /**
+   * The nodes that may get secrets even if the links between nodes aren't encrypted: those on this machine, and outbound
+   * agents that are connected to this server with TLS. The address of an outbound agent proves nothing.
+   */
+  #safe: ReadonlySet<NodeName> = new Set();
 
   constructor(options: DeliveryOptions, keys: SecretKeys, findSecret: (name: string) => SecretRecord | undefined) {
     this.#options = options;
@@ -28,8 +32,10 @@ export class SecretDelivery {
     this.#findSecret = findSecret;
   }
 
-  setMembers(members: readonly Pick<Member, 'name' | 'address'>[]): void {
-    this.#nearby = new Set(members.filter(({ address }) => isLoopback(address)).map(({ name }) => name));
+  setMembers(members: readonly Pick<Member, 'name' | 'address' | 'tags'>[]): void {
+    const isSafe = ({ address, tags }: (typeof members)[number]): boolean =>
+      tags[outboundTag] === undefined ? isLoopback(address) : tags[outboundTag] === this.#options.nodeName;
+    this.#safe = new Set(members.filter(isSafe).map(({ name }) => name));
   }
 
   attachSecrets(start: ExecutionStart): ExecutionStart {
@@ -41,7 +47,7 @@ export class SecretDelivery {
   #secretsFor({ node }: ExecutionStart, names: readonly string[]): StartSecrets {
     const failed = (problem: string): StartSecrets => ({ values: {}, problem });
     const { nodeName, sealsLinks = false } = this.#options;
-    if (!sealsLinks && node !== nodeName && !this.#nearby.has(node)) {
+    if (!sealsLinks && node !== nodeName && !this.#safe.has(node)) {
       return failed(
         `secrets are only sent to ${node} over encrypted connections: start all nodes with the same --encrypt KEY, or each with its own --join-token-file`,
       );

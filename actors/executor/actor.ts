@@ -32,6 +32,7 @@ import { placeholderLookupOf } from '../../src/state/runs/run-placeholders.ts';
 import { runId } from '../../src/state/runs/runs.ts';
 import { isStoreDamage, StoreFull } from '../../src/store/port.ts';
 import type { MembershipCommand } from '../membership/protocol.ts';
+import type { UplinkCommand } from '../transport/protocol.ts';
 import type { LeaderClaim } from './core/leader-fence.ts';
 import { asciiParts, MaskedRun, OutputMask } from './core/output-mask.ts';
 import type { JournalWrite, WorkerEffect, WorkerInput, WorkerSettings } from './core/types.ts';
@@ -105,6 +106,8 @@ class ExecutorActor implements Actor<ExecutorCommand> {
   #waiting: ExecutorCommand[] = [];
   #whenStopped: (() => void) | null = null;
   #isWindingDown = false;
+  /** What the connection of an outbound agent was last told. */
+  #announcedWork: boolean | null = null;
   /** True if writing to the journal has failed. A shutdown then doesn't wait for running executions. */
   #isBroken = false;
   #isFlushPlanned = false;
@@ -182,6 +185,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
 
   peerStarted(actor: string): void {
     if (actor === 'membership') this.#announce();
+    if (actor === 'transport') this.#announcedWork = null;
   }
 
   /** Called after each batch of messages and after each timer. Lets the worker do everything that is due. */
@@ -192,6 +196,13 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     if (deadline === null) this.#context.disarm('tick');
     else this.#context.arm('tick', deadline);
     this.#context.gauge('executions_running', this.#handles.size);
+    if (this.#config.isOutbound === true) this.#announceWork(this.#worker.hasWork);
+  }
+
+  #announceWork(hasWork: boolean): void {
+    if (hasWork !== this.#announcedWork)
+      this.#context.send(localRef<UplinkCommand>('transport'), { type: 'workChanged', hasWork });
+    this.#announcedWork = hasWork;
   }
 
   stop(done: () => void): void {

@@ -64,7 +64,7 @@ class FleetActor implements Actor<FleetCommand> {
     const watcher = this.#context.self;
     if (actor === 'log') this.#context.send(localRef<LogCommand>(actor), { type: 'watchLeadership', watcher });
     if (actor === 'membership')
-      this.#context.send(localRef<MembershipCommand>(actor), { type: 'watchMembers', watcher });
+      this.#context.send(localRef<MembershipCommand>(actor), { type: 'watchMembers', watcher, withOutbound: true });
     this.#proposer.peerStarted(actor);
   }
 

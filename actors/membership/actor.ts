@@ -15,6 +15,7 @@ import {
 import { type ClusterKey, Keyring } from '../../src/security/keyring.ts';
 import {
   crontabsTag,
+  inboundUrlTag,
   kubernetesTag,
   maxExecutionsTag,
   type OwnTag,
@@ -33,6 +34,7 @@ import type { Endpoint, NodeDetails } from './core/types.ts';
 import { Gossip } from './gossip.ts';
 import { type JoinConfig, Joiner } from './joiner.ts';
 import type { GossipNetworks, KnownMembers } from './network.ts';
+import { OutboundMembers } from './outbound-members.ts';
 import type {
   LeaveReply,
   Member,
@@ -54,6 +56,8 @@ const limits = {
    */
   smallClusterMembers: 32,
   membersChangedEveryMs: 250,
+  /** The interval is at least this long per member, because each notification contains all of them. */
+  changedEveryMsPerMember: 0.4,
 } as const;
 
 type Refusal = Extract<LeaveReply, { type: 'refused' }>['reason'];
@@ -158,6 +162,8 @@ interface OwnTagsConfig {
   readonly managesCrontabs?: boolean;
   /** Describes the settings that must be the same on all servers. Absent on agents. */
   readonly sharedSettings?: string;
+  /** Where outbound agents reach this server. Absent or empty if they can't. */
+  readonly inboundUrl?: string;
 }
 
 /** Manages the tags of this node. Some of them change while the node runs. */
@@ -180,6 +186,7 @@ class Tags {
     ]);
     if (config.server) this.#own.set('server', 'true');
     if (config.sharedSettings !== undefined) this.#own.set(sharedSettingsTag, config.sharedSettings);
+    if (config.inboundUrl) this.#own.set(inboundUrlTag, config.inboundUrl);
     if (config.expect !== 0) this.#own.set('expect', String(config.expect));
     if (config.maxExecutions !== 0) this.#own.set(maxExecutionsTag, String(config.maxExecutions));
     if (config.kubernetes === 'on' || config.kubernetes === 'only') this.#own.set(kubernetesTag, 'on');
@@ -283,6 +290,8 @@ export interface MembershipPorts {
   readonly keys?: PersistentKeyring;
 }
 
+type Subscription = Extract<MembershipCommand, { type: 'watchMembers' }>;
+
 const NOTIFY = 'notify subscribers';
 const LATER = 'later';
 const DRAIN = 'drain';
@@ -302,7 +311,9 @@ class MembershipActor implements Actor<MembershipCommand> {
   readonly #gossip: Gossip;
   readonly #tags: Tags;
   readonly #joiner: Joiner | null = null;
-  readonly #subscribers = new Map<string, Ref<MembersEvent>>();
+  readonly #subscribers = new Map<string, Subscription>();
+  readonly #outbound = new OutboundMembers();
+  #hasGossipChanged = false;
   readonly #statuses: StatusLog;
   readonly #known: KnownMembers | null;
   readonly #keyring: Keyring;
@@ -346,7 +357,7 @@ class MembershipActor implements Actor<MembershipCommand> {
         forgetFailedMs: gossip?.forgetFailedMs ?? 0,
       },
       {
-        changed: () => this.#changed(),
+        changed: () => this.#changed(true),
         nameTaken: (by) => this.#nameTaken(by),
         spread: () => this.#spread(),
         answerKeyQuestion: (question) => this.#keys.answer(question),
@@ -357,7 +368,7 @@ class MembershipActor implements Actor<MembershipCommand> {
       return;
     }
     const gaveUp = (reason: string): void => context.stopNode(1, reason);
-    const events = { tried: () => this.#tried(), foundItself: () => this.#notifyAll(), gaveUp };
+    const events = { tried: () => this.#tried(), foundItself: () => this.#changed(true), gaveUp };
     const remembered = this.#known?.read() ?? [];
     this.#joiner = new Joiner(context, gossip.join, remembered, this.#gossip, events);
     this.#open(gossip, ports.networks);
@@ -371,8 +382,12 @@ class MembershipActor implements Actor<MembershipCommand> {
         if (reply !== null) this.#context.reply(reply, this.#members());
         return;
       case 'watchMembers':
-        this.#subscribers.set(`${message.watcher.node ?? ''}/${message.watcher.actor}`, message.watcher);
-        this.#notify(message.watcher, this.#members());
+        this.#subscribers.set(`${message.watcher.node ?? ''}/${message.watcher.actor}`, message);
+        this.#notify(message.watcher, message.withOutbound ? this.#outbound.addTo(this.#members()) : this.#members());
+        return;
+      case 'outboundChanged':
+        this.#outbound.change(message);
+        this.#changed(false);
         return;
       case 'announceEpoch':
         this.#announce({ epoch: message.epoch });
@@ -587,11 +602,13 @@ class MembershipActor implements Actor<MembershipCommand> {
   }
 
   /** Subscribers always get the whole member list. So in a large cluster, several changes are reported together. */
-  #changed(): void {
-    const now = this.#context.monoNow();
-    const isLarge = this.#gossip.core.members().length > limits.smallClusterMembers;
-    if (!isLarge || now - this.#notifiedAt >= limits.membersChangedEveryMs) this.#notifyAll();
-    else this.#context.arm(NOTIFY, monoMs(this.#notifiedAt + limits.membersChangedEveryMs));
+  #changed(isOfGossip: boolean): void {
+    this.#hasGossipChanged ||= isOfGossip;
+    const count = this.#gossip.core.members().length + (isOfGossip ? 0 : this.#outbound.size);
+    const everyMs = this.#hasGossipChanged ? 0 : count * limits.changedEveryMsPerMember;
+    const atMs = monoMs(this.#notifiedAt + Math.max(everyMs, limits.membersChangedEveryMs));
+    if (count <= limits.smallClusterMembers || this.#context.monoNow() >= atMs) this.#notifyAll();
+    else this.#context.arm(NOTIFY, atMs);
   }
 
   #notifyAll(): void {
@@ -599,9 +616,13 @@ class MembershipActor implements Actor<MembershipCommand> {
     this.#notifiedAt = this.#context.monoNow();
     this.#context.disarm(NOTIFY);
     const members = this.#members();
-    this.#statuses.heard(members);
-    this.#watchServers();
-    for (const watcher of this.#subscribers.values()) this.#notify(watcher, members);
+    const all = this.#outbound.addTo(members);
+    this.#statuses.heard(all);
+    for (const { watcher, withOutbound } of this.#subscribers.values())
+      if (withOutbound || this.#hasGossipChanged) this.#notify(watcher, withOutbound ? all : members);
+    if (!this.#hasGossipChanged) return;
+    this.#hasGossipChanged = false;
+    if (this.#joiner !== null) this.#watchServers();
     const isStaying = this.#gossip.core.self.stage === 'alive';
     if (isStaying && this.#known !== null) this.#context.arm(REMEMBER, monoMs(this.#notifiedAt + REMEMBER_AFTER_MS));
   }

@@ -34,8 +34,9 @@ export interface Member {
 /** Messages that `membership` accepts. */
 export type MembershipCommand =
   | ({ readonly type: 'listMembers' } & Replies<readonly Member[]>)
-  /** Sends the member list to `watcher` now and after each change. */
-  | { readonly type: 'watchMembers'; readonly watcher: Ref<MembersEvent> }
+  /** Sends the member list to `watcher` now and after each change. Outbound agents are only listed on request. */
+  | { readonly type: 'watchMembers'; readonly watcher: Ref<MembersEvent>; readonly withOutbound?: true }
+  | OutboundChanged
   /** Sent by this node's executor when it starts. */
   | { readonly type: 'announceEpoch'; readonly epoch: Epoch }
   /**
@@ -69,6 +70,14 @@ export type MembershipCommand =
   | ({ readonly type: 'removeMember'; readonly node: NodeName } & Replies<MemberRemoval>)
   /** Cancels `leave` on an agent that is still waiting for its executions to end. */
   | ({ readonly type: 'stay' } & Replies<StayReply>);
+
+/** From `relay`: the outbound agents that have changed. With `isComplete`, there are no others. */
+export interface OutboundChanged {
+  readonly type: 'outboundChanged';
+  readonly members: readonly Member[];
+  readonly removed: readonly NodeName[];
+  readonly isComplete: boolean;
+}
 
 /** `stays`: whether leaving was cancelled. False if the node was not leaving, or has already begun to stop. */
 export interface StayReply {

@@ -205,7 +205,7 @@ class NotifierActor implements Actor<NotifierCommand> {
     this.#proposer.peerStarted(actor);
     if (actor === 'membership') {
       const watcher = this.#context.self;
-      this.#context.send(localRef<MembershipCommand>(actor), { type: 'watchMembers', watcher });
+      this.#context.send(localRef<MembershipCommand>(actor), { type: 'watchMembers', watcher, withOutbound: true });
     }
     if (actor === 'state') this.#watchState();
     if (actor === 'log') {

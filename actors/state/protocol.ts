@@ -44,10 +44,11 @@ export type WatchState =
       readonly watcher: Ref<StateEvent>;
       /**
        * Which changes to send: changes of schedules and histories (`schedules`), of work on nodes (`work`), of failures
-       * that users are notified about (`troubles`), or of all runs (`runs`). If this is absent, all changes are sent.
-       * No message is sent for a batch without matching changes, unless a new term begins in it.
+       * that users are notified about (`troubles`), of all runs (`runs`), or of outbound agents (`agents`). If this is
+       * absent, all changes are sent. No message is sent for a batch without matching changes, unless a new term begins
+       * in it.
        */
-      readonly of?: 'schedules' | 'work' | 'troubles' | 'runs';
+      readonly of?: 'schedules' | 'work' | 'troubles' | 'runs' | 'agents';
     }
   /** Sends all changes in a short form, with the names of the changed jobs. */
   | { readonly type: 'watchState'; readonly watcher: Ref<StateTextEvent>; readonly of: 'texts' };

@@ -21,6 +21,7 @@ const filters = {
   work: isWorkChange,
   troubles: isTroubleChange,
   runs: isRunChange,
+  agents: ({ type }: Change) => type === 'agentChanged',
 } as const;
 
 /** Changes to which a subscriber may have to react immediately, for example by starting a job. */
@@ -33,6 +34,7 @@ const urgent: ReadonlySet<Change['type']> = new Set<Change['type']>([
   'poolFreed',
   'untaggedSet',
   'cordonSet',
+  'agentChanged',
   'timezoneSet',
 ]);
 

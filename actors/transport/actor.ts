@@ -20,6 +20,7 @@ import { HANDSHAKE_RANDOM_BYTES } from '../../src/security/sealing.ts';
 import { CertificateWatch, type CertificateWatchOptions } from '../../src/security/tls-files.ts';
 import type { Member, MembershipCommand } from '../membership/protocol.ts';
 import type { Identity } from './connection.ts';
+import { isOfOwnWork } from './core/own-work.ts';
 import type { ChannelName } from './frames.ts';
 import { transportLimits } from './limits.ts';
 import { Links } from './links.ts';
@@ -27,6 +28,7 @@ import { ForbiddenAgentMessage } from './message-codec.ts';
 import { messageCodec } from './message-registry.ts';
 import type { NodeSecurity } from './node-security.ts';
 import type { DirectLinksEvent, DirectPeer, DivertedSocket, LinkEvent, TransportCommand } from './protocol.ts';
+import type { RelayCommand } from './relay/protocol.ts';
 import type { ListeningSocket, SocketListener, SocketPort } from './sockets.ts';
 
 export interface TransportConfig extends NodeSecurity {
@@ -97,6 +99,8 @@ class TransportActor implements Actor<TransportCommand> {
   /** The tickets of connected servers, with which the `log` actor can call theirs. */
   readonly #tickets = new Map<string, Uint8Array>();
   #members: ReadonlyMap<string, Member> = new Map();
+  /** The outbound agents. */
+  #relayed: ReadonlySet<string> = new Set();
   /**
    * Messages that are sent before the first member list arrives wait here, because the addresses of the other nodes are
    * still unknown. Null after that.
@@ -148,6 +152,9 @@ class TransportActor implements Actor<TransportCommand> {
       case 'directTicket':
         this.#tickets.set(message.node, message.ticket);
         this.#sendDirectPeers();
+        return;
+      case 'useRelay':
+        this.#relayed = new Set(message.agents);
         return;
       case 'watchLinks':
         this.#subscribers.set(`${message.watcher.node ?? ''}/${message.watcher.actor}`, message.watcher);
@@ -230,6 +237,10 @@ class TransportActor implements Actor<TransportCommand> {
   }
 
   #carry({ node, envelope }: Carry): void {
+    if (this.#relayed.has(node)) {
+      this.#context.send(localRef<RelayCommand>('relay'), { type: 'carry', node, envelope });
+      return;
+    }
     const message = messageCodec.encode(envelope, this.#config.nodeName);
     if (message === null || message.length > transportLimits.frameBytes - 4) {
       this.#context.count('link_messages_refused_total');
@@ -414,16 +425,6 @@ class TransportActor implements Actor<TransportCommand> {
     );
     this.#context.arm(LISTEN_TIMER, monoMs(this.#context.monoNow() + pauseMs));
   }
-}
-
-/**
- * Whether a message from an agent is about this agent or its executions. The ID of an execution ends with the name of
- * its node.
- */
-function isOfOwnWork({ replyTo, body }: Envelope, node: string): boolean {
-  if (replyTo !== undefined || typeof body !== 'object' || body === null) return true;
-  if ('node' in body && body.node !== node) return false;
-  return !('id' in body) || String(body.id).replace(/^\d+-/, '') === node;
 }
 
 export const definition: ActorDefinition<TransportCommand, TransportConfig, TransportPorts> = {

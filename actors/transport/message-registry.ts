@@ -27,6 +27,7 @@ import {
   schedulers,
 } from '../../src/importers/crontab/reported-lines.ts';
 import type { MailThread, NotifiedExecution } from '../../src/notifications/notification.ts';
+import { relayedMessage } from '../../src/outbound/relayed.ts';
 import { ending } from '../../src/state/runs/endings.ts';
 import { measurements } from '../../src/state/runs/execution-result.ts';
 import {
@@ -45,6 +46,7 @@ import type { CrontabsCommand, CrontabsReply, ListedLines } from '../crontabs/pr
 import type { DispatcherCommand } from '../dispatcher/protocol.ts';
 import type { TakeOverReport } from '../dispatcher/take-over.ts';
 import type { ExecutorCommand } from '../executor/protocol.ts';
+import type { HubCommand, ProbeReply } from '../hub/protocol.ts';
 import type {
   ClockReply,
   LogCommand,
@@ -62,6 +64,7 @@ import type { OriginReply, StateCommand } from '../state/protocol.ts';
 import { executionStart, MessageCodec, type MessageRow, messagesTo, ref } from './message-codec.ts';
 import type { TransportCommand } from './protocol.ts';
 import { foundingOffer, isBulkRaftMessage, raftMessage } from './raft-messages.ts';
+import type { RelayCommand } from './relay/protocol.ts';
 
 /**
  * All messages that may be sent between nodes, each with its code, its type, and its fields in the order on the wire.
@@ -75,6 +78,7 @@ const toApi = messagesTo<ApiCommand>('api');
 const toProcessor = messagesTo<ProcessorCommand>('processor');
 
 const toState = messagesTo<StateCommand>('state');
+const toHub = messagesTo<HubCommand>('hub');
 const toCrontabs = messagesTo<CrontabsCommand>('crontabs');
 
 const bulk = { isBulk: () => true };
@@ -340,6 +344,10 @@ export const messageRows: readonly MessageRow[] = [
   toLog(61, 'removeServer', { id: text(), epoch: optional(count<Epoch>()) }, { reply: removalReply }),
   toLog(63, 'readClock', {}, { reply: struct<ClockReply>({ wallMs: count() }) }),
   messagesTo<TransportCommand>('transport')(68, 'directTicket', { node: text(), ticket: bytes }),
+
+  toHub(80, 'toAgents', { server: text(), items: listOf(relayedMessage) }, bulk),
+  messagesTo<RelayCommand>('relay')(81, 'fromAgents', { items: listOf(relayedMessage) }, bulk),
+  toHub(82, 'probeAgent', { agent: text(), session: text() }, { reply: struct<ProbeReply>({ isAlive: flag }) }),
 
   toCrontabs(70, 'reportCrontabs', { jobs: oneOf(...requestedJobs) }, { reply: crontabsReply, ...bulk, ...toAgents }),
   toCrontabs(71, 'listLines', { known: text() }, { reply: listedLines, ...bulk, ...toAgents }),

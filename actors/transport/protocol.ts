@@ -13,10 +13,19 @@ export type TransportCommand =
   | MembersEvent
   /** From `membership`: encrypt new connections with the first key, and accept all of these keys. */
   | { readonly type: 'useKeys'; readonly keys: readonly ClusterKey[] }
+  /** From `relay`: the outbound agents. Messages for them are passed on to `relay`. */
+  | { readonly type: 'useRelay'; readonly agents: readonly NodeName[] }
   /** Subscribes to links: `watcher` receives `linkUp` for each node that is connected now, and then all changes. */
   | { readonly type: 'watchLinks'; readonly watcher: Ref<LinkEvent> }
   /** From the `transport` actor of the server `node`: connections that begin with this ticket reach its `log` actor. */
   | { readonly type: 'directTicket'; readonly node: NodeName; readonly ticket: Uint8Array };
+
+/** Messages that an outbound agent's `transport` accepts. */
+export type UplinkCommand =
+  | Carry
+  | MembersEvent
+  /** From `executor`: whether it has executions that run, or whose results aren't committed yet. */
+  | { readonly type: 'workChanged'; readonly hasWork: boolean };
 
 export type LinkEvent =
   | { readonly type: 'linkUp'; readonly node: NodeName }

@@ -40,6 +40,17 @@ export interface KubernetesSettings {
   readonly namespace: string;
 }
 
+/** How an outbound agent connects to its cluster. */
+export interface ConnectConfig {
+  /** Each ends in a slash. */
+  readonly urls: readonly string[];
+  /** The secret of the registration token. Null if none is given. */
+  readonly secret: string | null;
+  /** The fingerprint of the cluster's identity. */
+  readonly cluster: string;
+  readonly name: string;
+}
+
 /** `auto` selects uWebSockets.js if it can be loaded, and `node` always selects the HTTP server of Node.js. */
 export type HttpServerChoice = 'auto' | 'node';
 
@@ -85,6 +96,8 @@ export interface AgentConfig {
      */
     readonly retry: { readonly everyMs: number; readonly most: number } | null;
   };
+  /** Null unless the node is an outbound agent. */
+  readonly connect: ConnectConfig | null;
   /** If there is a join token, connections between nodes use TLS, and `clusterKey` is the gossip key in this token. */
   readonly joinToken: JoinToken | null;
   /** Path of the join token. Empty if there is none. */

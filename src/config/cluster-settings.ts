@@ -59,11 +59,11 @@ export function hasOtherNodes(settings: Settings, join: AgentConfig['join'], key
   return key !== '' || join.targets.length > 0 || settings.integer('bootstrap-expect') > 1;
 }
 
-type Ports = Pick<AgentConfig, 'bindAddress' | 'rpcPort' | 'clusterKey'>;
+type Ports = Pick<AgentConfig, 'bindAddress' | 'rpcPort' | 'clusterKey' | 'connect'>;
 
 /** Returns the addresses for connections between nodes if other machines can use them without a key, otherwise null. */
-function openPorts({ bindAddress: bind, rpcPort, clusterKey }: Ports): readonly [string, string] | null {
-  if (clusterKey !== '' || isLoopback(bind.host)) return null;
+function openPorts({ bindAddress: bind, rpcPort, clusterKey, connect }: Ports): readonly [string, string] | null {
+  if (clusterKey !== '' || connect !== null || isLoopback(bind.host)) return null;
   return [formatAddress(bind), formatAddress({ host: bind.host, port: rpcPort })];
 }
 

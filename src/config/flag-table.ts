@@ -102,6 +102,17 @@ export const flagTable = [
     ['lan', 'wan', 'local'],
     'Timing profile of the gossip protocol, which determines how soon an unresponsive node counts as failed.',
   ),
+  list(
+    'connect',
+    'url',
+    'URL of a server, or of a proxy in front of all. The node is then an [outbound agent](../guide/add-a-host.md), which opens no port. Not in Dkron.',
+  ),
+  text(
+    'register',
+    '',
+    'token',
+    'Token from `carillon members add`, for the first start with `--connect`. Other users of the machine can read flags, so set a token for several hosts as `CARILLON_REGISTER`. Not in Dkron.',
+  ),
   list('join', 'address', 'Nodes to join at start, with a single attempt. A DNS name can resolve to several nodes.'),
   list(
     'retry-join',

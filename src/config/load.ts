@@ -33,6 +33,7 @@ import {
   unreachableNotice,
   worldReadableNotices,
 } from './cluster-settings.ts';
+import { isSetAsServer, readConnect } from './connect.ts';
 import { type ConfigFile, readConfigFile, resolvePath, textMap } from './file.ts';
 import type { FlagNameOf } from './flag-table.ts';
 import type { ConfigHost } from './host.ts';
@@ -46,9 +47,9 @@ import { ConfigError, type Notice } from './values.ts';
 /** Returns an error for each setting that would have no effect. */
 export function findIgnoredSettings(settings: Settings, file: ConfigFile, isServer: boolean): readonly string[] {
   const problems: string[] = [];
-  if (!isServer && [...settings.list('join'), ...settings.list('retry-join')].join('') === '') {
+  if (!isServer && (['join', 'retry-join', 'connect'] as const).every((flag) => settings.list(flag).join('') === '')) {
     problems.push(
-      'An agent needs a server: set the address of one with --retry-join ADDRESS, or start this node as a server with --server (or npm start)',
+      'An agent needs a server: set --connect URL, or the address of one with --retry-join ADDRESS, or start this node as a server with --server (or npm start)',
     );
   }
   return [...problems, ...fileRefusals(file)];
@@ -138,13 +139,15 @@ class ConfigReader {
     const settings = this.#settings;
     const refuse = (flag: string, problem: string): void => this.#refuse(flag, problem);
     const given = readToken(this.#host, settings, refuse);
-    const isServer = given === null ? settings.boolean('server') : given.token.identity.kind === 'server';
+    const isServer = given === null ? isSetAsServer(settings) : given.token.identity.kind === 'server';
     this.#host.roleKnown?.(isServer);
     this.#problems.push(...findIgnoredSettings(settings, this.#file, isServer));
+    const connect = readConnect(this.#host, settings, refuse);
     const join = readJoin(this.#host, settings, refuse);
     const clusterKey = given === null ? readClusterKey(settings, refuse) : gossipKeyOf(given.token);
     const needsOthers = hasOtherNodes(settings, join, clusterKey);
-    const bindAddress = await resolveBound(this.#host, this.#bindAddress(needsOthers));
+    const bindAddress =
+      connect === null ? await resolveBound(this.#host, this.#bindAddress(needsOthers)) : { host: '', port: 0 };
     const rpcPort = this.#integer('rpc-port', 0, 65_535);
     const advertisedRpcPort = this.#integer('advertise-rpc-port', 0, 65_535);
     const accountFiles = new AccountFiles(this.#host, this.#file);
@@ -157,7 +160,7 @@ class ConfigReader {
       login: readLogin(this.#host, settings, refuse),
     };
     const config: AgentConfig = {
-      nodeName: nodeName(this.#nodeName(given?.token.identity.name ?? null)),
+      nodeName: nodeName(this.#nodeName(connect?.name ?? given?.token.identity.name ?? null)),
       server: isServer,
       bindAddress,
       advertiseAddress: this.#address(
@@ -172,6 +175,7 @@ class ConfigReader {
       rpcPort,
       advertiseRpcPort: advertisedRpcPort > 0 ? advertisedRpcPort : rpcPort,
       expectsOthers: needsOthers,
+      connect,
       join,
       joinToken: given?.token ?? null,
       joinTokenFile: given?.file ?? '',
@@ -215,6 +219,10 @@ class ConfigReader {
     for (const notice of [openPortsNotice(config), unreachableNotice(config.advertiseAddress, join.targets)]) {
       if (notice !== null) this.notices.push(notice);
     }
+    if (connect !== null && Object.keys(config.tags).length > 0) {
+      const message = `ignoring the configured tags, because admins set those of an outbound agent: carillon members tag ${config.nodeName} KEY=VALUE`;
+      this.notices.push({ level: 'warn', message });
+    }
     this.notices.push(...worldReadableNotices(this.#host, config), ...loginNotices(config.login));
     if (this.#problems.length > 0) throw new ConfigError(this.#problems);
     return config;
@@ -227,7 +235,7 @@ class ConfigReader {
     return mode;
   }
 
-  /** Determines the node's name. `certified` is the name in the join token, or null if there is none. */
+  /** Determines the node's name. `certified` is the name that its token or registration requires, or null if there is none. */
   #nodeName(certified: string | null): string {
     const written = this.#settings.text('node-name');
     if (certified !== null && written !== '' && written !== certified)

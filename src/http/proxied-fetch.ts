@@ -1,5 +1,5 @@
 import type { buildConnector, Dispatcher } from 'undici';
-import { findProxy } from './proxy.ts';
+import { findProxy } from './find-proxy.ts';
 
 export type Fetch = (url: string, init?: RequestInit) => Promise<Response>;
 

@@ -170,7 +170,7 @@ const answered = new WeakSet<object>();
  * Creates the context of an actor, through which it sends messages and sets timers, for example. Methods such as `send`
  * and `arm` may only be called during a turn.
  */
-function makeContext(host: ActorHost, cell: ActorCell): Context<unknown> {
+function makeContext(host: ActorHost, cell: ActorCell, hasGateway: boolean): Context<unknown> {
   const { platform } = host;
   const { id } = cell;
   const inTurn = (what: string) =>
@@ -227,7 +227,7 @@ function makeContext(host: ActorHost, cell: ActorCell): Context<unknown> {
     count: (name, by = 1) => platform.metrics.count(name, by),
     gauge: (name, value) => platform.metrics.gauge(name, value),
     enter: (turn) => host.enter(cell, turn),
-    ...(id === CARRIER ? { gateway: makeRemoteGateway(host) } : {}),
+    ...(hasGateway ? { gateway: makeRemoteGateway(host) } : {}),
     stopNode: (exitCode, message) => platform.report({ type: 'stopNode', actor: id, exitCode, message }),
   };
 }
@@ -304,7 +304,7 @@ export class ActorHost {
     const { id, incarnation, definition } = options;
     assert(!this.#cells.has(id), `${id} is already running`);
     const cell = new ActorCell(id, incarnation, definition.mailbox);
-    cell.context = makeContext(this, cell);
+    cell.context = makeContext(this, cell, id === CARRIER || definition.hasGateway === true);
     cell.onTurn = options.onTurn;
     this.#cells.set(id, cell);
     for (const link of this.router.links) link.open(id, this.#window(cell));

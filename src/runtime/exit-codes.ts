@@ -27,6 +27,8 @@ export const exitCodes = {
   logRolledBack: 82,
   /** The data directory, or a file in it, was deleted, moved, replaced or unmounted while the node was running. */
   dataRemoved: 83,
+  /** The servers refuse this outbound agent, for example because its token is used up, or it was removed. */
+  agentRefused: 84,
 } as const;
 
 /**
@@ -41,6 +43,7 @@ export const lastingExitCodes: readonly number[] = [
   exitCodes.nameTaken,
   exitCodes.logRolledBack,
   exitCodes.dataRemoved,
+  exitCodes.agentRefused,
 ];
 
 const DISK_FAILED =

@@ -41,6 +41,8 @@ export const metricHelp: ReadonlyMap<string, string> = new Map(
     log_refused_too_large: 'Proposals that were rejected because of their size.',
     member_events: 'Changes of the members of the cluster, by their kind.',
     members_alive: 'Nodes of the cluster that are alive.',
+    outbound_connections: 'Outbound agents that are connected to this server.',
+    outbound_refused: 'Connections of outbound agents that this server has refused, by reason.',
     node_ports_open: '1 if other hosts can connect to the ports for nodes without a key.',
     notifications: 'Notifications that were sent or have failed.',
     notifications_waiting: 'Notifications that have not been sent yet.',

@@ -117,7 +117,7 @@ export interface Context<in out Message> {
   gauge(name: string, value: number): void;
   /** Runs `turn` as a turn of this actor. Callbacks from ports must use this before they access the actor's state. */
   enter(turn: () => void): void;
-  /** Access to messages from and to other nodes. Only set for the transport actor. */
+  /** Access to messages from and to other nodes. Only set for the transport actor, and with `hasGateway`. */
   readonly gateway?: RemoteGateway;
   /**
    * Stops the whole node with an exit code and a message. For problems that restarting this actor can't solve
@@ -176,5 +176,7 @@ export interface Actor<Message> {
  */
 export interface ActorDefinition<Message, Config, Ports> {
   readonly mailbox: MailboxOptions;
+  /** Whether the actor needs `Context.gateway`, although it isn't the transport actor. */
+  readonly hasGateway?: true;
   start(context: Context<Message>, config: Config, ports: Ports): Actor<Message>;
 }

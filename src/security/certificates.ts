@@ -142,6 +142,24 @@ export function makeAuthority(name: string, validity: Validity, { publicKey, pri
 }
 
 /**
+ * Creates a self-signed certificate for a TLS server or client that the other side knows by its `fingerprintOf`. Its
+ * dates are never checked.
+ */
+export function makePinnedPair(name: string): KeyPair {
+  const { publicKey, privateKey } = newKeys();
+  const subject = nameOf(name);
+  const validity = { from: new Date(0), to: new Date('9999-12-31T23:59:59Z') };
+  const extensions = [extension(oids.constraints, sequence())];
+  return written({ issuer: subject, subject, validity, extensions }, publicKey, privateKey, privateKey);
+}
+
+/** Returns the SHA-256 hash of a certificate, in hexadecimal. */
+export const fingerprintOf = (certificate: string | X509Certificate): string =>
+  createHash('sha256')
+    .update((typeof certificate === 'string' ? new X509Certificate(certificate) : certificate).raw)
+    .digest('hex');
+
+/**
  * Issues a certificate that can be used by TLS servers and clients. Throws if the CA's certificate and key don't match,
  * or if it isn't a CA certificate.
  */

@@ -82,7 +82,7 @@ describe('a stopping node', () => {
   it('waits for the API thread as long as that thread may hang, because it must not be terminated', async () => {
     const { config } = await loadConfig(given({ server: 'true' }), fakeConfigHost());
     const unstoppable = nodeTree(config, 'UTC').children.filter(({ terminable }) => terminable === false);
-    expect(unstoppable.map(({ id }) => id)).toEqual(['api']);
+    expect(unstoppable.map(({ id }) => id)).toEqual(['api', 'hub']);
     for (const { shutdownMs, hangMs } of unstoppable) expect(shutdownMs).toBe(hangMs);
   });
 

@@ -225,6 +225,8 @@ export class BackupRestore {
             throw new BackupInvalid('the header of the backup is missing');
           if (record.type === 'header') header ??= record;
           if (record.type === 'secret') this.#neededKeys.add(readSealingKeyId(record.sealed));
+          if (record.type === 'outbound' && record.record.type === 'identity')
+            this.#neededKeys.add(readSealingKeyId(record.record.identity.sealed));
           if (record.type === 'calendar' && this.#affectsJobs(record)) calendars.push(record);
         }
         if (records !== null) {
@@ -334,6 +336,7 @@ export class BackupRestore {
       case 'pool':
       case 'calendar':
       case 'secret':
+      case 'outbound':
         return record;
       default:
         return assertNever(record);

@@ -251,7 +251,9 @@ export class LeaderClient {
 
 /** The IDs of keys that are needed to decrypt secrets, but that this server doesn't have. */
 export const findMissingKeyIds = (keys: SecretKeys, state: Pick<StateReads, 'list'>): readonly string[] => {
-  const sealedWith = state.list('secrets').map(({ sealed }) => readSealingKeyId(sealed));
+  const sealedWith = [...state.list('secrets'), ...state.list('clusterIdentities')].map(({ sealed }) =>
+    readSealingKeyId(sealed),
+  );
   return sealedWith.filter((id) => !keys.ids.includes(id));
 };
 

@@ -1,12 +1,12 @@
 import type { ErrorTexts } from '../../../src/state/machine/refusals.ts';
 
 export const nodeErrors = {
-  node_not_found: [404, 'The node does not exist or is not running: GET /v1/members lists all nodes.'],
   node_running: [409, 'The node is running. Only nodes that are offline can be removed from the list.'],
   not_draining: [
     409,
     'The node is not draining. If it is a server that has already left the cluster, restart it to use it again.',
   ],
+  registration_invalid: [400, 'The name, the tags or the token of the outbound agent is invalid: see the message.'],
   server_not_found: [404, 'The server does not exist: GET /v1/servers lists all servers.'],
   server_needed: [409, 'Without this server, the remaining ones would have no majority: start another server first.'],
   change_in_progress: [503, 'Another server is being added or removed: try again in a moment.'],

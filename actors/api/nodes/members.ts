@@ -1,6 +1,7 @@
 import type { StringMap } from '../../../src/common/string-map.ts';
 import {
   count,
+  flag,
   integer,
   listOf,
   named,
@@ -12,14 +13,16 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { sortedMap } from '../../../src/encoding/json-writer.ts';
-import { sharedSettingsTag } from '../../../src/state/nodes/targets.ts';
+import { isUsable, tokenIdOf } from '../../../src/state/nodes/registration.ts';
+import { inboundUrlTag, sharedSettingsTag } from '../../../src/state/nodes/targets.ts';
 import type { MemberStatus } from '../../membership/protocol.ts';
-import { askCodes } from '../server/documentation.ts';
+import { askCodes, writeCodes } from '../server/documentation.ts';
 import { refuse } from '../server/refusals.ts';
-import { type Reply, route } from '../server/route.ts';
+import { propose, type Reply, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import type { ClusterMember } from './cluster-view.ts';
 import { cordonJson, cordonSchema } from './cordon-json.ts';
+import { findOutboundAgent } from './outbound-agents.ts';
 
 /** The numbers that Serf uses for the status of a member. */
 export const statusNumbers: Readonly<Record<MemberStatus, number>> = {
@@ -115,8 +118,12 @@ const listRefusingNodes = route('GET /v1/members/refusing', {
  * Removes the tags that Dkron's nodes don't have and clients don't need. `GET /v1/load` returns the start time of the
  * process, and `GET /v1/problems` the differences between the settings of the servers.
  */
-export const shownTags = ({ carillon_started: _, [sharedSettingsTag]: __, ...tags }: StringMap): StringMap =>
-  sortedMap(tags);
+export const shownTags = ({
+  carillon_started: _,
+  [sharedSettingsTag]: __,
+  [inboundUrlTag]: ___,
+  ...tags
+}: StringMap): StringMap => sortedMap(tags);
 
 export const memberJson = ({ name, address, port, tags, status }: ClusterMember): ValueOf<typeof leaderSchema> => ({
   Name: name,
@@ -135,18 +142,35 @@ export const findMember = ({ cluster }: Pick<Services, 'cluster'>, node: string)
 
 export type Requesting = Pick<Services, 'cluster' | 'requests' | 'writes'>;
 
+const removal = objectOf({
+  removed: text,
+  outbound: { ...optional(flag), description: 'True for an outbound agent, which can only return with a token.' },
+  registration_token: {
+    ...optional(text),
+    description: 'The ID of the token with which the agent has registered, if this token can still be used.',
+  },
+});
+
 /** For nodes that will not return, for example after a crash. */
 const removeMember = route('DELETE /v1/members/:node', {
   id: 'removeMember',
   tag: 'members',
-  summary: 'Remove a node that is offline and will not return from the list of nodes.',
+  summary: 'Remove a node that is offline and will not return from the list of nodes, or revoke an outbound agent.',
   access: 'admin',
   needsCurrentState: false,
   isVital: true,
-  answers: { 200: ['The node was removed.', objectOf({ removed: text })] },
-  errors: ['node_not_found', 'node_running', 'server_needed', ...askCodes],
-  handle({ path: { node: name } }, services: Requesting) {
-    const { requests, writes } = services;
+  answers: { 200: ['The node was removed.', removal] },
+  errors: ['node_not_found', 'node_running', 'server_needed', ...askCodes, ...writeCodes],
+  handle({ path: { node: name } }, services: Requesting & Pick<Services, 'state' | 'nowMs'>) {
+    const { requests, writes, state, nowMs } = services;
+    const agent = findOutboundAgent(services, name);
+    if (agent !== undefined) {
+      return propose(writes, { type: 'removeAgent', name: agent.name }, () => {
+        const token = state.get('registrationTokens', agent.token);
+        const isOpen = token !== undefined && isUsable(token, nowMs());
+        return { removed: name, outbound: true, ...(isOpen ? { registration_token: tokenIdOf(agent.token) } : {}) };
+      });
+    }
     const found = findMember(services, name);
     const refuseRunning = (): never =>
       refuse(

@@ -112,7 +112,7 @@ function nodesToRepeat(
   if (most === UNLIMITED && !hasRollout) return failed;
   const others = matching.filter(hasNotSucceeded);
   if (most === UNLIMITED) return [...new Set([...failed, ...others])];
-  const live = new Set(matchingNodes(cluster.regionMembers(), null));
+  const live = new Set(cluster.regionMembers().flatMap(({ name, status }) => (status === 'alive' ? name : [])));
   // If retries ran on different nodes than the first attempts, the job has failed on more nodes than it needs. So the
   // number of nodes is limited.
   const wanted = Math.max(0, Math.min(hasRollout ? most : failed.length, most - succeeded.size));

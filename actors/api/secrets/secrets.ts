@@ -7,6 +7,7 @@ import { findPlaceholderNames } from '../../../src/state/jobs/params.ts';
 import { refusedInUse } from '../../../src/state/machine/command-results.ts';
 import type { RefusalCode } from '../../../src/state/machine/refusals.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import { identitySecretName } from '../../../src/state/nodes/records.ts';
 import { secretLimits } from '../../../src/state/secrets/limits.ts';
 import type { SecretRecord } from '../../../src/state/secrets/records.ts';
 import { findReferencedSecrets, type SecretUser } from '../../../src/state/secrets/stored-secrets.ts';
@@ -180,7 +181,7 @@ function rekeyNext(
   const { state, secretKeys, writes } = services;
   const key = secretKeys.sealingId ?? '';
   const next = state.list('secrets').find(({ sealed }) => readSealingKeyId(sealed) !== key);
-  if (next === undefined) return { key, rekeyed: done };
+  if (next === undefined) return rekeyIdentities(services, { key, rekeyed: done });
   const { name } = next;
   const opened = secretKeys.open(name, next.sealed);
   const sealed =
@@ -192,6 +193,22 @@ function rekeyNext(
   return propose(writes, { type: 'setSecret', ...next, sealed, replaces: next.sealed }, () =>
     rekeyNext(services, done + 1),
   );
+}
+
+/** Identities that this server can't decrypt are skipped, because they may be from the backup of another cluster. */
+function rekeyIdentities<Body>(services: Pick<Services, 'state' | 'secretKeys' | 'writes'>, body: Body): Reply<Body> {
+  const { state, secretKeys, writes } = services;
+  for (const identity of state.list('clusterIdentities')) {
+    if (readSealingKeyId(identity.sealed) === secretKeys.sealingId) continue;
+    const name = identitySecretName(identity.fingerprint);
+    const opened = secretKeys.open(name, identity.sealed);
+    const sealed = opened.ok ? secretKeys.seal(name, opened.value) : null;
+    if (sealed !== null)
+      return propose(writes, { type: 'setClusterIdentity', identity: { ...identity, sealed } }, () =>
+        rekeyIdentities(services, body),
+      );
+  }
+  return body;
 }
 
 function checkValue(value: string): void {
@@ -210,7 +227,7 @@ function checkValue(value: string): void {
  * Refuses the request if this server must not encrypt a secret now. Every server must be able to decrypt the
  * secret, because any of them may become leader.
  */
-function checkSealing({ secretKeys, cluster }: Pick<Services, 'secretKeys' | 'cluster'>): void {
+export function checkSealing({ secretKeys, cluster }: Pick<Services, 'secretKeys' | 'cluster'>): void {
   const key = secretKeys.sealingId ?? refuse('secrets_key_missing');
   const without = cluster.serversWithoutKey(key);
   if (without.length === 0 || (secretKeys.areOwn && cluster.hasKeyMajority(key))) return;

@@ -73,8 +73,10 @@ export interface AnswerStream {
 
 /** An open WebSocket. After it was closed, all methods do nothing. */
 export interface WebSocketPort {
-  /** Sends a text message, encoded as UTF-8. If the client is slow, it waits in memory, so check `isBehind` first. */
-  send(message: Uint8Array): void;
+  /**
+   * Sends a message, by default a text in UTF-8. If the client is slow, it waits in memory, so check `isBehind` first.
+   */
+  send(message: Uint8Array, isBinary?: boolean): void;
   /** Sends all messages of the callback together. */
   cork(send: () => void): void;
   /** Number of bytes that wait in memory for the client. */
@@ -87,10 +89,12 @@ export interface WebSocketPort {
   close(status: number, reason: string): void;
 }
 
-/** Receives the events of a WebSocket. Messages from the client are ignored. */
+/** Receives the events of a WebSocket. */
 export interface WebSocketListener {
   /** Called first, when the WebSocket is open. Not called if the client has already disconnected. */
   opened(socket: WebSocketPort): void;
+  /** Called for each message of the client. The listener may keep the bytes. */
+  received?(message: Uint8Array): void;
   /** Called when a slow client has caught up, so that more can be sent. */
   drained(): void;
   /** Called last, when the WebSocket was closed. Not called if `opened` was not called. */

@@ -9,9 +9,4 @@ export const requestLimits = {
   socketBacklogBytes: 64 << 10,
   /** A WebSocket client that hasn't responded to pings for this long is disconnected. */
   socketIdleMs: 120_000,
-  /**
-   * Largest message accepted from a WebSocket client, in bytes. Messages from clients are ignored; a larger one closes
-   * the connection.
-   */
-  receivedMessageBytes: 1 << 10,
 } as const;

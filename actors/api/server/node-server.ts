@@ -5,6 +5,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { defaultProxyHeaders, type ProxyHeaders } from '../../../src/config/login.ts';
 import { httpLimits } from '../../../src/http/limits.ts';
+import { outboundLimits } from '../../../src/outbound/limits.ts';
 import { openFileLimits } from '../../../src/platform/limits.ts';
 import { FileReserve } from '../../../src/platform/open-files.ts';
 import { type KeyPairPaths, loadKeyPair } from '../../../src/security/tls-files.ts';
@@ -33,6 +34,7 @@ interface WsOptions {
   readonly clientTracking: false;
   readonly perMessageDeflate: false;
   readonly maxPayload: number;
+  readonly closeTimeout: number;
   readonly skipUTF8Validation: true;
 }
 
@@ -43,12 +45,13 @@ interface WsServer {
 
 /** After the socket was closed, sending does nothing. */
 interface WsSocket {
-  send(message: Uint8Array, options: { readonly binary: false }): void;
+  send(message: Uint8Array, options: { readonly binary: boolean }): void;
   readonly bufferedAmount: number;
   ping(): void;
   close(status: number, reason: string): void;
   terminate(): void;
   on(event: 'close' | 'pong' | 'error', listener: () => void): void;
+  on(event: 'message', listener: (message: Buffer) => void): void;
 }
 
 /** Loaded on demand, because it isn't needed with uWebSockets.js. */
@@ -58,6 +61,8 @@ const loadWs = (): WsModule => createRequire(import.meta.url)('ws') as WsModule;
 const PING_MS = requestLimits.socketIdleMs / 2;
 
 const GOING_AWAY = 1001;
+/** How long a client may take to confirm that its WebSocket is closed. */
+const CLOSE_TIMEOUT_MS = 5_000;
 
 /** Uses the package `ws` to add WebSockets to Node's HTTP server, which doesn't support them. */
 class NodeSockets {
@@ -81,6 +86,7 @@ class NodeSockets {
         this.#open.delete(port);
         port.closed();
       });
+      opened.on('message', (message) => listener.received?.(message));
       socket.on('drain', () => port.drained());
       listener.opened(port);
     });
@@ -102,7 +108,8 @@ function makeServer(): WsServer {
     noServer: true,
     clientTracking: false,
     perMessageDeflate: false,
-    maxPayload: requestLimits.receivedMessageBytes,
+    maxPayload: outboundLimits.socketMessageBytes,
+    closeTimeout: CLOSE_TIMEOUT_MS,
     skipUTF8Validation: true,
   });
 }
@@ -121,8 +128,8 @@ class NodeSocketPort implements WebSocketPort {
     });
   }
 
-  send(message: Uint8Array): void {
-    this.#socket.send(message, { binary: false });
+  send(message: Uint8Array, binary = false): void {
+    this.#socket.send(message, { binary });
     this.#wasBehind ||= this.isBehind;
   }
 

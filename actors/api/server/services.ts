@@ -16,6 +16,7 @@ import type { Sessions } from '../access/sso/sessions.ts';
 import type { HostCrontabs } from '../crontabs/host-crontabs.ts';
 import type { JobListing } from '../jobs/job-index/listing.ts';
 import type { JobJsonCache } from '../jobs/job-json-cache.ts';
+import type { AgentSockets } from '../nodes/agent-sockets.ts';
 import type { ClusterRequests } from '../nodes/cluster-requests.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
 import type { FollowOptions } from '../outputs/followers.ts';
@@ -50,6 +51,8 @@ interface NodeFacts {
   readonly encrypted: boolean;
   /** Whether `--ui` is on, so that `/` and `/ui/` exist. */
   readonly ui: boolean;
+  /** The URL at which other hosts reach the inbound routes, ending in a slash. Empty if they can't. */
+  readonly inboundUrl: string;
 }
 
 /** The events that clients can subscribe to. */
@@ -95,6 +98,7 @@ export interface Services extends Clock {
   readonly requests: ClusterRequests;
   readonly cluster: ClusterView;
   readonly crontabs: HostCrontabs;
+  readonly agentSockets: Pick<AgentSockets, 'accept'>;
   readonly access: AccessView;
   readonly tokenRateLimiter: TokenRateLimiter;
   /** Null if single sign-on is not configured. */

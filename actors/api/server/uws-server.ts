@@ -1,5 +1,6 @@
 import { STATUS_CODES } from 'node:http';
 import { defaultProxyHeaders, type ProxyHeaders } from '../../../src/config/login.ts';
+import { outboundLimits } from '../../../src/outbound/limits.ts';
 import { openFileLimits } from '../../../src/platform/limits.ts';
 import { FileReserve } from '../../../src/platform/open-files.ts';
 import type { KeyPairPaths } from '../../../src/security/tls-files.ts';
@@ -74,6 +75,8 @@ interface UwsBehavior {
   readonly upgrade: (response: UwsResponse, request: UwsRequest, context: UwsUpgradeContext) => void;
   /** Called when the WebSocket is open, during `UwsResponse.upgrade`. */
   readonly open: (socket: UwsWebSocket) => void;
+  /** The memory of the message is only valid during the call. */
+  readonly message: (socket: UwsWebSocket, message: ArrayBuffer) => void;
   readonly drain: (socket: UwsWebSocket) => void;
   readonly close: (socket: UwsWebSocket) => void;
 }
@@ -143,12 +146,13 @@ function socketBehavior(
   ended: () => void,
 ): UwsBehavior {
   return {
-    maxPayloadLength: requestLimits.receivedMessageBytes,
+    maxPayloadLength: outboundLimits.socketMessageBytes,
     idleTimeout: requestLimits.socketIdleMs / 1_000,
     maxBackpressure: 0,
     sendPingsAutomatically: true,
     upgrade: (response, request, context) => serve(response, request, upgradeOf(response, request, context, failed)),
     open: (socket) => portOf(socket).opened(socket),
+    message: (socket, message) => portOf(socket).received(message),
     drain: (socket) => portOf(socket).drained(),
     close: (socket) => {
       ended();
@@ -187,6 +191,10 @@ class UwsSocketPort implements WebSocketPort {
     this.#notify(() => this.#listener.opened(this));
   }
 
+  received(message: ArrayBuffer): void {
+    this.#notify(() => this.#listener.received?.(new Uint8Array(message).slice()));
+  }
+
   drained(): void {
     if (!this.isBehind) this.#notify(() => this.#listener.drained());
   }
@@ -196,8 +204,8 @@ class UwsSocketPort implements WebSocketPort {
     this.#notify(() => this.#listener.closed());
   }
 
-  send(message: Uint8Array): void {
-    this.#socket?.send(message, false);
+  send(message: Uint8Array, isBinary = false): void {
+    this.#socket?.send(message, isBinary);
   }
 
   cork(send: () => void): void {

@@ -21,7 +21,7 @@ import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
-import { type Chooser, kubernetesTag, neededTags, type Worker } from '../../../src/state/nodes/targets.ts';
+import { type Chooser, kubernetesTag, neededTags, outboundTag, type Worker } from '../../../src/state/nodes/targets.ts';
 import type { FinishItem, MissedItem, ReassignItem } from '../../../src/state/runs/command-fields.ts';
 import { readableBy } from '../../../src/state/runs/execution-result.ts';
 import { lostAttemptKey } from '../../../src/state/runs/history/deleted-runs.ts';
@@ -264,8 +264,7 @@ export class DispatcherCore {
     this.#takeWatched(report, out);
     const judge = judgeReport(report, (stamp) => this.#rollback.isUnknown(stamp));
     const unwatched: OpenExecution[] = [];
-    for (const execution of this.#executions.values()) {
-      if (execution.start.node !== report.node) continue;
+    for (const execution of this.#executions.on(report.node)) {
       const verdict = judge(execution);
       if (verdict.type === 'runs') this.#runs(now, execution, out);
       else if (verdict.type === 'send') this.#send(now, execution, out);
@@ -360,7 +359,11 @@ export class DispatcherCore {
    * Handles a request of a node to renew its lease, which covers all its executions. Ignores requests of an earlier
    * process of the node.
    */
-  renewed(now: Now, { node, epoch, sentAtMs, isStopping, outside = [] }: LeaseRenewal, out: Effect[]): void {
+  renewed(
+    now: Now,
+    { node, epoch, sentAtMs, isStopping, outside = [], awaitsStarts }: LeaseRenewal,
+    out: Effect[],
+  ): void {
     const { worker, refusal } = this.#nodes.of(node);
     if (this.#term === null || epoch < (worker?.epoch ?? 0)) return;
     // If the node has refused to follow this leader, it sent this request to an earlier leader on the same server.
@@ -372,6 +375,8 @@ export class DispatcherCore {
     }
     const lastStamp = this.#rollback.lastStampFor(node);
     out.push({ type: 'grantLease', node, epoch, sentAtMs, ...(lastStamp === undefined ? {} : { lastStamp }) });
+    for (const execution of awaitsStarts === true ? this.#executions.on(node) : [])
+      if (execution.phase === 'starting' && execution.sentAtMs !== null) this.#send(now, execution, out);
     const items = outside.flatMap(({ id, progress }) => {
       const start = this.#executions.get(id)?.start;
       return start?.node === node ? changedProgress(this.#stored, start, progress) : [];
@@ -627,11 +632,13 @@ export class DispatcherCore {
    */
   #takeWatched({ node, epoch, running, finished }: WorkerReport, out: Effect[]): void {
     const surplus: ExecutionId[] = [];
+    // An outbound agent could otherwise claim any such run, and be sent its secrets.
+    const isOutbound = this.#nodes.of(node).worker?.tags[outboundTag] !== undefined;
     for (const id of [...running, ...finished]) {
       const execution = this.#executions.get(id);
       const watcher = execution?.start.node ?? nodeOf(id);
       if (watcher === node || (execution !== undefined && !runsOutsideNodes(execution.start))) continue;
-      if (execution === undefined || this.#nodes.of(watcher).status === 'reported') surplus.push(id);
+      if (execution === undefined || this.#nodes.of(watcher).status === 'reported' || isOutbound) surplus.push(id);
       else this.#executions.move(execution, { node, epoch });
     }
     if (surplus.length === 0) return;

@@ -47,6 +47,7 @@ const RESEND_STOP_MS = 5_000;
  */
 export class OpenExecutions {
   readonly #byId = new Map<ExecutionId, OpenExecution>();
+  readonly #byNode = new Map<NodeName, Set<OpenExecution>>();
   /** Executions whose start message is not acknowledged, ordered by the time when it was last sent. */
   readonly #unacknowledged = new Set<OpenExecution>();
   /** Executions that were asked to stop and have not ended, ordered by the time of the last request. */
@@ -76,6 +77,10 @@ export class OpenExecutions {
 
   values(): Iterable<OpenExecution> {
     return this.#byId.values();
+  }
+
+  on(node: NodeName): Iterable<OpenExecution> {
+    return this.#byNode.get(node) ?? [];
   }
 
   get outside(): ReadonlySet<OpenExecution> {
@@ -114,6 +119,7 @@ export class OpenExecutions {
       isInterrupted: false,
     };
     this.#byId.set(start.id, execution);
+    this.#byNode.set(start.node, (this.#byNode.get(start.node) ?? new Set()).add(execution));
     if (runsOutsideNodes(start)) this.#outside.add(execution);
     this.#nodes.of(start.node).openCount += 1;
     return execution;
@@ -126,6 +132,8 @@ export class OpenExecutions {
     this.#stopping.delete(execution);
     this.#outside.delete(execution);
     this.#byId.delete(id);
+    const others = this.#byNode.get(execution.start.node);
+    if (others?.delete(execution) === true && others.size === 0) this.#byNode.delete(execution.start.node);
     const node = this.#nodes.of(execution.start.node);
     node.openCount -= 1;
     if (execution.phase === 'ending') node.endingCount -= 1;
@@ -154,6 +162,7 @@ export class OpenExecutions {
 
   clear(): void {
     this.#byId.clear();
+    this.#byNode.clear();
     this.#unacknowledged.clear();
     this.#stopping.clear();
     this.#outside.clear();

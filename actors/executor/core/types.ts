@@ -67,6 +67,11 @@ export interface WorkerSettings {
   readonly stopGraceMs: number;
   /** During a shutdown: how long the node lets running executions continue before it stops them. */
   readonly drainMs: number;
+  /**
+   * An outbound agent only renews its lease while it has executions, because there may be thousands of idle ones, and
+   * each renewal passes two servers.
+   */
+  readonly isOutbound?: boolean;
 }
 
 export interface WorkerOptions extends WorkerEpoch, WorkerSettings {

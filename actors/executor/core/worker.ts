@@ -97,6 +97,18 @@ class WorkerLease {
     this.#renewAtMs = monoMs(nowMs + nodeLimits.leaseRenewMs);
   }
 
+  /** Gives up the lease, and stops renewing it. */
+  release(): void {
+    this.#endMs = null;
+    this.#renewAtMs = null;
+    this.#askedUntilMs = null;
+  }
+
+  /** Called when an execution is accepted. The leader gives it a full lease, so a short one needs no renewal. */
+  resume(nowMs: MonoMs): void {
+    this.#renewAtMs ??= monoMs(nowMs + nodeLimits.leaseRenewMs);
+  }
+
   /** Called when a new term has begun. The lease isn't renewed until the leader of this term is known. */
   leaderUnknown(): void {
     this.#renewAtMs = null;
@@ -219,6 +231,10 @@ export class Worker {
   readonly #live = new LiveOutput();
   readonly #progress = new Map<ExecutionId, OutsideProgress>();
   #hasNewProgress = false;
+  /** True if a start was ignored because this outbound agent had released its lease. */
+  #awaitsStarts = false;
+  /** Whether an execution was accepted since the lease was last renewed. */
+  #hasAccepted = false;
   readonly #resends = new ResultRetransmission();
   readonly #lease = new WorkerLease();
   readonly #leased = new LeasedWork();
@@ -342,6 +358,11 @@ export class Worker {
     ]);
   }
 
+  /** Whether executions run, or have results that aren't committed yet. */
+  get hasWork(): boolean {
+    return this.#executions.size > 0;
+  }
+
   get runningCount(): number {
     return [...this.#executions.values()].filter(({ phase }) => isOpen(phase)).length;
   }
@@ -416,11 +437,16 @@ export class Worker {
   #mayBeginLeased(start: ExecutionStart, now: Now, out: WorkerEffect[]): boolean {
     const conflicts = this.#leased.conflictsWith(start);
     for (const { id, stamp } of conflicts) if (stamp < start.stamp) this.#revoke(id, out);
-    return conflicts.length === 0 && this.#lease.isHeld(now.monoMs);
+    const isHeld = this.#lease.isHeld(now.monoMs);
+    // The start isn't kept until the grant arrives, because the leader may give up on it in the meantime.
+    this.#awaitsStarts ||= !isHeld && this.#options.isOutbound === true;
+    return conflicts.length === 0 && isHeld;
   }
 
   #accept(start: ExecutionStart, now: Now, out: WorkerEffect[]): void {
     this.#seen.stampSeen(start.stamp);
+    this.#hasAccepted = true;
+    if (this.#options.isOutbound === true && this.#attached) this.#lease.resume(now.monoMs);
     const entry = entryOf(start, now.wallNs, this.#needsLease(start));
     const unstartable = unstartableOutput(start, this.#options.executors);
     if (unstartable !== null) {
@@ -651,7 +677,10 @@ export class Worker {
 
   #keepLease(now: Now, out: WorkerEffect[]): void {
     const step = this.#lease.tick(now.monoMs);
-    if (step === 'renew' || (this.#hasNewProgress && this.#attached)) this.#renewLease(now, out);
+    const isResting = this.#options.isOutbound === true && !this.hasWork && !this.#hasAccepted && !this.#stop.isWanted;
+    if (step === 'renew' && isResting && !this.#awaitsStarts) this.#lease.release();
+    else if (step === 'renew' || ((this.#hasNewProgress || this.#awaitsStarts) && this.#attached))
+      this.#renewLease(now, out);
     if (step === 'over') for (const id of this.#leased.ids()) this.#revoke(id, out);
   }
 
@@ -673,7 +702,10 @@ export class Worker {
       epoch,
       sentAtMs: now.monoMs,
       isStopping: this.#stop.isWanted,
+      ...(this.#awaitsStarts ? { awaitsStarts: true } : {}),
     } as const;
+    this.#awaitsStarts = false;
+    this.#hasAccepted = false;
     const outside = [...this.#progress].map(([id, progress]) => ({ id, progress }));
     this.#send(outside.length === 0 ? renewal : { ...renewal, outside }, out);
   }

@@ -219,6 +219,7 @@ export class NotifierCore {
       case 'timezoneSet':
       case 'rolledBack':
       case 'cordonSet':
+      case 'agentChanged':
       case 'pauseChanged':
       case 'bulkChangeBegan':
       case 'audited':

@@ -3,12 +3,13 @@ import type { Command } from 'commander';
 import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { clockChangeRules } from '../../schedule/zone-table.ts';
-import { isReservedTag } from '../../state/nodes/targets.ts';
+import { copyTag, isReservedTag, outboundTag } from '../../state/nodes/targets.ts';
 import type { Listed } from '../client/answer-types.ts';
 import { type ApiClient, ConnectionFailedError, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, addServerOptions, settingsDifferencesIn } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
 import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
+import { addOutboundCommands } from './outbound-agents.ts';
 
 const columns: readonly Column[] = ['NAME', 'ADDRESS', 'STATUS', 'ROLE', 'TAGS'];
 
@@ -21,11 +22,11 @@ const isShownTag = (key: string, value: string): boolean =>
   !(isReservedTag(key) || key === 'bootstrap' || (key === 'role' && value === 'dkron'));
 
 export function addMembersCommand(program: Command, host: CliHost): void {
-  addApiOptions(
+  const members = addApiOptions(
     program
       .command('members')
       .description('List the nodes of the cluster and their status')
-      .usage('[options]')
+      .usage('[command] [options]')
       .option(
         '--untagged-jobs <rule>',
         'Set whether jobs without tags run on `all` nodes or on `one`, then list the nodes',
@@ -34,13 +35,17 @@ export function addMembersCommand(program: Command, host: CliHost): void {
         '--clock-change <rule>',
         'Set the `clock_change` of jobs that set none to `once` or `wall_clock`, then list the nodes',
       )
-      .option('--remove <node>', 'Remove a node that is offline and will not return, then list the nodes')
+      .option(
+        '--remove <node>',
+        'Revoke an outbound agent, or remove an offline node that will not return; then list the nodes',
+      )
       .option('--adopt <node>', 'Move this node from a cluster that no longer exists to this one, then list the nodes')
       .option(
         '--timezone <zone>',
         'Set the default time zone of schedules, such as Europe/Berlin, then list the nodes',
       ),
   ).action((options: MembersOptions) => listMembers(options, host));
+  addOutboundCommands(members, host);
 }
 
 interface MembersOptions extends ApiOptions {
@@ -73,8 +78,10 @@ async function listMembers(options: MembersOptions, host: CliHost): Promise<void
       return;
     }
     const leader = await client.send({ method: 'GET', path: 'v1/leader', about: 'the leader' });
-    const rows = members.map((member) => memberRow(member, leader.status === 200 ? leaderOf(leader.text) : ''));
+    const leaderName = leader.status === 200 ? leaderOf(leader.text) : '';
+    const rows = members.map((member) => memberRow(member, leaderName));
     host.output.out(renderTable(columns, rows, painter(host)));
+    host.output.out(summaryOf(members) + members.map(copyWarning).join(''));
     for (const { node, reason } of (await refusingNodes(client)) ?? []) {
       const why = `${node} receives no jobs, because it belongs to another cluster`;
       const advice =
@@ -91,7 +98,8 @@ async function listMembers(options: MembersOptions, host: CliHost): Promise<void
     if (set.status === 200) {
       const where = textOf(objectIn(set), 'untagged_jobs') === 'one' ? 'one node' : 'all nodes';
       const zone = textOf(objectIn(set), 'timezone');
-      host.output.out(`\nJobs without tags run on ${where}\n`);
+      const hasOutbound = members.some(({ Tags }) => isJsonObject(Tags) && outboundTag in Tags);
+      host.output.out(`\nJobs without tags run on ${where}${hasOutbound ? ', but never on outbound agents' : ''}\n`);
       // Servers before 0.4.0 have no default time zone.
       if (zone !== '') host.output.out(`Schedules without a time zone use ${visible(zone)}\n`);
       if (textOf(objectIn(set), 'clock_change') === 'once')
@@ -131,9 +139,38 @@ async function adoptNode(client: ApiClient, node: string, host: CliHost): Promis
 }
 
 async function removeNode(client: ApiClient, node: string, host: CliHost): Promise<void> {
-  const path = `v1/members/${encodeURIComponent(node)}`;
-  await client.ask({ method: 'DELETE', path, about: `the node ${node}` });
-  host.output.error(`${visible(node)} was removed from the list. If it is started again, it rejoins the cluster\n`);
+  const path = `v1/members/${encodeURIComponent(node)}` as const;
+  const answer = await client.ask({ method: 'DELETE', path, about: `the node ${node}` });
+  const { outbound, registration_token: token } = objectIn(answer);
+  const sequel = outbound
+    ? ', and its key was revoked'
+    : ' from the list. If it is started again, it rejoins the cluster';
+  host.output.error(`${visible(node)} was removed${sequel}\n`);
+  if (token !== undefined)
+    host.output.error(
+      `Whoever has its token can still register hosts. To prevent this: carillon members revoke ${visible(token)}\n`,
+    );
+}
+
+/** A longer table doesn't fit on a screen, so nodes that aren't alive are easily overlooked. */
+const SUMMARY_FROM_NODES = 25;
+const NAMES_PER_STATUS = 10;
+
+function summaryOf(members: readonly Listed<'GET /v1/members'>[]): string {
+  if (members.length < SUMMARY_FROM_NODES) return '';
+  const parts = Object.keys(styles).flatMap((status) => {
+    const names = members.filter(({ statusText }) => statusText === status).map(({ Name }) => Name);
+    const more = names.length > NAMES_PER_STATUS ? ' …' : '';
+    const listed = status === 'alive' ? '' : ` (${names.slice(0, NAMES_PER_STATUS).join(' ')}${more})`;
+    return names.length === 0 ? [] : `${names.length} ${status}${listed}`;
+  });
+  return `\n${members.length} nodes: ${visible(parts.join(', '))}\n`;
+}
+
+function copyWarning({ Name, Tags }: Listed<'GET /v1/members'>): string {
+  const copy = isJsonObject(Tags) ? textOf(Tags, copyTag) : '';
+  const advice = 'If that host was cloned, delete its data directory, and add it with its own token';
+  return copy === '' ? '' : `\n${visible(`A copy of ${Name} was refused, from ${copy}. ${advice}`)}\n`;
 }
 
 function leaderOf(text: string): string {
@@ -151,11 +188,12 @@ function memberRow(member: Listed<'GET /v1/members'>, leader: string): readonly 
   const address = textOf(member, 'Addr');
   const status = textOf(member, 'statusText');
   const cordoned: Cell = { text: `${status}, cordoned`, style: 'yellow' };
-  const role = tags.server === 'true' ? (name === leader ? 'leader' : 'server') : 'agent';
+  const isOutbound = outboundTag in tags;
+  const role = tags.server === 'true' ? (name === leader ? 'leader' : 'server') : isOutbound ? 'outbound' : 'agent';
   const shownTags = Object.keys(tags).filter((key) => isShownTag(key, textOf(tags, key)));
   return [
     name,
-    `${address.includes(':') ? `[${address}]` : address}:${numberOf(member, 'Port')}`,
+    isOutbound ? address : `${address.includes(':') ? `[${address}]` : address}:${numberOf(member, 'Port')}`,
     isJsonObject(member.cordon) ? cordoned : { text: status, style: styles[status] },
     role,
     shownTags.map((key) => `${key}=${textOf(tags, key)}`).join(' '),

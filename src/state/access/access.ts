@@ -155,6 +155,15 @@ export class AccessLedger {
     }
   }
 
+  /** Remembers that other credentials were revoked, so that restoring an older backup doesn't bring them back. */
+  markRevoked(hashes: readonly string[]): void {
+    this.#revoke(hashes.map(mark));
+  }
+
+  isRevoked(hash: string): boolean {
+    return this.#revoked.includes(mark(hash));
+  }
+
   /** Truncated hashes of revoked tokens, oldest first. */
   get #revoked(): readonly string[] {
     return this.#overlay.single('revoked') ?? [];

@@ -11,6 +11,7 @@ import type { CommandResult, ImportRefusal } from '../machine/command-results.ts
 import type { Ledger } from '../machine/ledger.ts';
 import type { OverlayTable } from '../machine/overlay.ts';
 import { applySetCordon } from '../nodes/apply-cordon.ts';
+import { restoreOutbound } from '../nodes/apply-outbound.ts';
 import { restoreAcknowledgement } from '../problems/acknowledgements.ts';
 import { recordPastTroubles } from '../problems/past-troubles.ts';
 import { storeAbsence } from '../runs/absences.ts';
@@ -57,6 +58,9 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
       case 'secret':
         if (ledger.secrets.get(item.name) === undefined)
           ledger.secrets.put({ name: item.name, sealed: item.sealed, changedAtMs: item.changedAtMs });
+        break;
+      case 'outbound':
+        restoreOutbound(ledger, item.record, out);
         break;
       case 'settings':
         if (ledger.untagged === null) setUntagged(ledger, item.untagged, out);

@@ -19,6 +19,7 @@ import { decodeJob, encodeJob } from '../jobs/job-codec.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Backup, BackupOrigin } from '../machine/reads.ts';
 import { StoredTables } from '../machine/stored-tables.ts';
+import { type OutboundRecord, outboundRecord } from '../nodes/records.ts';
 import type { SchedulePause } from '../pauses/records.ts';
 import { pausedJobKey } from '../pauses/schedule-pauses.ts';
 import { formerId } from '../problems/causes.ts';
@@ -67,6 +68,7 @@ export const frameKinds = {
   calendar: 6,
   secret: 7,
   run: 8,
+  outbound: 9,
   end: 255,
 } as const;
 
@@ -233,6 +235,7 @@ export type BackupRecord =
   | { readonly type: 'execution'; readonly record: PreviousExecution; readonly output: Uint8Array }
   | { readonly type: 'note'; readonly stamp: Stamp; readonly note: PreviousNote }
   | { readonly type: 'run'; readonly run: Run }
+  | { readonly type: 'outbound'; readonly record: OutboundRecord }
   | { readonly type: 'pool'; readonly name: string; readonly size: number }
   | ({ readonly type: 'calendar' } & CalendarRecord)
   /** The secret is encrypted, as in the state. */
@@ -283,6 +286,8 @@ function read(frame: Frame): BackupRecord {
       return { type: 'calendar', name: reader.string(), days: reader.stringMap() };
     case frameKinds.secret:
       return { type: 'secret', ...secretRecord.read(reader.rest(), '') };
+    case frameKinds.outbound:
+      return { type: 'outbound', record: withPossibleKey(outboundRecord.read(reader.rest(), '')) };
     default:
       throw new BackupInvalid(`the backup contains frames of kind ${frame.kind}, so it was created by a newer version`);
   }
@@ -300,6 +305,13 @@ function withPossiblePlan(run: Run): Run {
     (run.plan === undefined || isRunKey(run.plan.id)) && (run.absence === undefined || run.reason !== undefined);
   if (!isValid || run.attempts.length > 0) throw new BackupInvalid('the backup contains an invalid run');
   return run;
+}
+
+function withPossibleKey(given: OutboundRecord): OutboundRecord {
+  const key =
+    given.type === 'agent' ? given.agent.name : given.type === 'token' ? given.token.hash : given.identity.fingerprint;
+  if (!isNodeName(key)) throw new BackupInvalid('the backup contains an invalid record of an outbound agent');
+  return given;
 }
 
 /** Number of jobs to read at a time, which takes a few milliseconds. */
@@ -357,6 +369,8 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
   };
   yield writer.frame(frameKinds.header, backupHeader.write(header, '') as readonly Plain[]);
   yield* sharedFrames(snapshot, writer);
+  for (const one of outboundRecords(snapshot))
+    yield writer.frame(frameKinds.outbound, outboundRecord.write(one, '') as readonly Plain[]);
   const attachmentsOf = attachmentsIn(snapshot, isPrevious);
   for (const stored of parentsFirst(snapshot)) {
     if (stored === null) {
@@ -441,6 +455,13 @@ function* sharedFrames(snapshot: StoredTables, writer: FrameWriter): Generator<U
     yield writer.frame(frameKinds.calendar, [name, plainStringMap(days)]);
   for (const secret of snapshot.list('secrets'))
     yield writer.frame(frameKinds.secret, secretRecord.write(secret, '') as readonly Plain[]);
+}
+
+/** Identities come last, so that agents can only connect when they are known. */
+function* outboundRecords(snapshot: StoredTables): Generator<OutboundRecord> {
+  for (const agent of snapshot.list('outboundAgents')) yield { type: 'agent', agent };
+  for (const token of snapshot.list('registrationTokens')) yield { type: 'token', token };
+  for (const identity of snapshot.list('clusterIdentities')) yield { type: 'identity', identity };
 }
 
 /**

@@ -21,6 +21,7 @@ import { wallMs } from '../machine/command-fields.ts';
 import { oldestLevel, release08Level } from '../machine/command-levels.ts';
 import type { RecordCodec } from '../machine/table-row.ts';
 import { tables } from '../machine/tables.ts';
+import { outboundRecord } from '../nodes/records.ts';
 import { secretRecord } from '../secrets/records.ts';
 import { backedUpSettings, jobAttachments } from './records.ts';
 
@@ -60,6 +61,7 @@ export const importItem = tagged({
   secret: [7, secretRecord],
   /** A run without its attempts, which come before it. */
   run: [8, record({ run: stored(tables.runs) })],
+  outbound: [9, record({ record: outboundRecord })],
 });
 export type ImportItem = Static<typeof importItem>;
 
@@ -74,5 +76,6 @@ export type Import = Static<typeof importFields>;
 
 export function importLevel(item: ImportItem): number {
   if (item.type === 'job') return item.urlSecret === undefined ? jobLevel(item.job) : release08Level;
+  if (item.type === 'outbound') return release08Level;
   return item.type === 'settings' && item.clockChange !== undefined ? release08Level : oldestLevel;
 }

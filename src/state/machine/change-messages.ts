@@ -28,6 +28,7 @@ export interface EncodedChanges {
 }
 
 const internalChanges = [
+  'agentChanged',
   'bulkChangeBegan',
   'problemChanged',
   'jobEvent',

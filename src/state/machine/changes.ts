@@ -218,6 +218,8 @@ export type Change =
   | { readonly type: 'timezoneSet'; readonly timezone: string }
   /** The node may not start new executions any more, or may do so again (`value` is null). */
   | { readonly type: 'cordonSet'; readonly node: NodeName; readonly value: Cordon | null }
+  /** The registration or the session of an outbound agent has changed. */
+  | { readonly type: 'agentChanged'; readonly node: NodeName }
   | { readonly type: 'rolledBack'; readonly untilMs: WallMs }
   /** A client has requested to change many jobs. The leader does that in batches. */
   | { readonly type: 'bulkChangeBegan'; readonly id: string }
@@ -362,6 +364,7 @@ const nonWorkChanges: ReadonlySet<Change['type']> = new Set([
   'rolledBack',
   'pauseChanged',
   'bulkChangeBegan',
+  'agentChanged',
 ]);
 
 const lateNs = BigInt(limits.lateNotificationThresholdMs) * 1_000_000n;

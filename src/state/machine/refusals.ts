@@ -2,6 +2,7 @@ import { calendarRefusals } from '../calendars/refusals.ts';
 import { crontabRefusals } from '../crontabs/refusals.ts';
 import { inboundRefusals } from '../inbound/refusals.ts';
 import { jobRefusals } from '../jobs/refusals.ts';
+import { nodeRefusals } from '../nodes/refusals.ts';
 import { pauseRefusals } from '../pauses/refusals.ts';
 import { rerunRefusals } from '../reruns/refusals.ts';
 import { runRefusals } from '../runs/refusals.ts';
@@ -22,6 +23,7 @@ export const refusals = {
   ...rerunRefusals,
   ...pauseRefusals,
   ...calendarRefusals,
+  ...nodeRefusals,
   ...secretRefusals,
   ...variableRefusals,
   ...crontabRefusals,

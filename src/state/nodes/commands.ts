@@ -1,8 +1,18 @@
 import type { NodeName } from '../../common/units.ts';
-import { nullable, record, text } from '../../encoding/shapes.ts';
+import { nullable, record, sortedStringMap, text } from '../../encoding/shapes.ts';
+import { release08Level } from '../machine/command-levels.ts';
+import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applySetCordon } from './apply-cordon.ts';
-import { cordon } from './records.ts';
+import {
+  applyAddToken,
+  applyRemoveAgent,
+  applyRevokeTokens,
+  applySessionChanges,
+  applySetAgentTags,
+  sessionChanges,
+} from './apply-outbound.ts';
+import { clusterIdentity, cordon, registrationToken } from './records.ts';
 
 export const nodeCommands = {
   /** `value`: null if the node may start new executions again. */
@@ -13,5 +23,57 @@ export const nodeCommands = {
     purpose: 'deletion',
     audit: ({ node, value }) => ({ action: value === null ? 'node_uncordoned' : 'node_cordoned', about: node }),
     apply: applySetCordon,
+  }),
+  /** Adds an identity, or replaces it after its key was encrypted again. */
+  setClusterIdentity: command({
+    code: 120,
+    fields: record({ identity: clusterIdentity }),
+    level: release08Level,
+    purpose: 'change',
+    apply(ledger, { identity }) {
+      ledger.overlay.table('clusterIdentities').put(identity.fingerprint, identity);
+      return DONE;
+    },
+  }),
+  addRegistrationToken: command({
+    code: 121,
+    fields: record({ token: registrationToken }),
+    level: release08Level,
+    purpose: 'change',
+    audit: ({ token }) => ({ action: 'registration_token_created', about: token.name }),
+    apply: (ledger, { token }) => applyAddToken(ledger, token),
+  }),
+  revokeRegistrationToken: command({
+    code: 122,
+    fields: record({ hash: text(), name: text() }),
+    level: release08Level,
+    purpose: 'deletion',
+    audit: ({ name }) => ({ action: 'registration_token_revoked', about: name }),
+    apply: (ledger, { hash }) => applyRevokeTokens(ledger, [hash]),
+  }),
+  setAgentTags: command({
+    code: 123,
+    fields: record({ name: text<NodeName>(), tags: sortedStringMap }),
+    level: release08Level,
+    purpose: 'change',
+    audit: ({ name }) => ({ action: 'node_tags_set', about: name }),
+    apply: (ledger, { name, tags }, out) => applySetAgentTags(ledger, name, tags, out),
+  }),
+  removeAgent: command({
+    code: 124,
+    fields: record({ name: text<NodeName>() }),
+    level: release08Level,
+    purpose: 'deletion',
+    audit: ({ name }) => ({ action: 'node_removed', about: name }),
+    apply: (ledger, { name }, out) => applyRemoveAgent(ledger, name, out),
+  }),
+  /** Records which outbound agents a server has accepted and lost. */
+  changeAgentSessions: command({
+    code: 125,
+    fields: sessionChanges,
+    level: release08Level,
+    // Counts as a deletion, because agents must be able to reconnect and renew their leases even if the disk is full.
+    purpose: 'deletion',
+    apply: applySessionChanges,
   }),
 };

@@ -21,4 +21,6 @@ export const nodeLimits = {
   leaseRenewMs: 5_000,
   /** After this time without a response from its leader, a node may accept another leader. */
   leaderSilenceMs: 3_000,
+  /** Maximum number of registered outbound agents. Each server keeps all of them in memory. */
+  outboundAgents: 10_000,
 } as const;

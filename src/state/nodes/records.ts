@@ -1,5 +1,17 @@
-import type { NodeName, WallMs } from '../../common/units.ts';
-import { amount, record, type Static, text } from '../../encoding/shapes.ts';
+import type { Epoch, NodeName, WallMs } from '../../common/units.ts';
+import {
+  amount,
+  bytes,
+  count,
+  flag,
+  nullable,
+  oneOf,
+  record,
+  type Static,
+  sortedStringMap,
+  tagged,
+  text,
+} from '../../encoding/shapes.ts';
 
 /**
  * Marks a node on which no new executions start, for example during maintenance. Running ones continue. This is part of
@@ -12,3 +24,93 @@ export const cordon = record({
   sinceMs: amount<WallMs>(),
 });
 export type Cordon = Static<typeof cordon>;
+
+/** The key pair with which the servers authenticate themselves to outbound agents. */
+export const clusterIdentity = record({
+  /** The hash of the certificate. Agents know it from their token. */
+  fingerprint: text(),
+  certificate: text(),
+  /** The private key, encrypted like a secret with the name `identitySecretName`. */
+  sealed: bytes,
+});
+export type ClusterIdentity = Static<typeof clusterIdentity>;
+
+/** Names of secrets contain no spaces, so no job can get this key. */
+export const identitySecretName = (fingerprint: string): string => `identity ${fingerprint}`;
+
+/** A token with which outbound agents register. */
+export const registrationToken = record({
+  /** SHA-256 of the secret, in hexadecimal. */
+  hash: text(),
+  /** The name of the agent or, with `isPrefix`, the beginning of the names. */
+  name: text(),
+  isPrefix: flag,
+  tags: sortedStringMap,
+  maxUses: count(),
+  uses: count(),
+  createdAtMs: amount<WallMs>(),
+  expiresAtMs: amount<WallMs>(),
+});
+export type RegistrationToken = Static<typeof registrationToken>;
+
+/** A registered outbound agent. */
+export const outboundAgent = record({
+  name: text<NodeName>(),
+  /** Random, and different if the agent is removed and registers again. */
+  id: text(),
+  /** The fingerprint of its certificate, which contains its public key. */
+  key: text(),
+  /** Set by admins. */
+  tags: sortedStringMap,
+  /** The hash of the token with which it has registered. */
+  token: text(),
+});
+export type OutboundAgent = Static<typeof outboundAgent>;
+
+/** What an outbound agent reports about its process. */
+export const agentReport = record({
+  epoch: count<Epoch>(),
+  /** Its address in its own network. */
+  address: text(),
+  /** True while it drains or shuts down. */
+  isLeaving: flag,
+  /** The tags that nodes set themselves, such as `version`. */
+  tags: sortedStringMap,
+});
+export type AgentReport = Static<typeof agentReport>;
+
+/**
+ * Why a connection has ended. `lost`: it broke. `orphaned`: its server stopped. `stopped`: the agent was shut down.
+ * `left`: it was drained.
+ */
+export const sessionEnd = oneOf('lost', 'orphaned', 'stopped', 'left');
+export type SessionEnd = Static<typeof sessionEnd>;
+
+/** The latest connection of an outbound agent. */
+export const agentSession = record({
+  /** Random, and different for each connection. */
+  id: text(),
+  /** The server that holds the connection. */
+  server: text<NodeName>(),
+  /** From where the agent has connected. This may be the address of a proxy. */
+  address: text(),
+  /** Random, and different for each process of the agent. */
+  instance: text(),
+  /** Increases with each connection of this process. */
+  attempt: count(),
+  /** The number of processes that have connected so far. */
+  serial: count(),
+  report: agentReport,
+  end: nullable(record({ how: sessionEnd, atMs: amount<WallMs>() })),
+  /** The latest attempt of a copy of the agent to connect. */
+  copy: nullable(record({ address: text(), atMs: amount<WallMs>() })),
+});
+export type AgentSession = Static<typeof agentSession>;
+
+/** The records about outbound agents that a backup contains. */
+export const outboundRecord = tagged({
+  agent: [1, record({ agent: outboundAgent })],
+  token: [2, record({ token: registrationToken })],
+  identity: [3, record({ identity: clusterIdentity })],
+});
+export type OutboundRecord = Static<typeof outboundRecord>;

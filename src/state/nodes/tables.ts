@@ -1,7 +1,15 @@
-import { fields, inBackups, table } from '../machine/table-row.ts';
-import { cordon } from './records.ts';
+import { clusterInternals, fields, inBackups, table } from '../machine/table-row.ts';
+import { agentSession, clusterIdentity, cordon, outboundAgent, registrationToken } from './records.ts';
 
 export const nodeTables = {
   /** Keys: the name of the node. */
   cordons: table(72, fields(cordon), inBackups),
+  /** Keys: the fingerprint. There is only one, unless a backup of another cluster was restored or its key is lost. */
+  clusterIdentities: table(130, fields(clusterIdentity), inBackups),
+  /** Keys: the hash. */
+  registrationTokens: table(131, fields(registrationToken), inBackups),
+  /** Keys: the name of the agent. */
+  outboundAgents: table(132, fields(outboundAgent), inBackups),
+  /** Keys: the name of the agent. */
+  agentSessions: table(133, fields(agentSession), clusterInternals),
 } as const;

@@ -37,14 +37,26 @@ export const sharedSettingsTag = 'carillon_settings';
 /** The tag in which a node announces why it can't store outputs in S3, as long as it can't. */
 export const uploadErrorTag = 'carillon_upload_error';
 
+/** The tag of outbound agents. Its value is the server that holds, or last held, the connection. */
+export const outboundTag = 'carillon_outbound';
+
+/** The tag of an outbound agent whose copy was refused. It names the address of the copy and the time. */
+export const copyTag = 'carillon_copy';
+
+/** The tag in which a server announces the URL at which outbound agents reach it. */
+export const inboundUrlTag = 'carillon_inbound';
+
 /**
  * Tags that only the node itself can set. Configured tags with these names are ignored, even if the node doesn't set
  * them, because other nodes would treat an agent with the tag `server` as a server.
  */
 const reservedTags = [
+  copyTag,
   crontabsTag,
+  inboundUrlTag,
   kubernetesTag,
   onlyTag,
+  outboundTag,
   sharedSettingsTag,
   'carillon_started',
   'carillon_stopping',
@@ -63,6 +75,7 @@ export const isReservedTag = (name: string): boolean => reservedTags.some((tag) 
 /** All tags that nodes set themselves. Users can configure the last two on nodes that don't set them. */
 export const ownTags = [...reservedTags, maxExecutionsTag, 'cert_until'] as const;
 export type OwnTag = (typeof ownTags)[number];
+export const isOwnTag = (name: string): boolean => ownTags.some((tag) => tag === name);
 
 /** Each node has this tag with its name as the value, unless it is configured differently. */
 export const nodeTag = 'node';
@@ -102,10 +115,14 @@ export function parseTags(tags: StringMap | null): TagQuery {
   return { tags: clean, cardinality };
 }
 
-/** Whether a node can run jobs that need these tags. The first argument is the result of `parseTags`. */
+/**
+ * Whether a node can run jobs that need these tags. The first argument is the result of `parseTags`. An outbound agent
+ * must be selected by its name or by a tag that an admin gave it.
+ */
 export const matchesTags = ({ tags }: Pick<TagQuery, 'tags'>, own: StringMap): boolean =>
   tags.every(([key, value]) => own[key] === value) &&
-  (own[onlyTag] === undefined || tags.some(([key]) => key === own[onlyTag]));
+  (own[onlyTag] === undefined || tags.some(([key]) => key === own[onlyTag])) &&
+  (own[outboundTag] === undefined || tags.some(([key]) => !isOwnTag(key)));
 
 /**
  * Returns the tags that a node needs to run the job: its own ones, and a further one for a job that runs as a Kubernetes

@@ -4,6 +4,7 @@ import {
   bytes,
   count,
   flag,
+  later,
   listOf,
   long,
   type Messages,
@@ -174,6 +175,8 @@ export const workerEvents = {
      * leader needs no special handling. After a change, the node sends an additional request.
      */
     outside: optional(listOf(record({ id: text<ExecutionId>(), progress: outsideProgress }))),
+    /** True if the node has ignored starts because it had no lease. The leader repeats them after the grant. */
+    awaitsStarts: later(flag),
   },
   startAcknowledged: { id: text<ExecutionId>(), startedAtNs: long<WallNs>() },
   /** The node refuses the request, and has definitely not started the execution. */

@@ -187,7 +187,14 @@ export class ApiHarness {
       publish: (event) => this.services.crontabs.hostRead(event),
     });
     this.services = {
-      node: { name: NODE, version: 'devel', region: 'global', encrypted: false, ui },
+      node: {
+        name: NODE,
+        version: 'devel',
+        region: 'global',
+        encrypted: false,
+        ui,
+        inboundUrl: 'https://jobs.example.com/',
+      },
       state: this.state.reader,
       jobPage: (query, done) => {
         // The harness doesn't track which jobs have changed, so all of them are read again.
@@ -245,6 +252,7 @@ export class ApiHarness {
         isTrustedProxy: (address) => address === this.trustedProxy,
         publicUrl: '',
       },
+      agentSockets: { accept: () => ({ opened: () => undefined, drained: () => undefined, closed: () => undefined }) },
       tokenRateLimiter: new TokenRateLimiter(),
       sessions: null,
       whenConsistent: (done) => {

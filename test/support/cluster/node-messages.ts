@@ -54,6 +54,8 @@ const handedRun = {
  * Examples of messages between actors, at least one for each row of `messageRows`. Their encodings are recorded under
  * the same names in test/fixtures/wire/messages.json.
  */
+const relayed = { agent: 'web1', session: '5e55', message: new Uint8Array([150, 0]) };
+
 const bodies: Readonly<Record<string, readonly [to: string, body: object]>> = {
   'sendForServer mail': [
     'notifier',
@@ -121,6 +123,9 @@ const bodies: Readonly<Record<string, readonly [to: string, body: object]>> = {
     raftMessage({ type: 'appendRequest', ...raft, prevIndex: 8, prevTerm: 6, entries: [], commit: 8, urgent: 7 }),
   ],
   directTicket: ['transport', { type: 'directTicket', node: 'a', ticket: new Uint8Array([205, 1, 2]) }],
+  toAgents: ['hub', { type: 'toAgents', server: 'a', items: [relayed] }],
+  fromAgents: ['relay', { type: 'fromAgents', items: [relayed] }],
+  probeAgent: ['hub', { type: 'probeAgent', agent: 'web1', session: '5e55' }],
   'raft heartbeatReply': ['log', raftMessage({ type: 'heartbeatReply', ...raft, round: 3 })],
   'raft snapshotOffer': ['log', raftMessage({ type: 'snapshotOffer', ...raft, index: 6, indexTerm: 5 })],
   openSnapshot: ['state', { type: 'openSnapshot' }],
@@ -368,6 +373,7 @@ const busy = {
 
 /** Examples of replies, with the type of the request. */
 const answers: Readonly<Record<string, readonly [from: string, question: string, body: object]>> = {
+  'probeAgent answered': ['hub', 'probeAgent', { isAlive: true }],
   'readIndex answered': ['log', 'readIndex', { type: 'index', index: 12 }],
   'readIndex refused': ['log', 'readIndex', { type: 'refused', reason: 'not_leader' }],
   'openSnapshot answered': [

@@ -17,20 +17,27 @@ describe('the start of a job that uses secrets', () => {
   const asks: Partial<ExecutionStart> = { executor: 'shell', envSecrets: { PGPASSWORD: 'prod-db' } };
   const delivered = (
     node = here,
-    { keys = keysOf(1), secret = stored, address = '10.0.0.2', ...options }: Given = {},
+    { keys = keysOf(1), secret = stored, address = '10.0.0.2', tags = {}, ...options }: Given = {},
   ): ExecutionStart => {
     const delivery = new SecretDelivery({ nodeName: here, ...options }, keys, (name) =>
       name === secret?.name ? secret : undefined,
     );
-    delivery.setMembers([{ name: there, address }]);
+    delivery.setMembers([{ name: there, address, tags }]);
     return delivery.attachSecrets(executionStart(1n, { ...asks, node }));
   };
   interface Given {
     readonly keys?: SecretKeys;
     readonly secret?: SecretRecord;
     readonly address?: string;
+    readonly tags?: Readonly<Record<string, string>>;
     readonly sealsLinks?: boolean;
   }
+
+  it('without encrypted links, an outbound agent only gets secrets if it is connected to this server', () => {
+    const values = (given: Given) => delivered(there, given).secrets?.values;
+    expect(values({ tags: { carillon_outbound: here } })).toEqual({ 'prod-db': 'hunter22' });
+    expect(values({ tags: { carillon_outbound: 'other' }, address: '127.0.0.1' })).toEqual({});
+  });
 
   it('the start message of a job contains the values of its secrets', () => {
     expect(delivered().secrets).toEqual({ values: { 'prod-db': 'hunter22' }, problem: '' });

@@ -4,7 +4,7 @@ import type { Member, MembersEvent, MembershipCommand } from '../../../../actors
 import { voterId } from '../../../../src/common/servers.ts';
 import { epoch, nodeName } from '../../../../src/common/units.ts';
 import { localRef } from '../../../../src/runtime/types.ts';
-import { ownTags } from '../../../../src/state/nodes/targets.ts';
+import { copyTag, outboundTag, ownTags } from '../../../../src/state/nodes/targets.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 
 const watcher = localRef<MembersEvent>('watcher');
@@ -51,14 +51,15 @@ describe('membership of one node', () => {
     );
   });
 
-  it('a node sets exactly the tags in `ownTags`, and `role`', () => {
-    boot({ maxExecutions: 4, kubernetes: 'only', managesCrontabs: true });
+  it('a node sets exactly the tags in `ownTags` that are not for outbound agents, and `role`', () => {
+    boot({ maxExecutions: 4, kubernetes: 'only', managesCrontabs: true, inboundUrl: 'http://a/' });
     membership.deliver({ type: 'announceCertificate', until: '2030-01-31' });
     membership.deliver({ type: 'announceSecretKeys', ids: ['a', 'b'] });
     membership.deliver({ type: 'announceUploadError', reason: 'refused' });
     membership.deliver({ type: 'announceStop' });
     membership.deliver({ type: 'replaceUserTags', tags: {}, sharedSettings: 'mail-host:1a' });
-    expect(Object.keys(list()[0]?.tags ?? {}).sort()).toEqual([...ownTags, 'role'].sort());
+    const names = [...Object.keys(list()[0]?.tags ?? {}), outboundTag, copyTag];
+    expect(names.sort()).toEqual([...ownTags, 'role'].sort());
     membership.deliver({ type: 'announceUploadError', reason: '' });
     expect(list()[0]?.tags).not.toHaveProperty('carillon_upload_error');
   });

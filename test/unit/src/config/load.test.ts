@@ -84,6 +84,7 @@ describe('the default settings', () => {
       server: true,
       bindAddress: { host: '127.0.0.1', port: 8946 },
       advertiseAddress: { host: '127.0.0.1', port: 8946 },
+      connect: null,
       inboundAddress: null,
       inboundUrl: '',
       httpNames: [],

@@ -2,7 +2,7 @@ import { createServer } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { type AddressInfo, connect, type Server } from 'node:net';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { findProxy } from '../../../../src/http/proxy.ts';
+import { findProxy } from '../../../../src/http/find-proxy.ts';
 import { sendHttp } from '../../../../src/notifications/http.ts';
 import { issue } from '../../../../src/security/certificates.ts';
 import { newAuthority, validFor } from '../../../support/cluster/certificates.ts';

@@ -31,6 +31,7 @@ import {
 } from '../../../../support/api/api-harness.ts';
 import { withSingleSignOn } from '../../../../support/api/login-provider.ts';
 import { type DocumentedOperation, differences, errorsOf, openApi } from '../../../../support/api/openapi.ts';
+import { registering } from '../../../../support/state/outbound.ts';
 
 const templateOf = (pattern: string): string => pattern.replace(/:(\w+)/g, '{$1}').replace('*', '{path}');
 
@@ -1079,8 +1080,63 @@ function refusedCases({ method, pattern, access }: Route): Case[] {
   return refused.map((one) => ({ ...one, isRefused: true }));
 }
 
+const registrations = '/v1/registration-tokens';
+const [newHost, newTags] = ['{"name":"db1"}', '{"tags":{"kind":"db"}}'];
+const identity = 'c'.repeat(64);
+const connecting = { ask: `GET /connect?cluster=${identity}`, isUpgrade: true };
+
+function withOutboundAgent({ state, services }: ApiHarness): void {
+  const sealed = services.secretKeys.seal('', '')!;
+  state.apply({ type: 'setClusterIdentity', identity: { fingerprint: identity, certificate: '', sealed } });
+  for (const command of registering(state.nowMs)) state.apply(command);
+}
+
+const withoutKeys = ({ services }: ApiHarness) => Object.assign(services, { secretKeys: new SecretKeys(null) });
+
+const outboundCases: readonly Case[] = (
+  [
+    { ask: `GET ${registrations}` },
+    { ask: `POST ${registrations}`, body: newHost },
+    { ask: `POST ${registrations}`, body: '{"name":"web1"}', code: 'registration_invalid' },
+    { ask: `POST ${registrations}`, body: newHost, code: 'secrets_key_missing', given: withoutKeys },
+    {
+      ask: `POST ${registrations}`,
+      body: newHost,
+      code: 'server_unreachable',
+      given: ({ services }) => Object.assign(services.node, { inboundUrl: '' }),
+    },
+    {
+      ask: `POST ${registrations}`,
+      body: newHost,
+      code: 'not_encrypted',
+      given: (api) => Object.assign(api, { members: [testMember, { ...testMember, name: 'n1' }] }),
+    },
+    ...failing(`POST ${registrations}`, ['limit_reached', 'servers_too_old', ...writes], { body: newHost }),
+    { ask: `DELETE ${registrations}/aaaaaaaaaa` },
+    { ask: `DELETE ${registrations}/none`, code: 'registration_token_not_found' },
+    ...failing(`DELETE ${registrations}/aaaaaaaaaa`, writes),
+    { ask: 'PUT /v1/members/web1/tags', body: newTags },
+    { ask: 'PUT /v1/members/n0/tags', body: newTags, code: 'node_not_found' },
+    { ask: 'PUT /v1/members/web1/tags', body: '{"tags":{"server":"true"}}', code: 'registration_invalid' },
+    ...failing('PUT /v1/members/web1/tags', writes, { body: newTags }),
+    { ask: 'DELETE /v1/members/web1' },
+    ...failing('DELETE /v1/members/web1', writes),
+    connecting,
+    { ask: 'GET /connect', code: 'agents_only' },
+    { ask: 'GET /connect?cluster=other', isUpgrade: true, code: 'other_cluster' },
+    { ...connecting, code: 'no_leader', given: noLeader },
+    { ...connecting, code: 'secrets_key_missing', given: withoutKeys },
+    {
+      ...connecting,
+      code: 'not_ready',
+      given: ({ services }) => Object.assign(services.agentSockets, { accept: () => null }),
+    },
+  ] satisfies readonly Case[]
+).map(withGiven(withOutboundAgent));
+
 const cases = [
   ...nodeCases,
+  ...outboundCases,
   ...jobCases,
   ...changeCases,
   ...backfillCases,

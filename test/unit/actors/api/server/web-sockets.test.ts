@@ -6,10 +6,10 @@ import type {
   HttpServer,
   WebSocketPort,
 } from '../../../../../actors/api/server/http.ts';
-import { requestLimits } from '../../../../../actors/api/server/limits.ts';
 import { NodeServer } from '../../../../../actors/api/server/node-server.ts';
 import { loadUws } from '../../../../../actors/api/server/uws-package.ts';
 import { UwsServer } from '../../../../../actors/api/server/uws-server.ts';
+import { outboundLimits } from '../../../../../src/outbound/limits.ts';
 import { send } from '../../../../support/api/http-client.ts';
 import { RawSocket } from '../../../../support/api/raw-socket.ts';
 import { WebSocketClient } from '../../../../support/api/web-socket-client.ts';
@@ -180,7 +180,7 @@ describe.each(engines)('WebSockets on %s', (engine, make) => {
   it('ignore messages from clients, and close if one is too long', async () => {
     const [client] = await opened();
     client.send('hello');
-    client.send('x'.repeat(requestLimits.receivedMessageBytes + 1));
+    client.send('x'.repeat(outboundLimits.socketMessageBytes + 1));
     await waitUntil(() => client.isClosed && handler.heard.includes('closed'), { what: 'the close' });
     expect(handler.heard).toEqual(['opened', 'closed']);
   });

@@ -2,6 +2,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ClusterMember } from '../../../../../actors/api/nodes/cluster-view.ts';
 import { nodeName } from '../../../../../src/common/units.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
+import { registering } from '../../../../support/state/outbound.ts';
 
 let api: HttpApi;
 beforeEach(async () => {
@@ -153,4 +154,26 @@ describe('a node that belongs to another cluster', () => {
     expect((await adopt()).error).toContain('a1 was not moved to this cluster: its old cluster still has a leader');
     expect((await adopt('a2')).error).toContain('a2 is not a running node of another cluster');
   });
+});
+
+it('with thousands of nodes, carillon members ends with the number in each state, and names those that are down', async () => {
+  const statusOf = (at: number) => (at % 100 === 0 ? 'failed' : 'alive');
+  const tags = { carillon_outbound: 'n1' };
+  api.harness.members = Array.from({ length: 2_000 }, (_, at) => memberOf(`w${at}`, '10.0.0.1', statusOf(at), tags));
+  const { out } = await api.cli(['members']);
+  expect(out).toContain('2000 nodes: 1980 alive, 20 failed (w0 w100 w200 w300 w400 w500 w600 w700 w800 w900 …)');
+  expect(out).toContain('Jobs without tags run on all nodes, but never on outbound agents');
+});
+
+it('carillon members creates, lists and revokes tokens for hosts, and changes the tags of an outbound agent', async () => {
+  const { state } = api.harness;
+  const expires = ['--expires', '36500d'];
+  const added = await api.cli(['members', 'add', 'db-', '--count', '5', '--tag', 'kind=db', ...expires]);
+  expect(added.out).toMatch(/^carillon agent --connect https:\/\/jobs.example.com --register \S+\n$/);
+  const [, id = ''] = /^(\w+) +db-\* +0 of 5 +\S+ +kind=db$/m.exec((await api.cli(['members', 'tokens'])).out) ?? [];
+  expect(await api.cli(['members', 'revoke', id])).toMatchObject({ exitCode: 0, out: `Token ${id} revoked\n` });
+  for (const command of registering(state.nowMs)) state.apply(command);
+  await api.cli(['members', 'tag', 'web1', 'zone=a', 'kind=db']);
+  expect(state.reader.get('outboundAgents', 'web1')?.tags).toEqual({ kind: 'db', zone: 'a' });
+  expect((await api.cli(['members', '--remove', 'web1'])).error).toContain('carillon members revoke aaaaaaaaaa');
 });

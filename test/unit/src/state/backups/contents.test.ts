@@ -6,6 +6,7 @@ import type { Command } from '../../../../../src/state/machine/commands.ts';
 import { type Single, singles, type Table, tables } from '../../../../../src/state/machine/tables.ts';
 import { failedPlans, upcomingPlans } from '../../../../../src/state/runs/planned-runs.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
+import { registering } from '../../../../support/state/outbound.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
 const inHours = (hours: number): WallMs => wallMs(T0 + hours * 3_600_000);
@@ -63,6 +64,8 @@ function setUpEverything(): StateHarness {
     { type: 'changeAccess', change: { type: 'revokeToken', hash: token('bob').hash, name: 'bob' } },
     { type: 'setLoginGroups', groups: [{ group: 'ops', role: 'runner', jobs: '' }] },
     { type: 'setUntagged', untagged: 'one' },
+    { type: 'setClusterIdentity', identity: { fingerprint: 'f', certificate: 'c', sealed: Uint8Array.of(1, 2, 3) } },
+    ...registering(T0),
     { type: 'acknowledge', cause: 'c1', value: acknowledgement },
     { type: 'pauseSchedules', pause },
     { type: 'planRun', run: { atMs: inHours(3), job: report, id: 'r1', input: null, by: 'ann', failure: '' } },
@@ -117,6 +120,14 @@ describe('a restore into an empty cluster', () => {
     expect(state.running(report)).toEqual([]);
     state.apply({ type: 'resumeSchedules', id: 'p1', nowNs: wallNsOf(inHours(2)), jobs: 10 });
     expect(state.assignAll()).toBe(1);
+  });
+
+  it('brings back no outbound agent or registration token that was revoked since', () => {
+    const state = restore(emptyCluster(inHours(1)));
+    state.apply({ type: 'removeAgent', name: nodeName('web1') });
+    state.apply({ type: 'revokeRegistrationToken', hash: 'a'.repeat(64), name: 'web' });
+    const { reader } = restore(state);
+    expect([reader.list('outboundAgents'), reader.list('registrationTokens')]).toEqual([[], []]);
   });
 
   it('keeps a job paused after its failures', () => {

@@ -1,0 +1,88 @@
+import { hasOldRelease } from '../../../src/common/old-releases.ts';
+import type { WallMs } from '../../../src/common/units.ts';
+import type { Hello, RefusalReason } from '../../../src/outbound/messages.ts';
+import type { AgentReport, AgentSession, OutboundAgent, RegistrationToken } from '../../../src/state/nodes/records.ts';
+import { objectionTo } from '../../../src/state/nodes/registration.ts';
+import {
+  crontabsTag,
+  kubernetesTag,
+  maxExecutionsTag,
+  type OwnTag,
+  onlyTag,
+  uploadErrorTag,
+} from '../../../src/state/nodes/targets.ts';
+
+const limits = {
+  /** Longer values in the report of an agent are cut off, because each server stores and lists them. */
+  reportedCharacters: 512,
+} as const;
+
+/** The tags that an agent may set. None of them lets a job select the agent. */
+const reportedTags: readonly OwnTag[] = [
+  crontabsTag,
+  kubernetesTag,
+  onlyTag,
+  'carillon_started',
+  'carillon_stopping',
+  uploadErrorTag,
+  maxExecutionsTag,
+  'version',
+];
+
+/** Leaves out everything that an agent may not claim. The tags are sorted as in the state. */
+export function checkedReport({ epoch, address, isLeaving, tags }: AgentReport): AgentReport {
+  const pairs = reportedTags.flatMap((tag) => {
+    const value = tags[tag];
+    return value === undefined ? [] : [[tag, value.slice(0, limits.reportedCharacters)] as const];
+  });
+  return {
+    epoch,
+    address: /^[\w.:-]{1,64}$/.test(address) ? address : '',
+    isLeaving,
+    tags: Object.fromEntries(pairs),
+  };
+}
+
+/** What the cluster knows about the name that an agent claims. */
+export interface Situation {
+  readonly agent: OutboundAgent | undefined;
+  readonly session: AgentSession | undefined;
+  /** The token that the agent has sent. Undefined if it is unknown. */
+  readonly token: RegistrationToken | undefined;
+  /** Whether a node that gossips has this name. */
+  readonly isNameOfMember: boolean;
+  readonly isFull: boolean;
+  readonly nowMs: WallMs;
+}
+
+export type Verdict =
+  | { readonly type: 'accept' }
+  /** Another process of the agent is connected. If it still responds, this one is a copy. Otherwise it is accepted. */
+  | { readonly type: 'probe'; readonly session: AgentSession }
+  | { readonly type: 'refuse'; readonly reason: RefusalReason };
+
+const refuse = (reason: RefusalReason): Verdict => ({ type: 'refuse', reason });
+
+/** Decides whether the agent may connect. `key` is the fingerprint of its certificate. */
+export function judge(hello: Hello, key: string, situation: Situation): Verdict {
+  const { agent, session, token, isNameOfMember, isFull, nowMs } = situation;
+  if (agent?.key !== key) {
+    if (hello.token === null) return refuse('unknown_agent');
+    // The token is checked first, so that only its owners learn which names exist.
+    const objection = objectionTo(token, hello.name, nowMs);
+    if (objection !== null) return refuse(objection);
+    if (agent !== undefined) return refuse('name_taken');
+    if (isFull) return refuse('too_many_agents');
+  }
+  if (isNameOfMember) return refuse('name_taken');
+  if (hasOldRelease(hello.report.tags)) return refuse('old_release');
+  if (session === undefined) return { type: 'accept' };
+  // A slow server may still have a hello on which the agent has given up.
+  if (session.instance === hello.instance)
+    return hello.attempt > session.attempt ? { type: 'accept' } : refuse('outdated');
+  // A copy of the data directory doesn't know the processes that have connected since it was made. If the servers don't
+  // know those that the agent does, they were restored from older data.
+  const isSuccessor = hello.formerInstances.includes(session.instance) || hello.serial > session.serial;
+  if (!isSuccessor) return refuse('copy');
+  return session.end === null ? { type: 'probe', session } : { type: 'accept' };
+}

@@ -1,0 +1,61 @@
+import { type ExecutionId, type NodeName, nodeOf } from '../../../src/common/units.ts';
+import type { Envelope } from '../../../src/runtime/envelope.ts';
+import type { LeaderRequest } from '../../../src/state/runs/node-messages.ts';
+
+const limits = {
+  /** How many unanswered requests, and executions of other nodes, are remembered for each outbound agent. */
+  rememberedPerAgent: 1_024,
+} as const;
+
+/**
+ * Whether a message from an agent is about this agent or its executions. The ID of an execution ends with the name of
+ * its node.
+ */
+export function isOfOwnWork({ replyTo, body }: Envelope, node: string): boolean {
+  if (replyTo !== undefined || typeof body !== 'object' || body === null) return true;
+  if ('node' in body && body.node !== node) return false;
+  return !('id' in body) || String(body.id).replace(/^\d+-/, '') === node;
+}
+
+/** What this server has entrusted to outbound agents, beyond their own executions. They may only speak about that. */
+export class Entrusted {
+  readonly #asks = new Map<NodeName, Set<string>>();
+  /** Executions outside of the nodes, which an agent watches in the place of a failed node. */
+  readonly #watched = new Map<NodeName, Set<string>>();
+
+  sent(agent: NodeName, { from, askId, body }: Envelope): void {
+    if (askId !== undefined) remember(this.#asks, agent, `${from}/${askId}`);
+    const id = startedBy(body);
+    if (id !== null && nodeOf(id) !== agent) remember(this.#watched, agent, id);
+  }
+
+  mayReceive(agent: NodeName, envelope: Envelope): boolean {
+    const { to, replyTo, body } = envelope;
+    if (replyTo !== undefined) return this.#asks.get(agent)?.delete(`${to}/${replyTo}`) === true;
+    if (isOfOwnWork(envelope, agent)) return true;
+    return body instanceof Object && 'id' in body && this.#watched.get(agent)?.has(String(body.id)) === true;
+  }
+
+  /** Called when the connection of an agent was lost. Returns whether any request waits for its response. */
+  forgetAsks(agent: NodeName): boolean {
+    const hadAny = (this.#asks.get(agent)?.size ?? 0) > 0;
+    this.#asks.delete(agent);
+    return hadAny;
+  }
+
+  forget(agent: NodeName): void {
+    this.#watched.delete(agent);
+  }
+}
+
+const isStart = (body: unknown): body is Extract<LeaderRequest, { type: 'start' }> =>
+  body instanceof Object && 'type' in body && body.type === 'start';
+
+const startedBy = (body: unknown): ExecutionId | null => (isStart(body) ? body.start.id : null);
+
+function remember(all: Map<NodeName, Set<string>>, agent: NodeName, key: string): void {
+  const keys = all.get(agent) ?? new Set();
+  all.set(agent, keys.add(key));
+  const [oldest = ''] = keys;
+  if (keys.size > limits.rememberedPerAgent) keys.delete(oldest);
+}

@@ -1,0 +1,17 @@
+import type { RelayedMessage } from '../../../src/outbound/relayed.ts';
+import type { Carry } from '../../../src/runtime/envelope.ts';
+import type { Ref } from '../../../src/runtime/types.ts';
+import type { MembersEvent } from '../../membership/protocol.ts';
+import type { StateEvent } from '../../state/protocol.ts';
+import type { LinkEvent } from '../protocol.ts';
+
+/** Messages that `relay` accepts. */
+export type RelayCommand =
+  | Carry
+  /** From the `hub` actor of a server. */
+  | { readonly type: 'fromAgents'; readonly items: readonly RelayedMessage[] }
+  /** Like `watchLinks` of `transport`, for the connections of outbound agents. */
+  | { readonly type: 'watchLinks'; readonly watcher: Ref<LinkEvent> }
+  | LinkEvent
+  | MembersEvent
+  | StateEvent;

@@ -1,0 +1,45 @@
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { innerTls } from '../../../src/outbound/inner-tls.ts';
+import { parseRegistration, REGISTRATION_FILE, type Registration } from '../../../src/outbound/registration.ts';
+import { flushDirectorySync } from '../../../src/platform/flush-directory.ts';
+import { makePinnedPair } from '../../../src/security/certificates.ts';
+import type { UplinkConfig, UplinkPorts } from './actor.ts';
+import { WebSocketLine } from './dial.ts';
+
+export { definition } from './actor.ts';
+
+export interface UplinkPortsConfig extends UplinkConfig {
+  readonly dataDirectory: string;
+  /** The fingerprint of the cluster's identity. */
+  readonly cluster: string;
+}
+
+export function openPorts({ dataDirectory, nodeName: name, cluster }: UplinkPortsConfig): UplinkPorts {
+  const path = join(dataDirectory, REGISTRATION_FILE);
+  const stored = read(path);
+  // The configuration is refused if a server has accepted the stored key, and it is for another name or cluster.
+  const registration =
+    stored?.name === name && stored.cluster === cluster
+      ? stored
+      : { name, cluster, ...makePinnedPair('Carillon agent'), usedToken: '', serial: 0, instances: [] };
+  const options = { cluster, openTls: innerTls('agent', registration), environment: process.env };
+  return {
+    registration,
+    store(changed) {
+      writeFileSync(`${path}.part`, `${JSON.stringify(changed, null, 2)}\n`, { mode: 0o600, flush: true });
+      renameSync(`${path}.part`, path);
+      flushDirectorySync(dataDirectory);
+    },
+    dial: (url, listener) => new WebSocketLine(url, options, listener),
+  };
+}
+
+function read(path: string): Registration | null {
+  try {
+    return parseRegistration(readFileSync(path, 'utf8'));
+  } catch (error) {
+    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return null;
+    throw error;
+  }
+}

@@ -1,0 +1,102 @@
+import type { Command } from 'commander';
+import type { StringMap } from '../../common/string-map.ts';
+import { visible } from '../../encoding/visible-text.ts';
+import type { Listed } from '../client/answer-types.ts';
+import { objectIn, withApi } from '../client/api-client.ts';
+import { type ApiOptions, addApiOptions, addTag, parseCount, parseDurationMs, showList } from '../program/shared.ts';
+import { CliError, type CliHost } from '../program/types.ts';
+import { quantity } from '../show/words.ts';
+
+type Tags = ReadonlyMap<string, string>;
+
+interface AddOptions extends ApiOptions {
+  readonly tag?: Tags;
+  readonly count?: number;
+  readonly expires: string;
+}
+
+/** Adds the subcommands of `carillon members`. */
+export function addOutboundCommands(members: Command, host: CliHost): void {
+  const add = (name: string, description: string): Command =>
+    addApiOptions(members.command(name).description(description));
+  // `members` has the same options as its subcommands, and reads them first.
+  const optionsOf = <Options>(command: Command): Options => command.optsWithGlobals() as Options;
+  add('add <name>', 'Print the command that adds a host as an outbound agent')
+    .option('--tag <key=value>', 'Tag of the host; can be repeated', addTag)
+    .option('--count <number>', 'Let this many hosts register. Their names then begin with <name>', parseCount)
+    .option('--expires <time>', 'Time until the token expires, such as 90d or 12h', '24h')
+    .action((name: string, _, command: Command) => addHosts(name, optionsOf(command), host));
+  add('tag <node> <tags...>', 'Replace the tags of an outbound agent, each as key=value').action(
+    (node: string, pairs: readonly string[], _, command: Command) => setTags(node, pairs, optionsOf(command), host),
+  );
+  add('tokens', 'List the tokens with which hosts can still register').action((_, command: Command) =>
+    showList({ path: 'v1/registration-tokens', about: 'the tokens', columns, rowOf }, optionsOf(command), host),
+  );
+  add('revoke <id>', 'Revoke a token. Hosts that have already registered with it stay').action(
+    (id: string, _, command: Command) => revoke(id, optionsOf(command), host),
+  );
+}
+
+async function addHosts(name: string, { api, json, tag, count, expires }: AddOptions, host: CliHost): Promise<void> {
+  const forMs = parseDurationMs(expires);
+  if (forMs === null || forMs <= 0)
+    throw new CliError(`--expires: "${expires}" is not valid: expected a duration such as 90d or 12h`);
+  const body = JSON.stringify({
+    ...(count === undefined ? { name } : { prefix: name, count }),
+    tags: Object.fromEntries(tag ?? []),
+    expires_at: new Date(host.clock.nowMs() + forMs).toISOString(),
+  });
+  await withApi(api, host, async (client) => {
+    const answer = await client.ask({
+      method: 'POST',
+      path: 'v1/registration-tokens',
+      body,
+      about: `the host ${name}`,
+    });
+    if (json) {
+      host.output.out(`${answer.text}\n`);
+      return;
+    }
+    const { command, expires_at: until } = objectIn(answer);
+    const where = count === undefined ? `on ${visible(name)}` : `on up to ${quantity(count, 'host')}`;
+    host.output.error(`Run this ${where}. The token is valid until ${until}, and cannot be shown again:\n`);
+    host.output.out(`${visible(command)}\n`);
+  });
+}
+
+async function setTags(
+  node: string,
+  pairs: readonly string[],
+  { api, json }: ApiOptions,
+  host: CliHost,
+): Promise<void> {
+  const tags = Object.fromEntries(pairs.reduce((all: Tags, pair) => addTag(pair, all), new Map()));
+  await withApi(api, host, async (client) => {
+    const path = `v1/members/${encodeURIComponent(node)}/tags` as const;
+    const answer = await client.ask({ method: 'PUT', path, body: JSON.stringify({ tags }), about: `the node ${node}` });
+    host.output.out(`${json ? answer.text : visible(`${node} now has the tags ${tagsText(tags)}`)}\n`);
+  });
+}
+
+async function revoke(id: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
+  await withApi(api, host, async (client) => {
+    const path = `v1/registration-tokens/${encodeURIComponent(id)}` as const;
+    const answer = await client.ask({ method: 'DELETE', path, about: `the token ${id}` });
+    host.output.out(`${json ? answer.text : `Token ${visible(id)} revoked`}\n`);
+  });
+}
+
+const tagsText = (tags: StringMap): string =>
+  Object.entries(tags)
+    .map((pair) => pair.join('='))
+    .join(' ');
+
+const columns = ['ID', 'HOSTS', 'USED', 'EXPIRES', 'TAGS'];
+
+const rowOf = (token: Listed<'GET /v1/registration-tokens'>): readonly string[] => [
+  token.id,
+  token.name ?? `${token.prefix}*`,
+  `${token.used} of ${token.count}`,
+  token.expires_at,
+  tagsText(token.tags),
+];

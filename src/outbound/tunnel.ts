@@ -1,0 +1,241 @@
+import { type MonoMs, monoMs } from '../common/units.ts';
+import {
+  bodyCodec,
+  encodePlainFrame,
+  type Frame,
+  type FrameKind,
+  FrameReader,
+  join,
+  joinMessages,
+  splitMessages,
+} from '../encoding/frames.ts';
+import {
+  type Hello,
+  hello,
+  ping,
+  type RefusalReason,
+  refusal,
+  type TunnelMessage,
+  tunnelMessage,
+  type Welcome,
+  welcome,
+} from './messages.ts';
+
+export const limits = {
+  /** Maximum size of a frame before the welcome, in bytes. It is small because the sender isn't accepted yet. */
+  helloBytes: 8 << 10,
+  /** Maximum size of a later frame, in bytes. It can contain the longest output of a job. */
+  tunnelFrameBytes: 33 << 20,
+} as const;
+
+/**
+ * After `quietMs` without receiving anything, a side sends a ping, and gives up if there is no response within
+ * `answerMs`. The agent waits longer, so that usually only the server asks, and does so for many agents at once.
+ */
+const timing = {
+  busy: { quietMs: { server: 2_000, agent: 2_500 }, answerMs: 4_000 },
+  idle: { quietMs: { server: 18_000, agent: 21_000 }, answerMs: 8_000 },
+} as const;
+
+/** While a response is missing, `tick` must be called at this interval. A much later call shows that this side stalled. */
+export const TUNNEL_TICK_MS = 500;
+const STALL_MS = 3 * TUNNEL_TICK_MS;
+
+const codecs = {
+  hello: bodyCodec(hello),
+  welcome: bodyCodec(welcome),
+  refusal: bodyCodec(refusal),
+  ping: bodyCodec(ping),
+  message: bodyCodec(tunnelMessage),
+};
+
+export type TunnelEvent =
+  | { readonly type: 'hello'; readonly hello: Hello }
+  | { readonly type: 'welcome'; readonly welcome: Welcome }
+  | { readonly type: 'refusal'; readonly reason: string }
+  /** The other side has responded to the request with this number, and to all earlier ones. */
+  | { readonly type: 'answered'; readonly number: number }
+  /** The other side has sent something invalid. Nothing more can be read. */
+  | { readonly type: 'fault' }
+  | TunnelMessage;
+
+/** One end of the connection between an outbound agent and a server, inside TLS: its frames and its pings. */
+export class Tunnel {
+  /** Set by the agent, and sent to the server with each ping. */
+  hasWork = false;
+  /** Set by the server, and sent to the agent with each ping. */
+  spreadMs = 0;
+  readonly #side: 'server' | 'agent';
+  readonly #reader = new FrameReader(limits.helloBytes);
+  #output: Uint8Array[] = [];
+  #isOpen = false;
+  #heardAtMs: MonoMs;
+  #sentAtMs: MonoMs;
+  /** When the request was sent whose response is missing. Null if there is none. */
+  #askedAtMs: MonoMs | null = null;
+  #lookedAtMs: MonoMs;
+  #requests = 0;
+  /** True if messages were sent since the other side was last heard, for example the start of a job. */
+  #awaitsReaction = false;
+  /** True if data other than pings has arrived since this side last sent anything. */
+  #owesReaction = false;
+
+  constructor(side: 'server' | 'agent', nowMs: MonoMs) {
+    this.#side = side;
+    this.#heardAtMs = nowMs;
+    this.#sentAtMs = nowMs;
+    this.#lookedAtMs = nowMs;
+  }
+
+  get heardAtMs(): MonoMs {
+    return this.#heardAtMs;
+  }
+
+  /** Whether a broken connection must be noticed soon. */
+  get isBusy(): boolean {
+    return this.hasWork || this.#awaitsReaction;
+  }
+
+  sendHello(given: Hello): void {
+    this.#write('hello', codecs.hello.encode(given));
+  }
+
+  sendWelcome(given: Welcome, nowMs: MonoMs): void {
+    this.#write('welcome', codecs.welcome.encode(given));
+    this.#open();
+    this.#heardAtMs = nowMs;
+    this.sendPing();
+  }
+
+  sendRefusal(reason: RefusalReason): void {
+    this.#write('refusal', codecs.refusal.encode({ reason }));
+  }
+
+  send(message: TunnelMessage): void {
+    this.#write('messages', joinMessages([codecs.message.encode(message)]));
+    this.#awaitsReaction = true;
+  }
+
+  /** Sends `hasWork` and `spreadMs`. `answers`: the number of the request to which this is the response. */
+  sendPing(answers = 0): void {
+    this.#ping(false, answers);
+  }
+
+  /** Requests a response, and returns the number of the request. */
+  ask(nowMs: MonoMs): number {
+    if (this.#askedAtMs === null) this.#lookedAtMs = nowMs;
+    this.#askedAtMs ??= nowMs;
+    this.#requests += 1;
+    this.#ping(true, this.#requests);
+    return this.#requests;
+  }
+
+  /** Like `ask`, with the time limit of a busy connection. */
+  askUrgently(nowMs: MonoMs): number {
+    this.#awaitsReaction = true;
+    return this.ask(nowMs);
+  }
+
+  /** Returns the bytes to send, or null if there are none. */
+  takeOutput(nowMs: MonoMs): Uint8Array | null {
+    const [first] = this.#output;
+    if (first === undefined) return null;
+    const bytes = this.#output.length === 1 ? first : join(this.#output);
+    this.#output = [];
+    this.#sentAtMs = nowMs;
+    this.#owesReaction = false;
+    return bytes;
+  }
+
+  receive(bytes: Uint8Array, nowMs: MonoMs): readonly TunnelEvent[] {
+    this.#heardAtMs = nowMs;
+    this.#askedAtMs = null;
+    this.#awaitsReaction = false;
+    this.#reader.add(bytes);
+    const events: TunnelEvent[] = [];
+    let hasPing = false;
+    for (let frame = this.#reader.next(); frame !== null; frame = this.#reader.next()) {
+      const read = typeof frame === 'string' ? null : this.#read(frame);
+      if (typeof frame === 'string' || read === null) return [...events, { type: 'fault' }];
+      hasPing ||= frame.kind === 'ping';
+      events.push(...read);
+    }
+    this.#owesReaction ||= !hasPing;
+    return events;
+  }
+
+  /** Sends the pings that are due. Returns false if the other side has been silent for too long. */
+  tick(nowMs: MonoMs): boolean {
+    const { quietMs, answerMs } = timing[this.isBusy ? 'busy' : 'idle'];
+    const pausedMs = nowMs - this.#lookedAtMs;
+    this.#lookedAtMs = nowMs;
+    if (this.#askedAtMs !== null) {
+      // The response may be waiting in the socket, so only the time in which this side was awake counts.
+      if (pausedMs > STALL_MS) this.#askedAtMs = monoMs(this.#askedAtMs + pausedMs);
+      return nowMs < this.#askedAtMs + answerMs;
+    }
+    if (nowMs >= this.#heardAtMs + quietMs[this.#side]) this.ask(nowMs);
+    else if (nowMs >= this.#reactAtMs) this.sendPing();
+    return true;
+  }
+
+  /** When `tick` must be called next. */
+  nextDeadline(): MonoMs {
+    const { quietMs } = timing[this.isBusy ? 'busy' : 'idle'];
+    if (this.#askedAtMs !== null) return monoMs(this.#lookedAtMs + TUNNEL_TICK_MS);
+    return monoMs(Math.min(this.#heardAtMs + quietMs[this.#side], this.#reactAtMs));
+  }
+
+  /**
+   * On a slow line, the requests of the other side wait behind its long message. So while it sends, this side shows
+   * that it is alive without being asked.
+   */
+  get #reactAtMs(): number {
+    return this.#owesReaction ? this.#sentAtMs + timing.busy.quietMs.server : Number.POSITIVE_INFINITY;
+  }
+
+  #open(): void {
+    this.#isOpen = true;
+    this.#reader.maxBodyBytes = limits.tunnelFrameBytes;
+  }
+
+  #ping(isRequest: boolean, number: number): void {
+    this.#write('ping', codecs.ping.encode({ isRequest, number, hasWork: this.hasWork, spreadMs: this.spreadMs }));
+  }
+
+  #write(kind: FrameKind, body: Uint8Array): void {
+    this.#output.push(encodePlainFrame(kind, body));
+  }
+
+  /** Returns null if the frame is invalid, or not allowed at this point. */
+  #read({ kind, isSealed, body }: Frame): readonly TunnelEvent[] | null {
+    const isServer = this.#side === 'server';
+    if (isSealed) return null;
+    if (kind === 'refusal' && !isServer) {
+      const given = codecs.refusal.decode(body);
+      return given && [{ type: 'refusal', reason: given.reason }];
+    }
+    if (this.#isOpen) return kind === 'ping' ? this.#readPing(body) : kind === 'messages' ? readMessages(body) : null;
+    if (isServer) {
+      const given = kind === 'hello' ? codecs.hello.decode(body) : null;
+      return given && [{ type: 'hello', hello: given }];
+    }
+    const given = kind === 'welcome' ? codecs.welcome.decode(body) : null;
+    if (given !== null) this.#open();
+    return given && [{ type: 'welcome', welcome: given }];
+  }
+
+  #readPing(body: Uint8Array): readonly TunnelEvent[] | null {
+    const given = codecs.ping.decode(body);
+    if (given === null) return null;
+    if (this.#side === 'server') this.hasWork = given.hasWork;
+    else this.spreadMs = given.spreadMs;
+    if (!given.isRequest) return [{ type: 'answered', number: given.number }];
+    this.sendPing(given.number);
+    return [];
+  }
+}
+
+/** Unknown messages are ignored, because they may be from a later release. */
+const readMessages = (body: Uint8Array): readonly TunnelMessage[] | null =>
+  splitMessages(body)?.flatMap((message) => codecs.message.decode(message) ?? []) ?? null;

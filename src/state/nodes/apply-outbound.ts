@@ -1,0 +1,133 @@
+import type { StringMap } from '../../common/string-map.ts';
+import type { NodeName, WallMs } from '../../common/units.ts';
+import { amount, listOf, nullable, record, type Static, tagged, text } from '../../encoding/shapes.ts';
+import type { Change } from '../machine/changes.ts';
+import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import { applySetCordon } from './apply-cordon.ts';
+import { agentReport, agentSession, type OutboundRecord, type RegistrationToken, sessionEnd } from './records.ts';
+import { isUsable, objectionTo } from './registration.ts';
+
+export const limits = {
+  /** Maximum number of registration tokens that can still be used. Creating one reads all of them. */
+  registrationTokens: 1_000,
+} as const;
+
+/** Tokens that can't be used any more stay until their space is needed, so that their hosts get the exact reason. */
+export function applyAddToken(ledger: Ledger, token: RegistrationToken): CommandResult {
+  const tokens = ledger.overlay.table('registrationTokens');
+  const all: RegistrationToken[] = [];
+  tokens.visit('', (_, one) => all.push(one) > 0);
+  if (all.length >= limits.registrationTokens) {
+    const spent = all.filter((one) => !isUsable(one, token.createdAtMs)).map(({ hash }) => hash);
+    if (spent.length === 0)
+      return refused('limit_reached', `there are already ${all.length} registration tokens: revoke one of them first`);
+    applyRevokeTokens(ledger, spent);
+  }
+  tokens.put(token.hash, token);
+  return DONE;
+}
+
+export function applyRevokeTokens(ledger: Ledger, hashes: readonly string[]): CommandResult {
+  for (const hash of hashes) ledger.overlay.table('registrationTokens').delete(hash);
+  ledger.access.markRevoked(hashes);
+  return DONE;
+}
+
+const notRegistered = (name: NodeName): CommandResult =>
+  refused('node_not_found', `there is no outbound agent with the name ${name}`);
+
+export function applySetAgentTags(ledger: Ledger, name: NodeName, tags: StringMap, out: Change[]): CommandResult {
+  const agents = ledger.overlay.table('outboundAgents');
+  const agent = agents.get(name);
+  if (agent === undefined) return notRegistered(name);
+  agents.put(name, { ...agent, tags });
+  out.push({ type: 'agentChanged', node: name });
+  return DONE;
+}
+
+export function applyRemoveAgent(ledger: Ledger, name: NodeName, out: Change[]): CommandResult {
+  const agent = ledger.overlay.table('outboundAgents').get(name);
+  if (agent === undefined) return notRegistered(name);
+  ledger.overlay.table('outboundAgents').delete(name);
+  ledger.overlay.table('agentSessions').delete(name);
+  ledger.access.markRevoked([agent.id]);
+  out.push({ type: 'agentChanged', node: name });
+  // Another host that registers with this name later must be able to run jobs.
+  return applySetCordon(ledger, { node: name, value: null }, out);
+}
+
+/**
+ * `after` is the ID of the session on which the server has based its decision. If the agent has another session by now,
+ * the change has no effect.
+ */
+const about = { name: text<NodeName>(), after: nullable(text()) };
+const sessionChange = tagged({
+  /** With the hash of a `token`, an unknown agent is registered. */
+  open: [1, record({ ...about, key: text(), token: nullable(text()), session: agentSession })],
+  report: [2, record({ ...about, report: agentReport })],
+  end: [3, record({ ...about, how: sessionEnd })],
+  copy: [4, record({ ...about, address: text() })],
+});
+export type SessionChange = Static<typeof sessionChange>;
+export const sessionChanges = record({ nowMs: amount<WallMs>(), changes: listOf(sessionChange) });
+
+export function applySessionChanges(
+  ledger: Ledger,
+  { nowMs, changes }: Static<typeof sessionChanges>,
+  out: Change[],
+): CommandResult {
+  const sessions = ledger.overlay.table('agentSessions');
+  for (const change of changes) {
+    const { name } = change;
+    const session = sessions.get(name);
+    if ((session?.id ?? null) !== change.after) continue;
+    if (change.type === 'open') {
+      if (!admit(ledger, change, nowMs, out)) continue;
+      sessions.put(name, change.session);
+    } else if (session === undefined) continue;
+    else if (change.type === 'copy') sessions.put(name, { ...session, copy: { address: change.address, atMs: nowMs } });
+    else if (change.type === 'report') sessions.put(name, { ...session, report: change.report });
+    else sessions.put(name, { ...session, end: session.end ?? { how: change.how, atMs: nowMs } });
+    out.push({ type: 'agentChanged', node: name });
+  }
+  return DONE;
+}
+
+/** Returns whether the agent is registered with this key, after using its token if necessary. */
+function admit(
+  { overlay, access }: Ledger,
+  { name, key, token: hash, session }: Extract<SessionChange, { type: 'open' }>,
+  nowMs: WallMs,
+  out: Change[],
+): boolean {
+  const known = overlay.table('outboundAgents').get(name);
+  if (known !== undefined || hash === null) return known?.key === key;
+  const token = overlay.table('registrationTokens').get(hash);
+  if (token === undefined || objectionTo(token, name, nowMs) !== null) return false;
+  overlay.table('registrationTokens').put(hash, { ...token, uses: token.uses + 1 });
+  overlay.table('outboundAgents').put(name, { name, id: session.id, key, tags: token.tags, token: hash });
+  const entry = { who: name, from: session.address, atMs: nowMs, action: 'node_registered', about: name };
+  access.audit.add(entry);
+  out.push({ type: 'audited', record: entry });
+  return true;
+}
+
+/** Restores a record of a backup, unless this cluster has a record with its key, or has revoked it. */
+export function restoreOutbound(ledger: Ledger, given: OutboundRecord, out: Change[]): void {
+  const { overlay, access } = ledger;
+  if (given.type === 'identity') {
+    const { identity } = given;
+    const identities = overlay.table('clusterIdentities');
+    if (identities.get(identity.fingerprint) === undefined) identities.put(identity.fingerprint, identity);
+  } else if (given.type === 'token') {
+    const { token } = given;
+    const tokens = overlay.table('registrationTokens');
+    if (tokens.get(token.hash) === undefined && !access.isRevoked(token.hash)) tokens.put(token.hash, token);
+  } else {
+    const { agent } = given;
+    if (overlay.table('outboundAgents').get(agent.name) !== undefined || access.isRevoked(agent.id)) return;
+    overlay.table('outboundAgents').put(agent.name, agent);
+    out.push({ type: 'agentChanged', node: agent.name });
+  }
+}

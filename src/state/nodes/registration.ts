@@ -1,0 +1,34 @@
+import type { StringMap } from '../../common/string-map.ts';
+import type { WallMs } from '../../common/units.ts';
+import type { RegistrationToken } from './records.ts';
+
+export type TokenObjection = 'token_unknown' | 'token_used' | 'token_expired' | 'other_name';
+
+/** Whether further agents can register with the token. */
+export const isUsable = ({ uses, maxUses, expiresAtMs }: RegistrationToken, nowMs: WallMs): boolean =>
+  uses < maxUses && nowMs < expiresAtMs;
+
+/** Returns why an agent with this name can't register with the token. Null if it can. */
+export function objectionTo(token: RegistrationToken | undefined, name: string, nowMs: WallMs): TokenObjection | null {
+  if (token === undefined) return 'token_unknown';
+  if (!isUsable(token, nowMs)) return token.uses < token.maxUses ? 'token_expired' : 'token_used';
+  return (token.isPrefix ? name.startsWith(token.name) : name === token.name) ? null : 'other_name';
+}
+
+/** Identifies a token in lists, and to revoke it. */
+export const tokenIdOf = (hash: string): string => hash.slice(0, 10);
+
+interface ListedNode {
+  readonly status: string;
+  readonly tags: StringMap;
+}
+
+/** Whether messages for an outbound agent could travel between servers without encryption. */
+export const lacksEncryption = (members: readonly ListedNode[], isEncrypted: boolean): boolean =>
+  !isEncrypted && members.filter(({ status, tags }) => tags.server === 'true' && status !== 'left').length > 1;
+
+export const encryptionAdvice =
+  'several servers only accept outbound agents if their own connections are encrypted: start all servers with the same --encrypt KEY, from `carillon keygen`, or each with its own --join-token-file';
+
+/** If a server fails, its idle agents return at random times within this period, so that the others aren't overloaded. */
+export const returnSpreadMs = (agents: number): number => Math.min(10_000, 250 + 5 * agents);

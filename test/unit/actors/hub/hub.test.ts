@@ -1,0 +1,169 @@
+import { describe, expect, it } from 'vitest';
+import { Hub, limits } from '../../../../actors/hub/core/hub.ts';
+import type { HubEffect } from '../../../../actors/hub/core/types.ts';
+import { epoch, monoMs, nodeName, wallMs } from '../../../../src/common/units.ts';
+import { TUNNEL_TICK_MS, Tunnel } from '../../../../src/outbound/tunnel.ts';
+import { memberOf } from '../../../support/cluster/linked-node.ts';
+import { StateHarness } from '../../../support/state/state-harness.ts';
+
+/** The hub of the server s1 with the real state. All its connections come from the same address. */
+class Scene {
+  readonly state = new StateHarness();
+  readonly hub: Hub;
+  readonly closed = new Set<number>();
+  /** What each connection was told: `welcome`, or the reason of its refusal. */
+  readonly told = new Map<number, string>();
+  proposals = 0;
+  readonly #tunnels = new Map<number, Tunnel>();
+  #sockets = 0;
+  #sessions = 0;
+  #nowMs = 0;
+
+  constructor(servers = ['s1'], isEncrypted = false) {
+    const newSessionId = (): string => String(++this.#sessions);
+    const options = { server: nodeName('s1'), isEncrypted, state: this.state.reader };
+    this.hub = new Hub({ ...options, newSessionId, hashOf: (secret) => secret });
+    const members = servers.map((name) => memberOf({ name, port: 1 }));
+    this.hub.setMembers(this.#now, members, []);
+    const times = { createdAtMs: wallMs(0), expiresAtMs: wallMs(60_000) };
+    const token = { hash: 'valid', name: 'web', isPrefix: true, tags: {}, maxUses: 100, uses: 0, ...times };
+    this.state.apply({ type: 'addRegistrationToken', token });
+  }
+
+  get #now() {
+    return { monoMs: monoMs(this.#nowMs), wallMs: wallMs(this.#nowMs) };
+  }
+
+  open(): number {
+    const socket = ++this.#sockets;
+    this.#step((out) => this.hub.opened(this.#now, socket, '192.0.2.1', out));
+    return socket;
+  }
+
+  send(socket: number, bytes: Uint8Array): void {
+    this.#step((out) => {
+      if (this.hub.mayRead(this.#now, socket, bytes.length, out)) this.hub.received(this.#now, socket, bytes, out);
+    });
+  }
+
+  /** Sends the bytes of a TLS handshake that never ends. */
+  shakeHands(socket: number, length: number): void {
+    this.#step((out) => this.hub.mayRead(this.#now, socket, length, out));
+  }
+
+  greet(name: string, token: string | null, key = `key of ${name}`): number {
+    const [socket, tunnel] = [this.open(), new Tunnel('agent', this.#now.monoMs)];
+    this.#tunnels.set(socket, tunnel);
+    this.hub.secured(socket, key);
+    const report = { epoch: epoch(1), address: '', isLeaving: false, tags: {} };
+    tunnel.sendHello({
+      name: nodeName(name),
+      token,
+      instance: 'i',
+      attempt: socket,
+      formerInstances: [],
+      serial: 0,
+      report,
+    });
+    this.send(socket, tunnel.takeOutput(this.#now.monoMs)!);
+    return socket;
+  }
+
+  /** Ends the batch after this time. */
+  pass(durationMs = 0): void {
+    const endMs = this.#nowMs + durationMs;
+    do {
+      this.#nowMs = Math.min(endMs, this.#nowMs + TUNNEL_TICK_MS);
+      for (let round = 0; round < 2; round += 1) this.#step((out) => this.hub.tick(this.#now, out));
+    } while (this.#nowMs < endMs);
+  }
+
+  verdictOf(...given: Parameters<Scene['greet']>): string | undefined {
+    const socket = this.greet(...given);
+    this.pass(limits.sessionCommandMs);
+    return this.told.get(socket);
+  }
+
+  #step(step: (out: HubEffect[]) => void): void {
+    const out: HubEffect[] = [];
+    step(out);
+    for (const effect of out) {
+      if (effect.type === 'close') this.closed.add(effect.socket);
+      if (effect.type === 'catchUp') this.hub.caughtUp(true);
+      if (effect.type === 'write') {
+        const [event] = this.#tunnels.get(effect.socket)?.receive(effect.bytes, this.#now.monoMs) ?? [];
+        if (event !== undefined) this.told.set(effect.socket, event.type === 'refusal' ? event.reason : event.type);
+      }
+      if (effect.type !== 'propose') continue;
+      this.proposals += 1;
+      this.state.apply({ type: 'changeAgentSessions', nowMs: this.#now.wallMs, changes: effect.changes });
+      this.hub.proposalEnded();
+    }
+    this.hub.check();
+  }
+}
+
+describe('a connection that is not authenticated', () => {
+  it('is closed after the time limit, even if it keeps sending', () => {
+    const scene = new Scene();
+    const socket = scene.open();
+    scene.pass(limits.helloMs - 1);
+    scene.shakeHands(socket, 1);
+    expect(scene.closed.has(socket)).toBe(false);
+    scene.pass(TUNNEL_TICK_MS);
+    expect(scene.closed.has(socket)).toBe(true);
+  });
+
+  it('is closed when it has sent too much, or anything but a hello', () => {
+    const scene = new Scene();
+    const [long, invalid] = [scene.open(), scene.open()];
+    scene.shakeHands(long, limits.unacceptedBytes);
+    expect([...scene.closed]).toEqual([]);
+    scene.shakeHands(long, 1);
+    scene.send(invalid, new Uint8Array(100));
+    expect([...scene.closed]).toEqual([long, invalid]);
+  });
+});
+
+describe('agents that share an address', () => {
+  it('silent connections and wrong tokens neither delay a valid token nor write to the log', () => {
+    const scene = new Scene();
+    for (let count = 0; count < limits.pendingHellos + 10; count += 1) scene.open();
+    const wrong = Array.from({ length: 1_000 }, (_, at) => scene.greet(`web${at}`, `wrong ${at}`, 'other key'));
+    const valid = Array.from({ length: 100 }, (_, at) => scene.greet(`web${at}`, 'valid'));
+    scene.pass();
+    expect(new Set(wrong.map((socket) => scene.told.get(socket)))).toEqual(new Set(['token_unknown']));
+    expect(new Set(valid.map((socket) => scene.told.get(socket)))).toEqual(new Set(['welcome']));
+    expect(scene.proposals).toBe(1);
+  });
+
+  it('no more of them register than the token allows, even if they arrive together', () => {
+    const scene = new Scene();
+    const sockets = Array.from({ length: 101 }, (_, at) => scene.greet(`web${at}`, 'valid'));
+    scene.pass(1_000);
+    expect(sockets.map((socket) => scene.told.get(socket))).toEqual([...Array(100).fill('welcome'), 'token_used']);
+  });
+});
+
+describe('the admission of an agent', () => {
+  it('a registered name can only be used with its key', () => {
+    const scene = new Scene();
+    expect(scene.verdictOf('web1', 'valid')).toBe('welcome');
+    expect(scene.verdictOf('web1', null, 'other key')).toBe('unknown_agent');
+    expect(scene.verdictOf('web1', 'valid', 'other key')).toBe('name_taken');
+    expect(scene.verdictOf('web1', null)).toBe('welcome');
+  });
+
+  it('an expired or revoked token registers nothing', () => {
+    const scene = new Scene();
+    scene.pass(60_000);
+    expect(scene.verdictOf('web1', 'valid')).toBe('token_expired');
+    scene.state.apply({ type: 'revokeRegistrationToken', hash: 'valid', name: 'web' });
+    expect(scene.verdictOf('web1', 'valid')).toBe('token_unknown');
+  });
+
+  it('several servers only accept it if their own connections are encrypted', () => {
+    expect(new Scene(['s1', 's2'], false).verdictOf('web1', 'valid')).toBe('not_encrypted');
+    expect(new Scene(['s1', 's2'], true).verdictOf('web1', 'valid')).toBe('welcome');
+  });
+});
