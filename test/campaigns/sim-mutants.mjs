@@ -105,7 +105,7 @@ const changedFiles = (patch) =>
  */
 function stormFor(patch) {
   if (options.fleet || basename(patch).startsWith('fleet-')) return 'fleet';
-  const [, named] = /^(rollback|pause|rerun|result|rollout|model)-/.exec(basename(patch)) ?? [];
+  const [, named] = /^(rollback|pause|rerun|result|rollout|model|outbound)-/.exec(basename(patch)) ?? [];
   if (named !== undefined) return named;
   const files = changedFiles(patch).filter((path) => path !== '');
   if (files.every((path) => path.startsWith('actors/log/core/'))) return 'raft';
@@ -115,7 +115,8 @@ function stormFor(patch) {
 }
 
 const cpuSecondsFor = (patch) =>
-  options['cpu-seconds'] ?? (stormFor(patch) === 'fleet' ? defaultCpuSeconds.fleet : defaultCpuSeconds.other);
+  options['cpu-seconds'] ??
+  (['fleet', 'outbound'].includes(stormFor(patch)) ? defaultCpuSeconds.fleet : defaultCpuSeconds.other);
 
 /**
  * Runs Vitest in a copy of the sources. A change can cause an endless loop, which the process can't interrupt itself, so

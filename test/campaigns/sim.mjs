@@ -6,6 +6,7 @@ const options = readOptions('npm run sim -- [options]', {
   seeds: { default: '1', pattern: oneOrMore, about: 'number of seeds' },
   fleet: { about: 'simulate three or five servers with agents instead of a single node' },
   etcd: { about: 'like --fleet, but with the log in etcd' },
+  outbound: { about: 'like --fleet, but with outbound agents; can be combined with --etcd' },
   model: { about: 'instead: compare drawn combinations of jobs, actions and faults with the model' },
   boundaries: {
     about:
@@ -23,7 +24,7 @@ const options = readOptions('npm run sim -- [options]', {
     about: 'with --boundaries: only crash after this number of events',
   },
 });
-const isFleet = options.fleet || options.etcd;
+const isFleet = options.fleet || options.etcd || options.outbound;
 const ofOneNode = options.boundaries ? 'boundaries.test.ts' : 'one-node.test.ts';
 const file = options.model ? 'model.test.ts' : isFleet ? 'fleet-storm.test.ts' : ofOneNode;
 await runSimulation(`test/simulation/${file}`, ['test/simulation/seeds.txt'], {
@@ -31,6 +32,7 @@ await runSimulation(`test/simulation/${file}`, ['test/simulation/seeds.txt'], {
   SIM_SEEDS: options.seeds,
   SIM_BOUNDARIES: 'all',
   ...(options.etcd ? { SIM_ETCD: '1' } : {}),
+  ...(options.outbound ? { SIM_OUTBOUND: '1' } : {}),
   ...(options.victim === undefined ? {} : { SIM_VICTIM: options.victim }),
   ...(options.event === undefined ? {} : { SIM_EVENT: options.event }),
 });

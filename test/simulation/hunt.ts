@@ -45,8 +45,8 @@ interface Failure {
 type Found = Failure & { readonly isOwn: boolean };
 
 /**
- * The chaos test to run: `fleet` for servers and agents, a key of `clusterStorms`, or anything else for a single node.
- * `raft` and `membership` only run the core of the actor, `etcd` runs servers with their logs in one etcd, and
+ * The chaos test to run: `fleet` for servers and agents, `outbound` for servers and outbound agents, a key of
+ * `clusterStorms`, or anything else for a single node. `raft` and `membership` only run the core of the actor, `etcd` runs servers with their logs in one etcd, and
  * `snapshots` three servers, one of which needs snapshots.
  */
 const STORM = process.env.HUNT_STORM;
@@ -123,7 +123,8 @@ async function clusterFailureOf(storm: (seed: number) => unknown, seed: number):
 }
 
 function failureOf(seed: number): Found | null {
-  const storm = STORM === 'fleet' ? new FleetStorm(seed) : new Storm(seed);
+  const hasOutbound = STORM === 'outbound';
+  const storm = STORM === 'fleet' || hasOutbound ? new FleetStorm(seed, { hasOutbound }) : new Storm(seed);
   try {
     storm.run();
     return null;

@@ -1,7 +1,7 @@
 import { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { type MonoMs, monoMs } from '../../../src/common/units.ts';
-import type { Envelope } from '../../../src/runtime/envelope.ts';
+import { CARRIER, type Carry, type Envelope } from '../../../src/runtime/envelope.ts';
 import type { Inspect } from '../../../src/runtime/inspection.ts';
 import { TimerHeap } from '../../../src/runtime/timer-heap.ts';
 import { SimulatedNetwork } from './network.ts';
@@ -56,6 +56,8 @@ export class Simulation {
    * or a timer.
    */
   onWakeUp: (node: string, thread: string, cause: WakeUpCause) => void = () => {};
+  /** Messages for these nodes are passed to the `relay` actor of their sender, as `transport` would do. */
+  readonly outboundAgents = new Set<string>();
   readonly #queue = new TimerHeap<() => void>();
   readonly #nodes = new Map<string, SimulatedNode>();
   readonly #linkFreeAtUs = new Map<string, number>();
@@ -119,13 +121,17 @@ export class Simulation {
    * running or the envelope can't be sent.
    */
   sendToNode(fromNode: string, toNode: string, envelope: Envelope): boolean {
-    const target = this.#nodes.get(toNode);
+    const isRelayed = this.outboundAgents.has(toNode);
+    const target = this.#nodes.get(isRelayed ? fromNode : toNode);
     if (target === undefined || !target.running) return false;
-    const copy = this.options.networkCodec(envelope, toNode);
+    const carry: Carry = { type: 'carry', node: toNode, envelope: { ...envelope, fromNode: null } };
+    const copy = isRelayed
+      ? { to: 'relay', from: CARRIER, fromNode: null, body: carry }
+      : this.options.networkCodec(envelope, toNode);
     if (copy === null) return false;
     const link = `${fromNode}/${envelope.from}>${toNode}/${envelope.to}`;
-    const arrives = this.network.passage(fromNode, toNode);
-    const delayUs = this.drawUs('betweenNodes') + this.network.slowerByUs(fromNode, toNode);
+    const arrives = this.network.passage(fromNode, target.name);
+    const delayUs = this.drawUs('betweenNodes') + this.network.slowerByUs(fromNode, target.name);
     const at = Math.max(this.#linkFreeAtUs.get(link) ?? 0, this.#nowUs + delayUs);
     this.#linkFreeAtUs.set(link, at);
     const { starts } = target;

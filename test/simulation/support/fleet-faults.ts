@@ -55,9 +55,13 @@ const etcdFaultNames = [
   'etcd full',
   'etcd compacted',
 ] as const;
+/** Faults of the connections of outbound agents, and of the actors that only they need. */
+const lineFaultNames = ['line reset', 'line dead', 'lines of a server reset', 'actor of a line failed'] as const;
+const lineActors = ['transport', 'relay', 'hub'] as const;
+type LineFault = (typeof lineFaultNames)[number];
 type EtcdFault = (typeof etcdFaultNames)[number];
 type NodeFault = (typeof faultNames)[number];
-export type FleetFault = NodeFault | EtcdFault;
+export type FleetFault = NodeFault | EtcdFault | LineFault;
 
 export function drawOne<One>(random: Prng, among: readonly One[]): One {
   const drawn = among[random.below(among.length)];
@@ -90,6 +94,10 @@ export class FleetFaults {
       this.#strikeEtcd(etcd, under, drawOne(this.#random, etcdFaultNames));
       return;
     }
+    if (this.#fleet.outbound.length > 0 && this.#random.below(3) === 0) {
+      this.#strikeLine(drawOne(this.#random, lineFaultNames));
+      return;
+    }
     const fault = drawOne(this.#random, faultNames);
     if (!under.node.running || this.#fleet.simulation.nowMs < (this.#pausedUntilMs.get(under) ?? 0)) return;
     this.#note(under, fault);
@@ -99,6 +107,22 @@ export class FleetFaults {
   #note({ node }: OneNode, fault: FleetFault): void {
     this.counts.set(fault, (this.counts.get(fault) ?? 0) + 1);
     this.log.push(`${Math.round(this.#fleet.simulation.nowMs)} ${node.name} ${fault}`);
+  }
+
+  #strikeLine(fault: LineFault): void {
+    const { outbound, all } = this.#fleet;
+    const under = drawOne(this.#random, fault === 'actor of a line failed' ? all : outbound);
+    if (!under.node.running || this.isPaused(under)) return;
+    this.#note(under, fault);
+    const line = under.host?.line;
+    if (fault === 'actor of a line failed')
+      this.#strikeActor(
+        under,
+        drawOne(this.#random, ['actor crashed', 'actor paused'] as const),
+        lineActors.filter((actor) => under.node.runs(actor)),
+      );
+    else if (fault !== 'lines of a server reset') line?.break(fault === 'line reset');
+    else for (const { host } of outbound) if (host?.line?.server === line?.server) host?.line?.break(true);
   }
 
   /** Simulates a fault of etcd, or between etcd and one or all servers. */
@@ -270,9 +294,10 @@ export class FleetFaults {
     return [others.map((other): Way => [node.name, other]), others.map((other): Way => [other, node.name])];
   }
 
-  #strikeActor(under: OneNode, fault: 'actor crashed' | 'actor paused'): void {
+  #strikeActor(under: OneNode, fault: 'actor crashed' | 'actor paused', among: readonly string[] = actors): void {
     const { node } = under;
-    const actor = drawOne(this.#random, actors);
+    if (among.length === 0) return;
+    const actor = drawOne(this.#random, among);
     if (!node.runs(actor)) return;
     this.log.push(`  ${actor}`);
     // If an actor fails while the node is starting, the node stops, and its service manager starts it again.

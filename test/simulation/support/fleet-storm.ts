@@ -1,7 +1,10 @@
 import { expect } from 'vitest';
 import type { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
+import { exitCodes } from '../../../src/runtime/exit-codes.ts';
+import type { InspectionEvent } from '../../../src/runtime/inspection.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import { textOf } from '../../support/api/api-harness.ts';
 import { watchCommitted } from './committed-log.ts';
 import { ourFault } from './disk-faults.ts';
 import { DueTimes } from './due-times.ts';
@@ -39,10 +42,21 @@ const left = new Set(['homeless', 'both', 'seasonal', 'loud', 'elsewhere', 'lazy
 const jobs = lasting.filter(({ name }) => !left.has(name)).map((job) => ({ ...job, tags: { dc: 'dc1:1' } }));
 const scheduled = new Set<string>(jobs.filter(({ parentJob }) => parentJob === '').map(({ name }) => name));
 
-const shapeOf = (seed: number, isInEtcd: boolean): FleetShape => ({
+/** With outbound agents, most jobs run on these or on the agent that gossips. The others must stay away from them. */
+const outboundTags = { dc: 'dc1', kind: 'agent' };
+const staysInside = (name: string): boolean => name === 'steady' || name.startsWith('written-');
+const jobsWithOutbound = jobs.map((job) => (staysInside(job.name) ? job : { ...job, tags: { kind: 'agent:1' } }));
+
+export interface StormOptions {
+  readonly isInEtcd?: boolean;
+  readonly hasOutbound?: boolean;
+}
+
+const shapeOf = (seed: number, { isInEtcd = false, hasOutbound = false }: StormOptions): FleetShape => ({
   isInEtcd,
+  outbound: hasOutbound ? 3 : 0,
   servers: seed % 3 === 0 ? 5 : 3,
-  agents: 1 + (seed % 2),
+  agents: (hasOutbound ? 0 : 1) + (seed % 2),
   keepsFewEntries: seed % 4 === 0,
 });
 
@@ -60,8 +74,8 @@ export class FleetStorm {
   readonly #clients: FleetClients;
   readonly #jobClients: JobClients;
 
-  constructor(seed: number, isInEtcd = false) {
-    this.fleet = new Fleet(seed, shapeOf(seed, isInEtcd));
+  constructor(seed: number, options: StormOptions = {}) {
+    this.fleet = new Fleet(seed, shapeOf(seed, options));
     this.#random = this.fleet.simulation.random.fork('storm');
     this.#starts = new FleetStarts(this.fleet.all, scheduled, (node) => this.faults.isPaused(node));
     this.faults = new FleetFaults(this.fleet, this.#random.fork('faults'));
@@ -87,7 +101,8 @@ export class FleetStorm {
     const { simulation } = fleet;
     simulation.runFor(beginningMs);
     const leader = fleet.awaitLeader();
-    for (const job of jobs)
+    if (fleet.outbound.length > 0) fleet.admitOutbound(outboundTags);
+    for (const job of fleet.outbound.length > 0 ? jobsWithOutbound : jobs)
       expect(fleet.request(leader, 'POST', '/v1/jobs', bodyOf(job))).toMatchObject({ answer: { status: 201 } });
     this.#jobClients.begin();
     const endMs = simulation.nowMs + stormMs;
@@ -109,6 +124,7 @@ export class FleetStorm {
     const now = this.fleet.servers[0]?.node.wallNow() ?? 0;
     this.#check(now - recordedWithinMs);
     this.#checkHealed();
+    if (fleet.outbound.length > 0) this.#checkReturned();
   }
 
   /** Returns a node that isn't the leader, preferably one that is running a job whose runs must not overlap. */
@@ -139,11 +155,47 @@ export class FleetStorm {
       node.events.flatMap((event) => (event.type === 'actorFailed' ? [`${node.name}: ${event.error}`] : [])),
     );
     expect(failures.filter((error) => !error.includes(ourFault) && !error.endsWith('killed'))).toEqual([]);
+    this.#checkOutbound();
     const reader = this.#read();
     if (reader === null) return;
     const { judgedAfterMs } = this.#spans;
     const machine = this.#starts;
     checkJobs(reader, { dueTimes: this.#dueTimes, machine, judgedAfterMs, recordedUntilMs, tally: this.#tally });
+  }
+
+  #checkOutbound(): void {
+    for (const { node, machine } of this.fleet.outbound) {
+      expect(
+        machine.begun.filter(({ jobName }) => staysInside(jobName)),
+        `jobs that don't select ${node.name}`,
+      ).toEqual([]);
+      const isRefusal = (event: InspectionEvent): boolean =>
+        event.type === 'nodeStopping' && event.exitCode === exitCodes.agentRefused;
+      expect(node.events.filter(isRefusal), `${node.name} must never be refused`).toEqual([]);
+    }
+  }
+
+  /** Each outbound agent is listed as alive by all servers, has one connection, and gets work. */
+  #checkReturned(): void {
+    const { fleet } = this;
+    for (const server of fleet.servers) {
+      const end = fleet.request(server, 'GET', '/v1/members');
+      const members: readonly { readonly statusText: string }[] =
+        end.type === 'answered' ? JSON.parse(textOf(end.answer)) : [];
+      expect(
+        members.map(({ statusText }) => statusText),
+        `members of ${server.node.name}`,
+      ).toEqual(fleet.all.map(() => 'alive'));
+    }
+    const held = fleet.servers.map(({ node }) => node.metrics.readGauges().get('outbound_connections') ?? 0);
+    expect(
+      held.reduce((sum, count) => sum + count),
+      'connections of outbound agents',
+    ).toBe(fleet.outbound.length);
+    const probe = { name: 'probe', schedule: '@manually', executor: 'simulated', tags: { kind: 'agent' } };
+    fleet.request(fleet.awaitLeader(), 'POST', '/v1/jobs?runoncreate=true', JSON.stringify(probe));
+    fleet.simulation.runFor(1_000);
+    expect(fleet.outbound.map(({ machine }) => machine.begunOf('probe').length)).toEqual(fleet.outbound.map(() => 1));
   }
 
   /** All servers apply the same log, so the server that has applied the most entries has the latest state. */

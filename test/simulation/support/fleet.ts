@@ -1,18 +1,24 @@
 import type { ProposalOutcome } from '../../../actors/log/client.ts';
 import { messageCodec } from '../../../actors/transport/message-registry.ts';
 import { assert } from '../../../src/common/assert.ts';
-import { type NodeName, nodeName } from '../../../src/common/units.ts';
+import type { StringMap } from '../../../src/common/string-map.ts';
+import { type NodeName, nodeName, wallMs } from '../../../src/common/units.ts';
+import { hashOfSecret } from '../../../src/outbound/token-text.ts';
 import type { Envelope } from '../../../src/runtime/envelope.ts';
 import { Simulation } from '../host/simulation.ts';
 import type { SimulationTable } from '../host/table.ts';
 import { EtcdTwin } from './etcd-twin.ts';
+import { registrationSecret } from './node-table.ts';
 import { OneNode } from './one-node.ts';
 import type { Receivers } from './receivers.ts';
 import type { HttpEnd } from './simulated-http.ts';
+import { SimulatedHost, simulatedIdentity } from './simulated-lines.ts';
 
 export interface FleetShape {
   readonly servers: number;
   readonly agents: number;
+  /** Number of outbound agents. They can register after `admitOutbound`. */
+  readonly outbound?: number;
   /** `--bootstrap-expect` of each server, if it differs from the number of servers. */
   readonly expects?: readonly number[];
   /** Time zone of each server. UTC for servers without an entry. */
@@ -40,16 +46,17 @@ function carry(envelope: Envelope, to: string, levelOf: FleetShape['levelOf']): 
   return { ...envelope, body: { ...body, member: { ...body.member, commandLevel: levelOf(body.member.name) } } };
 }
 
-/** Several nodes with virtual time that form a cluster: servers s1 to sN, agents a1 to aN. */
+/** Several nodes with virtual time that form a cluster: servers s1 to sN, agents a1 to aN, outbound agents o1 to oN. */
 export class Fleet {
   readonly simulation: Simulation;
   readonly servers: readonly OneNode[];
   readonly agents: readonly OneNode[];
+  readonly outbound: readonly OneNode[];
   readonly etcd: EtcdTwin | null;
 
   constructor(
     seed: number,
-    { servers, agents, expects = [], localZones = [], isInEtcd = false, ...shape }: FleetShape,
+    { servers, agents, outbound = 0, expects = [], localZones = [], isInEtcd = false, ...shape }: FleetShape,
   ) {
     const { keepsFewEntries = false, hasLogOnly = false, onEnded = () => undefined, adapt = (table) => table } = shape;
     this.simulation = new Simulation(seed, { networkCodec: (envelope, to) => carry(envelope, to, shape.levelOf) });
@@ -71,14 +78,44 @@ export class Fleet {
         hasLogOnly,
         receivers: shape.receivers,
         adapt,
+        hasHub: outbound > 0,
         ...log,
       });
     this.servers = serverNames.map((name, at) => make(name, true, expects[at], localZones[at]));
     this.agents = agentNames.map((name) => make(name, false));
+    this.outbound = names('o', outbound).map((name) => this.addOutbound(name));
+  }
+
+  /** Starts an outbound agent. `prepare` can fill its data directory. */
+  addOutbound(name: NodeName, host: string = name, prepare: (ports: SimulatedHost) => void = () => undefined): OneNode {
+    const ports = new SimulatedHost(this.simulation, name, (server) => this.node(server).http);
+    prepare(ports);
+    this.simulation.outboundAgents.add(name);
+    const outbound = { host, ports, servers: this.servers.map(({ node }) => node.name) };
+    return new OneNode(this.simulation, false, 0, () => undefined, {
+      name,
+      isServer: false,
+      expect: 0,
+      nodes: [],
+      outbound,
+    });
+  }
+
+  /** Creates a token that gives these tags, and runs until all outbound agents have registered. */
+  admitOutbound(tags: StringMap): void {
+    const leader = this.awaitLeader();
+    this.simulation.runUntil(() => leader.node.runs('hub'));
+    const nowMs = leader.node.wallNow();
+    const times = { createdAtMs: nowMs, expiresAtMs: wallMs(nowMs + 3_600_000) };
+    const hosts = { name: 'o', isPrefix: true, maxUses: this.outbound.length, uses: 0 };
+    const token = { hash: hashOfSecret(registrationSecret), tags, ...hosts, ...times };
+    leader.submit(0, { type: 'addRegistrationToken', token });
+    leader.submit(0, { type: 'setClusterIdentity', identity: simulatedIdentity });
+    this.simulation.runUntil(() => this.outbound.every(({ host }) => host?.registration.usedToken !== ''));
   }
 
   get all(): readonly OneNode[] {
-    return [...this.servers, ...this.agents];
+    return [...this.servers, ...this.agents, ...this.outbound];
   }
 
   node(name: string): OneNode {

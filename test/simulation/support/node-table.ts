@@ -1,6 +1,7 @@
 import { definition as apiDefinition } from '../../../actors/api/actor.ts';
 import { definition as dispatcherDefinition } from '../../../actors/dispatcher/actor.ts';
 import { executorActor } from '../../../actors/executor/actor.ts';
+import { definition as hubDefinition } from '../../../actors/hub/actor.ts';
 import { definition as logDefinition } from '../../../actors/log/actor.ts';
 import { definition as membershipDefinition } from '../../../actors/membership/actor.ts';
 import { definition as monitorDefinition } from '../../../actors/monitor/actor.ts';
@@ -8,6 +9,8 @@ import { definition as notifierDefinition } from '../../../actors/notifier/actor
 import { processorActor } from '../../../actors/processor/actor.ts';
 import { definition as schedulerDefinition } from '../../../actors/scheduler/actor.ts';
 import { definition as stateDefinition } from '../../../actors/state/actor.ts';
+import { definition as relayDefinition } from '../../../actors/transport/relay/actor.ts';
+import { definition as uplinkDefinition } from '../../../actors/transport/uplink/actor.ts';
 import { limits as treeLimits } from '../../../actors/tree.ts';
 import { type NodeName, nodeName } from '../../../src/common/units.ts';
 import { tokensOnly } from '../../../src/config/login.ts';
@@ -17,6 +20,7 @@ import { driverDefinition } from './driver.ts';
 import type { EtcdTwin } from './etcd-twin.ts';
 import type { Receivers } from './receivers.ts';
 import { rosterDefinition } from './roster.ts';
+import type { SimulatedHost } from './simulated-lines.ts';
 
 /** The role of a simulated node in its cluster. */
 export interface NodePlace {
@@ -36,9 +40,16 @@ export interface NodePlace {
   readonly hasLogOnly?: boolean;
   /** If this is given, a server has a notifier, which sends its messages there. */
   readonly receivers?: Receivers | undefined;
+  /** Set for an outbound agent. `host` is the name of its machine, which differs from `name` for a copy. */
+  readonly outbound?: { readonly host: string; readonly ports: SimulatedHost; readonly servers: readonly string[] };
+  /** Whether this server accepts outbound agents. */
+  readonly hasHub?: boolean;
   /** Changes the table of the node's actors. */
   readonly adapt?: (table: SimulationTable) => SimulationTable;
 }
+
+/** The secret of the token with which all outbound agents register. */
+export const registrationSecret = 'secret';
 
 const ofLog: ReadonlySet<string> = new Set(['membership', 'log', 'state', 'driver']);
 
@@ -88,6 +99,7 @@ export function nodeTable(place: NodePlace, isWatched: boolean, maxExecutions: n
     maxExecutions,
     stopGraceMs: 1_000,
     drainMs,
+    isOutbound: place.outbound !== undefined,
   };
   // Low enough that many entries are deleted during a chaos test.
   const few = { retainedEntries: 50, retainedBytes: 10_000, compactedEntries: 20, compactedBytes: 5_000 };
@@ -129,7 +141,7 @@ export function nodeTable(place: NodePlace, isWatched: boolean, maxExecutions: n
     ...(isServer ? { server: 'true', expect: String(expect) } : {}),
   };
   const gossip =
-    nodes.length === 0
+    nodes.length === 0 || place.outbound !== undefined
       ? simulationRow({ id: 'membership', ...cluster, definition: membershipDefinition, config: membership })
       : simulationRow({
           id: 'membership',
@@ -138,6 +150,11 @@ export function nodeTable(place: NodePlace, isWatched: boolean, maxExecutions: n
           config: { nodeName: name, nodes, tags },
         });
   const worker = simulationRow({ id: 'executor', ...work, definition: executorActor, config: executor });
+  if (place.outbound !== undefined) {
+    const config = { nodeName: name, urls: place.outbound.servers, secret: registrationSecret };
+    const uplink = simulationRow({ id: 'transport', ...cluster, definition: uplinkDefinition, config });
+    return { groups, children: [uplink, gossip, worker] };
+  }
   if (!isServer) return { groups, children: [gossip, worker] };
   const account = { host: 'mail.example', port: 25, username: '', password: '', from: '', subjectPrefix: '' };
   const settings = {
@@ -154,6 +171,8 @@ export function nodeTable(place: NodePlace, isWatched: boolean, maxExecutions: n
     definition: notifierDefinition,
     config: { nodeName: name, publicUrl: '', settings },
   });
+  const relay = { nodeName: name, region: 'global', forgetFailedMs: 3_600_000 };
+  const withHub = (row: SimulationTable['children'][number]) => (place.hasHub === true ? [row] : []);
   const table: SimulationTable = {
     groups,
     children: [
@@ -161,6 +180,7 @@ export function nodeTable(place: NodePlace, isWatched: boolean, maxExecutions: n
       simulationRow({ id: 'log', ...cluster, definition: logDefinition, config: log }),
       simulationRow({ id: 'state', ...cluster, definition: stateDefinition, config: { nodeName: name } }),
       ...(place.receivers === undefined ? [] : [notifier]),
+      ...withHub(simulationRow({ id: 'relay', ...cluster, definition: relayDefinition, config: relay })),
       simulationRow({
         id: 'monitor',
         group: 'reporting',
@@ -179,6 +199,9 @@ export function nodeTable(place: NodePlace, isWatched: boolean, maxExecutions: n
       simulationRow({ id: 'processor', ...work, definition: processorActor, config: { nodeName: name } }),
       simulationRow({ id: 'driver', ...work, definition: driverDefinition, config: { nodeName: name } }),
       simulationRow({ id: 'api', ...edge, definition: apiDefinition, config: api }),
+      ...withHub(
+        simulationRow({ id: 'hub', ...edge, definition: hubDefinition, config: { nodeName: name, isEncrypted: true } }),
+      ),
     ],
   };
   return place.hasLogOnly === true ? { groups, children: table.children.filter(({ id }) => ofLog.has(id)) } : table;

@@ -11,6 +11,7 @@ import { IntlZones } from '../../../src/schedule/time-zones.ts';
 import { SecretKeys } from '../../../src/security/secret-keys.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { StateReader } from '../../../src/state/machine/state-reader.ts';
+import type { ClusterIdentity } from '../../../src/state/nodes/records.ts';
 import { JobSecrets } from '../../../src/state/secrets/job-secrets.ts';
 import type { Store } from '../../../src/store/port.ts';
 import type { SimulatedNode } from '../host/node.ts';
@@ -21,6 +22,7 @@ import { loneServer, type NodePlace, nodeTable } from './node-table.ts';
 import type { Receivers } from './receivers.ts';
 import { createSimulatedExecutor, SimulatedMachine } from './simulated-executor.ts';
 import { SimulatedHttp } from './simulated-http.ts';
+import { type SimulatedHost, simulatedKeys, simulatedTls } from './simulated-lines.ts';
 
 export const zones = new IntlZones('UTC');
 export const schedules = new ScheduleInterner(zones, cronExtensions);
@@ -49,6 +51,8 @@ export class OneNode {
   readonly node: SimulatedNode;
   readonly machine: SimulatedMachine;
   readonly http = new SimulatedHttp();
+  /** Null unless the node is an outbound agent. */
+  readonly host: SimulatedHost | null;
   readonly #onEnded: (request: number, outcome: ProposalOutcome) => void;
   #world: SimulatedWorld | null = null;
   #furthestApplied = 0;
@@ -64,6 +68,7 @@ export class OneNode {
 
   readonly #localZone: string;
   readonly #receivers: Receivers | undefined;
+  readonly #hasHub: boolean;
   readonly simulation: Simulation;
   /** Whether a watchdog terminates threads that hang. */
   readonly isWatched: boolean;
@@ -79,13 +84,16 @@ export class OneNode {
   ) {
     this.simulation = simulation;
     this.#onEnded = onEnded;
-    this.machine = new SimulatedMachine(`${place.name}-boot-${this.#boots}`, () => simulation.nowMs);
+    this.host = place.outbound?.ports ?? null;
+    const name = place.outbound?.host ?? place.name;
+    this.machine = new SimulatedMachine(`${name}-boot-${this.#boots}`, () => simulation.nowMs);
     this.isWatched = isWatched;
     this.maxExecutions = maxExecutions;
     this.#localZone = place.localZone ?? 'UTC';
     this.#receivers = place.receivers;
+    this.#hasHub = place.hasHub === true;
     const { adapt = (own) => own } = place;
-    this.node = simulation.addNode(place.name, adapt(nodeTable(place, isWatched, maxExecutions)), (actor, world) =>
+    this.node = simulation.addNode(name, adapt(nodeTable(place, isWatched, maxExecutions)), (actor, world) =>
       actor === 'log' && place.etcd !== undefined ? { etcd: place.etcd.connect(world) } : this.#ports(actor, world),
     );
     this.node.listeners.push((event) => {
@@ -158,7 +166,12 @@ export class OneNode {
       case 'log':
       case 'state':
       case 'dispatcher':
+      case 'relay':
         return { store };
+      case 'hub':
+        return { store, tlsOf: ({ fingerprint }: ClusterIdentity) => simulatedTls(fingerprint) };
+      case 'transport':
+        return this.host?.portsFor(world);
       case 'scheduler':
         return { store, zones: new IntlZones(this.#localZone), localZone: this.#localZone, extensions: cronExtensions };
       case 'executor': {
@@ -195,7 +208,7 @@ export class OneNode {
           server: this.http.factoryFor(world),
           rules: localRules(this.#localZone),
           secrets: new JobSecrets(),
-          secretKeys: new SecretKeys(null),
+          secretKeys: this.#hasHub ? simulatedKeys() : new SecretKeys(null),
           metrics: {
             readCounters: () => this.node.metrics.readCounters(),
             readGauges: () => this.node.metrics.readGauges(),

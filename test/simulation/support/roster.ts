@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { relinquishVote } from '../../../actors/membership/actor.ts';
-import type { Member, MembersEvent, MembershipCommand } from '../../../actors/membership/protocol.ts';
+import { OutboundMembers } from '../../../actors/membership/outbound-members.ts';
+import type { Member, MembershipCommand } from '../../../actors/membership/protocol.ts';
 import { epoch, type MonoMs, monoMs, type NodeName } from '../../../src/common/units.ts';
-import type { ActorDefinition, Context, Ref, ReplyToken } from '../../../src/runtime/types.ts';
+import type { ActorDefinition, Context, ReplyToken } from '../../../src/runtime/types.ts';
 
 export interface RosterConfig {
   readonly nodeName: NodeName;
@@ -22,7 +23,8 @@ const FAILED_MS = 1_000;
 class Roster {
   readonly #context: Context<RosterCommand>;
   readonly #config: RosterConfig;
-  readonly #watchers = new Map<string, Ref<MembersEvent>>();
+  readonly #watchers = new Map<string, Extract<MembershipCommand, { type: 'watchMembers' }>>();
+  readonly #outbound = new OutboundMembers();
   readonly #heard = new Map<NodeName, { readonly member: Member; readonly atMs: MonoMs }>();
   #self: Member;
   #told: readonly Member[] = [];
@@ -59,8 +61,12 @@ class Roster {
         return;
       }
       case 'watchMembers':
-        this.#watchers.set(message.watcher.actor, message.watcher);
-        this.#context.send(message.watcher, { type: 'members', members: this.#members() });
+        this.#watchers.set(message.watcher.actor, message);
+        this.#send(message, this.#members());
+        return;
+      case 'outboundChanged':
+        this.#outbound.change(message);
+        for (const watch of this.#watchers.values()) if (watch.withOutbound) this.#send(watch, this.#members());
         return;
       case 'leave':
         // The other nodes are never notified that this one leaves, as if gossip were slow.
@@ -116,7 +122,14 @@ class Roster {
     const isKnown = members.length === this.#told.length && members.every(isSame);
     this.#told = members;
     if (isKnown) return;
-    for (const watcher of this.#watchers.values()) this.#context.send(watcher, { type: 'members', members });
+    for (const watch of this.#watchers.values()) this.#send(watch, members);
+  }
+
+  #send(
+    { watcher, withOutbound }: Extract<MembershipCommand, { type: 'watchMembers' }>,
+    members: readonly Member[],
+  ): void {
+    this.#context.send(watcher, { type: 'members', members: withOutbound ? this.#outbound.addTo(members) : members });
   }
 }
 

@@ -205,10 +205,11 @@ class SimulatedServer implements HttpServer {
       if (!this.#open.delete(open)) return;
       const ended: WebSocketListener = {
         opened: (socket) => listener.opened(socket),
+        received: (message) => this.#world.whenAwake(() => listener.received?.(message)),
         drained: () => listener.drained(),
         closed: () => {
           this.#sockets.delete(socket);
-          listener.closed();
+          this.#world.whenAwake(() => listener.closed());
         },
       };
       const socket: SimulatedSocket = new SimulatedSocket((action) => this.#travel(action), client, ended);

@@ -6,6 +6,8 @@ const backlogBytes = 2_048;
 /** What the client of a WebSocket sees. */
 export interface SocketClient {
   message(text: string): void;
+  /** Called for a binary message, without a delay. */
+  bytes?(message: Uint8Array): void;
   /** Called once, when the WebSocket was closed or could not be opened. */
   closed(): void;
 }
@@ -28,8 +30,17 @@ export class SimulatedSocket implements WebSocketPort {
     this.#listener = listener;
   }
 
-  send(message: Uint8Array): void {
+  /** Passes on a message of the client. */
+  receive(message: Uint8Array): void {
+    if (this.#isOpen) this.#listener.received?.(message);
+  }
+
+  send(message: Uint8Array, isBinary = false): void {
     if (!this.#isOpen) return;
+    if (isBinary) {
+      this.#client.bytes?.(message);
+      return;
+    }
     this.#waiting.push(message);
     this.#deliver();
   }
