@@ -6,6 +6,7 @@ import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { run } from './support/cli-process.ts';
 import { DkronClient, isRunning } from './support/dkron-client.ts';
+import { createToken, resultsOf, startJob as startJobOn } from './support/outbound.ts';
 import { isWine, needsWindows, WindowsMachine, type WindowsProcess } from './support/windows/machine.ts';
 
 type Config = Readonly<Record<string, string>>;
@@ -86,7 +87,11 @@ describe('Windows', { ...needsWindows, timeout: 180_000 }, () => {
     holder.listen(holdPort, '127.0.0.1');
     for (const args of ['server s1', 'agent w1'])
       await machine.run('cmd', '/c', 'bin\\carillon.cmd', 'certs', ...args.split(' '));
-    const flags = [fewThreads, `--join-token-file=${path.join(machine.home, 's1.join')}`];
+    const flags = [
+      fewThreads,
+      `--join-token-file=${path.join(machine.home, 's1.join')}`,
+      '--inbound-url=http://127.0.0.1',
+    ];
     server = await NodeProcess.start({ name: 's1', flags });
     api = new DkronClient(server);
     await api.create({
@@ -339,6 +344,21 @@ describe('Windows', { ...needsWindows, timeout: 180_000 }, () => {
       console.log(String(journal.read()));`,
     );
     expect(await machine.run(machine.node, 'files.mjs')).toBe('third during after\n');
+  });
+
+  it('an outbound agent registers, runs a job, and needs no token after it was killed', async () => {
+    const flags = ['agent', `--connect=${server.url}`, '--data-dir=outbound.data'];
+    const token = await createToken(server, { name: 'w2' });
+    for (const more of [[`--register=${token}`], []]) {
+      const outbound = machine.start(machine.node, 'bin\\carillon.cjs', ...flags, ...more);
+      const isConnected = () => outbound.output().includes('connected to the server');
+      await waitUntil(isConnected, { what: 'it has connected', deadlineMs: 90_000, seen: () => outbound.output() });
+      expect(await resultsOf(server, await startJobOn(server, 'w2', 'echo %OS%'))).toEqual([
+        [true, expect.stringMatching(/^Windows_NT/)],
+      ]);
+      outbound.child.kill('SIGKILL');
+      await outbound.ended;
+    }
   });
 
   // This test is the last one, because it changes the installation. On Windows, the workflow runs the script itself.

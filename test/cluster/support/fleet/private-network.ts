@@ -53,6 +53,11 @@ export class PrivateNetwork {
     });
   }
 
+  /** The address at which the nodes reach this process. */
+  get ownAddress(): string {
+    return `${this.#net}.254`;
+  }
+
   addressOf(name: string): string {
     return `${this.#net}.${this.#names.indexOf(name) + 1}`;
   }
