@@ -14,12 +14,14 @@ async function leaderOf(nodes: readonly NodeProcess[]): Promise<string> {
   return JSON.parse(named?.text ?? '{}').Name;
 }
 
+const key = `--encrypt=${Buffer.alloc(32, 1).toString('base64')}`;
+
 describe('the Nodes page', needsBrowser, () => {
   let nodes: NodeProcess[] = [];
   let browser: Browser;
   beforeAll(async () => {
     // The Raft timeouts are longer than usual, because a busy machine would otherwise cause one election after another.
-    const options = { flags: ['--raft-multiplier=10', fewThreads], servesWithinMs: 90_000 };
+    const options = { flags: ['--raft-multiplier=10', fewThreads, key], servesWithinMs: 90_000 };
     const first = await NodeProcess.start({ name: 'srv-1', ...options });
     const flags = [...options.flags, `--retry-join=${first.gossipAddress}`];
     const join = (name: string): Promise<NodeProcess> => NodeProcess.start({ name, ...options, flags });
@@ -35,7 +37,12 @@ describe('the Nodes page', needsBrowser, () => {
     const [first] = nodes;
     if (first === undefined) throw new Error('there is no server');
     const agentOf = (name: string, ...tags: readonly string[]): Promise<NodeProcess> => {
-      const flags = [`--retry-join=${first.gossipAddress}`, ...tags.map((tag) => `--tag=${tag}`), '--max-executions=8'];
+      const flags = [
+        `--retry-join=${first.gossipAddress}`,
+        ...tags.map((tag) => `--tag=${tag}`),
+        '--max-executions=8',
+        key,
+      ];
       return NodeProcess.start({ name, isAgent: true, servesWithinMs: 90_000, flags });
     };
     const agents = [
@@ -77,11 +84,15 @@ describe('the Nodes page', needsBrowser, () => {
     const { page, complaints } = await openPage(browser, first.url);
     await page.goto('/ui/nodes');
     await page.getByRole('button', { name: 'Add node' }).press('Enter');
-    const command = (await page.locator('.how-to-add pre').first().textContent()) ?? '';
-    expect(command).toContain('carillon agent --');
+    await page.getByLabel('Name', { exact: true }).fill('web-1');
+    await page.getByRole('button', { name: 'Create command' }).press('Enter');
+    await page.getByText('Start it with --inbound-addr :8090').waitFor();
+    await page.getByText('Add a server, or an agent').press('Enter');
+    const command = (await page.locator('.how-to-add pre').last().textContent()) ?? '';
+    expect(command).toContain('carillon agent --encrypt KEY');
     await page.getByText('Each new node also runs all jobs without tags.').waitFor();
     const [, address] = /--retry-join (\S+)/.exec(command) ?? [];
-    const flags = [`--retry-join=${address}`, '--retry-interval=500ms', '--tag=kind=web', fewThreads];
+    const flags = [`--retry-join=${address}`, '--retry-interval=500ms', '--tag=kind=web', fewThreads, key];
     const agent = await NodeProcess.start({ name: 'web-1', isAgent: true, servesWithinMs: 90_000, flags });
     try {
       const row = page.getByRole('row').filter({ hasText: 'kind=web' });

@@ -343,7 +343,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
 
   walk('the Nodes page', 'nodes', async (page, look) => {
     await page.getByRole('button', { name: 'Add node' }).click();
-    await page.locator('.how-to-add pre').first().waitFor();
+    await page.getByRole('button', { name: 'Create command' }).waitFor();
     await look('fleet add');
     await page.getByRole('button', { name: 'Add node' }).click();
     const seen = (name: string): Locator => page.getByRole('button', { name }).filter({ visible: true }).first();

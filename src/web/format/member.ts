@@ -5,9 +5,12 @@ import type { Member } from '../../../dist/api-types.d.ts';
  * select nodes for jobs.
  */
 export const ownTags: ReadonlySet<string> = new Set([
+  'carillon_copy',
   'carillon_crontabs',
+  'carillon_inbound',
   'carillon_kubernetes',
   'carillon_only',
+  'carillon_outbound',
   'carillon_settings',
   'carillon_started',
   'carillon_stopping',
@@ -33,6 +36,8 @@ export const tagsOf = ({ Tags }: Member): readonly string[] =>
 
 export const isServer = ({ Tags }: Member): boolean => Tags.server === 'true';
 
+export const isOutbound = ({ Tags }: Pick<Member, 'Tags'>): boolean => Tags.carillon_outbound !== undefined;
+
 export const isLive = ({ statusText }: Member): boolean => statusText === 'alive';
 
 /** Whether the node has failed. False if it was shut down properly and has left the cluster. */
@@ -57,21 +62,51 @@ export function capacityOf({ Tags }: Member): number | null {
   return most > 0 ? most : null;
 }
 
+/** Nodes that need attention have lower numbers. */
+function urgencyOf(node: Member): number {
+  if (isDead(node) || node.Tags.carillon_copy !== undefined) return 0;
+  if (node.statusText === 'left') return 3;
+  return isLive(node) && node.cordon === undefined ? 2 : 1;
+}
+
+/** Returns the agents whose name, tags or state contain all words of the search. Those that need attention come first. */
+export function findAgents(agents: readonly Member[], search: string): readonly Member[] {
+  const words = search.toLowerCase().match(/\S+/g) ?? [];
+  const matches = (node: Member): boolean => {
+    const text = [node.Name, ...tagsOf(node), memberState(node)[0], node.cordon ? 'cordoned' : '']
+      .join(' ')
+      .toLowerCase();
+    return words.every((word) => text.includes(word));
+  };
+  return (words.length === 0 ? [...agents] : agents.filter(matches)).sort((a, b) => urgencyOf(a) - urgencyOf(b));
+}
+
+/** Parses tags such as `kind=web, zone=a`. Throws an error for the user if one is invalid. */
+export function parseTagList(text: string): Readonly<Record<string, string>> {
+  const tags = new Map<string, string>();
+  for (const pair of text.match(/[^\s,]+/g) ?? []) {
+    const [, key, value] = /^([^=]+)=(.+)$/.exec(pair) ?? [];
+    if (key === undefined || value === undefined)
+      throw new Error(`"${pair}" is not a tag. Write tags as kind=web, zone=a`);
+    if (tags.has(key)) throw new Error(`The tag ${key} can only have one value`);
+    tags.set(key, value);
+  }
+  return Object.fromEntries(tags);
+}
+
 interface JoinOptions {
   readonly address: string;
   readonly port: number;
-  /** Whether the nodes use a shared encryption key (`--encrypt`). */
-  readonly isEncrypted: boolean;
-  /** Whether the nodes use TLS certificates, which they receive in join tokens. */
+  /** Whether the nodes use TLS certificates, which they receive in join tokens. Otherwise, they use `--encrypt`. */
   readonly hasCertificates: boolean;
 }
 
 const defaultPort = 8_946;
 
 /** Returns the flags with which a new node can join this cluster. */
-export function joinFlags({ address, port, isEncrypted, hasCertificates }: JoinOptions): string {
+export function joinFlags({ address, port, hasCertificates }: JoinOptions): string {
   const at = port === defaultPort ? address : `${address.includes(':') ? `[${address}]` : address}:${port}`;
-  const key = hasCertificates ? '--join-token-file NAME.join' : isEncrypted ? '--encrypt KEY' : '--insecure-open';
+  const key = hasCertificates ? '--join-token-file NAME.join' : '--encrypt KEY';
   return `${key} --bind-addr NODE-ADDRESS --retry-join ${at}`;
 }
 

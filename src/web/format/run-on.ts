@@ -1,5 +1,6 @@
 import type { Member } from '../../../dist/api-types.d.ts';
 import { pairTexts } from './formats.ts';
+import { isOutbound, ownTags } from './member.ts';
 
 export type Tags = Readonly<Record<string, string>>;
 
@@ -81,10 +82,11 @@ const [alive, leaving] = [1, 2];
 
 /**
  * Whether a node has all these tags. Every node also has the tag `node` with its name, which `GET /v1/members` doesn't
- * return.
+ * return. An outbound agent must be selected by its name or by a tag that an admin gave it.
  */
 function hasTags({ Name, Tags: own }: Node, tags: Tags): boolean {
   const all: Tags = { node: Name, ...own };
+  if (isOutbound({ Tags: own }) && Object.keys(tags).every((key) => ownTags.has(key))) return false;
   return Object.entries(tags).every(([key, value]) => all[key] === value);
 }
 

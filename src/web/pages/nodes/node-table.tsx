@@ -16,7 +16,7 @@ import { useNow } from '../../components/use-now.ts';
 import { roughly } from '../../format/duration.ts';
 import { countText, locale } from '../../format/formats.ts';
 import { jobPath } from '../../format/job-state.ts';
-import { capacityOf, isDead, isLive, isServer, memberState, tagsOf } from '../../format/member.ts';
+import { capacityOf, isDead, isLive, isOutbound, isServer, memberState, tagsOf } from '../../format/member.ts';
 import { noLossWords } from '../../format/outage.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
 
@@ -31,9 +31,13 @@ interface Props {
   readonly log: Servers | null;
   /** Called after a node was drained or removed. */
   readonly onDone: () => void;
+  /** Shown next to the title. */
+  readonly tools?: ReactNode;
+  /** Shown below the table. */
+  readonly children?: ReactNode;
 }
 
-export function NodeTable({ title, note, nodes, leader, loads, log, onDone }: Props) {
+export function NodeTable({ title, note, nodes, leader, loads, log, onDone, tools, children }: Props) {
   const columns = ['Name', 'State', ...(log === null ? [] : ['Term', 'Replication']), 'Tags', 'Version', 'Active runs'];
   const [parameters, setParameters] = useSearchParams();
   const selected = parameters.get('node');
@@ -51,10 +55,12 @@ export function NodeTable({ title, note, nodes, leader, loads, log, onDone }: Pr
         <>
           <CordonButton node={node} onDone={onDone} />
           <Drain node={node.Name} isLast={isLast} onDone={onDone} />
+          {isOutbound(node) && <Revoke node={node.Name} onDone={onDone} />}
         </>
       );
     }
     if (node.statusText === 'leaving' && !isServer(node)) return <TakeBack node={node.Name} onDone={onDone} />;
+    if (isOutbound(node)) return <Revoke node={node.Name} onDone={onDone} />;
     const votes = log?.servers.some((server) => server.node_name === node.Name) === true;
     return votes && node.statusText !== 'leaving' ? <Forget node={node.Name} onDone={onDone} /> : null;
   };
@@ -64,6 +70,8 @@ export function NodeTable({ title, note, nodes, leader, loads, log, onDone }: Pr
       <div className="section-head">
         <h2 id={title}>{title}</h2>
         <span className="quiet">{note}</span>
+        <span className="push" />
+        {tools}
       </div>
       <table className={log === null ? 'cards nodes' : 'cards nodes servers'}>
         <thead>
@@ -123,6 +131,8 @@ export function NodeTable({ title, note, nodes, leader, loads, log, onDone }: Pr
               {isLive(node) && node.cordon !== undefined && (
                 <CordonedNode cordon={node.cordon} columns={columns.length + 1} />
               )}
+              {node.Tags.carillon_copy !== undefined && <CopiedNode node={node} columns={columns.length + 1} />}
+              {node.Name === selected && isOutbound(node) && <Connection node={node} columns={columns.length + 1} />}
               {node.Name === selected && (
                 <NodeRuns name={node.Name} columns={columns.length + 1}>
                   {actionOf(node)}
@@ -132,6 +142,7 @@ export function NodeTable({ title, note, nodes, leader, loads, log, onDone }: Pr
           ))}
         </tbody>
       </table>
+      {children}
     </section>
   );
 }
@@ -399,6 +410,48 @@ function CordonedNode({ cordon: { node, by, since }, columns }: CordonedProps) {
     </tr>
   );
 }
+
+interface OutboundProps {
+  readonly node: Member;
+  readonly columns: number;
+}
+
+const Connection = ({ node, columns }: OutboundProps) => (
+  <tr className="details">
+    <td className="quiet" colSpan={columns}>
+      Outbound agent{node.Addr !== '' && ` at ${node.Addr}`}
+      {isLive(node) && `, connected to ${node.Tags.carillon_outbound}`}
+    </td>
+  </tr>
+);
+
+/** Shows that a second host has tried to connect with the key of an outbound agent. */
+const CopiedNode = ({ node: { Name, Tags }, columns }: OutboundProps) => (
+  <tr className="details">
+    <td colSpan={columns}>
+      <span className="state late">
+        <Icon name="warning" />A copy of {Name} was refused.
+      </span>{' '}
+      <span className="quiet">
+        It connected from {Tags.carillon_copy}. If that host was cloned, delete its data directory, and add it with its
+        own token.
+      </span>
+    </td>
+  </tr>
+);
+
+/** A button that removes an outbound agent. */
+const Revoke = ({ node, onDone }: ActionOnNode) => (
+  <AskedAction
+    name="Remove"
+    node={node}
+    text="The host is disconnected at once, stops its active runs, and its key is revoked. To use it again, add it with a new token."
+    act={() => request('DELETE /v1/members/{node}', { path: { node } })}
+    onDone={onDone}
+  >
+    <LostJobs node={node} />
+  </AskedAction>
+);
 
 /** A button that removes a server from the voters. It is intended for servers that won't come back. */
 export const Forget = ({ node, onDone }: ActionOnNode) => (

@@ -1,14 +1,17 @@
 import { useEffect, useState } from 'react';
 import type { Member, Servers } from '../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../api/live.ts';
-import { usePlacement } from '../../api/targets.ts';
 import { CrontabsLink } from '../../components/crontabs-link.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { Notice } from '../../components/notice.tsx';
 import { useTitle } from '../../components/use-title.ts';
-import { countText } from '../../format/formats.ts';
-import { isLive, isServer, joinFlags, toleranceOf } from '../../format/member.ts';
+import { countText, locale } from '../../format/formats.ts';
+import { isLive, isServer, toleranceOf } from '../../format/member.ts';
+import { AddNode } from './add-node.tsx';
+import { Agents } from './agents.tsx';
 import { NodeTable } from './node-table.tsx';
+
+const nameOrder = new Intl.Collator(locale, { numeric: true });
 
 /**
  * Shows which node is the leader, which nodes are at their limit, and which executions were lost when a node failed.
@@ -43,7 +46,7 @@ export default function NodesPage() {
     const timer = setInterval(renew, 2_000);
     return () => clearInterval(timer);
   }, [isJoining, renew]);
-  const nodes = [...(members.answer?.body ?? [])].sort((a, b) => a.Name.localeCompare(b.Name));
+  const nodes = [...(members.answer?.body ?? [])].sort((a, b) => nameOrder.compare(a.Name, b.Name));
   const servers = nodes.filter(isServer);
   const agents = nodes.filter((node) => !isServer(node));
   const staying = agents.filter(({ statusText }) => statusText !== 'left');
@@ -75,7 +78,7 @@ export default function NodesPage() {
           Add node
         </button>
       </div>
-      {isAdding && <HowToAdd servers={servers.filter(isLive)} />}
+      {isAdding && <AddNode nodes={nodes} />}
       {members.error !== null && (
         <Notice isBad title="Couldn't load the nodes." action={{ label: 'Try again', run: members.renew }}>
           {members.error.message}
@@ -92,17 +95,7 @@ export default function NodesPage() {
             log={servers.length > 1 ? (log.answer?.body ?? null) : null}
             onDone={onDone}
           />
-          {agents.length > 0 && (
-            <NodeTable
-              title="Agents"
-              note="Run jobs, but don't store or schedule them"
-              nodes={agents}
-              leader={null}
-              loads={loads}
-              log={null}
-              onDone={onDone}
-            />
-          )}
+          {agents.length > 0 && <Agents agents={agents} loads={loads} onDone={onDone} />}
         </>
       )}
     </>
@@ -121,42 +114,6 @@ function summaryOf(servers: readonly Member[], agents: readonly Member[], leader
   const live = servers.filter(isLive).length;
   const count = countText(live, 'server');
   const lead = leader === null ? `${count}, no leader: no jobs start` : `${count}, led by ${leader}`;
-  return agents.length === 0 ? lead : `${lead}; ${agents.filter(isLive).length} of ${agents.length} agents up`;
-}
-
-/** Shows the commands with which another machine can join this cluster. */
-function HowToAdd({ servers }: { readonly servers: readonly Member[] }) {
-  const [first] = servers;
-  const { answer } = useLiveQuery('GET /v1', {}, { concerns: () => false });
-  const placement = usePlacement();
-  if (first === undefined || answer === undefined) return null;
-  const hasCertificates = first.Tags.cert_until !== undefined;
-  const isEncrypted = answer.body.serf.encrypted === 'true';
-  const flags = joinFlags({ address: first.Addr, port: first.Port, isEncrypted, hasCertificates });
-  return (
-    <section className="panel how-to-add" aria-label="Add node">
-      {/^(?:127\.|::1$)/.test(first.Addr) && (
-        <Notice title={`${first.Name} only accepts connections from its own machine.`}>
-          To connect other machines, restart it with --bind-addr and a network address.
-        </Notice>
-      )}
-      {placement?.untagged === 'all' && (
-        <Notice title="Each new node also runs all jobs without tags.">
-          To run them on one node only: carillon members --untagged-jobs one
-        </Notice>
-      )}
-      <p>Install Carillon on the new machine. To add an agent, which runs the jobs that match its tags:</p>
-      {hasCertificates && <pre className="code">carillon certs agent NAME</pre>}
-      <pre className="code">carillon agent {flags} --tag kind=web</pre>
-      <p>Servers also store and schedule jobs. With three servers, one can fail. To add a server:</p>
-      {hasCertificates && <pre className="code">carillon certs server NAME</pre>}
-      <pre className="code">carillon agent --server {flags}</pre>
-      <p className="quiet">
-        {hasCertificates &&
-          "Run the first command on the machine with the cluster's certificate authority. It creates the join token. "}
-        {!hasCertificates && isEncrypted && 'KEY is the encryption key of the cluster. '}
-        The node appears here when it has joined.
-      </p>
-    </section>
-  );
+  const [up, all] = [agents.filter(isLive), agents].map(({ length }) => length.toLocaleString(locale));
+  return agents.length === 0 ? lead : `${lead}; ${up} of ${all} agents up`;
 }

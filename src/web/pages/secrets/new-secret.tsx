@@ -1,7 +1,7 @@
 import { useRef, useState } from 'react';
 
 /** Displays a new token with a button to copy it. */
-export function NewSecret({ secret }: { readonly secret: string }) {
+export function NewSecret({ secret, label = 'Token' }: { readonly secret: string; readonly label?: string }) {
   const field = useRef<HTMLTextAreaElement>(null);
   const [isCopied, setCopied] = useState(false);
   const copy = async (): Promise<void> => {
@@ -15,7 +15,7 @@ export function NewSecret({ secret }: { readonly secret: string }) {
   };
   return (
     <div className="field" role="status">
-      <label htmlFor="new-secret">Token</label>
+      <label htmlFor="new-secret">{label}</label>
       <div className="new-secret">
         <textarea
           ref={field}

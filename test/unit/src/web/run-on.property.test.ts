@@ -74,3 +74,9 @@ it('a job with the tag `node` can run on the node with this name', () => {
   expect(namesFor({ node: 'web2:1', role: 'web' })).toEqual(['web2']);
   expect(namesFor({ node: 'web3' })).toEqual([]);
 });
+
+it('an outbound agent only matches jobs that select it by its name or by a tag of an admin', () => {
+  const members = [{ Name: 'web1', Status: 1, Tags: { region, dc: 'dc1', role: 'web', carillon_outbound: 's1' } }];
+  const selections: readonly Tags[] = [{}, { region, dc: 'dc1:1' }, { node: 'web1' }, { region, role: 'web:1' }];
+  expect(selections.map((tags) => targetsOf(tags, members).length)).toEqual([0, 0, 1, 1]);
+});

@@ -27,13 +27,18 @@ export default function RunPage() {
   const concerns = ({ job }: { readonly job?: string }): boolean => job === name;
   const isShown = (entry: object): boolean => 'id' in entry && entry.id === execution;
   const recent = useLiveQuery('GET /v1/executions', { job: name, _end: recentRuns }, { concerns });
-  const isOlder = recent.answer !== undefined && !recent.isPrevious && !recent.answer.body.some(isShown);
+  const loaded = recent.isPrevious ? undefined : recent.answer?.body.filter((entry) => 'id' in entry);
+  const shown = loaded?.find(isShown);
+  const isOlder = loaded !== undefined && shown === undefined;
+  // A run on many nodes may have further executions.
+  const isCutOff =
+    shown !== undefined && recent.answer?.body.length === recentRuns && loaded?.at(-1)?.run === shown.run;
   const all = useLiveQuery(
     'GET /v1/executions',
     { job: name, _end: maxRetentionCount },
-    { concerns, restMs: 10_000, isOff: !isOlder },
+    { concerns, restMs: 10_000, isOff: !isOlder && !isCutOff },
   );
-  const { answer, isPrevious, error } = isOlder ? all : recent;
+  const { answer, isPrevious, error } = isOlder || (isCutOff && all.answer?.body.some(isShown)) ? all : recent;
   const runs = (answer?.body ?? []).filter((entry) => 'id' in entry);
   const run = runs.find(isShown);
   useTitle(run === undefined ? `Run of ${name}` : `${name}, run of ${timeOfDay(run.scheduled_at)}`);

@@ -7,11 +7,12 @@ import { State } from '../../../components/state.tsx';
 import { useNow } from '../../../components/use-now.ts';
 import { bytes, memory } from '../../../format/bytes.ts';
 import { duration, tookMs } from '../../../format/duration.ts';
-import { dateFormat, locale, pairTexts, percent } from '../../../format/formats.ts';
+import { locale, pairTexts, percent } from '../../../format/formats.ts';
 import { statusWords } from '../../../format/http-status.ts';
 import { activityPath, jobChainPath, jobPath, runPath, runState, whyPath } from '../../../format/job-state.ts';
 import { minuteWords, timeOfDay, whenWords } from '../../../format/time-of-day.ts';
 import { triggerWords } from '../../../format/trigger.ts';
+import { Attempts } from './attempts.tsx';
 import { lastGood, type RunProps } from './outcome.tsx';
 import { StoredOutput } from './stored-output.tsx';
 
@@ -55,33 +56,6 @@ function HowFar({ run: { started_at: started, usual_ms: usualMs = null } }: Pick
         <span className="quiet">{words}</span>
       </div>
       <Progress share={share} label={`${percent(Math.min(share, 1))} of the usual duration`} isFull={share > 1.5} />
-    </section>
-  );
-}
-
-const clock = dateFormat({ timeStyle: 'medium' });
-
-/** Lists the attempts of the run, and the nodes if there are several. */
-function Attempts({ run, runs }: RunProps) {
-  const attempts = runs.filter((one) => one.run === run.run).reverse();
-  if (attempts.length < 2) return null;
-  const hasRetries = attempts.some(({ attempt }) => attempt > 1);
-  const hasNodes = new Set(attempts.map(({ node_name: node }) => node)).size > 1;
-  return (
-    <section>
-      <h2>{hasRetries ? 'Attempts' : 'Nodes'}</h2>
-      <ol className="tries">
-        {attempts.map((one) => (
-          <li key={one.id}>
-            <Link href={runPath(one.job_name, one.id)} aria-current={one === run ? 'page' : undefined}>
-              <State state={runState(one)} iconOnly />
-              <span>{one.attempt}</span>
-              <span className="one-line">{hasNodes ? one.node_name : clock.format(Date.parse(one.started_at))}</span>
-              <span className="quiet">{one.state === 'running' ? 'Running' : duration(tookMs(one))}</span>
-            </Link>
-          </li>
-        ))}
-      </ol>
     </section>
   );
 }
