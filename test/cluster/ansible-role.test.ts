@@ -5,7 +5,8 @@ import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 
-const tasks = path.resolve(import.meta.dirname, '../../src/packaging/ansible/roles/carillon/tasks/package.yml');
+const role = path.resolve(import.meta.dirname, '../../src/packaging/ansible/roles/carillon');
+const tasks = path.join(role, 'tasks/package.yml');
 const hasAnsible = spawnSync('sh', ['-c', 'command -v ansible-playbook']).status === 0;
 
 /** A package is a file with its version. This machine has no Python module for dnf, as a new Python on RHEL 8. */
@@ -50,3 +51,38 @@ describe.skipIf(!hasAnsible)('the Ansible role on a host with dnf', () => {
     }
   });
 });
+
+it.skipIf(!hasAnsible)(
+  'the Ansible role configures servers, agents and outbound agents',
+  { timeout: 120_000 },
+  async () => {
+    const folder = new TemporaryFolder();
+    try {
+      const outbound = 'web1 carillon_connect=https://jobs.example.com carillon_register=TOKEN';
+      const agents = `[carillon_agents]\na1 carillon_address=10.0.0.2\n${outbound}`;
+      folder.write('hosts', `[carillon_servers]\ns1 carillon_address=10.0.0.1\n${agents}\n`);
+      for (const part of ['defaults', 'vars'])
+        folder.write(`roles/settings/${part}/main.yml`, readFileSync(path.join(role, part, 'main.yml'), 'utf8'));
+      const copy = {
+        dest: `${folder.path}/{{ inventory_hostname }}.yml`,
+        content: '{{ carillon_configuration | to_nice_yaml }}',
+      };
+      const play = { hosts: 'all', connection: 'local', gather_facts: false, roles: ['settings'], tasks: [{ copy }] };
+      folder.write('play.yml', JSON.stringify([play]));
+      const env = { HOME: folder.path, PATH: process.env.PATH, LC_ALL: 'C.UTF-8' };
+      const command = 'ansible-playbook -i hosts play.yml </dev/null >log 2>&1; cat log';
+      const { stdout } = await promisify(execFile)('sh', ['-c', command], { cwd: folder.path, env });
+      expect(stdout).not.toContain('FAILED');
+      const keysOf = (host: string): string => readFileSync(path.join(folder.path, `${host}.yml`), 'utf8');
+      expect(keysOf('web1')).toBe(
+        'connect:\n- https://jobs.example.com\nnode-name: web1\nregister: TOKEN\nserver: false\n',
+      );
+      expect(keysOf('a1')).toBe(
+        'bind-addr: 10.0.0.2\njoin-token-file: /etc/carillon/node.join\nnode-name: a1\nretry-join:\n- 10.0.0.1\nserver: false\n',
+      );
+      expect(keysOf('s1')).toMatch(/^bootstrap-expect: '?1'?$.*^server: true$/ms);
+    } finally {
+      folder.remove();
+    }
+  },
+);

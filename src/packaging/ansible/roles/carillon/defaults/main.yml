@@ -9,6 +9,10 @@ carillon_command: carillon
 carillon_token_days: 365
 carillon_renew_days: 60
 
+# An agent with one or more URLs is an outbound agent. It needs the token of `carillon members add` for its first start.
+carillon_connect: []
+carillon_register: ""
+
 # User of the service, and of the jobs without a user. To run jobs as other users, set it to root.
 carillon_user: carillon
 

@@ -1,8 +1,7 @@
 - name: Find the package for this host
   ansible.builtin.set_fact:
     carillon_package: "{{ query('fileglob', carillon_packages ~ '/' ~ pattern) }}"
-    carillon_is_server: "{{ inventory_hostname in groups['carillon_servers'] | default([]) }}"
-    carillon_token_folder: "{{ carillon_tokens }}/{{ 'servers' if inventory_hostname in groups['carillon_servers'] else 'agents' }}"
+    carillon_token_folder: "{{ carillon_tokens }}/{{ 'servers' if carillon_is_server else 'agents' }}"
   vars:
     is_debian: "{{ ansible_facts.pkg_mgr == 'apt' }}"
     architecture: "{{ {'x86_64': 'amd64', 'aarch64': 'arm64'}[ansible_facts.architecture] }}"
@@ -43,27 +42,16 @@
 
     - name: Create or renew the join token
       ansible.builtin.include_tasks: token.yml
+      when: not carillon_is_outbound
 
     - name: Write the configuration
       ansible.builtin.copy:
         dest: /etc/carillon/carillon.yml
-        content: "# Managed by Ansible\n{{ settings | combine(for_servers if carillon_is_server else {}, carillon_settings) | to_nice_yaml }}"
+        content: "# Managed by Ansible\n{{ carillon_configuration | to_nice_yaml }}"
         owner: root
         group: carillon
         mode: "0640"
       diff: false
-      vars:
-        servers: "{{ groups['carillon_servers'] }}"
-        settings:
-          server: "{{ carillon_is_server }}"
-          node-name: "{{ inventory_hostname }}"
-          bind-addr: "{{ carillon_address }}"
-          join-token-file: /etc/carillon/node.join
-          retry-join: "{{ servers | map('extract', hostvars, 'carillon_address') | list }}"
-        for_servers:
-          bootstrap-expect: "{{ servers | length }}"
-          untagged-jobs: one
-          clock-change: once
       notify: &restart "{{ ['Restart Carillon', 'Wait until the server is ready'] if carillon_state.stdout == 'active' else [] }}"
 
     - name: Create the folder for settings of the service
