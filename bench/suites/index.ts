@@ -10,6 +10,7 @@ import { mailboxSuite } from './mailbox.ts';
 import { memorySuite } from './memory.ts';
 import { nextSuite } from './next.ts';
 import { outageSuite } from './outage.ts';
+import { outboundSuite } from './outbound.ts';
 import { plannedSuite } from './planned.ts';
 import { restartSuite } from './restart.ts';
 import { restoreSuite } from './restore.ts';
@@ -37,4 +38,5 @@ export const suites: readonly Suite[] = [
   wakeUpsSuite,
   clusterSuite,
   etcdSuite,
+  outboundSuite,
 ];

@@ -57,12 +57,12 @@ export class Cluster {
   }
 
   /** Starts agents until the cluster has this number of nodes. Resolves when a server knows all of them. */
-  async growTo(nodes: number): Promise<void> {
+  async growTo(nodes: number, moreFlags: readonly string[] = []): Promise<void> {
     const places = await choosePorts(Math.max(0, nodes - this.pids.length));
     for (let first = 0; first < places.length; first += startedAtOnce) {
       const started = places
         .slice(first, first + startedAtOnce)
-        .map((ports, at) => this.#node(`a${this.#agents.length + at + 1}`, ports, this.#joinFlags));
+        .map((ports, at) => this.#node(`a${this.#agents.length + at + 1}`, ports, [...this.#joinFlags, ...moreFlags]));
       for (const agent of started) agent.spawn();
       this.#agents = [...this.#agents, ...started];
       await until('all nodes are members', async () => (await this.#aliveMembers()) === this.pids.length);
@@ -121,7 +121,7 @@ export async function startEtcd(scope: Scope): Promise<readonly string[]> {
   return ['--log=etcd', `--etcd-endpoints=${members.map(({ clients }) => clients).join()}`];
 }
 
-async function until(what: string, isSo: () => Promise<boolean>): Promise<void> {
+export async function until(what: string, isSo: () => Promise<boolean>): Promise<void> {
   const deadline = performance.now() + within;
   while (!(await isSo())) {
     if (performance.now() > deadline) throw new Error(`timeout after ${within / 1_000} s: ${what}`);

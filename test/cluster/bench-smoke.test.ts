@@ -78,6 +78,7 @@ const names = [
   'wake-ups',
   'cluster',
   'etcd',
+  'outbound',
 ];
 /** Suites that all start several nodes in a similar way. They only run with `BENCH=all`, because they take long. */
 const similar = names.slice(names.indexOf('threads'));

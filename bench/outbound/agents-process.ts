@@ -1,0 +1,129 @@
+// Runs many outbound agents on one thread. They consist of the real actors, with real WebSockets and TLS. Only their
+// files are in memory, and their executor starts nothing.
+import { type ExecutorPorts, executorActor } from '../../actors/executor/actor.ts';
+import { noGuard } from '../../actors/executor/guard.ts';
+import type { JournalFile } from '../../actors/executor/journal.ts';
+import { type MembershipConfig, definition as membershipActor } from '../../actors/membership/actor.ts';
+import { type UplinkPorts, definition as uplinkActor } from '../../actors/transport/uplink/actor.ts';
+import { WebSocketLine } from '../../actors/transport/uplink/dial.ts';
+import { assert } from '../../src/common/assert.ts';
+import { nodeName } from '../../src/common/units.ts';
+import { version } from '../../src/common/version.ts';
+import { innerTls } from '../../src/outbound/inner-tls.ts';
+import { readToken } from '../../src/outbound/token-text.ts';
+import { ActorHost, hosted } from '../../src/runtime/actor-host.ts';
+import { Counters, makeSharedMetrics } from '../../src/runtime/counters.ts';
+import { makeThreadPlatform } from '../../src/runtime/threads/platform.ts';
+import type { ActorDefinition } from '../../src/runtime/types.ts';
+import { makePinnedPair } from '../../src/security/certificates.ts';
+import type { Executor } from '../../src/state/jobs/executors.ts';
+import { outputLimits } from '../../src/state/outputs/limits.ts';
+import type { AgentEvent, AgentsOrder } from './protocol.ts';
+
+const THREAD = 'main';
+/** Events are sent together, so that reporting them takes little of the processor time. */
+const REPORT_MS = 100;
+/** The pause after each new agent. Otherwise, this thread would be too busy to complete the handshakes in time. */
+const START_PAUSE_MS = 20;
+
+const placement = new Map(['transport', 'membership', 'executor'].map((actor) => [actor, THREAD] as const));
+const metrics = new Counters(makeSharedMetrics());
+const events: AgentEvent[] = [];
+
+function note(event: AgentEvent): void {
+  if (events.push(event) === 1) setTimeout(() => process.send?.(events.splice(0)), REPORT_MS);
+}
+
+/** The agents never restart, so nothing is read again. */
+const unstoredJournal: JournalFile = {
+  slackBytes: Number.POSITIVE_INFINITY,
+  read: () => new Uint8Array(),
+  truncate: () => undefined,
+  append: () => undefined,
+  flush: (done) => void setImmediate(done, null),
+  replace: (_, done) => void setImmediate(done, null),
+  close: () => undefined,
+};
+
+/** Its executions succeed after the number of milliseconds that is given as the command. */
+const waitingExecutor = (agent: string): Executor => ({
+  start({ jobName: job, scheduledAtMs, config }, { ended }) {
+    note({ type: 'started', agent, atMs: Date.now(), job, scheduledAtMs });
+    const end = (error: string): void =>
+      ended({ success: error === '', error, output: new Uint8Array(), droppedBytes: 0 });
+    let timer = setTimeout(end, Number(config.command), '');
+    return {
+      stop() {
+        clearTimeout(timer);
+        timer = setTimeout(end, 0, 'stopped');
+      },
+    };
+  },
+  close: (done) => done(),
+});
+
+const observedExecutor = (agent: string): typeof executorActor => ({
+  ...executorActor,
+  start(...given) {
+    const actor = executorActor.start(...given);
+    const receive = actor.receive.bind(actor);
+    actor.receive = (message, reply) => {
+      if (message.type === 'attach') note({ type: 'attached', agent, atMs: Date.now(), term: message.term });
+      receive(message, reply);
+    };
+    return actor;
+  },
+});
+
+function uplinkPorts(name: string, cluster: string): UplinkPorts {
+  const registration = { name, cluster, ...makePinnedPair(name), usedToken: '', serial: 0, instances: [] };
+  const options = { cluster, openTls: innerTls('agent', registration), environment: {} };
+  return { registration, store: () => undefined, dial: (url, listener) => new WebSocketLine(url, options, listener) };
+}
+
+function startAgent(name: string, written: string, urls: readonly string[]): void {
+  const token = readToken(written);
+  assert(token !== null, 'the token must be valid');
+  const platform = makeThreadPlatform({
+    metrics,
+    logLevel: 'info',
+    checkAlways: false,
+    pump: () => host.pump(),
+    log({ message, fields }) {
+      if (message.startsWith('connected to the server'))
+        note({ type: 'connected', agent: name, atMs: Date.now(), url: String(fields?.url) });
+    },
+    report(event) {
+      if (event.type === 'failed') throw event.error;
+      if (event.type === 'stopNode') throw new Error(`${name} has stopped: ${event.message}`);
+    },
+  });
+  const host = new ActorHost(platform, name, THREAD, placement);
+  const start = <Message, Config, Ports>(
+    id: string,
+    definition: ActorDefinition<Message, Config, Ports>,
+    config: Config,
+    ports: Ports,
+  ): void => host.start({ id, incarnation: 1, definition: hosted(definition), config, ports });
+  const own = { nodeName: nodeName(name), maxExecutions: 0 };
+  const addresses = { address: '127.0.0.1', gossipPort: 0, rpcAddress: '127.0.0.1', rpcPort: 0 };
+  const role = { server: false, expect: 0, commandLevel: 0, datacenter: 'dc1', region: 'global' };
+  const member: MembershipConfig = { ...own, ...addresses, ...role, version, tags: {} };
+  const limits = { outputLimitBytes: outputLimits.outputBytes, stopGraceMs: 1_000, drainMs: 0 };
+  const executors = new Map([['shell', waitingExecutor(name)]]);
+  const work: ExecutorPorts = { journal: unstoredJournal, executors, bootId: name, guard: noGuard };
+  start('transport', uplinkActor, { ...own, urls, secret: token.secret }, uplinkPorts(name, token.cluster));
+  start('membership', membershipActor, member, {});
+  start('executor', observedExecutor(name), { ...own, ...limits, isOutbound: true }, work);
+}
+
+process.once('message', ({ agents, urls }: AgentsOrder) => {
+  const startFrom = (at: number): void => {
+    const agent = agents[at];
+    if (agent === undefined) return;
+    startAgent(agent.name, agent.token, urls);
+    setTimeout(startFrom, START_PAUSE_MS, at + 1);
+  };
+  startFrom(0);
+});
+process.once('disconnect', () => process.exit());

@@ -1,0 +1,40 @@
+import { fork } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import type { Scope } from '../frame/scope.ts';
+import type { AgentEvent, AgentsOrder } from './protocol.ts';
+
+const program = fileURLToPath(new URL('./agents-process.js', import.meta.url));
+const processes = 4;
+
+type EventOf<Type> = Extract<AgentEvent, { type: Type }>;
+
+/** Outbound agents in a few processes, which end with the scope. */
+export class Agents {
+  readonly names: readonly string[];
+  /** The latest connection of each agent. */
+  readonly connections = new Map<string, EventOf<'connected'>>();
+  readonly attachments: EventOf<'attached'>[] = [];
+  readonly #starts = new Map<string, EventOf<'started'>[]>();
+
+  constructor(scope: Scope, { agents, urls }: AgentsOrder) {
+    this.names = agents.map(({ name }) => name);
+    for (let number = 0; number < processes; number += 1) {
+      const child = fork(program, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
+      scope.ownProcess(child);
+      child.on('message', (events: readonly AgentEvent[]) => {
+        for (const event of events) this.#note(event);
+      });
+      child.send({ agents: agents.filter((_, at) => at % processes === number), urls } satisfies AgentsOrder);
+    }
+  }
+
+  startsOf(job: string): readonly EventOf<'started'>[] {
+    return this.#starts.get(job) ?? [];
+  }
+
+  #note(event: AgentEvent): void {
+    if (event.type === 'connected') this.connections.set(event.agent, event);
+    else if (event.type === 'attached') this.attachments.push(event);
+    else if (this.#starts.get(event.job)?.push(event) === undefined) this.#starts.set(event.job, [event]);
+  }
+}
