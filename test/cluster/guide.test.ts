@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import { fixesTimes, isAsShown } from '../support/cli/shown-output.ts';
+import { freePorts } from '../support/processes/free-ports.ts';
 import { fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { needs } from '../support/processes/programs.ts';
 import { examplesIn } from '../support/repository/document-examples.ts';
@@ -42,7 +43,8 @@ afterAll(async () => {
 
 /** Each document gets a new node, because its examples show numbers that a used one has given away, such as `Rerun 1`. */
 async function tryExamples(document: string): Promise<readonly Ran[]> {
-  const node = await NodeProcess.start({ name: 'node1', flags });
+  const inbound = document.includes('--inbound-addr') ? [`--inbound-addr=127.0.0.1:${await freePorts(1)}`] : [];
+  const node = await NodeProcess.start({ name: 'node1', flags: [...flags, ...inbound] });
   const folder = new TemporaryFolder();
   const runner = new DocumentRunner(node, folder);
   try {

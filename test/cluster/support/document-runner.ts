@@ -63,9 +63,26 @@ export class DocumentRunner {
       if (example.type === 'file') {
         const text = example.text.replaceAll(defaultAddress, this.#address);
         this.#folder.write(path.join('work', example.name), text);
-      } else done.push({ example, actual: await this.#untilAsShown(example) });
+      } else {
+        const actual = await this.#untilAsShown(example);
+        done.push({ example, actual });
+        const [printed] = /^carillon agent --connect .*$/m.exec(actual) ?? [];
+        if (printed !== undefined) await this.#startAgent({ ...example, text: `exec ${printed}` });
+      }
     }
     return done;
+  }
+
+  /** Runs the command that an example has printed for another host. */
+  async #startAgent(example: CommandsExample): Promise<void> {
+    let log = '';
+    void this.#start(example, (output) => {
+      log = output;
+    });
+    await waitUntil(() => log.includes('connected to the server'), {
+      what: 'the agent has connected',
+      seen: () => log,
+    });
   }
 
   /** Kills all processes that are still running, including their children. */
@@ -99,7 +116,7 @@ export class DocumentRunner {
     return ended.output;
   }
 
-  #start({ text, shown }: CommandsExample): Promise<Ended> {
+  #start({ text, shown }: CommandsExample, onOutput?: (output: string) => void): Promise<Ended> {
     const address = this.#address;
     const child = spawn('/bin/sh', ['-e', '-c', `exec 2>&1\n${text.replaceAll(defaultAddress, address)}`], {
       cwd: path.join(this.#folder.path, 'work'),
@@ -120,6 +137,7 @@ export class DocumentRunner {
     let output = '';
     child.stdout.setEncoding('utf8').on('data', (piece: string) => {
       output += piece;
+      onOutput?.(output);
     });
     return new Promise((resolve, reject) => {
       child.once('error', reject);
