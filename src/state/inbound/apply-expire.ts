@@ -4,6 +4,7 @@ import type { Change } from '../machine/changes.ts';
 import type { CommandResult } from '../machine/command-results.ts';
 import { DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { encodeText } from '../outputs/outputs.ts';
 import { skipIfPaused } from '../pauses/pause-rules.ts';
 import { recordAbsence, skippedAt } from '../runs/absences.ts';
 import { concludeAbsence } from '../runs/conclude-run.ts';
@@ -25,8 +26,6 @@ export const limits = {
 
 /** A client whose clock is a little ahead sends its ping before the due time. */
 const EARLY_PING_MS = 10_000;
-
-const noOutput = new Uint8Array(0);
 
 export function applyExpire(ledger: Ledger, { nowNs, reachedMs, outageEndMs }: Expire, out: Change[]): CommandResult {
   const { overlay } = ledger;
@@ -55,7 +54,8 @@ function expireAttempt(ledger: Ledger, record: ExecutionRecord | undefined, nowN
     ending: plainEnding({ code, value: String(record.awaitsUntilMs - startedMs) }),
   } as const;
   const stopped = { outcome: 'failed', ending: plainEnding({ code: 'error', value: '' }) } as const;
-  endElsewhere(ledger, record, { ...(record.stop === null ? lost : stopped), output: noOutput }, nowNs, out);
+  const output = encodeText(record.stop === null ? 'no result arrived in time\n' : 'stopped by request\n');
+  endElsewhere(ledger, record, { ...(record.stop === null ? lost : stopped), output }, nowNs, out);
 }
 
 /** A due time without a ping is a failed run, unless the job wasn't expected to run any more, or Carillon wasn't there. */
@@ -83,5 +83,11 @@ function expireDueTime(ledger: Ledger, name: JobName, dueMs: WallMs, nowNs: Wall
   out.push(...begun.filter(({ type }) => type !== 'executionOpened'));
   const isOffsetCurrent = offsetMs !== 0 && dueMs - lastPingMs < 2 * Math.max(due.gapMs, Math.abs(offsetMs));
   const ending = plainEnding({ code: 'no_ping', value: isOffsetCurrent ? String(offsetMs) : '' });
-  endElsewhere(ledger, record, { outcome: 'failed', output: noOutput, ending }, nowNs, out);
+  endElsewhere(
+    ledger,
+    record,
+    { outcome: 'failed', output: encodeText('no ping arrived in time\n'), ending },
+    nowNs,
+    out,
+  );
 }

@@ -45,6 +45,7 @@ export function endElsewhere(
     pauses === null
       ? retryAt(startedAtNs, finishedAtNs, wallMsOf(nowNs), attempt + 1)
       : wallMs(wallMsOf(nowNs) + retryPauseMs(pauses, attempt));
+  const hasErrorLine = outcome !== 'success' && record.outcome === 'running';
   const item: FinishItem = {
     job,
     stamp,
@@ -52,7 +53,7 @@ export function endElsewhere(
     startedAtNs,
     finishedAtNs,
     outcome,
-    ...outputWith(ledger, record, more),
+    ...outputWith(ledger, record, more, hasErrorLine),
     retryAtMs: node === noNode ? noRetry : retryAtMs,
     ...(ending && { ending }),
   };

@@ -49,17 +49,20 @@ export function withMoreOutput(ledger: Ledger, record: ExecutionRecord, more: Ui
 
 const NEWLINE = 10;
 
-/** Each piece of output begins on a new line. */
+/** Each piece of output begins on a new line. If the attempt ends with an error line, that becomes the first one. */
 export function outputWith(
   { runs }: Ledger,
   record: ExecutionRecord,
-  more: Uint8Array,
+  added: Uint8Array,
+  hasErrorLine = false,
 ): Pick<FinishItem, 'output' | 'droppedBytes'> {
-  const before = runs.output(record);
+  const errorBytes = hasErrorLine ? added.indexOf(NEWLINE) + 1 : 0;
+  const [error, before, more] = [added.subarray(0, errorBytes), runs.output(record), added.subarray(errorBytes)];
   const needsBreak = more.length > 0 && (before.at(-1) ?? NEWLINE) !== NEWLINE;
-  const output = joinTail([before, Uint8Array.from(needsBreak ? [NEWLINE] : []), more], outputLimits.outputBytes);
+  const pieces = [error, before, Uint8Array.from(needsBreak ? [NEWLINE] : []), more];
+  const output = joinTail(pieces, outputLimits.outputBytes);
   return {
     output,
-    droppedBytes: record.droppedBytes + before.length + Number(needsBreak) + more.length - output.length,
+    droppedBytes: record.droppedBytes + Math.max(0, before.length + Number(needsBreak) + more.length - output.length),
   };
 }
