@@ -48,6 +48,7 @@ import type { TransportCommand } from '../transport/protocol.ts';
 import { DispatcherCore } from './core/dispatcher.ts';
 import type { DueWanted, Effect, OpenExecution } from './core/types.ts';
 import { findWorkers } from './find-workers.ts';
+import { InboundStarts } from './inbound-starts.ts';
 import { OutputSubscriptions } from './output-subscriptions.ts';
 import type { DispatcherCommand } from './protocol.ts';
 import { QuorumCheck } from './quorum-check.ts';
@@ -101,6 +102,8 @@ export interface DispatcherConfig {
   readonly outputLimitBytes?: number;
   /** True if messages between nodes are encrypted. */
   readonly sealsLinks?: boolean;
+  /** Where applications report the results of signed calls, with a slash at the end. */
+  readonly resultsUrl?: string;
 }
 
 export interface DispatcherPorts {
@@ -153,6 +156,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
   readonly #requests = new Set<string>();
   readonly #quorum: QuorumCheck;
   readonly #secrets: SecretDelivery;
+  readonly #inbound: InboundStarts;
   readonly #rules: JobRules | null;
   /** The latest `dueWanted` message to the scheduler. Null if none was sent since the scheduler started. */
   #sentLaunchDemand: DueWanted | null = null;
@@ -174,6 +178,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     this.#secrets = new SecretDelivery(config, ports.secretKeys ?? new SecretKeys(null), (name) =>
       this.#reader.get('secrets', name),
     );
+    this.#inbound = new InboundStarts(config.resultsUrl ?? '', (id) => this.#reader.get('deliveryBodies', id));
     this.#rules = ports.rules?.(new StoredCalendars(this.#reader), () => this.#reader.timezone()) ?? null;
     this.#quorum = new QuorumCheck(context, (effects) => this.#perform(effects));
     const { outputLimitBytes = outputLimits.outputBytes } = config;
@@ -399,6 +404,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
 
   #setWorkers(members: readonly Member[], out: Effect[]): void {
     this.#secrets.setMembers(members);
+    this.#inbound.setMembers(members);
     const { workers, unannounced, listed } = findWorkers(members, this.#config);
     this.#core.setWorkers(workers, unannounced, out);
     this.#core.setListed(this.#now(), listed);
@@ -499,7 +505,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
   }
 
   #sendStart({ node, start: given, ...command }: Extract<Effect, { type: 'start' }>): void {
-    const start = this.#withValues(this.#withParents(given));
+    const start = this.#inbound.complete(this.#withValues(this.#withParents(given)));
     this.#context.send(this.#executor(node), { ...command, start });
     this.#watch.executionSent(start.id);
   }

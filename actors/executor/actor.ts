@@ -374,7 +374,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     assert(executor !== undefined, 'the worker must only start executions with a known executor');
     const { id } = start;
     const enter = (input: WorkerInput): void => this.#context.enter(() => this.#step(input));
-    const { params, parents, earlierStart } = start;
+    const { params, parents, earlierStart, signing, webhookBody } = start;
     const request: ExecutionRequest = {
       executionId: id,
       run: { id: runId(start.runStamp), cause: start.cause },
@@ -386,6 +386,8 @@ class ExecutorActor implements Actor<ExecutorCommand> {
       ...(params === undefined ? {} : { params }),
       ...(parents === undefined ? {} : { parents }),
       ...(earlierStart === undefined ? {} : { earlierStart }),
+      ...(signing === undefined ? {} : { signing }),
+      ...(webhookBody === undefined ? {} : { webhookBody }),
     };
     this.#context.count('executions_started');
     const events: ExecutionEvents = {
@@ -404,7 +406,9 @@ class ExecutorActor implements Actor<ExecutorCommand> {
       settings === undefined || this.#archive === null
         ? events
         : this.#archive.follow({ job: start.job, id, settings, isOutside: executor.release !== undefined }, events);
-    const secrets = Object.values(start.secrets?.values ?? {});
+    // An application may repeat the request in its response, which viewers can read.
+    const resultToken = signing?.resultUrl?.split('/').slice(-1) ?? [];
+    const secrets = [...Object.values(start.secrets?.values ?? {}), ...resultToken];
     const values = system.hasCodePages ? [...secrets, ...secrets.flatMap(asciiParts)] : secrets;
     const masked = values.length === 0 ? null : new MaskedRun(new OutputMask(values), followed);
     const handle = executor.start(request, masked?.events ?? followed);

@@ -3,6 +3,7 @@ import { readFile, stat } from 'node:fs/promises';
 import type { LookupFunction, Socket } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
+import type { Dispatcher } from 'undici';
 import buildConnector from 'undici/lib/core/connect.js';
 import Agent from 'undici/lib/dispatcher/agent.js';
 import { parseGoBool, parseGoInteger } from '../encoding/go-text.ts';
@@ -14,6 +15,8 @@ import { systemRoots } from '../platform/system-roots.ts';
 import { poolShares } from '../platform/thread-pool.ts';
 import { systemTimers } from '../platform/timers.ts';
 import { httpLimits } from './limits.ts';
+import { poolOptions } from './pool-options.ts';
+import { createProxyAgent, readProxyUrl } from './proxy.ts';
 import { ResponseCorrector } from './response-corrector.ts';
 
 export const limits = {
@@ -108,6 +111,7 @@ const clientKeys = [
   'tlsRootCAsFile',
   'tlsCertificateFile',
   'tlsCertificateKeyFile',
+  'proxy',
 ] as const;
 
 const defaultTimeoutSeconds = 30n;
@@ -121,6 +125,8 @@ interface ClientSettings {
   /** CA certificates in PEM format. Null to use those of the system. */
   readonly rootCertificates: Buffer | null;
   readonly clientCertificate: { readonly certificate: Buffer; readonly key: Buffer } | null;
+  /** Empty for direct connections. */
+  readonly proxy: string;
   /** Warnings about invalid settings, which are added to the job's output. */
   readonly warnings: readonly string[];
 }
@@ -139,6 +145,7 @@ function readClientSettings(config: Config, files: PemFiles): ClientSettings {
     verifyPeer: !readNoVerify(config.tlsNoVerifyPeer ?? '', warn),
     clientCertificate: readCertificate(config, files, warn),
     rootCertificates: readRoots(config.tlsRootCAsFile ?? '', files, warn),
+    proxy: config.proxy ?? '',
     warnings,
   };
 }
@@ -229,7 +236,7 @@ export function sharedLookup(ask: LookupFunction = systemLookup): LookupFunction
 
 /** A connection pool for one combination of timeout and TLS settings. */
 interface HttpClient {
-  readonly agent: Agent;
+  readonly agent: Dispatcher & { readonly closed?: boolean };
   readonly timeoutMs: number | null;
 }
 
@@ -379,23 +386,28 @@ export class HttpClients {
   }
 }
 
-/**
- * Creates a connection pool. Idle connections are closed after `httpLimits.httpIdleMs`, which is earlier than most servers
- * close them. If the server closes a connection while a request is being sent, the request fails and can't safely be
- * repeated. undici's own timeouts are disabled, because the executor limits the whole request.
- */
-function createAgent(settings: ClientSettings, lookup: LookupFunction): Agent {
+/** Creates a connection pool. Throws an error if the URL of the proxy is invalid. */
+function createAgent(settings: ClientSettings, lookup: LookupFunction): Dispatcher {
+  if (settings.proxy !== '') {
+    const tls = { secureContext: secureContextOf(settings), rejectUnauthorized: settings.verifyPeer };
+    return createProxyAgent(readProxyUrl('proxy', settings.proxy), tls);
+  }
   return new Agent({
+    ...poolOptions,
     connections: limits.httpConnectionsPerHost,
     pipelining: 1,
-    keepAliveTimeout: httpLimits.httpIdleMs,
-    keepAliveMaxTimeout: httpLimits.httpIdleMs,
-    headersTimeout: 0,
-    bodyTimeout: 0,
-    maxHeaderSize: httpLimits.httpHeaderBytes,
     connect: createConnector(settings, lookup),
   });
 }
+
+const secureContextOf = ({ rootCertificates, clientCertificate }: ClientSettings): SecureContext =>
+  createSecureContext({
+    ca: rootCertificates ?? systemRoots(),
+    cert: clientCertificate?.certificate,
+    key: clientCertificate?.key,
+    // As in Go, each certificate in the file is trusted, even if it isn't a root certificate.
+    allowPartialTrustChain: true,
+  });
 
 function createConnector(settings: ClientSettings, lookup: LookupFunction): buildConnector.connector {
   let secureContext: SecureContext | null = null;
@@ -406,13 +418,7 @@ function createConnector(settings: ClientSettings, lookup: LookupFunction): buil
   const secured = (): buildConnector.connector => {
     // The TLS context is created for the first TLS connection, because parsing the system's certificates takes several
     // milliseconds.
-    secureContext ??= createSecureContext({
-      ca: settings.rootCertificates ?? systemRoots(),
-      cert: settings.clientCertificate?.certificate,
-      key: settings.clientCertificate?.key,
-      // As in Go, each certificate in the file is trusted, even if it isn't a root certificate.
-      allowPartialTrustChain: true,
-    });
+    secureContext ??= secureContextOf(settings);
     return buildConnector({ ...patience, lookup, secureContext, rejectUnauthorized: settings.verifyPeer });
   };
   let tls: buildConnector.connector | null = null;

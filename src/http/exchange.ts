@@ -114,7 +114,7 @@ class Call implements Dispatcher.DispatchHandler, Flow {
 
   send(): void {
     const { method, body, wire } = this.#request;
-    const { dispatcher, interruption } = this.#options;
+    const { dispatcher, interruption, lateHeaders } = this.#options;
     const reason = wire.unsendableReason ?? interruption.reason;
     if (reason !== null) {
       this.#failed(this.#failure(reason));
@@ -131,6 +131,9 @@ class Call implements Dispatcher.DispatchHandler, Flow {
       // undici supports this option, but its types don't include it.
       ...(wire.serverName === null ? {} : { servername: wire.serverName }),
     };
+    // undici reads this property when the request leaves the queue of its pool.
+    if (lateHeaders !== undefined)
+      Object.defineProperty(options, 'headers', { get: () => [...wire.headers, ...lateHeaders()] });
     dispatcher.dispatch(options, this);
   }
 
@@ -139,6 +142,7 @@ class Call implements Dispatcher.DispatchHandler, Flow {
     // If the request was aborted while it was waiting for a connection, `#isOver` is already true. The request is then
     // aborted as soon as it gets a connection.
     if (this.#isOver) controller.abort(new Error('given up'));
+    else this.#options.sent?.();
   }
 
   onResponseStart(
@@ -427,6 +431,12 @@ interface ExchangeOptions {
   readonly body: TailBuffer;
   /** Called if a redirect has changed the request's method. In this case, the redirected request has no body. */
   readonly methodChanged?: (change: MethodChange) => void;
+  /** Returns further names and values of headers. Called when the request no longer waits for other requests. */
+  readonly lateHeaders?: () => readonly string[];
+  /** Called when the request is written to a connection. */
+  readonly sent?: () => void;
+  /** If true, a redirect is the final response. */
+  readonly ignoresRedirects?: boolean;
 }
 
 export interface MethodChange {
@@ -476,7 +486,7 @@ export async function exchange(first: HttpRequest, options: ExchangeOptions): Pr
     const head = await new Promise<ResponseHead>((resolve, reject) => {
       new Call(request, first.method, options, resolve, reject).send();
     });
-    if (!isRedirect(head)) return head;
+    if (!isRedirect(head) || options.ignoresRedirects === true) return head;
     const { status, location } = head;
     const keepsBody = withBody.has(status);
     const next = redirected(request, first, keepsBody, location);

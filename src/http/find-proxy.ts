@@ -19,6 +19,11 @@ export function findProxy(origin: string, environment: Environment): string | nu
   const usedPort = port || (protocol === 'https:' ? '443' : '80');
   const entries = variable('NO_PROXY').toLowerCase().split(',');
   if (entries.some((entry) => isExcluded(host, usedPort, entry.trim()))) return null;
+  return readProxyUrl(name, proxy);
+}
+
+/** Completes the URL of a proxy. Throws an error if it is invalid. `name`: the setting that contains it. */
+export function readProxyUrl(name: string, proxy: string): string {
   const url = proxy.includes('://') ? proxy : `http://${proxy}`;
   if (/^https?:/i.test(url) && URL.canParse(url)) return url;
   throw new Error(`${name} is not a valid proxy; expected http://HOST:PORT`);

@@ -1,10 +1,5 @@
 export const httpLimits = {
   /**
-   * Idle HTTP connections are closed after this time. If the server closed them first (after 2 s or more), a request
-   * could fail.
-   */
-  httpIdleMs: 1_000,
-  /**
    * Time limit to connect to an HTTP server. Attempts that hang while a host is down would delay later requests to this
    * host.
    */

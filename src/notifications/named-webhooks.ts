@@ -8,9 +8,10 @@ import { compileTemplate, type TemplateData, TemplateError } from './template.ts
 /** Matches the placeholder for a secret in a template: `${secret.NAME}`. */
 const placeholder = /\$\{secret\.([^{}]+)\}/g;
 
-export const secretsIn = ({ url, headers, body }: Omit<NamedWebhook, 'name'>): readonly string[] => [
-  ...new Set([url, ...headers, body].flatMap((text) => [...text.matchAll(placeholder)].map(([, name = '']) => name))),
-];
+export function secretsIn({ url, headers, body, sign }: Omit<NamedWebhook, 'name'>): readonly string[] {
+  const inserted = [url, ...headers, body].flatMap((text) => [...text.matchAll(placeholder)]);
+  return [...new Set([...inserted.map(([, name = '']) => name), ...(sign ? [sign] : [])])];
+}
 
 /**
  * Returns the webhook as people see it who may not change it: only with the server in its URL and the names of its

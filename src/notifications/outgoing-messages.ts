@@ -1,7 +1,9 @@
+import { randomUUID } from 'node:crypto';
 import type { Stamp } from '../common/units.ts';
 import { type JobName, jobName, type NodeName, stamp, wallNs } from '../common/units.ts';
 import { toPlainText } from '../encoding/plain-text.ts';
 import { isLoopback } from '../platform/loopback.ts';
+import { describeInvalidKey, readSigningKeys, signatureHeaders } from '../security/standard-webhooks.ts';
 import type { ReportedEvent } from '../state/notifications/notify-policy.ts';
 import { isMailbox, type Recipient, readAddresses } from '../state/notifications/recipients.ts';
 import type { NamedWebhook } from '../state/notifications/records.ts';
@@ -123,6 +125,15 @@ function createWebhookRequest(
     : request;
 }
 
+function withSignature(message: HttpMessage, secret: string, id: string, { secretOf }: WebhookSource): HttpMessage {
+  const keys = readSigningKeys(secretOf(secret));
+  if (keys === null) throw new SendRefused(describeInvalidKey(secret));
+  return {
+    ...message,
+    headers: new Map([...message.headers, ...signatureHeaders(keys, id, message.body, Date.now())]),
+  };
+}
+
 /** Fills in the templates for a sample failure and a sample recovery. Returns an error message if that fails. */
 export function findWebhookProblem(webhook: Omit<NamedWebhook, 'name'>, nodeName: NodeName): string | null {
   const times = { startedAtNs: wallNs(0n), finishedAtNs: wallNs(0n) };
@@ -192,14 +203,22 @@ export function createMessages(
   switch (recipient.type) {
     case 'namedWebhook': {
       const { name } = recipient;
+      /** Stays the same if the message is sent again. */
+      let id: string | undefined;
       const send = async (): Promise<void> => {
         const webhook = webhooks.find(name);
         if (webhook === undefined)
           throw new SendRefused(
             `the webhook ${name} does not exist: add it in Settings, or with PUT /v1/webhooks/${name}`,
           );
-        const trySend = (areLinksRejected: boolean): Promise<void> =>
-          senders.http(refusingMistakes(() => createWebhookRequest(webhook, notification, context, areLinksRejected)));
+        const trySend = (areLinksRejected: boolean): Promise<void> => {
+          const request = refusingMistakes(() =>
+            createWebhookRequest(webhook, notification, context, areLinksRejected),
+          );
+          if (webhook.sign === undefined) return senders.http(request);
+          id ??= randomUUID();
+          return senders.http(withSignature(request, webhook.sign, id, webhooks));
+        };
         try {
           await trySend(false);
         } catch (error) {

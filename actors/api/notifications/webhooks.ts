@@ -31,7 +31,11 @@ const templates = {
       'Text that the response must contain, for services that always respond with status 200. If empty, only the HTTP status is checked.',
   },
 } as const;
-const schema = objectOf({ name: text, ...templates });
+const sign = optional({
+  ...text,
+  description: 'Name of a secret with which messages are signed, in the format of Standard Webhooks.',
+});
+const schema = objectOf({ name: text, ...templates, sign });
 
 const webhookInvalid = describeError('webhook_invalid', 400, 'The webhook is invalid: see the message.');
 const webhookNotFound = describeError(
@@ -75,13 +79,17 @@ const setWebhook = route('PUT /v1/webhooks/:webhook', {
       headers: optional(templates.headers),
       body: { ...templates.body, default: '' },
       accepted: { ...templates.accepted, default: '' },
+      sign,
     }),
   ),
   invalid: webhookInvalid,
   answers: { 200: ['The webhook.', schema] },
   errors: ['servers_too_old', ...writeCodes],
-  handle({ path, body: { url, headers = [], body, accepted } }, services: Pick<Services, 'state' | 'node' | 'writes'>) {
-    const webhook: NamedWebhook = { name: path.webhook, url, headers, body, accepted };
+  handle(
+    { path, body: { url, headers = [], body, accepted, sign } },
+    services: Pick<Services, 'state' | 'node' | 'writes'>,
+  ) {
+    const webhook: NamedWebhook = { name: path.webhook, url, headers, body, accepted, ...(sign ? { sign } : {}) };
     if (!isWebhookName(webhook.name))
       reject(
         'name',

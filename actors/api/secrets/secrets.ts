@@ -257,7 +257,8 @@ export function refusedSecret({ caller }: { readonly caller: Caller | null }, us
     Object.entries(executorConfig ?? {}).find((setting) =>
       findPlaceholderNames(Object.fromEntries([setting]), 'secret').includes(secret),
     ) ?? [];
-  const field = isVariable || key === undefined ? 'env_secrets' : `executor_config.${key}`;
+  const inSettings = `executor_config.${key ?? 'sign'}`;
+  const field = isVariable ? 'env_secrets' : user.trigger?.secret === secret ? 'trigger.secret' : inSettings;
   return { code: 'not_allowed', message: secretNotAllowed(caller ?? local, secret), field };
 }
 

@@ -137,7 +137,9 @@ export async function warningsOf(
 export async function missingSecretLines(client: ApiClient, planned: readonly Setting[]): Promise<readonly string[]> {
   const needed = planned.flatMap(({ section, name, values }) => {
     const templates = { url: textOf(values, 'url'), headers: listOf(values, 'headers'), body: textOf(values, 'body') };
-    return section === 'webhooks' ? secretsIn({ ...templates, accepted: '' }).map((secret) => ({ name, secret })) : [];
+    return section === 'webhooks'
+      ? secretsIn({ ...templates, accepted: '', sign: textOf(values, 'sign') }).map((secret) => ({ name, secret }))
+      : [];
   });
   const hasSecret = needed.length === 0 ? undefined : await knownNames(client, 'secrets');
   return needed

@@ -17,6 +17,7 @@ import { formatGoUrl, parseGoUrl } from '../../http/go-url.ts';
 import { type HttpRequest, httpRequest, isToken, parseHeaders } from '../../http/request.ts';
 import { FileWork } from '../../platform/file-work.ts';
 import { systemTimers } from '../../platform/timers.ts';
+import { durationMsOf } from '../../schedule/spelled-durations.ts';
 import type {
   ExecutionEvents,
   ExecutionHandle,
@@ -28,8 +29,9 @@ import { encodeText } from '../../state/outputs/outputs.ts';
 import { STATUS_VALUE } from '../../state/runs/chains/after.ts';
 import type { WayOfEnding } from '../../state/runs/endings.ts';
 import type { Measurements } from '../../state/runs/execution-result.ts';
-import { JobSecrets } from '../../state/secrets/job-secrets.ts';
+import { hidden, JobSecrets } from '../../state/secrets/job-secrets.ts';
 import { requestText, responseText } from './http-text.ts';
+import { SignedCall } from './signed-call.ts';
 
 export const limits = {
   /**
@@ -80,7 +82,8 @@ export class PreparedRequestCache {
   of(config: Config): PreparedRequest {
     const { url = '', method = '', headers = '', body = '' } = config;
     const length = url.length + method.length + headers.length + body.length;
-    if (length > limits.httpRequestChars) return this.#prepare(config);
+    // The body of a signed call differs in each run.
+    if (length > limits.httpRequestChars || config.sign) return this.#prepare(config);
     // The key contains the lengths of the settings, so that different settings never get the same key.
     const key = `${method.length},${url.length},${headers.length} ${method}${url}${headers}${body}`;
     const known = this.#known.get(key);
@@ -156,9 +159,13 @@ class HttpRun {
   #response: ResponseHead | null = null;
   /** Start line and headers of the request. Empty if it could not be sent. */
   #requestText = '';
+  readonly #signed: SignedCall | null;
+  /** The host that may have received a signed call. */
+  #sentTo: string | null = null;
 
-  constructor(config: RunConfig, clients: HttpClients, requests: PreparedRequestCache) {
-    this.#config = config;
+  constructor(request: ExecutionRequest, clients: HttpClients, requests: PreparedRequestCache) {
+    this.#signed = request.signing === undefined ? null : new SignedCall(request, request.signing);
+    this.#config = this.#signed?.config ?? request.config;
     this.#clients = clients;
     this.#requests = requests;
   }
@@ -187,20 +194,41 @@ class HttpRun {
           methodChanged: ({ status: of, from, to, url }) => {
             this.#preamble += `Redirected with status ${of}: ${from} became ${to} ${url}, without the body\n`;
           },
+          ...this.#signingOptions(request),
         });
       } finally {
         if (timer !== null) clearTimeout(timer);
         release();
       }
       this.#body = body;
-      this.#judge(this.#response.status);
+      const resultWithinMs = this.#resultWithinMs(this.#response);
+      if (resultWithinMs !== null) return { ...this.#resultOf('', false, outputLimitBytes), resultWithinMs };
+      this.#judge(this.#response);
       return this.#resultOf('', false, outputLimitBytes);
     } catch (thrown) {
       const error = thrown instanceof BodyBroken ? this.#describeBroken(thrown) : thrown;
       const text = error instanceof Error ? error.message : String(error);
+      const isUnknown = this.#sentTo !== null && (thrown instanceof ExchangeError || thrown instanceof BodyBroken);
+      const remark = isUnknown ? `Outcome unknown: ${this.#sentTo} may still be working on the call` : undefined;
+      if (remark !== undefined) this.#preamble += `${remark}\n`;
       const result = this.#resultOf(text, error instanceof ExchangeError && error.isAnswered, outputLimitBytes);
-      return { ...result, way: this.#wayOf(error) };
+      return { ...result, way: this.#wayOf(error), ...(remark === undefined ? {} : { remark }) };
     }
+  }
+
+  #signingOptions({ body, wire }: HttpRequest) {
+    const signed = this.#signed;
+    if (signed === null) return {};
+    const sent = (): void => {
+      this.#sentTo = new URL(wire.origin).host;
+    };
+    // Whoever receives a redirected call could pass it on to the application.
+    return { lateHeaders: () => signed.headers(body), sent, ignoresRedirects: true };
+  }
+
+  /** Returns how long the result may take if the application reports it later. Otherwise null. */
+  #resultWithinMs({ status }: ResponseHead): number | null {
+    return status === 202 && this.#signed !== null ? durationMsOf(this.#config.result_within ?? '') : null;
   }
 
   #wayOf(error: unknown): WayOfEnding {
@@ -235,6 +263,8 @@ class HttpRun {
     const config = this.#config;
     if ((config.debug ?? '') !== '')
       this.#preamble += `Config: ${formatConfig(secrets.hideConfig('executors', 'http', config) ?? {})}\n`;
+    if (config.sign && this.#signed === null)
+      throw new RunFailed('the leader has sent no key for executor_config.sign: upgrade all servers');
     const { request, warning, text } = this.#requests.of(config);
     this.#requestText = text;
     this.#preamble += warning;
@@ -264,7 +294,16 @@ class HttpRun {
     });
   }
 
-  #judge(status: number): void {
+  #judge({ status, location }: ResponseHead): void {
+    if (this.#signed !== null && status >= 300) {
+      const target = hidden(location, 'addresses');
+      const isRedirect = status < 400 && target !== '';
+      throw new RunFailed(
+        isRedirect
+          ? `the server redirected the call to ${target}, but signed calls follow no redirects`
+          : `the server responded with ${status}, but signed calls need 2xx`,
+      );
+    }
     const { expectCode = '', expectBody = '' } = this.#config;
     if (expectCode !== '' && !isExpected(expectCode, status)) {
       throw new RunFailed('received response code does not match the expected code');
@@ -342,7 +381,7 @@ class HttpExecutor implements Executor {
   }
 
   start(request: ExecutionRequest, events: ExecutionEvents): ExecutionHandle {
-    const run = new HttpRun(request.config, this.#clients, this.#requests);
+    const run = new HttpRun(request, this.#clients, this.#requests);
     const ended = run.result(request.outputLimitBytes).then((result) => {
       this.#running.delete(run);
       events.ended(result);

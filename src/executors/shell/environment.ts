@@ -47,6 +47,9 @@ export const NODE_KEY_VARIABLE = 'CARILLON_NODE_KEY';
 /** Contains the path of the file in which a job can pass values to the jobs that follow it. */
 export const VALUES_VARIABLE = 'CARILLON_VALUES';
 
+/** If a webhook has started the run, contains the path of a file with its body. */
+export const BODY_VARIABLE = 'CARILLON_WEBHOOK_BODY';
+
 /** Variables that Carillon sets for each job. A job can't override them. */
 export const jobVariables: readonly string[] = [
   'CARILLON_JOB_NAME',

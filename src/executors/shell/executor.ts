@@ -15,7 +15,8 @@ import type {
 import { nodeLimits } from '../../state/nodes/limits.ts';
 import type { ReadValues } from '../../state/runs/chains/after.ts';
 import { StoreFiles } from '../../store/store-files.ts';
-import { inheritedEnvironment, jobVariables, VALUES_VARIABLE } from './environment.ts';
+import { BodyFiles } from './body-files.ts';
+import { BODY_VARIABLE, inheritedEnvironment, jobVariables, VALUES_VARIABLE } from './environment.ts';
 import { type ExecutionTools, findOrphan, MemoryWatch, ShellExecution, TreeKiller } from './execution.ts';
 import { prepareJob } from './job.ts';
 import { jobOpenFiles, OpenFileLimiter } from './job-open-files.ts';
@@ -155,6 +156,7 @@ class ShellExecutor implements Executor {
   readonly #pipes: NamedPipes | null;
   readonly #outputs: OutputPipes | null;
   readonly #values: ValueFiles;
+  readonly #bodies: BodyFiles;
   readonly #storeFiles = new StoreFiles();
   readonly #table: CachedProcessTable;
   readonly #killer: TreeKiller;
@@ -174,6 +176,7 @@ class ShellExecutor implements Executor {
     this.#pipes = NamedPipes.open(options.scratchDirectory ?? null);
     this.#outputs = this.#pipes === null ? null : new OutputPipes(this.#pipes);
     this.#values = new ValueFiles(options.scratchDirectory ?? null);
+    this.#bodies = new BodyFiles(options.scratchDirectory ?? null);
     this.#table = new CachedProcessTable(processTable);
     this.#killer = new TreeKiller(this.#table, timers);
     this.#tools = {
@@ -222,9 +225,12 @@ class ShellExecutor implements Executor {
     const prepared = prepareJob(request, this.#inherited, this.#tools.nodeKey);
     if (!prepared.ok) return refuse(prepared.error, events, prepared.shellCode);
     const { plan } = prepared.job;
+    const body = request.webhookBody && this.#bodies.write(request.webhookBody, plan.account);
+    if (typeof body === 'string') return refuse(body, events);
     const values = this.#values.for(request.executionId, plan.account);
     const environment = new Map(plan.environment);
     if (values !== null) environment.set(VALUES_VARIABLE, values.path);
+    if (body !== undefined) environment.set(BODY_VARIABLE, body.path);
     const execution: ShellExecution = new ShellExecution(
       request,
       { ...prepared.job, plan: { ...plan, environment } },
@@ -233,6 +239,7 @@ class ShellExecutor implements Executor {
         output: (chunk) => events.output(chunk),
         ended: (result) => {
           this.#running.delete(execution);
+          body?.remove();
           events.ended(withValues(result, values?.take() ?? null));
           this.#closeIfIdle();
         },

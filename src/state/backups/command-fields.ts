@@ -77,5 +77,6 @@ export type Import = Static<typeof importFields>;
 export function importLevel(item: ImportItem): number {
   if (item.type === 'job') return item.urlSecret === undefined ? jobLevel(item.job) : release08Level;
   if (item.type === 'outbound') return release08Level;
-  return item.type === 'settings' && item.clockChange !== undefined ? release08Level : oldestLevel;
+  if (item.type !== 'settings') return oldestLevel;
+  return item.clockChange !== undefined || item.webhooks?.some(({ sign }) => sign) ? release08Level : oldestLevel;
 }

@@ -2,7 +2,9 @@ import type { PlainCursor } from '../../encoding/msgpack.ts';
 import { amount, flag, later, listOf, nullable, record, type Static, text } from '../../encoding/shapes.ts';
 import { job, next, wallMs } from '../machine/command-fields.ts';
 import { oldestLevel, release08Level } from '../machine/command-levels.ts';
+import { hasRunFacts } from '../runs/run-facts.ts';
 import { moveEffects } from '../schedules/records.ts';
+import { hasStrictPlaceholders } from './definition/placeholder-modes.ts';
 import { submittedJob } from './job-codec.ts';
 import type { EncodedDefinition, SubmittedJob } from './records.ts';
 
@@ -67,9 +69,12 @@ export function jobLevel({
   trigger,
   executor,
   executorConfig,
+  params,
 }: SubmittedJob): number {
-  const isSigned = executor === 'http' && Boolean(executorConfig?.sign);
-  return clockChange === 'wall_clock' || isSigned || (runTimeout ?? heartbeat ?? trigger) !== null
+  const isNewCall = executor === 'http' && Boolean(executorConfig?.sign || executorConfig?.proxy);
+  const texts = [...Object.values(executorConfig ?? {}), ...(params ?? []).map((param) => param.default ?? '')];
+  const hasNewPlaceholder = hasStrictPlaceholders(executorConfig) && texts.some(hasRunFacts);
+  return clockChange === 'wall_clock' || isNewCall || hasNewPlaceholder || (runTimeout ?? heartbeat ?? trigger) !== null
     ? release08Level
     : oldestLevel;
 }

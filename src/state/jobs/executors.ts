@@ -5,6 +5,13 @@ import type { ResultDetails } from '../runs/execution-result.ts';
 import type { EarlierStart, OutsideProgress } from '../runs/outside-progress.ts';
 import type { Cause } from '../runs/records.ts';
 
+/** What an `http` job with the setting `sign` needs. */
+export interface Signing {
+  readonly keys: readonly Uint8Array[];
+  /** Where the application can report the result later. Only for jobs with `result_within`. */
+  readonly resultUrl?: string | undefined;
+}
+
 /** A request to an executor to run one attempt of a job on this node. */
 export interface ExecutionRequest {
   /**
@@ -32,6 +39,9 @@ export interface ExecutionRequest {
   readonly parents?: readonly ParentRun[];
   /** Only for executions that run outside of the nodes. Undefined if this is the first start. */
   readonly earlierStart?: EarlierStart;
+  readonly signing?: Signing | undefined;
+  /** The body of the webhook that has started the run. Only for the `shell` executor. */
+  readonly webhookBody?: Uint8Array | undefined;
   /** How many bytes at the end of the output are kept. Dkron's value is 256,000. */
   readonly outputLimitBytes: number;
 }

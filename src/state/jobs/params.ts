@@ -1,6 +1,7 @@
 import type { StringMap } from '../../common/string-map.ts';
 import type { RunInput } from '../runs/records.ts';
 import { runDateError } from '../runs/run-dates.ts';
+import { withoutRunFacts } from '../runs/run-facts.ts';
 import { isLiteralKey } from './executor-keys.ts';
 import { executorsWithEnvironment } from './executors.ts';
 import type { JobParameter } from './records.ts';
@@ -77,7 +78,8 @@ export function declarationError(declared: readonly JobParameter[]): string | nu
     names.add(name);
     const usual = param.default ?? '';
     const problem = findValueProblem(param, usual);
-    const error = usual === '' ? null : (runDateError(usual) ?? (problem && describeParameterProblem(...problem)));
+    const error =
+      usual === '' ? null : (runDateError(withoutRunFacts(usual)) ?? (problem && describeParameterProblem(...problem)));
     if (error !== null) return `the default: ${error}`;
   }
   return null;
@@ -108,15 +110,15 @@ export const createParamVariables = (values: StringMap): readonly (readonly [nam
   Object.entries(values).map(([name, value]) => [getParamVariableName(name), value]);
 
 /**
- * Kinds of placeholders in settings, such as `${param.day}`, `${secret.token}`, `${value.rows}`, `${var.region}` and
- * `${run.date-1d}`.
+ * Kinds of placeholders in settings, such as `${param.day}`, `${secret.token}`, `${value.rows}`, `${var.region}`,
+ * `${run.date-1d}` and `${job.name}`.
  */
-export type PlaceholderKind = 'param' | 'secret' | 'value' | 'var' | 'run';
+export type PlaceholderKind = 'param' | 'secret' | 'value' | 'var' | 'run' | 'job';
 
 /** Returns the value for a placeholder. If there is none, returns undefined, and the placeholder is left unchanged. */
 export type PlaceholderLookup = (kind: PlaceholderKind, name: string) => string | undefined;
 
-const placeholder = /\$\{(param|secret|value|var|run)\.([\w-]+|(?<=run\.)[^${}"]+)\}/g;
+const placeholder = /\$\{(param|secret|value|var|run|job(?=\.name\}))\.([\w-]+|(?<=run\.)[^${}"]+)\}/g;
 const stringOrPlaceholder = new RegExp(`${/"(?:[^"\\]|\\.)*"/.source}|${placeholder.source}`, 'g');
 
 export interface Placeholder {

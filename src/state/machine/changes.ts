@@ -11,6 +11,7 @@ import {
 } from '../../common/units.ts';
 import {
   amount,
+  bytes,
   count,
   flag,
   listOf,
@@ -161,6 +162,9 @@ export const startFields = record({
    * dispatcher adds them when it sends the start message.
    */
   clusterValues: optional(stringMap),
+  /** See `Signing` and `ExecutionRequest`. The dispatcher adds these two when it sends the start message. */
+  signing: optional(record({ keys: listOf(bytes), resultUrl: optional(text()) })),
+  webhookBody: optional(bytes),
 });
 
 export interface ExecutionStart extends Static<typeof startFields> {

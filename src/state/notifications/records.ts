@@ -1,5 +1,5 @@
 import type { JobName, WallMs } from '../../common/units.ts';
-import { amount, listOf, record, type Static, text } from '../../encoding/shapes.ts';
+import { amount, later, listOf, record, type Static, text } from '../../encoding/shapes.ts';
 
 /** A daily message about the runs of a period, such as the last night. */
 export const runSummary = record({
@@ -42,5 +42,7 @@ export const namedWebhook = record({
    * Text that the response contains if the receiver has accepted the message. Empty if the HTTP status is sufficient.
    */
   accepted: text(),
+  /** The name of the secret with which messages are signed. */
+  sign: later(text()),
 });
 export type NamedWebhook = Static<typeof namedWebhook>;

@@ -1,4 +1,5 @@
 import type { StringMap } from '../../common/string-map.ts';
+import { idOfStamp } from '../../common/units.ts';
 import { formatInstant } from '../../encoding/json-time.ts';
 import { hasStrictPlaceholders, isBasicPlaceholder } from '../jobs/definition/placeholder-modes.ts';
 import {
@@ -12,6 +13,7 @@ import {
 import type { ExecutionStart } from '../machine/changes.ts';
 import { missingVariableReason } from '../variables/variables.ts';
 import { dateFormatError, runDateError } from './run-dates.ts';
+import { fillRunFacts, hasRunFacts, type RunFacts } from './run-facts.ts';
 
 /** Returns the values for the placeholders in the settings of an execution. */
 export function placeholderLookupOf(start: ExecutionStart): PlaceholderLookup {
@@ -41,7 +43,7 @@ const ownValue = (values: StringMap, name: string): string | undefined =>
 
 /** Returns why a placeholder that begins with `run.` is invalid. Null if it is valid. */
 export const runPlaceholderError = ({ name, text }: Placeholder): string | null =>
-  name === 'scheduled_at' ? null : (runDateError(text) ?? dateFormatError(text));
+  name === 'scheduled_at' || hasRunFacts(text) ? null : (runDateError(text) ?? dateFormatError(text));
 
 /** What only the servers know. */
 export interface ClusterValues {
@@ -61,8 +63,10 @@ export function resolvePlaceholders(
   const { params, executor, executorConfig } = given;
   // The values of a webhook come from outside, so they stay as they are.
   const own = given.delivery === undefined ? params : undefined;
-  const dated = own === undefined ? given : { ...given, params: fillDates(own) };
   const isStrict = hasStrictPlaceholders(executorConfig);
+  const withFacts = ([name, value]: [string, string]) => [name, isStrict ? fillRunFacts(value, factsOf(given)) : value];
+  const dated =
+    own === undefined ? given : { ...given, params: fillDates(Object.fromEntries(Object.entries(own).map(withFacts))) };
   const inParams = isStrict ? Object.values(own ?? {}).flatMap((value) => dateFormatError(value) ?? []) : [];
   const used = findPlaceholders(executorConfig ?? {}).filter(
     (one) => hasPlaceholders(executor, one.key) && (isStrict || isBasicPlaceholder(one, Object.keys(params ?? {}))),
@@ -70,6 +74,7 @@ export function resolvePlaceholders(
   if (used.length === 0) return { start: dated, problem: inParams[0] ?? null };
   const values = used.flatMap((placeholder): [string, string][] => {
     const { kind, name, text } = placeholder;
+    if (hasRunFacts(text)) return [[`${kind}.${name}`, fillRunFacts(text, factsOf(given))]];
     const isDate = kind === 'run' && name !== 'scheduled_at' && runPlaceholderError(placeholder) === null;
     const value = isDate ? fillDates({ text }).text : kind === 'var' ? variable(name) : undefined;
     return value === undefined ? [] : [[`${kind}.${name}`, value]];
@@ -84,6 +89,12 @@ export function resolvePlaceholders(
   });
   return { start, problem: inParams[0] ?? inSettings[0] ?? null };
 }
+
+const factsOf = ({ job, runStamp, attempt }: ExecutionStart): RunFacts => ({
+  'run.id': idOfStamp(runStamp),
+  'run.attempt': String(attempt),
+  'job.name': job,
+});
 
 function reasonOf(placeholder: Placeholder, value: string | undefined): string | null {
   const { key, kind, name } = placeholder;

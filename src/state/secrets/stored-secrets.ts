@@ -11,15 +11,24 @@ export const hasSecretKey = (tags: StringMap, id: string): boolean =>
   (tags[secretKeysTag] ?? '').split(',').includes(id);
 
 /** The fields of a job that can refer to secrets. */
-export type SecretUser = Pick<JobRecord, 'executor' | 'executorConfig'> & { readonly envSecrets?: StringMap | null };
+export type SecretUser = Pick<JobRecord, 'executor' | 'executorConfig'> & {
+  readonly envSecrets?: StringMap | null;
+  readonly trigger?: { readonly secret: string | null } | null;
+};
+
+/** Returns the name of the secret with which the job signs its calls. Null if it doesn't. */
+export const signingSecretOf = ({ executor, executorConfig }: SecretUser): string | null =>
+  (executor === 'http' && executorConfig?.sign) || null;
 
 /**
- * Returns the names of all secrets that a job uses: in `env_secrets`, and as `${secret.NAME}` in the settings of its
- * executor. For `shell` jobs, `${…}` is shell syntax, so it isn't treated as a secret.
+ * Returns the names of all secrets that a job uses: in `env_secrets`, `trigger` and `sign`, and as `${secret.NAME}` in
+ * the settings of its executor. For `shell` jobs, `${…}` is shell syntax, so it isn't treated as a secret.
  */
-export function findReferencedSecrets({ envSecrets, executor, executorConfig }: SecretUser): readonly string[] {
+export function findReferencedSecrets(job: SecretUser): readonly string[] {
+  const { envSecrets, executor, executorConfig, trigger } = job;
+  const forSignatures = [signingSecretOf(job), trigger?.secret].flatMap((name) => name || []);
   const inSettings = executor === 'shell' ? [] : findPlaceholderNames(executorConfig ?? {}, 'secret');
-  return [...new Set([...Object.values(envSecrets ?? {}), ...inSettings])];
+  return [...new Set([...Object.values(envSecrets ?? {}), ...inSettings, ...forSignatures])];
 }
 
 /** Stores the secrets, and an index of the jobs that use each secret and each variable. */
@@ -59,6 +68,7 @@ export class SecretLedger {
       job === undefined ||
       (before?.executorConfig === after?.executorConfig &&
         before?.envSecrets === after?.envSecrets &&
+        before?.trigger === after?.trigger &&
         before?.params === after?.params &&
         before?.executor === after?.executor)
     )

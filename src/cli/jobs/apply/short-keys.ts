@@ -31,8 +31,8 @@ export function withShortKeyDefaults(
   const settings: Record<string, unknown> = { ...given };
   const warnings: string[] = [];
   if (executor === 'http' && (has('url') || isInferred) && (given.method ?? null) === null) {
-    settings.method = 'GET';
-    if (textOf(given, 'body') !== '')
+    settings.method = textOf(given, 'sign') === '' ? 'GET' : 'POST';
+    if (settings.method === 'GET' && textOf(given, 'body') !== '')
       warnings.push(
         'the body is sent with GET, so most servers ignore it. To send it with POST, set "method": "POST"; if this is intended, set "method": "GET"',
       );

@@ -66,7 +66,13 @@ export const sections: Readonly<Record<SectionKey, Section>> = {
   calendars: { noun: 'calendar', only: 'days', settings: objectOf({ days: either(listOf(text), stringMap) }) },
   webhooks: {
     noun: 'webhook',
-    settings: objectOf({ url: text, headers: optional(listOf(text)), body: optional(text), accepted: optional(text) }),
+    settings: objectOf({
+      url: text,
+      headers: optional(listOf(text)),
+      body: optional(text),
+      accepted: optional(text),
+      sign: optional(text),
+    }),
   },
   summaries: {
     noun: 'summary',

@@ -52,6 +52,7 @@ type CheckedJob = Pick<
   | 'envSecrets'
   | 'params'
   | 'notify'
+  | 'trigger'
 >;
 
 export interface WarningContext {
@@ -134,6 +135,8 @@ export function locateWarnings(
     ),
     ...warningsAbout('calendars', calendarDays === undefined ? [] : calendarWarnings(job, calendarDays, nowMs)),
     ...secrets.map((secret) => {
+      if (secret === job.trigger?.secret)
+        return { text: noSecret(secret, 'every webhook will be refused'), field: 'trigger', secret };
       const field = Object.values(job.envSecrets ?? {}).includes(secret) ? 'env_secrets' : 'executor_config';
       return { text: noSecret(secret), field, secret };
     }),
@@ -164,8 +167,8 @@ export function unknownKeyWarnings(unknown: readonly string[], executor: string)
 
 const jobKeys = namedFields.map(({ key }) => key);
 
-const noSecret = (name: string): string =>
-  `the secret ${name} does not exist, so every run will fail. To create it: carillon secrets set ${name}`;
+const noSecret = (name: string, effect = 'every run will fail'): string =>
+  `the secret ${name} does not exist, so ${effect}. To create it: carillon secrets set ${name}`;
 
 const noCalendar = (name: string): string =>
   `the calendar ${name} does not exist, so it counts as empty. To create it: carillon calendars set ${name} FILE`;
@@ -265,7 +268,8 @@ function executorWarnings(job: CheckedJob): readonly string[] {
   const unknown = keys.filter((key) => !known.includes(resolveConfigKey(executor, key)));
   const isGiven = (needed: string): boolean =>
     keys.some((key) => resolveConfigKey(executor, key) === needed && (config[key] ?? '').trim() !== '');
-  const missing = (neededKeys.get(executor) ?? []).filter((key) => !isGiven(key));
+  const hasDefault = (key: string): boolean => key === 'method' && isGiven('sign');
+  const missing = (neededKeys.get(executor) ?? []).filter((key) => !isGiven(key) && !hasDefault(key));
   return [
     ...unknown.map((key) => `executor_config.${key} is ignored${suggestKey(key, known)}`),
     ...missing.map((key) => `executor_config.${key} is missing, so every run will fail`),
@@ -372,7 +376,8 @@ function* requestWarnings(config: StringMap): Generator<string> {
   }
   const codes = expectCode.replace(/,$/, '').split(',');
   if (expectCode === '') {
-    yield 'all response statuses count as success, even 500. To fail unless the status is 2xx, set "expectCode": "2xx"';
+    if (!config.sign)
+      yield 'all response statuses count as success, even 500. To fail unless the status is 2xx, set "expectCode": "2xx"';
   } else if (!codes.every((code) => /^(?:[1-9]\d\d|[1-5]xx)$/i.test(code.trim()))) {
     yield `executor_config.expectCode must be a list of statuses such as 200,204 or 2xx, but is ${JSON.stringify(expectCode)}. Responses that match no entry count as failures`;
   }

@@ -1,5 +1,6 @@
 import type { StringMap } from '../../../common/string-map.ts';
 import { dateFormatError } from '../../runs/run-dates.ts';
+import { hasRunFacts } from '../../runs/run-facts.ts';
 import { isDueInDefaultZone } from '../../schedules/local-time.ts';
 import { findPlaceholders, hasPlaceholders, type Placeholder } from '../params.ts';
 import type { SubmittedJob } from '../records.ts';
@@ -36,7 +37,7 @@ export function findStrictPlaceholder(job: CheckedJob): string | null {
     (one) => hasPlaceholders(job.executor, one.key) && !isBasicPlaceholder(one, names),
   );
   const inDefaults = findPlaceholders(Object.fromEntries(params.map((one) => [one.name, one.default ?? '']))).filter(
-    ({ kind, text }) => kind === 'run' && (hasTwoZones || dateFormatError(text) !== null),
+    ({ kind, text }) => hasRunFacts(text) || (kind === 'run' && (hasTwoZones || dateFormatError(text) !== null)),
   );
   return (inSettings[0] ?? inDefaults[0])?.text ?? null;
 }

@@ -64,6 +64,9 @@ function adviceFor(placeholder: Placeholder, executor: string): string {
   if (kind === 'param') return `use the environment variable $${getParamVariableName(name)} instead`;
   if (kind === 'value') return `use the environment variable $VALUE_${name.toUpperCase()} instead`;
   if (kind === 'run' && name === 'scheduled_at') return 'use the environment variable $CARILLON_SCHEDULED_AT instead';
+  if (kind === 'job') return 'use the environment variable $CARILLON_JOB_NAME instead';
+  if (kind === 'run' && name === 'attempt') return 'use the environment variable $CARILLON_ATTEMPT instead';
+  if (kind === 'run' && name === 'id') return `add RUN_ID=${text} to env, and use $RUN_ID instead`;
   const error = kind === 'run' ? runPlaceholderError(placeholder) : null;
   const param = kind === 'run' ? 'day' : paramName(name);
   return error ?? `add ${paramEntry(param, text)} to params, and use $${getParamVariableName(param)} instead`;
@@ -74,7 +77,7 @@ function* defaultWarnings({ params }: CheckedJob): Generator<string> {
     const error = dateFormatError(value ?? '');
     if (error !== null) yield error;
     for (const { kind, text } of findPlaceholders({ [name]: value ?? '' })) {
-      if (kind !== 'var' && kind !== 'run')
+      if (kind !== 'var' && kind !== 'run' && kind !== 'job')
         yield `${text} is not replaced in the default of the parameter ${name}: only variables and dates can be used there`;
     }
   }
@@ -108,7 +111,7 @@ const findForeignForms = (key: string, value: string): readonly { text: string; 
   [...value.matchAll(foreignForm)].flatMap(([text, ...groups]) => {
     const [kind, name] = groups.filter((group) => group !== undefined);
     const [meant] = findPlaceholders({ [key]: `\${${kind}.${name}}` });
-    // Other tools also have values such as `{{ run.id }}`, which have no counterpart.
+    // Other tools also have values such as `{{ run.number }}`, which have no counterpart.
     const isValid = meant !== undefined && (meant.kind !== 'run' || runPlaceholderError(meant) === null);
     return isValid && meant.text !== text ? [{ text, meant }] : [];
   });

@@ -30,6 +30,14 @@ it.each([
   expect([problem, fillPlaceholders({ [key]: text }, placeholderLookupOf(start))[key]]).toEqual([null, expected]);
 });
 
+it('the ID of the run, its attempt and the name of the job are replaced in settings and parameters', () => {
+  const text = '${job.name} ${run.id} ${run.attempt} ${job.other}';
+  const { start, problem } = resolved('http', { body: text }, { attempt: 2, params: { tag: text } });
+  const expected = `${start.job} ${start.runStamp.toString(36)} 2 \${job.other}`;
+  const { body } = fillPlaceholders({ body: text }, placeholderLookupOf(start));
+  expect([problem, body, start.params?.tag]).toEqual([null, expected, expected]);
+});
+
 it('a value in env can contain commas without setting other variables', () => {
   const env = 'A=${HOME},LIST=${var.list},DAY=${run.date-1d}';
   expect(fillEnvironment(env, placeholderLookupOf(resolved('shell', { env }).start))).toEqual({
