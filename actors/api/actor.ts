@@ -37,6 +37,7 @@ import { Sessions } from './access/sso/sessions.ts';
 import { OwnToken, TokenRequirement, type TokenSecretStore } from './access/token-requirement.ts';
 import { Api } from './api.ts';
 import { HostCrontabs } from './crontabs/host-crontabs.ts';
+import { InboundTraffic } from './inbound/traffic.ts';
 import { JobListing } from './jobs/job-index/listing.ts';
 import { JobJsonCache } from './jobs/job-json-cache.ts';
 import { AgentSockets } from './nodes/agent-sockets.ts';
@@ -287,6 +288,7 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #consistency: Consistency;
   readonly #writes: ActorWrites<ApiCommand>;
   readonly #requests: ActorRequests<ApiCommand>;
+  readonly #inbound = new InboundTraffic();
   readonly #turnBudget = new TurnBudget();
   readonly #standstill: Standstill;
   readonly #executionWaits = new ExecutionWaiters();
@@ -434,6 +436,10 @@ class ApiActor implements Actor<ApiCommand> {
         this.#agentSockets.perform(message);
         return;
       case 'linkLost':
+        return;
+      case 'listInboundRequests':
+        if (reply !== null)
+          this.#context.reply(reply, this.#inbound.latest(this.#state.get('jobUrls', message.job) ?? ''));
         return;
       case 'shareSecretKeys':
         if (reply !== null) this.#context.reply(reply, this.#keySharing.share(message));
@@ -585,6 +591,7 @@ class ApiActor implements Actor<ApiCommand> {
     return {
       bodyLimit: (method, target) => api.bodyLimit(method, target),
       isInbound: (method, target) => api.isInbound(method, target),
+      isBodyCut: (method, target) => api.isBodyCut(method, target),
       refuseBody: (reason, limitBytes) => counted(api.refuseBody(reason, limitBytes)),
       failed: (error) => counted(api.failed(error)),
       handle: ({ request, answer, stream, address, upgrade, onAborted }) =>
@@ -649,6 +656,7 @@ class ApiActor implements Actor<ApiCommand> {
       cluster: this.#cluster,
       crontabs: new HostCrontabs(context, clock.nowMs),
       agentSockets: this.#agentSockets,
+      inbound: this.#inbound,
       access: this.#access,
       tokenRateLimiter: new TokenRateLimiter(),
       sessions: this.#sessions(ports),

@@ -76,7 +76,10 @@ export class Router {
     if (found !== null) return found;
     if (path === '/') return { type: 'none' };
     const other = path.endsWith('/') ? path.slice(0, -1) : `${path}/`;
-    return this.#find(method, other) === null ? { type: 'none' } : { type: 'redirect', path: other };
+    const near = this.#find(method, other);
+    if (near === null) return { type: 'none' };
+    // Most senders of pings and webhooks don't follow redirects.
+    return isInbound(near.route) ? near : { type: 'redirect', path: other };
   }
 
   #find(method: string, path: string): Extract<Match, { type: 'route' }> | null {
@@ -143,6 +146,10 @@ export class Api implements HttpHandler {
 
   isInbound(method: string, target: string): boolean {
     return this.#address === 'inbound' || this.#routeOf(method, target)?.access === 'inbound';
+  }
+
+  isBodyCut(method: string, target: string): boolean {
+    return this.#routeOf(method, target)?.isBodyCut === true;
   }
 
   #routeOf(method: string, target: string): Route | undefined {

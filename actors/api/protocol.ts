@@ -1,5 +1,6 @@
-import type { NodeName } from '../../src/common/units.ts';
+import type { JobName, NodeName } from '../../src/common/units.ts';
 import type { Replies } from '../../src/runtime/types.ts';
+import type { InboundRequest } from '../../src/state/inbound/requests.ts';
 import type { OutputEvent } from '../dispatcher/protocol.ts';
 import type { HostEvent } from '../fleet/protocol.ts';
 import type { SocketCommand } from '../hub/protocol.ts';
@@ -30,6 +31,12 @@ export interface DispatcherRestarted {
   readonly node: NodeName;
 }
 
+/** Asks another server for the latest requests that it has received at the URL of a job. */
+export interface ListInboundRequests extends Replies<readonly InboundRequest[]> {
+  readonly type: 'listInboundRequests';
+  readonly job: JobName;
+}
+
 /** Messages that the `api` actor accepts. HTTP requests don't arrive as messages, but through the HTTP server. */
 export type ApiCommand =
   | LeadershipEvent
@@ -42,4 +49,5 @@ export type ApiCommand =
   | HostEvent
   | SocketCommand
   | ShareSecretKeys
+  | ListInboundRequests
   | DispatcherRestarted;

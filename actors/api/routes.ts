@@ -8,6 +8,10 @@ import { backupRoutes } from './backups/backup.ts';
 import { takeOverRoutes } from './backups/take-over.ts';
 import { calendarRoutes } from './calendars/calendars.ts';
 import { crontabRoutes } from './crontabs/routes.ts';
+import { arrivalRoutes } from './inbound/arrivals.ts';
+import { hookRoutes } from './inbound/hooks.ts';
+import { jobUrlRoutes } from './inbound/job-urls.ts';
+import { pingRoutes } from './inbound/pings.ts';
 import { bulkChangeRoutes } from './jobs/bulk-changes.ts';
 import { jobActionRoutes } from './jobs/job-actions.ts';
 import { jobChangeRoutes } from './jobs/job-changes.ts';
@@ -147,6 +151,10 @@ export const routes: readonly Route[] = [
   ...variableRoutes,
   ...webhookRoutes,
   ...runSummaryRoutes,
+  ...jobUrlRoutes,
+  ...arrivalRoutes,
+  ...pingRoutes,
+  ...hookRoutes,
   ...settingRoutes,
   ...eventRoutes,
   ...tokenRoutes,

@@ -28,6 +28,7 @@ import {
 } from '../../src/importers/crontab/reported-lines.ts';
 import type { MailThread, NotifiedExecution } from '../../src/notifications/notification.ts';
 import { relayedMessage } from '../../src/outbound/relayed.ts';
+import { inboundRequest } from '../../src/state/inbound/requests.ts';
 import { ending } from '../../src/state/runs/endings.ts';
 import { measurements } from '../../src/state/runs/execution-result.ts';
 import {
@@ -308,6 +309,7 @@ export const messageRows: readonly MessageRow[] = [
   toApi(45, 'outputArrived', { ...outputFields, job: text(), node: text(), ...outputPositions }, bulk),
   toApi(66, 'dispatcherRestarted', { node: text() }),
   toApi(65, 'shareSecretKeys', { make: flag }, { reply: struct<SharedSecretKeys>({ keys: listOf(text()) }) }),
+  toApi(90, 'listInboundRequests', { job: text() }, { reply: listOf(inboundRequest) }),
   toDispatcher(46, 'runByHand', manualRun),
 
   toProcessor(50, 'process', {

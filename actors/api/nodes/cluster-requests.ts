@@ -1,7 +1,8 @@
 import { voterId } from '../../../src/common/servers.ts';
-import type { NodeName } from '../../../src/common/units.ts';
+import type { JobName, NodeName } from '../../../src/common/units.ts';
 import { notificationLimits } from '../../../src/notifications/limits.ts';
 import { type AskOutcome, type Context, localRef, type Ref } from '../../../src/runtime/types.ts';
+import type { InboundRequest } from '../../../src/state/inbound/requests.ts';
 import type { RunSummary } from '../../../src/state/notifications/records.ts';
 import type { BusyExecution, RefusingNode } from '../../../src/state/runs/node-messages.ts';
 import type { TakeOverReport } from '../../dispatcher/take-over.ts';
@@ -15,6 +16,7 @@ import type {
   StayReply,
 } from '../../membership/protocol.ts';
 import type { NotificationChannel, NotifierCommand, SummaryReport, TestReport } from '../../notifier/protocol.ts';
+import type { ApiCommand } from '../protocol.ts';
 import { type Done, failure, type Result } from '../server/outcomes.ts';
 import { toApiErrorCode } from '../server/writes.ts';
 import type { ClusterMember, KnownCluster, LeaderClient, LeaderOutcome } from './cluster-view.ts';
@@ -51,6 +53,8 @@ export interface ClusterRequests {
   sendTest(to: string, done: Done<TestReport>): void;
   /** Sends a summary of runs once, because a user has requested it. */
   sendSummary(summary: RunSummary, done: Done<SummaryReport>): void;
+  /** The latest requests that another server has received at the URL of a job. Empty if it doesn't respond. */
+  listInbound(server: NodeName, job: JobName, done: (requests: readonly InboundRequest[]) => void): void;
 }
 
 export type KeyChange = KeyQuestion;
@@ -97,6 +101,7 @@ const SUMMARY_READ_MS = 120_000;
  */
 const MAIL_SERVER_TIMEOUT_MS = 500;
 const TAKE_OVER_TIMEOUT_MS = 15_000;
+const INBOUND_TIMEOUT_MS = 1_000;
 
 /**
  * Sends requests to other actors for the API's routes. These actors run on this node, on another one, or on the leader.
@@ -200,6 +205,12 @@ export class ActorRequests<Message> implements ClusterRequests {
     const answered = (outcome: AskOutcome<readonly NotificationChannel[]>): void =>
       done(outcome.ok ? outcome.reply.some(({ kind }) => kind === 'mail') : undefined);
     this.#context.ask(notifier, { type: 'listChannels' }, MAIL_SERVER_TIMEOUT_MS, answered);
+  }
+
+  listInbound(node: NodeName, job: JobName, done: (requests: readonly InboundRequest[]) => void): void {
+    const api: Ref<ApiCommand> = { actor: 'api', node };
+    const answered = (outcome: AskOutcome<readonly InboundRequest[]>): void => done(outcome.ok ? outcome.reply : []);
+    this.#context.ask(api, { type: 'listInboundRequests', job }, INBOUND_TIMEOUT_MS, answered);
   }
 
   sendTest(to: string, done: Done<TestReport>): void {

@@ -141,6 +141,8 @@ export interface FollowOptions {
   readonly from: number;
   /** Whether each line begins with the time at which it was written. */
   readonly isTimed: boolean;
+  /** True if the output grows in the state. What a node sends as its end may then only be the response to a call. */
+  readonly isInState?: boolean;
 }
 
 /**
@@ -151,6 +153,7 @@ export interface FollowOptions {
 export class OutputFollower {
   readonly #stream: AnswerStream;
   readonly #lines: TimedLines | null;
+  readonly isInState: boolean;
   /** Number of output bytes that were sent to the client or reported to it as skipped. */
   #position: number;
   /**
@@ -168,7 +171,8 @@ export class OutputFollower {
   /** Sends the rest of the output. Null if the execution has not ended. */
   #ending: (() => void) | null = null;
 
-  constructor(stream: AnswerStream, { from, isTimed }: FollowOptions) {
+  constructor(stream: AnswerStream, { from, isTimed, isInState = false }: FollowOptions) {
+    this.isInState = isInState;
     this.#stream = stream;
     this.#position = from;
     this.#lines = isTimed ? new TimedLines() : null;
@@ -326,7 +330,13 @@ export class OutputFollowers extends ExecutionWatchers<OutputFollower> {
   }
 
   arrived(id: ExecutionId, part: FollowedPart): void {
-    for (const follower of this.watchersOf(id)) follower.arrived(part);
+    for (const follower of this.watchersOf(id)) if (!follower.isInState) follower.arrived(part);
+  }
+
+  /** Passes on the output so far of an execution that runs elsewhere. */
+  stored(id: ExecutionId, offset: number, chunk: Uint8Array): void {
+    for (const follower of this.watchersOf(id))
+      follower.arrived({ part: 'soFar', offset, chunk, closing: chunk.subarray(0, 0) });
   }
 
   /** Called when the leader may have lost the subscriptions. Subscribes again to the output of each execution. */

@@ -112,6 +112,15 @@ export class OpenOutputs {
       count(stored, true);
       return;
     }
+    const current = state.execution(execution.job, id);
+    if (current?.awaitsUntilMs !== undefined) {
+      const { droppedBytes } = current;
+      count(
+        { bytes: state.output(current), droppedBytes, droppedLines: droppedBytes === 0 ? 0 : null, marks: [] },
+        false,
+      );
+      return;
+    }
     snapshots.read(id, (output) => {
       if (output === null) {
         this.#answer(id, null);

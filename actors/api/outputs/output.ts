@@ -1,4 +1,4 @@
-import { executionId } from '../../../src/common/units.ts';
+import { type ExecutionId, executionId, type JobName } from '../../../src/common/units.ts';
 import { count, flag } from '../../../src/encoding/json-schema.ts';
 import { findExecution, storedExecution } from '../runs/executions.ts';
 import { bytesAnswer, outputHead } from '../server/answers.ts';
@@ -29,12 +29,13 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
   },
   responses: answered(200, 'The bytes of the output, in their original encoding.', textContent),
   errors: ['job_not_found', 'execution_not_found', 'output_not_stored', 'query_invalid', 'overloaded'],
-  handle({ path, query, call }, services: Pick<Services, 'state' | 'outputs' | 'whenConsistent'>) {
+  handle({ path, query, call }, services: Pick<Services, 'state' | 'outputs' | 'whenConsistent' | 'after'>) {
     const { state, outputs } = services;
     const { follow: isFollowed = false, times: isTimed = false, from } = query;
     const execution = findExecution(services, path);
     const { job, stamp, node, outcome, droppedBytes } = execution;
-    if (!isFollowed && outcome === 'running') refuse('output_not_stored');
+    const isElsewhere = execution.awaitsUntilMs !== undefined;
+    if (!isFollowed && outcome === 'running' && (isTimed || !isElsewhere)) refuse('output_not_stored');
     if (!isFollowed && !isTimed) {
       const { headers, ...answer } = bytesAnswer(state.output(execution));
       const dropped: readonly Header[] = droppedBytes === 0 ? [] : [['Carillon-Dropped-Bytes', String(droppedBytes)]];
@@ -48,8 +49,32 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
       refuse('overloaded', 'Too many clients are following the output of executions: try again later.');
     // The execution may have ended already. This makes a follower apply its result now.
     services.whenConsistent(() => undefined);
-    return () => call.onAborted(outputs.begin(job, id, options, call.stream(outputHead)));
+    const isInState = isElsewhere || Boolean(state.job(job)?.executorConfig?.result_within);
+    return () => {
+      call.onAborted(outputs.begin(job, id, { ...options, isInState }, call.stream(outputHead)));
+      if (isInState) call.onAborted(followState(services, job, id));
+    };
   },
 });
+
+const STATE_POLL_MS = 1_000;
+
+/** Passes on the output that pings add to an execution, until it has ended. Returns a function that stops this. */
+function followState(
+  services: Pick<Services, 'state' | 'outputs' | 'after'>,
+  job: JobName,
+  id: ExecutionId,
+): () => void {
+  const { state, outputs, after } = services;
+  let cancel = (): void => undefined;
+  const poll = (): void => {
+    const execution = state.execution(job, id);
+    if (execution?.outcome !== 'running') return;
+    outputs.stored(id, execution.droppedBytes, state.output(execution));
+    cancel = after(STATE_POLL_MS, poll);
+  };
+  poll();
+  return () => cancel();
+}
 
 export const outputRoutes = [getOutput];

@@ -87,6 +87,8 @@ function executionWith<const More>(
     stop: execution.stop ?? undefined,
     stopped_by: execution.stoppedBy,
     waiting_for: execution.progress?.waitingFor || undefined,
+    awaits_until:
+      execution.outcome === 'running' && execution.awaitsUntilMs ? timeOf(execution.awaitsUntilMs) : undefined,
     input: execution.input && inputJson(execution.input),
     values: execution.values && sortedMap(execution.values),
   };

@@ -30,7 +30,7 @@ const execution = {
   finished_at: { ...time, description: '0001-01-01T00:00:00Z while the execution is running.' },
   success: flag,
   output: optional({ ...bytesAsText, description: 'Omitted if empty.' }),
-  node_name: text,
+  node_name: { ...text, description: 'Empty for a heartbeat.' },
   group: {
     ...bigInteger,
     description: 'Id of the launch. This number has 19 digits, which is more than JavaScript can represent exactly.',
@@ -52,6 +52,10 @@ const execution = {
   waiting_for: optional({
     ...text,
     description: 'Why a running `kubernetes` job makes no progress, for example because its pod cannot start.',
+  }),
+  awaits_until: optional({
+    ...time,
+    description: 'Set while the execution runs elsewhere, after a ping or the status 202: the deadline for its result.',
   }),
   input: optional({
     ...runInput,

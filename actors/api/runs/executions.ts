@@ -60,7 +60,7 @@ export const limits = {
 /**
  * Matches every possible ID of an execution. The length is limited because the database limits the length of its keys.
  */
-const possibleId = /^[0-9]{1,19}-[^\0]{1,256}$/;
+const possibleId = /^[0-9]{1,19}-[^\0]{0,256}$/;
 
 type Order = (a: ExecutionRecord, b: ExecutionRecord) => number;
 

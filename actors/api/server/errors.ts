@@ -2,6 +2,7 @@ import { type ErrorTexts, refusals } from '../../../src/state/machine/refusals.t
 import { accessErrors } from '../access/errors.ts';
 import { backupErrors } from '../backups/errors.ts';
 import { calendarErrors } from '../calendars/errors.ts';
+import { inboundErrors } from '../inbound/errors.ts';
 import { jobErrors } from '../jobs/errors.ts';
 import { nodeErrors } from '../nodes/errors.ts';
 import { notificationErrors } from '../notifications/errors.ts';
@@ -64,6 +65,7 @@ export const apiErrors = {
   ...secretErrors,
   ...notificationErrors,
   ...settingErrors,
+  ...inboundErrors,
 } as const satisfies ErrorTexts;
 
 /** Value of the header `Retry-After` for each error code, in seconds. */
@@ -72,6 +74,7 @@ const retryAfterSeconds: Readonly<Record<string, number>> = {
   change_in_progress: 1,
   not_ready: 1,
   too_many_tries: 3,
+  too_many_requests: 10,
   overloaded: 1,
 };
 

@@ -9,6 +9,8 @@ export interface HttpRequest {
   readonly target: string;
   readonly headers: RequestHeaders;
   readonly body: Uint8Array;
+  /** The first value of each header, by its name in lower case. Only for inbound requests with POST. */
+  readonly allHeaders?: ReadonlyMap<string, string> | undefined;
 }
 
 /** The headers that routes use. A missing header is an empty string. */
@@ -128,6 +130,8 @@ export interface HttpHandler {
   bodyLimit(method: string, target: string): number;
   /** Whether the request may come from the internet. Its body then has lower limits of time and memory. */
   isInbound?(method: string, target: string): boolean;
+  /** Whether the end of a body that is too long is passed on, instead of refusing the request. */
+  isBodyCut?(method: string, target: string): boolean;
   refuseBody(reason: BodyRefusal, limitBytes: number): HttpAnswer;
   /** Returns the response to send if `handle` has thrown an exception. */
   failed(error: unknown): HttpAnswer;

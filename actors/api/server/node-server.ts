@@ -314,7 +314,9 @@ export class NodeServer implements HttpServer {
     }
     const body = this.#intake.bodyBuffer(pending, method, url, limitBytes);
     request.on('data', (chunk: Buffer) => this.#intake.receive(pending, body, chunk));
-    request.on('end', () => this.#intake.received(pending, body, () => headOf(request, this.#proxyHeaders)));
+    const allHeaders = method === 'POST' && this.#handler.isInbound?.(method, url) ? allHeadersOf(request) : undefined;
+    const head = () => ({ ...headOf(request, this.#proxyHeaders), allHeaders });
+    request.on('end', () => this.#intake.received(pending, body, head));
   }
 }
 
@@ -323,6 +325,11 @@ function secrets(paths: KeyPairPaths): { readonly cert: string; readonly key: st
   if (!loaded.ok) throw new Error(loaded.problem);
   return { cert: loaded.certificates, key: loaded.key };
 }
+
+const allHeadersOf = ({ headersDistinct }: IncomingMessage): ReadonlyMap<string, string> =>
+  new Map(
+    Object.entries(headersDistinct).map(([name, [first = ''] = []]) => [name, Buffer.from(first, 'latin1').toString()]),
+  );
 
 function headOf(request: IncomingMessage, proxyHeaders: ProxyHeaders) {
   const { method = '', url = '', headers } = request;

@@ -48,12 +48,13 @@ class BodyBudget {
   }
 }
 
-/** Collects the body of one request. If it is too large, all of it is discarded. */
+/** Collects the body of one request. If it is too large, all of it is discarded or, with `isCut`, its beginning. */
 class BodyBuffer {
   readonly limitBytes: number;
   /** Ends the request if its body is late. */
   deadline: NodeJS.Timeout | undefined;
   readonly #budget: BodyBudget;
+  readonly #isCut: boolean;
   #chunks: Uint8Array[] = [];
   /** Number of small chunks at the end of `#chunks`. */
   #small = 0;
@@ -61,7 +62,8 @@ class BodyBuffer {
   #discardedBytes = 0;
   #refusal: 'too_large' | 'overloaded' | null = null;
 
-  constructor(limitBytes: number, budget: BodyBudget) {
+  constructor(limitBytes: number, budget: BodyBudget, isCut: boolean) {
+    this.#isCut = isCut;
     this.limitBytes = limitBytes;
     this.#budget = budget;
   }
@@ -78,7 +80,8 @@ class BodyBuffer {
 
   /** Copies the chunk, because the HTTP server reuses its memory. */
   add(chunk: Uint8Array): void {
-    const tooLarge = this.#heldBytes + chunk.length > this.limitBytes;
+    if (this.#isCut) this.#dropBeginning(chunk.length);
+    const tooLarge = !this.#isCut && this.#heldBytes + chunk.length > this.limitBytes;
     if (this.#refusal === null && (tooLarge || !this.#budget.take(chunk.length))) {
       this.#discard();
       this.#refusal = tooLarge ? 'too_large' : 'overloaded';
@@ -97,7 +100,19 @@ class BodyBuffer {
 
   bytes(): Uint8Array {
     const [only] = this.#chunks;
-    return only !== undefined && this.#chunks.length === 1 ? only : Buffer.concat(this.#chunks);
+    const all = only !== undefined && this.#chunks.length === 1 ? only : Buffer.concat(this.#chunks);
+    return all.length > this.limitBytes ? all.subarray(-this.limitBytes) : all;
+  }
+
+  /** Drops the chunks that are no longer needed when this many bytes are added. */
+  #dropBeginning(addedBytes: number): void {
+    for (let [first] = this.#chunks; first !== undefined; [first] = this.#chunks) {
+      if (this.#heldBytes + addedBytes - first.length < this.limitBytes) break;
+      this.#chunks.shift();
+      this.#heldBytes -= first.length;
+      this.#budget.give(first.length);
+    }
+    this.#small = Math.min(this.#small, this.#chunks.length);
   }
 
   /** Called when no more of the body is needed. Can be called repeatedly. */
@@ -283,7 +298,8 @@ export class RequestIntake {
 
   bodyBuffer(pending: PendingResponse, method: string, target: string, limitBytes: number): BodyBuffer {
     const isInbound = this.#handler.isInbound?.(method, target) === true;
-    const body = new BodyBuffer(limitBytes, isInbound ? this.#inboundBudget : this.#budget);
+    const isCut = isInbound && this.#handler.isBodyCut?.(method, target) === true;
+    const body = new BodyBuffer(limitBytes, isInbound ? this.#inboundBudget : this.#budget, isCut);
     pending.onAborted(() => body.release());
     const giveUp = (): void => {
       body.release();
@@ -315,8 +331,8 @@ export class RequestIntake {
   }
 
   handle(pending: PendingResponse, head: RequestHead, body: Uint8Array = NO_BODY): void {
-    const { method, target, headers } = head;
-    this.guard(pending, () => this.#handler.handle(pending.exchange({ method, target, headers, body })));
+    const { method, target, headers, allHeaders } = head;
+    this.guard(pending, () => this.#handler.handle(pending.exchange({ method, target, headers, allHeaders, body })));
   }
 
   /** Calls `done` when no request is open. */

@@ -34,6 +34,8 @@ import type { Writes } from './writes.ts';
 interface RouteOptions {
   /** Maximum size of the body in bytes. 0: the body is discarded. */
   readonly bodyBytes: number;
+  /** True if a longer body isn't refused. The handler gets its last `bodyBytes` bytes. */
+  readonly isBodyCut: boolean;
   /** Whether responses have the header `X-Whom`. It is missing in responses to health checks, as in Dkron. */
   readonly hasNodeHeader: boolean;
   /** True if the route is served even under overload, because it is cheap and operators need it most then. */
@@ -278,6 +280,7 @@ export function route<
     answers,
     handle,
     bodyBytes: content === undefined ? 0 : requestLimits.requestBodyBytes,
+    isBodyCut: false,
     hasNodeHeader: true,
     isVital: false,
     needsCurrentState: true,

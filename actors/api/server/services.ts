@@ -14,6 +14,7 @@ import type { UntaggedRule } from '../../../src/state/settings/records.ts';
 import type { AccessView, TokenRateLimiter } from '../access/authentication.ts';
 import type { Sessions } from '../access/sso/sessions.ts';
 import type { HostCrontabs } from '../crontabs/host-crontabs.ts';
+import type { InboundTraffic } from '../inbound/traffic.ts';
 import type { JobListing } from '../jobs/job-index/listing.ts';
 import type { JobJsonCache } from '../jobs/job-json-cache.ts';
 import type { AgentSockets } from '../nodes/agent-sockets.ts';
@@ -71,6 +72,7 @@ interface OutputSource {
    * Sends the output so far and everything that follows until the execution ends. Returns a function that stops this.
    */
   begin(job: JobName, id: ExecutionId, options: FollowOptions, stream: AnswerStream): () => void;
+  stored(id: ExecutionId, offset: number, chunk: Uint8Array): void;
 }
 
 /** A file of the web interface, uncompressed and in each available compression. */
@@ -99,6 +101,7 @@ export interface Services extends Clock {
   readonly cluster: ClusterView;
   readonly crontabs: HostCrontabs;
   readonly agentSockets: Pick<AgentSockets, 'accept'>;
+  readonly inbound: InboundTraffic;
   readonly access: AccessView;
   readonly tokenRateLimiter: TokenRateLimiter;
   /** Null if single sign-on is not configured. */

@@ -244,6 +244,7 @@ interface Head {
   readonly method: string;
   readonly target: string;
   readonly headers: RequestHeaders;
+  readonly allHeaders?: ReadonlyMap<string, string>;
   /** The announced length of the body: 0 if there is none, and null if it is announced in an invalid way. */
   readonly body: DeclaredBody | null;
 }
@@ -366,6 +367,8 @@ export class UwsServer implements HttpServer {
     let head: Head | null = null;
     this.#intake.guard(pending, () => {
       head = readHead(request, this.#proxyHeaders);
+      if (head.method === 'POST' && this.#handler.isInbound?.(head.method, head.target) === true)
+        head = { ...head, allHeaders: allHeadersOf(request) };
       this.#receive(head, response, pending);
     });
   }
@@ -393,7 +396,15 @@ export class UwsServer implements HttpServer {
   }
 }
 
-const headOf = ({ method, target, headers }: Head) => ({ method, target, headers });
+const headOf = ({ method, target, headers, allHeaders }: Head) => ({ method, target, headers, allHeaders });
+
+function allHeadersOf(request: UwsRequest): ReadonlyMap<string, string> {
+  const all = new Map<string, string>();
+  request.forEach((name, value) => {
+    if (!all.has(name)) all.set(name, value);
+  });
+  return all;
+}
 
 /**
  * Copies everything that is needed, because the request is no longer valid when its handler has returned. Reading all

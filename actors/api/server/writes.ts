@@ -71,6 +71,8 @@ export interface Writes {
   changeAccess(change: AccessChange, done: Done<null>): void;
   /** Makes any other change. `command` must be one that all servers support and that returns no result. */
   propose(command: Command, done: Done<null>): void;
+  /** Like `propose`, for a command that returns a result. */
+  submit(command: Command, done: Done<CommandResult>): void;
 }
 
 export function resultOfProposal(outcome: ProposalOutcome): Result<CommandResult> {
@@ -131,7 +133,8 @@ export class ActorWrites<Message> implements Writes {
    * overwrite a newer change that the client has made on another server in the meantime.
    */
   #isGone = false;
-  readonly #giveUps: (() => void)[] = [];
+  /** Null if the changes belong to no client, so that nobody can give them up. */
+  readonly #giveUps: (() => void)[] | null;
 
   constructor(
     context: Context<Message>,
@@ -147,9 +150,10 @@ export class ActorWrites<Message> implements Writes {
     this.#executionWaits = waits.executions;
     this.#pacer = pacer ?? new WritePacer(() => context.monoNow());
     this.#by = by ?? null;
+    this.#giveUps = whenGone === undefined ? null : [];
     whenGone?.(() => {
       this.#isGone = true;
-      for (const giveUp of this.#giveUps) giveUp();
+      for (const giveUp of this.#giveUps ?? []) giveUp();
     });
   }
 
@@ -188,6 +192,10 @@ export class ActorWrites<Message> implements Writes {
 
   propose(command: Command, done: Done<null>): void {
     this.#propose(command, doneOf, done);
+  }
+
+  submit(command: Command, done: Done<CommandResult>): void {
+    this.#propose(command, resultOfProposal, done);
   }
 
   changeAccess(change: AccessChange, done: Done<null>): void {
@@ -295,8 +303,9 @@ export class ActorWrites<Message> implements Writes {
     const signature = changesJobs ? this.#signatureWithFormer : this.#signature;
     this.#pace(
       (ended) => {
-        if (this.#isGone) ended({ type: 'refused', reason: 'overloaded' });
-        else this.#giveUps.push(this.#proposer.propose({ ...command, ...signature }, ended));
+        if (this.#isGone) return ended({ type: 'refused', reason: 'overloaded' });
+        const giveUp = this.#proposer.propose({ ...command, ...signature }, ended);
+        this.#giveUps?.push(giveUp);
       },
       read,
       done,

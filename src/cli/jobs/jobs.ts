@@ -6,6 +6,7 @@ import { nodeTag } from '../../state/nodes/targets.ts';
 import type { AnyJob, Listed } from '../client/answer-types.ts';
 import { type ApiClient, listOf, objectIn, objectsIn, objectsOf, parentsIn, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
+import { addUrlCommand } from '../inbound/url.ts';
 import { type PauseEnds, readPauseEnds } from '../pauses/paused-jobs.ts';
 import {
   type ApiOptions,
@@ -118,6 +119,7 @@ export function addJobsCommand(program: Command, host: CliHost): void {
       .usage('<name> [options]'),
   ).action((name: string, options: ApiOptions) => toggleJob(name, options, host));
   addRenameCommand(jobs, host);
+  addUrlCommand(jobs, host);
   addBulkCommands(jobs, host);
   addChangeSettingsCommand(jobs, host);
   addMoveCommand(jobs, host);

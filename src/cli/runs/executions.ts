@@ -140,6 +140,7 @@ export function executionRow(execution: AnyExecution, nowMs: number, time: TimeF
 function statusCell(execution: AnyExecution): Cell {
   const waitingFor = textOf(execution, 'waiting_for');
   if (waitingFor !== '') return { text: `waiting: ${waitingFor}`, style: 'yellow' };
+  if (textOf(execution, 'awaits_until') !== '') return { text: 'running elsewhere', style: 'cyan' };
   if (isRunning(execution)) return { text: 'running', style: 'cyan' };
   if (memberOf(execution, 'success') === true) return { text: 'succeeded', style: 'green' };
   if (textOf(execution, 'state') === 'lost') return { text: 'lost', style: 'red' };

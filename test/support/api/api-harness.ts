@@ -1,6 +1,7 @@
 import { TokenRateLimiter } from '../../../actors/api/access/authentication.ts';
 import { Api } from '../../../actors/api/api.ts';
 import { HostCrontabs } from '../../../actors/api/crontabs/host-crontabs.ts';
+import { InboundTraffic } from '../../../actors/api/inbound/traffic.ts';
 import { JobListing } from '../../../actors/api/jobs/job-index/listing.ts';
 import { JobJsonCache } from '../../../actors/api/jobs/job-json-cache.ts';
 import type { ClusterRequests, KeyChange, KeyReport, LogServers } from '../../../actors/api/nodes/cluster-requests.ts';
@@ -35,6 +36,7 @@ import { IntlZones } from '../../../src/schedule/time-zones.ts';
 import { ZonesWithDefault } from '../../../src/schedule/zone-table.ts';
 import { SecretKeys } from '../../../src/security/secret-keys.ts';
 import type { ImportItem } from '../../../src/state/backups/command-fields.ts';
+import type { InboundRequest } from '../../../src/state/inbound/requests.ts';
 import { ScheduleRules } from '../../../src/state/jobs/definition/schedule-rules.ts';
 import { definitionChecksum } from '../../../src/state/jobs/job-changes.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
@@ -71,6 +73,7 @@ export const testMember: ClusterMember = {
 export interface SentRequest {
   readonly body?: string | Uint8Array;
   readonly headers?: Partial<RequestHeaders>;
+  readonly allHeaders?: StringMap;
   /** Requests an upgrade to a WebSocket that accepts and discards all messages. */
   readonly isUpgrade?: boolean;
 }
@@ -146,6 +149,8 @@ export class ApiHarness {
       { id: 'd3', name: '', votes: false, match: null, silentMs: null },
     ],
   };
+  /** What each other server has received at the URLs of jobs. */
+  inboundElsewhere: readonly InboundRequest[] = [];
   readonly removed: string[] = [];
   /** If this is true, requests to remove a server fail, because the remaining servers would have no majority. */
   isServerNeeded = false;
@@ -253,6 +258,7 @@ export class ApiHarness {
         publicUrl: '',
       },
       agentSockets: { accept: () => ({ opened: () => undefined, drained: () => undefined, closed: () => undefined }) },
+      inbound: new InboundTraffic(),
       tokenRateLimiter: new TokenRateLimiter(),
       sessions: null,
       whenConsistent: (done) => {
@@ -321,7 +327,7 @@ export class ApiHarness {
   request(
     method: string,
     target: string,
-    { body = '', headers = {}, isUpgrade = false }: SentRequest = {},
+    { body = '', headers = {}, allHeaders = {}, isUpgrade = false }: SentRequest = {},
   ): HttpAnswer | null {
     this.clearCaches();
     let given: HttpAnswer | null = null;
@@ -349,6 +355,7 @@ export class ApiHarness {
           forwardedGroups: '',
           ...headers,
         },
+        allHeaders: new Map(Object.entries(allHeaders)),
         body: typeof body === 'string' ? new TextEncoder().encode(body) : body,
       },
       answer,
@@ -470,6 +477,11 @@ export class ApiHarness {
       importRecords: (lastStamp, items, done) => this.#import(lastStamp, items, done),
       stop: (execution, awaitEnd, done) => this.#stop(execution, awaitEnd, done),
       propose: (command, done) => this.#apply(command, done),
+      submit: (command, done) => {
+        const failure = this.#takeFailure();
+        const result = failure === null ? this.state.apply(command) : null;
+        done(result === null || result.type === 'refused' ? (failure ?? refusal(result)) : { ok: true, value: result });
+      },
       changeAccess: (change, done) => {
         const failure = this.#takeFailure();
         if (failure === null) this.state.apply({ type: 'changeAccess', change });
@@ -495,6 +507,7 @@ export class ApiHarness {
       },
       listChannels: (done) =>
         done(this.#takeFailure() ?? { ok: true, value: [{ kind: 'mail', to: '', place: this.mailServer }] }),
+      listInbound: (_server, _job, done) => done(this.inboundElsewhere),
       hasMailServer: (done) => done(this.hasMailServer),
       sendTest: (to, done) =>
         done(this.#takeFailure() ?? { ok: true, value: { failure: to === 'webhook' ? 'HTTP 500' : null } }),

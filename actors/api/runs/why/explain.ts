@@ -7,6 +7,7 @@ import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { describeStart } from '../../../../src/state/runs/runs.ts';
 import { formatClock, formatDuration } from '../../../../src/state/schedules/local-time.ts';
 import { latenessMs, startOf } from '../execution-texts.ts';
+import { hadNoPing, onNodeOf, pingFacts } from './elsewhere.ts';
 import type { Explanation, Fact, FactKind, Neighbour, Situation } from './situation.ts';
 import { ranFor, reachVerdict, resultOfAttempt } from './verdict.ts';
 import { listNodes } from './wait-texts.ts';
@@ -28,6 +29,7 @@ export function explain(
     ...limitFacts(situation),
     ...clusterFacts(situation),
     ...parentFacts(situation),
+    ...pingFacts(situation),
   ];
   const timeOf = (one: Fact): number => one.atMs ?? atMs;
   return {
@@ -236,21 +238,25 @@ const parentFacts = ({ parents, times }: Situation): readonly Fact[] =>
   });
 
 function runFacts(run: ExecutionRecord, kind: 'run' | 'previous', { times }: Situation): readonly Fact[] {
-  const { node, attempt, outcome, stop, stoppedBy, late, cause } = run;
+  const { attempt, outcome, stop, stoppedBy, late, cause } = run;
+  if (hadNoPing(run))
+    return [fact(kind, 'No ping had arrived', wallMsOf(run.finishedAtNs), { run, outcome: 'failed' })];
   const lateMs = latenessMs(run);
   const isLate = cause === 'schedule' && attempt === 1 && lateMs > runLimits.lateStartThresholdMs;
   const start = attempt === 1 ? describeStart(run, (atMs) => times.at(atMs)) : `Attempt ${attempt} started`;
   const delay = isLate ? `, ${formatDuration(lateMs)} late` : '';
-  const started = fact(kind, `${start} on ${node}${delay}`, startOf(run), { run });
+  const started = fact(kind, `${start}${onNodeOf(run)}${delay}`, startOf(run), { run });
   if (outcome === 'running') return [started];
   const stopped = stoppedBy === undefined ? 'Stopped' : `Stopped by ${stoppedBy}`;
   const ends = { success: 'Succeeded', failed: stop === null ? 'Failed' : stopped, lost: 'Lost' } as const;
   const correction =
-    late === null ? '' : `. Its node later reported that it ${late === 'success' ? 'succeeded' : 'failed'}`;
+    late === null
+      ? ''
+      : `. ${onNodeOf(run) === '' ? 'A ping' : 'Its node'} later reported that it ${late === 'success' ? 'succeeded' : 'failed'}`;
   const endMs = wallMsOf(run.finishedAtNs);
   return [
     started,
-    fact(kind, `${ends[outcome]} on ${node} after ${ranFor(run)}${correction}`, endMs, {
+    fact(kind, `${ends[outcome]}${onNodeOf(run)} after ${ranFor(run)}${correction}`, endMs, {
       run,
       // If the execution was lost and its node reported a result later, that result is ignored here, because the text
       // mentions it separately.

@@ -202,7 +202,8 @@ export class JobTimes {
     const atMs = due.isDue || this.#outcomes.of(askedMs) !== null ? askedMs : this.#nearbyRun(askedMs);
     const record = this.#runAt(atMs);
     const runs = record?.executions.toSorted((a, b) => a.attempt - b.attempt) ?? [];
-    const placed = definition?.job ?? job ?? null;
+    const inForce = definition?.job ?? job;
+    const placed = inForce?.heartbeat === null ? inForce : null;
     const tags = placed === null ? null : neededTags(placed);
     const live = liveTags(cluster.regionMembers());
     const unrepeated = this.#unrepeated.find((run) => run.atMs === atMs) ?? null;
@@ -244,7 +245,8 @@ export class JobTimes {
       nodeProblem: placed === null ? null : noNodeReason(placed, live),
       offline: new Set(expectedMembers(cluster).flatMap(({ name, status }) => (status === 'alive' ? [] : [name]))),
       caseMismatch: describeCaseMismatch(tags, live.all),
-      nodes: this.#nodesAt(atMs, tags),
+      nodes: inForce?.heartbeat ? null : this.#nodesAt(atMs, tags),
+      pings: state.get('pings', this.#name),
       poolSize: state.get('pools', definition?.job.pool ?? '')?.size ?? null,
       leaderlessSinceMs: cluster.leaderlessSince(),
     };

@@ -18,6 +18,7 @@ import { isJobName } from '../../../../src/state/jobs/definition/job-rules.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../../src/state/runs/run-results.ts';
 import { LocalTimes, readLocalTime } from '../../../../src/state/schedules/local-time.ts';
+import { gatherRequests, type RequestSources } from '../../inbound/arrivals.ts';
 import { changesOf } from '../../jobs/job-changes.ts';
 import { unrepeatedJson, unrepeatedSchema } from '../../reruns/not-repeated.ts';
 import { localTime } from '../../server/query.ts';
@@ -27,9 +28,17 @@ import type { Services } from '../../server/services.ts';
 import { durationMs } from '../execution-texts.ts';
 import { type TriggerSources, triggerOf } from '../run-members.ts';
 import { trigger } from '../run-schemas.ts';
+import { withRequests } from './elsewhere.ts';
 import { explain } from './explain.ts';
 import { JobTimes } from './read-situation.ts';
-import { type DefinitionInForce, factKinds, type Neighbour, type Situation, whyOutcomes } from './situation.ts';
+import {
+  type DefinitionInForce,
+  type Explanation,
+  factKinds,
+  type Neighbour,
+  type Situation,
+  whyOutcomes,
+} from './situation.ts';
 import { reachVerdict, runningOf } from './verdict.ts';
 
 const outcomeSchema = oneOf(whyOutcomes);
@@ -103,7 +112,7 @@ const explainRun = route('GET /v1/jobs/:job/why', {
   },
   answers: { 200: ['The answer, and the facts that led to it.', explanation] },
   errors: ['query_invalid', 'job_not_found'],
-  handle({ path, query }, services: Pick<Services, 'state' | 'rules' | 'nowMs' | 'cluster'>) {
+  handle({ path, query }, services: Pick<Services, 'state' | 'rules' | 'nowMs' | 'cluster'> & RequestSources) {
     const name = jobName(path.job);
     // Nothing but the results is stored of an ephemeral job that has succeeded.
     const hasResults = isJobName(name) && services.state.list('history', `${name}\0`).length > 0;
@@ -119,13 +128,9 @@ const explainRun = route('GET /v1/jobs/:job/why', {
     const situation = job.at(atMs);
     const [earlier = [], later = []] = job.around(situation).map((near) => near.map(neighbourOf));
     const problem = problemOf(services, name, situation);
-    const { outcome, answer, detail, decidedBy, facts } = explain(
-      { ...situation, outage: problem?.outage },
-      earlier[0],
-      later[0],
-    );
+    const explained = explain({ ...situation, outage: problem?.outage }, earlier[0], later[0]);
     const timeOf = (ms: WallMs): string => formatInstant(instantOfMs(ms), job.zone.offsetMs(ms) / 1_000);
-    return {
+    const jsonOf = ({ outcome, answer, detail, decidedBy, facts }: Explanation) => ({
       job: name,
       at: timeOf(situation.atMs),
       timezone: job.zone.name,
@@ -150,7 +155,11 @@ const explainRun = route('GET /v1/jobs/:job/why', {
         run: runJson(services, run),
         duration_ms: run === null || run.outcome === 'running' ? undefined : durationMs(run),
       })),
-    };
+    });
+    if (services.state.get('jobUrls', name) === undefined) return jsonOf(explained);
+    const askedMs = query.at === undefined ? null : atMs;
+    return ({ answer }) =>
+      gatherRequests(services, name, (latest) => answer(jsonOf(withRequests(explained, latest, situation, askedMs))));
   },
 });
 

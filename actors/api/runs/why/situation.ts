@@ -1,5 +1,6 @@
 import type { NodeName, WallMs } from '../../../../src/common/units.ts';
 import type { Requester } from '../../../../src/state/access/records.ts';
+import type { Pings } from '../../../../src/state/inbound/records.ts';
 import type { JobDefinition } from '../../../../src/state/jobs/records.ts';
 import type { SchedulePause } from '../../../../src/state/pauses/records.ts';
 import type { LastRun } from '../../../../src/state/runs/explanations/delay-reason.ts';
@@ -112,6 +113,8 @@ export interface Situation {
   /** Maximum number of concurrent executions in the pool of the job. Null if there is no limit. */
   readonly poolSize: number | null;
   readonly leaderlessSinceMs: WallMs | null;
+  /** Undefined unless the job is a heartbeat that was due or pinged. */
+  readonly pings: Pings | undefined;
 }
 
 /** Everything that is known about one stored run. */
@@ -130,6 +133,7 @@ export const factKinds = [
   'nodes',
   'leader',
   'parent',
+  'request',
   'run',
   'previous',
   'next',

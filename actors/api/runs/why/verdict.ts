@@ -1,6 +1,8 @@
+import { describeEnding } from '../../../../src/notifications/ending-texts.ts';
 import { capital } from '../../../../src/notifications/problem-titles.ts';
 import { hasDueTimes } from '../../../../src/schedule/kinds.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
+import { noNode } from '../../../../src/state/inbound/records.ts';
 import { describeEnd, startsAfter } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { describeNextAttempt, nextAttemptOf } from '../../../../src/state/runs/explanations/next-attempt.ts';
 import { describeSkip, reasonText } from '../../../../src/state/runs/explanations/reason-texts.ts';
@@ -13,6 +15,7 @@ import { isTrialRun } from '../../../../src/state/runs/runs.ts';
 import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { formatDuration } from '../../../../src/state/schedules/local-time.ts';
 import { durationMs, latenessMs, startOf } from '../execution-texts.ts';
+import { onNodeOf, verdictOnAwaited } from './elsewhere.ts';
 import type { FactKind, Situation, Verdict } from './situation.ts';
 import { waitTexts } from './wait-texts.ts';
 
@@ -20,6 +23,7 @@ import { waitTexts } from './wait-texts.ts';
 export function reachVerdict(situation: Situation): Verdict {
   const verdict =
     verdictOnNote(situation) ??
+    verdictOnAwaited(situation) ??
     verdictOnRun(situation) ??
     verdictOnAbsence(situation) ??
     (situation.atMs > situation.nowMs ? verdictOnFuture(situation) : verdictOnUnknown(situation));
@@ -87,20 +91,27 @@ function verdictOnEnd(situation: Situation, end: RunResult): Verdict {
   if (last === undefined)
     return { outcome: end, answer: `${endTexts[end]}; details of this run are no longer stored`, decidedBy };
   const attempts = Math.max(...runs.map(({ attempt }) => attempt));
-  const onNode = new Set(runs.map(({ node }) => node)).size === 1 ? ` on ${last.node}` : '';
+  const onNode = new Set(runs.map(({ node }) => node)).size === 1 ? onNodeOf(last) : '';
   const tries = end === 'succeeded' ? ` at attempt ${attempts}` : ` after ${attempts} attempts`;
   const took = attempts === 1 ? ` after ${ranFor(last)}` : tries;
   const answers: Readonly<Record<RunResult, string>> = {
     succeeded: `Succeeded${onNode}${took}`,
     failed: `Failed${onNode}${took}`,
     partially_failed: runs.every(hasSucceeded) ? `Succeeded${onNode}${took}` : endTexts.partially_failed,
-    lost: `Lost: ${last.node} stopped responding during the run${last.late === null ? '' : ', and later reported that it failed'}`,
+    lost: `Lost: ${lossText(last)}`,
     stopped: `Stopped by ${last.stoppedBy ?? 'a user'} after ${ranFor(last)}`,
     replaced: `Stopped after ${ranFor(last)}, because the next run replaced it`,
   };
   const reason = situation.record?.reason;
   const leftOut = leavesOutNodes(reason) || reason?.code === 'nothing_to_do' ? `; ${reasonText(reason)}` : '';
   return { outcome: end, answer: `${answers[end]}${lateText(situation)}${leftOut}`, decidedBy };
+}
+
+function lossText({ node, ending, late }: ExecutionRecord): string {
+  const isElsewhere = ending?.code === 'no_result' || ending?.code === 'unheard';
+  if (isElsewhere || node === noNode)
+    return late === null && ending !== undefined ? describeEnding(ending) : 'a failure was reported after the deadline';
+  return `${node} stopped responding during the run${late === null ? '' : ', and later reported that it failed'}`;
 }
 
 const endTexts: Readonly<Record<RunResult, string>> = {
@@ -115,7 +126,8 @@ const endTexts: Readonly<Record<RunResult, string>> = {
 /** Describes a late start, to be appended to the answer. Empty if the run started on time. */
 function lateText(situation: Situation): string {
   const [first] = situation.runs;
-  if (first === undefined || first.cause !== 'schedule' || latenessMs(first) <= LATE_MS) return '';
+  if (first === undefined || first.node === noNode || first.cause !== 'schedule' || latenessMs(first) <= LATE_MS)
+    return '';
   const reason =
     situation.waitedFor === null ? 'its node started it late' : waitTexts[situation.waitedFor].past(situation);
   return `, but started ${formatDuration(latenessMs(first))} late: ${reason}`;
@@ -167,6 +179,11 @@ function verdictOnAbsence(situation: Situation): Verdict | null {
     return notDue(`${not}: the job was disabled${since}`, 'disabled');
   }
   if (job.parentJob !== '') return verdictOnChild(situation);
+  if (!hasDueTimes(job.schedule) && (job.trigger ?? job.heartbeat) !== null)
+    return notDue(
+      `${not}: no ${job.trigger === null ? 'ping' : 'webhook'} has started the job at this time`,
+      'request',
+    );
   if (!hasDueTimes(job.schedule))
     return notDue('Not due: the job has no schedule and only runs manually', 'definition');
   const [startsMs, expiresMs] = [job.startsAt, job.expiresAt].map((at) => (at === null ? null : at[0] * 1_000));
@@ -245,6 +262,7 @@ function verdictOnFuture(situation: Situation): Verdict {
     const since = times.at(leaderlessSinceMs);
     return upcoming(`Will run at ${when} if there is a leader by then: there has been none since ${since}`, 'leader');
   }
+  if (situation.definition?.job.heartbeat) return upcoming(`A ping is expected at ${when}`, 'definition');
   return nodeProblem === null
     ? upcoming(`Will run at ${when}`, 'definition')
     : upcoming(`Will only run at ${when} if a node joins: ${nodeProblem}`, 'nodes');

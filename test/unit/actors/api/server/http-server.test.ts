@@ -45,6 +45,10 @@ class EchoHandler implements HttpHandler {
     return target.endsWith('/inbound');
   }
 
+  isBodyCut(_method: string, target: string): boolean {
+    return target === '/body/cut/inbound';
+  }
+
   refuseBody(reason: BodyRefusal): HttpAnswer {
     return text(reason === 'too_large' ? 413 : reason === 'malformed' ? 400 : 503, reason);
   }
@@ -77,6 +81,10 @@ class EchoHandler implements HttpHandler {
     }
     if (target === '/headers') {
       exchange.answer(text(200, JSON.stringify(headers)));
+      return;
+    }
+    if (target === '/headers/inbound') {
+      exchange.answer(text(200, exchange.request.allHeaders?.get('x-event') ?? ''));
       return;
     }
     if (target === '/large') {
@@ -134,7 +142,9 @@ describe.each(engines)('HTTP server on %s', (engine, make) => {
     const timers = vi.spyOn(globalThis, 'setTimeout');
     await other.write('POST /body HTTP/1.1\r\nHost: h\r\nContent-Length: 4\r\n\r\nab');
     await inbound.write('POST /body/inbound HTTP/1.1\r\nHost: h\r\nContent-Length: 4\r\n\r\nab');
-    await waitUntil(() => begun.mock.calls.length === 2, { what: 'both requests have begun' });
+    await waitUntil(() => new Set(begun.mock.calls.map(([, target]) => target)).size === 2, {
+      what: 'both requests have begun',
+    });
     const deadlines = timers.mock.calls.filter(([, delayMs]) => delayMs === limits.inboundBodyMs);
     timers.mockRestore();
     for (const [expire] of deadlines) expire();
@@ -143,6 +153,17 @@ describe.each(engines)('HTTP server on %s', (engine, make) => {
     await other.write('cd');
     expect(await other.outcome()).toBe(200);
     other.destroy();
+  });
+
+  it('passes on the end of an inbound body that is too long, if the route wants that', async () => {
+    const body = `${'x'.repeat(3_000_000)}${'the end'.padEnd(LIMIT, '.')}`;
+    const answer = await send(port, { method: 'POST', path: '/body/cut/inbound', body });
+    expect(answer.text).toBe(`POST /body/cut/inbound ${LIMIT} ${'the end'.padEnd(20, '.')}`);
+  });
+
+  it('passes any header of an inbound request to the request handler', async () => {
+    const answer = await send(port, { method: 'POST', path: '/headers/inbound', headers: { 'X-Event': 'push' } });
+    expect(answer.text).toBe('push');
   });
 
   it('passes all headers that the routes need to the request handler', async () => {

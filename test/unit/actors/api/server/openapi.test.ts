@@ -14,6 +14,7 @@ import type { CrontabsCommand } from '../../../../../actors/crontabs/protocol.ts
 import { jobName, nodeName, wallMs, wallNs } from '../../../../../src/common/units.ts';
 import { httpLimits } from '../../../../../src/http/limits.ts';
 import type { ReportedLine } from '../../../../../src/importers/crontab/reported-lines.ts';
+import { resultToken } from '../../../../../src/security/result-tokens.ts';
 import { SecretKeys } from '../../../../../src/security/secret-keys.ts';
 import { crontabKey } from '../../../../../src/state/crontabs/crontab-key.ts';
 import { hashKey, lineKey } from '../../../../../src/state/crontabs/crontab-switches.ts';
@@ -1134,7 +1135,58 @@ const outboundCases: readonly Case[] = (
   ] satisfies readonly Case[]
 ).map(withGiven(withOutboundAgent));
 
+const uuid = '5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278';
+const withUrl =
+  (job: object) =>
+  (api: ApiHarness): void => {
+    withSecret(api);
+    api.send('POST', '/v1/jobs', { body: body({ name: 'far', schedule: '@daily', ...job }) });
+    api.send('POST', '/v1/jobs/far/url', { body: body({ uuid }) });
+  };
+const withHeartbeat = withUrl({ heartbeat: {} });
+const withTrigger = (trigger: object) => withUrl({ executor: 'shell', trigger });
+const resultPath = `/ping/${resultToken(Buffer.alloc(24), { job: 'far', execution: '1-n0' })}`;
+
+const pingCases = (method: string, suffix: string): Case[] => {
+  const ask = `${method} /ping/${uuid}${suffix}`;
+  // Which of these the state returns is tested in the folder `inbound`.
+  const ofState = ['execution_not_found', 'execution_ended', 'too_many_requests', ...writes];
+  return [
+    { ask, given: withHeartbeat },
+    { ask, code: 'url_not_found', isRefused: true },
+    { ask: `${ask}?rid=1`, given: withHeartbeat, code: 'ping_invalid' },
+    ...(method === 'POST' ? [] : [{ ask, given: withUrl({ heartbeat: { post_only: true } }), code: 'post_only' }]),
+    {
+      ask: `${method} ${resultPath}${suffix}`,
+      given: withUrl({ executor: 'http', executor_config: { sign: 'none' } }),
+      code: 'secret_unavailable',
+    },
+    ...failing(ask, ofState).map(withGiven(withHeartbeat)),
+  ];
+};
+
+const hook = `POST /hooks/${uuid}`;
+const inboundCases: readonly Case[] = [
+  ...['POST', 'GET', 'HEAD'].flatMap((method) => ['', '/fail'].flatMap((suffix) => pingCases(method, suffix))),
+  { ask: hook, given: withTrigger({}) },
+  { ask: hook, code: 'url_not_found', isRefused: true },
+  { ask: hook, given: withTrigger({ from: 'token', secret: 'prod-db' }), code: 'signature_invalid' },
+  { ask: hook, given: withTrigger({ from: 'token', secret: 'none' }), code: 'secret_unavailable' },
+  { ask: hook, given: withTrigger({}), body: 'x'.repeat((1 << 20) + 1), code: 'body_too_large' },
+  ...failing(hook, ['run_invalid', 'too_many_requests', ...writes]).map(withGiven(withTrigger({}))),
+  ...['POST /v1/jobs/%/url', 'GET /v1/jobs/%/inbound'].flatMap((ask) => [
+    { ask: ask.replace('%', 'far'), given: withHeartbeat },
+    { ask: ask.replace('%', 'none'), code: 'job_not_found' },
+    { ask: ask.replace('%', 'ended'), code: 'job_has_no_url' },
+  ]),
+  { ask: 'POST /v1/jobs/far/url', body: '{"uuid":"1"}', given: withHeartbeat, code: 'url_invalid' },
+  ...failing('POST /v1/jobs/far/url', ['url_in_use', 'servers_too_old', ...writes], { body: '{"replace":true}' }).map(
+    withGiven(withHeartbeat),
+  ),
+];
+
 const cases = [
+  ...inboundCases,
   ...nodeCases,
   ...outboundCases,
   ...jobCases,

@@ -1,0 +1,136 @@
+import { wallNsOf } from '../../../src/common/units.ts';
+import { objectOf, oneOf, optional, text } from '../../../src/encoding/json-schema.ts';
+import { findDelivery } from '../../../src/state/inbound/deliveries.ts';
+import { findJobOfUrl } from '../../../src/state/inbound/job-urls.ts';
+import { inboundLimits } from '../../../src/state/inbound/limits.ts';
+import { type InboundRequest, requestOutcomes } from '../../../src/state/inbound/requests.ts';
+import { isWithinInputLimit } from '../../../src/state/jobs/params.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { runId } from '../../../src/state/runs/runs.ts';
+import { writeCodes } from '../server/documentation.ts';
+import { type Done, failure, type Result } from '../server/outcomes.ts';
+import { route } from '../server/route.ts';
+import {
+  authenticate,
+  errorForSender,
+  type InboundServices,
+  inboundOptions,
+  isUuid,
+  openSecret,
+  TOO_MANY_BYTES,
+  TOO_MANY_REQUESTS,
+} from './admission.ts';
+import { Delivery, shortened } from './delivery.ts';
+import { deliveryKeys, senders } from './senders.ts';
+
+const REASON_CHARACTERS = 300;
+
+interface Triggered {
+  readonly job: JobRecord;
+  readonly trigger: NonNullable<JobRecord['trigger']>;
+}
+
+function verify(services: InboundServices, url: string, delivery: Delivery): Result<Triggered> {
+  const job = isUuid(url) ? findJobOfUrl(services.state, url) : undefined;
+  if (!job?.trigger) return failure('url_not_found');
+  if (delivery.body.length > inboundLimits.deliveryBytes)
+    return failure('body_too_large', `the body is larger than ${inboundLimits.deliveryBytes} bytes`);
+  const { trigger } = job;
+  const secret = trigger.secret ? openSecret(services, trigger.secret) : ({ ok: true, value: '' } as const);
+  if (!secret.ok) return secret;
+  const error = senders[trigger.from].verify(delivery, secret.value, services.nowMs());
+  return error === null ? { ok: true, value: { job, trigger } } : failure('signature_invalid', error);
+}
+
+type Handled = Pick<InboundRequest, 'outcome' | 'reason' | 'run'>;
+
+function deliver(services: InboundServices, url: string, delivery: Delivery, target: Triggered, done: Done<Handled>) {
+  const { job, trigger } = target;
+  const sender = senders[trigger.from];
+  const end = (outcome: Handled['outcome'], reason: string, run: Handled['run'] = null): void =>
+    done({ ok: true, value: { outcome, reason, run } });
+  if (sender.testEvent !== undefined && sender.event(delivery) === sender.testEvent)
+    return end('ignored', 'the sender has only tested the URL');
+  const mismatch = delivery.mismatch(trigger.when ?? {});
+  if (mismatch !== null) return end('ignored', mismatch);
+  const keys = deliveryKeys(sender, delivery);
+  const earlier = findDelivery(services.state, job.name, keys);
+  if (earlier !== undefined) return end('duplicate', 'the same delivery has already started a run', earlier.runStamp);
+  const params = delivery.params(trigger.params ?? {});
+  if (!isWithinInputLimit({ params }))
+    return done(failure('run_invalid', 'the values for the parameters are too long'));
+  const [nowMs, { body }] = [services.nowMs(), delivery];
+  const { requests, bytes } = services.inbound.allowancesOf(url);
+  if (!requests.tryTake(1, nowMs)) return done(failure('too_many_requests', TOO_MANY_REQUESTS));
+  if (!bytes.tryTake(body.length, nowMs)) return done(failure('too_many_requests', TOO_MANY_BYTES));
+  services.writes.submit({ type: 'deliver', nowNs: wallNsOf(nowMs), secret: url, params, keys, body }, (result) => {
+    if (result.ok) end('started', '', result.value.type === 'launched' ? result.value.runStamp : null);
+    // After an error, the sender would repeat the delivery, or disable the webhook.
+    else if (result.failure.code === 'run_skipped') end('skipped', result.failure.message);
+    else done(result);
+  });
+}
+
+export const requestProperties = {
+  outcome: {
+    ...oneOf(requestOutcomes),
+    description: "`ignored`: it didn't match `when`. `skipped`: the job was paused, disabled or still running.",
+  },
+  reason: { ...text, description: 'Why no run was started. Otherwise empty.' },
+  run: optional({ ...text, description: 'The ID of its run.' }),
+};
+
+const receiveWebhook = route('POST /hooks/:secret', {
+  ...inboundOptions,
+  id: 'receiveWebhook',
+  summary: 'Start the job that has this URL. Instead of a token, it needs the signature that `trigger` specifies.',
+  rawBody: { 'application/json': { schema: { type: 'object' } } },
+  isBodyOptional: true,
+  // A body that is too large reaches the handler, so that the refusal is listed.
+  bodyBytes: inboundLimits.deliveryBytes + 1,
+  isBodyCut: true,
+  answers: { 200: ['The run is stored, or the delivery needs none.', objectOf(requestProperties)] },
+  errors: [
+    'run_invalid',
+    'signature_invalid',
+    'url_not_found',
+    'body_too_large',
+    'too_many_requests',
+    'secret_unavailable',
+    ...writeCodes,
+  ],
+  handle:
+    ({ call, path }, services: InboundServices) =>
+    ({ answer, refuse }) => {
+      const url = path.secret.toLowerCase();
+      const delivery = new Delivery(call.request);
+      const record = ({ reason, ...handled }: Handled, event: string): void => {
+        const texts = { reason: shortened(reason, REASON_CHARACTERS), event: shortened(event) };
+        services.inbound.record(url, { atMs: services.nowMs(), ...handled, ...texts });
+      };
+      const respond = (result: Result<Handled>, event = ''): void => {
+        if (result.ok) {
+          const { outcome, reason, run } = result.value;
+          record(result.value, event);
+          answer({ outcome, reason, run: run === null ? undefined : runId(run) });
+          return;
+        }
+        const { code, message } = result.failure;
+        if (isUuid(url) && findJobOfUrl(services.state, url) !== undefined)
+          record({ outcome: 'refused', reason: call.messageOf(result.failure), run: null }, event);
+        // The names of secrets and servers are not for strangers.
+        refuse({ code: errorForSender(code), message: code === 'secret_unavailable' ? '' : message });
+      };
+      authenticate(
+        services,
+        () => verify(services, url, delivery),
+        (target) => {
+          if (!target.ok) return respond(target);
+          const event = senders[target.value.trigger.from].event(delivery);
+          deliver(services, url, delivery, target.value, (result) => respond(result, event));
+        },
+      );
+    },
+});
+
+export const hookRoutes = [receiveWebhook];

@@ -1,0 +1,241 @@
+import { describe, expect, it } from 'vitest';
+import { Api } from '../../../../../actors/api/api.ts';
+import { limits as pingLimits } from '../../../../../actors/api/inbound/pings.ts';
+import { limits as urlLimits } from '../../../../../actors/api/inbound/traffic.ts';
+import { inboundLimits } from '../../../../../src/state/inbound/limits.ts';
+import { header, textOf } from '../../../../support/api/api-harness.ts';
+import { InboundWorld, jsonIn } from '../../../../support/api/inbound-world.ts';
+
+const [MINUTE, HOUR] = [60_000, 3_600_000];
+const uuid = (number: number): string => `5bf66975-d4c7-4bf5-bcc8-${String(number).padStart(12, '0')}`;
+
+/** By default, the job is first due in 55 minutes. */
+const heartbeat = (settings: object = {}, schedule = '0 0 8 * * *'): InboundWorld =>
+  new InboundWorld({ schedule, heartbeat: { grace: '10m', timeout: '2h', ...settings } });
+
+function becomeDue(world: InboundWorld, afterMs = 55 * MINUTE): void {
+  world.pass(afterMs);
+  world.state.launch('a', 0, []);
+}
+
+describe('a ping', () => {
+  it.each(['GET', 'HEAD', 'POST'])('is answered as by Healthchecks with %s, also at the inbound address', (method) => {
+    const world = heartbeat();
+    world.api = new Api(world.services, 'inbound');
+    const answer = world.send(method, `${world.path}/?create=1`);
+    expect([answer.status, textOf(answer)]).toEqual([200, 'OK']);
+    expect([header(answer, 'Ping-Body-Limit'), header(answer, 'Cache-Control')]).toEqual(['100000', 'no-store']);
+    expect(world.results).toEqual(['success: ']);
+  });
+
+  it.each([
+    ['/0', 'success: text'],
+    ['?status=up', 'success: text'],
+    ['/start/', 'running: text'],
+    ['/fail', 'failed: reported a failure\ntext'],
+    ['?status=down', 'failed: reported a failure\ntext'],
+    ['/0?status=DOWN', 'failed: reported a failure\ntext'],
+    ['/255', 'failed: exit status 255\ntext'],
+  ])('to %s is stored with its body', (suffix, result) => {
+    const world = heartbeat();
+    world.post(suffix, 'text');
+    expect(world.results).toEqual([result]);
+  });
+
+  it.each([
+    ['/256', 400, 'the exit code must be at most 255'],
+    ['?rid=7', 400, 'rid must be a UUID'],
+    ['/finish', 404, 'not found'],
+    ['/-1', 404, 'not found'],
+    ['0', 404, 'not found'],
+  ])('to %s is refused, and writes nothing', (suffix, status, text) => {
+    const world = heartbeat();
+    const entries = world.entriesOf(() => {
+      const answer = world.post(suffix);
+      expect([answer.status, textOf(answer)]).toEqual([status, text]);
+    });
+    expect(entries).toBe(0);
+  });
+
+  it('with GET is refused and listed if the job only accepts POST', () => {
+    const world = heartbeat({ post_only: true });
+    expect([world.send('GET', world.path).status, world.post('').status]).toEqual([405, 200]);
+    expect(world.read('/inbound').requests).toMatchObject([
+      { outcome: 'refused', reason: 'the job only accepts POST, but the ping used GET' },
+    ]);
+  });
+
+  it('gets no OK if it could not be stored', () => {
+    const world = Object.assign(heartbeat(), { failNext: 'no_leader' });
+    const answer = world.post('');
+    expect([answer.status, header(answer, 'Retry-After'), world.results]).toEqual([503, '1', []]);
+  });
+
+  it('finds a URL that this server only knows after it has caught up', () => {
+    const world = heartbeat();
+    world.catchUp = () => {
+      world.catchUp = () => undefined;
+      world.url({ uuid: uuid(1) });
+    };
+    expect(world.send('GET', `/ping/${uuid(1).toUpperCase()}`).status).toBe(200);
+  });
+
+  it('is accepted during a flood of wrong URLs, which writes nothing and rarely asks the leader', () => {
+    const world = heartbeat();
+    let questions = 0;
+    world.catchUp = () => {
+      questions += 1;
+    };
+    const entries = world.entriesOf(() => {
+      for (let at = 0; at < 500; at += 1) expect(world.send('GET', `/ping/${uuid(at)}`).status).toBe(404);
+    });
+    expect([entries, questions, world.post('').status]).toEqual([0, 20, 200]);
+  });
+});
+
+describe('the limits of a URL', () => {
+  it('refuse too many requests until time has passed', () => {
+    const world = heartbeat();
+    for (let at = 0; at < urlLimits.burstRequests; at += 1) expect(world.post('/log').status).toBe(200);
+    expect(world.entriesOf(() => expect(world.post('').status).toBe(429))).toBe(0);
+    world.pass(1_000);
+    expect(world.post('').status).toBe(200);
+  });
+
+  it('refuse further logs after too many bytes, but only shorten the end', () => {
+    const world = heartbeat();
+    const body = 'x'.repeat(pingLimits.pingBytes);
+    const statuses = Array.from({ length: 90 }, () => world.post('/log', body).status);
+    expect(statuses.indexOf(429)).toBe(Math.floor(urlLimits.burstBytes / body.length));
+    expect(world.post('', `${body.slice(3)}end`).status).toBe(200);
+    expect(world.results).toEqual([`success: ${'x'.repeat(pingLimits.shortPingBytes - 3)}end`]);
+  });
+
+  it('refuse too many open runs with 429', () => {
+    const world = heartbeat();
+    for (let at = 0; at < inboundLimits.openRunsPerHeartbeat; at += 1) world.post(`/start?rid=${uuid(at)}`);
+    world.pass(MINUTE);
+    expect([world.post('/start').status, world.post(`?rid=${uuid(3)}`).status]).toEqual([429, 200]);
+  });
+});
+
+describe('a heartbeat', () => {
+  it('counts an early ping for the next due time', () => {
+    const world = heartbeat();
+    world.pass(54 * MINUTE);
+    world.post('');
+    becomeDue(world, MINUTE);
+    world.pass(HOUR);
+    expect(world.results).toEqual(['success: ']);
+    expect(world.read('/why')).toMatchObject({ at: '2026-11-21T08:00:00Z', answer: 'Succeeded after 0 ms' });
+  });
+
+  it('waits for its very first ping, and fails without it', () => {
+    const world = heartbeat();
+    expect(world.read('/why').answer).toMatch(/^A ping is expected at 08:00/);
+    becomeDue(world);
+    expect(world.read('/why')).toMatchObject({ outcome: 'waiting', answer: 'Waiting for its ping until 08:10' });
+    expect(world.read('/inbound')).toMatchObject({ last_ping: null, waiting: { until: '2026-11-21T08:10:00Z' } });
+    world.pass(10 * MINUTE);
+    const { outcome, answer, facts } = world.read('/why');
+    expect([outcome, answer]).toEqual(['failed', expect.stringMatching(/^Failed: no ping/)]);
+    expect(JSON.stringify(facts)).not.toMatch(/node|Started/);
+  });
+
+  it('says that pings arrive hours off', () => {
+    const world = heartbeat({}, '0 0 12 * * *');
+    world.pass(55 * MINUTE);
+    world.post('');
+    becomeDue(world, 4 * HOUR);
+    world.pass(10 * MINUTE);
+    for (const text of [world.read('/why').answer, world.read('/inbound').hint])
+      expect(text).toContain('pings arrive 4 hours before the due time');
+  });
+
+  it('has a deadline for each run, if two overlap and one hangs', () => {
+    const world = heartbeat();
+    becomeDue(world);
+    world.post(`/start?rid=${uuid(1)}`);
+    world.pass(HOUR);
+    expect(world.read('/why').answer).toBe('Running elsewhere since 08:00. Its result is due by 10:00');
+    world.post(`/start?rid=${uuid(2)}`);
+    world.pass(HOUR);
+    world.post(`?rid=${uuid(2)}`);
+    expect(world.state.executions('a').map(({ outcome }) => outcome)).toEqual(['lost', 'success']);
+    expect(world.read('/why?at=08:00').answer).toMatch(/^Lost: no result/);
+  });
+
+  it('has one run for a start, a log and an end without an ID, even if requests are repeated', () => {
+    const world = heartbeat();
+    becomeDue(world);
+    for (const [suffix, body] of [['/start'], ['/start'], ['/log', 'one\n'], ['/3', 'two\n'], ['/3', 'two\n']])
+      expect(world.post(suffix ?? '', body).status).toBe(200);
+    expect(world.results).toEqual(['failed: exit status 3\none\ntwo\n']);
+  });
+
+  it('counts the interval of @every from the last ping', () => {
+    const world = heartbeat({}, '@every 1h');
+    world.pass(20 * MINUTE);
+    world.post('');
+    expect(world.read('').next).toBe('2026-11-21T08:25:00Z');
+  });
+
+  it('shows the output of a run that has not ended', () => {
+    const world = heartbeat();
+    world.post('/start', 'one\n');
+    const [{ id, awaits_until: until }] = world.read('/executions');
+    expect(until).toBe('2026-11-21T09:05:00Z');
+    expect(textOf(world.send('GET', `/v1/jobs/a/executions/${id}/output`))).toBe('one\n');
+    expect(textOf(world.send('GET', `/v1/jobs/a/executions/${id}/lines`))).toContain('one');
+  });
+
+  it('cannot be run, and the API says why', () => {
+    const answer = heartbeat().send('POST', '/v1/jobs/a/run');
+    expect([answer.status, header(answer, 'Carillon-Error')]).toEqual([
+      409,
+      expect.stringMatching(/^job_is_heartbeat/),
+    ]);
+  });
+});
+
+describe('the URL of a job', () => {
+  it('stays the same until it is replaced', () => {
+    const world = heartbeat();
+    expect(world.entriesOf(() => expect(world.url().url).toBe(`https://jobs.example.com${world.path}`))).toBe(0);
+    Object.assign(world.services.access, { newSecret: () => 'another' });
+    const { url, kind } = world.url({ replace: true });
+    expect([kind, world.post('').status, world.send('GET', new URL(url).pathname).status]).toEqual(['ping', 404, 200]);
+  });
+
+  it('can keep the UUID of a check, unless another job has it', () => {
+    const world = heartbeat();
+    expect(world.url({ uuid: uuid(1).toUpperCase() }).url).toBe(`https://jobs.example.com/ping/${uuid(1)}`);
+    expect(world.url({ uuid: 'nas-backup' }).code).toBe('url_invalid');
+    world.send('POST', '/v1/jobs', { body: '{"name":"b","schedule":"@daily","heartbeat":{}}' });
+    expect(jsonIn(world.send('POST', '/v1/jobs/b/url', { body: JSON.stringify({ uuid: uuid(1) }) })).code).toBe(
+      'url_in_use',
+    );
+  });
+
+  it('does not exist for other jobs', () => {
+    expect(new InboundWorld({ schedule: '@daily', executor: 'shell' }).url().code).toBe('job_has_no_url');
+  });
+
+  it.each(['viewer', 'runner'])('is not revealed to a %s', (role) => {
+    const world = heartbeat();
+    world.signature = { by: { who: 'ann', from: '', atMs: world.state.nowMs }, keepsFormer: true };
+    world.url({ uuid: uuid(1) });
+    world.send('GET', `/ping/${uuid(1)}/fail`);
+    world.send('GET', `/ping/${uuid(1)}/300`);
+    const { token } = jsonIn(world.send('POST', '/v1/tokens', { body: JSON.stringify({ name: 'bob', role }) }));
+    const audit = textOf(world.send('GET', '/v1/audit'));
+    expect(audit).toContain('job_url_replaced');
+    world.asksForTokens = true;
+    const ask = (method: string, path: string) =>
+      world.send(method, path, { headers: { authorization: `Bearer ${token}` } });
+    expect([ask('POST', '/v1/jobs/a/url').status, ask('GET', '/v1/backup').status]).toEqual([403, 403]);
+    const shown = ['', '/inbound', '/why', '/executions', '/changes'].map((path) => ask('GET', `/v1/jobs/a${path}`));
+    expect(shown.map(({ status }) => status)).toEqual([200, 200, 200, 200, 200]);
+    expect(audit + shown.map(textOf).join()).not.toContain(uuid(1));
+  });
+});
