@@ -11,6 +11,7 @@ import { memorySuite } from './memory.ts';
 import { nextSuite } from './next.ts';
 import { outageSuite } from './outage.ts';
 import { outboundSuite } from './outbound.ts';
+import { pingsSuite } from './pings.ts';
 import { plannedSuite } from './planned.ts';
 import { restartSuite } from './restart.ts';
 import { restoreSuite } from './restore.ts';
@@ -31,6 +32,7 @@ export const suites: readonly Suite[] = [
   launchesSuite,
   plannedSuite,
   outageSuite,
+  pingsSuite,
   latenessSuite,
   restartSuite,
   restoreSuite,

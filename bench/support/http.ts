@@ -8,9 +8,10 @@ export interface Answer {
 }
 
 export interface Ask {
-  readonly method: 'GET' | 'POST' | 'DELETE';
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
   readonly path: string;
   readonly body?: string;
+  readonly headers?: Readonly<Record<string, string>>;
   /** The header `Idempotency-Key`. Only `LeanClient` sends it. */
   readonly key?: string;
   /** The expected status. */
@@ -45,7 +46,10 @@ export async function askUntilTaken(pool: Pool, question: Ask): Promise<void> {
   }
 }
 
-async function send(pool: Pool, { method, path, body }: Ask): Promise<Answer & { readonly status: number }> {
-  const response = await pool.request({ method, path, body: body ?? null });
+async function send(
+  pool: Pool,
+  { method, path, body, headers = {} }: Ask,
+): Promise<Answer & { readonly status: number }> {
+  const response = await pool.request({ method, path, headers, body: body ?? null });
   return { status: response.statusCode, headers: response.headers, body: await response.body.text() };
 }

@@ -71,6 +71,7 @@ const names = [
   'lists',
   'launches',
   'outage',
+  'pings',
   'lateness',
   'restart',
   'restore',

@@ -91,6 +91,7 @@ export const notInSample = [
     'follow-and-stop',
     'generated-clients',
     'heavy',
+    'inbound-clients',
     'kubernetes-results',
     'many-failures',
     'migration',
