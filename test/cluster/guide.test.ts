@@ -136,7 +136,7 @@ describe('the documentation examples', () => {
 
   it.concurrent.each(sampleOf(tried, 4))(
     'the documentation examples of %s work as described',
-    { ...needs('curl', 'python3'), timeout: 300_000 },
+    { ...needs('curl', 'python3', 'openssl'), timeout: 300_000 },
     async (document) => {
       const ran = await tryExamples(read(document));
       for (const { example, actual } of ran) {

@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { fixesTimes, isAsShown } from '../../support/cli/shown-output.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
 import type { NodeProcess } from '../../support/processes/node-process.ts';
 import type { CommandsExample, Example } from '../../support/repository/document-examples.ts';
 import type { TemporaryFolder } from '../../support/temporary-folder.ts';
@@ -9,6 +10,8 @@ import { waitUntil } from '../../support/wait-until.ts';
 
 const bin = path.resolve(import.meta.dirname, '../../../bin');
 const defaultAddress = /(?:localhost|127\.0\.0\.1):8080/g;
+/** The port of an application that an example starts. */
+const applicationPort = /\b8123\b/g;
 const showsRefusal = /^\{"code":"/m;
 /**
  * Time limit for each example. It is longer than the slowest one takes on a busy machine. Examples that are repeated
@@ -59,9 +62,10 @@ export class DocumentRunner {
   /** Throws an error if the result of an example differs from the document. */
   async run(examples: readonly Example[]): Promise<readonly Ran[]> {
     const done: Ran[] = [];
+    const [port] = await freePorts(1);
     for (const example of examples) {
       if (example.type === 'file') {
-        const text = example.text.replaceAll(defaultAddress, this.#address);
+        const text = example.text.replaceAll(defaultAddress, this.#address).replaceAll(applicationPort, String(port));
         this.#folder.write(path.join('work', example.name), text);
       } else {
         const actual = await this.#untilAsShown(example);
@@ -163,7 +167,7 @@ function problemOf({ text, shown }: CommandsExample, output: string, code: numbe
 }
 
 const readOnlyCommand =
-  /^(?:#|$|curl (?:-G |(?!.* (?:-X|-d|-F|--data)))|carillon (?:jobs (?:list|get|next|diff)|executions (?:list|logs)|pause list|launches|why)\b)/;
+  /^(?:#|$|curl (?:-G |(?!.* (?:-X|-d|-F|--data)))|carillon (?:jobs (?:list|get|next|diff)|executions (?:list|logs)|logs|pause list|launches|why)\b)/;
 
 const isReadOnly = (text: string): boolean =>
   text
