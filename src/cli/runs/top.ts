@@ -5,7 +5,6 @@ import { visible } from '../../encoding/visible-text.ts';
 import { problemLimits } from '../../state/problems/limits.ts';
 import type { AnyExecution, Listed } from '../client/answer-types.ts';
 import {
-  type ApiAnswer,
   type ApiClient,
   type ApiRequest,
   codeOf,
@@ -228,7 +227,7 @@ async function readSnapshot(client: ApiClient, timeoutMs?: number): Promise<Snap
     leader: (leader.status === 200 && textOf(objectIn(leader), 'Name')) || null,
     leaderlessSince: leader.leaderlessSince,
     jobs: jobs.total,
-    running: objectsIn(busy).map(runningRow),
+    running: busy.map(runningRow),
     waiting: queued.status === 200 ? [...objectsIn(queued), ...retries].map(waitingRow) : null,
     failing: [...objectsIn(failed), ...objectsIn(partly)]
       .map(failingRow)
@@ -258,16 +257,19 @@ async function readUnwellJobs(
 
 /**
  * Returns the running executions. They are requested from the leader, because only the leader knows their latest
- * output. If there is no leader, any server can list them.
+ * output. If there is no leader, any server can list them. The leader doesn't know those that run elsewhere.
  */
 async function readRunning(
   client: ApiClient,
   request: Omit<ApiRequest<'GET'>, 'path'>,
-): Promise<ApiAnswer<readonly AnyExecution[]>> {
+): Promise<readonly AnyExecution[]> {
   const busy = await client.send({ ...request, path: 'v1/busy' });
-  if (busy.status < 300) return busy;
-  if (codeOf(busy) !== 'no_leader') throw refusalOf(busy, 'state of the server');
-  return await client.ask({ ...request, path: `v1/executions?state=running&_start=0&_end=${maxRows}` });
+  const listed = { ...request, path: `v1/executions?state=running&_start=0&_end=${maxRows}` } as const;
+  if (codeOf(busy) === 'no_leader') return objectsIn(await client.ask(listed));
+  if (busy.status >= 300) throw refusalOf(busy, 'state of the server');
+  const stored = await client.send(listed);
+  const elsewhere = stored.status === 200 ? objectsIn(stored).filter((one) => 'awaits_until' in one) : [];
+  return [...objectsIn(busy), ...elsewhere];
 }
 
 const runningRow = (execution: AnyExecution) => ({

@@ -49,13 +49,19 @@ function expireAttempt(ledger: Ledger, record: ExecutionRecord | undefined, nowN
   if (record?.awaitsUntilMs === undefined) return;
   const startedMs = wallMsOf(record.startedAtNs);
   const code = mayBeUnheard(ledger, startedMs) ? 'unheard' : 'no_result';
+  const error = record.stop === null ? 'no result arrived in time' : 'stopped by request';
   const lost = {
     outcome: 'lost',
-    ending: plainEnding({ code, value: String(record.awaitsUntilMs - startedMs) }),
+    ending: plainEnding({ code, value: String(record.awaitsUntilMs - startedMs) }, error),
   } as const;
-  const stopped = { outcome: 'failed', ending: plainEnding({ code: 'error', value: '' }) } as const;
-  const output = encodeText(record.stop === null ? 'no result arrived in time\n' : 'stopped by request\n');
-  endElsewhere(ledger, record, { ...(record.stop === null ? lost : stopped), output }, nowNs, out);
+  const stopped = { outcome: 'failed', ending: plainEnding({ code: 'error', value: '' }, error) } as const;
+  endElsewhere(
+    ledger,
+    record,
+    { ...(record.stop === null ? lost : stopped), output: encodeText(`${error}\n`) },
+    nowNs,
+    out,
+  );
 }
 
 /** A due time without a ping is a failed run, unless the job wasn't expected to run any more, or Carillon wasn't there. */
@@ -82,12 +88,9 @@ function expireDueTime(ledger: Ledger, name: JobName, dueMs: WallMs, nowNs: Wall
   // Nothing has started, so nobody is told of a start.
   out.push(...begun.filter(({ type }) => type !== 'executionOpened'));
   const isOffsetCurrent = offsetMs !== 0 && dueMs - lastPingMs < 2 * Math.max(due.gapMs, Math.abs(offsetMs));
-  const ending = plainEnding({ code: 'no_ping', value: isOffsetCurrent ? String(offsetMs) : '' });
-  endElsewhere(
-    ledger,
-    record,
-    { outcome: 'failed', output: encodeText('no ping arrived in time\n'), ending },
-    nowNs,
-    out,
+  const ending = plainEnding(
+    { code: 'no_ping', value: isOffsetCurrent ? String(offsetMs) : '' },
+    'no ping arrived in time',
   );
+  endElsewhere(ledger, record, { outcome: 'failed', output: encodeText(`${ending.error}\n`), ending }, nowNs, out);
 }

@@ -234,7 +234,8 @@ export function putAndNotify(
   return stored;
 }
 
-const isActive = (job: JobDefinition): boolean => !job.disabled && job.parentJob === '';
+const isActive = (job: JobDefinition): boolean =>
+  !job.disabled && job.parentJob === '' && (job.trigger === null || job.schedule !== '');
 
 /** Returns the part of a job that the scheduler needs. */
 export function jobSchedule(job: JobRecord): JobSchedule {

@@ -53,6 +53,7 @@ type CheckedJob = Pick<
   | 'params'
   | 'notify'
   | 'trigger'
+  | 'heartbeat'
 >;
 
 export interface WarningContext {
@@ -114,7 +115,10 @@ export function locateWarnings(
     ...(job.parentJob === '' ? scheduleWarnings(job, rules, nowMs) : []),
     ...(job.parentJob === '' && clockChange === 'wall_clock' ? clockChangeWarnings(job, rules, nowMs) : []),
   ];
-  const everywhere = nodes === null || untagged === undefined ? [] : untaggedWarnings(neededTags(job), nodes, untagged);
+  const everywhere =
+    nodes === null || untagged === undefined || job.heartbeat !== null
+      ? []
+      : untaggedWarnings(neededTags(job), nodes, untagged);
   const recipients = [
     ...recipientWarnings(job),
     ...(job.notify === null ? [] : unheardWarnings(job.notify)),
@@ -126,7 +130,7 @@ export function locateWarnings(
   return [
     ...warningsAbout('executor_config', [...placeholderWarnings(job, hasVariable), ...executorWarnings(job)]),
     ...warningsAbout('schedule', schedule),
-    ...warningsAbout('tags', nodes === null ? [] : tagWarnings(neededTags(job), nodes)),
+    ...warningsAbout('tags', nodes === null || job.heartbeat !== null ? [] : tagWarnings(neededTags(job), nodes)),
     ...everywhere.map((text) => ({ text, field: 'tags', untagged: true })),
     ...warningsAbout('notify', recipients),
     ...warningsAbout(
@@ -263,7 +267,7 @@ function executorWarnings(job: CheckedJob): readonly string[] {
   const { executor, executorConfig } = job;
   const config = executorConfig ?? {};
   const keys = Object.keys(config).filter((key) => key !== placeholderModeKey);
-  if (executor === '') return [noExecutor(keys)];
+  if (executor === '') return job.heartbeat === null ? [noExecutor(keys)] : [];
   const known = configKeys.get(executor) ?? keys;
   const unknown = keys.filter((key) => !known.includes(resolveConfigKey(executor, key)));
   const isGiven = (needed: string): boolean =>

@@ -4,6 +4,7 @@ import { Delivery } from '../../../../../actors/api/inbound/delivery.ts';
 import { limits as urlLimits } from '../../../../../actors/api/inbound/traffic.ts';
 import { nodeName, wallMs } from '../../../../../src/common/units.ts';
 import { inboundLimits } from '../../../../../src/state/inbound/limits.ts';
+import { jobSchedule } from '../../../../../src/state/jobs/apply-job.ts';
 import { testMember, textOf } from '../../../../support/api/api-harness.ts';
 import { InboundWorld, jsonIn } from '../../../../support/api/inbound-world.ts';
 
@@ -152,6 +153,16 @@ describe('a webhook', () => {
       outcome: 'skipped',
       reason: expect.stringMatching(/./),
     });
+  });
+
+  it('starts no run during a pause', () => {
+    const world = triggered({});
+    world.send('POST', '/v1/schedule-pauses', { body: '{"selector":{},"until":"12:00"}' });
+    expect([push(world, {}), paramsOf(world)]).toMatchObject([{ status: 200, outcome: 'skipped' }, []]);
+  });
+
+  it('gives the scheduler nothing to do', () => {
+    expect(jobSchedule(triggered({}).state.job('a')).active).toBe(false);
   });
 
   it('that is too large is refused and listed', () => {

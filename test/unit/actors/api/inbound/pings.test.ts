@@ -1,7 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Api } from '../../../../../actors/api/api.ts';
 import { limits as pingLimits } from '../../../../../actors/api/inbound/pings.ts';
 import { limits as urlLimits } from '../../../../../actors/api/inbound/traffic.ts';
+import { wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { inboundLimits } from '../../../../../src/state/inbound/limits.ts';
 import { header, textOf } from '../../../../support/api/api-harness.ts';
 import { InboundWorld, jsonIn } from '../../../../support/api/inbound-world.ts';
@@ -187,6 +188,40 @@ describe('a heartbeat', () => {
     expect(until).toBe('2026-11-21T09:05:00Z');
     expect(textOf(world.send('GET', `/v1/jobs/a/executions/${id}/output`))).toBe('one\n');
     expect(textOf(world.send('GET', `/v1/jobs/a/executions/${id}/lines`))).toContain('one');
+  });
+
+  it('gets no warning that it has no executor', () => {
+    const body = '{"name":"b","schedule":"@daily","heartbeat":{}}';
+    expect(header(heartbeat().send('POST', '/v1/jobs', { body }), 'Carillon-Warning')).toBeNull();
+  });
+
+  it('records a ping during a pause, which stays', () => {
+    const world = heartbeat();
+    world.send('POST', '/v1/schedule-pauses', { body: '{"selector":{},"until":"12:00"}' });
+    world.post('');
+    expect([world.results, jsonIn(world.send('GET', '/v1/schedule-pauses')).length]).toEqual([['success: '], 1]);
+  });
+
+  it('is missed instead of failed if no server could receive its ping', () => {
+    const world = heartbeat();
+    becomeDue(world);
+    const nowMs = wallMs(world.state.nowMs + HOUR);
+    world.state.apply({ type: 'expireAwaited', nowNs: wallNsOf(nowMs), reachedMs: nowMs, outageEndMs: nowMs });
+    world.pass(HOUR);
+    expect([world.results, world.read('/why').outcome]).toEqual([[], 'missed']);
+  });
+
+  it('sends a client that follows its output each piece once', () => {
+    const world = heartbeat();
+    world.post('/start', 'one\n');
+    const [{ id }] = world.read('/executions');
+    const followed = vi.spyOn(world.outputs, 'begin');
+    expect(world.request('GET', `/v1/jobs/a/executions/${id}/output?follow`)).toBeNull();
+    const stream = followed.mock.calls[0]?.[3];
+    const written = vi.spyOn(stream ?? expect.unreachable(), 'write');
+    world.post('/log', 'two\n');
+    world.outputs.stored(id, 0, Buffer.from('one\ntwo\n'));
+    expect(written.mock.calls.map(([chunk]) => Buffer.from(chunk).toString())).toEqual(['two\n']);
   });
 
   it('cannot be run, and the API says why', () => {
