@@ -54,5 +54,5 @@ export const runStates = [...startedStates, 'waiting', 'skipped', 'missed'] as c
 /** How a run ended. `missed`: it was due, but didn't start. `skipped`: it was left out on purpose. */
 export const runResults = ['succeeded', 'failed', 'partially_failed', 'lost', 'stopped', 'missed', 'skipped'] as const;
 
-/** The result of a run in a report. `recovered`: the run failed, but another run has done its work since. */
+/** The result of a run in a report. `recovered`: the run failed or was missed, but another run has done its work since. */
 export const runStatuses = ['succeeded', 'failed', 'recovered', 'stopped', 'missed', 'skipped'] as const;

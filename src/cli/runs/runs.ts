@@ -40,14 +40,22 @@ export function addRunsCommand(program: Command, host: CliHost): void {
     .option('--before <time>', 'Only runs that were due before this time')
     .option('--owner <name>', 'Only jobs of this owner', nonEmpty('--owner'))
     .option('--reason <text>', 'Only runs that were stopped, missed or skipped for a reason that contains this text')
-    .option('--status <list>', `succeeded, failed, recovered, stopped, missed or skipped (default: ${notable})`)
+    .option(
+      '--status <list>',
+      `succeeded, failed, recovered, stopped, missed (also lists blocked runs) or skipped (default: ${notable})`,
+    )
     .option('--all', 'List all runs, also successful and skipped ones')
     .option('-n, --count <number>', 'Maximum number of listed runs', parseCount, 100);
   addApiOptions(runs).action((job: string | undefined, options: RunsOptions) => showRuns(job, options, host));
 }
 
 const columns: readonly Column[] = ['JOB', 'DUE', 'STATUS', 'RUN', 'WHY'];
-const styles: Readonly<Record<string, StyleName>> = { failed: 'red', missed: 'red', succeeded: 'green' };
+const styles: Readonly<Record<string, StyleName>> = {
+  failed: 'red',
+  missed: 'red',
+  blocked: 'red',
+  succeeded: 'green',
+};
 /** The server returns at most this number of runs per request. */
 const pageLength = 100;
 
@@ -78,9 +86,9 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
       host.output.out(`${JSON.stringify(runs)}\n`);
       return;
     }
-    const { runs: counts } = objectIn(
-      await client.ask({ method: 'GET', path: `v1/runs/summary?${period}`, about: 'the runs' }),
-    );
+    const summary = objectIn(await client.ask({ method: 'GET', path: `v1/runs/summary?${period}`, about: 'the runs' }));
+    // Servers of release 0.7 only count the results.
+    const counts = summary.statuses ?? summary.runs;
     host.output.out(`${isJsonObject(counts) ? summaryOf(counts) : ''}\n`);
     const time = await timeFormatFor(client, job);
     const rows = runs.map((run) => rowOf(run, time));
@@ -91,8 +99,8 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
 }
 
 /** For example `1,200 succeeded, 3 failed, 2 missed`. */
-function summaryOf(counts: Answer<'GET /v1/runs/summary'>['runs']): string {
-  const parts = (['succeeded', 'failed', 'stopped', 'missed', 'skipped'] as const)
+function summaryOf(counts: Partial<Answer<'GET /v1/runs/summary'>['statuses']>): string {
+  const parts = (['succeeded', 'failed', 'recovered', 'stopped', 'missed', 'blocked', 'skipped'] as const)
     .map((key) => [numberOf(counts, key), key] as const)
     .filter(([count]) => count > 0)
     .map(([count, key]) => `${count.toLocaleString('en')} ${key}`);
@@ -100,7 +108,7 @@ function summaryOf(counts: Answer<'GET /v1/runs/summary'>['runs']): string {
 }
 
 function rowOf(run: Listed<'GET /v1/runs'>, time: TimeFormat): readonly Cell[] {
-  const status = textOf(run, 'status');
+  const status = run.status === 'missed' && run.blocked ? 'blocked' : textOf(run, 'status');
   const repeated = nestedText(run, 'repeated_by', 'text');
   return [
     textOf(run, 'job'),

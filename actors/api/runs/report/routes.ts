@@ -92,6 +92,7 @@ function summaryJson(
     from: timeOf(fromMs),
     to: timeOf(toMs),
     runs: sumOf(steps),
+    statuses: report.statuses,
     before,
     jobs: { failing: countJobs('failed'), missed: countJobs('missed'), recovered: countJobs('recovered') },
     jobs_with_missed_runs: report.jobsWithMissedRuns,

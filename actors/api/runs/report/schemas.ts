@@ -69,6 +69,19 @@ export const reportSummary = objectOf({
   from: time,
   to: time,
   runs: step,
+  statuses: {
+    ...objectOf({
+      succeeded: count,
+      failed: count,
+      recovered: count,
+      stopped: count,
+      missed: count,
+      blocked: count,
+      skipped: count,
+    }),
+    description:
+      'Number of runs with each current status. Unlike in `runs`, runs whose work has been done since only count as `recovered`, and blocked runs do not count as `missed`.',
+  },
   before: {
     ...objectOf(runCounts),
     description: 'Runs in the week before `from`, as far as they are still stored.',
@@ -111,7 +124,7 @@ export const reportedRun = objectOf({
   result: oneOf(runResults),
   status: {
     ...oneOf(runStatuses),
-    description: '`recovered`: the run failed, but another run has done its work since.',
+    description: '`recovered`: the run failed or was missed, but another run has done its work since.',
   },
   execution: optional({ ...text, description: 'Omitted if it is no longer stored.' }),
   run: optional({ ...text, description: 'Id of the run. Omitted if its executions are no longer stored.' }),

@@ -33,7 +33,7 @@ export interface ReportQuery extends Period {
   readonly isWholeName?: true;
 }
 
-/** `recovered`: the run failed, but another run has done its work since. */
+/** `recovered`: the run failed or was missed, but another run has done its work since. */
 export type RunStatus = Exclude<ReportedOutcome, 'partially_failed' | 'lost'> | 'recovered';
 
 interface OwnedJob {
@@ -99,6 +99,8 @@ export interface RunReport {
   readonly stepMs: number;
   /** The number of runs in each step. */
   readonly steps: readonly StepTotals[];
+  /** The number of runs with each status. Blocked runs aren't counted as missed here. */
+  readonly statuses: Readonly<Record<RunStatus | 'blocked', number>>;
   /**
    * Number of finished runs in the week before the period.
    */
@@ -199,6 +201,7 @@ class ReportBuilder {
   readonly #weekBefore: Period;
   readonly #stepMs: number;
   readonly #steps: readonly StepTotals[];
+  readonly #statuses = { succeeded: 0, failed: 0, recovered: 0, stopped: 0, missed: 0, blocked: 0, skipped: 0 };
   readonly #before = { succeeded: 0, failed: 0 };
   readonly #teams = new Map<string, TeamTotals>();
   readonly #jobs: TroubledJob[] = [];
@@ -218,6 +221,7 @@ class ReportBuilder {
     return {
       stepMs: this.#stepMs,
       steps: this.#steps,
+      statuses: this.#statuses,
       before: this.#before,
       teams: this.#teams,
       jobs: this.#jobs,
@@ -294,16 +298,18 @@ class ReportBuilder {
     }
   }
 
-  /** Returns the times of failed runs whose work another run has done. */
+  /** Returns the times of failed and missed runs whose work another run has done. */
   #repeatedTimes(
     range: OutcomeRange,
     repetitions: readonly OutcomeRange[],
     unrepeated: readonly UnrepeatedRun[],
   ): ReadonlySet<WallMs> {
-    if (!isFailedResult(reportedOutcomeOf(range)) || range.isTrial === true) return new Set();
+    const result = reportedOutcomeOf(range);
+    if (!(isFailedResult(result) || result === 'missed') || range.isTrial === true) return new Set();
     const isOwn = ({ runStamp }: { readonly runStamp?: Stamp }): boolean =>
       range.runStamp === undefined || (runStamp ?? range.runStamp) === range.runStamp;
-    const period = { fromMs: range.firstMs, toMs: wallMs(range.lastMs + 1) };
+    const { fromMs, toMs } = this.#query;
+    const period = { fromMs: wallMs(Math.max(fromMs, range.firstMs)), toMs: wallMs(Math.min(toMs, range.lastMs + 1)) };
     const times = new Set(
       repetitions.filter(isOwn).flatMap((one) => [...timesIn(one, period)].filter((atMs) => includesTime(range, atMs))),
     );
@@ -312,14 +318,18 @@ class ReportBuilder {
     return times;
   }
 
-  /** Adds the latest runs of a range to the lists of runs by status. */
+  /** Counts the runs of a range by status, and adds the latest ones to the lists. */
   #list(run: Omit<ReportedRun, 'atMs' | 'status'>, range: OutcomeRange, repeated: ReadonlySet<WallMs>): void {
     const add = (status: RunStatus, times: OutcomeRange, isLeftOut?: ReadonlySet<WallMs>): void => {
       const runs = this.#runs.get(status) ?? new LatestRuns();
       this.#runs.set(status, runs);
       runs.add(times, this.#query, (atMs) => (isLeftOut?.has(atMs) ? null : { ...run, atMs, status }));
     };
-    add(isFailedResult(run.result) ? 'failed' : run.result, range, repeated);
+    const status = isFailedResult(run.result) ? 'failed' : run.result;
+    const isBlockedRun = status === 'missed' && isBlocked(range.reason);
+    this.#statuses[isBlockedRun ? 'blocked' : status] += countIn(range, this.#query) - repeated.size;
+    this.#statuses.recovered += repeated.size;
+    add(status, range, repeated);
     for (const atMs of repeated) add('recovered', { ...range, firstMs: atMs, lastMs: atMs, count: 1 });
   }
 

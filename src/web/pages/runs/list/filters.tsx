@@ -23,7 +23,7 @@ const ranges = [
 
 const resultNames: readonly (readonly [result: Result, state: StateName, name: string])[] = [
   ['failed', 'failed', 'Failed'],
-  ['recovered', 'succeeded', 'Failed, then repeated'],
+  ['recovered', 'succeeded', 'Repeated'],
   ['stopped', 'stopped', 'Stopped'],
   ['missed', 'missed', 'Missed'],
   ['skipped', 'skipped', 'Skipped'],

@@ -37,9 +37,9 @@ const statusesOf = (result: View['result']): readonly Status[] => {
 const shownWords = {
   all: '',
   failed: ' that failed, and were not repeated',
-  recovered: ' that failed, and were repeated',
+  recovered: ' that were repeated',
   stopped: ' stopped',
-  missed: ' missed',
+  missed: ' that were missed or blocked, and were not repeated',
   skipped: ' skipped',
   running: '',
   waiting: '',
