@@ -256,9 +256,15 @@ export class JobTimes {
   #parentInCycle(parent: string, cycleMs: WallMs, blocked: UnrepeatedRun | null): ParentSituation {
     const { state, rules } = this.#sources;
     const name = jobName(parent);
-    const forMs = blocked?.blockedBy?.find(({ job }) => job === name)?.work.forMs ?? cycleMs;
-    const stamp = blocked?.follows?.find(({ job }) => job === name)?.runStamp;
     const runs = state.runs(name);
+    // Parents can be due at different times. When the cycle has been repaired, only the repairing run knows them.
+    const repair = this.#runs.findLast(({ purpose }) => purpose?.forMs === cycleMs);
+    const followed = repair?.startedBy?.parents?.find(({ job }) => job === name)?.runStamp;
+    const forMs =
+      blocked?.blockedBy?.find(({ job }) => job === name)?.work.forMs ??
+      runs.find(({ runStamp }) => runStamp === followed)?.purpose?.forMs ??
+      cycleMs;
+    const stamp = blocked?.follows?.find(({ job }) => job === name)?.runStamp;
     const run = runs.find(({ runStamp }) => runStamp === stamp) ?? runs.find(({ purpose }) => purpose?.forMs === forMs);
     const outcome = new StoredOutcomes(state, name, rules).of(forMs);
     const isAbsent = outcome?.kind === 'missed' || outcome?.kind === 'skipped';

@@ -787,3 +787,25 @@ it('names the runs of the parents in a blocked cycle, and lists the other blocke
   expect(parentsAt(4)).toEqual(["orders didn't run at 04:00", "prices didn't run at 04:00"]);
   expect(world.ask('sales', dueAt(2)).around.map(({ at }) => at)).toEqual([1, 2, 3, 4].map(dueAt));
 });
+
+it('names the runs of parents that are due at different times after their blocked cycle was repaired', () => {
+  world.api.state.adoptRules();
+  world.set('orders', { schedule: '0 0 * * * *', timezone: 'Europe/Berlin' });
+  world.set('prices', { schedule: '0 10 * * * *', timezone: 'Europe/Berlin' });
+  world.set('sales', { after: { jobs: ['orders', 'prices'] }, timezone: 'Europe/Berlin' });
+  const at = (time: string): string => `2027-03-22T${time}:00+01:00`;
+  world.launch('orders', at('01:00'), { next: at('02:00') });
+  world.finish('orders', { outcome: 'failed' });
+  world.launch('prices', at('01:10'), { next: at('02:10') });
+  world.finish('prices');
+  world.clock(at('01:30'));
+  const body = JSON.stringify({ runs: [{ job: 'orders', scheduled_at: at('01:00') }] });
+  const started = world.api.send('POST', '/v1/reruns', { body });
+  expect(started.status, textOf(started)).toBe(201);
+  world.assign(at('01:30'));
+  world.finish('orders');
+  world.assign(at('01:31'));
+  world.finish('sales');
+  const parents = world.ask('sales', at('01:00')).facts.flatMap(({ kind, text }) => (kind === 'parent' ? text : []));
+  expect(parents).toEqual(['orders failed at 01:01', 'prices succeeded at 01:11']);
+});
