@@ -18,6 +18,7 @@ import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { visibleJobs } from '../access/authentication.ts';
 import { actionsOnJob } from '../jobs/job-actions.ts';
 import { unrepeatedJson } from '../reruns/not-repeated.ts';
+import type { DateSources } from '../reruns/repeated-params.ts';
 import { readActivity } from '../runs/activity.ts';
 import { zoneOfTexts } from '../schedules/time-zone.ts';
 import { timeOf, timeOrNull } from '../server/answers.ts';
@@ -53,7 +54,7 @@ const getProblem = route('GET /v1/problems/:problem', {
         () => false,
         (activity) => {
           const situation = { state, nowMs: nowMs(), prefix, times, activity };
-          runInSlices(readAccount(problem, situation), after, (account) =>
+          runInSlices(readAccount(services, problem, situation), after, (account) =>
             reply(() => account ?? refuse('problem_not_found')),
           );
         },
@@ -147,7 +148,11 @@ function lostRunsOf(affected: OwnedJob, times: LocalTimes): readonly Action[] {
     }));
 }
 
-function* readAccount(problem: Problem, situation: Situation): TimeSliced<ValueOf<typeof accountSchema> | null> {
+function* readAccount(
+  sources: DateSources,
+  problem: Problem,
+  situation: Situation,
+): TimeSliced<ValueOf<typeof accountSchema> | null> {
   const { state, nowMs, prefix, times } = situation;
   const jobs = yield* readJobs(state, problem.id, ({ job }) => job.startsWith(prefix));
   if (jobs.length === 0 && !isOfNode(problem)) return null;
@@ -208,7 +213,7 @@ function* readAccount(problem: Problem, situation: Situation): TimeSliced<ValueO
     acknowledged: acknowledgementJson(acknowledged),
     cause,
     runs: { failed: total('failed'), missed: total('missed'), late: total('late') },
-    not_repeated: { ...counts, runs: unrepeated.map(unrepeatedJson) },
+    not_repeated: { ...counts, runs: unrepeated.map((run) => unrepeatedJson(sources, run)) },
     log: latestLog(open) ?? latestLog(jobs),
     jobs: shown,
     blocked: cause?.blocked ?? [],

@@ -31,6 +31,8 @@ import { timeOf } from '../server/answers.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+import type { DateSources } from './repeated-params.ts';
+import { repeatedParams } from './repeated-params.ts';
 
 /** Which of the runs that weren't repeated a client wants. `prefixes`: those of the jobs that it may see. */
 interface Selection {
@@ -93,7 +95,7 @@ export const unrepeatedSchema = named(
   }),
 );
 
-export const unrepeatedJson = (run: UnrepeatedRun): ValueOf<typeof unrepeatedSchema> => ({
+export const unrepeatedJson = (sources: DateSources, run: UnrepeatedRun): ValueOf<typeof unrepeatedSchema> => ({
   job: run.job,
   id: run.purpose.id,
   state: run.state,
@@ -101,7 +103,10 @@ export const unrepeatedJson = (run: UnrepeatedRun): ValueOf<typeof unrepeatedSch
   expires_at: timeOf(expiryOf(run)),
   run: run.runStamp === undefined || run.state === 'missed' ? undefined : runId(run.runStamp),
   key: run.follows === undefined ? run.purpose.key : undefined,
-  params: Object.keys(run.input?.params ?? {}).length > 0 ? run.input?.params : undefined,
+  params:
+    Object.keys(run.input?.params ?? {}).length > 0
+      ? repeatedParams(sources, run.job, run.purpose, run.input?.params)
+      : undefined,
   nodes: run.nodes,
   reason: run.reason && explainSkip(run.reason).text,
 });
@@ -134,7 +139,11 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
     ],
   },
   errors: ['query_invalid', 'problem_not_found'],
-  handle({ query: { job, owner = '', problem, limit }, caller }, { state, after }: Pick<Services, 'state' | 'after'>) {
+  handle(
+    { query: { job, owner = '', problem, limit }, caller },
+    services: Pick<Services, 'state' | 'rules' | 'after'>,
+  ) {
+    const { state, after } = services;
     const selector = { ...everyJob, owner, names: job === undefined ? [] : [jobName(job)] };
     const selected = selectUnrepeated(state, {
       prefixes: prefixesFor(caller ?? local, 'viewer'),
@@ -154,7 +163,7 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
         if (latest.push(...runs) > 2 * limit) latest = cut();
         if (runs.length > 0) yield;
       }
-      return { runs: cut().map(unrepeatedJson), ...counts };
+      return { runs: cut().map((run) => unrepeatedJson(services, run)), ...counts };
     }
     return ({ answer }) => runInSlices(read(), after, answer);
   },

@@ -31,6 +31,8 @@ import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { withVisibleNames } from '../jobs/job-selection.ts';
 import { explainedJson, perhapsExplained } from '../runs/launch-schemas.ts';
 import { timeOf, timeOrNull } from '../server/answers.ts';
+import type { DateSources } from './repeated-params.ts';
+import { repeatedParams } from './repeated-params.ts';
 
 const limits = {
   /** Maximum number of concurrent steps of a rerun. */
@@ -173,11 +175,12 @@ const requestFields = ({ fromMs, toMs, causes, selector, skipsRecovered }: Rerun
   skip_recovered: skipsRecovered,
 });
 
-const plannedFields = ({ job, scheduledAtMs, cause, input, after }: PlannedStep) => ({
+const plannedFields = (sources: DateSources, { job, scheduledAtMs, cause, input, after, purpose }: PlannedStep) => ({
   job,
   scheduled_at: timeOf(scheduledAtMs),
   outcome: cause ?? undefined,
-  ...(input ?? { params: {} }),
+  ...input,
+  params: repeatedParams(sources, job, purpose ?? { forMs: scheduledAtMs }, input?.params),
   after,
 });
 
@@ -190,6 +193,7 @@ const leftOutFields = ({ job, fromMs, toMs, count, reason }: LeftOutRuns) => ({
 });
 
 export const planJson = (
+  sources: DateSources,
   request: RerunRequest,
   { id, steps, leftOut, triggered, notes }: RerunPlan,
   mayAccessJob: (job: string) => boolean,
@@ -197,7 +201,7 @@ export const planJson = (
   id,
   ...requestFields(request),
   steps: steps.map((step) => ({
-    ...plannedFields(step),
+    ...plannedFields(sources, step),
     triggers: (triggered.get(step.job) ?? []).filter(mayAccessJob),
   })),
   notes: notes.filter(({ job }) => mayAccessJob(job)),
@@ -242,7 +246,7 @@ function nodesOf(reads: Pick<StateReads, 'get'>, { planned, state, runStamp }: R
 
 /** `leftOut`: requested runs that the rerun doesn't repeat. */
 export function rerunJson(
-  reads: Pick<StateReads, 'get'>,
+  sources: DateSources,
   rerun: Rerun,
   steps: readonly RerunStep[],
   leftOut?: readonly LeftOutRuns[],
@@ -255,9 +259,9 @@ export function rerunJson(
       const wasStopped = state === 'waiting' && !isActive;
       const reason = wasStopped ? because('rerun_stopped') : step.reason;
       return {
-        ...plannedFields(planned),
+        ...plannedFields(sources, planned),
         state: wasStopped ? 'cancelled' : state,
-        nodes: nodesOf(reads, step),
+        nodes: nodesOf(sources.state, step),
         launch: runStamp === null ? null : String(runStamp),
         ended_at: timeOrNull(endedAtMs),
         reason: reasonText(reason),

@@ -36,6 +36,7 @@ import { propose, type Reply, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { selectUnrepeated } from './not-repeated.ts';
 import { plannedJobs } from './planned-jobs.ts';
+import type { DateSources } from './repeated-params.ts';
 import {
   atOnce,
   firstStepOf,
@@ -122,7 +123,7 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
       (plan) =>
         ({ answer }) =>
           runInSlices(plannedJobs(services, plan, fresh, isVisible), services.after, (jobs) =>
-            answer({ ...planJson(request, plan, isVisible), jobs }),
+            answer({ ...planJson(services, request, plan, isVisible), jobs }),
           ),
     );
   },
@@ -151,7 +152,7 @@ const startRerun = route('POST /v1/reruns', {
       // has started.
       const known = rerunsOf(state, 'rerun').find((rerun) => rerun.plan === shown && isRerunActive(rerun));
       if (known !== undefined && mayAccessAll(caller, services, known))
-        return rerunJson(state, known, stepsOf(state, known));
+        return rerunJson(services, known, stepsOf(state, known));
       if (plan !== shown) refuse('plan_changed');
       if (steps.length === 0) {
         const [left] = leftOut;
@@ -164,7 +165,7 @@ const startRerun = route('POST /v1/reruns', {
         // Two active reruns never have the same plan, because they can't have jobs in common. So the rerun with this
         // plan is the new one.
         const started = rerunsOf(state, 'rerun').findLast((rerun) => rerun.plan === plan) ?? refuse('rerun_not_found');
-        return ({ answer }) => answer(rerunJson(state, started, stepsOf(state, started), leftOut), { status: 201 });
+        return ({ answer }) => answer(rerunJson(services, started, stepsOf(state, started), leftOut), { status: 201 });
       });
     });
   },
@@ -252,9 +253,9 @@ const getRerun = route('GET /v1/reruns/:rerun', {
   access: 'viewer of their jobs',
   answers: { 200: ['The rerun.', rerunSchema] },
   errors: ['rerun_not_found'],
-  handle({ path, caller }, services: Pick<Services, 'state'>) {
+  handle({ path, caller }, services: DateSources) {
     const { rerun, steps } = findRerun(caller, services, path.rerun);
-    return rerunJson(services.state, rerun, steps ?? stepsOf(services.state, rerun));
+    return rerunJson(services, rerun, steps ?? stepsOf(services.state, rerun));
   },
 });
 

@@ -161,7 +161,7 @@ function chainJson(
     to: timeOf(toMs),
     not_repeated: [
       ...new Map(runs.flatMap(({ unrepeated: run }) => (run ? [[run.job, run] as const] : []))).values(),
-    ].map(unrepeatedJson),
+    ].map((run) => unrepeatedJson(services, run)),
     complete: !isCut,
     runs: runs.map((run, at) => runJson(services, runs, run, delays[at] ?? null, onPath.has(at))),
   };

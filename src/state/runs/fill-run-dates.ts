@@ -7,7 +7,7 @@ import { currentName } from '../jobs/former-names.ts';
 import type { TimedDefinition } from '../jobs/job-changes.ts';
 import type { StateReads } from '../machine/state-reader.ts';
 import { isDueInDefaultZone, type Zone, zoneOfJob } from '../schedules/local-time.ts';
-import { keyOfRun, type Run } from './records.ts';
+import { keyOfRun, type Run, type RunPurpose } from './records.ts';
 import {
   type bases,
   conversions,
@@ -96,20 +96,22 @@ export function fillRunDates(values: StringMap, rules: Rules, { job, dueMs, prev
   return Object.fromEntries(Object.entries(values).map(([name, value]) => [name, value.replace(found, fill)]));
 }
 
+/** Like `dateOfWork`, for a stored run. */
+export const dateOfRun = (
+  state: Pick<StateReads, 'get' | 'job'>,
+  { job: name, runStamp, scheduledAtMs }: Pick<Run, 'job' | 'runStamp' | 'scheduledAtMs'>,
+  job: TimedDefinition | undefined,
+): RunDate => dateOfWork(state, state.get('runs', keyOfRun(name, runStamp))?.purpose ?? { forMs: scheduledAtMs }, job);
+
 /**
  * Returns the time from which the dates of a run are counted, and the definition with their time zone and schedule. A chain
  * has one date: that of the run that began it, in its time zone, unless the job has its own.
  */
-export function dateOfRun(
+export function dateOfWork(
   state: Pick<StateReads, 'get' | 'job'>,
-  { job: name, runStamp, scheduledAtMs }: Pick<Run, 'job' | 'runStamp' | 'scheduledAtMs'>,
+  { origin, forMs: dueMs, previousMs }: Pick<RunPurpose, 'origin' | 'forMs' | 'previousMs'>,
   job: TimedDefinition | undefined,
 ): RunDate {
-  const {
-    origin,
-    forMs: dueMs = scheduledAtMs,
-    previousMs,
-  } = state.get('runs', keyOfRun(name, runStamp))?.purpose ?? {};
   const first = origin === undefined ? undefined : state.job(currentName(state, origin));
   if (first === undefined || job === undefined) return { job, dueMs, previousMs };
   const { schedule, anchorMs, startsAt, clockChange, calendars } = first;

@@ -138,7 +138,7 @@ const explainRun = route('GET /v1/jobs/:job/why', {
       detail,
       outcome,
       decided_by: decidedBy,
-      not_repeated: situation.unrepeated === null ? undefined : unrepeatedJson(situation.unrepeated),
+      not_repeated: situation.unrepeated === null ? undefined : unrepeatedJson(services, situation.unrepeated),
       problem: problem && { id: problem.id, title: problem.title },
       facts: facts.map((fact) => ({
         kind: fact.kind,

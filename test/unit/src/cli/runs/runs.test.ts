@@ -1,0 +1,70 @@
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { jobName, wallMs } from '../../../../../src/common/units.ts';
+import { textOf } from '../../../../support/api/api-harness.ts';
+import { HttpApi } from '../../../../support/api/http-api.ts';
+
+const HOUR = 3_600_000;
+const at = (hour: number) => wallMs(Date.UTC(2026, 10, 21) + hour * HOUR);
+
+let api: HttpApi;
+beforeEach(async () => {
+  api = await HttpApi.start();
+  const { state } = api.harness;
+  state.adoptRules();
+  state.nowMs = at(0);
+  api.create({ name: 'orders', schedule: '0 0 * * * *', params: [{ name: 'day', default: '${run.date-1d}' }] });
+  api.create({ name: 'report', schedule: '', parent_job: 'orders' });
+  state.nowMs = at(1);
+  state.launch('orders', 0);
+  for (const record of state.running('orders')) state.finish(record, 'failed');
+  state.nowMs = at(2.5);
+  const { scheduleRevision } = state.job('orders');
+  const range = { fromMs: at(2), toMs: at(2), count: 1, reason: 'no leader' };
+  state.apply({ type: 'missed', items: [{ name: jobName('orders'), scheduleRevision, ...range, next: null }] });
+});
+afterEach(() => api.close());
+
+/** Returns the first line of `carillon runs`, and the status of each listed run. */
+async function listRuns() {
+  const [summary, table = ''] = (await api.cli(['runs'])).out.split('\n\n');
+  const rows = table.trim().split('\n').slice(1);
+  return [summary, ...rows.map((row) => row.replace(/^(\S+) +\S+T(..)\S+ +(\S+).*/, '$1 $2 $3')).sort()];
+}
+
+it('carillon runs distinguishes blocked runs from missed ones', async () => {
+  expect(await listRuns()).toEqual([
+    '1 failed, 1 missed, 2 blocked',
+    'orders 01 failed',
+    'orders 02 missed',
+    'report 01 blocked',
+    'report 02 blocked',
+  ]);
+});
+
+it('carillon runs counts failed, missed and blocked runs as recovered after a rerun', async () => {
+  expect((await api.cli(['jobs', 'rerun', '--not-repeated', '--run'])).exitCode).toBe(0);
+  const { state } = api.harness;
+  for (const job of ['orders', 'report', 'orders', 'report']) {
+    state.nowMs = wallMs(state.nowMs + 1_000);
+    state.assignAll();
+    for (const record of state.running(job)) state.finish(record, 'success');
+  }
+  expect(await listRuns()).toEqual([
+    expect.stringMatching(/^(?:\d succeeded, )?4 recovered$/),
+    'orders 01 recovered',
+    'orders 02 recovered',
+    'report 01 recovered',
+    'report 02 recovered',
+  ]);
+});
+
+it('the list of runs that were not repeated, the plan and the progress of a rerun show the dates of parameters', async () => {
+  for (const line of ['runs', 'status orders', 'jobs rerun --not-repeated']) {
+    const { out } = await api.cli(line.split(' '));
+    expect(out, line).toContain('day=2026-11-20');
+    expect(out, line).not.toContain('${');
+  }
+  await api.cli(['jobs', 'rerun', '--not-repeated', '--run']);
+  const { steps } = JSON.parse(textOf(api.harness.send('GET', '/v1/reruns/1')));
+  expect(steps[0].params).toEqual({ day: '2026-11-20' });
+});
