@@ -193,6 +193,21 @@ function fromOwnNode<Found>(host: ConfigHost, file: string, read: (text: string)
 export const ownNodeName = (host: ConfigHost): string =>
   fromOwnNode(host, NODE_NAME_FILE, (text) => text.trim() || null) ?? host.hostName;
 
+/**
+ * Like `ownNodeName`, but also finds a node with an unusual data directory if the user has named its API. Commands that
+ * use this also work without a server.
+ */
+export async function findOwnNodeName(api: string | undefined, host: CliHost): Promise<string> {
+  const given = api ?? host.config.environment[apiVariable] ?? '';
+  const ask = async (client: ApiClient): Promise<string> => {
+    if (!isHere(client.url, host.config)) return '';
+    const { agent } = objectIn(await client.ask({ method: 'GET', path: 'v1/', about: 'the node' }));
+    return isJsonObject(agent) ? textOf(agent, 'name') : '';
+  };
+  const name = given === '' ? '' : await withApi(api, host, ask).catch(() => '');
+  return name || ownNodeName(host.config);
+}
+
 /** The settings with which an agent on this machine would start now. Null if they can't be read. */
 function agentSettings(host: ConfigHost): Settings | null {
   try {

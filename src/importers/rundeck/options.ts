@@ -39,10 +39,12 @@ function readOption(name: string, option: TrackedValue, zones: Zones): JobOption
   const param = legal(name)
     .replaceAll('-', '_')
     .replace(/^(?![a-z])/, 'option_');
+  // In a map of options, the key is the name, and Rundeck ignores this one.
+  option.at('name').whole();
   if (option.at('type').text() === 'file')
     option.reject(`the option ${name} is an uploaded file, but parameters are texts: ${manually}`);
   option.harmlessKeys({
-    'it only affects the form in Rundeck': ['name', 'hidden', 'isDate', 'dateFormat', 'sortValues', 'sortIndex'],
+    'it only affects the form in Rundeck': ['hidden', 'isDate', 'dateFormat', 'sortValues', 'sortIndex'],
   });
   const [label, description] = [option.at('label').text(), option.at('description').text()];
   const isRequired = option.at('required').flag();

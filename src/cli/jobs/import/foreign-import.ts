@@ -3,7 +3,7 @@ import { convertCronicleExport, isCronicleExport } from '../../../importers/cron
 import { type ForeignJobs, ImportError, type ServerDefaults } from '../../../importers/foreign-jobs.ts';
 import { type CronJobDefaults, convertCronJobs, cronJobSource } from '../../../importers/kubernetes/cronjobs.ts';
 import { isManifest, readManifests } from '../../../importers/kubernetes/manifests.ts';
-import { ownNodeName } from '../../client/api-client.ts';
+import { findOwnNodeName } from '../../client/api-client.ts';
 import { optionsText, serverOptions, wordOf } from '../../crontabs/switch-steps.ts';
 import { CliError, type CliHost, InputFileError } from '../../program/types.ts';
 import { quantity } from '../../show/words.ts';
@@ -74,7 +74,9 @@ export async function importForeign(
   options: ForeignOptions,
   host: CliHost,
 ): Promise<void> {
-  const found = await convertAll(inputs, { ...options, host: options.host ?? ownNodeName(host.config) });
+  const needsNode = inputs.some(({ text }) => isRundeckExport(text));
+  const node = options.host ?? (needsNode ? await findOwnNodeName(options.api, host) : '');
+  const found = await convertAll(inputs, { ...options, host: node });
   const cronJobs = found.find(({ source }) => source === cronJobSource(defaultsOf(options)));
   if (options.switch) {
     // An older release may have imported a CronJob that is refused now, and it must be possible to switch it back.

@@ -341,8 +341,29 @@ describe('schedules of Rundeck', () => {
   });
 });
 
+it('a job of the Rundeck server runs on the node whose API is on this machine, or else on the node with the host name', async () => {
+  const api = await HttpApi.start();
+  const text = JSON.stringify([definition([{ exec: 'ls' }], { nodefilters: undefined })]);
+  const tags = async () => (await imported(text, '--api', api.url)).jobs[0].tags;
+  try {
+    expect(await tags()).toEqual({ node: 'n0' });
+  } finally {
+    api.close();
+  }
+  expect((await imported(text)).jobs[0].tags).toEqual({ node: 'belfry' });
+});
+
 describe('options of Rundeck', () => {
   const value = `a  'b" $(echo c); *`;
+
+  it.each([[[{ name: 'db' }]], [{ db: { name: 'db' } }]])(
+    'the names in %j are not listed as left out',
+    async (options) => {
+      const { jobs, out } = await importJob([{ exec: 'ls' }], { options });
+      expect(jobs[0].params).toEqual([{ name: 'db' }]);
+      expect(out).not.toMatch(/options.*name/);
+    },
+  );
 
   it.each([
     { script: `DB='@option.db@'; printf '<%s>' "$DB"` },
