@@ -111,7 +111,7 @@ describe('paused schedules', needsBrowser, () => {
     await visit('/ui/jobs/invoices/edit', async (page) => {
       await page.locator('datalist option[value="accounting"]').waitFor({ state: 'attached' });
       await page.keyboard.press('Control+k');
-      await page.getByRole('combobox').fill('Pause schedules');
+      await page.getByRole('dialog').getByRole('combobox').fill('Pause schedules');
       await page.getByRole('option', { name: /^Pause schedules/ }).click();
       const dialog = page.getByRole('dialog', { name: 'Pause schedules' });
       await dialog.getByText('One team').click();
