@@ -112,9 +112,11 @@ export const notInSample = [
   ...filesIn('test/simulation', ['boundaries', 'campaigns', 'fleet-storm', 'mutants', 'outbound']),
   ...filesIn('test/web', [
     'accessibility',
+    'demo',
     'edit',
     'foreign-pages',
     'frame',
+    'inbound',
     'job',
     'many-jobs',
     'nodes',

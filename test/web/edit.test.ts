@@ -203,7 +203,7 @@ describe('the job form', needsBrowser, () => {
         await save(page);
         await page.getByText(missing, { exact: true }).waitFor();
       }
-      await select(page, 'Something else');
+      await select(page, 'Other');
       await page.getByLabel('Executor', { exact: true }).fill('nats');
       await save(page);
       await page.getByText('Enter url and subject', { exact: true }).waitFor();

@@ -147,6 +147,18 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await page.getByRole('menuitem', { name: item }).click();
   };
 
+  walk('a heartbeat and its form', 'new', async (page, look) => {
+    await select(page, 'By a webhook');
+    await look('new webhook');
+    await select(page, 'Watch something that runs elsewhere');
+    await look('new heartbeat');
+    await page.getByLabel('Name', { exact: true }).fill('nas-backup');
+    await page.getByRole('button', { name: 'Create job' }).click();
+    await page.getByRole('button', { name: 'Copy lines' }).waitFor();
+    await look('heartbeat');
+    await node().request({ method: 'DELETE', path: '/v1/jobs/nas-backup' });
+  });
+
   walk('the job filters', 'jobs', async (page, look) => {
     await page.locator('.cell-next time').first().waitFor();
     await look('jobs');
@@ -260,7 +272,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
       await select(page, kind);
       await look(`new ${kind}`);
     }
-    for (const kind of ['Run a container', 'Something else', 'Run a command', 'Call a URL']) {
+    for (const kind of ['Run a container', 'Other', 'Run a command', 'Call a URL']) {
       await select(page, kind);
       const closed = page.locator('details:not([open]) > summary');
       while ((await closed.count()) > 0) await closed.first().click();

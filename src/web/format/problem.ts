@@ -26,7 +26,7 @@ export function problemSentence(problem: Problem, cause?: Cause): string {
   const { state, error = '', node, since = '', late_ms: lateMs = 0, count = 1 } = problem;
   switch (state) {
     case 'lost':
-      return lostWords(node ?? '');
+      return lostWords(problem, node ?? '');
     case 'missed':
       return `Missed ${count === 1 ? 'a run' : `${count.toLocaleString(locale)} runs`}: ${title === '' ? (problem.explanation ?? error) : title.slice(0, 1).toLowerCase() + title.slice(1)}`;
     case 'late':
@@ -44,8 +44,13 @@ export function problemSentence(problem: Problem, cause?: Cause): string {
   }
 }
 
-/** Describes a run that was lost because its node failed. `lateEnd` is the result if the node has reported it later. */
-export function lostWords(node: string, lateEnd?: 'success' | 'failed'): string {
+/** Describes a run whose result didn't arrive. `late_end` is the result if it was reported later. */
+export function lostWords(
+  { ending, late_end: lateEnd }: Ending & { readonly late_end?: 'success' | 'failed' },
+  node: string,
+): string {
+  if (node === '' || ending?.code === 'no_result')
+    return `No result arrived in time. ${lateEnd === undefined ? 'Outcome unknown' : `The run later reported that it ${lateEnd === 'success' ? 'succeeded' : 'failed'}`}`;
   if (lateEnd === undefined) return `Node ${node} went down. Outcome unknown`;
   return `Node ${node} was unreachable. It later reported that the run ${lateEnd === 'success' ? 'succeeded' : 'failed'}`;
 }

@@ -9,6 +9,21 @@ interface Timed {
   readonly schedule: string;
   readonly parent_job: string;
   readonly after?: Job['after'];
+  readonly trigger?: unknown;
+}
+
+/** Says what starts a job that has neither due times nor parents. */
+export function unscheduledWords({
+  heartbeat,
+  trigger,
+}: {
+  readonly heartbeat?: unknown;
+  readonly trigger?: unknown;
+}): string {
+  if (heartbeat) return 'No ping is expected at a certain time.';
+  return trigger
+    ? 'Runs when a webhook arrives at its URL.'
+    : 'Runs only when started in the UI, by the CLI or by the API.';
 }
 
 const descriptors: Readonly<Record<string, string>> = {
@@ -26,6 +41,7 @@ const units: readonly (readonly [letter: string, one: string])[] = [
 /** Describes in words when a job runs. If this isn't possible, returns the schedule itself. */
 export function scheduleWords({ schedule, ...follower }: Timed): string {
   if (follower.parent_job !== '') return afterWords(follower);
+  if (follower.trigger && (schedule === '' || schedule === '@manually')) return 'By a webhook';
   return specWords(schedule) ?? schedule;
 }
 

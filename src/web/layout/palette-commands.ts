@@ -159,11 +159,13 @@ function actionsOn(job: ListedJob, renew: () => void, go: Go): readonly Command[
     run,
     ...(needs && { needs }),
   });
+  const isStartable = job.heartbeat === undefined;
   const rerun = (): void => dialog.ask({ selector: { names: [name] } });
   const toggle = () => jobActions.setDisabled(name, !disabled).then(renew);
   return [
-    action(`Run ${name} now`, 'run', () => jobActions.run(name).then(renew), 'runner'),
-    unrepeated !== undefined &&
+    isStartable && action(`Run ${name} now`, 'run', () => jobActions.run(name).then(renew), 'runner'),
+    isStartable &&
+      unrepeated !== undefined &&
       action(`Rerun ${countText(unrepeated, 'run')} of ${name}…`, 'unrepeated', rerun, 'runner'),
     latest?.state === 'running' &&
       action(`Stop ${name}…`, 'stopped', () => askToStop({ job_name: name, ...latest }), 'runner'),

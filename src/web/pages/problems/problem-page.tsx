@@ -89,7 +89,11 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
             )}
             {cause !== null && <Solution cause={cause} owner="" renew={renew} onRefusal={setRefusal} />}
             {unrepeated.total > 0 && (cause === null || !isSolvedByRerun(cause)) && (
-              <RerunButton asked={asked} className="button low">
+              <RerunButton
+                asked={asked}
+                job={unrepeated.jobs === 1 ? unrepeated.runs[0]?.job : undefined}
+                className="button low"
+              >
                 Rerun {countText(unrepeated.total, 'run')}
               </RerunButton>
             )}

@@ -1,6 +1,7 @@
 import { type MouseEvent, type ReactElement, useState } from 'react';
 import { Link } from 'wouter';
 import { messageOf } from '../../api/client.ts';
+import { useIsHeartbeat } from '../../api/heartbeats.ts';
 import { rerunSteps } from '../../api/server-limits.ts';
 import { ActionButton } from '../../components/action-button.tsx';
 import { CrontabsLink } from '../../components/crontabs-link.tsx';
@@ -92,6 +93,13 @@ function Rerun({ cause, owner, renew, onRefusal }: Props) {
   const [isBusy, setBusy] = useState(false);
   const all = useAskedFor({ problem: cause.id, owner });
   const idle = Math.min(count - running, rerunSteps);
+  // Only heartbeats can miss a ping, so no job of such a problem can be repeated.
+  if (useIsHeartbeat(count === 1 ? latest.job : undefined) || latest.ending?.code === 'no_ping')
+    return (
+      <Link className="button low" href={whyPath(latest.job, latest.scheduled_at)}>
+        Why?
+      </Link>
+    );
   if (idle <= 0) return <State state="running" label={count === 1 ? 'Running' : `${count} running`} />;
   const start = async (): Promise<void> => {
     setBusy(true);

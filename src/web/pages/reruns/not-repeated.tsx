@@ -1,6 +1,7 @@
 import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
 import type { NotRepeatedRun } from '../../../../dist/api-types.d.ts';
+import { useIsHeartbeat } from '../../api/heartbeats.ts';
 import { everyJob, listedPrefix, selectorOf } from '../../api/job-selection.ts';
 import { useLiveQuery } from '../../api/live.ts';
 import { listedLaunches } from '../../api/server-limits.ts';
@@ -48,6 +49,7 @@ interface RerunProps {
 
 export function RerunButton({ asked, job, className, children }: RerunProps) {
   const { attempt, error, isBusy } = useAttempt();
+  if (useIsHeartbeat(job)) return null;
   return (
     <>
       <ActionButton
@@ -99,7 +101,11 @@ export function NotRepeated({ scope, className = '', hasButton = true }: Props) 
         </span>
         <span className="push" />
         {hasButton && (
-          <RerunButton asked={only ? { runs: [only] } : asked} job={scope.job} className="button low">
+          <RerunButton
+            asked={only ? { runs: [only] } : asked}
+            job={jobs === 1 ? runs[0]?.job : undefined}
+            className="button low"
+          >
             Rerun {countText(total, 'run')}
           </RerunButton>
         )}

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { startKeys } from '../../../../src/web/pages/jobs/edit/actions.ts';
 import {
   changes,
   copyOf,
@@ -178,7 +179,7 @@ describe('the job form', () => {
     ['Environment', { executor_config: { env: 'A=1,B=2' }, env_secrets: { C: 'c' } }, '2 variables, 1 secret'],
     ['Output, labels', { metadata: { a: 'b' } }, 'a=b'],
   ])('summarises the section %s: %j', (title, draft, words) => {
-    const section = sectionsFor('shell').find((one) => one.title === title);
+    const section = sectionsFor({ executor: 'shell' }).find((one) => one.title === title);
     expect(section && valuesIn(section, draft)).toBe(words);
   });
 
@@ -277,7 +278,7 @@ describe('validation of the job form by the server', () => {
   });
 
   const shownFields = ['shell', 'container', 'kubernetes', 'http'].flatMap((executor) =>
-    [...sectionsFor(executor).flatMap(({ fields }) => fields), ...(mainFieldsOf({ executor }) ?? [])].map(
+    [...sectionsFor({ executor }).flatMap(({ fields }) => fields), ...(mainFieldsOf({ executor }) ?? [])].map(
       ({ path, kind }) => [executor, path, kind === 'flag' && !path.startsWith('executor_config.')] as const,
     ),
   );
@@ -288,6 +289,24 @@ describe('validation of the job form by the server', () => {
       const draft = withValue({ name: 'new', schedule: '@daily', executor }, path, isFlag ? 'x' : true);
       const answer = api.send('POST', '/v1/jobs?check', { body: JSON.stringify(draft) });
       expect([path, fieldOf({ field: header(answer, 'Carillon-Error-Field') })]).toEqual([path, path]);
+    }
+  });
+
+  it('the form of a heartbeat puts aside exactly the settings that a heartbeat cannot have', () => {
+    const heartbeat = { name: 'new', schedule: '@daily', heartbeat: {} };
+    const offered = sectionsFor(heartbeat).flatMap(({ fields }) => fields.map(({ path }) => path.replace(/\..*/, '')));
+    const values = {
+      ...{ tags: { a: 'b' }, placement: 'sticky', rollout: { at_once: 1 }, pool: 'p', priority: 'high' },
+      ...{ concurrency: 'forbid', max_executions: 1, catchup: { policy: 'skip' }, retries: 1, retry: { backoff: 2 } },
+      ...{ run_timeout: '1h', on_lost: 'rerun', pause_after_failures: 1, ephemeral: true, params: [{ name: 'a' }] },
+      ...{ env_secrets: { A: 'a' }, processors: { log: {} }, trigger: { from: 'url' }, queue_limit: 2 },
+    };
+    const check = (job: object) => api.send('POST', '/v1/jobs?check', { body: JSON.stringify(job) });
+    expect(check(heartbeat).status, textOf(check(heartbeat))).toBeLessThan(300);
+    expect(Object.keys(values).sort()).toEqual(startKeys.toSorted());
+    for (const [key, value] of Object.entries(values)) {
+      expect(offered).not.toContain(key);
+      if (key !== 'queue_limit') expect(check({ ...heartbeat, [key]: value }).status, key).toBeGreaterThanOrEqual(400);
     }
   });
 

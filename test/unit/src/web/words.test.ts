@@ -261,7 +261,13 @@ it.each([
   ['success', 'Node n1 was unreachable. It later reported that the run succeeded'],
   ['failed', 'Node n1 was unreachable. It later reported that the run failed'],
 ] as const)('a lost run with the late result %s is described as "%s"', (lateEnd, words) => {
-  expect(lostWords('n1', lateEnd)).toBe(words);
+  expect(lostWords(lateEnd === undefined ? {} : { late_end: lateEnd }, 'n1')).toBe(words);
+});
+
+it('a run whose result did not arrive is not described as a failed node', () => {
+  expect(lostWords({ ending: { code: 'no_result', value: '' } }, 'n1')).toBe(
+    'No result arrived in time. Outcome unknown',
+  );
 });
 
 describe("links to Dkron's web UI", () => {

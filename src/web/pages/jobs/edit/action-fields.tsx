@@ -1,10 +1,11 @@
 import type { ReactNode } from 'react';
 import { Segments } from '../../../components/segments.tsx';
-import { type Action, actionKeys, actionOf, actions } from './actions.ts';
+import { type Action, actionKeys, actionOf, actions, startKeys } from './actions.ts';
 import { textAt } from './draft.ts';
 import { FieldView } from './field.tsx';
 import { type Field, mainFieldsOf } from './fields.ts';
 import { Line } from './parts.tsx';
+import { selectKind } from './schedule-fields.tsx';
 import type { JobForm } from './use-form.ts';
 
 const otherFields: readonly Field[] = [
@@ -21,7 +22,15 @@ const engines = [
 export function ActionFields({ form, children }: { readonly form: JobForm; readonly children: ReactNode }) {
   const executor = textAt(form.draft, 'executor');
   const selected = actionOf(form.draft);
-  const select = ({ id, initial }: Action): void => form.swap(actionKeys, `what ${selected.id}`, `what ${id}`, initial);
+  const select = ({ id, initial }: Action): void => {
+    form.swap(actionKeys, `what ${selected.id}`, `what ${id}`, initial);
+    if (selected.id === 'heartbeat') form.swap(startKeys, 'watched', 'started', {});
+    if (id !== 'heartbeat') return;
+    if (!['cron', 'every', 'once'].includes(form.kind)) selectKind(form, 'cron');
+    // The trigger of a job without a schedule was put aside together with its kind.
+    const keys = startKeys.filter((key) => key !== 'trigger' || form.kind !== 'webhook');
+    form.swap(keys, 'started', 'watched', {});
+  };
   // The image and the command mean the same in both places, while the other settings differ.
   const move = (to: string): void => {
     const config = Object.fromEntries(
@@ -42,6 +51,11 @@ export function ActionFields({ form, children }: { readonly form: JobForm; reado
       />
       {selected.id === 'container' && (
         <Segments<string> label="Engine" options={engines} value={executor} onSelect={move} />
+      )}
+      {selected.id === 'heartbeat' && (
+        <p className="quiet">
+          The job requests a secret URL whenever it runs. You get this URL after saving. A missing ping is a failure.
+        </p>
       )}
       <div className={executor === 'shell' ? 'fields sole' : 'fields'}>
         {(mainFieldsOf(form.draft) ?? otherFields).map((field) => (

@@ -1,4 +1,4 @@
-import { type Draft, textAt } from './draft.ts';
+import { type Draft, isHeartbeat, textAt } from './draft.ts';
 
 /** An answer to the first question of the form: what should happen? */
 export interface Action {
@@ -10,14 +10,21 @@ export interface Action {
 }
 
 /** The keys of a job that are replaced when the user selects another answer. */
-export const actionKeys = ['executor', 'executor_config'];
+export const actionKeys = ['executor', 'executor_config', 'heartbeat'];
+
+/** The other keys that a heartbeat can't have, because they concern runs that Carillon starts. */
+export const startKeys = [
+  ...['tags', 'placement', 'rollout', 'pool', 'priority', 'concurrency', 'queue_limit', 'max_executions', 'catchup'],
+  ...['retries', 'retry', 'run_timeout', 'on_lost', 'pause_after_failures', 'ephemeral'],
+  ...['params', 'env_secrets', 'processors', 'trigger'],
+];
 
 const hasExecutor =
   (...executors: readonly string[]) =>
   (draft: Draft): boolean =>
     executors.includes(textAt(draft, 'executor'));
 
-const other: Action = { id: 'other', label: 'Something else', initial: {}, isFor: () => true };
+const other: Action = { id: 'other', label: 'Other', initial: {}, isFor: () => true };
 
 export const actions: readonly Action[] = [
   { id: 'shell', label: 'Run a command', initial: { executor: 'shell' }, isFor: hasExecutor('shell') },
@@ -33,6 +40,12 @@ export const actions: readonly Action[] = [
     label: 'Run a container',
     initial: { executor: 'container' },
     isFor: hasExecutor('container', 'kubernetes'),
+  },
+  {
+    id: 'heartbeat',
+    label: 'Watch something that runs elsewhere',
+    initial: { heartbeat: { grace: '10m', timeout: '12h' } },
+    isFor: isHeartbeat,
   },
   other,
 ];

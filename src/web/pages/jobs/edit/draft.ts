@@ -26,6 +26,9 @@ const computed = [
 ];
 const defaults: Draft = { concurrency: 'allow', retries: 0, disabled: false, ephemeral: false };
 
+/** Keys that have a meaning even as an empty map. */
+const switches = ['heartbeat', 'trigger'];
+
 export const isMap = (value: unknown): value is Draft =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
@@ -36,11 +39,13 @@ const isNothing = (value: unknown): boolean =>
   (Array.isArray(value) && value.length === 0) ||
   (isMap(value) && Object.keys(value).length === 0);
 
+export const isHeartbeat = (draft: Draft): boolean => isMap(draft.heartbeat);
+
 export function draftOf(job: Readonly<Record<string, unknown>>): Draft {
   const kept = Object.entries(job).filter(
     ([key, value]) =>
       !computed.includes(key) &&
-      !isNothing(value) &&
+      (!isNothing(value) || (isMap(value) && switches.includes(key))) &&
       value !== defaults[key] &&
       // If the job has `after`, `parent_job` is left out, because it only repeats the first parent.
       !(key === 'parent_job' && isMap(job.after)),
@@ -58,15 +63,15 @@ export const textAt = (draft: Draft, path: string): string => {
 };
 
 /**
- * Returns the draft with a changed setting. Empty values and empty maps are removed. Only a processor may be an empty
- * map, which means that it has no settings.
+ * Returns the draft with a changed setting. Empty values and empty maps are removed. Only a processor or a heartbeat may
+ * be an empty map, which means that it has no settings.
  */
 export function withValue(draft: Draft, path: string, value: unknown, keepsEmptyMaps = false): Draft {
   const [key = '', ...rest] = path.split('.');
   const inner = draft[key];
   const next =
     rest.length === 0 ? value : withValue(isMap(inner) ? inner : {}, rest.join('.'), value, key === 'processors');
-  if (isNothing(next) && !(keepsEmptyMaps && isMap(next))) {
+  if (isNothing(next) && !((keepsEmptyMaps || key === 'heartbeat') && isMap(next))) {
     return Object.fromEntries(Object.entries(draft).filter(([name]) => name !== key));
   }
   return { ...draft, [key]: next };
@@ -102,7 +107,7 @@ const isSame = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.s
  */
 const groups = [
   ['schedule', 'parent_job', 'after'],
-  ['executor', 'executor_config'],
+  ['executor', 'executor_config', 'heartbeat'],
 ] as const;
 
 /** Merges the user's changes (`mine`) with the version that someone else has saved since `base` (`theirs`). */
@@ -214,12 +219,13 @@ export const readLines = (text: string): readonly string[] =>
 
 export const writeLines = (value: unknown): string => (Array.isArray(value) ? value.join('\n') : '');
 
-export type Kind = 'cron' | 'every' | 'once' | 'parent' | 'manual';
+export type Kind = 'cron' | 'every' | 'once' | 'parent' | 'webhook' | 'manual';
 
 /** Returns the type of schedule that a job has. Schedules for which the form has no fields are edited as text. */
 export function kindOf(draft: Draft): Kind {
   if (textAt(draft, 'parent_job') !== '' || isMap(draft.after)) return 'parent';
   const schedule = textAt(draft, 'schedule').trim();
+  if (isMap(draft.trigger) && (schedule === '' || schedule === '@manually')) return 'webhook';
   if (readInterval(schedule) !== null) return 'every';
   if (/^@at(?: [^;]*)?$/.test(schedule)) return 'once';
   return schedule === '@manually' ? 'manual' : 'cron';

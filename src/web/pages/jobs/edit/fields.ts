@@ -1,7 +1,8 @@
 import type { Job } from '../../../../../dist/api-types.d.ts';
 import { catchupCap, executionsPerJob } from '../../../api/server-limits.ts';
 import { capital, locale } from '../../../format/formats.ts';
-import { type Draft, isMap, readPairs, textAt, valueAt, writeLines, writePairs } from './draft.ts';
+import { startKeys } from './actions.ts';
+import { type Draft, isHeartbeat, isMap, readPairs, textAt, valueAt, writeLines, writePairs } from './draft.ts';
 
 /** Executors for which the form has fields. */
 type KnownExecutor = 'shell' | 'http' | 'container' | 'kubernetes';
@@ -47,8 +48,10 @@ export interface Section {
   readonly fields: readonly Field[];
   /** Text that is displayed if none of the fields has a value. */
   readonly none: string;
-  /** The question of the form that these fields answer. Without it, they are under "More settings". */
-  readonly question?: 'what' | 'who';
+  /** Replaces `none` for a heartbeat. */
+  readonly noneIfWatched?: string;
+  /** The question of the form that these fields answer. Without it, they are under "More settings". So are those of `when` if the job has a schedule. */
+  readonly question?: 'what' | 'when' | 'who';
   /** Whether the section ends with the processors, which have their own component. */
   readonly hasProcessors?: true;
   /** The executors for which this section is shown. If undefined, the section is shown for all jobs. */
@@ -104,7 +107,7 @@ const shellField: Field = {
   kind: 'choice',
   width: 'half',
   options: [
-    ['', 'Only if the command needs one'],
+    ['', 'Only for operators such as | and &&'],
     ['true', 'sh'],
     ['bash', 'bash'],
     ['bash -eo pipefail', 'bash, stops at the first failing command'],
@@ -148,11 +151,40 @@ const templateField: Field = {
   hint: 'To set only an image and a command, delete the template',
 };
 
+const heartbeatFields: readonly Field[] = [
+  {
+    path: 'heartbeat.grace',
+    label: 'Grace time',
+    kind: 'duration',
+    width: 'half',
+    empty: '10m',
+    hint: 'How early or late the first ping may be',
+  },
+  {
+    path: 'heartbeat.timeout',
+    label: 'Timeout',
+    kind: 'duration',
+    width: 'half',
+    empty: '12h',
+    hint: 'From a start ping to the last one',
+  },
+  {
+    path: 'heartbeat.post_only',
+    label: 'Only accept POST',
+    kind: 'flag',
+    width: 'full',
+    hint: '(so that link previews send no ping)',
+  },
+];
+
 /** Returns the most important fields of a job. Undefined if the form has no fields for its executor. */
-export const mainFieldsOf = (draft: Draft): readonly Field[] | undefined =>
-  textAt(draft, 'executor') === 'kubernetes' && textAt(draft, templateField.path) !== ''
+export function mainFieldsOf(draft: Draft): readonly Field[] | undefined {
+  if (isHeartbeat(draft)) return heartbeatFields;
+  const executor = textAt(draft, 'executor');
+  return executor === 'kubernetes' && textAt(draft, templateField.path) !== ''
     ? [templateField]
-    : executorFields.get(textAt(draft, 'executor'));
+    : executorFields.get(executor);
+}
 
 /** Executors that run programs. */
 export const programs = ['shell', 'container', 'kubernetes'] as const;
@@ -191,6 +223,8 @@ const ofImage = "the image's default";
 const hasRecipients = (draft: Draft): boolean =>
   valueAt(draft, 'notify') !== undefined || textAt(draft, 'owner_email') !== '';
 
+const hasTrigger = ({ trigger }: Draft): boolean => isMap(trigger);
+
 /** The settings of a job, except for its main fields, its schedule and its nodes. The most common ones come first. */
 const sections: readonly Section[] = [
   {
@@ -205,6 +239,23 @@ const sections: readonly Section[] = [
         width: 'half',
         empty: 'any status, even an error',
         example: '2xx or 200,404',
+      },
+      {
+        path: 'executor_config.sign',
+        label: 'Sign with the secret',
+        kind: 'code',
+        width: 'half',
+        empty: 'not signed',
+        hint: 'Lets the application verify the call',
+      },
+      {
+        path: 'executor_config.result_within',
+        label: 'After 202, wait for the result',
+        kind: 'duration',
+        width: 'half',
+        empty: "don't wait",
+        example: '2 h',
+        applies: (draft) => textAt(draft, 'executor_config.sign') !== '',
       },
     ],
   },
@@ -366,6 +417,14 @@ const sections: readonly Section[] = [
         empty: 'any',
         hint: 'A regular expression that the response must match',
       },
+      {
+        path: 'executor_config.proxy',
+        label: 'Proxy',
+        kind: 'code',
+        width: 'full',
+        example: 'http://proxy.example.com:3128',
+        words: () => 'through a proxy',
+      },
       { path: 'executor_config.tlsRootCAsFile', label: 'CA certificates', kind: 'code', hint: 'Path to a file' },
       { path: 'executor_config.tlsCertificateFile', label: 'Client certificate', kind: 'code', hint: 'Path to a file' },
       { path: 'executor_config.tlsCertificateKeyFile', label: 'Client key', kind: 'code', hint: 'Path to a file' },
@@ -376,6 +435,55 @@ const sections: readonly Section[] = [
     title: 'Parameters',
     none: 'No parameters',
     fields: [{ path: 'params', label: 'Parameters that can be set for each run', kind: 'params', width: 'full' }],
+  },
+  {
+    title: 'Webhook',
+    none: 'No webhook starts the job',
+    question: 'when',
+    fields: [
+      {
+        path: 'trigger.from',
+        label: 'Sender',
+        kind: 'choice',
+        width: 'half',
+        options: [
+          ['', 'No webhook'],
+          ['url', 'Anyone who knows the URL'],
+          ['github', 'GitHub'],
+          ['gitlab', 'GitLab'],
+          ['stripe', 'Stripe'],
+          ['standard', 'Standard Webhooks'],
+          ['token', 'Anyone with a bearer token'],
+        ],
+        hint: "The job's page shows the URL",
+        words: (sender) => `from ${sender}`,
+      },
+      {
+        path: 'trigger.secret',
+        label: "Sender's secret",
+        kind: 'code',
+        width: 'half',
+        hint: 'The name of a secret, not its value',
+        applies: (draft) => !['', 'url'].includes(textAt(draft, 'trigger.from')),
+      },
+      {
+        path: 'trigger.when',
+        label: 'Only if',
+        kind: 'pairs',
+        width: 'full',
+        empty: 'every delivery',
+        example: 'ref=refs/heads/main, headers.x-github-event=push',
+        applies: hasTrigger,
+      },
+      {
+        path: 'trigger.params',
+        label: 'Parameters from the delivery',
+        kind: 'pairs',
+        width: 'full',
+        example: 'commit=after, author=pusher.name',
+        applies: hasTrigger,
+      },
+    ],
   },
   {
     title: 'Limits',
@@ -444,6 +552,7 @@ const sections: readonly Section[] = [
   {
     title: 'Dates, outages',
     none: 'No end date; runs missed in the last 60 s are started',
+    noneIfWatched: 'No end date',
     fields: [
       {
         path: 'catchup.policy',
@@ -516,11 +625,20 @@ const sections: readonly Section[] = [
 export const isShown = ({ path, applies }: Field, draft: Draft): boolean =>
   applies === undefined || applies(draft) || valueAt(draft, path) !== undefined;
 
-/** Returns the sections for jobs with this executor. */
-export function sectionsFor(executor: string): readonly Section[] {
+/** Returns the sections for jobs that do the same kind of work as this one. */
+export function sectionsFor(draft: Draft): readonly Section[] {
+  const executor = textAt(draft, 'executor');
   const isFor = (one: Section | Field): boolean =>
     one.executor === undefined || [one.executor].flat().some((name) => name === executor);
-  return sections.filter(isFor).map((section) => ({ ...section, fields: section.fields.filter(isFor) }));
+  const own = sections.filter(isFor).map((section) => ({ ...section, fields: section.fields.filter(isFor) }));
+  if (!isHeartbeat(draft)) return own;
+  return own
+    .map(({ hasProcessors: _, fields, ...section }) => ({
+      ...section,
+      none: section.noneIfWatched ?? section.none,
+      fields: fields.filter(({ path }) => !startKeys.includes(path.replace(/\..*/, ''))),
+    }))
+    .filter(({ fields }) => fields.length > 0);
 }
 
 /**
@@ -528,7 +646,9 @@ export function sectionsFor(executor: string): readonly Section[] {
  * duration`.
  */
 export function inWordsOfForm(sentence: string): string {
-  const labels = sections.flatMap(({ fields }) => fields.map(({ path, label }) => [path, label] as const));
+  const labels = [...sections.flatMap(({ fields }) => fields), ...heartbeatFields].map(
+    ({ path, label }) => [path, label] as const,
+  );
   return sentence.replace(/\b[a-z]+(?:[._][a-z]+)+\b/gi, (key) => {
     const label = labels.find(([path]) => path === key.charAt(0).toLowerCase() + key.slice(1))?.[1];
     return label === undefined ? key : `"${label.replace(/,.*/, '')}"`;

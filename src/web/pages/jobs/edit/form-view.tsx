@@ -1,6 +1,6 @@
 import { useEffect, useId, useRef } from 'react';
 import { ActionFields } from './action-fields.tsx';
-import { type Change, textAt, valueAt } from './draft.ts';
+import { type Change, isHeartbeat, valueAt } from './draft.ts';
 import { FieldView } from './field.tsx';
 import {
   type Field,
@@ -37,12 +37,15 @@ export function FormView({ form, isNew, changed }: Props) {
   useEffect(() => {
     if (isNew) box.current?.querySelector<HTMLElement>('textarea, input[data-path]')?.focus();
   }, [isNew]);
-  const sections = sectionsFor(textAt(form.draft, 'executor'));
+  const isWatched = isHeartbeat(form.draft);
+  const sections = sectionsFor(form.draft);
   const fieldsOf = (question: Section['question']) =>
     sections
       .filter((one) => one.question === question)
       .map((one) => <Fields key={one.title} section={one} form={form} />);
-  const more = sections.filter(({ question }) => question === undefined);
+  const more = sections.filter(
+    ({ question }) => question === undefined || (question === 'when' && form.kind !== 'webhook'),
+  );
   const stateOf = (paths: readonly string[]) => ({
     isChanged: !isNew && changed.some(({ path }) => paths.some((one) => path === one || path.startsWith(`${one}.`))),
     hasValue: paths.some((path) => valueAt(form.draft, path) !== undefined),
@@ -60,8 +63,8 @@ export function FormView({ form, isNew, changed }: Props) {
   return (
     <div className="form" ref={box}>
       <ActionFields form={form}>{fieldsOf('what')}</ActionFields>
-      <ScheduleFields form={form} />
-      <RunOnFields form={form} />
+      <ScheduleFields form={form}>{fieldsOf('when')}</ScheduleFields>
+      {!isWatched && <RunOnFields form={form} />}
       <Line label="Who is notified?">
         <div className="fields">{fieldsOf('who')}</div>
       </Line>
@@ -73,7 +76,10 @@ export function FormView({ form, isNew, changed }: Props) {
       <div className="folds">
         <Folded
           title="More settings"
-          words={summary.join('. ') || 'Timeout, retries, alarms, secrets, parameters, limits'}
+          words={
+            summary.join('. ') ||
+            (isWatched ? 'Alarms, dates, labels' : 'Timeout, retries, alarms, secrets, parameters, limits')
+          }
           {...stateOf(more.flatMap(pathsOf))}
         >
           {more.map((section) => (

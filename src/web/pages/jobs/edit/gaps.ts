@@ -1,5 +1,5 @@
 import { scheduleGap } from '../../../format/schedule-text.ts';
-import { type Draft, isMap, type Kind, textAt } from './draft.ts';
+import { type Draft, isHeartbeat, isMap, type Kind, textAt } from './draft.ts';
 import { parentsIn } from './parents.ts';
 
 /** An error in a job. `path` is null if it isn't about a single field. */
@@ -43,12 +43,13 @@ export function gapsIn(draft: Draft, kind: Kind): readonly Mistake[] {
   const isInTemplate = executor === 'kubernetes' && has('template');
   const fields = Object.entries(neededFields[executor] ?? {}).filter(([key]) => !isInTemplate && !has(key));
   const settings = (neededSettings[executor] ?? []).filter((key) => !has(key) && !has(`${key}.file`));
-  const schedule = kind === 'parent' ? null : scheduleGap(textAt(draft, 'schedule'));
+  const schedule = kind === 'parent' || kind === 'webhook' ? null : scheduleGap(textAt(draft, 'schedule'));
   return [
     ...(textAt(draft, 'name') === '' ? [{ path: 'name', message: 'Enter a name' }] : []),
     ...(schedule === null ? [] : [{ path: 'schedule', message: schedule }]),
     ...(kind === 'parent' && parentsIn(draft).length === 0 ? [{ path: 'parent_job', message: 'Add a job' }] : []),
-    ...(executor === '' ? [{ path: 'executor', message: 'Enter the name of an executor' }] : []),
+    ...(kind === 'webhook' && !isMap(draft.trigger) ? [{ path: 'trigger.from', message: 'Select a sender' }] : []),
+    ...(executor === '' && !isHeartbeat(draft) ? [{ path: 'executor', message: 'Enter the name of an executor' }] : []),
     ...fields.map(([key, message]) => ({ path: `executor_config.${key}`, message })),
     ...(settings.length === 0 ? [] : [{ path: 'executor_config', message: `Enter ${settings.join(' and ')}` }]),
   ];

@@ -11,10 +11,13 @@ export interface ServerWarning {
   readonly untagged?: boolean | undefined;
 }
 
+/** Fields that contain only the name of a secret. */
+const secretNames = ['executor_config.sign', 'trigger.secret'];
+
 /** Finds the field of the form at which a warning is shown. If no field fits, that is the command or the URL. */
 export function placeWarning({ text, field = '', secret }: ServerWarning, draft: Draft): Warning {
   const main = mainFieldsOf(draft)?.map(({ path }) => path) ?? ['executor_config'];
-  const others = sectionsFor(textAt(draft, 'executor'))
+  const others = sectionsFor(draft)
     .flatMap(({ fields }) => fields)
     .filter((one) => one.kind !== 'flag' && one.kind !== 'choices' && isShown(one, draft))
     .map(({ path }) => path);
@@ -25,9 +28,12 @@ export function placeWarning({ text, field = '', secret }: ServerWarning, draft:
   };
   // Many warnings begin with the exact key.
   const [first = ''] = /^[\w.]+/.exec(text) ?? [];
-  const withSecret = paths.find((path) => textAt(draft, path).includes(`{secret.${secret}}`));
+  const withSecret = paths.find((path) =>
+    secretNames.includes(path) ? textAt(draft, path) === secret : textAt(draft, path).includes(`{secret.${secret}}`),
+  );
   const path = [withSecret, first, field, general[field]].find((one) => one !== undefined && paths.includes(one));
+  const effect = path === 'trigger.secret' ? 'every delivery will be refused' : 'every run will fail';
   const message =
-    secret === undefined ? capital(inWordsOfForm(text)) : `The secret ${secret} doesn't exist, so every run will fail.`;
+    secret === undefined ? capital(inWordsOfForm(text)) : `The secret ${secret} doesn't exist, so ${effect}.`;
   return { path: path ?? main.at(-1) ?? '', message, secret };
 }

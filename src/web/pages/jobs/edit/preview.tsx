@@ -8,7 +8,7 @@ import { afterWords } from '../../../format/after.ts';
 import { roughly } from '../../../format/duration.ts';
 import { locale } from '../../../format/formats.ts';
 import { jobChainPath } from '../../../format/job-state.ts';
-import { specWords } from '../../../format/schedule.ts';
+import { specWords, unscheduledWords } from '../../../format/schedule.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
 import { type GraphJob, linked } from '../../runs/chain/links.ts';
 import { loadGraph } from '../../runs/chain/load-graph.ts';
@@ -40,9 +40,7 @@ export function NextRuns({ draft }: { readonly draft: Draft }) {
       )}
       {preview?.error === null && preview.times.length === 0 && (
         <p className="quiet">
-          {textAt(draft, 'schedule') === '@manually'
-            ? 'Runs only when started in the UI, by the CLI or by the API.'
-            : 'No future runs'}
+          {textAt(draft, 'schedule') === '@manually' ? unscheduledWords(draft) : 'No future runs'}
         </p>
       )}
       {preview?.error && (
@@ -158,7 +156,7 @@ function Neighbour({ name, job }: { readonly name: string; readonly job: GraphJo
 
 function withoutTimes(draft: Draft): string {
   const parents = parentsIn(draft);
-  if (parents.length === 0) return 'Enter a schedule to see the next runs.';
+  if (parents.length === 0) return draft.trigger ? unscheduledWords(draft) : 'Enter a schedule to see the next runs.';
   return parents.length === 1 && !('after' in draft)
     ? `Runs each time ${parents[0]} succeeds.`
     : `Triggered by other jobs. ${afterWords(followerIn(draft))}.`;

@@ -1,9 +1,10 @@
-import { useId } from 'react';
+import { type ReactNode, useId } from 'react';
 import { Segments } from '../../../components/segments.tsx';
+import { unscheduledWords } from '../../../format/schedule.ts';
 import { usualRepeat, writeRepeat } from '../../../format/schedule-text.ts';
 import { fieldTime } from '../../../format/time-of-day.ts';
 import { ownZone } from '../../../format/zone.ts';
-import { type Kind, textAt } from './draft.ts';
+import { isHeartbeat, type Kind, textAt } from './draft.ts';
 import type { FormState } from './form-state.ts';
 import { IntervalFields } from './interval-fields.tsx';
 import { ParentFields } from './parent-fields.tsx';
@@ -17,6 +18,7 @@ const kinds: readonly (readonly [kind: Kind, label: string])[] = [
   ['every', 'At an interval'],
   ['once', 'Once'],
   ['parent', 'After other jobs'],
+  ['webhook', 'By a webhook'],
   ['manual', 'Manually'],
 ];
 
@@ -25,25 +27,38 @@ const schedules: Readonly<Record<Kind, () => string>> = {
   every: () => '@every 30m',
   once: () => `@at ${new Date(Date.now() + 3_600_000).toISOString().slice(0, 16)}:00Z`,
   parent: () => '',
+  webhook: () => '',
   manual: () => '@manually',
 };
 
-/** Fields that determine when the job runs: first the type of its trigger, then the details. */
-export function ScheduleFields({ form }: { readonly form: JobForm }) {
+export function selectKind(form: JobForm, selected: Kind): void {
+  const { kind, draft } = form;
+  form.setKind(selected);
+  form.swap(['schedule', 'parent_job', 'after'], `when ${kind}`, `when ${selected}`, {
+    schedule: schedules[selected](),
+  });
+  // A job can have a webhook in addition to any schedule, so the other choices keep it.
+  if (kind === 'webhook') form.swap(['trigger'], 'webhook', 'no webhook', {});
+  else if (selected === 'webhook' && draft.trigger === undefined)
+    form.swap(['trigger'], 'no webhook', 'webhook', { trigger: { from: 'url' } });
+}
+
+/** Fields that determine when the job runs: first the type of its trigger, then the details. `children`: those of a webhook. */
+export function ScheduleFields({ form, children }: { readonly form: JobForm; readonly children: ReactNode }) {
   const { kind } = form;
-  const select = (selected: Kind): void => {
-    form.setKind(selected);
-    const initial = { schedule: schedules[selected]() };
-    form.swap(['schedule', 'parent_job', 'after'], `when ${kind}`, `when ${selected}`, initial);
-  };
+  const isWatched = isHeartbeat(form.draft);
+  const options = kinds.filter(
+    ([one]) => !isWatched || one === kind || one === 'cron' || one === 'every' || one === 'once',
+  );
   return (
     <Line label="When?">
-      <Segments label="Trigger" options={kinds} value={kind} onSelect={select} isGrid />
+      <Segments label="Trigger" options={options} value={kind} onSelect={(one) => selectKind(form, one)} isGrid />
       {kind === 'cron' && <RepeatFields form={form} />}
       {kind === 'every' && <IntervalFields form={form} />}
       {kind === 'once' && <TimeField form={form} />}
       {kind === 'parent' && <ParentFields form={form} />}
-      {kind === 'manual' && <p className="quiet">Runs only when started in the UI, by the CLI or by the API.</p>}
+      {kind === 'webhook' && <div className="fields">{children}</div>}
+      {kind === 'manual' && <p className="quiet">{unscheduledWords(form.draft)}</p>}
       <FieldWarnings form={form} path="schedule" />
     </Line>
   );

@@ -65,7 +65,7 @@ export function useForm(start: Draft, isNew: boolean): Form {
     swap: (paths, from, to, initial) => {
       aside.current = new Map([...aside.current, [from, Object.fromEntries(paths.map((path) => [path, draft[path]]))]]);
       const values = aside.current.get(to) ?? initial;
-      setDraft(paths.reduce((next, path) => withValue(next, path, values[path]), draft));
+      setDraft((before) => paths.reduce((next, path) => withValue(next, path, values[path]), before));
     },
     leave: (path) => setLeft((before) => new Set([...before, path])),
     errorAt: (path) => {
@@ -89,7 +89,10 @@ export function useForm(start: Draft, isNew: boolean): Form {
 
 /** Adds errors about missing settings to those from the server. Each field has at most one error. */
 function withGaps(mistakes: readonly Mistake[], gaps: readonly Mistake[], kind: Kind): readonly Mistake[] {
-  const known = new Set([...gaps.map(({ path }) => path), ...(kind === 'parent' ? ['schedule'] : [])]);
+  const known = new Set([
+    ...gaps.map(({ path }) => path),
+    ...(kind === 'parent' || kind === 'webhook' ? ['schedule'] : []),
+  ]);
   return [...gaps, ...mistakes.filter(({ path }) => !known.has(path))];
 }
 

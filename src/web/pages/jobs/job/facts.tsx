@@ -6,7 +6,7 @@ import { RunsOn } from '../../../components/runs-on.tsx';
 import { capital, locale } from '../../../format/formats.ts';
 import { minuteWords } from '../../../format/time-of-day.ts';
 import { isWebPage } from '../../../format/web-page.ts';
-import { type Draft, draftOf, settings, textAt, valueAt } from '../edit/draft.ts';
+import { type Draft, draftOf, isMap, settings, textAt, valueAt } from '../edit/draft.ts';
 import { exceptField, type Field, mainFieldsOf, paramsIn, readRows, sectionsFor } from '../edit/fields.ts';
 
 /** Settings that other parts of the page show. */
@@ -20,7 +20,7 @@ const shownElsewhere =
 export function Definition({ job }: { readonly job: Job }) {
   const draft = draftOf(job);
   const main = mainFieldsOf(draft) ?? [];
-  const fields = [exceptField, ...sectionsFor(job.executor).flatMap((section) => section.fields)];
+  const fields = [exceptField, ...sectionsFor(draft).flatMap((section) => section.fields)];
   const known = [...main, ...fields].map(({ path }) => path);
   const others = settings(draft).filter(
     ([path]) => !shownElsewhere.test(path) && !known.some((one) => path === one || path.startsWith(`${one}.`)),
@@ -28,7 +28,7 @@ export function Definition({ job }: { readonly job: Job }) {
   const factOf = (field: Field): Fact => [field.label.replace(/, one per line$/, ''), wordsAt(field, draft)];
   const facts: readonly Fact[] = [
     ...main.map(factOf),
-    ['Run on', <RunsOn key="nodes" tags={job.tags} />],
+    ['Run on', job.heartbeat === undefined && <RunsOn key="nodes" tags={job.tags} />],
     ...fields.filter(({ path }) => !shownElsewhere.test(path)).map(factOf),
     ...useGeneralRecipients(job),
     ['Metadata', job.metadata && <Tags tags={job.metadata} />],
@@ -99,13 +99,14 @@ function useGeneralRecipients({ notify, owner_email: email }: Job): readonly Fac
 }
 
 /** Whether the value can have many lines. */
-const isLong = ({ kind, path }: Field): boolean =>
-  kind === 'environment' || kind === 'headers' || kind === 'params' || kind === 'area' || path === 'env_secrets';
+const isLong = ({ kind }: Field): boolean =>
+  kind === 'environment' || kind === 'headers' || kind === 'params' || kind === 'area' || kind === 'pairs';
 
 function linesOf({ kind, path }: Field, draft: Draft): readonly string[] {
   const value = valueAt(draft, path);
   if (kind === 'params') return paramsIn(value).map(paramText);
   if (path === 'env_secrets') return settings(draft).flatMap(([key, name]) => secretLine(key, name));
+  if (kind === 'pairs' && isMap(value)) return settings(value).map((pair) => pair.join('='));
   const text = textAt(draft, path);
   const rows = kind === 'environment' || kind === 'headers' ? readRows(kind, text) : null;
   return rows?.map((row) => row.join(kind === 'headers' ? ': ' : '=')) ?? [text];

@@ -29,6 +29,7 @@ interface Props {
 
 export function JobHead({ job, state, next, start, runWith, backfill, rename }: Props) {
   const { name, displayname, owner, owner_email: email, disabled } = job;
+  const isStartable = job.heartbeat === undefined;
   const zone = zoneLabel(job, useClusterZone());
   const pause = pauseOf(usePauses(), job);
   return (
@@ -72,13 +73,17 @@ export function JobHead({ job, state, next, start, runWith, backfill, rename }: 
         </p>
       </div>
       <span className="push only-wide" />
-      <ActionButton needs="runner" job={name} className="button main" onClick={() => start('run')}>
-        <Icon name="run" />
-        Run now
-      </ActionButton>
-      <ActionButton needs="runner" job={name} className="button only-wide" onClick={runWith}>
-        Run with options…
-      </ActionButton>
+      {isStartable && (
+        <>
+          <ActionButton needs="runner" job={name} className="button main" onClick={() => start('run')}>
+            <Icon name="run" />
+            Run now
+          </ActionButton>
+          <ActionButton needs="runner" job={name} className="button only-wide" onClick={runWith}>
+            Run with options…
+          </ActionButton>
+        </>
+      )}
       <ActionButton job={name} className="button" onClick={() => start(disabled ? 'enable' : 'disable')}>
         {disabled ? 'Enable' : 'Disable'}
       </ActionButton>
@@ -87,8 +92,8 @@ export function JobHead({ job, state, next, start, runWith, backfill, rename }: 
       </FormLink>
       <JobMenu
         name={name}
-        onRunWith={runWith}
-        onBackfill={canBackfill(job) ? backfill : undefined}
+        onRunWith={isStartable ? runWith : undefined}
+        onBackfill={isStartable && canBackfill(job) ? backfill : undefined}
         onRename={rename}
         onDelete={() => start('delete')}
         isLarge

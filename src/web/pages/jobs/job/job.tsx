@@ -25,6 +25,7 @@ import { type ActionKind, useJobActions } from '../list/use-job-actions.ts';
 import { Definition } from './facts.tsx';
 import { JobHead } from './head.tsx';
 import { History } from './history.tsx';
+import { Inbound } from './inbound.tsx';
 import { Incident } from './incident.tsx';
 import { NextRuns } from './next-runs.tsx';
 import { OutputPane } from './output.tsx';
@@ -71,7 +72,7 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
   const select = (id: string): void => setParameters(id === runs[0]?.id ? {} : { run: id }, { replace: true });
   const runWith = (): void => setParameters({ with: '' }, { replace: true });
   const backfill = (): void => setParameters({ backfill: '' }, { replace: true });
-  const mayRun = useRefusal('runner', name) === null;
+  const mayRun = useRefusal('runner', name) === null && job.heartbeat === undefined;
   const mayChange = useRefusal('operator', name) === null;
   const start = (kind: ActionKind): void => {
     if (kind === 'delete') setDeleting(true);
@@ -113,13 +114,14 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
       <NotRepeated scope={{ job: name }} className="panel" />
       <div className="columns">
         <div className="stack">
+          {(job.heartbeat ?? job.trigger) !== undefined && <Inbound job={job} />}
           {!isLoaded &&
             (error === null ? (
               <Loading className="" />
             ) : (
               <Problem error={`Couldn't load the runs: ${error.message}`} />
             ))}
-          {isLoaded && run === undefined && (
+          {isLoaded && run === undefined && job.heartbeat === undefined && (
             <p className="quiet">
               {job.success_count + job.error_count > 0 ? 'No runs are stored.' : 'No run has started yet.'} The output
               of a run appears here while it is active.

@@ -9,6 +9,7 @@ import { DueTimes, ZoneWords } from '../../../components/due-times.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
 import { afterWords, awaitedBy } from '../../../format/after.ts';
 import { nextRun } from '../../../format/job-state.ts';
+import { unscheduledWords } from '../../../format/schedule.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
 
 const few = 6;
@@ -108,7 +109,7 @@ function whyNone(job: ListedJob, isAnswered: boolean): string {
   if (awaited.length > 0) return `Waiting for ${awaited.join(' and ')}. The other parent jobs have finished.`;
   if (job.after !== undefined) return `Triggered by other jobs. ${afterWords(job)}.`;
   if (parent !== '') return `Runs each time ${parent} succeeds.`;
-  if (schedule === '@manually') return 'Runs only when started in the UI, by the CLI or by the API.';
+  if (schedule === '@manually' || schedule === '') return unscheduledWords(job);
   if (job.expires_at !== null && Date.parse(job.expires_at) < Date.now())
     return `Expired: ${whenWords(Date.parse(job.expires_at))}. To run the job again, change its end date.`;
   if (schedule.endsWith(' after the last run')) return 'The next interval begins when the current run has ended.';

@@ -11,6 +11,7 @@ import { useLogTimes } from '../../../components/use-log-times.ts';
 import { useNow } from '../../../components/use-now.ts';
 import { useOutput } from '../../../components/use-output.ts';
 import { duration, elapsedMs, roughly, tookMs } from '../../../format/duration.ts';
+import { awaitedWords, placeWords } from '../../../format/elsewhere.ts';
 import { percent } from '../../../format/formats.ts';
 import { runPath, runState } from '../../../format/job-state.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
@@ -33,7 +34,8 @@ export function OutputPane({ execution }: Props) {
         <State state={runState(execution)} iconOnly />
         <Taken execution={execution} />
         <span className="quiet one-line only-wide">
-          {isRunning && usualMs !== null ? `usually ${roughly(usualMs)}, ` : ''}on {node}
+          {isRunning && usualMs !== null ? `usually ${roughly(usualMs)}, ` : ''}
+          {awaitedWords(execution) ?? placeWords(node)}
         </span>
         <span className="push" />
         <Link className="button plain low" href={runPath(job, id)}>

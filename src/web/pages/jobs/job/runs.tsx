@@ -121,6 +121,7 @@ export function Runs({ runs, unrun, waiting, selected, select, runAgain }: Props
                   </ActionButton>
                 )}
                 {run === latest &&
+                  run.node_name !== '' &&
                   (run.state === 'failed' || run.state === 'lost') &&
                   run.next_attempt === undefined && (
                     <ActionButton

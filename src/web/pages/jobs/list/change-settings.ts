@@ -61,7 +61,10 @@ const ownGroups: readonly Group[] = [
 /** The settings that can be changed for jobs with this executor. It is empty if the jobs have different executors. */
 export const settingGroups = (executor: string): readonly Group[] => [
   ...ownGroups,
-  ...sectionsFor(executor).map(({ title, fields }) => ({ title, fields: fields.flatMap(fieldsOf) })),
+  // A webhook belongs to one job.
+  ...sectionsFor({ executor })
+    .filter(({ question }) => question !== 'when')
+    .map(({ title, fields }) => ({ title, fields: fields.flatMap(fieldsOf) })),
 ];
 
 /**

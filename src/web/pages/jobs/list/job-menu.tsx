@@ -12,7 +12,7 @@ interface Props {
    * Opens the dialog to run the job with options. The menu only contains this action on narrow screens, because wide
    * ones have a separate button for it.
    */
-  readonly onRunWith?: () => void;
+  readonly onRunWith?: (() => void) | undefined;
   /** Opens the dialog for a backfill. Undefined if the job has no schedule. */
   readonly onBackfill?: (() => void) | undefined;
   /** Opens the dialog to rename the job. Undefined in lists. */

@@ -64,7 +64,7 @@ export const JobRow = memo(function JobRow(props: Props) {
       <td className="cell-name">
         <State state={state} label={jobStateWords(state, job)} iconOnly />
         <NameLink name={name}>{job.displayname || name}</NameLink>
-        {job.not_repeated !== undefined && <Unrepeated name={name} count={job.not_repeated} />}
+        {job.not_repeated !== undefined && <Unrepeated job={job} count={job.not_repeated} />}
       </td>
       <td className="cell-words" title={job.schedule}>
         <span className="spec code">{job.parent_job === '' ? job.schedule : ''}</span>
@@ -86,8 +86,8 @@ export const JobRow = memo(function JobRow(props: Props) {
 });
 
 /** Shows how many runs of the job weren't repeated. A click shows the plan of their rerun. */
-function Unrepeated({ name, count }: { readonly name: string; readonly count: number }) {
-  const mayRun = useRefusal('runner', name) === null;
+function Unrepeated({ job: { name, heartbeat }, count }: { readonly job: ListedJob; readonly count: number }) {
+  const mayRun = useRefusal('runner', name) === null && heartbeat === undefined;
   const words = `${countText(count, 'run')} not repeated`;
   return (
     <button
@@ -151,16 +151,18 @@ function Details({ job, hasNoNode, pausedUntil, actions }: Props) {
       </td>
       <td className="only-wide only-broad cell-actions">
         <span className="actions">
-          <ActionButton
-            needs="runner"
-            job={name}
-            className="button square plain low"
-            aria-label={`Run ${name} now`}
-            title="Run now"
-            onClick={() => actions.run(job)}
-          >
-            <Icon name="run" />
-          </ActionButton>
+          {job.heartbeat === undefined && (
+            <ActionButton
+              needs="runner"
+              job={name}
+              className="button square plain low"
+              aria-label={`Run ${name} now`}
+              title="Run now"
+              onClick={() => actions.run(job)}
+            >
+              <Icon name="run" />
+            </ActionButton>
+          )}
           <ActionButton
             job={name}
             className="button square plain low"
@@ -235,7 +237,9 @@ function NextRun({ job, hasNoNode, pausedUntil }: Pick<Props, 'job' | 'hasNoNode
   );
 }
 
-function whyNever({ schedule, expires_at: end }: ListedJob): string {
+function whyNever({ schedule, expires_at: end, trigger, heartbeat }: ListedJob): string {
+  if ((schedule === '' || schedule === '@manually') && (trigger ?? heartbeat) !== undefined)
+    return trigger ? 'by a webhook' : 'by a ping';
   if (schedule === '@manually') return 'manual';
   if (end === null && schedule.endsWith(' after the last run')) return 'after this run';
   return end !== null && Date.parse(end) < Date.now() ? 'expired' : 'no next run';

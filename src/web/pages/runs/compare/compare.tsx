@@ -61,16 +61,18 @@ export default function ComparePage() {
         <Link className="button" href={runPath(name, run.id)}>
           View run
         </Link>
-        <ActionButton
-          needs="runner"
-          job={name}
-          className="button"
-          disabled={isBusy}
-          onClick={() => rerun(run).then((isDone) => isDone && navigate(jobPath(name)))}
-        >
-          <Icon name="run" />
-          Rerun
-        </ActionButton>
+        {run.node_name !== '' && (
+          <ActionButton
+            needs="runner"
+            job={name}
+            className="button"
+            disabled={isBusy}
+            onClick={() => rerun(run).then((isDone) => isDone && navigate(jobPath(name)))}
+          >
+            <Icon name="run" />
+            Rerun
+          </ActionButton>
+        )}
       </div>
       {refused !== null && (
         <Notice isBad title={refused.title} action={{ label: 'Close', run: forget }}>

@@ -1,4 +1,5 @@
 import { useState } from 'react';
+import { copyText } from '../../../components/copy-text.ts';
 import { Icon } from '../../../components/icon.tsx';
 import { sharedAddress, type View } from './view.ts';
 
@@ -18,18 +19,4 @@ export function CopyLink({ view }: { readonly view: View }) {
       {isCopied ? 'Copied' : 'Copy link'}
     </button>
   );
-}
-
-/**
- * Browsers only allow access to the clipboard with https and on localhost. Elsewhere, the text is selected and then
- * copied.
- */
-async function copyText(text: string): Promise<void> {
-  if (navigator.clipboard !== undefined) return navigator.clipboard.writeText(text);
-  const field = document.createElement('textarea');
-  field.value = text;
-  document.body.append(field);
-  field.select();
-  document.execCommand('copy');
-  field.remove();
 }

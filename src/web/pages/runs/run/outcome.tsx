@@ -2,6 +2,7 @@ import { Link } from 'wouter';
 import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
 import { useNow } from '../../../components/use-now.ts';
 import { duration, elapsedMs, roughly, tookMs } from '../../../format/duration.ts';
+import { awaitedWords } from '../../../format/elsewhere.ts';
 import { repetitionWords } from '../../../format/follow-up.ts';
 import { statusWords } from '../../../format/http-status.ts';
 import { runPath, runState } from '../../../format/job-state.ts';
@@ -40,12 +41,16 @@ export function RunEnd({ run, runs }: RunProps) {
   );
 }
 
-function Progress({
-  run: { started_at: started, usual_ms: usualMs = null, waiting_for: waitingFor },
-}: Pick<RunProps, 'run'>) {
+function Progress({ run }: Pick<RunProps, 'run'>) {
+  const { started_at: started, usual_ms: usualMs = null, waiting_for: waitingFor } = run;
   const nowMs = useNow(1_000);
   if (waitingFor !== undefined) return `Waiting: ${waitingFor}`;
-  return `Running for ${duration(elapsedMs(started, nowMs))}${usualMs === null ? '' : `, usually ${roughly(usualMs)}`}`;
+  const parts = [
+    `Running for ${duration(elapsedMs(started, nowMs))}`,
+    usualMs !== null && `usually ${roughly(usualMs)}`,
+    awaitedWords(run),
+  ];
+  return parts.filter(Boolean).join(', ');
 }
 
 function endOf(run: RecentExecution, runs: readonly RecentExecution[]): string {
@@ -53,7 +58,7 @@ function endOf(run: RecentExecution, runs: readonly RecentExecution[]): string {
   const took = duration(tookMs(run));
   switch (runState(run)) {
     case 'lost':
-      return lostWords(node, run.late_end);
+      return lostWords(run, node);
     case 'stopped':
       return `${run.stop === 'replaced' ? 'Replaced by a newer run' : `Stopped by ${run.stopped_by ?? 'a user'}`} after ${took}`;
     case 'failed':

@@ -70,7 +70,7 @@ function Run({ run, runs }: RunProps) {
         </div>
         <span className="push only-wide" />
         {(isRunning || next !== undefined) && <StopButton run={run} className="button danger" />}
-        {!isRunning && <Again run={run} runs={runs} act={act} rerun={rerun} isBusy={isBusy} />}
+        {!isRunning && run.node_name !== '' && <Again run={run} runs={runs} act={act} rerun={rerun} isBusy={isBusy} />}
         <span className="pair">
           <Step to={runs[at + 1]} label="Previous run" none="This is the first stored run" icon="left" />
           <Step to={runs[at - 1]} label="Next run" none="This is the latest run" icon="right" />

@@ -7,6 +7,7 @@ import { State } from '../../../components/state.tsx';
 import { useNow } from '../../../components/use-now.ts';
 import { bytes, memory } from '../../../format/bytes.ts';
 import { duration, tookMs } from '../../../format/duration.ts';
+import { placeWords } from '../../../format/elsewhere.ts';
 import { locale, pairTexts, percent } from '../../../format/formats.ts';
 import { statusWords } from '../../../format/http-status.ts';
 import { activityPath, jobChainPath, jobPath, runPath, runState, whyPath } from '../../../format/job-state.ts';
@@ -140,9 +141,11 @@ function Details({ run, job, changes }: DetailsProps) {
   const facts: readonly Fact[] = [
     [
       'Node',
-      <Link key="node" className="link" href={`/nodes?node=${encodeURIComponent(run.node_name)}`}>
-        {run.node_name}
-      </Link>,
+      run.node_name !== '' && (
+        <Link key="node" className="link" href={`/nodes?node=${encodeURIComponent(run.node_name)}`}>
+          {run.node_name}
+        </Link>
+      ),
     ],
     ['Attempt', run.state === 'running' && job !== undefined && job.retries > 0 && `${attempt} of ${job.retries + 1}`],
     [
@@ -235,7 +238,7 @@ function LastGood({ run, runs }: RunProps) {
         <Link className="link" href={runPath(good.job_name, good.id)}>
           {whenWords(Date.parse(good.scheduled_at))}
         </Link>
-        , {duration(tookMs(good))}, on {good.node_name}.{' '}
+        , {duration(tookMs(good))}, {placeWords(good.node_name)}.{' '}
         <Link className="link" href={`${runPath(run.job_name, run.id)}/compare`}>
           Compare
         </Link>

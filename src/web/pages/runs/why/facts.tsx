@@ -22,6 +22,7 @@ const kinds: Readonly<Record<Fact['kind'], string>> = {
   nodes: 'Nodes',
   leader: 'Leader',
   parent: 'Parent job',
+  request: 'Request',
   run: 'Run',
   previous: 'Previous run',
   next: 'Next run',

@@ -1,5 +1,6 @@
 import { Link, useLocation, useParams, useSearchParams } from 'wouter';
 import { request } from '../../../api/client.ts';
+import { useIsHeartbeat } from '../../../api/heartbeats.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { useRefusal } from '../../../api/session.ts';
 import { Problem } from '../../../components/dialog-parts.tsx';
@@ -112,7 +113,8 @@ function Actions({ explanation }: { readonly explanation: Explanation }) {
   const { job, at, outcome, decided_by: decidedBy, around, not_repeated: unrepeated, problem } = explanation;
   const [, navigate] = useLocation();
   const { attempt, error, isBusy } = useAttempt();
-  const mayRun = useRefusal('runner', job) === null;
+  const isHeartbeat = useIsHeartbeat(job);
+  const mayRun = useRefusal('runner', job) === null && !isHeartbeat;
   const mayEdit = useRefusal('operator', job) === null;
   const run = around.find((one) => one.at === at)?.run;
   const isUnrun = outcome === 'skipped' || outcome === 'missed';
