@@ -56,9 +56,7 @@ describe('pages with a lot of content', needsBrowser, () => {
         if (name === 'edit') await change(page);
         for (const [look, options] of pictures === undefined ? looks : allLooks) {
           await showAs(page, options);
-          // The screenshots of these two pages are taken by other tests, which have several agents and the runs of a
-          // whole day.
-          if (name !== 'nodes' && name !== 'schedule') await takePicture(page, `${name}-${look}`);
+          await takePicture(page, `full-${name}-${look}`);
           found.push(...(await barriersOf(page, `${address}, ${look}`)));
         }
       }

@@ -187,7 +187,7 @@ describe('the Schedule page', needsBrowser, () => {
           await current.getByText('Now', { exact: true }).waitFor();
           await current.getByText('After revenue-daily and margin-daily').waitFor();
           await page.getByRole('heading', { name: 'Saturday 27 March' }).waitFor();
-          await takePicture(page, `schedule-${look}`);
+          await takePicture(page, `agenda-${look}`);
           expect(await barriersOf(page, 'schedule')).toEqual([]);
           await page.getByLabel('Load of').selectOption('Busy nodes');
           await page.getByText(/^Peak of 6 of 6 at/).waitFor();

@@ -77,6 +77,13 @@ export const shopJobs: readonly ShopJob[] = [
   job('invoice-mail', 'Finance', '0 0 9 1 * *', 180, 'sent 9,412 invoices'),
   job('legacy-report', 'Data', '0 30 7 * * *', 300, 'wrote report.xls'),
   job(
+    'office-nas-backup',
+    'Platform',
+    { schedule: '0 0 1 * * *', heartbeat: { grace: '10m', timeout: '2h' } },
+    1_380,
+    'copied 1,204 files, 18.2 GB',
+  ),
+  job(
     'orders-export',
     'Data',
     { schedule: '0 0 2 * * *', retries: 1 },
@@ -97,6 +104,9 @@ export const shopJobs: readonly ShopJob[] = [
   job('similar-items', 'Search', after('catalogue-embeddings'), 120, 'updated the neighbours of 212,479 items'),
   job('stock-levels', 'Platform', '0 */20 * * * *', 2, 'read the stock of 3 warehouses'),
 ];
+
+/** A heartbeat runs elsewhere, so it has no script. */
+export const isHeartbeat = ({ settings }: ShopJob): boolean => 'heartbeat' in settings;
 
 export const scriptPath = ({ name }: ShopJob): string => `jobs/${name}.sh`;
 

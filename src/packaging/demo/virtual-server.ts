@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { assert } from '../../common/assert.ts';
 import { runToCompletion } from '../../common/time-slices.ts';
 import {
@@ -52,7 +53,6 @@ interface Options {
 
 type Start = Extract<Change, { type: 'executionOpened' }>['start'];
 
-/** The default of `retry.interval`. */
 const retryAfterMs = 10_000;
 
 /**
@@ -184,9 +184,26 @@ export class VirtualServer {
     if (this.#state.job(name)?.disabled) return;
     if (this.#missed !== null) this.#missed.set(name, [...(this.#missed.get(name) ?? []), this.#nowMs]);
     else {
-      const item = { ...schedule, scheduledAtMs: this.#nowMs, targets: this.#targets };
+      const isHeartbeat = this.#state.job(name)?.heartbeat != null;
+      const item = { ...schedule, scheduledAtMs: this.#nowMs, targets: isHeartbeat ? [] : this.#targets };
       this.#apply({ type: 'launch', nowNs: wallNsOf(this.#nowMs), items: [item] });
+      if (isHeartbeat) this.#runElsewhere(name);
     }
+  }
+
+  /** Plays the host that a heartbeat watches. */
+  #runElsewhere(job: JobName): void {
+    this.#apply({ type: 'setJobUrl', job, secret: randomUUID(), replaces: false });
+    const secret = this.#state.get('jobUrls', job) ?? '';
+    const ping = (signal: 'start' | 'end', text: string): void => {
+      const report = { outcome: 'success', output: new TextEncoder().encode(text) } as const;
+      this.#apply({ type: 'ping', nowNs: wallNsOf(this.#nowMs), secret, signal, rid: '', report });
+    };
+    const { durationMs, lines } = this.#options.behave(job, this.#nowMs);
+    ping('start', '');
+    this.at(Math.min(this.#options.untilMs, this.#nowMs + Math.round(durationMs)), () =>
+      ping('end', [...lines, ''].join('\n')),
+    );
   }
 
   get #targets() {
@@ -229,7 +246,7 @@ export class VirtualServer {
     assert(result.type !== 'refused', `the command ${command.type} must be accepted`);
     this.#store.publish(stateWrites(this.#ledger.drain(), logIndex(this.#index)));
     for (const change of changes) {
-      if (change.type === 'executionOpened') this.#begin(change.start);
+      if (change.type === 'executionOpened' && change.start.node === this.#node) this.#begin(change.start);
       if (change.type !== 'workOpened') continue;
       const { job, stamp, dueAtMs } = change.work;
       const items = [{ job, stamp, targets: this.#targets }];

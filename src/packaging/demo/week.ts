@@ -6,7 +6,7 @@ import { IntlZones } from '../../schedule/time-zones.ts';
 import { ScheduleRules } from '../../state/jobs/definition/schedule-rules.ts';
 import { lmdbStores } from '../../store/lmdb-store.ts';
 import type { Store } from '../../store/port.ts';
-import { type ShopJob, scriptOf, scriptPath, shopJobs } from './shop.ts';
+import { isHeartbeat, type ShopJob, scriptOf, scriptPath, shopJobs } from './shop.ts';
 import { type Behaviour, VirtualServer } from './virtual-server.ts';
 
 const SECOND = 1_000;
@@ -20,8 +20,6 @@ export interface Demo {
   readonly node: string;
   readonly zone: string;
   readonly nowMs: number;
-  /** Whether the teams get emails, which needs a mail server. */
-  readonly hasRecipients?: boolean;
 }
 
 /** The options of `carillon recover` that create the log for the state that `writeDemo` has written. */
@@ -35,7 +33,7 @@ export const logArguments = (folder: string): readonly string[] => [
 /** Writes the scripts of the shop's jobs, and the state of a server that has run them for a week. */
 export async function writeDemo(demo: Demo): Promise<void> {
   mkdirSync(join(demo.folder, 'jobs'), { recursive: true });
-  for (const job of shopJobs) writeFileSync(join(demo.folder, scriptPath(job)), scriptOf(job));
+  for (const job of shopJobs) if (!isHeartbeat(job)) writeFileSync(join(demo.folder, scriptPath(job)), scriptOf(job));
   const store = lmdbStores(join(demo.folder, 'data')).open('state', 'write');
   try {
     playWeek(store, demo);
@@ -117,17 +115,17 @@ function playWeek(store: Store, demo: Demo): void {
   server.run();
 }
 
-function definitionOf(job: ShopJob, { node, hasRecipients = false }: Demo): object {
+function definitionOf(job: ShopJob, { node }: Demo): object {
   const { name, owner, settings } = job;
-  const notify = { on: ['failure', 'not_run'], to: [`mail:${owner.toLowerCase()}@example.com`] };
   return {
     name,
     owner,
-    executor: 'shell',
-    executor_config: { command: `sh ${scriptPath(job)}` },
-    // Nodes that join later don't have the scripts.
-    tags: { node },
+    ...(!isHeartbeat(job) && {
+      executor: 'shell',
+      executor_config: { command: `sh ${scriptPath(job)}` },
+      // Nodes that join later don't have the scripts.
+      tags: { node },
+    }),
     ...settings,
-    ...(hasRecipients && { notify }),
   };
 }
