@@ -6,7 +6,7 @@ import { freePorts } from '../support/processes/free-ports.ts';
 import { fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { needs } from '../support/processes/programs.ts';
 import { examplesIn } from '../support/repository/document-examples.ts';
-import { sampleOf } from '../support/sample.ts';
+import { onlyInFull, sampleOf } from '../support/sample.ts';
 import { Podman, podmanPrograms } from '../support/services/podman.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { DocumentRunner, type Ran } from './support/document-runner.ts';
@@ -35,7 +35,7 @@ const flags = [
   '--clock-change=once',
   ...(typeof podman === 'string' ? [] : [`--container-socket=${podman.socket}`]),
 ];
-const needsContainers = (document: string): boolean => read(document).includes('\nexecutor: container\n');
+const needsContainers = (document: string): boolean => read(document).includes('\nimage: ');
 
 afterAll(async () => {
   if (typeof podman !== 'string') await podman.dispose();
@@ -133,6 +133,23 @@ describe('the documentation examples', () => {
       needs(...podmanPrograms),
       () => undefined,
     );
+
+  it.concurrent('the whole guide works in its order, on one node and in one folder', {
+    ...needs('curl', 'python3', 'openssl'),
+    ...(onlyInFull.skip && onlyInFull),
+    timeout: 900_000,
+  }, async () => {
+    const ordered = [...read('docs/README.md').matchAll(/^- \[.*?\]\((guide\/[\w-]+\.md)\)/gm)].map(
+      ([, page]) => `docs/${page}`,
+    );
+    expect(ordered).toEqual(expect.arrayContaining(pages.map((name) => `docs/guide/${name}`)));
+    await tryExamples(
+      ['README.md', ...ordered]
+        .filter((page) => tried.includes(page))
+        .map(read)
+        .join('\n'),
+    );
+  });
 
   it.concurrent.each(sampleOf(tried, 4))(
     'the documentation examples of %s work as described',

@@ -327,7 +327,7 @@ export const jobFields: Fields = {
         },
       },
     },
-    unset: '',
+    unset: '[half a second or more](#retry); the defaults below only apply if `retry` is set',
     about: 'delays before failed executions are retried',
   },
   retention: {
