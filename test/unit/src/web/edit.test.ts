@@ -303,6 +303,7 @@ describe('validation of the job form by the server', () => {
     };
     const check = (job: object) => api.send('POST', '/v1/jobs?check', { body: JSON.stringify(job) });
     expect(check(heartbeat).status, textOf(check(heartbeat))).toBeLessThan(300);
+    expect(header(check(heartbeat), 'Carillon-Warning')).toBeFalsy();
     expect(Object.keys(values).sort()).toEqual(startKeys.toSorted());
     for (const [key, value] of Object.entries(values)) {
       expect(offered).not.toContain(key);
