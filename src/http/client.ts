@@ -14,9 +14,10 @@ import { FileReserve } from '../platform/open-files.ts';
 import { systemRoots } from '../platform/system-roots.ts';
 import { poolShares } from '../platform/thread-pool.ts';
 import { systemTimers } from '../platform/timers.ts';
+import { readProxyUrl } from './find-proxy.ts';
 import { httpLimits } from './limits.ts';
 import { poolOptions } from './pool-options.ts';
-import { createProxyAgent, readProxyUrl } from './proxy.ts';
+import { createProxyAgent } from './proxy.ts';
 import { ResponseCorrector } from './response-corrector.ts';
 
 export const limits = {
