@@ -15,6 +15,7 @@ import type { CalendarSource } from '../../src/schedule/calendars.ts';
 import type { ReadZoneDefaults } from '../../src/schedule/zone-table.ts';
 import { openStoredSecret, type SecretKeys } from '../../src/security/secret-keys.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
+import { currentName } from '../../src/state/jobs/former-names.ts';
 import { readVersion } from '../../src/state/jobs/job-changes.ts';
 import type { SubmittedJob } from '../../src/state/jobs/records.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
@@ -155,7 +156,8 @@ class NotifierActor implements Actor<NotifierCommand> {
       publicUrl,
     };
     const labelOf = (name: JobName): JobLabel => {
-      const job = this.#reader.job(name) ?? this.#deletedJob(name);
+      // A job that has recovered stays in its problem under the name that it had then.
+      const job = this.#reader.job(currentName(this.#reader, name)) ?? this.#deletedJob(name);
       const times = new LocalTimes(zoneOfJob(rules, job), this.#nowMs, 'minute');
       return { title: job === undefined ? name : titleOf(job), times };
     };

@@ -57,6 +57,10 @@ function mainNewsOf({ untold, told }: Subscription): TroubleEvent | undefined {
   return (awaitsEnd(told, 'failure') ? troubles.findLast((event) => 'alarm' in event) : undefined) ?? troubles.at(-1);
 }
 
+/** Whether the job fails although the last message, which may have been about another problem, has said that it works. */
+const refutesAllClear = ({ event, told }: Item, nowMs: WallMs): boolean =>
+  event.type === 'failure' && told.orders.recovery > told.orders.failure && nowMs - told.sentMs < LONGEST_PAUSE_MS;
+
 /** `last`: the messages about this problem so far. */
 export function decide(
   problem: Problem,
@@ -73,7 +77,8 @@ export function decide(
   });
   const afterPause = (items: readonly Item[], isOver: boolean): Decision => {
     const waitUntilMs = sentMs + pauseAfter(messages);
-    if (!ignoresPauses && waitUntilMs > nowMs && sentMs <= nowMs) return { type: 'wait', waitUntilMs };
+    if (!ignoresPauses && waitUntilMs > nowMs && sentMs <= nowMs && !items.some((one) => refutesAllClear(one, nowMs)))
+      return { type: 'wait', waitUntilMs };
     return { type: 'news', items, sequel: messages === 0 ? 'first' : sequelOf(items, problem), isOver };
   };
   const open = untold.filter(({ affected, event }) => lasts(affected, event));

@@ -1,5 +1,6 @@
 import { epoch, type MonoMs, monoMs, type NodeName, type WallMs } from '../../../src/common/units.ts';
 import { secondOf } from '../../../src/encoding/json-time.ts';
+import { release08Level } from '../../../src/state/machine/command-levels.ts';
 import type { AgentSession, OutboundAgent } from '../../../src/state/nodes/records.ts';
 import { returnSpreadMs } from '../../../src/state/nodes/registration.ts';
 import { copyTag, outboundTag } from '../../../src/state/nodes/targets.ts';
@@ -174,7 +175,8 @@ export class Roster {
       epoch: session?.report.epoch ?? epoch(0),
       storeId: null,
       clusterId: null,
-      commandLevel: 0,
+      // Earlier releases have no outbound agents.
+      commandLevel: release08Level,
     };
   }
 

@@ -77,7 +77,7 @@ function expireDueTime(ledger: Ledger, name: JobName, dueMs: WallMs, nowNs: Wall
   }
   const purpose = forDueTime(dueMs, dueMs + due.gapMs);
   if (skipIfPaused(ledger, job, { fromMs: dueMs, toMs: dueMs, count: 1, purpose }, out, nowMs)) return;
-  if (mayBeUnheard(ledger, dueMs - EARLY_PING_MS)) {
+  if (mayBeUnheard(ledger, Math.max(dueMs - EARLY_PING_MS, job.effectiveFromMs))) {
     const reason = because('unheard', ledger.overlay.single('outageEndMs') ?? 0);
     recordAbsence(ledger, { ...skippedAt(name, dueMs, reason), kind: 'missed' }, out);
     concludeAbsence(ledger, { job: name, purpose, atMs: dueMs, recordedMs: nowMs, reason }, out);

@@ -26,7 +26,7 @@ import { findParentCycle, hasSameParents, parentsOf } from '../runs/chains/after
 import { forgetCycles } from '../runs/chains/waiting-cycles.ts';
 import { endWithJob, keepLost } from '../runs/history/deleted-runs.ts';
 import { dropSurplus, hasSurplusExecutions, retentionAgeMs } from '../runs/history/retention.ts';
-import { failureOfStatus } from '../runs/job-health.ts';
+import { failureOfStatus, withNewRow } from '../runs/job-health.ts';
 import { isExclusive, placementOf } from '../runs/launch-rules.ts';
 import type { ExecutionRecord, StopReason, UnplacedWork } from '../runs/records.ts';
 import { forgetRunKeys } from '../runs/run-keys.ts';
@@ -362,7 +362,7 @@ export function applySetDisabled(ledger: Ledger, command: SetDisabled, out: Chan
     ...stored,
     disabled: command.disabled,
     quarantine: enabled ? null : stored.quarantine,
-    failuresInRow: enabled ? 0 : stored.failuresInRow,
+    ...(enabled && withNewRow(stored)),
     // Launches that were planned earlier are ignored, even if the clock was set back in between.
     scheduleRevision: enabled ? index : stored.scheduleRevision,
     effectiveFromMs: enabled ? command.nowMs : stored.effectiveFromMs,

@@ -320,6 +320,8 @@ export const progressFields = {
       sinceMs: amount<WallMs>(),
       runStamp: long<Stamp>(),
       node: later(text<NodeName>()),
+      /** Only if a user has reset `failuresInRow` since: its highest value before. */
+      mostInRow: later(count()),
     }),
     null,
   ),

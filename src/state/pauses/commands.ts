@@ -7,6 +7,7 @@ import { job } from '../machine/command-fields.ts';
 import { DONE, refused } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { withNewRow } from '../runs/job-health.ts';
 import { applyPauseSchedules, applyResumeSchedules } from './apply-pause.ts';
 import { schedulePause } from './records.ts';
 
@@ -43,7 +44,7 @@ export const pauseCommands = {
     apply(ledger, { name }, out) {
       const stored = ledger.job(name);
       if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
-      putAndNotify(ledger, { ...stored, failuresInRow: 0 }, 'updated', out);
+      putAndNotify(ledger, { ...stored, ...withNewRow(stored) }, 'updated', out);
       return DONE;
     },
   }),

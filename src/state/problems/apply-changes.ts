@@ -84,7 +84,10 @@ function recordEnd(
   const isLate = findLateStart(runs, run) !== undefined;
   if (isLate && !isCorrection) recordLateStart(ledger, run, nowMs);
   const recoveries = runEnded(ledger, run, isLate, nowMs);
-  for (const recovery of recoveries) problems.report(recovery);
+  for (const { failures, ...recovery } of recoveries) {
+    const count = failures.count === 0 ? 0 : Math.max(failures.count, endedFailures ?? 0);
+    problems.report({ ...recovery, failures: { ...failures, count } });
+  }
   if (endedFailures !== undefined && !recoveries.some(({ failures }) => failures.count > 0)) {
     const failures = { count: endedFailures, hasPaused: false };
     const order = recoveries[0]?.order ?? problems.nextOrder();

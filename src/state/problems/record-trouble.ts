@@ -57,10 +57,16 @@ export function recordPastTrouble(problems: ProblemLedger, job: JobRecord, troub
   const problem = keepsId ? { ...chosen, id } : chosen;
   problems.affect(problem, { ...occurrenceOf(job, problem, trouble, null), formerState: run.state }, (before) => {
     // When a job is enabled again, its problem may still have the runs from before it was disabled.
-    const { totals, runs } = before;
+    const { totals, runs, latest, revision, firstRevision } = before;
     const last = runs.at(-1);
     const isCounted = last !== undefined && run.atMs <= last.atMs && run.runStamp <= last.runStamp;
-    return { ...withRun(before, job, problem, trouble, 0), ...(isCounted && { totals, runs }) };
+    // Recipients may still be waiting for the message about this run.
+    const isKnown = isCounted && latest?.run.runStamp === run.runStamp && latest.run.state === run.state;
+    return {
+      ...withRun(before, job, problem, trouble, 0),
+      ...(isCounted && { totals, runs }),
+      ...(isKnown && { latest, revision, firstRevision }),
+    };
   });
 }
 

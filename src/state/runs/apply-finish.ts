@@ -32,6 +32,7 @@ import { detailsOf } from './execution-result.ts';
 import { correctDeletedRun, finishDeleted } from './history/deleted-runs.ts';
 import { statsOfExecution, statsOfRun } from './history/minute-stats.ts';
 import { hasSurplusExecutions } from './history/retention.ts';
+import { longestRowOf } from './job-health.ts';
 import { defaultInput, findRunObstacle, isExclusive, isFirstAttempt, isWorkDisabled, noRetry } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
 import { countFailuresAsBefore } from './previous-rules/failures-in-row.ts';
@@ -96,7 +97,7 @@ function announceResult(ledger: Ledger, run: EndedRun, atNs: WallNs, out: Change
   }
   const ended = out[position - 1];
   if (ended?.type === 'launchEnded' && before.failure !== null && ledger.job(run.job)?.failure === null)
-    out[position - 1] = { ...ended, endedFailures: Math.max(1, before.failuresInRow) };
+    out[position - 1] = { ...ended, endedFailures: Math.max(1, longestRowOf(before)) };
   for (const start of starts) launchChild(ledger, start, pauseRuleAfter(ledger, run), atNs, out);
 }
 

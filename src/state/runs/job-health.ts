@@ -44,6 +44,7 @@ export function afterFailure(
       sinceMs: failure?.sinceMs ?? nowMs,
       runStamp,
       ...(isOnOneNode && { node }),
+      ...(failure?.mostInRow !== undefined && { mostInRow: failure.mostInRow }),
     },
     failuresInRow: before.failuresInRow + 1,
   };
@@ -85,3 +86,15 @@ export const failureOfStatus = ({ status, lastError }: Pick<Progress, 'status' |
   isFailedStatus(status)
     ? { forMs: wallMs(0), runStamp: stamp(0n), sinceMs: lastError === null ? wallMs(0) : wallMsOfInstant(lastError) }
     : null;
+
+/** Returns the longest row of failures since the job last worked. Recipients that know of it are owed a recovery. */
+export const longestRowOf = ({ failure, failuresInRow }: Pick<Health, 'failure' | 'failuresInRow'>): number =>
+  Math.max(failuresInRow, failure?.mostInRow ?? 0);
+
+/** Called when a user enables or resumes a job. It still fails, but `pause_after_failures` counts anew. */
+export const withNewRow = (
+  job: Pick<Health, 'failure' | 'failuresInRow'>,
+): Pick<Health, 'failure' | 'failuresInRow'> => ({
+  failuresInRow: 0,
+  failure: job.failure && { ...job.failure, mostInRow: longestRowOf(job) },
+});

@@ -111,6 +111,7 @@ type Finding = readonly [rule: string, atMs: number];
 /** Whether a message about a failure names the error of this run, and the nodes on which it has failed. */
 function describes({ text, execution }: Message, run: Run): boolean {
   const { processes, job, mayBeLate } = run;
+  if (job.heartbeat !== undefined && processes.length === 0) return text === '' || /no ping/i.test(text);
   if (execution !== undefined && !mayBeLate && !processes.some(({ id }) => id === execution)) return false;
   if (mayBeLate || processes.length === 0 || processes.some(({ end }) => end === 'stopped') || text === '') return true;
   if (text.includes('not succeed on all nodes')) return !must(run, 'failure');
@@ -126,7 +127,11 @@ function* checkFailures(reader: Reader): Generator<Finding> {
   for (const { fromMs, untilMs } of reader.reportableFailures) {
     const [dueMs, isUndisturbed] = [reader.dueMs(untilMs), reader.isUndisturbed(fromMs, untilMs)];
     // A ping can't say that the job has succeeded since, so a late one is dropped.
-    if (reader.isSilenced(dueMs) || (reader.channel === 'ping' && !isUndisturbed)) continue;
+    // Neither are the failures of a deleted job tried again.
+    if (reader.isSilenced(dueMs) || ((reader.channel === 'ping' || job.ephemeral) && !isUndisturbed)) continue;
+    // A leader that shuts down while it retries a message leaves later news to its successor.
+    if (!Number.isFinite(dueMs) && work.deeds(job, /breakReceivers/).length > 0 && !work.history.scenario.waits)
+      continue;
     const ownMs = isUndisturbed ? fromMs - repeatMs : 0;
     const sinceMs = reader.isPerson ? 0 : Math.max(ownMs, reader.workedUntil(fromMs));
     // People get only the latest trouble of a job in each message.
@@ -163,7 +168,9 @@ function* checkRecoveries(reader: Reader): Generator<Finding> {
     isFailing(work, job, fromMs) === true && !reader.maySucceed(fromMs, untilMs);
   for (const { atMs } of reader.about('recovery')) {
     if (keepsFailing(atMs - GATHER_MS, atMs)) yield ['an all-clear is false', atMs];
-    const hadAlarm = reader.about('overdue', 0, atMs).length + reader.about('deadline', 0, atMs).length > 0;
+    // A message to people names one event of each job, so one about a failure may have stood for an alarm.
+    const hadAlarm =
+      (job.notify?.overdue_after ?? job.notify?.done_by) !== undefined && messages.some((one) => one.atMs < atMs);
     if (!reader.wants('recovery') && !(isPerson && hadAlarm)) yield ['an all-clear is not wanted', atMs];
   }
   for (const { untilMs } of reader.reportableFailures) {
@@ -317,6 +324,8 @@ function* checkProblems(work: Work, job: Job): Generator<Contradiction> {
     if (problems.length === 0 || last === undefined || !must(last, 'success', 'idle') || last.untilMs > atMs) continue;
     const isOnTime = last.untilMs - last.forMs < 5_000 && atMs - last.forMs < 25_000;
     const isAlone = begun.every((run) => run === last || run.untilMs < last.forMs);
+    // The model doesn't know which due times such a job has missed.
+    if (job.schedule?.endsWith('after the last run') && work.disturbedUntil(last.untilMs, atMs) > 0) continue;
     if (isOnTime && isAlone && isFailing(work, job, atMs) === false)
       yield { rule: 'a problem has no cause', details: `${job.name} is ${problems} at ${Math.round(atMs)}` };
   }

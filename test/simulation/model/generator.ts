@@ -1,6 +1,6 @@
 import { Prng } from '../../../bench/support/prng.ts';
 import { placementRules, priorities } from '../../../src/state/jobs/records.ts';
-import { type Action, agents, type Job, type Phase, type Scenario } from './scenario.ts';
+import { type Action, agents, type Job, type Phase, parentsOf, type Scenario } from './scenario.ts';
 
 const names = ['a', 'b', 'c', 'd', 'e'];
 const [FIRST_ACTION_S, LAST_ACTION_S] = [25, 130];
@@ -77,8 +77,9 @@ export const drawnKeys: Readonly<Record<string, (dice: Dice) => unknown>> = {
   'notify.done_by': (dice) => dice.oneIn(4, dice.pick('00:01', '00:02')),
 };
 
-/** The keys that `drawJob` draws itself. */
+/** The keys that `drawJob` and `moveElsewhere` draw themselves. */
 export const structuralKeys = [
+  ...['heartbeat.grace', 'heartbeat.timeout', 'trigger.params', 'executor_config.result_within'],
   'name',
   'schedule',
   'parent_job',
@@ -103,6 +104,12 @@ export const irrelevantKeys: Readonly<Record<string, readonly string[]>> = {
     'notify.cpu_over',
     'notify.faster_than',
   ],
+  'it only decides which requests are accepted': [
+    'heartbeat.post_only',
+    'trigger.from',
+    'trigger.secret',
+    'trigger.when',
+  ],
   'it only decides what a process does, and whether it fails': [
     'processors',
     'env_secrets',
@@ -111,7 +118,7 @@ export const irrelevantKeys: Readonly<Record<string, readonly string[]>> = {
       tlsNoVerifyPeer tlsRootCAsFile tlsCertificateFile tlsCertificateKeyFile brokerAddress topic key message tlsEnable
       tlsInsecureSkipVerify saslUsername saslPassword saslMechanism subject userName password exchange queue.name
       queue.create queue.durable queue.auto_delete queue.exclusive message.body message.base64Body message.content_type
-      message.delivery_mode message.messageId project data attributes`),
+      message.delivery_mode message.messageId project data attributes sign proxy`),
   ],
 };
 
@@ -194,5 +201,58 @@ export function drawScenario(seed: number): Scenario {
     const toS = Math.floor(atS);
     return { job: dice.pick(...jobs).name, fromS: toS - periodS, toS, does: 'slow' };
   });
-  return { seed, servers, waits, jobs, phases: [...phases, ...hit], actions: actions.sort((a, b) => a.atS - b.atS) };
+  const scenario = { seed, servers, waits, jobs, phases: [...phases, ...hit], actions };
+  const drawn = dice.pick(scenario, scenario, moveElsewhere(dice, scenario, periodS));
+  return { ...drawn, actions: drawn.actions.toSorted((a, b) => a.atS - b.atS) };
+}
+
+/** Turns one job into a heartbeat, lets an application report its results, or lets webhooks start it. */
+function moveElsewhere(dice: Dice, scenario: Scenario, periodS: number): Scenario {
+  const kind = dice.pick('heartbeat', 'heartbeat', 'result', 'trigger');
+  const chosen = dice.pick(...scenario.jobs.filter((one) => kind !== 'heartbeat' || parentsOf(one).length === 0));
+  const { name } = chosen;
+  const replace = (job: object, changes: Partial<Scenario>): Scenario => {
+    const jobs = scenario.jobs.map((one): Job => (one === chosen ? JSON.parse(JSON.stringify(job)) : one));
+    return { ...scenario, jobs, ...changes };
+  };
+  if (kind === 'trigger') {
+    const atS = dice.between(FIRST_ACTION_S, LAST_ACTION_S - 20) + 0.55;
+    const hooks = [0, 1, 2, dice.between(3, 20)].map(
+      (afterS): Action => ({ atS: atS + afterS, type: 'runByHook', job: name }),
+    );
+    return replace(
+      { ...chosen, trigger: { params: { order: 'order' } } },
+      { actions: [...scenario.actions, ...hooks] },
+    );
+  }
+  // Carillon can't stop what runs elsewhere, and learns no exit code with a meaning.
+  const actions = scenario.actions.filter(
+    (one) => !('job' in one && one.job === name && /stop|trial|runOn/.test(one.type)),
+  );
+  const phases = scenario.phases.map(({ node, ...phase }): Phase => {
+    if (phase.job !== name) return { ...phase, ...(node && { node }) };
+    const isSilent = kind === 'heartbeat' && dice.pick(true, false);
+    return { ...phase, does: isSilent ? 'silent' : phase.does === 'idle' ? 'fail' : phase.does };
+  });
+  const tags = { kind: 'agent:1' };
+  if (kind === 'result') {
+    const concurrency = chosen.concurrency === 'replace' ? undefined : chosen.concurrency;
+    const own = {
+      tags,
+      concurrency,
+      run_timeout: undefined,
+      on_lost: undefined,
+      executor_config: { result_within: '40s' },
+    };
+    return replace({ ...chosen, ...own }, { actions, phases });
+  }
+  // Pings are sent just before users act, so a leader that is killed at a due time hasn't answered yet.
+  const atPing = (one: Action): Action =>
+    one.type === 'killLeader' ? { ...one, atS: Math.ceil(one.atS / periodS) * periodS + 0.55 } : one;
+  const { notify, retention } = chosen;
+  const heartbeat = { grace: '4s', timeout: '40s' };
+  return replace(
+    { name, schedule: `0/${periodS} * * * * *`, tags, heartbeat, notify, retention },
+    { actions: actions.map(atPing), phases },
+  );
 }

@@ -30,7 +30,7 @@ function* simpler(scenario: Scenario): Generator<Scenario> {
   for (const [at, job] of jobs.entries())
     for (const key of Object.keys(job)) {
       const isNeeded =
-        ['name', 'schedule', 'parent_job', 'after', 'tags'].includes(key) ||
+        ['name', 'schedule', 'parent_job', 'after', 'tags', 'heartbeat', 'trigger'].includes(key) ||
         (key === 'concurrency' && job.queue_limit !== undefined) ||
         (key === 'retry' && job.retries !== undefined) ||
         (key === 'executor_config' && phases.some((phase) => phase.job === job.name && phase.does === 'idle'));

@@ -107,8 +107,12 @@ function* checkNotRepeated(work: Work): Generator<Contradiction> {
           (run) => must(run, 'failure', 'absent'),
           (success, failure) => !success.isPart || mayComplete(success, failure),
         );
-        if (expected !== false) mayBeListed.add(first.listedMs).add(first.forMs);
-        if (expected === true && !notRepeatedMs.some((ms) => ms === first.listedMs || ms === first.forMs))
+        // A late success is lost if retention has deleted its attempt.
+        if (expected !== false || (job.retention !== undefined && own.some(({ mayBeLate }) => mayBeLate)))
+          mayBeListed.add(first.listedMs).add(first.forMs);
+        // A child that reacts to each run of its parent is listed under the time of the run that has failed.
+        const times = [first.listedMs, first.forMs, ...own.map(({ processes: [one] }) => one?.scheduledMs)];
+        if (expected === true && !notRepeatedMs.some((ms) => times.includes(ms)))
           yield { rule: "work that wasn't done is not listed", details: `${describe(first)} at ${Math.round(atMs)}` };
       }
       const isKnown = (ms: number): boolean =>
@@ -160,6 +164,7 @@ function* checkInputs(work: Work, job: Job): Generator<Contradiction> {
   const runs = work.of(job).filter(({ processes: [first] }) => first?.cause === 'parent');
   const cycles = cyclesOf(work, job);
   const on = job.after?.on ?? 'success';
+  const shiftOf = (run: Run): number | undefined => cycles?.(run).reduce((first, other) => first - other);
   for (const run of runs) {
     const details = describe(run);
     if (
@@ -185,7 +190,9 @@ function* checkInputs(work: Work, job: Job): Generator<Contradiction> {
     )
       yield { rule: 'a run on one node starts a child', details };
     const numbers = new Set(cycles?.(run).filter(Number.isInteger));
-    if (numbers.size > 1 && !lineOf(work, job).slice(1).some(isPoll))
+    // If a parent has missed the first cycle, all cycles have the distance of the first one that both took part in.
+    const isShifted = runs.length > 2 && runs.every((other) => shiftOf(other) === shiftOf(run));
+    if (numbers.size > 1 && !isShifted && !lineOf(work, job).slice(1).some(isPoll))
       yield { rule: 'a child combines two cycles', details };
     const isSame = (other: Run): boolean =>
       other.inputs.some((one) => run.inputs.some((input) => one.job === input.job && one.work === input.work));
@@ -216,7 +223,8 @@ function* checkStarts(work: Work, job: Job): Generator<Contradiction> {
       Math.max(...inputs.map((one) => one.fromMs)),
       Math.max(...inputs.map((one) => one.untilMs)),
     ];
-    const hasTime = !mayWait(job) || untilMs < endMs - 60_000;
+    const isBacklogged = work.of(job).some(({ processes: [one] }) => one && one.startMs - one.scheduledMs > 60_000);
+    const hasTime = !mayWait(job) || (untilMs < endMs - 60_000 && !isBacklogged);
     return hasTime && !work.maySkip(job, fromMs, untilMs) && work.disturbedUntil(fromMs, untilMs, /killAgent/) === 0;
   };
   const [first, second] = parents;
@@ -233,7 +241,7 @@ function* checkStarts(work: Work, job: Job): Generator<Contradiction> {
   if (
     lineOf(work, job)
       .slice(1)
-      .some((one) => work.deeds(one, /^(run|runOn|plan|backfill)$/).length > 0)
+      .some((one) => work.deeds(one, /^(run|runOn|runByHook|plan|backfill)$/).length > 0)
   )
     return;
   const cycles = cyclesOf(work, job);
@@ -284,7 +292,7 @@ function* checkRepair(work: Work): Generator<Contradiction> {
   for (const [name, { notRepeatedMs }] of isBusy ? [] : (views.at(-1)?.jobs ?? [])) {
     const line = lineOf(work, work.job(name));
     const isFree = line.every(
-      (job) => !work.maySkip(job, repairMs) && !mayWait(job) && job.after?.within === undefined,
+      (job) => !work.maySkip(job, repairMs) && !mayWait(job) && (job.after?.within ?? job.heartbeat) === undefined,
     );
     const left = notRepeatedMs.filter((ms) => ms < repairMs - 10_000);
     if (isFree && left.length > 0) yield { rule: 'a rerun of everything leaves work', details: `${name} for ${left}` };

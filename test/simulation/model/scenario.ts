@@ -15,6 +15,9 @@ export interface Job {
   readonly concurrency?: string;
   readonly retries?: number;
   readonly retry?: { readonly interval: string };
+  /** Its command runs on another host, which sends pings. */
+  readonly heartbeat?: { readonly grace: string; readonly timeout: string };
+  readonly trigger?: object;
   readonly executor_config?: Readonly<Record<string, string>>;
   /** The simulation adds a recipient for each channel. */
   readonly notify?: {
@@ -33,14 +36,14 @@ export interface Phase {
   readonly job: string;
   readonly fromS: number;
   readonly toS: number;
-  /** `idle`: it exits with the code for "nothing to do". `slow`: it succeeds, but takes 27 s. */
-  readonly does: 'fail' | 'idle' | 'slow';
+  /** `idle`: it exits with the code for "nothing to do". `slow`: it succeeds, but takes 27 s. `silent`: a heartbeat doesn't run. */
+  readonly does: 'fail' | 'idle' | 'slow' | 'silent';
   readonly node?: string;
 }
 
 /** What users do, and the faults of machines. Jobs are called by their first names. */
 export type Action = { readonly atS: number } & (
-  | { readonly type: 'run' | 'trial' | 'runFailed' | 'stop' | 'resume' | 'rename'; readonly job: string }
+  | { readonly type: 'run' | 'runByHook' | 'trial' | 'runFailed' | 'stop' | 'resume' | 'rename'; readonly job: string }
   | { readonly type: 'runOn'; readonly job: string; readonly node: string }
   | { readonly type: 'plan' | 'disable'; readonly job: string; readonly forS: number }
   | { readonly type: 'pause'; readonly job: string; readonly forS: number; readonly onResume: string }

@@ -223,19 +223,24 @@ export class Work {
     return [...due, ...plans].flatMap(({ forMs, order }): readonly Run[] => {
       const work = `${forMs}${order}`;
       const own = this.of(job).filter((run) => run.work === work);
-      const overMs = this.disturbedUntil(forMs, forMs + (mayWait(job) ? 60_000 : 0));
+      const overMs = this.disturbedUntil(forMs, forMs + (mayWait(job) ? 60_000 : job.heartbeat ? 5_000 : 0));
       const isFirst = ({ processes: [one] }: Run): boolean =>
         one?.cause === 'schedule' || (order !== '' && overMs === 0 && !this.maySkip(job, forMs));
       if (own.some(isFirst)) return [];
+      const graceMs = msOf(job.heartbeat?.grace ?? '0s');
       const maySkip =
-        this.maySkip(job, forMs) || (order !== '' && own.length > 0) || forMs > this.history.endMs - 10_000;
+        this.maySkip(job, forMs, forMs + graceMs) ||
+        (order !== '' && own.length > 0) ||
+        forMs > this.history.endMs - 10_000;
       const outcomes: Outcome[] = [
-        'absent',
+        // A due time without a ping is a failure, unless Carillon may not have heard it.
+        job.heartbeat !== undefined && overMs === 0 ? 'failure' : 'absent',
         ...(overMs > 0 ? (['failure'] as const) : []),
         ...(maySkip ? (['none'] as const) : []),
       ];
-      const untilMs = Math.max(forMs + (mayWait(job) ? 120_000 : SLACK_MS), overMs) + (overMs > 0 ? 60_000 : 0);
-      const times = { forMs, listedMs: forMs, fromMs: forMs, untilMs };
+      const untilMs =
+        Math.max(forMs + graceMs + (mayWait(job) ? 120_000 : SLACK_MS), overMs) + (overMs > 0 ? 60_000 : 0);
+      const times = { forMs, listedMs: forMs, fromMs: forMs + (overMs > 0 ? 0 : graceMs), untilMs };
       return [
         {
           job,

@@ -6,9 +6,11 @@ import { complaining } from '../support/etcd-storm.ts';
 import { Fleet } from '../support/fleet.ts';
 import type { OneNode } from '../support/one-node.ts';
 import { Receivers } from '../support/receivers.ts';
+import { Elsewhere, uuidOf } from './elsewhere.ts';
 import type { Deed, History, JobView, Process, View } from './history.ts';
 import { recipientsOf, titleOf } from './messages.ts';
-import { type Action, agents, CREATED_S, type Job, msOf, type Scenario } from './scenario.ts';
+import { type Action, agents, CREATED_S, type Job, msOf, type Phase, type Scenario } from './scenario.ts';
+import { dueTimes } from './work.ts';
 
 const MIDNIGHT_MS = Date.UTC(2026, 0, 1);
 const timeText = (ms: number): string => new Date(MIDNIGHT_MS + ms).toISOString();
@@ -22,12 +24,19 @@ const REPAIR_MS = 40_000;
 const LAST_MESSAGES_MS = 620_000;
 /** The promises of the notifiers are settled this often. */
 const TURN_MS = 100;
+const LONGEST_SCENARIO_MS = 900_000;
+/** The start ping of a heartbeat is sent this long after its due time. Users act 3 ms later. */
+const PING_DELAY_MS = 547;
+
+const runMsOf = (job: string, does: string | undefined): number =>
+  does === 'slow' ? 27_300 : job === 'b' ? 2_300 : 300;
 
 /** Plays a scenario in a simulated cluster. Like a user, it only sees the API and what the commands do. */
 class World {
   readonly #scenario: Scenario;
   readonly #fleet: Fleet;
   readonly #receivers = new Receivers(() => this.#nowMs);
+  readonly #elsewhere: Elsewhere;
   readonly #processes: Process[] = [];
   readonly #deeds: Deed[] = [];
   readonly #views: View[] = [];
@@ -43,6 +52,13 @@ class World {
       servers: scenario.servers,
       agents: agents.length,
       receivers: this.#receivers,
+      onEnded: (request, { type }) => type === 'applied' && this.#elsewhere.resultApplied(request),
+    });
+    this.#elsewhere = new Elsewhere({
+      fleet: this.#fleet,
+      midnightMs: MIDNIGHT_MS,
+      later: (atMs, act) => this.#agenda.push({ atMs, act }),
+      nameOf: (job) => this.#names.get(job) ?? job,
     });
     for (const agent of this.#fleet.agents) agent.machine.behave = (request) => this.#begin(agent, request);
   }
@@ -97,9 +113,27 @@ class World {
       ...job,
       displayname: titleOf(job),
       ...(job.notify && { notify: { ...job.notify, to: recipientsOf(job) } }),
-      executor: 'shell',
-      executor_config: { ...job.executor_config, command: job.name },
+      ...(job.heartbeat === undefined
+        ? { executor: 'shell', executor_config: { ...job.executor_config, command: job.name } }
+        : { tags: undefined }),
     });
+    if ((job.heartbeat ?? job.trigger) !== undefined)
+      this.#require('POST', `/v1/jobs/${job.name}/url`, { uuid: uuidOf(job.name) });
+    for (const dueMs of job.heartbeat === undefined ? [] : dueTimes(job, LONGEST_SCENARIO_MS))
+      this.#agenda.push({ atMs: dueMs + PING_DELAY_MS, act: () => this.#beginPinged(job.name) });
+  }
+
+  #phaseOf(job: string, node: string): Phase['does'] | undefined {
+    const atS = this.#nowMs / 1_000;
+    return this.#scenario.phases.find(
+      (one) => one.job === job && (one.node ?? node) === node && one.fromS <= atS && atS < one.toS,
+    )?.does;
+  }
+
+  #beginPinged(job: string): void {
+    const does = this.#phaseOf(job, '');
+    if (does !== 'silent')
+      this.#elsewhere.runPinged(job, runMsOf(job, does), does === 'fail', (process) => this.#processes.push(process));
   }
 
   /** Decides what a command does, and records it. */
@@ -108,10 +142,6 @@ class World {
     const { id: run = '', cause = 'manual' } = request.run ?? {};
     const [job = '', trial] = (config.command ?? '').split(' ');
     const startMs = this.#nowMs;
-    const phase = this.#scenario.phases.find(
-      (one) =>
-        one.job === job && (one.node ?? node) === node && one.fromS <= startMs / 1_000 && startMs / 1_000 < one.toS,
-    );
     const process: Process = {
       ...{ id, run, job, node, attempt, cause, startMs, endMs: Number.POSITIVE_INFINITY, end: 'vanished' },
       scheduledMs: request.scheduledAtMs - MIDNIGHT_MS,
@@ -120,9 +150,15 @@ class World {
       inputs: parents.map(({ executions }) => executions.at(-1) ?? ''),
     };
     this.#processes.push(process);
-    const does = trial ?? phase?.does;
-    const [ownMs, limitMs] = [does === 'slow' ? 27_300 : job === 'b' ? 2_300 : 300, msOf(config.timeout ?? '1h')];
+    const does = trial ?? this.#phaseOf(job, node);
+    const [ownMs, limitMs] = [runMsOf(job, does), msOf(config.timeout ?? '1h')];
     const exitCode = does === 'fail' || ownMs > limitMs ? 1 : does === 'idle' ? 9 : 0;
+    if (config.result_within !== undefined) {
+      this.#elsewhere.runAccepted(process, ownMs, exitCode === 1);
+      // The application of the job `c` only answers the call after it has reported the result.
+      const run_ms = job === 'c' ? '600' : '50';
+      return { config: { run_ms, result_within_ms: String(msOf(config.result_within)) }, ended: () => undefined };
+    }
     return {
       config: {
         run_ms: String(Math.min(ownMs, limitMs)),
@@ -155,6 +191,8 @@ class World {
     switch (action.type) {
       case 'run':
         return this.#send('POST', `${job}/runs?wait=0`);
+      case 'runByHook':
+        return this.#send('POST', `/hooks/${uuidOf(action.job)}`, { order: `h${action.atS}` });
       case 'trial':
         return this.#send('POST', `${job}/runs?wait=0`, {
           command: `${action.job} ${action.atS % 2 < 1 ? 'fail' : 'ok'}`,

@@ -138,6 +138,7 @@ export class SimulatedMachine {
  * - `output`: what it writes at its end
  * - `fail`: its error. If absent or empty, it succeeds
  * - `exit_code`: its exit code. As in the shell executor, the job's `success_codes` decide whether this is a success
+ * - `result_within_ms`: its success only means that an application has accepted the work
  * - `recovers`: if `true`, only its first attempt fails
  * - `polite`: if `true`, it succeeds when it gets the signal TERM
  * - `deaf`: if `true`, it ignores TERM, and only KILL ends it
@@ -177,7 +178,9 @@ function startSimulated(
     const written = new TextEncoder().encode(config.output ?? '');
     if (written.length > 0) events.output(written);
     const exitCode = how === 'exit' && config.exit_code !== undefined ? Number(config.exit_code) : undefined;
-    events.ended({ ...resultOf(error, written, outputLimitBytes), exitCode });
+    const accepted = error === '' &&
+      config.result_within_ms !== undefined && { resultWithinMs: Number(config.result_within_ms) };
+    events.ended({ ...resultOf(error, written, outputLimitBytes), exitCode, ...accepted });
   };
   const runMs = Number(config.run_ms ?? '0');
   const failure = config.recovers === 'true' && attempt > 1 ? '' : (config.fail ?? exitError(config));
