@@ -80,7 +80,7 @@ const WAITING_WEIGHT = 3;
 /** Returns the due time that has no run yet, and for which a ping at this time counts. */
 export function findDueTime(ledger: Ledger, job: JobRecord, nowMs: WallMs): RunPurpose | undefined {
   const { waiting, earlyDueMs } = pingsOf(ledger, job.name);
-  const last = waiting.at(-1);
+  const last = waiting.findLast(({ dueMs, untilMs }) => dueMs === job.highWaterMs || untilMs >= nowMs);
   const [lastMs, nextMs] = [Math.max(job.highWaterMs, earlyDueMs), nextDueMsOf(job)];
   const isNearer = (nextMs - nowMs) * (last === undefined ? 1 : WAITING_WEIGHT) < nowMs - lastMs;
   if (nextMs > lastMs && isNearer && Math.abs(nextMs - nowMs) <= graceMsOf(job))
@@ -96,18 +96,21 @@ function nextDueMsOf(job: JobRecord): WallMs {
 
 type Meaning = Pick<NewRun, 'cause' | 'scheduledAtMs' | 'purpose' | 'startedBy'>;
 
-/** Decides what the run that a ping begins is for. No due time waits afterwards. */
+/** Decides what the run that a ping begins is for. */
 export function takeDueTime(ledger: Ledger, job: JobRecord, nowMs: WallMs, out: Change[]): Meaning {
   const { name } = job;
   const { waiting, earlyDueMs } = pingsOf(ledger, name);
   const due = findDueTime(ledger, job, nowMs);
   const intervalMs = intervalMsOf(job);
-  const passed = waiting.filter(({ dueMs }) => dueMs !== due?.forMs);
-  skipDueTimes(ledger, name, passed, 'later_ping', out);
-  for (const one of waiting) dropPingDeadline(ledger, name, one);
+  // After an outage, a ping can arrive before the scheduler has ended the due times whose grace time is over.
+  const expired = waiting.filter(({ dueMs, untilMs }) => dueMs !== due?.forMs && untilMs < nowMs);
+  for (const one of waiting) {
+    if (one.dueMs === due?.forMs) dropPingDeadline(ledger, name, one);
+    else if (!expired.includes(one)) skipDueTimes(ledger, name, [one], 'later_ping', out);
+  }
   const offsetMs = due === undefined && intervalMs === null ? offsetOf(job, earlyDueMs, nowMs) : 0;
   changePings(ledger, name, {
-    waiting: [],
+    waiting: expired,
     earlyDueMs: due !== undefined && due.forMs > job.highWaterMs ? due.forMs : earlyDueMs,
     offsetMs: Math.abs(offsetMs) > graceMsOf(job) ? offsetMs : 0,
   });

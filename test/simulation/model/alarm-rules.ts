@@ -154,7 +154,9 @@ function* checkFailures(reader: Reader): Generator<Finding> {
   const reminders = repeatMs === 0 ? times.length : Math.floor(spanMs / repeatMs);
   const pauses = job.pause_after_failures === undefined ? 0 : 1 + rows.length + work.deeds(job, /resume/).length;
   const allowed = Math.min(possibleFailures.length, rows.length + reminders + pauses);
-  if (messages.length > allowed + reader.doubles('failure'))
+  // An error that contains the job's name is another one after a rename.
+  const renames = reader.isPerson ? work.deeds(job, /rename/).length : 0;
+  if (messages.length > allowed + renames + reader.doubles('failure'))
     yield ['a failure is repeated', messages.at(-1)?.atMs ?? 0];
 }
 

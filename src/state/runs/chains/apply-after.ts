@@ -1,5 +1,6 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
 import { jobName, stamp } from '../../../common/units.ts';
+import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
@@ -9,7 +10,7 @@ import { because } from '../reasons.ts';
 import type { RunParent, RunPurpose, WorkRef } from '../records.ts';
 import { runId } from '../runs.ts';
 import { awaitsAll, blocksChild, childrenOf, isPoll, parentsOf, startsChild } from './after.ts';
-import { block } from './blocked-runs.ts';
+import { block, unblock } from './blocked-runs.ts';
 import { purposeOfCycle } from './cycle-matching.ts';
 import type { Cycle, ParentResult } from './records.ts';
 import { WaitingCycles } from './waiting-cycles.ts';
@@ -78,8 +79,13 @@ function followParent(ledger: Ledger, child: JobRecord, parent: JobName, end: Wo
     return [{ job: child.name, purpose: own, follows: [parentRunOf(parent, end)] }];
   }
   if (!isOnlyParent) return [];
-  // Only a job that waits for several parents can use the news that a poll before it had nothing to do.
-  if (outcome === 'idle') return ledger.followers > 0 ? [end] : [];
+  if (outcome === 'idle') {
+    // If the run has repeated one that had failed, the jobs that it has blocked have nothing to do either.
+    const isBlocked = findUnrepeated(ledger.runs.reads, child, purpose)?.state === 'blocked';
+    if (isBlocked) unblock(ledger, child.name, purpose);
+    // Otherwise, only a job that waits for several parents can use this news.
+    return isBlocked || ledger.followers > 0 ? [end] : [];
+  }
   if (!blocksChild(child, outcome) || !isExpectedToRun(ledger, child, end)) return [];
   const blockedBy = [{ job: parent, work: { forMs: purpose.forMs, id: purpose.id } }];
   const run = { job: child.name, purpose, atMs: purpose.forMs, recordedMs: end.endedAtMs, blockedBy };

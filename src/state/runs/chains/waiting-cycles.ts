@@ -236,7 +236,11 @@ export class WaitingCycles {
     const isOver = (one: ParentResult): boolean =>
       hasDueTime(one) && one.purpose.forMs < purpose.forMs && belongTogether(this.#parents, idle, one) === false;
     this.drop((cycle) => resultOf(cycle, parent) === undefined && cycle.results.some(isOver));
-    const real = own.findLast((one) => this.isWanted(one) && hasDueTime(one) && this.#isFresh(one, endedAtMs));
+    // A result that still waits in a blocked cycle is outdated if the child has used a later one.
+    const latestMs = this.#lines[parent]?.[0]?.lastDone?.realForMs ?? 0;
+    const real = own.findLast(
+      (one) => this.isWanted(one) && hasDueTime(one) && this.#isFresh(one, endedAtMs) && one.purpose.forMs >= latestMs,
+    );
     const cycle = this.#find(idle);
     const isBound = real !== undefined && haveSameAncestry(this.#parents, real, idle) === false;
     if (
