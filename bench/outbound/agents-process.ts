@@ -23,8 +23,8 @@ import type { AgentEvent, AgentsOrder } from './protocol.ts';
 const THREAD = 'main';
 /** Events are sent together, so that reporting them takes little of the processor time. */
 const REPORT_MS = 100;
-/** The pause after each new agent. Otherwise, this thread would be too busy to complete the handshakes in time. */
-const START_PAUSE_MS = 20;
+/** How many agents register concurrently. With all of them, this thread couldn't complete their handshakes in time. */
+const CONCURRENT_STARTS = 16;
 
 const placement = new Map(['transport', 'membership', 'executor'].map((actor) => [actor, THREAD] as const));
 const metrics = new Counters(makeSharedMetrics());
@@ -81,7 +81,7 @@ function uplinkPorts(name: string, cluster: string): UplinkPorts {
   return { registration, store: () => undefined, dial: (url, listener) => new WebSocketLine(url, options, listener) };
 }
 
-function startAgent(name: string, written: string, urls: readonly string[]): void {
+function startAgent(name: string, written: string, urls: readonly string[], connected: () => void): void {
   const token = readToken(written);
   assert(token !== null, 'the token must be valid');
   const platform = makeThreadPlatform({
@@ -90,8 +90,9 @@ function startAgent(name: string, written: string, urls: readonly string[]): voi
     checkAlways: false,
     pump: () => host.pump(),
     log({ message, fields }) {
-      if (message.startsWith('connected to the server'))
-        note({ type: 'connected', agent: name, atMs: Date.now(), url: String(fields?.url) });
+      if (!message.startsWith('connected to the server')) return;
+      note({ type: 'connected', agent: name, atMs: Date.now(), url: String(fields?.url) });
+      connected();
     },
     report(event) {
       if (event.type === 'failed') throw event.error;
@@ -118,12 +119,11 @@ function startAgent(name: string, written: string, urls: readonly string[]): voi
 }
 
 process.once('message', ({ agents, urls }: AgentsOrder) => {
-  const startFrom = (at: number): void => {
-    const agent = agents[at];
-    if (agent === undefined) return;
-    startAgent(agent.name, agent.token, urls);
-    setTimeout(startFrom, START_PAUSE_MS, at + 1);
-  };
-  startFrom(0);
+  const waiting = agents.values();
+  for (let lane = 0; lane < CONCURRENT_STARTS; lane += 1) {
+    void (async () => {
+      for (const { name, token } of waiting) await new Promise<void>((done) => startAgent(name, token, urls, done));
+    })();
+  }
 });
 process.once('disconnect', () => process.exit());

@@ -1,6 +1,8 @@
+import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { request } from 'undici';
 import type { Effort } from '../frame/effort.ts';
 import { atMost, type Reading, type ReadingUnit } from '../frame/reading.ts';
@@ -25,6 +27,7 @@ export const outboundSuite: Suite = {
       '--inbound-url=http://127.0.0.1',
       '--executor-mode=none',
     ]);
+    const real = await startRealAgents(scope, cluster, key);
     const count = effort.amount(2_000, 100);
     let connected: Promise<Agents> | undefined;
     const withAgents = (name: string, measure: (agents: Agents) => Promise<readonly Reading[]>): Experiment =>
@@ -33,8 +36,7 @@ export const outboundSuite: Suite = {
         return measure(await connected);
       });
     return [
-      experiment('one real idle agent', () => realAgents(scope, cluster, key, effort)),
-      withAgents('idle', () => idle(cluster, effort)),
+      withAgents('idle', () => idle(cluster, real, effort)),
       withAgents('a job on all of them', (agents) => jobOnAll(cluster, agents)),
       withAgents('the leader is killed', (agents) => failover(cluster, agents, effort)),
     ];
@@ -81,7 +83,13 @@ async function coresOf(pids: readonly number[], seconds: number): Promise<readon
   return pids.map((pid, at) => (processorSeconds([pid]) - (before[at] ?? 0)) / seconds);
 }
 
-async function realAgents(scope: Scope, cluster: Cluster, key: string, effort: Effort): Promise<readonly Reading[]> {
+/** The PIDs of two complete agents. */
+interface RealAgents {
+  readonly outbound: number;
+  readonly gossiping: number;
+}
+
+async function startRealAgents(scope: Scope, cluster: Cluster, key: string): Promise<RealAgents> {
   await cluster.growTo(cluster.servers.length + 1, [key]);
   const leader = await cluster.leader();
   const [[ports], [gossiping]] = [await choosePorts(1), cluster.agents];
@@ -93,20 +101,7 @@ async function realAgents(scope: Scope, cluster: Cluster, key: string, effort: E
   await until('the agent has registered', async () =>
     (await call<{ Name: string }[]>(leader, '/v1/members')).some(({ Name }) => Name === 'real'),
   );
-  await pause(effort.amount(45 * secondMs, 0));
-  const [ours = 0, value = 0] = (await coresOf([outbound.pid, gossiping.pid], effort.amount(90, 1))).map(
-    (cores) => cores * secondMs,
-  );
-  const contender = 'an agent that gossips';
-  const memory = reading('memory', 'MB', anonymousMegabytes([outbound.pid]));
-  return [
-    {
-      ...reading('processor time per second', 'ms', ours),
-      baseline: { contender, value },
-      target: atMost(value / 3, 'a third'),
-    },
-    { ...memory, baseline: { contender, value: anonymousMegabytes([gossiping.pid]) } },
-  ];
+  return { outbound: outbound.pid, gossiping: gossiping.pid };
 }
 
 /** All agents have the tag `fleet`, and a tenth of them also `busy`. */
@@ -120,6 +115,7 @@ async function connect(scope: Scope, cluster: Cluster, count: number): Promise<A
     ),
     urls: cluster.servers.map(({ url }) => `${url}/`),
   });
+  await until('all agents are connected', async () => agents.connections.size === count);
   await until(
     'all agents are attached',
     async () => new Set(agents.attachments.map(({ agent }) => agent)).size === count,
@@ -127,20 +123,39 @@ async function connect(scope: Scope, cluster: Cluster, count: number): Promise<A
   return agents;
 }
 
-async function idle(cluster: Cluster, effort: Effort): Promise<readonly Reading[]> {
+async function durationOf(work: () => Promise<unknown>): Promise<number> {
+  const beganMs = performance.now();
+  await work();
+  return performance.now() - beganMs;
+}
+
+async function idle(
+  cluster: Cluster,
+  { outbound, gossiping }: RealAgents,
+  effort: Effort,
+): Promise<readonly Reading[]> {
   const leader = await cluster.leader();
   const pids = cluster.servers.map(({ pid }) => pid);
   await pause(effort.amount(30 * secondMs, 0));
   const before = await logOf(leader);
-  const cores = await coresOf(pids, effort.amount(60, 1));
+  const [ofOutbound = 0, ofGossiping = 0, ...cores] = await coresOf(
+    [outbound, gossiping, ...pids],
+    effort.amount(60, 1),
+  );
   const written = (await logOf(leader)).commit_index - before.commit_index;
-  const listedAtMs = performance.now();
-  await call(leader, '/v1/members');
+  const [program = '', ...args] = [...carillon.command, 'members'];
+  const listNodes = () => promisify(execFile)(program, args, { env: { CARILLON_API: leader.url } });
   return [
     reading('processor use of the busiest server', 'percent', 100 * Math.max(...cores), 5),
     reading('entries written to the log', 'count', written, 0),
-    reading('list all nodes', 'ms', performance.now() - listedAtMs),
     reading('memory of the largest server', 'MB', Math.max(...pids.map((pid) => anonymousMegabytes([pid])))),
+    {
+      ...reading('processor time per second of a real agent', 'ms', ofOutbound * secondMs),
+      baseline: { contender: 'an agent that gossips', value: ofGossiping * secondMs },
+      target: atMost((ofGossiping * secondMs) / 3, 'a third'),
+    },
+    reading('GET /v1/members', 'ms', await durationOf(() => call(leader, '/v1/members'))),
+    reading('carillon members', 'ms', await durationOf(listNodes)),
   ];
 }
 
@@ -160,7 +175,8 @@ async function jobOnAll(cluster: Cluster, agents: Agents): Promise<readonly Read
     const lastMs = Math.max(...starts.map(({ atMs }) => atMs)) - askedAtMs;
     readings.push(reading(`${job} job: from the request to the last start`, 'ms', lastMs, 5 * secondMs));
   }
-  return readings;
+  const listedMs = await durationOf(() => call(leader, '/v1/executions?job=second&_end=10000'));
+  return [...readings, reading('list its executions', 'ms', listedMs)];
 }
 
 /**
