@@ -161,6 +161,14 @@ describe('real clients of a cluster behind nginx', {
     expect(await resultsOf('long', 3)).toEqual([0, 1, 2].map((at) => [true, `${'x'.repeat(99_999)}${at}`]));
   });
 
+  it('the largest webhook reaches a command on each server, and a larger one is refused', async () => {
+    const command = 'wc -c < "$CARILLON_WEBHOOK_BODY"';
+    const url = await urlOf({ name: 'large', trigger: {}, executor_config: { shell: 'true', command } });
+    const send = async (bytes: number) => (await fetch(url, { method: 'POST', body: randomBytes(bytes) })).status;
+    expect([await send(1 << 20), await send(3 << 20)]).toEqual([200, 413]);
+    expect(await resultsOf('large', 3)).toEqual(nodes.map(() => [true, expect.stringContaining('1048576')]));
+  });
+
   const signers = {
     github: `import { sign } from '@octokit/webhooks-methods';
       console.log(JSON.stringify({ 'X-Hub-Signature-256': await sign(...args) }));`,

@@ -1,6 +1,7 @@
 import { createHmac } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type Server, type ServerResponse } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -9,6 +10,7 @@ import { createHttpExecutor } from '../../../../../src/executors/http/executor.t
 import { limits } from '../../../../../src/http/client.ts';
 import { describeFailure } from '../../../../../src/notifications/ending-texts.ts';
 import type { ExecutionRequest, ExecutionResult, Executor } from '../../../../../src/state/jobs/executors.ts';
+import { newAuthority, serverPair } from '../../../../support/cluster/certificates.ts';
 import { waitUntil } from '../../../../support/wait-until.ts';
 
 const keys = [Buffer.alloc(24, 1), Buffer.alloc(24, 2)];
@@ -159,6 +161,19 @@ describe('an HTTP job with a proxy', () => {
     });
     const { error } = await call({ url: `https://${origin}/`, proxy: origin });
     expect([tunnels, error]).toEqual([[origin], expect.stringContaining('403')]);
+  });
+
+  it('applies its TLS settings to the server behind the tunnel', async () => {
+    const { certificate: cert, key } = serverPair(newAuthority(), 'shop');
+    const shop = createTlsServer({ cert, key }, (_, response) => response.end('behind the proxy'));
+    server.on('connect', (_, socket) => {
+      socket.write('HTTP/1.1 200 OK\r\n\r\n');
+      shop.emit('connection', socket);
+    });
+    const config = { url: `https://${origin}/`, proxy: origin };
+    expect((await call(config)).error).toContain('failed to verify certificate');
+    const { output } = await call({ ...config, tlsNoVerifyPeer: 'true' });
+    expect(Buffer.from(output).toString()).toBe('behind the proxy');
   });
 
   it('is not sent if the proxy is invalid', async () => {
