@@ -2,7 +2,6 @@ import { wallNsOf } from '../../../src/common/units.ts';
 import { objectOf, oneOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { findDelivery } from '../../../src/state/inbound/deliveries.ts';
 import { findJobOfUrl } from '../../../src/state/inbound/job-urls.ts';
-import { inboundLimits } from '../../../src/state/inbound/limits.ts';
 import { type InboundRequest, requestOutcomes } from '../../../src/state/inbound/requests.ts';
 import { isWithinInputLimit } from '../../../src/state/jobs/params.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
@@ -23,6 +22,11 @@ import {
 import { Delivery, shortened } from './delivery.ts';
 import { deliveryKeys, senders } from './senders.ts';
 
+export const limits = {
+  /** Maximum size of the body of a webhook delivery. It is part of one log entry. */
+  deliveryBytes: 1 << 20,
+} as const;
+
 const REASON_CHARACTERS = 300;
 
 interface Triggered {
@@ -33,8 +37,8 @@ interface Triggered {
 function verify(services: InboundServices, url: string, delivery: Delivery): Result<Triggered> {
   const job = isUuid(url) ? findJobOfUrl(services.state, url) : undefined;
   if (!job?.trigger) return failure('url_not_found');
-  if (delivery.body.length > inboundLimits.deliveryBytes)
-    return failure('body_too_large', `the body is larger than ${inboundLimits.deliveryBytes} bytes`);
+  if (delivery.body.length > limits.deliveryBytes)
+    return failure('body_too_large', `the body is larger than ${limits.deliveryBytes} bytes`);
   const { trigger } = job;
   const secret = trigger.secret ? openSecret(services, trigger.secret) : ({ ok: true, value: '' } as const);
   if (!secret.ok) return secret;
@@ -87,7 +91,7 @@ const receiveWebhook = route('POST /hooks/:secret', {
   rawBody: { 'application/json': { schema: { type: 'object' } } },
   isBodyOptional: true,
   // A body that is too large reaches the handler, so that the refusal is listed.
-  bodyBytes: inboundLimits.deliveryBytes + 1,
+  bodyBytes: limits.deliveryBytes + 1,
   isBodyCut: true,
   answers: { 200: ['The run is stored, or the delivery needs none.', objectOf(requestProperties)] },
   errors: [

@@ -16,9 +16,15 @@ import type { Ping } from './command-fields.ts';
 import { awaitResult, withMoreOutput } from './deadlines.ts';
 import { changePings, findDueTime, intervalMsOf, pingsOf, takeDueTime } from './due-pings.ts';
 import { jobOfUrl, urlNotFound } from './job-urls.ts';
-import { inboundLimits } from './limits.ts';
 import type { PingedRun, Report } from './records.ts';
 import { noNode } from './records.ts';
+
+export const limits = {
+  /** Maximum number of runs of a heartbeat that have started and not ended. */
+  openRunsPerHeartbeat: 100,
+  /** Within this time, an identical ping is a repeated request. Clients repeat theirs after a few seconds. */
+  repeatedPingMs: 30_000,
+} as const;
 
 /** Number of ended runs per heartbeat for which a repeated or a late ping is still recognised. */
 const ENDED_RUNS = 5;
@@ -41,7 +47,7 @@ export function applyPing(ledger: Ledger, ping: Ping, out: Change[]): CommandRes
     last === undefined ? 'new' : matchOf(ledger, job, ping, { ...last, isSame: last.checksum === checksum }, attempt);
   if (last !== undefined && match === 'repeated') return { type: 'launched', runStamp: last.runStamp };
   if (match === 'new' && signal === 'log') return DONE;
-  if (match === 'new' && signal === 'start' && job.openRuns >= inboundLimits.openRunsPerHeartbeat)
+  if (match === 'new' && signal === 'start' && job.openRuns >= limits.openRunsPerHeartbeat)
     return refused('limit_reached', `${job.openRuns} runs of the job have started and not ended`);
 
   const record =
@@ -77,7 +83,7 @@ function matchOf(
   if (signal !== 'start' && isOpen) return 'same';
   // Without an ID, a ping for which a due time waits can't be told from that of a new run.
   if (signal === 'log' || (rid === '' && findDueTime(ledger, job, nowMs) !== undefined)) return 'new';
-  const isRecent = nowMs - last.atMs < Math.min(inboundLimits.repeatedPingMs, (intervalMsOf(job) ?? Infinity) / 2);
+  const isRecent = nowMs - last.atMs < Math.min(limits.repeatedPingMs, (intervalMsOf(job) ?? Infinity) / 2);
   if (signal === 'start') return (rid === '' ? isOpen && isRecent : isOpen || isRecent) ? 'repeated' : 'new';
   if (attempt !== undefined && awaitsReport(attempt)) return 'same';
   return isRecent && last.isSame ? 'repeated' : 'new';

@@ -2,8 +2,14 @@ import type { JobName } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { TableReader } from '../machine/overlay.ts';
-import { inboundLimits } from './limits.ts';
 import type { Delivery } from './records.ts';
+
+export const limits = {
+  /** Number of deliveries per job that are recognised if they arrive again. */
+  deliveriesPerJob: 500,
+  /** Maximum size of the stored bodies of a job's deliveries. The oldest ones that no run needs are deleted first. */
+  deliveryBytesPerJob: 16 << 20,
+} as const;
 
 /** Returns the earlier delivery that has one of these keys. */
 export const findDelivery = (
@@ -18,7 +24,7 @@ export function hasRoomFor(ledger: Ledger, job: JobRecord, bodyBytes: number): b
   const needed = neededDeliveries(ledger, job);
   const kept = (ledger.overlay.table('deliveries').get(job.name) ?? []).filter(({ id }) => needed.has(id));
   const keptBytes = kept.reduce((sum, one) => sum + one.bodyBytes, 0);
-  return kept.length < inboundLimits.deliveriesPerJob && keptBytes + bodyBytes <= inboundLimits.deliveryBytesPerJob;
+  return kept.length < limits.deliveriesPerJob && keptBytes + bodyBytes <= limits.deliveryBytesPerJob;
 }
 
 const neededDeliveries = ({ runs }: Ledger, job: JobRecord): ReadonlySet<string | undefined> =>
@@ -34,8 +40,8 @@ export function storeDelivery(
   const [table, bodies] = [ledger.overlay.table('deliveries'), ledger.overlay.table('deliveryBodies')];
   const needed = neededDeliveries(ledger, job);
   const earlier = table.get(job.name) ?? [];
-  let surplus = earlier.length + 1 - inboundLimits.deliveriesPerJob;
-  let surplusBytes = earlier.reduce((sum, one) => sum + one.bodyBytes, body.length) - inboundLimits.deliveryBytesPerJob;
+  let surplus = earlier.length + 1 - limits.deliveriesPerJob;
+  let surplusBytes = earlier.reduce((sum, one) => sum + one.bodyBytes, body.length) - limits.deliveryBytesPerJob;
   const kept = earlier.flatMap((one): readonly Delivery[] => {
     if (needed.has(one.id) || (surplus <= 0 && (surplusBytes <= 0 || one.bodyBytes === 0))) return [one];
     bodies.delete(one.id);

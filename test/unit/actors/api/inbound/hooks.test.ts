@@ -1,10 +1,11 @@
 import { createHmac } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { Delivery } from '../../../../../actors/api/inbound/delivery.ts';
+import { limits as hookLimits } from '../../../../../actors/api/inbound/hooks.ts';
 import { limits as urlLimits } from '../../../../../actors/api/inbound/traffic.ts';
-import { nodeName, wallMs } from '../../../../../src/common/units.ts';
-import { inboundLimits } from '../../../../../src/state/inbound/limits.ts';
+import { jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { jobSchedule } from '../../../../../src/state/jobs/apply-job.ts';
+import { runId } from '../../../../../src/state/runs/runs.ts';
 import { testMember, textOf } from '../../../../support/api/api-harness.ts';
 import { InboundWorld, jsonIn } from '../../../../support/api/inbound-world.ts';
 
@@ -161,14 +162,46 @@ describe('a webhook', () => {
     expect([push(world, {}), paramsOf(world)]).toMatchObject([{ status: 200, outcome: 'skipped' }, []]);
   });
 
+  it('that was the last one during a pause runs afterwards, if the pause says so', () => {
+    const world = triggered({ params: { commit: 'after' } });
+    const body = '{"selector":{},"until":"12:00","on_resume":"run-once"}';
+    const { id } = jsonIn(world.send('POST', '/v1/schedule-pauses', { body }));
+    for (const after of ['1', '2']) {
+      world.pass(1_000);
+      push(world, { after });
+    }
+    world.send('DELETE', `/v1/schedule-pauses/${id}`);
+    world.state.apply({ type: 'resumeSchedules', id, nowNs: wallNsOf(world.state.nowMs), jobs: 5 });
+    expect(paramsOf(world)).toEqual([{ commit: '2' }]);
+  });
+
+  it('is answered when its run is stored, before that has started', () => {
+    const world = triggered({});
+    const { run } = push(world, {});
+    expect(world.state.reader.waitingWork(jobName('a')).map(({ runStamp }) => runId(runStamp))).toEqual([run]);
+    expect(push(Object.assign(world, { failNext: 'no_leader' }), { after: '2' }).status).toBe(503);
+  });
+
+  it('keeps its place in a full queue when the job is due', () => {
+    const world = triggered({ params: { commit: 'after' } }, { concurrency: 'queue', schedule: '0 0 8 * * *' });
+    for (const after of ['1', '2']) {
+      push(world, { after });
+      world.state.assignAll();
+    }
+    world.pass(55 * 60_000);
+    world.state.launch('a', 0);
+    world.state.finishAll('a');
+    expect([paramsOf(world), world.read('/why?at=08:00').outcome]).toEqual([[{ commit: '2' }], 'skipped']);
+  });
+
   it('gives the scheduler nothing to do', () => {
     expect(jobSchedule(triggered({}).state.job('a')).active).toBe(false);
   });
 
   it('that is too large is refused and listed', () => {
     const world = triggered({});
-    expect(push(world, { text: 'x'.repeat(inboundLimits.deliveryBytes - 11) }).status).toBe(200);
-    expect(push(world, { text: 'x'.repeat(inboundLimits.deliveryBytes - 10) }).status).toBe(413);
+    expect(push(world, { text: 'x'.repeat(hookLimits.deliveryBytes - 11) }).status).toBe(200);
+    expect(push(world, { text: 'x'.repeat(hookLimits.deliveryBytes - 10) }).status).toBe(413);
     expect(world.read('/inbound').requests[0].reason).toBe('the body is larger than 1048576 bytes');
   });
 

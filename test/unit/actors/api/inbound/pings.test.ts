@@ -3,8 +3,8 @@ import { Api } from '../../../../../actors/api/api.ts';
 import { limits as pingLimits } from '../../../../../actors/api/inbound/pings.ts';
 import { limits as urlLimits } from '../../../../../actors/api/inbound/traffic.ts';
 import { wallMs, wallNsOf } from '../../../../../src/common/units.ts';
-import { inboundLimits } from '../../../../../src/state/inbound/limits.ts';
-import { header, textOf } from '../../../../support/api/api-harness.ts';
+import { limits as runLimits } from '../../../../../src/state/inbound/apply-ping.ts';
+import { ApiHarness, header, textOf } from '../../../../support/api/api-harness.ts';
 import { InboundWorld, jsonIn } from '../../../../support/api/inbound-world.ts';
 
 const [MINUTE, HOUR] = [60_000, 3_600_000];
@@ -114,7 +114,7 @@ describe('the limits of a URL', () => {
 
   it('refuse too many open runs with 429', () => {
     const world = heartbeat();
-    for (let at = 0; at < inboundLimits.openRunsPerHeartbeat; at += 1) world.post(`/start?rid=${uuid(at)}`);
+    for (let at = 0; at < runLimits.openRunsPerHeartbeat; at += 1) world.post(`/start?rid=${uuid(at)}`);
     world.pass(MINUTE);
     expect([world.post('/start').status, world.post(`?rid=${uuid(3)}`).status]).toEqual([429, 200]);
   });
@@ -149,7 +149,8 @@ describe('a heartbeat', () => {
     world.post('');
     becomeDue(world, 4 * HOUR);
     world.pass(10 * MINUTE);
-    for (const text of [world.read('/why').answer, world.read('/inbound').hint])
+    const { answer, problem } = world.read('/why');
+    for (const text of [answer, problem.title, world.read('/inbound').hint])
       expect(text).toContain('pings arrive 4 hours before the due time');
   });
 
@@ -172,6 +173,47 @@ describe('a heartbeat', () => {
     for (const [suffix, body] of [['/start'], ['/start'], ['/log', 'one\n'], ['/3', 'two\n'], ['/3', 'two\n']])
       expect(world.post(suffix ?? '', body).status).toBe(200);
     expect(world.results).toEqual(['failed: exit status 3\none\ntwo\n']);
+  });
+
+  it('may run for six hours, but fails after the grace time if it never starts', () => {
+    const [started, silent] = [heartbeat({ timeout: '8h' }), heartbeat({ timeout: '8h' })];
+    for (const world of [started, silent]) becomeDue(world);
+    started.post('/start');
+    for (const world of [started, silent]) world.pass(10 * MINUTE);
+    expect([started, silent].map((world) => world.read('/why').outcome)).toEqual(['running', 'failed']);
+    started.pass(6 * HOUR);
+    started.post('');
+    expect(started.read('/why')).toMatchObject({ at: '2026-11-21T08:00:00Z', outcome: 'succeeded' });
+  });
+
+  it('counts an end for the due time of its start, although the next one has come', () => {
+    const world = heartbeat({}, '0 0 * * * *');
+    becomeDue(world);
+    world.post('/start');
+    becomeDue(world, HOUR);
+    world.post('');
+    expect(['08:00', '09:00'].map((at) => world.read(`/why?at=${at}`).outcome)).toEqual(['succeeded', 'waiting']);
+  });
+
+  it.each(['', `?rid=${uuid(1)}`])('has a run for the due time if its start was lost, with the query "%s"', (query) => {
+    const world = heartbeat();
+    becomeDue(world);
+    world.pass(5 * MINUTE);
+    world.post(query);
+    world.pass(3 * HOUR);
+    expect([world.results, world.read('/why?at=08:00').outcome]).toEqual([['success: '], 'succeeded']);
+  });
+
+  it.each([
+    ['', 1],
+    ['/fail', 0],
+  ])('after the ping "%s" starts the job that follows it %i times', (suffix, count) => {
+    const world = heartbeat();
+    world.send('POST', '/v1/jobs', { body: '{"name":"b","after":{"jobs":["a"]},"executor":"shell"}' });
+    becomeDue(world);
+    world.post(suffix);
+    world.state.assignAll();
+    expect(world.state.running('b')).toHaveLength(count);
   });
 
   it('counts the interval of @every from the last ping', () => {
@@ -202,13 +244,16 @@ describe('a heartbeat', () => {
     expect([world.results, jsonIn(world.send('GET', '/v1/schedule-pauses')).length]).toEqual([['success: '], 1]);
   });
 
-  it('is missed instead of failed if no server could receive its ping', () => {
+  it('is missed instead of failed if no server could receive its ping, in one problem with others', () => {
     const world = heartbeat();
+    world.send('POST', '/v1/jobs', { body: '{"name":"b","schedule":"0 0 8 * * *","heartbeat":{}}' });
     becomeDue(world);
+    world.state.launch('b', 0, []);
     const nowMs = wallMs(world.state.nowMs + HOUR);
     world.state.apply({ type: 'expireAwaited', nowNs: wallNsOf(nowMs), reachedMs: nowMs, outageEndMs: nowMs });
     world.pass(HOUR);
     expect([world.results, world.read('/why').outcome]).toEqual([[], 'missed']);
+    expect(jsonIn(world.send('GET', '/v1/problems')).open).toMatchObject({ causes: 1, jobs: 2 });
   });
 
   it('sends a client that follows its output each piece once', () => {
@@ -250,6 +295,13 @@ describe('the URL of a job', () => {
     expect(jsonIn(world.send('POST', '/v1/jobs/b/url', { body: JSON.stringify({ uuid: uuid(1) }) })).code).toBe(
       'url_in_use',
     );
+  });
+
+  it('still works after a backup was restored in another cluster', () => {
+    const [world, restored] = [heartbeat(), new ApiHarness()];
+    const { body } = world.send('GET', '/v1/backup');
+    expect(restored.send('POST', '/v1/restore', { body }).status).toBe(200);
+    expect(restored.send('GET', world.path).status).toBe(200);
   });
 
   it('does not exist for other jobs', () => {

@@ -2,7 +2,7 @@ import { createHmac } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { createWorkEnd } from '../../../../../actors/executor/core/tracked-executions.ts';
@@ -24,6 +24,7 @@ interface Received {
 
 let executor: Executor;
 let server: Server;
+const sockets: Socket[] = [];
 let origin = '';
 let received: Received[] = [];
 let respond: (response: ServerResponse) => void;
@@ -36,6 +37,7 @@ beforeEach(async () => {
     received.push({ line: `${request.method} ${request.url}`, headers: request.headers, body: await text(request) });
     respond(response);
   });
+  server.on('connection', (socket) => sockets.push(socket));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   origin = `127.0.0.1:${(server.address() as AddressInfo).port}`;
 });
@@ -43,7 +45,7 @@ beforeEach(async () => {
 afterEach(async () => {
   vi.useRealTimers();
   await new Promise<void>((resolve) => executor.close(resolve));
-  server.closeAllConnections();
+  for (const socket of sockets.splice(0)) socket.destroy();
   await once(server.close(), 'close');
 });
 
