@@ -1,3 +1,4 @@
+import { noNode } from '../../src/state/inbound/records.ts';
 import { endingOf } from '../../src/notifications/failure-reason.ts';
 import type { NotifiedExecution } from '../../src/notifications/notification.ts';
 import { wasStopped } from '../../src/notifications/notifications.ts';
@@ -63,7 +64,7 @@ export class FailureLog {
       error,
       lastLine,
       isRetried,
-      node,
+      ...(node === noNode ? {} : { node }),
       id,
     };
     if (run !== null && wasStopped(run)) this.#context.log.info('a run was stopped', { ...fields, reason: run.stop });

@@ -11,7 +11,7 @@ import { coresOf, oursEachSecond } from '../lateness/rounds.ts';
 import { Observer } from '../observer/observer.ts';
 import { listenOnMs } from '../observer/protocol.ts';
 import { closedLoop } from '../support/closed-loop.ts';
-import { ask, openPool } from '../support/http.ts';
+import { ask, askUntilTaken, openPool } from '../support/http.ts';
 import { clientConnections, createJobs } from '../support/jobs.ts';
 import { NodeProcess } from '../support/node-process.ts';
 
@@ -81,13 +81,13 @@ async function measurePings(scope: Scope, effort: Effort, count: number, perSeco
     names.map((name) => ({ name, ...settings })),
   );
   const paths: string[] = [];
-  await closedLoop(clientConnections, count, async (index) => {
+  await closedLoop(clientConnections / 2, count, async (index) => {
     paths[index] = await pathOf(pool, names[index] ?? '');
   });
-  // Equal pings within a few seconds would count as one.
+  // Equal pings within a few seconds would count as one. After a 503, the repeated request counts towards the delay.
   const ping = async (index: number): Promise<void> => {
     const body = `saved 12 files in ${randomUUID()}\n`;
-    await ask(pool, { method: 'POST', path: paths[index % count] ?? '', body, status: 200 });
+    await askUntilTaken(pool, { method: 'POST', path: paths[index % count] ?? '', body, status: 200 });
   };
   await closedLoop(clientConnections, storedRuns * count, ping);
 
@@ -136,8 +136,8 @@ async function measureFlood(scope: Scope, effort: Effort, perSecond: number): Pr
   const forged = { headers: { 'x-hub-signature-256': `sha256=${'0'.repeat(64)}` }, body: 'x'.repeat(8_000) };
   const wrong = (index: number): Promise<unknown> =>
     index % 2 === 0
-      ? ask(strangers, { method: 'GET', path: `/ping/${randomUUID()}`, status: 404 })
-      : ask(strangers, { method: 'POST', path, ...forged, status: 401 });
+      ? askUntilTaken(strangers, { method: 'GET', path: `/ping/${randomUUID()}`, status: 404 })
+      : askUntilTaken(strangers, { method: 'POST', path, ...forged, status: 401 });
 
   const seconds = effort.amount(30, 1);
   const entriesDuring = async (act: () => Promise<unknown>): Promise<number> => {

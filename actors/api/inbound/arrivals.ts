@@ -1,8 +1,8 @@
 import type { JobName } from '../../../src/common/units.ts';
 import { count, listOf, nullable, objectOf, text, time } from '../../../src/encoding/json-schema.ts';
 import { describeOffset } from '../../../src/state/inbound/offset-text.ts';
-import { noPings } from '../../../src/state/inbound/records.ts';
 import type { InboundRequest } from '../../../src/state/inbound/requests.ts';
+import { shownPings } from '../../../src/state/inbound/shown-pings.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { timeOf } from '../server/answers.ts';
 import { route } from '../server/route.ts';
@@ -66,11 +66,11 @@ const getArrivals = route('GET /v1/jobs/:job/inbound', {
   },
   errors: ['job_not_found', 'job_has_no_url'],
   handle({ path }, services: RequestSources) {
-    const { name } = findJobWithUrl(services, path.job);
-    const { waiting, lastPingMs, offsetMs } = services.state.get('pings', name) ?? noPings;
+    const job = findJobWithUrl(services, path.job);
+    const { waiting, lastPingMs, offsetMs } = shownPings(services.state, job);
     const [due] = waiting;
     return ({ answer }) =>
-      gatherRequests(services, name, (latest) =>
+      gatherRequests(services, job.name, (latest) =>
         answer({
           last_ping: lastPingMs === 0 ? null : timeOf(lastPingMs),
           waiting: due === undefined ? null : { due_at: timeOf(due.dueMs), until: timeOf(due.untilMs) },

@@ -4,6 +4,7 @@ import { jobName } from '../../../src/common/units.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import {
   count,
+  flag,
   integer,
   listOf,
   named,
@@ -92,6 +93,7 @@ export const unrepeatedSchema = named(
       description: 'The nodes on which the work is missing, if the job ran on several.',
     }),
     reason: optional({ ...text, description: 'Why the run did not start.' }),
+    is_heartbeat: optional({ ...flag, description: 'Set if the run can only be repeated where the job runs.' }),
   }),
 );
 
@@ -109,6 +111,7 @@ export const unrepeatedJson = (sources: DateSources, run: UnrepeatedRun): ValueO
       : undefined,
   nodes: run.nodes,
   reason: run.reason && explainSkip(run.reason).text,
+  is_heartbeat: sources.state.job(run.job)?.heartbeat ? true : undefined,
 });
 
 const listUnrepeated = route('GET /v1/not-repeated-runs', {

@@ -34,7 +34,10 @@ export function unrepeatedText(
     return [job, time(at), state.replace('_', ' '), details.filter((text) => text).join('; ')];
   });
   const table = renderTable(['NOT REPEATED', 'DUE', 'STATE', 'DETAILS'], rows, painter(host));
-  const which = total === 1 ? 'this run' : `${total > rows.length ? 'all' : 'these'} ${total} runs`;
+  const heartbeats = runs.filter((run) => run.is_heartbeat).length;
+  if (heartbeats > 0 && heartbeats === runs.length) return `\n${table}Heartbeats can only be repeated where they run\n`;
+  const all = total === 1 ? 'this run' : `${total > rows.length ? 'all' : 'these'} ${total} runs`;
+  const which = heartbeats === 0 ? all : "the runs that aren't heartbeats";
   return `\n${table}To repeat ${which}: carillon jobs rerun ${visible(selection)} --run\n`;
 }
 

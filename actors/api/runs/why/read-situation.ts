@@ -10,6 +10,7 @@ import {
 } from '../../../../src/common/units.ts';
 import { dateOfDay } from '../../../../src/schedule/calendars.ts';
 import type { Requester } from '../../../../src/state/access/records.ts';
+import { shownPings } from '../../../../src/state/inbound/shown-pings.ts';
 import { selectsJob } from '../../../../src/state/jobs/job-selector.ts';
 import { isPausedByFailures, type JobDefinition } from '../../../../src/state/jobs/records.ts';
 import { liveTags, noNodeReason } from '../../../../src/state/nodes/live-tags.ts';
@@ -246,7 +247,7 @@ export class JobTimes {
       offline: new Set(expectedMembers(cluster).flatMap(({ name, status }) => (status === 'alive' ? [] : [name]))),
       caseMismatch: describeCaseMismatch(tags, live.all),
       nodes: inForce?.heartbeat ? null : this.#nodesAt(atMs, tags),
-      pings: state.get('pings', this.#name),
+      pings: job && shownPings(state, job),
       poolSize: state.get('pools', definition?.job.pool ?? '')?.size ?? null,
       leaderlessSinceMs: cluster.leaderlessSince(),
     };

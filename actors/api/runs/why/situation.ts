@@ -113,7 +113,7 @@ export interface Situation {
   /** Maximum number of concurrent executions in the pool of the job. Null if there is no limit. */
   readonly poolSize: number | null;
   readonly leaderlessSinceMs: WallMs | null;
-  /** Undefined unless the job is a heartbeat that was due or pinged. */
+  /** Undefined if the job was deleted. */
   readonly pings: Pings | undefined;
 }
 

@@ -147,6 +147,7 @@ describe('a heartbeat', () => {
     const world = heartbeat({}, '0 0 12 * * *');
     world.pass(55 * MINUTE);
     world.post('');
+    expect(world.read('/inbound').hint + JSON.stringify(world.read('/why'))).not.toContain('pings arrive');
     becomeDue(world, 4 * HOUR);
     world.pass(10 * MINUTE);
     const { answer, problem } = world.read('/why');
@@ -267,6 +268,15 @@ describe('a heartbeat', () => {
     world.post('/log', 'two\n');
     world.outputs.stored(id, 0, Buffer.from('one\ntwo\n'));
     expect(written.mock.calls.map(([chunk]) => Buffer.from(chunk).toString())).toEqual(['two\n']);
+  });
+
+  it('is listed as not repeated, but cannot be repeated or backfilled', () => {
+    const world = heartbeat();
+    becomeDue(world);
+    world.pass(HOUR);
+    expect(jsonIn(world.send('GET', '/v1/not-repeated-runs')).runs).toMatchObject([{ is_heartbeat: true }]);
+    const body = '{"due_times":["2026-11-21T08:00:00Z"]}';
+    expect(textOf(world.send('POST', '/v1/jobs/a/backfill', { body }))).toContain('is a heartbeat');
   });
 
   it('cannot be run, and the API says why', () => {
