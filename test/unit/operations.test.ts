@@ -100,9 +100,11 @@ describe('a stopping node', () => {
 });
 
 describe('docs/reference/limits.md', () => {
-  const rows = tableOf(read('reference/limits.md'), 'Limits').filter(([, name]) => name !== '');
+  const page = read('reference/limits.md');
+  const rows = [...page.matchAll(/^## (.*)$/gm)].flatMap(([, section = '']) => tableOf(page, section));
 
   it('lists only API errors that exist', () => {
+    expect(rows.length).toBeGreaterThan(50);
     for (const [what, , , beyond = ''] of rows) {
       const answer = /(\d{3}) `(\w+)`/.exec(beyond);
       if (answer === null) continue;
