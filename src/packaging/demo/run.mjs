@@ -11,7 +11,7 @@ import { ensure } from '../build/ensure.mjs';
 
 const program = fileURLToPath(new URL('../../../dist/bundle/actors/main.js', import.meta.url));
 const host = '127.0.0.1';
-const usualPort = 8080;
+const usualPort = Number(process.env.PORT ?? 8080);
 const keptLogCharacters = 10_000;
 
 /** Returns this port if it is free, and otherwise another one. It stays reserved until `release` is called. */
