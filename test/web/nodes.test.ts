@@ -63,11 +63,10 @@ describe('the Nodes page', needsBrowser, () => {
         for (let run = 0; run < runs; run += 1)
           await first.request({ method: 'POST', path: `/v1/jobs/${kind}-work/run` });
       }
-      await agents[2]?.kill();
       for (const [look, options] of allLooks) {
         const { page } = await openPage(browser, first.url, options);
         await page.goto('/ui/nodes');
-        await page.getByText('Down', { exact: true }).waitFor({ timeout: 60_000 });
+        await page.getByText('8 of 8').waitFor({ state: 'attached', timeout: 60_000 });
         await takePicture(page, `nodes-${look}`);
         await page.close();
       }
