@@ -39,8 +39,8 @@ describe('jobs that run elsewhere, or that webhooks start', needsBrowser, () => 
         await page.getByLabel('Grace time').fill('5 min');
         await page.getByLabel('Only accept POST').check();
         await page.getByLabel('Name', { exact: true }).fill('nas');
- await page.getByText('Valid', { exact: true }).waitFor();
- await takePicture(page, 'heartbeat-form');
+        await page.getByText('Valid', { exact: true }).waitFor();
+        await takePicture(page, 'heartbeat-form');
         await save(page, 'nas');
         expect(await ask('GET', '/v1/jobs/nas')).toMatchObject({
           heartbeat: { grace: '5m', post_only: true },
@@ -57,7 +57,10 @@ describe('jobs that run elsewhere, or that webhooks start', needsBrowser, () => 
         const command = ((await panel.locator('pre').textContent()) ?? '').split(' ').slice(5).join(' ');
         await promisify(execFile)('sh', ['-c', command.replace('your-command', '(exit 3)')]);
         await panel.getByText('Last ping: ').waitFor();
-        await page.getByRole('region', { name: 'Current problem' }).getByRole('heading', { name: 'Exit code 3' }).waitFor();
+        await page
+          .getByRole('region', { name: 'Current problem' })
+          .getByRole('heading', { name: 'Exit code 3' })
+          .waitFor();
         expect((await fetch(url)).status).toBe(405);
         await panel.getByRole('list', { name: 'Refused pings' }).waitFor();
         expect(await starters(page).allTextContents()).toEqual([]);

@@ -56,7 +56,9 @@ const labelOf = (path: string): string =>
 function wordsAt(field: Field, draft: Draft): ReactNode {
   const { path, kind, options = [] } = field;
   const value = valueAt(draft, path);
-  if (!value || String(value) === '' || String(value) === field.empty) return null;
+  // The times of a heartbeat decide when it fails, so they are shown even if they are the defaults.
+  const isDefault = String(value) === field.empty && !path.startsWith('heartbeat.');
+  if (!value || String(value) === '' || isDefault) return null;
   const text = textAt(draft, path);
   const optionOf = (name: string): string => options.find(([option]) => option === name)?.[1] ?? name;
   if (isLong(field)) return <Text text={linesOf(field, draft).join('\n')} />;
