@@ -67,15 +67,20 @@ describe('real clients of a cluster behind nginx', {
     base = `http://127.0.0.1:${port}/carillon`;
     nodes = await NodeProcess.startCluster({
       servers: 3,
-      flags: [fewThreads, `--inbound-url=${base}`, '--log-level=debug'],
-      ownOptions: (name) => ({
-        // Both HTTP servers receive requests.
-        flags: [
-          `--inbound-addr=127.0.0.1:${inbound[Number(name.slice(1)) - 1]}`,
-          `--http-server=${name === 's2' ? 'node' : 'auto'}`,
-        ],
-        env: { CARILLON_SECRETS_KEY: Buffer.alloc(16, 7).toString('base64') },
-      }),
+      agents: 1,
+      flags: [fewThreads, '--log-level=debug'],
+      ownOptions: (name) =>
+        name === 'a1'
+          ? {}
+          : {
+              // Both HTTP servers receive requests.
+              flags: [
+                `--inbound-url=${base}`,
+                `--inbound-addr=127.0.0.1:${inbound[Number(name.slice(1)) - 1]}`,
+                `--http-server=${name === 's2' ? 'node' : 'auto'}`,
+              ],
+              env: { CARILLON_SECRETS_KEY: Buffer.alloc(16, 7).toString('base64') },
+            },
     });
     folder.write('nginx.conf', proxyConfig(port, inbound));
     nginx = spawn('nginx', ['-e', 'stderr', '-p', folder.path, '-c', 'nginx.conf'], { stdio: 'ignore' });
@@ -161,12 +166,12 @@ describe('real clients of a cluster behind nginx', {
     expect(await resultsOf('long', 3)).toEqual([0, 1, 2].map((at) => [true, `${'x'.repeat(99_999)}${at}`]));
   });
 
-  it('the largest webhook reaches a command on each server, and a larger one is refused', async () => {
+  it('the largest webhook reaches a command on each node, and a larger one is refused', async () => {
     const command = 'wc -c < "$CARILLON_WEBHOOK_BODY"';
     const url = await urlOf({ name: 'large', trigger: {}, executor_config: { shell: 'true', command } });
     const send = async (bytes: number) => (await fetch(url, { method: 'POST', body: randomBytes(bytes) })).status;
     expect([await send(1 << 20), await send(3 << 20)]).toEqual([200, 413]);
-    expect(await resultsOf('large', 3)).toEqual(nodes.map(() => [true, expect.stringContaining('1048576')]));
+    expect(await resultsOf('large', nodes.length)).toEqual(nodes.map(() => [true, expect.stringContaining('1048576')]));
   });
 
   const signers = {
@@ -182,7 +187,7 @@ describe('real clients of a cluster behind nginx', {
   it.each(Object.entries(signers))('a webhook that the library of %s has signed starts one run', async (from, code) => {
     const url = await urlOf({
       name: from,
-      tags: { node: 's3' },
+      tags: { node: 'a1' },
       trigger: { from, secret: 'key', params: { text: 'text' } },
       executor_config: { shell: 'true', command: 'echo "$PARAM_TEXT"; cat "$CARILLON_WEBHOOK_BODY"' },
     });
