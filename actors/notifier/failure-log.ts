@@ -1,8 +1,8 @@
-import { noNode } from '../../src/state/inbound/records.ts';
 import { endingOf } from '../../src/notifications/failure-reason.ts';
 import type { NotifiedExecution } from '../../src/notifications/notification.ts';
 import { wasStopped } from '../../src/notifications/notifications.ts';
 import type { Context } from '../../src/runtime/types.ts';
+import { noNode } from '../../src/state/inbound/records.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
 import { shorten } from '../../src/state/problems/causes.ts';
 import { reasonText } from '../../src/state/runs/explanations/reason-texts.ts';

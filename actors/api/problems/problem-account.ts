@@ -142,7 +142,7 @@ function lostRunsOf(affected: OwnedJob, times: LocalTimes): readonly Action[] {
     .map(({ atMs, dueMs, execution }) => ({
       atMs,
       by: '',
-      text: `The run of ${times.at(dueMs)} was lost on ${nodeOf(execution as ExecutionId)}`,
+      text: `The run of ${times.at(dueMs)} was lost${execution.endsWith('-') ? '' : ` on ${nodeOf(execution as ExecutionId)}`}`,
       job: affected.job,
       execution,
     }));

@@ -83,7 +83,9 @@ function matchOf(
   if (signal !== 'start' && isOpen) return 'same';
   // Without an ID, a ping for which a due time waits can't be told from that of a new run.
   if (signal === 'log' || (rid === '' && findDueTime(ledger, job, nowMs) !== undefined)) return 'new';
-  const isRecent = nowMs - last.atMs < Math.min(limits.repeatedPingMs, (intervalMsOf(job) ?? Infinity) / 2);
+  // If another run has begun since, for example because a ping was missing, this ping is news.
+  const isLatest = rid !== '' || job.latestRun === last.runStamp;
+  const isRecent = isLatest && nowMs - last.atMs < Math.min(limits.repeatedPingMs, (intervalMsOf(job) ?? Infinity) / 2);
   if (signal === 'start') return (rid === '' ? isOpen && isRecent : isOpen || isRecent) ? 'repeated' : 'new';
   if (attempt !== undefined && awaitsReport(attempt)) return 'same';
   return isRecent && last.isSame ? 'repeated' : 'new';

@@ -105,7 +105,8 @@ export function causeOfFailure(job: JobName, node: string, { code, value, error,
       return causeOf('silence', [code, value], value === '' ? code : `${code} ${job}`);
     case 'no_result':
     case 'unheard':
-      return causeOf('silence', [code, ''], code);
+      // Only an outage of the servers is a common cause.
+      return causeOf('silence', [code, ''], code === 'unheard' ? code : `${code} ${job}`);
     default:
       if (cause !== '') return causeOf('error', [cause], key);
       if (code === 'signal') return causeOf(code, [value], job);

@@ -28,6 +28,7 @@ import { childrenAsBefore } from './chains/previous-rules/parent-ends.ts';
 import type { Finish, FinishItem } from './command-fields.ts';
 import { concludeAbsence, concludeRun } from './conclude-run.ts';
 import { endRun } from './end-run.ts';
+import { hadNoResult } from './endings.ts';
 import { detailsOf } from './execution-result.ts';
 import { correctDeletedRun, finishDeleted } from './history/deleted-runs.ts';
 import { statsOfExecution, statsOfRun } from './history/minute-stats.ts';
@@ -357,7 +358,10 @@ function correctLostExecution(
     late: outcome,
     ...(ledger.hasRules(release08Level) && detailsOf({ values: item.values, hadNothingToDo: item.hadNothingToDo })),
   };
-  ledger.runs.putExecution(corrected);
+  // The record of a node's lost attempt keeps the explanation as its output. A report from elsewhere adds to it.
+  const { output, droppedBytes } = item;
+  const { shortOutput: _, ...rest } = { ...corrected, outputBytes: output.length, droppedBytes };
+  ledger.runs.putExecution(hadNoResult(lost) ? ledger.runs.withOutput(rest, output) : corrected);
   if (outcome !== 'success') return;
   addSuccess(ledger.runs, job, corrected);
   ledger.changeProgress(job, successOf(job, item, isTrialRun(lost)));

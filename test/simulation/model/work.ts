@@ -193,7 +193,8 @@ export class Work {
     const mayLose = isCutOff ? isOnAll || isLimited || job.on_lost !== undefined : overMs > 0 && (isLimited || isOnAll);
     if (mayLose || (isOnAll && mayWait(job) && this.deeds(job, /disable/).length > 0)) outcomes.add('failure');
     // A retry moves to another node if its own is away, or hasn't reported to a new leader yet.
-    if ((isCutOff && job.on_lost !== undefined) || (overMs > 0 && isOnAll && mayRetry)) outcomes.add('success').add('idle');
+    if ((isCutOff && job.on_lost !== undefined) || (overMs > 0 && isOnAll && mayRetry))
+      outcomes.add('success').add('idle');
     const fromMs = overMs > 0 ? Math.min(endMs, first.startMs) : endMs;
     return {
       outcomes: [...outcomes],

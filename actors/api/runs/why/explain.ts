@@ -1,5 +1,6 @@
 import { wallMs, wallMsOf } from '../../../../src/common/units.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
+import { hadNoResult } from '../../../../src/state/runs/endings.ts';
 import { describeEnd } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
 import { isBlocked, isPause } from '../../../../src/state/runs/reasons.ts';
@@ -252,7 +253,7 @@ function runFacts(run: ExecutionRecord, kind: 'run' | 'previous', { times }: Sit
   const correction =
     late === null
       ? ''
-      : `. ${onNodeOf(run) === '' ? 'A ping' : 'Its node'} later reported that it ${late === 'success' ? 'succeeded' : 'failed'}`;
+      : `. ${onNodeOf(run) === '' ? 'A ping' : hadNoResult(run) ? 'The application' : 'Its node'} later reported that it ${late === 'success' ? 'succeeded' : 'failed'}`;
   const endMs = wallMsOf(run.finishedAtNs);
   return [
     started,

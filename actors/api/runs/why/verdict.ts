@@ -3,6 +3,7 @@ import { capital } from '../../../../src/notifications/problem-titles.ts';
 import { hasDueTimes } from '../../../../src/schedule/kinds.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
 import { noNode } from '../../../../src/state/inbound/records.ts';
+import { hadNoResult } from '../../../../src/state/runs/endings.ts';
 import { describeEnd, startsAfter } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { describeNextAttempt, nextAttemptOf } from '../../../../src/state/runs/explanations/next-attempt.ts';
 import { describeSkip, reasonText } from '../../../../src/state/runs/explanations/reason-texts.ts';
@@ -108,8 +109,7 @@ function verdictOnEnd(situation: Situation, end: RunResult): Verdict {
 }
 
 function lossText({ node, ending, late }: ExecutionRecord): string {
-  const isElsewhere = ending?.code === 'no_result' || ending?.code === 'unheard';
-  if (isElsewhere || node === noNode)
+  if (hadNoResult({ ending }) || node === noNode)
     return late === null && ending !== undefined ? describeEnding(ending) : 'a failure was reported after the deadline';
   return `${node} stopped responding during the run${late === null ? '' : ', and later reported that it failed'}`;
 }

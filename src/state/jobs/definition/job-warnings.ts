@@ -7,7 +7,14 @@ import { hasDueTimes } from '../../../schedule/kinds.ts';
 import { descriptors } from '../../../schedule/parse.ts';
 import { durationMsOf } from '../../../schedule/spelled-durations.ts';
 import type { ClockChangeRule } from '../../../schedule/zone-table.ts';
-import { describeCaseMismatch, kubernetesProblem, matchesTags, neededTags, parseTags } from '../../nodes/targets.ts';
+import {
+  describeCaseMismatch,
+  kubernetesProblem,
+  matchesTags,
+  neededTags,
+  outboundTag,
+  parseTags,
+} from '../../nodes/targets.ts';
 import { alarmEvents, type NotifyPolicy, type ReportedEvent } from '../../notifications/notify-policy.ts';
 import { readAddresses, readRecipient } from '../../notifications/recipients.ts';
 import { isDueInDefaultZone } from '../../schedules/local-time.ts';
@@ -449,9 +456,10 @@ function clockChangeWarnings(job: CheckedJob, rules: JobRules, nowMs: WallMs): r
 
 function untaggedWarnings(
   tags: StringMap | null,
-  nodes: readonly StringMap[],
+  all: readonly StringMap[],
   untagged: () => UntaggedRule,
 ): readonly string[] {
+  const nodes = all.filter((own) => own[outboundTag] === undefined);
   if (Object.keys(tags ?? {}).length > 0 || nodes.length < 2 || untagged() !== 'all') return [];
   const region = nodes[0]?.region ?? 'global';
   return [

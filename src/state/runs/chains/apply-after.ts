@@ -1,6 +1,5 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
 import { jobName, stamp } from '../../../common/units.ts';
-import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
@@ -9,6 +8,7 @@ import { eachPurposeOf, isSameWork, repeating, wholeOf } from '../purposes.ts';
 import { because } from '../reasons.ts';
 import type { RunParent, RunPurpose, WorkRef } from '../records.ts';
 import { runId } from '../runs.ts';
+import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { awaitsAll, blocksChild, childrenOf, isPoll, parentsOf, startsChild } from './after.ts';
 import { block, unblock } from './blocked-runs.ts';
 import { purposeOfCycle } from './cycle-matching.ts';

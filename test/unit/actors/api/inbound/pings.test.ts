@@ -176,6 +176,24 @@ describe('a heartbeat', () => {
     expect(world.results).toEqual(['failed: exit status 3\none\ntwo\n']);
   });
 
+  it('takes a ping after a missing one for a new run, even if it looks like the last one', () => {
+    const world = heartbeat({ grace: '5s' });
+    world.pass(55 * MINUTE - 10_000);
+    world.post('');
+    becomeDue(world, 10_000);
+    world.pass(7_000);
+    world.post('');
+    expect(world.results.toSorted()).toEqual(['failed: no ping arrived in time\n', 'success: ', 'success: ']);
+  });
+
+  it('stores the output of an end that arrives after the timeout', () => {
+    const world = heartbeat();
+    world.post('/start', 'begun');
+    world.pass(3 * HOUR);
+    world.post('', 'done');
+    expect(world.results).toEqual(['lost: no result arrived in time\nbegun\ndone']);
+  });
+
   it('may run for six hours, but fails after the grace time if it never starts', () => {
     const [started, silent] = [heartbeat({ timeout: '8h' }), heartbeat({ timeout: '8h' })];
     for (const world of [started, silent]) becomeDue(world);
