@@ -55,9 +55,11 @@ export function recordPastTrouble(problems: ProblemLedger, job: JobRecord, troub
   const id = formerId(trouble.cause, run.state);
   const keepsId = chosen.revision === 0 && chosen.downTags === null && problems.reads.get('problems', id) === undefined;
   const problem = keepsId ? { ...chosen, id } : chosen;
+  const stored = problems.reads.get('affectedJobs', partKey(problem.id, job.name));
   problems.affect(problem, { ...occurrenceOf(job, problem, trouble, null), formerState: run.state }, (before) => {
     // When a job is enabled again, its problem may still have the runs from before it was disabled.
-    const { totals, runs, latest, revision, firstRevision } = before;
+    const { totals, runs } = before;
+    const { latest, revision, firstRevision } = stored ?? before;
     const last = runs.at(-1);
     const isCounted = last !== undefined && run.atMs <= last.atMs && run.runStamp <= last.runStamp;
     // Recipients may still be waiting for the message about this run.
