@@ -62,6 +62,8 @@ export const exampleJob = {
   pause_after_failures: 10,
   priority: 'high',
   run_timeout: '2h',
+  heartbeat: { grace: '10m', timeout: '2h' },
+  trigger: { from: 'github', secret: 'deploy-hook', when: { ref: 'refs/heads/main' }, params: { commit: 'after' } },
 } as const;
 
 const firstKeys = (value: Readonly<Record<string, unknown>>): object =>

@@ -37,7 +37,7 @@ function setUpEverything(): StateHarness {
   const apply = (...commands: readonly Command[]): void => {
     for (const command of commands) expect(state.apply(command).type, command.type).not.toBe('refused');
   };
-  state.setJob('old-report');
+  state.setJob('old-report', { trigger: { from: 'url', secret: null, when: null, params: null } });
   state.setJob(fragile, { pauseAfterFailures: 1 });
   const summary = {
     name: 'night',
@@ -50,6 +50,7 @@ function setUpEverything(): StateHarness {
   };
   const acknowledgement = { cause: 'c1', who: 'ann', note: '', atMs: T0, untilMs: null, jobs: 1, prefix: '' };
   apply(
+    { type: 'setJobUrl', job: jobName('old-report'), secret: '5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278', replaces: false },
     { type: 'renameJob', name: jobName('old-report'), to: report, nowMs: T0 },
     { type: 'setPool', name: 'tapes', size: 2 },
     { type: 'setCalendar', nowMs: T0, name: 'holidays', days: { '2030-01-01': '' }, next: [] },

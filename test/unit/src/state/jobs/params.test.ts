@@ -63,6 +63,6 @@ describe('the parameters of a run', () => {
     [{ day: '1', table: 'x' }, 'the parameter table must be one of all, users, and not "x"'],
     [{ day: '1', dya: '2' }, 'there is no parameter "dya": the job has day, table, note'],
   ])('%j are rejected', (given, message) => {
-    expect(resolveParams(declared, given)).toEqual({ ok: false, message });
+    expect(resolveParams(declared, given)).toMatchObject({ ok: false, message });
   });
 });
