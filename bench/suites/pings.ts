@@ -56,7 +56,8 @@ async function atRate(perSecond: number, goesOn: (index: number) => boolean, one
   const ends: Promise<number>[] = [];
   for (let index = 0; goesOn(index); index += 1) {
     const turnAt = begunAt + (index * secondMs) / perSecond;
-    if (turnAt > performance.now()) await pause(turnAt - performance.now());
+    const waitMs = turnAt - performance.now();
+    if (waitMs > 0) await pause(waitMs);
     const end = one(index).then(() => performance.now() - turnAt);
     // The error is thrown below, when all operations have begun.
     end.catch(() => undefined);

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Pool } from 'undici';
 import { closedLoop } from './closed-loop.ts';
-import { ask } from './http.ts';
+import { ask, askUntilTaken } from './http.ts';
 
 /** The body of `POST /v1/jobs`, including `name`. */
 export type JobBody = Readonly<Record<string, unknown>> & { readonly name: string };
@@ -14,13 +14,13 @@ const tries = 4;
 
 export async function createJobs(pool: Pool, jobs: readonly JobBody[]): Promise<void> {
   await closedLoop(clientConnections, jobs.length, async (index) => {
-    await ask(pool, { method: 'POST', path: '/v1/jobs', body: JSON.stringify(jobs[index]), status: 201 });
+    await askUntilTaken(pool, { method: 'POST', path: '/v1/jobs', body: JSON.stringify(jobs[index]), status: 201 });
   });
 }
 
 export async function deleteJobs(pool: Pool, names: readonly string[]): Promise<void> {
   await closedLoop(clientConnections, names.length, async (index) => {
-    await ask(pool, { method: 'DELETE', path: `/v1/jobs/${names[index]}`, status: 200 });
+    await askUntilTaken(pool, { method: 'DELETE', path: `/v1/jobs/${names[index]}`, status: 200 });
   });
 }
 

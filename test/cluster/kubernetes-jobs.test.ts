@@ -30,7 +30,8 @@ describe('a Kubernetes job', needs(...kubernetesPrograms), () => {
     return waitUntil(async () => (await left()).length === 0, { what: 'nothing is left behind' });
   };
 
-  it('its output and exit code are those of the container', async () => {
+  // The first pods of a new cluster take longest.
+  it('its output and exit code are those of the container', { timeout: 120_000 }, async () => {
     const executor = open();
     const command = 'test $$ -gt 1 && echo "$CARILLON_JOB_NAME: $(echo 5)$"';
     const good = start(executor, { image: 'busybox', command });
