@@ -221,11 +221,14 @@ function memberChange(old: ClusterMember | undefined, member: ClusterMember): st
     if (status === 'left' || status === 'failed') return status;
     return status === 'alive' ? 'joined' : 'changed';
   }
-  const isSame = old.address === member.address && old.port === member.port && ofTags(old.tags) === ofTags(member.tags);
+  const isSame = old.address === member.address && old.port === member.port && areSameTags(old.tags, member.tags);
   return isSame ? null : 'changed';
 }
 
-const ofTags = (tags: ClusterMember['tags']): string => JSON.stringify(Object.entries(tags).sort());
+function areSameTags(a: ClusterMember['tags'], b: ClusterMember['tags']): boolean {
+  const names = Object.keys(a);
+  return names.length === Object.keys(b).length && names.every((name) => a[name] === b[name]);
+}
 
 const memberEvent = (type: string, { name, address, port, status }: ClusterMember): EventContent => ({
   topic: 'member',
