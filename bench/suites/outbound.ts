@@ -207,6 +207,8 @@ async function failover(cluster: Cluster, agents: Agents, effort: Effort): Promi
     const counts = await countsOf(next, 'long');
     return counts.success_count + counts.error_count >= busy.length;
   });
+  const reached = () => new Set(agents.attachments.flatMap((one) => (one.term > term ? one.agent : [])));
+  await until('the new leader has reached all agents', async () => reached().size === agents.names.length);
   const attachedAtMs = new Map(
     agents.attachments.flatMap((one) => (one.term > term ? [[one.agent, one.atMs] as const] : [])).reverse(),
   );
