@@ -26,7 +26,7 @@ export const pingsSuite: Suite = {
   about: 'pings for many heartbeats, and launches during a flood of wrong requests, compared with launches without it',
   async open(scope, effort) {
     const [heartbeats, perSecond] = [effort.amount(20_000, 50), effort.amount(300, 50)];
-    const wrongPerSecond = effort.amount(2_000, 100);
+    const wrongPerSecond = effort.amount(500, 100);
     return [
       {
         type: 'experiment',
