@@ -51,7 +51,7 @@ const storedTexts: Readonly<Record<ReasonCode, string | ((...values: string[]) =
   results_expired: (within) => `its parents ended more than ${within} apart (after.within)`,
   repeated_meanwhile: 'another run has done this work in the meantime',
   skipped_by_user: 'a user skipped this run',
-  job_disabled: (job) => `job ${job} is disabled: enable it first`,
+  job_disabled: (job) => `job ${job} is disabled`,
   job_is_heartbeat: (job) => `job ${job} is a heartbeat`,
   invalid_parameter: (_, name) => `the parameter ${name} is missing or invalid`,
   unset_variable: (name) => `the variable ${name} doesn't exist`,

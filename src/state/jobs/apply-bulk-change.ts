@@ -100,7 +100,9 @@ function changeJob(
     const startedBy = { how: 'request', who: ledger.requester } as const;
     const run = { job: name, scheduledAtMs: nowMs, input: undefined, startedBy, waitsForOthers: false };
     const begun = startRequestedRun(ledger, run, nowNs, out);
-    return begun.type === 'refused' ? { problem: storedTextOf(begun.reason) } : 'changed';
+    if (begun.type !== 'refused') return 'changed';
+    const advice = job.disabled && begun.reason.code !== 'rolled_back' ? ': enable it first' : '';
+    return { problem: storedTextOf(begun.reason) + advice };
   }
   if (change.action === 'delete') {
     const id = ledger.idOf(name);

@@ -178,7 +178,11 @@ export class WaitingCycles {
             ? false
             : belongTogether(this.#parents, result, other),
       );
-    const fitting = this.#cycles.filter((cycle) => !answers(cycle).includes(false));
+    // While a slow third parent delays the first cycle, the next results of the others begin the second one.
+    const isTaken = ({ results }: Cycle): boolean =>
+      results.some((one) => one.parent === result.parent && hasDueTime(one) && this.isWanted(one)) &&
+      results.some((one) => one.parent !== result.parent && isGuess(this.#parents, result, one));
+    const fitting = this.#cycles.filter((cycle) => !answers(cycle).includes(false) && !isTaken(cycle));
     const isSame = (other: ParentResult): boolean =>
       other.parent === result.parent && isSameWork(other.purpose, result.purpose);
     const isOpenForAny = (cycle: Cycle): boolean =>

@@ -111,6 +111,15 @@ describe('a job that runs after several scheduled jobs', () => {
     );
   });
 
+  it('keeps the second cycle if it begins before the slowest of three parents has ended the first', () => {
+    const parents = {
+      stock: { due: every(10, 5, 3), takes: 7 },
+      prices: { due: every(10, 1, 3) },
+      orders: { due: every(10, 0, 3) },
+    };
+    expect(new Cycles(parents).playUntil(45).reports).toEqual(['15+11+10', '25+21+20', '35+31+30']);
+  });
+
   it('uses the result of the same cycle if the other parent takes longer than its interval', () => {
     const orders = { due: every(10, 0, 5), takes: 17 };
     const state = new Cycles({ orders, prices: { due: every(10, 5, 6) } }).playUntil(70);
