@@ -263,10 +263,11 @@ class World {
     }
   }
 
-  /** Waits for a leader, so the job may be disabled for longer than the action says. */
+  /** Waits until the leader responds, so the job may be disabled for longer than the action says. */
   #enable(job: string): void {
     const atMs = this.#nowMs;
-    if (this.#fleet.leader() === null) this.#agenda.push({ atMs: atMs + 1_000, act: () => this.#enable(job) });
+    if (this.#send('GET', '/v1/leader') === undefined)
+      this.#agenda.push({ atMs: atMs + 1_000, act: () => this.#enable(job) });
     else this.#send('POST', `/v1/jobs/${this.#names.get(job)}/toggle`);
     this.#deeds.push({ type: 'disable', job, atS: atMs / 1_000, forS: 1, atMs, untilMs: this.#nowMs + 1_000 });
   }
