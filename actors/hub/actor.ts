@@ -39,6 +39,9 @@ export interface HubPorts {
 /** Longer than a server waits for the response of an agent. */
 const PROBE_MS = 6_000;
 const CATCH_UP_MS = 2_000;
+/** When hundreds of agents respond at once, their messages are collected, so that each doesn't wake up the leader. */
+const AGENTS_PER_GATHER_MS = 25;
+const LONGEST_GATHER_MS = 25;
 const TICK = 'tick';
 const api = localRef<SocketCommand>('api');
 
@@ -223,9 +226,13 @@ class HubActor implements Actor<HubCommand> {
       case 'close':
         this.#streams.get(effect.socket)?.end();
         return;
-      case 'forward':
-        this.#context.send(this.#at<RelayCommand>('relay', effect.server), { type: 'fromAgents', items: effect.items });
+      case 'forward': {
+        const delayMs = Math.min(LONGEST_GATHER_MS, Math.floor(this.#core.agentCount / AGENTS_PER_GATHER_MS));
+        const relay = this.#at<RelayCommand>('relay', effect.server);
+        if (delayMs === 0) this.#context.send(relay, { type: 'fromAgents', items: effect.items });
+        else this.#context.sendWithin(delayMs, relay, { type: 'fromAgents', items: effect.items });
         return;
+      }
       case 'propose': {
         const command = {
           type: 'changeAgentSessions',

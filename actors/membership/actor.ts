@@ -58,6 +58,8 @@ const limits = {
   membersChangedEveryMs: 250,
   /** The interval is at least this long per member, because each notification contains all of them. */
   changedEveryMsPerMember: 0.4,
+  /** The same if outbound agents have only moved to other servers, as hundreds do when one fails. Only users need that. */
+  movedEveryMsPerMember: 10,
 } as const;
 
 type Refusal = Extract<LeaveReply, { type: 'refused' }>['reason'];
@@ -314,6 +316,7 @@ class MembershipActor implements Actor<MembershipCommand> {
   readonly #subscribers = new Map<string, Subscription>();
   readonly #outbound = new OutboundMembers();
   #hasGossipChanged = false;
+  #hasOutboundChanged = false;
   readonly #statuses: StatusLog;
   readonly #known: KnownMembers | null;
   readonly #keyring: Keyring;
@@ -386,7 +389,7 @@ class MembershipActor implements Actor<MembershipCommand> {
         this.#notify(message.watcher, message.withOutbound ? this.#outbound.addTo(this.#members()) : this.#members());
         return;
       case 'outboundChanged':
-        this.#outbound.change(message);
+        this.#hasOutboundChanged = this.#outbound.change(message) || this.#hasOutboundChanged;
         this.#changed(false);
         return;
       case 'announceEpoch':
@@ -605,7 +608,8 @@ class MembershipActor implements Actor<MembershipCommand> {
   #changed(isOfGossip: boolean): void {
     this.#hasGossipChanged ||= isOfGossip;
     const count = this.#gossip.core.members().length + (isOfGossip ? 0 : this.#outbound.size);
-    const everyMs = this.#hasGossipChanged ? 0 : count * limits.changedEveryMsPerMember;
+    const perMemberMs = this.#hasOutboundChanged ? limits.changedEveryMsPerMember : limits.movedEveryMsPerMember;
+    const everyMs = this.#hasGossipChanged ? 0 : count * perMemberMs;
     const atMs = monoMs(this.#notifiedAt + Math.max(everyMs, limits.membersChangedEveryMs));
     if (count <= limits.smallClusterMembers || this.#context.monoNow() >= atMs) this.#notifyAll();
     else this.#context.arm(NOTIFY, atMs);
@@ -615,6 +619,7 @@ class MembershipActor implements Actor<MembershipCommand> {
     if (this.#isStopping) return;
     this.#notifiedAt = this.#context.monoNow();
     this.#context.disarm(NOTIFY);
+    this.#hasOutboundChanged = false;
     const members = this.#members();
     const all = this.#outbound.addTo(members);
     this.#statuses.heard(all);

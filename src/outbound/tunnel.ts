@@ -39,6 +39,8 @@ const timing = {
 
 /** While a response is missing, `tick` must be called at this interval. A much later call shows that this side stalled. */
 export const TUNNEL_TICK_MS = 500;
+/** A server sends the pings for its idle agents together, at this interval. */
+const IDLE_PING_STEP_MS = 2_000;
 const STALL_MS = 3 * TUNNEL_TICK_MS;
 
 const codecs = {
@@ -166,7 +168,7 @@ export class Tunnel {
 
   /** Sends the pings that are due. Returns false if the other side has been silent for too long. */
   tick(nowMs: MonoMs): boolean {
-    const { quietMs, answerMs } = timing[this.isBusy ? 'busy' : 'idle'];
+    const { answerMs } = timing[this.isBusy ? 'busy' : 'idle'];
     const pausedMs = nowMs - this.#lookedAtMs;
     this.#lookedAtMs = nowMs;
     if (this.#askedAtMs !== null) {
@@ -174,16 +176,20 @@ export class Tunnel {
       if (pausedMs > STALL_MS) this.#askedAtMs = monoMs(this.#askedAtMs + pausedMs);
       return nowMs < this.#askedAtMs + answerMs;
     }
-    if (nowMs >= this.#heardAtMs + quietMs[this.#side]) this.ask(nowMs);
+    if (nowMs >= this.#askAtMs) this.ask(nowMs);
     else if (nowMs >= this.#reactAtMs) this.sendPing();
     return true;
   }
 
   /** When `tick` must be called next. */
   nextDeadline(): MonoMs {
-    const { quietMs } = timing[this.isBusy ? 'busy' : 'idle'];
     if (this.#askedAtMs !== null) return monoMs(this.#lookedAtMs + TUNNEL_TICK_MS);
-    return monoMs(Math.min(this.#heardAtMs + quietMs[this.#side], this.#reactAtMs));
+    return monoMs(Math.min(this.#askAtMs, this.#reactAtMs));
+  }
+
+  get #askAtMs(): number {
+    const atMs = this.#heardAtMs + timing[this.isBusy ? 'busy' : 'idle'].quietMs[this.#side];
+    return this.isBusy || this.#side === 'agent' ? atMs : Math.ceil(atMs / IDLE_PING_STEP_MS) * IDLE_PING_STEP_MS;
   }
 
   /**

@@ -21,8 +21,15 @@ export function deriveKey(key: ClusterKey, salt: Uint8Array, purpose: string): U
 export const keyIdOf = (key: ClusterKey): Uint8Array =>
   deriveKey(key, NOTHING, 'carillon key id').slice(0, KEY_ID_BYTES);
 
+/** Deriving an id takes longer than most requests, and the API checks its keys each second. */
+const idTexts = new WeakMap<ClusterKey, string>();
+
 /** Returns the key's id as text, for display and for the API. */
-export const keyIdText = (key: ClusterKey): string => Buffer.from(keyIdOf(key)).toString('hex');
+export function keyIdText(key: ClusterKey): string {
+  const text = idTexts.get(key) ?? Buffer.from(keyIdOf(key)).toString('hex');
+  idTexts.set(key, text);
+  return text;
+}
 
 /** Decodes a key from base64. Returns an empty key if the text is invalid. */
 export function keyOfText(written: string): ClusterKey {

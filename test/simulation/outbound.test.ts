@@ -224,6 +224,7 @@ describe('a server with many agents', () => {
     const cluster = new Cluster(9, count);
     const [server, term] = [followerOf(cluster), cluster.term()];
     cluster.begin('all', 25_000, { concurrency: 'forbid' });
+    cluster.simulation.runUntil(() => cluster.outbound.every(({ machine }) => machine.begun.length > 0));
     for (const stallMs of [3_000, 3_000, 9_000]) {
       server.node.hangActor('hub', stallMs);
       cluster.simulation.runFor(stallMs + 200);

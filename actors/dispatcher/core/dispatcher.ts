@@ -258,8 +258,7 @@ export class DispatcherCore {
       this.#raiseTerm(now, out);
       return;
     }
-    node.status = 'reported';
-    node.silentSinceMs = null;
+    this.#nodes.markReported(node);
     this.#placement.nodesChanged(now.monoMs);
     this.#takeWatched(report, out);
     const judge = judgeReport(report, (stamp) => this.#rollback.isUnknown(stamp));
@@ -508,6 +507,7 @@ export class DispatcherCore {
     this.#placement.tick(now, out);
     // The results come first, so that a job isn't skipped because of a run that has already ended.
     out.splice(before, 0, ...this.#proposeEnds(now, out.length > before));
+    this.#requests.askQueued(now.monoMs, this.#term, out);
     for (const execution of this.#executions.takeUnacknowledged(now.monoMs)) this.#send(now, execution, out);
     for (const execution of this.#executions.findDueStops(now.monoMs)) this.#stop(now, execution, out);
     const maxPending = this.#isHeld ? limits.maxPendingStarts / 2 : limits.maxPendingStarts;
@@ -620,9 +620,7 @@ export class DispatcherCore {
 
   /** The node of an execution, and the other nodes that may have watched it if it runs outside of the nodes. */
   #findWatchers(node: NodeName): readonly NodeName[] {
-    const watchers = this.#nodes
-      .online()
-      .filter(({ status, worker }) => status === 'reported' && worker.tags[kubernetesTag] !== undefined);
+    const watchers = this.#nodes.reportedWith(kubernetesTag, 'on');
     return [node, ...watchers.map(({ name }) => name).filter((name) => name !== node)];
   }
 

@@ -7,6 +7,7 @@ import {
   maxNodesOf,
   nodeTag,
   parseTags,
+  type TagQuery,
   UNLIMITED,
   type Worker,
 } from '../../../src/state/nodes/targets.ts';
@@ -55,8 +56,12 @@ export interface NodeRecord {
   renewedAtMs: number | null;
   /** When the node was last asked for its report. Null if that was after the last `tick`. */
   askedAtMs: MonoMs | null;
+  /** True while an idle outbound agent waits for its turn to be asked. */
+  isQueued: boolean;
   /** Since when a connected node has not sent its report. Infinite if that has been logged. */
   unansweredSinceMs: number | null;
+  /** True if work has needed the node since it last reported. */
+  isNeeded: boolean;
   /** Why the node did not follow this leader when it was last asked. Null if it has followed since then. */
   refusal: RefusedAttach | null;
   /** The latest refusal for which the node had decided whom to follow. */
@@ -84,7 +89,9 @@ const newRecord = (name: NodeName): NodeRecord => ({
   respondedAtMs: 0,
   renewedAtMs: null,
   askedAtMs: null,
+  isQueued: false,
   unansweredSinceMs: null,
+  isNeeded: false,
   refusal: null,
   decidedRefusal: null,
   openCount: 0,
@@ -93,11 +100,31 @@ const newRecord = (name: NodeName): NodeRecord => ({
   turnCount: 0,
 });
 
+function indexByTag(nodes: Iterable<NodeRecord>, key: string): ReadonlyMap<string, readonly NodeRecord[]> {
+  const index = new Map<string, NodeRecord[]>();
+  for (const node of nodes) {
+    // A node that is restarting may be listed with other tags than those of its process.
+    for (const value of [node.tags?.[key], node.worker?.tags[key]]) {
+      if (value === undefined) continue;
+      const list = index.get(value);
+      if (list === undefined) index.set(value, [node]);
+      else if (list.at(-1) !== node) list.push(node);
+    }
+  }
+  return index;
+}
+
 /** All nodes of the cluster, and which of them can be given work right now. */
 export class Nodes {
   untagged: UntaggedRule = 'all';
   readonly #chooser: Chooser;
   readonly #nodes = new Map<NodeName, NodeRecord>();
+  /** With thousands of nodes, each message would otherwise search all of them. Null if it must be computed again. */
+  #unreported: readonly NodeRecord[] | null = null;
+  /** The same for each launch: for each tag that jobs use, the nodes by their values. */
+  readonly #byTag = new Map<string, ReadonlyMap<string, readonly NodeRecord[]>>();
+  /** Contains all nodes that have a refusal. */
+  readonly #refusing = new Set<NodeRecord>();
   #nowMs = monoMs(0);
 
   constructor(chooser: Chooser) {
@@ -110,11 +137,34 @@ export class Nodes {
     if (known !== undefined) return known;
     const created = newRecord(name);
     this.#nodes.set(name, created);
+    this.#unreported = null;
     return created;
   }
 
   all(): Iterable<NodeRecord> {
     return this.#nodes.values();
+  }
+
+  /** The nodes that don't follow this leader, including offline ones. */
+  unreported(): readonly NodeRecord[] {
+    this.#unreported ??= [...this.#nodes.values()].filter(({ status }) => status !== 'reported');
+    return this.#unreported;
+  }
+
+  /** Returns all nodes that have these tags, and possibly others. */
+  #candidates({ tags }: Pick<TagQuery, 'tags'>): readonly NodeRecord[] {
+    if (tags.length === 0) return [...this.#nodes.values()];
+    const lists = tags.map(([key, value]) => {
+      const index = this.#byTag.get(key) ?? indexByTag(this.#nodes.values(), key);
+      this.#byTag.set(key, index);
+      return index.get(value) ?? [];
+    });
+    return lists.reduce((shortest, list) => (list.length < shortest.length ? list : shortest));
+  }
+
+  reportedWith(key: string, value: string): readonly NodeRecord[] {
+    const candidates = this.#candidates({ tags: [[key, value]] });
+    return candidates.filter(({ status, worker }) => status === 'reported' && worker?.tags[key] === value);
   }
 
   /** The nodes whose process is known. */
@@ -124,6 +174,8 @@ export class Nodes {
 
   /** Sets the tags of all nodes that membership lists, including offline ones. */
   setListed(listed: ReadonlyMap<NodeName, StringMap>): void {
+    this.#unreported = null;
+    this.#byTag.clear();
     for (const name of listed.keys()) this.of(name);
     for (const node of this.#nodes.values()) {
       node.tags = listed.get(node.name) ?? null;
@@ -138,6 +190,8 @@ export class Nodes {
    * actor restarted. Returns the nodes with a new process, which must report.
    */
   setWorkers(announced: readonly Worker[], unannounced: readonly NodeName[]): NodeRecord[] {
+    this.#unreported = null;
+    this.#byTag.clear();
     const workers = new Map(announced.map((worker) => [worker.node, worker]));
     for (const name of unannounced) {
       const { worker } = this.of(name);
@@ -163,6 +217,7 @@ export class Nodes {
   /** Called when a new term has begun. All nodes must then report again. */
   begin({ cordoned, untagged }: InitialState): void {
     this.untagged = untagged;
+    this.#unreported = null;
     for (const node of this.#nodes.values()) {
       if (node.status !== 'foreign') node.status = 'unreported';
       node.refusal = null;
@@ -177,7 +232,16 @@ export class Nodes {
     const node = this.of(name);
     node.link = hasLink ? 'up' : 'lost';
     if (node.status === 'reported') node.status = 'unreported';
+    this.#unreported = null;
     return node;
+  }
+
+  markReported(node: NodeRecord): void {
+    if (node.status !== 'reported') this.#unreported = null;
+    node.status = 'reported';
+    node.silentSinceMs = null;
+    node.unansweredSinceMs = null;
+    node.isNeeded = false;
   }
 
   /**
@@ -187,12 +251,20 @@ export class Nodes {
   refused(refusal: RefusedAttach, isOurs: boolean): boolean {
     const node = this.of(refusal.node);
     const isNew = refusal.reason !== 'undecided' && refusal.reason !== node.decidedRefusal?.reason;
+    this.#unreported = null;
+    this.#refusing.add(node);
     node.refusal = refusal;
     if (refusal.reason !== 'undecided') node.decidedRefusal = refusal;
     if (!isOurs) node.status = 'foreign';
     else if (refusal.reason === 'has_leader' || refusal.reason === 'other_cluster') node.status = 'refusing';
     else if (node.status === 'foreign') node.status = 'unreported';
     return isNew;
+  }
+
+  /** The current refusals by nodes of this cluster. */
+  refusals(): readonly RefusedAttach[] {
+    for (const node of this.#refusing) if (node.refusal === null) this.#refusing.delete(node);
+    return [...this.#refusing].flatMap(({ refusal, status }) => (status === 'foreign' ? [] : (refusal ?? [])));
   }
 
   /** Whether this process of the node has reported to this leader, so that it can be sent messages. */
@@ -203,7 +275,7 @@ export class Nodes {
 
   /** Number of nodes that have not responded to this leader yet. */
   get unreportedCount(): number {
-    return this.online().filter(({ status }) => status === 'unreported').length;
+    return this.unreported().filter(({ status, worker }) => status === 'unreported' && worker !== null).length;
   }
 
   /** Marks a node whose process has started to shut down. That can't be undone. */
@@ -215,8 +287,7 @@ export class Nodes {
   /** Updates which nodes have no link to this server. Must be called before nodes are chosen. */
   tick(nowMs: MonoMs): void {
     this.#nowMs = nowMs;
-    for (const node of this.#nodes.values()) {
-      if (node.status === 'reported') continue;
+    for (const node of this.unreported()) {
       if (node.link === 'up' || node.worker === null) node.silentSinceMs = null;
       else node.silentSinceMs ??= nowMs;
     }
@@ -274,7 +345,7 @@ export class Nodes {
 
   #listedWith(tags: StringMap | null): NodeRecord[] {
     const wanted = parseTags(tags);
-    return [...this.#nodes.values()].filter(
+    return this.#candidates(wanted).filter(
       (node) => node.tags !== null && node.status !== 'foreign' && matchesTags(wanted, node.tags),
     );
   }
@@ -297,7 +368,7 @@ export class Nodes {
     mayWait = false,
     most = UNLIMITED,
   ): Target[] {
-    const available = [...this.#nodes.values()].flatMap((node) => this.#availableOf(node) ?? []);
+    const available = this.#candidates(parseTags(tags)).flatMap((node) => this.#availableOf(node) ?? []);
     // Nodes that don't respond are chosen only if the job needs more nodes than respond. Nodes without a link come last.
     const rankOfAny = (worker: Worker): number => {
       const { status, silentSinceMs, link } = this.of(worker.node);
@@ -306,6 +377,7 @@ export class Nodes {
     };
     const limit = Math.min(most, maxNodesOf(tags, this.untagged));
     const chosen = chooseTargets(available, tags, this.#chooser, rankOfAny, order, limit);
+    for (const node of chosen.map((target) => this.of(target.node))) node.isNeeded = node.status !== 'reported';
     const isReachable = (node: NodeRecord): boolean =>
       mayWait
         ? node.status === 'reported' && !this.isUnreachable(node)

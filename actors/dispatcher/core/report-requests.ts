@@ -1,4 +1,5 @@
 import { type MonoMs, monoMs, type Term } from '../../../src/common/units.ts';
+import { outboundTag } from '../../../src/state/nodes/targets.ts';
 import type { NodeRecord, Nodes } from './nodes.ts';
 import type { Effect } from './types.ts';
 
@@ -14,12 +15,24 @@ export const limits = {
   unreportedNodeWarningDelayMs: 10_000,
   /** Maximum number of unregistered nodes that a new leader contacts again at a time. */
   maxAttachRetriesPerTurn: 128,
+  /** Maximum number of idle outbound agents whose report a new leader awaits at a time. */
+  maxIdleAttaches: 64,
+  /** Like `attachRetryIntervalMs`, for outbound agents. If their connection breaks, they are contacted again anyway. */
+  outboundAttachRetryMs: 2_000,
 } as const;
 
-/** Asks nodes to report what they run, and repeats the request, because messages can get lost. */
+const isOutbound = ({ worker }: NodeRecord): boolean => worker?.tags[outboundTag] !== undefined;
+
+const canWait = (node: NodeRecord): boolean => isOutbound(node) && node.openCount === 0 && !node.isNeeded;
+
+/**
+ * Asks nodes to report what they run, and repeats the request, because messages can get lost. Idle outbound agents take
+ * turns. Thousands of their reports would otherwise delay those of the nodes for which work waits.
+ */
 export class ReportRequests {
   readonly #nodes: Nodes;
   #notBeforeMs = monoMs(0);
+  #nextTurnMs = Number.POSITIVE_INFINITY;
   /** True while agents of another cluster are taken over. All nodes are then asked at short intervals. */
   isTakingOver = false;
 
@@ -32,16 +45,17 @@ export class ReportRequests {
     if (term === null) return;
     for (const node of nodes) {
       node.askedAtMs = null;
-      out.push({ type: 'attach', node: node.name, term });
+      node.isQueued = canWait(node) && !this.isTakingOver;
+      if (!node.isQueued) out.push({ type: 'attach', node: node.name, term });
     }
   }
 
   /** Repeats requests. If many nodes have not reported, those that were asked first are asked again first. */
   tick(nowMs: MonoMs, term: Term, out: Effect[]): void {
     const due: NodeRecord[] = [];
-    for (const node of this.#nodes.all()) {
+    for (const node of this.#nodes.unreported()) {
       this.#logSilent(node, nowMs, out);
-      if (node.worker === null || node.status === 'reported') continue;
+      if (node.worker === null || node.isQueued) continue;
       node.askedAtMs ??= nowMs;
       if (this.#againMs(node) <= nowMs) due.push(node);
     }
@@ -53,22 +67,44 @@ export class ReportRequests {
     for (const node of next) node.askedAtMs = nowMs;
   }
 
+  /** Asks the queued agents whose turn has come, and those for which work waits by now. */
+  askQueued(nowMs: MonoMs, term: Term, out: Effect[]): void {
+    const connected = this.#nodes.unreported().filter((node) => node.link !== 'lost' && isOutbound(node));
+    // An agent that doesn't respond must not keep the others waiting.
+    const isAwaited = ({ isQueued, askedAtMs }: NodeRecord): boolean =>
+      !isQueued && nowMs < (askedAtMs ?? nowMs) + limits.attachRetryIntervalMs;
+    let free = limits.maxIdleAttaches - connected.filter(isAwaited).length;
+    this.#nextTurnMs = Number.POSITIVE_INFINITY;
+    for (const node of connected.filter(({ isQueued }) => isQueued)) {
+      if (free <= 0 && canWait(node)) {
+        this.#nextTurnMs = nowMs + limits.attachRetryIntervalMs;
+        continue;
+      }
+      free -= 1;
+      node.isQueued = false;
+      node.askedAtMs = nowMs;
+      out.push({ type: 'attach', node: node.name, term });
+    }
+  }
+
   nextDeadline(): MonoMs | null {
-    let nextMs = Number.POSITIVE_INFINITY;
-    for (const node of this.#nodes.all())
-      if (node.worker !== null && node.status !== 'reported') nextMs = Math.min(nextMs, this.#againMs(node));
+    let nextMs = this.#nextTurnMs;
+    for (const node of this.#nodes.unreported())
+      if (node.worker !== null && !node.isQueued) nextMs = Math.min(nextMs, this.#againMs(node));
     return nextMs === Number.POSITIVE_INFINITY ? null : monoMs(Math.max(nextMs, this.#notBeforeMs));
   }
 
   /** A node that follows another leader is asked less often. That leader may stop. */
-  #againMs({ askedAtMs, status }: NodeRecord): number {
-    const isPatient = status !== 'unreported' && !this.isTakingOver;
-    return (askedAtMs ?? 0) + (isPatient ? limits.refusedAttachRetryMs : limits.attachRetryIntervalMs);
+  #againMs(node: NodeRecord): number {
+    const askedAtMs = node.askedAtMs ?? 0;
+    if (this.isTakingOver) return askedAtMs + limits.attachRetryIntervalMs;
+    if (node.status !== 'unreported') return askedAtMs + limits.refusedAttachRetryMs;
+    return askedAtMs + (isOutbound(node) ? limits.outboundAttachRetryMs : limits.attachRetryIntervalMs);
   }
 
   /** Adds a `notReporting` effect for each node that is connected but never sends its report. */
   #logSilent(node: NodeRecord, nowMs: MonoMs, out: Effect[]): void {
-    const isSilent = node.worker !== null && node.status === 'unreported' && node.link !== 'lost';
+    const isSilent = node.worker !== null && node.status === 'unreported' && node.link !== 'lost' && !node.isQueued;
     node.unansweredSinceMs = isSilent ? (node.unansweredSinceMs ?? nowMs) : null;
     if (node.unansweredSinceMs === null || nowMs - node.unansweredSinceMs < limits.unreportedNodeWarningDelayMs) return;
     node.unansweredSinceMs = Number.POSITIVE_INFINITY;

@@ -99,7 +99,7 @@ export class RollbackCheck {
   }
 
   get isInDoubt(): boolean {
-    return this.isOldCopy || this.#refusals.length > 0;
+    return this.isOldCopy || this.#nodes.refusals().length > 0;
   }
 
   /** True if the log, or a node that follows this leader, has shown that the state is an old copy. */
@@ -146,17 +146,12 @@ export class RollbackCheck {
     if (seen !== undefined && this.#lacksStamp(now, seen)) this.#isBehind = true;
   }
 
-  /** Refusals by nodes of this cluster. */
-  get #refusals(): readonly RefusedAttach[] {
-    return [...this.#nodes.all()].flatMap(({ refusal, status }) => (status === 'foreign' ? [] : (refusal ?? [])));
-  }
-
   /**
    * The term that the next leader must exceed. Null if no new term is needed, or while some nodes still follow another
    * leader or are undecided.
    */
   get termToExceed(): Term | null {
-    const refusals = this.#refusals;
+    const refusals = this.#nodes.refusals();
     const isAsked = refusals.length > 0 || this.isOldCopy;
     const isSettled = isAsked && refusals.every(({ reason }) => reason === 'old_term');
     return isSettled ? term(Math.max(this.#copyTerm ?? 0, ...refusals.map((refusal) => refusal.term))) : null;

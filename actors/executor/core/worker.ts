@@ -233,7 +233,7 @@ export class Worker {
   #hasNewProgress = false;
   /** True if a start was ignored because this outbound agent had released its lease. */
   #awaitsStarts = false;
-  /** Whether an execution was accepted since the lease was last renewed. */
+  /** Whether an execution that needs the lease was accepted since its last renewal. */
   #hasAccepted = false;
   readonly #resends = new ResultRetransmission();
   readonly #lease = new WorkerLease();
@@ -391,7 +391,8 @@ export class Worker {
     this.#live.unwatch();
     this.#attached = true;
     // The request to renew the lease comes first, so that the leader renews it before it sends start requests.
-    this.#renewLease(now, out);
+    if (this.#isResting) this.#lease.release();
+    else this.#renewLease(now, out);
     this.#send(reportOf(this.#options, this.#executions.values(), this.#seen.state), out);
     for (const held of this.#executions.values()) if (held.phase === 'finished') held.sentAtMs = null;
     this.#sendEnds(this.#resends.take(this.#executions.values(), now.monoMs), now, out);
@@ -445,7 +446,7 @@ export class Worker {
 
   #accept(start: ExecutionStart, now: Now, out: WorkerEffect[]): void {
     this.#seen.stampSeen(start.stamp);
-    this.#hasAccepted = true;
+    this.#hasAccepted ||= this.#needsLease(start);
     if (this.#options.isOutbound === true && this.#attached) this.#lease.resume(now.monoMs);
     const entry = entryOf(start, now.wallNs, this.#needsLease(start));
     const unstartable = unstartableOutput(start, this.#options.executors);
@@ -675,10 +676,15 @@ export class Worker {
     }
   }
 
+  /** Whether this is an outbound agent that can do without a lease. */
+  get #isResting(): boolean {
+    const hasUse = this.hasWork || this.#hasAccepted || this.#awaitsStarts || this.#stop.isWanted;
+    return this.#options.isOutbound === true && !hasUse;
+  }
+
   #keepLease(now: Now, out: WorkerEffect[]): void {
     const step = this.#lease.tick(now.monoMs);
-    const isResting = this.#options.isOutbound === true && !this.hasWork && !this.#hasAccepted && !this.#stop.isWanted;
-    if (step === 'renew' && isResting && !this.#awaitsStarts) this.#lease.release();
+    if (step === 'renew' && this.#isResting) this.#lease.release();
     else if (step === 'renew' || ((this.#hasNewProgress || this.#awaitsStarts) && this.#attached))
       this.#renewLease(now, out);
     if (step === 'over') for (const id of this.#leased.ids()) this.#revoke(id, out);

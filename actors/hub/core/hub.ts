@@ -142,9 +142,10 @@ export class Hub {
   relay(server: NodeName, items: readonly RelayedMessage[]): void {
     for (const { agent, session, message } of items) {
       const held = this.#heldByName.get(agent);
-      if (held?.session !== session) continue;
-      held.tunnel.send({ type: 'relayed', server, message });
-      this.#touched.set(held.socket, held.tunnel);
+      if (held?.session === session) {
+        held.tunnel.send({ type: 'relayed', server, message });
+        this.#touched.set(held.socket, held.tunnel);
+      } else [...this.#callers.values()].find((one) => one.session === session)?.early.push({ server, message });
     }
   }
 
@@ -271,6 +272,7 @@ export class Hub {
       untilMs: now.monoMs + limits.admissionMs,
       isStateCurrent: false,
       rival: null,
+      early: [],
     });
     this.#mustJudge = true;
   }
@@ -378,7 +380,12 @@ export class Hub {
     return { type: 'open', name, after: before?.id ?? null, key, token: tokenHash, session };
   }
 
-  #welcome(now: Times, { socket, address, tunnel, hello }: Caller, session: AgentSession, out: HubEffect[]): void {
+  #welcome(
+    now: Times,
+    { socket, address, tunnel, hello, early }: Caller,
+    session: AgentSession,
+    out: HubEffect[],
+  ): void {
     const { name, report } = hello;
     const before = this.#heldByName.get(name);
     if (before !== undefined) this.#close(now, before.socket, out);
@@ -389,6 +396,7 @@ export class Hub {
     this.#heldByName.set(name, held);
     tunnel.spreadMs = returnSpreadMs(this.#registered.size);
     tunnel.sendWelcome({ server: session.server, serial: session.serial, nowMs: now.wallMs }, now.monoMs);
+    for (const { server, message } of early) tunnel.send({ type: 'relayed', server, message });
     this.#touched.set(socket, tunnel);
   }
 

@@ -58,6 +58,8 @@ export interface Caller {
   isStateCurrent: boolean;
   /** What is known about an earlier session of the agent. `isAlive` is null while its server is being asked. */
   rival: { readonly session: string; readonly isAlive: boolean | null } | null;
+  /** The leader learns of a new session before other servers do, so its first messages may have to wait for the welcome. */
+  readonly early: { readonly server: NodeName; readonly message: Uint8Array }[];
 }
 
 /** The connection of an agent that was welcomed. */

@@ -10,7 +10,8 @@ import { explainFailure, explainRefusal, type Failure, OTHER_IDENTITY, type Step
 export const limits = {
   /**
    * Time limit for one step of connecting while jobs run. The agent must find a working server before its lease ends. The
-   * limit grows with each round of failed attempts, up to that of an idle agent.
+   * limit grows with each round of failed attempts, up to that of an idle agent. It is twice as long once a server has
+   * accepted the WebSocket, because an overloaded server would otherwise waste its handshakes.
    */
   busyStepMs: 2_500,
   idleStepMs: 15_000,
@@ -80,7 +81,7 @@ export class Uplink {
   #failures = 0;
   /** Null until the executor has announced its epoch. */
   #report: AgentReport | null = null;
-  #sentReport = '';
+  #sentReport: AgentReport | null = null;
   #isDraining = false;
   #hasWork = false;
 
@@ -125,7 +126,8 @@ export class Uplink {
 
   /** Called when a step of connecting begins. */
   reached(now: Times, step: Step, proxy: string | undefined): void {
-    if (this.#phase.type === 'dialing') this.#phase = { type: 'dialing', step, proxy, untilMs: this.#stepUntilMs(now) };
+    if (this.#phase.type === 'dialing')
+      this.#phase = { type: 'dialing', step, proxy, untilMs: this.#stepUntilMs(now, step) };
   }
 
   /** Called after the TLS handshake, with the fingerprint of the server's certificate. */
@@ -142,8 +144,8 @@ export class Uplink {
     this.#attempts += 1;
     const [attempt, report] = [this.#attempts, this.#report];
     tunnel.sendHello({ name, token: secret, instance, attempt, formerInstances: instances, serial, report });
-    this.#sentReport = JSON.stringify(this.#report);
-    this.#phase = { type: 'greeting', tunnel, untilMs: this.#stepUntilMs(now) };
+    this.#sentReport = report;
+    this.#phase = { type: 'greeting', tunnel, untilMs: this.#stepUntilMs(now, 'hello') };
   }
 
   received(now: Times, bytes: Uint8Array, out: UplinkEffect[]): void {
@@ -200,16 +202,15 @@ export class Uplink {
     return Math.floor(this.#failures / this.#options.urls.length);
   }
 
-  #stepUntilMs(now: Times): number {
-    return (
-      now.monoMs + Math.min(limits.idleStepMs, this.#hasWork ? limits.busyStepMs * (1 + this.#rounds / 2) : Infinity)
-    );
+  #stepUntilMs(now: Times, step: Step): number {
+    const busyMs = limits.busyStepMs * (1 + this.#rounds / 2) * (step === 'identity' || step === 'hello' ? 2 : 1);
+    return now.monoMs + Math.min(limits.idleStepMs, this.#hasWork ? busyMs : Infinity);
   }
 
   #dial(now: Times, out: UplinkEffect[]): void {
     if (this.#report === null) return;
     if (this.#isStored) {
-      this.#phase = { type: 'dialing', step: 'connect', proxy: undefined, untilMs: this.#stepUntilMs(now) };
+      this.#phase = { type: 'dialing', step: 'connect', proxy: undefined, untilMs: this.#stepUntilMs(now, 'connect') };
       out.push({ type: 'dial', url: this.#url });
     } else out.push({ type: 'store', registration: this.#registration });
   }
@@ -269,9 +270,10 @@ export class Uplink {
   }
 
   #sendReport(tunnel: Tunnel): void {
-    const text = JSON.stringify(this.#report);
-    if (this.#report !== null && text !== this.#sentReport) tunnel.send({ type: 'report', report: this.#report });
-    this.#sentReport = text;
+    const [report, sent] = [this.#report, this.#sentReport];
+    if (report === null || report === sent) return;
+    if (JSON.stringify(report) !== JSON.stringify(sent)) tunnel.send({ type: 'report', report });
+    this.#sentReport = report;
   }
 
   #flush(now: Times, out: UplinkEffect[]): void {

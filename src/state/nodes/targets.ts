@@ -96,7 +96,7 @@ export interface Chooser {
 /** Value of `cardinality` if the job's tags don't limit the number of nodes. */
 export const UNLIMITED = Number.MAX_SAFE_INTEGER;
 
-interface TagQuery {
+export interface TagQuery {
   readonly tags: readonly (readonly [key: string, value: string])[];
   readonly cardinality: number;
 }
