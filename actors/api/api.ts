@@ -222,7 +222,7 @@ export class Api implements HttpHandler {
       exchange.answer(jsonError('foreign_name'));
     } else if (match.route.pattern !== '/health' && this.#services.state.isConverting()) {
       exchange.answer(jsonError('not_ready', converting));
-    } else if (!match.route.isVital && !this.#services.hasCapacity()) {
+    } else if (!match.route.isVital && !isInbound(match.route) && !this.#services.hasCapacity()) {
       exchange.answer(emptyError('overloaded', 'Too many concurrent requests: try again in a moment.'));
     } else {
       const routed = { exchange, route: match.route, parameters: match.parameters, query: new Query(query) };

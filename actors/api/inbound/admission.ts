@@ -5,7 +5,7 @@ import type { Services } from '../server/services.ts';
 
 export type InboundServices = Pick<
   Services,
-  'state' | 'writes' | 'inbound' | 'nowMs' | 'whenConsistent' | 'secretKeys' | 'node'
+  'state' | 'writes' | 'inbound' | 'nowMs' | 'whenConsistent' | 'secretKeys' | 'node' | 'hasCapacity'
 >;
 
 /** Requests are checked with the state of this server, so that they don't cost the leader anything. */
@@ -15,11 +15,13 @@ export const isUuid = (text: string): boolean => /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3
 
 /**
  * Authenticates a request. If that fails, this server may not know a new URL or secret yet, so it catches up and tries
- * again. During a flood of wrong requests, it doesn't.
+ * again. During a flood of wrong requests, it doesn't. Only right requests use up the capacity of the server, so that a
+ * flood doesn't cause their refusal.
  */
 export function authenticate<Value>(services: InboundServices, check: () => Result<Value>, done: Done<Value>): void {
   const result = check();
-  if (result.ok || !services.inbound.rechecks.tryTake(1, services.nowMs())) done(result);
+  if (result.ok && !services.hasCapacity()) done(failure('overloaded'));
+  else if (result.ok || !services.inbound.rechecks.tryTake(1, services.nowMs())) done(result);
   else services.whenConsistent((isReached) => done(isReached ? check() : failure('no_leader')));
 }
 

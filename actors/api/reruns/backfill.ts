@@ -236,7 +236,15 @@ const beginBackfill = route('POST /v1/jobs/:job/backfill', {
   }),
   invalid: 'run_invalid',
   answers: { 202: ['The backfill has started.', objectOf({ total: count })] },
-  errors: ['job_not_found', 'job_disabled', 'backfill_running', 'limit_reached', 'servers_too_old', ...writeCodes],
+  errors: [
+    'job_not_found',
+    'job_disabled',
+    'job_is_heartbeat',
+    'backfill_running',
+    'limit_reached',
+    'servers_too_old',
+    ...writeCodes,
+  ],
   handle({ path, body: { due_times: times, at_once: atOnce, params } }, services: Reads & Pick<Services, 'writes'>) {
     const job = findJob(services, path.job);
     if (times.length === 0) reject('due_times', 'due_times must contain at least one due time');

@@ -115,7 +115,7 @@ const planRun = route('POST /v1/jobs/:job/planned-runs', {
   body: wish,
   invalid: 'run_invalid',
   answers: { 201: ['The planned run.', plannedRun] },
-  errors: ['job_not_found', 'job_disabled', 'limit_reached', 'servers_too_old', ...writeCodes],
+  errors: ['job_not_found', 'job_disabled', 'job_is_heartbeat', 'limit_reached', 'servers_too_old', ...writeCodes],
   handle({ path, body: { at, params }, caller, call }, services: Reads & Pick<Services, 'nowMs' | 'uuid' | 'writes'>) {
     const job = findJob(services, path.job);
     const key = readRunKey(call);
@@ -151,6 +151,7 @@ const setPlannedRun = route('PUT /v1/jobs/:job/planned-runs/:run', {
   errors: [
     'job_not_found',
     'job_disabled',
+    'job_is_heartbeat',
     'planned_run_not_found',
     'planned_run_started',
     'servers_too_old',

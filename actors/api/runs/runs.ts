@@ -35,7 +35,14 @@ import { checkInput, readRunKey, runInput } from './run-input.ts';
 
 type Running = Pick<Services, 'state' | 'writes' | 'cluster' | 'secrets'>;
 
-const startCodes = ['job_not_found', 'job_disabled', 'no_targets', 'limit_reached', 'servers_too_old'] as const;
+const startCodes = [
+  'job_not_found',
+  'job_disabled',
+  'job_is_heartbeat',
+  'no_targets',
+  'limit_reached',
+  'servers_too_old',
+] as const;
 
 /** As in Dkron, the response has the job as it was before the run. */
 const running = {

@@ -12,6 +12,11 @@ import type { Audience } from './told-jobs.ts';
 
 /** If a problem has returned after an all-clear, the next all-clear waits until the jobs have worked for this time. */
 export const ALL_CLEAR_HOLD_MS = 5 * 60_000;
+/**
+ * One success can end two problems of a job, such as its failure and an outage. The all-clear of the problem that the
+ * recipient knows goes first, and makes that of the other one unnecessary.
+ */
+const UNKNOWN_PROBLEM_HOLD_MS = 5_000;
 
 /** A job of a problem, with what one of its listeners knows about it, and the events that are news. */
 export interface Subscription extends Audience {
@@ -111,7 +116,8 @@ export function decide(
     recovered.length === 1 && first?.affected.latest?.run.state === 'late' && first.affected.alarms.length === 0;
   if (first === undefined || wasOnlyLate) return nothing;
   const endMs = wallMs(recovered.reduce((latest, { affected }) => Math.max(latest, affected.end?.atMs ?? 0), 0));
-  const waitUntilMs = allClears === 0 || ignoresPauses ? 0 : endMs + ALL_CLEAR_HOLD_MS;
+  const holdMs = last === undefined ? UNKNOWN_PROBLEM_HOLD_MS : ALL_CLEAR_HOLD_MS;
+  const waitUntilMs = (last !== undefined && allClears === 0) || ignoresPauses ? 0 : endMs + holdMs;
   return waitUntilMs > nowMs ? { type: 'wait', waitUntilMs } : { type: 'allClear', items: recovered, endMs };
 }
 

@@ -203,6 +203,16 @@ describe('runs that were missed in an outage', () => {
     expect(await pass(400)).toEqual([expect.stringMatching(/^job0 did not run: .*; it has succeeded since$/)]);
   });
 
+  it('cause no second all-clear for a job that was also failing', async () => {
+    const [job = ''] = create(1, { notify: { on: ['failure', 'recovery'], to: ['mail:ann@b.c'] } });
+    end([job], 'failed');
+    expect(await pass(120)).toHaveLength(1);
+    catchUp(job);
+    await pass(5);
+    succeedOneByOne(job);
+    expect(await pass(400)).toHaveLength(1);
+  });
+
   it('are reported for a further job that has recovered during the pause between two messages', async () => {
     create(2, { notify: asksNotRun });
     await pass(90);
@@ -303,7 +313,7 @@ it('a new leader does not repeat what a leader of the previous release has repor
   world.killLeader();
   expect(await pass(60)).toEqual(['job1 failed on n0: exit status 1 (disk full)']);
   end([known], 'success');
-  expect(await pass(5)).toEqual(['job0 succeeded again on n0']);
+  expect(await pass(10)).toEqual(['job0 succeeded again on n0']);
 });
 
 it('the owner of a job gets a delayed email about a failure, which says that the job has succeeded since', async () => {

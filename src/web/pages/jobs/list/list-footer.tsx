@@ -127,10 +127,12 @@ function Actions({ selection, total, start, stop, pause, canStop }: ActionsProps
         </button>
       )}
       <span className="push" />
-      <ActionButton needs="runner" className="button low" onClick={act('run')}>
-        <Icon name="run" />
-        Run
-      </ActionButton>
+      {selection.isAnyRunnable && (
+        <ActionButton needs="runner" className="button low" onClick={act('run')}>
+          <Icon name="run" />
+          Run
+        </ActionButton>
+      )}
       {canStop && (
         <ActionButton needs="runner" className="button low only-wide" onClick={stopAll}>
           Stop…

@@ -19,6 +19,8 @@ export interface Selection {
   readonly isAnyEnabled: boolean;
   /** Whether any of the selected jobs may be running. Jobs that aren't loaded count as running. */
   readonly isAnyRunning: boolean;
+  /** False if only heartbeats are selected. */
+  readonly isAnyRunnable: boolean;
   readonly toggle: (name: string) => void;
   /** Selects the given job, and all jobs between it and the last selected one. */
   readonly selectTo: (name: string) => void;
@@ -43,6 +45,7 @@ export function useSelection(filter: JobFilter, { total, loaded }: Listed): Sele
     isAnyEnabled: known.length < names.size || known.some(({ disabled }) => !disabled),
     isAnyRunning:
       known.length < names.size || known.some(({ runs = [] }) => runs.some(({ state }) => state === 'running')),
+    isAnyRunnable: known.length < names.size || known.some(({ heartbeat }) => heartbeat === undefined),
     toggle: (name) => {
       setLatest(name);
       setNames((before) => toggled(before, name));

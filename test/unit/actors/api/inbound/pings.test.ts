@@ -29,6 +29,13 @@ describe('a ping', () => {
     expect(world.results).toEqual(['success: ']);
   });
 
+  it('only needs capacity of the server if its URL is right', () => {
+    const world = heartbeat();
+    world.hasRoom = false;
+    expect([world.send('GET', `/ping/${uuid(1)}`).status, world.post('').status]).toEqual([404, 503]);
+    expect(world.results).toEqual([]);
+  });
+
   it.each([
     ['/0', 'success: text'],
     ['?status=up', 'success: text'],

@@ -582,7 +582,7 @@ const runningCases = (path: (job: string) => string): Case[] => [
   { ask: path('nowhere'), code: 'no_targets' },
   { ask: path('ended'), body: '{"params":{},"command":"true","node":"n0"}' },
   { ask: path('ended'), body: '{"params":{"day":"1"}}', code: 'run_invalid' },
-  ...failing(path('ended'), ['limit_reached', 'servers_too_old', ...writes]),
+  ...failing(path('ended'), ['job_is_heartbeat', 'limit_reached', 'servers_too_old', ...writes]),
 ];
 
 const jobCases: Case[] = [
@@ -627,6 +627,7 @@ const jobCases: Case[] = [
   { ask: 'POST /v1/jobs/off/run-failed', code: 'run_invalid' },
   ...failing('POST /v1/jobs/lost/run-failed', [
     'job_disabled',
+    'job_is_heartbeat',
     'no_targets',
     'limit_reached',
     'servers_too_old',
@@ -734,7 +735,9 @@ const backfillCases: Case[] = [
   { ask: 'POST /v1/jobs/ended/backfill', body: '{}', code: 'run_invalid' },
   { ask: 'POST /v1/jobs/ended/backfill', body: pastTimes, given: runsAgain, code: 'backfill_running' },
   { ask: 'POST /v1/jobs/off/backfill', body: pastTimes, code: 'job_disabled' },
-  ...failing('POST /v1/jobs/ended/backfill', ['limit_reached', 'servers_too_old', ...writes], { body: pastTimes }),
+  ...failing('POST /v1/jobs/ended/backfill', ['job_is_heartbeat', 'limit_reached', 'servers_too_old', ...writes], {
+    body: pastTimes,
+  }),
   { ask: 'DELETE /v1/jobs/ended/backfill', given: runsAgain },
   { ask: 'DELETE /v1/jobs/ended/backfill', code: 'backfill_not_found' },
   ...failing('DELETE /v1/jobs/ended/backfill', writes),
@@ -763,7 +766,9 @@ const plannedCases: Case[] = [
   { ask: 'POST /v1/jobs/ended/planned-runs', body: '{}', code: 'run_invalid' },
   { ask: 'POST /v1/jobs/none/planned-runs', body: later, code: 'job_not_found' },
   { ask: 'POST /v1/jobs/off/planned-runs', body: later, code: 'job_disabled' },
-  ...failing('POST /v1/jobs/ended/planned-runs', ['limit_reached', 'servers_too_old', ...writes], { body: later }),
+  ...failing('POST /v1/jobs/ended/planned-runs', ['job_is_heartbeat', 'limit_reached', 'servers_too_old', ...writes], {
+    body: later,
+  }),
   { ask: 'DELETE /v1/jobs/ended/planned-runs/3630439294d5d3a1', given: withPlannedRun },
   { ask: 'PUT /v1/jobs/ended/planned-runs/3630439294d5d3a1', body: later, given: withPlannedRun },
   { ask: 'PUT /v1/jobs/ended/planned-runs/3630439294d5d3a1', body: '{}', code: 'run_invalid' },
@@ -771,7 +776,7 @@ const plannedCases: Case[] = [
   { ask: 'PUT /v1/jobs/none/planned-runs/none', body: later, code: 'job_not_found' },
   ...failing(
     'PUT /v1/jobs/ended/planned-runs/3630439294d5d3a1',
-    ['job_disabled', 'planned_run_started', 'servers_too_old', ...writes],
+    ['job_disabled', 'job_is_heartbeat', 'planned_run_started', 'servers_too_old', ...writes],
     { body: later },
   ).map(withGiven(withPlannedRun)),
   { ask: 'GET /v1/planned-runs?from=x', code: 'query_invalid' },
