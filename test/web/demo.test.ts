@@ -5,6 +5,7 @@ import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
+import { barriersOf } from './support/axe.ts';
 import { needsBrowser, openBrowser, openPage, showAs } from './support/browser.ts';
 import { takePicture } from './support/pictures.ts';
 
@@ -39,13 +40,15 @@ describe('npm run demo', needsBrowser, () => {
       expect(output).toContain('made up');
       const [, url = ''] = /Open (\S+)\/ui\//.exec(output) ?? [];
       const { page, complaints } = await openPage(browser, url);
+      const barriers: string[] = [];
       for (const [name, address, text] of views) {
         await showAs(page, { dark: name.endsWith('dark') });
         await page.goto(`/ui/${address}`);
         await page.getByRole('main').getByText(text).first().waitFor({ state: 'attached' });
+        barriers.push(...(await barriersOf(page, name)));
         await takePicture(page, name);
       }
-      expect(complaints).toEqual([]);
+      expect([...complaints, ...barriers]).toEqual([]);
     } finally {
       await browser.close();
       demo.kill('SIGTERM');
