@@ -1,6 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { Prng } from '../../bench/support/prng.ts';
 import { oldestLevel } from '../../src/state/machine/command-levels.ts';
+import { decodeEntry, splitEntry } from '../../src/state/machine/log-entries.ts';
 import { MemoryStore } from '../support/fakes/memory-store.ts';
 import { backupBytes } from '../support/state/backups.ts';
 import { StateHarness } from '../support/state/state-harness.ts';
@@ -31,9 +32,17 @@ const RANDOM_ENTRIES = 250;
 /** The logs for `previous-rules.test.ts` and `upgrade.test.ts`. Each of them has shown a difference. */
 const recordedSeeds = [3, 10, 17, 37, 53, 55, 131, 4];
 
+const isAdoption = (entry: Uint8Array): boolean =>
+  splitEntry(entry).some((part) => decodeEntry(part).command.type === 'adoptRules');
+
+/**
+ * In a new cluster, the first jobs can overtake the adoption of the previous release's rules. That release then applies
+ * even older ones, which this one no longer has. So the adoption is moved to the front.
+ */
 function entriesOf(storm: Storm | FleetStorm): Entries {
   storm.run();
-  return storm.entries;
+  const adoption = storm.entries.find(isAdoption);
+  return adoption === undefined ? storm.entries : [adoption, ...storm.entries.filter((entry) => entry !== adoption)];
 }
 
 const storms: Readonly<Record<string, (seed: number) => readonly Entries[]>> = {

@@ -109,7 +109,7 @@ export function decide(
   if (untold.length > 0 && !isKnown) return afterPause(untold, isOver);
   // A late success doesn't undo a missed deadline, and an all-clear only lists the jobs that report recoveries.
   const listed = new Set(recovered.map(({ job }) => job));
-  if (untold.some(({ job, event }) => event.type === 'deadline' || !listed.has(job)))
+  if (untold.some((one) => one.untold.some(({ type }) => type === 'deadline') || !listed.has(one.job)))
     return { type: 'news', items: untold, sequel: 'again', isOver };
   const [first] = recovered;
   const wasOnlyLate =
