@@ -2,6 +2,7 @@ import { executionId, type JobName, type WallMs, wallMsOf } from '../../src/comm
 import { pageOfProblem } from '../../src/notifications/problem-titles.ts';
 import type { GroupedJob, JobGroup } from '../../src/notifications/reported-problems.ts';
 import type { RunSummaryMessage } from '../../src/notifications/run-summary.ts';
+import { onNodeOf } from '../../src/state/inbound/records.ts';
 import type { HeldRun } from '../../src/state/runs/held-runs.ts';
 import type { ExecutionRecord } from '../../src/state/runs/records.ts';
 import type { Period } from '../../src/state/runs/report/due-times.ts';
@@ -124,7 +125,7 @@ export function writeSummary(facts: SummaryFacts): RunSummaryMessage {
     part(
       'Still running',
       running.map(({ job, stamp, node, startedAtNs }) => ({
-        text: `- ${job} on ${node} (for ${formatDuration(nowMs - wallMsOf(startedAtNs))})`,
+        text: `- ${job}${onNodeOf({ node })} (for ${formatDuration(nowMs - wallMsOf(startedAtNs))})`,
         page: pageOf(job, executionId(stamp, node)),
       })),
     ),

@@ -1,4 +1,5 @@
 import { type JobName, type NodeName, type WallMs, type WallNs, wallMsOf } from '../common/units.ts';
+import { onNodeOf } from '../state/inbound/records.ts';
 import type { ReportedEvent } from '../state/notifications/notify-policy.ts';
 import { causeOfFailure, shorten } from '../state/problems/causes.ts';
 import type { JobAlarm, RunEvidence } from '../state/problems/records.ts';
@@ -90,7 +91,7 @@ export function failureNotification(
   const what =
     ending === undefined
       ? 'did not succeed on all nodes'
-      : `${outcome === 'lost' ? 'was lost' : 'failed'}${isAgain ? ' again' : ''} on ${nodes}`;
+      : `${outcome === 'lost' ? 'was lost' : 'failed'}${isAgain ? ' again' : ''}${onNodeOf({ node: nodes })}`;
   return {
     event: 'failure',
     job,
@@ -118,7 +119,7 @@ export const withPause = (notification: Notification, failures: number): Notific
 
 /** Reports a run that a user has stopped, or that a newer run has replaced. */
 export function stoppedNotification(run: NotifiedExecution): Notification {
-  const what = `was stopped${run.stoppedBy === undefined ? '' : ` by ${run.stoppedBy}`} on ${run.node}`;
+  const what = `was stopped${run.stoppedBy === undefined ? '' : ` by ${run.stoppedBy}`}${onNodeOf(run)}`;
   const reason = run.stop === 'replaced' ? 'a newer run has replaced it' : '';
   return {
     event: 'stopped',
@@ -141,9 +142,9 @@ const summaries = {
 } as const;
 
 export function runNotification(event: keyof typeof summaries, run: NotifiedExecution): Notification {
-  const { job, node, output, outcome } = run;
+  const { job, output, outcome } = run;
   if (run.isCorrected === true) {
-    const summary = `was reported as lost, but has succeeded on ${node}`;
+    const summary = `was reported as lost, but has succeeded${onNodeOf(run)}`;
     return { event, job, summary, headline: () => summary, output, run };
   }
   // People who read the output also want to know whether the run has succeeded.
@@ -151,11 +152,11 @@ export function runNotification(event: keyof typeof summaries, run: NotifiedExec
   return {
     event,
     job,
-    summary: `${summaries[event]} on ${node}`,
+    summary: `${summaries[event]}${onNodeOf(run)}`,
     headline:
       event === 'output' && (outcome !== 'success' || wasStopped(run))
         ? (wasStopped(run) ? stoppedNotification : failureNotification)(run).headline
-        : (tell) => `${result} on ${node}${tell(atTimeOf(run))}`,
+        : (tell) => `${result}${onNodeOf(run)}${tell(atTimeOf(run))}`,
     output,
     run,
   };
@@ -181,23 +182,23 @@ const sinceHeadline =
   };
 
 export function slowNotification(run: NotifiedExecution, after: string): Notification {
-  const [what, duration] = [`has been running on ${run.node}`, `for more than ${after}`];
+  const [what, duration] = [`has been running${onNodeOf(run)}`, `for more than ${after}`];
   return notice('slow', run, `${what} ${duration}`, sinceHeadline(what, wallMsOf(run.startedAtNs), duration, run));
 }
 
 export function memoryNotification(run: NotifiedExecution, usedBytes: number, limit: string): Notification {
   const megabytes = Math.round(usedBytes / 2 ** 20).toLocaleString('en');
-  return notice('memory', run, `used ${megabytes} MB of memory on ${run.node}, more than ${limit}`);
+  return notice('memory', run, `used ${megabytes} MB of memory${onNodeOf(run)}, more than ${limit}`);
 }
 
 export function cpuNotification(run: NotifiedExecution, usedMs: number, limit: string): Notification {
   const seconds = Math.round(usedMs / 1_000).toLocaleString('en');
-  return notice('cpu', run, `used ${seconds} s of processor time on ${run.node}, more than ${limit}`);
+  return notice('cpu', run, `used ${seconds} s of processor time${onNodeOf(run)}, more than ${limit}`);
 }
 
 /** Reports a successful run that took less time than `least`. */
 export const fastNotification = (run: NotifiedExecution, took: string, least: string): Notification =>
-  notice('fast', run, `succeeded on ${run.node} after only ${took}, less than ${least}`);
+  notice('fast', run, `succeeded${onNodeOf(run)} after only ${took}, less than ${least}`);
 
 /** `reason` says why the job has not succeeded. Empty if that isn't known. */
 export function overdueNotification(job: JobName, sinceMs: number, after: string, reason: string): Notification {

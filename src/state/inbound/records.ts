@@ -7,6 +7,9 @@ import { ending } from '../runs/endings.ts';
 /** The node of a heartbeat's attempts, which run elsewhere. */
 export const noNode = nodeName('');
 
+/** Returns the words that say where an attempt has run, with a leading space. Those of heartbeats have no node. */
+export const onNodeOf = ({ node }: { readonly node: string }): string => (node === noNode ? '' : ` on ${node}`);
+
 /** What an application or a ping says about an attempt. */
 export const report = record({ outcome: oneOf('success', 'failed'), output: bytes, ending: later(ending) });
 export type Report = Static<typeof report>;

@@ -291,7 +291,10 @@ function* checkMisses(reader: Reader): Generator<Finding> {
     const dueMs = reader.dueMs(untilMs);
     const news = reader.messages.filter(({ atMs }) => atMs >= forMs && atMs <= dueMs);
     const mayBeKnown = reader.wants('not_run') && messages.some(({ atMs }) => atMs < forMs);
-    const mayHaveFailed = work.disturbedUntil(forMs, untilMs, /Agent/) > 0;
+    // A start ping may have been stored although the leader was killed before its answer. That run then fails.
+    const mayHaveBegun =
+      job.heartbeat !== undefined && work.deeds(job, SERVER_FAULTS, forMs, forMs).some(({ atMs }) => atMs > forMs);
+    const mayHaveFailed = mayHaveBegun || work.disturbedUntil(forMs, untilMs, /Agent/) > 0;
     if (news.length === 0 && !mayBeKnown && !mayHaveFailed && untilMs < work.history.endMs && !reader.isSilenced(dueMs))
       yield ["a run that didn't start is not reported", forMs];
   }

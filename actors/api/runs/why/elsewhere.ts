@@ -1,16 +1,12 @@
 import type { WallMs } from '../../../../src/common/units.ts';
 import { describeEnding } from '../../../../src/notifications/ending-texts.ts';
 import { describeOffset } from '../../../../src/state/inbound/offset-text.ts';
-import { noNode } from '../../../../src/state/inbound/records.ts';
 import type { InboundRequest } from '../../../../src/state/inbound/requests.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { startOf } from '../execution-texts.ts';
 import type { Explanation, Fact, Situation, Verdict } from './situation.ts';
 
 /* Explanations for runs that begin or end with a request from elsewhere. */
-
-/** Names the node of an attempt, to be appended to a text. Empty for a heartbeat. */
-export const onNodeOf = ({ node }: ExecutionRecord): string => (node === noNode ? '' : ` on ${node}`);
 
 export const hadNoPing = ({ ending }: ExecutionRecord): boolean => ending?.code === 'no_ping';
 

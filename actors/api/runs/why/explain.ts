@@ -1,5 +1,6 @@
 import { wallMs, wallMsOf } from '../../../../src/common/units.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
+import { onNodeOf } from '../../../../src/state/inbound/records.ts';
 import { hadNoResult } from '../../../../src/state/runs/endings.ts';
 import { describeEnd } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
@@ -8,7 +9,7 @@ import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { describeStart } from '../../../../src/state/runs/runs.ts';
 import { formatClock, formatDuration } from '../../../../src/state/schedules/local-time.ts';
 import { latenessMs, startOf } from '../execution-texts.ts';
-import { hadNoPing, onNodeOf, pingFacts } from './elsewhere.ts';
+import { hadNoPing, pingFacts } from './elsewhere.ts';
 import type { Explanation, Fact, FactKind, Neighbour, Situation } from './situation.ts';
 import { ranFor, reachVerdict, resultOfAttempt } from './verdict.ts';
 import { listNodes } from './wait-texts.ts';

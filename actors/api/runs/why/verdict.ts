@@ -2,7 +2,7 @@ import { describeEnding } from '../../../../src/notifications/ending-texts.ts';
 import { capital } from '../../../../src/notifications/problem-titles.ts';
 import { hasDueTimes } from '../../../../src/schedule/kinds.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
-import { noNode } from '../../../../src/state/inbound/records.ts';
+import { noNode, onNodeOf } from '../../../../src/state/inbound/records.ts';
 import { hadNoResult } from '../../../../src/state/runs/endings.ts';
 import { describeEnd, startsAfter } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { describeNextAttempt, nextAttemptOf } from '../../../../src/state/runs/explanations/next-attempt.ts';
@@ -16,7 +16,7 @@ import { isTrialRun } from '../../../../src/state/runs/runs.ts';
 import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { formatDuration } from '../../../../src/state/schedules/local-time.ts';
 import { durationMs, latenessMs, startOf } from '../execution-texts.ts';
-import { onNodeOf, verdictOnAwaited } from './elsewhere.ts';
+import { verdictOnAwaited } from './elsewhere.ts';
 import type { FactKind, Situation, Verdict } from './situation.ts';
 import { waitTexts } from './wait-texts.ts';
 
@@ -68,7 +68,7 @@ function verdictOnRun(situation: Situation): Verdict | null {
   }
   if (running !== undefined) {
     const waits = running.progress?.waitingFor ? `. It is waiting: ${running.progress.waitingFor}` : '';
-    const answer = `Still running on ${running.node} since ${times.at(startOf(running))}${lateText(situation)}${waits}`;
+    const answer = `Still running${onNodeOf(running)} since ${times.at(startOf(running))}${lateText(situation)}${waits}`;
     return { outcome: 'running', answer, decidedBy: lateKind(situation) };
   }
   // If retention has deleted the run, the history still has its result.

@@ -13,6 +13,7 @@ import {
   slowNotification,
 } from '../../../../src/notifications/notifications.ts';
 import { createChatMessage } from '../../../../src/notifications/outgoing-messages.ts';
+import { noNode } from '../../../../src/state/inbound/records.ts';
 import { because } from '../../../../src/state/runs/reasons.ts';
 import { LocalTimes } from '../../../../src/state/schedules/local-time.ts';
 import { RecordingSenders } from '../../../support/fakes/sending.ts';
@@ -144,6 +145,15 @@ it.each([
   expect(mailTexts(notification, label, { prefix: '', publicUrl: '' }).subject).toBe(
     'backup failed on db1: exit status 3 (disk full)',
   );
+});
+
+it('the runs of heartbeats have no node', () => {
+  const pinged = { ...run, node: noNode };
+  expect(failureNotification(pinged).summary).toMatch(/^failed(:|$)/);
+  expect([runNotification('recovery', pinged).summary, slowNotification(pinged, '1h').summary]).toEqual([
+    'succeeded again',
+    'has been running for more than 1h',
+  ]);
 });
 
 it('times in UTC are marked', () => {
