@@ -173,6 +173,7 @@ function importNamed(ledger: Ledger, settings: Item<'settings'>): void {
   addMissing(overlay.table('runSummaries'), settings.runSummaries);
   addMissing(overlay.table('variables'), settings.variables);
   const formerNames = overlay.table('formerNames');
+  ledger.formerNamesAtMost += settings.formerNames?.length ?? 0;
   for (const former of settings.formerNames ?? []) {
     const isUsed = ledger.job(former.name) !== undefined || formerNames.get(former.name) !== undefined;
     if (!isUsed && !leadsTo(formerNames, former.next, former.name)) formerNames.put(former.name, former);

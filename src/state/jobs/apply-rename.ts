@@ -42,7 +42,7 @@ export function applyRenameJob(ledger: Ledger, { name, to, nowMs }: RenameJob, o
   ledger.deleteJob(name);
   const jobId = ledger.overlay.table('jobIds').get(to);
   const former = { name, next: to, atMs: nowMs, by: ledger.requester };
-  storeFormerName(ledger.overlay, jobId === undefined ? former : { ...former, jobId });
+  storeFormerName(ledger, jobId === undefined ? former : { ...former, jobId });
   putAndNotify(ledger, ledger.job(to) ?? renamed, 'updated', out);
   return DONE;
 }

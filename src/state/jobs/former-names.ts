@@ -3,7 +3,7 @@ import type { Overlay, TableReader } from '../machine/overlay.ts';
 import type { FormerName } from './history-records.ts';
 
 export const limits = {
-  /** Number of former names of renamed jobs that can't be used for new jobs. Each rename reads all of them. */
+  /** Number of former names of renamed jobs that can't be used for new jobs. */
   formerNames: 10_000,
 } as const;
 
@@ -39,14 +39,24 @@ export function releaseFormerName(overlay: Overlay, name: JobName): void {
   });
 }
 
-/** Stores a former name. If there are too many, the oldest ones are released. They are all read, because renaming is rare. */
-export function storeFormerName(overlay: Overlay, former: FormerName): void {
+/** `formerNamesAtMost`: see `Ledger`. */
+interface FormerNames {
+  readonly overlay: Overlay;
+  formerNamesAtMost: number;
+}
+
+/** Stores a former name. If there are too many, the oldest ones are released. */
+export function storeFormerName(names: FormerNames, former: FormerName): void {
+  const { overlay } = names;
   const table = overlay.table('formerNames');
   releaseFormerName(overlay, former.next);
-  const all: FormerName[] = [];
-  table.visit('', (_, known) => all.push(known) > 0);
-  const surplus = Math.max(0, all.length + 1 - limits.formerNames);
-  if (surplus > 0)
+  if (names.formerNamesAtMost >= limits.formerNames) {
+    const all: FormerName[] = [];
+    table.visit('', (_, known) => all.push(known) > 0);
+    const surplus = Math.max(0, all.length + 1 - limits.formerNames);
     for (const { name } of all.sort((a, b) => a.atMs - b.atMs).slice(0, surplus)) releaseFormerName(overlay, name);
+    names.formerNamesAtMost = all.length - surplus;
+  }
+  names.formerNamesAtMost += 1;
   table.put(former.name, former);
 }

@@ -128,6 +128,8 @@ const keyPrefixOf = (job: JobName): string => `${job}\0`;
  * batch, which aren't stored yet.
  */
 export class Ledger {
+  /** An upper bound for the number of former names, so that a rename needn't count them. It isn't stored. */
+  formerNamesAtMost = Number.POSITIVE_INFINITY;
   readonly stats: StatsLedger;
   readonly runs: RunLedger;
   readonly problems: ProblemLedger;
