@@ -159,7 +159,7 @@ export class NotifierCore {
     this.#listeners.forget();
     if (!isClockSettled) for (const { due } of [this.problems, this.#events]) due.clockChanged(nowMs);
     if (!isLeader) {
-      this.problems.due.takeAll();
+      this.problems.end();
       this.#events.end();
     }
     for (const letter of this.problems.takeDue(nowMs, isClockSettled)) this.#combined.addProblem(letter);

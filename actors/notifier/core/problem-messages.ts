@@ -3,7 +3,7 @@ import { subjectOf } from '../../../src/notifications/message-texts.ts';
 import type { Notification } from '../../../src/notifications/notification.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { Recipient } from '../../../src/state/notifications/recipients.ts';
-import { jobsOf, partKey, seenWith } from '../../../src/state/problems/problem-reads.ts';
+import { jobSlices, jobsOf, partKey, RECORDS_PER_SLICE, seenWith } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob, Problem, ToldRecipient } from '../../../src/state/problems/records.ts';
 import { DueProblems, pauseAfterEndMs } from './due-problems.ts';
 import { type AddressedLetter, FRESH_MS, type Letter } from './effects.ts';
@@ -11,6 +11,21 @@ import { hashOf } from './listeners.ts';
 import { type Decision, decide, messagesInRow, type Subscription } from './problem-news.ts';
 import { writeAllClear, writeNews } from './problem-texts.ts';
 import { type NewsSources, untoldEvents } from './untold-events.ts';
+
+/** Problems with more jobs are read in slices, this many each second, so that they don't delay other messages. */
+const SCANNED_JOBS = 1_000;
+
+/** The jobs of each person, by the hash of its address. */
+type Subscriptions = ReadonlyMap<string, readonly Subscription[]>;
+
+/** The examination of a large problem. */
+interface Scan {
+  readonly slices: Iterator<readonly AffectedJob[], void>;
+  /** By the hash of each person and the ID of each job, because a job that is renamed meanwhile can be read twice. */
+  readonly found: Map<string, Map<string, Subscription>>;
+  /** The messages that were on their way when it began. Their recipients know more by now. */
+  readonly sending: ReadonlySet<string>;
+}
 
 /** A message about a problem that is on its way to a person. */
 interface Draft {
@@ -31,6 +46,7 @@ export class ProblemMessages {
   readonly #retriesMs = new Map<string, number>();
   /** What was delivered, but the state doesn't contain yet. */
   readonly #unsaved = new Map<string, ToldRecipient>();
+  readonly #scans = new Map<string, Scan>();
 
   constructor(sources: NewsSources) {
     this.#sources = sources;
@@ -40,18 +56,63 @@ export class ProblemMessages {
   /** Returns the messages that are due. Must be called every second while this node leads. */
   takeDue(nowMs: WallMs, isClockSettled: boolean): readonly AddressedLetter[] {
     for (const [key, atMs] of this.#retriesMs) if (atMs <= nowMs || !isClockSettled) this.#retriesMs.delete(key);
-    return this.due.take(nowMs, isClockSettled).flatMap((problem) => this.#examine(problem, nowMs, false));
+    const due = this.due.take(nowMs, isClockSettled);
+    for (const { id } of due.filter(({ jobs }) => jobs > SCANNED_JOBS)) {
+      const slices = jobSlices(this.#sources.state, id);
+      if (this.#scans.has(id)) this.due.examineAt(id, nowMs);
+      else this.#scans.set(id, { slices, found: new Map(), sending: new Set(this.#sending.keys()) });
+    }
+    const small = due.filter(({ jobs }) => jobs <= SCANNED_JOBS);
+    return [...small.flatMap((problem) => this.#examine(problem, nowMs, false)), ...this.#continueScan(nowMs)];
+  }
+
+  /** Leaves the waiting problems to the next leader, and returns them. */
+  end(): readonly Problem[] {
+    for (const id of this.#scans.keys()) this.due.examineAt(id, 0);
+    this.#scans.clear();
+    return this.due.takeAll();
   }
 
   /** Returns the waiting messages without their pauses, because this node stops leading, or shuts down. */
   flush(nowMs: WallMs): readonly AddressedLetter[] {
-    return this.due.takeAll().flatMap((problem) => this.#examine(problem, nowMs, true));
+    return this.end().flatMap((problem) => this.#examine(problem, nowMs, true));
   }
 
-  #examine(problem: Problem, nowMs: WallMs, isFlush: boolean): readonly AddressedLetter[] {
+  #continueScan(nowMs: WallMs): readonly AddressedLetter[] {
+    const [oldest] = this.#scans;
+    if (oldest === undefined) return [];
+    const [id, { slices, found, sending }] = oldest;
+    for (let read = 0; read < SCANNED_JOBS; read += RECORDS_PER_SLICE) {
+      const slice = slices.next();
+      if (slice.done === true) {
+        this.#scans.delete(id);
+        const known = [...found].filter(([hash]) => !sending.has(partKey(id, hash)));
+        return this.#endScan(id, new Map(known.map(([hash, jobs]) => [hash, [...jobs.values()]])), nowMs);
+      }
+      for (const [hash, subscriptions] of this.#subscriptionsOf(id, slice.value, nowMs)) {
+        const jobs = found.get(hash) ?? new Map();
+        found.set(hash, jobs);
+        for (const one of subscriptions) jobs.set(one.jobId, one);
+      }
+    }
+    return [];
+  }
+
+  /** Trouble stays worth knowing if it is some seconds old. That it is over must be checked again, for all jobs at once. */
+  #endScan(id: string, all: Subscriptions, nowMs: WallMs): readonly AddressedLetter[] {
+    const problem = this.#sources.state.get('problems', id);
+    if (problem === undefined) return [];
+    const announcesEnd = [...all].some(([hash, subscriptions]) => {
+      const decision = decide(problem, subscriptions, this.#last(partKey(id, hash)), nowMs, false);
+      return decision.type === 'allClear' || (decision.type === 'news' && decision.isOver);
+    });
+    return this.#examine(problem, nowMs, false, announcesEnd ? undefined : all);
+  }
+
+  #examine(problem: Problem, nowMs: WallMs, isFlush: boolean, scanned?: Subscriptions): readonly AddressedLetter[] {
     const { id } = problem;
     const letters: AddressedLetter[] = [];
-    for (const [hash, subscriptions] of this.#subscriptionsOf(id, jobsOf(this.#sources.state, id), nowMs)) {
+    for (const [hash, subscriptions] of scanned ?? this.#subscriptionsOf(id, jobsOf(this.#sources.state, id), nowMs)) {
       const [key, [first]] = [partKey(id, hash), subscriptions];
       // Messages must not overtake each other. The problem is examined again when this one has arrived.
       if (this.#sending.has(key) || first === undefined) continue;
@@ -87,7 +148,8 @@ export class ProblemMessages {
     this.#sending.set(key, draft);
     const notification = this.#textOf(problem, decision);
     const current = (nowMs: WallMs): Notification | null => {
-      if (nowMs - writtenMs <= FRESH_MS) return notification;
+      // Writing about thousands of jobs takes a while, and checking them again would take even longer.
+      if (nowMs - writtenMs <= FRESH_MS * Math.max(1, decision.items.length / SCANNED_JOBS)) return notification;
       const latest = state.get('problems', id);
       const parts = decision.items.flatMap(
         ({ job }) => state.get('affectedJobs', partKey(id, currentName(state, job))) ?? [],
@@ -138,12 +200,7 @@ export class ProblemMessages {
     return own === undefined || (stored !== undefined && stored.revision > own.revision) ? stored : own;
   }
 
-  /** Returns the jobs of each person, by the hash of its address. */
-  #subscriptionsOf(
-    problem: string,
-    parts: readonly AffectedJob[],
-    nowMs: WallMs,
-  ): ReadonlyMap<string, readonly Subscription[]> {
+  #subscriptionsOf(problem: string, parts: readonly AffectedJob[], nowMs: WallMs): Subscriptions {
     const sources = this.#sources;
     const all = new Map<string, Subscription[]>();
     for (const affected of parts) {

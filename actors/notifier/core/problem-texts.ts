@@ -221,7 +221,7 @@ function describeRecovered(items: readonly NewsItem[]): readonly string[] {
 }
 
 function describeBlocked(sources: TextSources, items: readonly NewsItem[]): readonly string[] {
-  const jobs = items.map(({ affected }) => affected);
+  const jobs = items.slice(0, LISTED_JOBS).map(({ affected }) => affected);
   const blocked = findBlockedJobs(sources, jobs);
   const [first] = blocked;
   if (first === undefined) return [];
@@ -230,8 +230,13 @@ function describeBlocked(sources: TextSources, items: readonly NewsItem[]): read
 }
 
 function writeList(sources: TextSources, problem: Problem, items: readonly NewsItem[], sequel: Sequel): Notification {
-  const news = items.map((item, at): JobNews => {
-    const one = writeTrouble(sources, item.event, { isAlone: false, part: { problem, affected: item.affected } });
+  // Jobs that are only counted needn't be read.
+  const unread: TextSources = { ...sources, job: () => undefined, inputOf: () => [] };
+  const news = items.map(({ event, affected }, at): JobNews => {
+    const one = writeTrouble(at < LISTED_JOBS ? sources : unread, event, {
+      isAlone: false,
+      part: { problem, affected },
+    });
     const label = at < LISTED_JOBS ? sources.labelOf(one.job) : null;
     return {
       job: one.job,

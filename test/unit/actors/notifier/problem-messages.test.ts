@@ -143,6 +143,19 @@ it('an acknowledged problem causes no messages until its time limit, or until it
   expect(await pass(310)).toEqual(['job1 failed on n0: exit status 1 (disk full)']);
 });
 
+it('a problem that is read in slices causes one email and one all-clear, and delays no other message', async () => {
+  const jobs = create(1_500);
+  const [other = ''] = create(1, { notify: { on: ['failure'], to: ['mail:bob@b.c'] } }, 'other');
+  end(jobs, 'failed');
+  end([other], 'failed', 'disk full');
+  expect(await pass(30)).toEqual([
+    expect.stringMatching(/^other0 failed/),
+    expect.stringMatching(/^1,?500 jobs failed/),
+  ]);
+  end(jobs, 'success');
+  expect(await pass(30)).toEqual([expect.stringMatching(/^Resolved/)]);
+});
+
 it('an outage of the server is one message about its interrupted, missed and late runs', async () => {
   const [lost = '', missed = '', late = ''] = create(3);
   state.launch(lost, 1);
