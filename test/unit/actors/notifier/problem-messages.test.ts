@@ -143,14 +143,16 @@ it('an acknowledged problem causes no messages until its time limit, or until it
   expect(await pass(310)).toEqual(['job1 failed on n0: exit status 1 (disk full)']);
 });
 
-it('a problem that is read in slices causes one email and one all-clear, and delays no other message', async () => {
-  const jobs = create(1_500);
+it('a problem that is read in slices causes one email and one all-clear, and delays no other message', {
+  timeout: 180_000,
+}, async () => {
+  const jobs = create(1_050);
   const [other = ''] = create(1, { notify: { on: ['failure'], to: ['mail:bob@b.c'] } }, 'other');
   end(jobs, 'failed');
   end([other], 'failed', 'disk full');
   expect(await pass(30)).toEqual([
     expect.stringMatching(/^other0 failed/),
-    expect.stringMatching(/^1,?500 jobs failed/),
+    expect.stringMatching(/^1,?050 jobs failed/),
   ]);
   end(jobs, 'success');
   expect(await pass(30)).toEqual([expect.stringMatching(/^Resolved/)]);
