@@ -83,7 +83,7 @@ describe('the Nodes page', needsBrowser, () => {
     const { page, complaints } = await openPage(browser, first.url);
     await page.goto('/ui/nodes');
     await page.getByRole('button', { name: 'Add node' }).press('Enter');
-    await page.getByLabel('Name', { exact: true }).fill('web-1');
+    await page.getByLabel('Name', { exact: true }).fill('branch-1');
     await page.getByRole('button', { name: 'Create command' }).press('Enter');
     await page.getByText('Start it with --inbound-addr :8090').waitFor();
     await page.getByText('Add a server, or an agent').press('Enter');
