@@ -20,7 +20,8 @@ export async function endLeftProcesses(mark) {
   endProcesses(left.map(({ pid }) => pid));
   const byFile = new Map();
   for (const { pid, words } of left) {
-    const [file] = words.slice(words.indexOf(mark) + mark.length).split(/[: ]/, 1);
+    // The mark is also the value of its own variable, which a shell may put before PATH.
+    const [file] = words.slice(words.indexOf(`:${mark}`) + 1 + mark.length).split(/[: ]/, 1);
     const command = words.split(/ [A-Za-z_]\w*=/, 1)[0].slice(0, 200);
     byFile.set(file, [...(byFile.get(file) ?? []), `${pid} ${command}`]);
   }

@@ -1,34 +1,50 @@
+import { once } from 'node:events';
 import net from 'node:net';
 
-/**
- * These ports are below the ranges that kernels use for outgoing connections, so that a free port stays free. Each
- * Vitest worker has a separate range.
- */
+/** These ports are below the ranges that kernels use for outgoing connections, so that a free port stays free. */
 const firstPort = 20_000;
-const portsPerWorker = 1_500;
-const workers = 8;
+const portsPerRange = 1_000;
+const ranges = 12;
 
-const worker = Number(process.env.VITEST_POOL_ID ?? process.env.VITEST_WORKER_ID ?? '1') % workers;
-// The processes of one worker start their search at different ports.
-let offset = (process.pid * 7) % portsPerWorker;
+let ownRange: Promise<number> | null = null;
+let offset = 0;
 
-/** Returns `count` ports on which nothing is listening at the moment. */
+/** Returns `count` ports on which nothing is listening at the moment, and which no other test process gets. */
 export async function freePorts(count: number): Promise<number[]> {
+  ownRange ??= claimRange();
+  const first = await ownRange;
   const found: number[] = [];
-  for (let tries = 0; tries < portsPerWorker && found.length < count; tries++) {
-    const port = firstPort + worker * portsPerWorker + offset;
-    offset = (offset + 1) % portsPerWorker;
-    if (await isFree(port)) found.push(port);
+  for (let tries = 1; tries < portsPerRange && found.length < count; tries++) {
+    offset = (offset % (portsPerRange - 1)) + 1;
+    const port = first + offset;
+    const server = await listenOn(port);
+    if (server === null) continue;
+    await once(server.close(), 'close');
+    found.push(port);
   }
-  if (found.length < count)
-    throw new Error(`could not find ${count} free ports from ${firstPort + worker * portsPerWorker}`);
+  if (found.length < count) throw new Error(`could not find ${count} free ports from ${first}`);
   return found;
 }
 
-function isFree(port: number): Promise<boolean> {
+/**
+ * Listens on the first port of a range until this process ends, and returns that port. The number of the Vitest worker
+ * can't select the range, because `.ci/run` runs several instances of Vitest at the same time.
+ */
+async function claimRange(): Promise<number> {
+  for (let tries = 0; tries < ranges; tries++) {
+    const first = firstPort + ((process.pid + tries) % ranges) * portsPerRange;
+    const server = await listenOn(first);
+    server?.unref();
+    if (server !== null) return first;
+  }
+  throw new Error(`more than ${ranges} test processes need ports: run fewer at the same time`);
+}
+
+/** Returns null if the port is in use. */
+function listenOn(port: number): Promise<net.Server | null> {
   return new Promise((resolve) => {
-    const server = net.createServer();
-    server.once('error', () => resolve(false));
-    server.listen({ host: '127.0.0.1', port, exclusive: true }, () => server.close(() => resolve(true)));
+    const server = net.createServer((socket) => socket.destroy());
+    server.once('error', () => resolve(null));
+    server.listen({ host: '127.0.0.1', port, exclusive: true }, () => resolve(server));
   });
 }

@@ -91,7 +91,8 @@ describe('npm test', { timeout: 120_000 }, () => {
     const setupFiles = "setupFiles: ['test/runner/mark-processes.mjs']";
     project.write('vitest.config.mjs', `export default { cacheDir: 'cache', test: { globals: true, ${setupFiles} } };`);
     const starting = (code: string): string => `import { spawn } from 'node:child_process';
-      const options = { detached: true, stdio: 'ignore', env: { PATH: process.env.PATH } };
+      const { TEST_PROCESS_MARK, PATH } = process.env;
+      const options = { detached: true, stdio: 'ignore', env: { TEST_PROCESS_MARK, PATH } };
       it('works', () => spawn(process.execPath, ['-e', '${code}'], options).unref());`;
     project.write('test/unit/leaves.test.ts', starting('setTimeout(Date, 100000)'));
     project.write('test/unit/ends.test.ts', starting('setTimeout(Date, 1000)'));
