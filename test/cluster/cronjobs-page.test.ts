@@ -50,15 +50,11 @@ it('the commands on the page about CronJobs import a CronJob, run it, and switch
     const steps = examplesIn(page).flatMap((one) => (one.type === 'commands' ? [one.text] : []));
     const [imported = '', tested = '', switched = ''] = steps.slice(2, 5);
     const run = async (commands: string): Promise<string> => {
-      const options = { cwd: folder.path, env, timeout: 90_000 };
-      return (await promisify(execFile)('sh', ['-ec', commands], options)).stdout;
-    };
-    const explain = async (error: unknown): Promise<never> => {
-      const states = await run('bin/carillon why shop-backup; kubectl get jobs,pods,events -A').catch(String);
-      throw new Error(`${states}\n${node?.log}`, { cause: error });
+      const { stdout } = await promisify(execFile)('sh', ['-ec', commands], { cwd: folder.path, env });
+      return stdout;
     };
     expect(await run(imported)).toContain('+ shop-backup');
-    expect(await run(tested).catch(explain)).toContain('saved x');
+    expect(await run(tested)).toContain('saved x');
     // Without a terminal, the command can't ask for confirmation.
     expect(await run(`${switched.trim()} --yes`)).toContain('Switched to Carillon');
     expect((await cluster.request('GET', `${cronJobs}/backup`)).spec.suspend).toBe(true);

@@ -150,15 +150,20 @@ export class Kubelet {
     }
   }
 
-  /** Repeats the watch until `stopped` is aborted. Each watch begins with all existing pods. */
+  /**
+   * Lists the pods and watches their changes, until `stopped` is aborted. The watch needs the version of the list.
+   * Without one, the API server waits until its cache is current, and with etcd 3.4 only a change of a pod achieves that.
+   */
   async #watchPods(stopped: AbortSignal): Promise<void> {
     while (!stopped.aborted) {
       try {
-        const query = 'fieldSelector=spec.nodeName%3Dnode1&watch=1';
-        const { items } = await this.#request('GET', `/api/v1/pods?${query.replace('&watch=1', '')}`);
+        const list = '/api/v1/pods?fieldSelector=spec.nodeName%3Dnode1';
+        const { items, metadata } = await this.#request('GET', list);
         const seen = new Set(items.map((one: KubernetesObject) => one.metadata.uid));
         for (const uid of this.#pods.keys()) if (!seen.has(uid)) this.#forget(uid);
-        for await (const { type, object } of this.#stream(`/api/v1/pods?${query}`, stopped)) {
+        for (const object of items) this.#seen(object);
+        const watch = `${list}&watch=1&resourceVersion=${metadata.resourceVersion}`;
+        for await (const { type, object } of this.#stream(watch, stopped)) {
           if (type === 'DELETED') this.#forget(object.metadata.uid ?? '');
           else if (type !== 'ERROR') this.#seen(object);
         }
