@@ -70,6 +70,7 @@ const names = [
   'threads',
   'lists',
   'launches',
+  'planned',
   'outage',
   'pings',
   'lateness',

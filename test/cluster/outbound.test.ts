@@ -282,8 +282,10 @@ describe('three servers with --encrypt and their log in etcd', needs('etcd'), ()
     const servers = await NodeProcess.startCluster({ servers: 3, flags, ownOptions, servesWithinMs: 120_000 });
     try {
       const leader = await leaderOf(servers);
-      const created = await call<{ token: string; urls: string[] }>(leader, 'POST', '/v1/registration-tokens', {
-        name: 'web1',
+      const create = () =>
+        call<{ token: string; urls: string[] }>(leader, 'POST', '/v1/registration-tokens', { name: 'web1' });
+      const created = await waitUntil(() => create().catch(() => null), {
+        what: 'the leader has learned that all servers have the secrets key',
       });
       expect(created.urls).toHaveLength(3);
       await kept(startOutbound('web1', created.urls.join(), created.token));

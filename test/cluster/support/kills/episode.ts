@@ -175,7 +175,9 @@ async function untilIdle(node: NodeProcess): Promise<void> {
     for (const { id, job_name: job } of busy) {
       if (isEndless(job)) await node.request({ method: 'POST', path: `/v1/jobs/${job}/executions/${id}/stop` });
     }
-    return busy.length === 0;
+    // An execution that has ended on its node is stored as running until its result is in the log.
+    const stored = await node.request({ method: 'GET', path: '/v1/executions?state=running' });
+    return busy.length === 0 && JSON.parse(stored.text).length === 0;
   };
   await waitUntil(isIdle, {
     what: 'no job is running',
