@@ -56,8 +56,10 @@ interface Entry {
   recordedMs: number;
   /** All due times up to this one were sent to the dispatcher. 0 if none of them is still waiting to be recorded. */
   plannedMs: number;
-  /** Number of launches that wait to be recorded. */
+  /** Number of launches that wait to be recorded, or that follow when the missed due times are recorded. */
   launches: number;
+  /** When it was decided which due times are missed, if the later ones still have to be launched. Otherwise null. */
+  decidedAtMs: WallMs | null;
   /** When the due times were sent, or when some of them were last recorded. */
   plannedAtMs: number;
   scan: number;
@@ -84,6 +86,8 @@ interface Entry {
  *   due time, so the earlier one would never run. That is why only one batch per job is sent at a time.
  * - No server leads for a while. The next leader finds overdue jobs, and their `catchup` setting decides what still
  *   runs.
+ * - The nodes are overloaded for long. Overdue jobs take turns, and each first records what it has missed. It keeps its
+ *   turn and that decision for the launches. Otherwise, it would have missed more by its next turn, and never run again.
  * - The clock jumps forward. This looks the same as an outage.
  * - The clock jumps back. Due times before the latest recorded one are skipped, so nothing runs twice.
  */
@@ -240,7 +244,7 @@ export class Planner {
 
   #create(job: JobSchedule): Entry {
     const id = this.#freeIds.pop() ?? this.#byId.length;
-    const onItsWay = { plannedMs: 0, launches: 0, plannedAtMs: 0 };
+    const onItsWay = { plannedMs: 0, launches: 0, plannedAtMs: 0, decidedAtMs: null };
     const zone = { zoneVersion: this.#zoneVersion, zoneSinceMs: 0 };
     const entry: Entry = { id, job, schedule: null, recordedMs: 0, ...onItsWay, scan: 0, ...zone };
     this.#byId[id] = entry;
@@ -333,10 +337,11 @@ export class Planner {
     this.#retryUnrecorded(nowMs);
     const batch: Batch = { launches: [], missed: [] };
     const due = [...this.#overdue];
+    const hasTurn = (entry: Entry): boolean => turnOf(entry, nowMs) !== null;
     let missed = 0;
-    for (const entry of due) {
+    for (const entry of [...due.filter(hasTurn), ...due.filter((one) => !hasTurn(one))]) {
       // Counting missed due times can take long, so the remaining jobs wait for the next turn of the event loop.
-      if (!this.#mayHandOver || missed === limits.missedPerTurn) break;
+      if (!hasTurn(entry) && (!this.#mayHandOver || missed >= limits.missedPerTurn)) break;
       const before = batch.missed.length;
       this.#handOver(entry, nowMs, batch);
       missed += batch.missed.length - before;
@@ -380,7 +385,9 @@ export class Planner {
       isSkipped: (atMs: WallMs) => this.#isSkipped(name, atMs),
     };
     const plan = isDueAfterEnd(job.schedule) ? planDueAfterEnd : planDue;
-    const { missed, launches } = plan({ schedule, anchorMs }, bounds, catchup, nowMs);
+    const decidedAtMs = turnOf(entry, nowMs) ?? nowMs;
+    const { missed, launches } = plan({ schedule, anchorMs }, bounds, catchup, decidedAtMs);
+    entry.decidedAtMs = missed !== null && launches.length > 0 ? decidedAtMs : null;
     const upToMs = missed?.toMs ?? launches.at(-1);
     if (missed !== null) {
       const reason = missed.fromMs <= this.#unknownUntilMs ? rolledBackMark : '';
@@ -396,7 +403,7 @@ export class Planner {
     }
     if (upToMs !== undefined) {
       entry.plannedMs = upToMs;
-      entry.launches = missed === null ? launches.length : 0;
+      entry.launches = launches.length;
       this.#launchesUnderWay += entry.launches;
       this.#await(entry, nowMs);
     }
@@ -418,6 +425,10 @@ function pushBatch(batch: Batch, out: PlannerEffect[]): void {
   batch.launches = [];
   batch.missed = [];
 }
+
+/** When the job got its turn, or null if it has none. A turn lasts as long as a launch may take to be recorded. */
+const turnOf = ({ decidedAtMs }: Entry, nowMs: WallMs): WallMs | null =>
+  decidedAtMs !== null && decidedAtMs <= nowMs && nowMs - decidedAtMs < scheduleLimits.dueRetryMs ? decidedAtMs : null;
 
 const floorOf = ({ job, recordedMs, plannedMs, zoneSinceMs }: Entry): WallMs =>
   wallMs(Math.max(job.effectiveFromMs, recordedMs, plannedMs, zoneSinceMs));
