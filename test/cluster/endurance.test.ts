@@ -73,10 +73,12 @@ describe('three servers that launch jobs for a long time', needsProc, () => {
     for (const [what, count] of Object.entries(work)) expect(count, what).toBeGreaterThan(0);
     expect(Math.max(...samples.map(({ memoryMB }) => memoryMB))).toBeLessThan(privateShare * limitMB);
     if (asked === undefined) return;
-    for (const key of ['memoryMB', 'diskMB'] as const) {
+    const growthSince = (progress: number, key: 'memoryMB' | 'diskMB'): number => {
       const usual = (among: readonly Sample[]): number => median(among.map((sample) => sample[key]));
-      const growth = usual(between(0.9)) / usual(between(starvedAt - 0.1, starvedAt));
-      expect(growth, `growth of ${key} since before other processes took the CPU`).toBeLessThan(maxGrowth);
-    }
+      return usual(between(0.9)) / usual(between(progress - 0.1, progress));
+    };
+    expect(growthSince(starvedAt, 'memoryMB'), 'memory since before the overload').toBeLessThan(maxGrowth);
+    // The overload leaves records of missed runs, and the files of LMDB never shrink.
+    expect(growthSince(starvedAt + 0.3, 'diskMB'), 'disk usage since after the overload').toBeLessThan(maxGrowth);
   });
 });
