@@ -15,6 +15,7 @@ import { isOwnTokenName } from '../access/access.ts';
 import type { CalendarRecord } from '../calendars/records.ts';
 import { previousExecutionOf, previousNoteOf } from '../conversion/convert-runs.ts';
 import { type PreviousExecution, type PreviousNote, previousNote } from '../conversion/previous-records.ts';
+import { noNode } from '../inbound/records.ts';
 import { decodeJob, encodeJob } from '../jobs/job-codec.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Backup, BackupOrigin } from '../machine/reads.ts';
@@ -295,7 +296,8 @@ function read(frame: Frame): BackupRecord {
 
 /** The node name becomes part of a storage key. An invalid name would stop every server that applies the record. */
 function withPossibleName(record: ExecutionRecord): ExecutionRecord {
-  if (!isNodeName(record.node)) throw new BackupInvalid('the backup contains an invalid node name');
+  if (record.node !== noNode && !isNodeName(record.node))
+    throw new BackupInvalid('the backup contains an invalid node name');
   return record;
 }
 

@@ -6,6 +6,7 @@ import { complaining } from '../support/etcd-storm.ts';
 import { Fleet } from '../support/fleet.ts';
 import type { OneNode } from '../support/one-node.ts';
 import { Receivers } from '../support/receivers.ts';
+import { checkBackup } from './backup-rule.ts';
 import { Elsewhere, uuidOf } from './elsewhere.ts';
 import type { Deed, History, JobView, Process, View } from './history.ts';
 import { recipientsOf, titleOf } from './messages.ts';
@@ -81,6 +82,8 @@ class World {
     });
     await this.#runUntil(repairMs + REPAIR_MS);
     const [endMs, processes] = [this.#nowMs, structuredClone(this.#processes)];
+    const state = this.#fleet.leader()?.read();
+    if (state != null) checkBackup(state, MIDNIGHT_MS + Math.ceil(endMs));
     await this.#awaitLastMessages();
     for (const { node } of this.#fleet.all)
       for (const event of node.events)

@@ -6,7 +6,10 @@ import type { Command } from '../../../src/state/machine/commands.ts';
 import { NODE, type StateHarness } from './state-harness.ts';
 
 /** Creates a backup of the current state. */
-export function backupBytes({ reader, nowMs }: StateHarness, hasPreviousFormat = false): Uint8Array {
+export function backupBytes(
+  { reader, nowMs }: Pick<StateHarness, 'reader' | 'nowMs'>,
+  hasPreviousFormat = false,
+): Uint8Array {
   const backup = reader.backup({
     version: 'devel',
     node: NODE,

@@ -332,10 +332,12 @@ describe('the URL of a job', () => {
     );
   });
 
-  it('still works after a backup was restored in another cluster', () => {
+  it('still works after a backup with its runs was restored in another cluster', () => {
     const [world, restored] = [heartbeat(), new ApiHarness()];
+    for (const suffix of ['', '/fail', '/start']) world.post(suffix);
     const { body } = world.send('GET', '/v1/backup');
     expect(restored.send('POST', '/v1/restore', { body }).status).toBe(200);
+    expect(restored.state.executions('a').map(({ outcome }) => outcome)).toEqual(['success', 'failed', 'lost']);
     expect(restored.send('GET', world.path).status).toBe(200);
   });
 
