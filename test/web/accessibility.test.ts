@@ -1,11 +1,9 @@
-import { writeFileSync } from 'node:fs';
-import path from 'node:path';
 import type { Page } from 'playwright-core';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
 import { needsBrowser, showAs } from './support/browser.ts';
-import { embedScript, exampleBackup } from './support/example-jobs.ts';
+import { restoreDemoWeek } from './support/demo-week.ts';
 import { startInterface } from './support/interface.ts';
 import { commandIn, fillCron, open } from './support/job-form.ts';
 import { allLooks, looks, pictures, takePicture } from './support/pictures.ts';
@@ -27,13 +25,11 @@ const pages = {
 describe('pages with a lot of content', needsBrowser, () => {
   const { visit, node } = startInterface();
   beforeAll(async () => {
-    writeFileSync(path.join(node().dataDir, 'embed.sh'), embedScript);
-    const restored = await node().request({ method: 'POST', path: '/v1/restore', body: exampleBackup() });
-    expect(JSON.parse(restored.text)).toMatchObject({ failed: [] });
+    await restoreDemoWeek(node());
     const job = JSON.parse((await node().request({ method: 'GET', path: '/v1/jobs/catalogue-embeddings' })).text);
     for (const changed of [
-      { retries: 2, owner: 'Data' },
-      { executor_config: { command: 'sh embed.sh --since last-week' } },
+      { retries: 1, owner: 'Data' },
+      { executor_config: { command: `${job.executor_config.command} --since last-week` } },
       {},
     ]) {
       const body = JSON.stringify({ ...job, ...changed });
@@ -68,7 +64,7 @@ describe('pages with a lot of content', needsBrowser, () => {
 /** Changes some fields, so that the form shows differences, and enters an invalid value, so that it shows an error. */
 async function change(page: Page): Promise<void> {
   await fillCron(page, '0 0 2,14 * * *');
-  await commandIn(page).fill('sh embed.sh --all');
+  await commandIn(page).fill('sh jobs/catalogue-embeddings.sh --all');
   await open(page, 'Timeout, retries');
   await page.getByLabel('Retries', { exact: true }).fill('3');
   await page.getByLabel('Retry interval').fill('soon');

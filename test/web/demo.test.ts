@@ -13,7 +13,7 @@ const script = path.resolve(import.meta.dirname, '../../src/packaging/demo/run.m
 
 /** The pages that the documentation shows, each with a text that appears when it has loaded. */
 const views = [
-  ['jobs-wide-light', 'jobs', 'office-nas-backup'],
+  ['jobs-wide-light', 'jobs', 'accounts-sync'],
   ['job-wide-dark', 'jobs/catalogue-embeddings', 'stored 212,479 vectors'],
   ['edit-wide-light', 'jobs/backup-users-db/edit', 'What should happen?'],
   ['problems-wide-light', 'problems', 'too many connections'],

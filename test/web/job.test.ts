@@ -6,7 +6,7 @@ import { backupBytes } from '../support/state/backups.ts';
 import { StateHarness } from '../support/state/state-harness.ts';
 import { barriersOf } from './support/axe.ts';
 import { hasBoxes, isPhone, needsBrowser } from './support/browser.ts';
-import { exampleBackup } from './support/example-jobs.ts';
+import { restoreDemoWeek } from './support/demo-week.ts';
 import { startInterface } from './support/interface.ts';
 import { addChip } from './support/job-form.ts';
 import { looks, takePicture } from './support/pictures.ts';
@@ -358,13 +358,15 @@ describe('a job in the web UI', needsBrowser, () => {
   });
 
   it('the chart of a job shows failed runs at the same scale as successful ones', async () => {
-    expect((await node().request({ method: 'POST', path: '/v1/restore', body: exampleBackup() })).status).toBe(200);
-    const { text } = await node().request({ method: 'GET', path: '/v1/executions?job=backup-billing-db&_end=20' });
-    const runs: readonly { readonly started_at: string; readonly finished_at: string; readonly state: string }[] =
-      JSON.parse(text);
-    const took = runs.map((run) => Date.parse(run.finished_at) - Date.parse(run.started_at));
-    const failed = runs.findIndex(({ state }) => state === 'failed');
-    const share = (took[failed] ?? 0) / Math.max(...took);
+    await restoreDemoWeek(node());
+    const shareAmong = async (latest: number): Promise<number> => {
+      const path = `/v1/executions?job=ad-spend-import&_end=${latest}`;
+      const runs: readonly { readonly started_at: string; readonly finished_at: string; readonly state: string }[] =
+        JSON.parse((await node().request({ method: 'GET', path })).text);
+      const longestMs = (some: typeof runs): number =>
+        Math.max(...some.map((run) => Date.parse(run.finished_at) - Date.parse(run.started_at)));
+      return longestMs(runs.filter(({ state }) => state === 'failed')) / longestMs(runs);
+    };
     // Returns the height of the tallest bar of a failed run, relative to the tallest bar of a successful run. Failed
     // runs also have a small mark below the bar, which is never the tallest part.
     const shareIn = (page: Page, bars: string): Promise<number> =>
@@ -373,12 +375,12 @@ describe('a job in the web UI', needsBrowser, () => {
         const [good, bad] = ['succeeded', 'failed'].map((state) => [...document.querySelectorAll('${bars}'.replace('STATE', state))].flatMap(heights));
         return Math.max(...bad) / Math.max(...good);
       })()`);
-    await visit('/ui/jobs?q=backup-billing-db', async (page) => {
+    await visit('/ui/jobs?q=ad-spend-import', async (page) => {
       await page.locator('.cell-strip path').first().waitFor();
-      expect(await shareIn(page, '.cell-strip .bar-STATE')).toBeCloseTo(share, 1);
-      await page.getByRole('link', { name: 'backup-billing-db' }).click();
+      expect(await shareIn(page, '.cell-strip .bar-STATE')).toBeCloseTo(await shareAmong(20), 1);
+      await page.getByRole('link', { name: 'ad-spend-import' }).click();
       await page.locator('.history-run').first().waitFor();
-      expect(await shareIn(page, '.bar-STATE > path')).toBeCloseTo(share, 1);
+      expect(await shareIn(page, '.bar-STATE > path')).toBeCloseTo(await shareAmong(60), 1);
     });
   });
 

@@ -147,21 +147,24 @@ describe('the Settings page', needsBrowser, () => {
     });
   });
 
-  it('does not remove days that someone else has added to a calendar since the page was opened', async () => {
+  it('does not remove days that someone else has added to a calendar since the dialog was opened', async () => {
     const path = '/v1/calendars/shared-days';
     const stored = async (): Promise<unknown> =>
       ((await ask('GET', '/v1/calendars')) as { name: string }[]).find(({ name }) => name === 'shared-days');
     await ask('PUT', path, { days: ['2099-12-25'] });
     await visit('/ui/settings', async (page) => {
       const dialog = page.getByRole('dialog');
+      const edit = page.getByRole('button', { name: 'Edit shared-days' });
       const save = async (days: string): Promise<void> => {
-        await page.getByRole('button', { name: 'Edit shared-days' }).click();
         await dialog.getByLabel('Days, one per line').fill(days);
         await dialog.getByRole('button', { name: 'Save' }).click();
       };
+      await edit.click();
       await save('2099-12-25\n2099-12-26');
       await dialog.waitFor({ state: 'detached' });
       await page.getByText('25 December 2099, 26 December 2099').waitFor();
+      await edit.click();
+      await dialog.waitFor();
       await ask('PUT', path, { days: ['2099-12-24', '2099-12-25', '2099-12-26'] });
       await save('2099-12-25\n2099-12-26\n2100-01-02');
       await dialog.getByText('This calendar was changed in the meantime. Reload the page.').waitFor();

@@ -9,7 +9,7 @@ import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
 import { askedLook, isPhone, needsBrowser } from './support/browser.ts';
-import { embedScript, exampleBackup } from './support/example-jobs.ts';
+import { restoreDemoWeek } from './support/demo-week.ts';
 import { startInterface } from './support/interface.ts';
 import { select } from './support/job-form.ts';
 import { takePicture } from './support/pictures.ts';
@@ -84,9 +84,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     expect(answer.status, answer.text).toBeLessThan(300);
   };
   beforeAll(async () => {
-    writeFileSync(path.join(node().dataDir, 'embed.sh'), embedScript);
-    const restored = await node().request({ method: 'POST', path: '/v1/restore', body: exampleBackup() });
-    expect(JSON.parse(restored.text)).toMatchObject({ failed: [] });
+    await restoreDemoWeek(node());
     const stays = { tags: { kind: 'web' }, executor_config: { command: 'sleep 600' } };
     await create({ name: 'stays', ...stays }, { name: 'stays-too', ...stays });
     await create(
@@ -97,8 +95,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     );
     for (const name of ['copy-a', 'copy-b']) await post(`/v1/jobs/${name}/run?wait`);
     const { text } = await node().request({ method: 'GET', path: `/v1/jobs/${job}` });
-    await post('/v1/jobs', { ...JSON.parse(text), retries: 2 });
-    // The job has no tags, so it would also run on the agent. It is started first, so that it only runs on the server.
+    await post('/v1/jobs', { ...JSON.parse(text), retries: 3 });
     await post(`/v1/jobs/${job}/run`);
     const flags = [fewThreads, `--retry-join=${node().gossipAddress}`, '--tag=kind=web'];
     agent = await NodeProcess.start({ name: 'web-1', isAgent: true, servesWithinMs: 90_000, flags });
@@ -257,7 +254,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await look('history restore');
   });
 
-  walk('the comparison of two runs', 'jobs/backup-billing-db', async (page, look) => {
+  walk('the comparison of two runs', 'jobs/ad-spend-import', async (page, look) => {
     await page.getByRole('link', { name: 'Open log' }).click();
     await page.getByRole('link', { name: 'Compare' }).last().click();
     await page.locator('.both').waitFor();
@@ -333,7 +330,9 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
   });
 
   walk('the Runs page and the reruns', 'jobs', async (page, look) => {
-    await create({ name: 'rebuild-index', schedule: '@hourly', executor_config: { command: 'sleep 20' } });
+    const gate = path.join(node().dataDir, 'gate');
+    const command = `until test -e ${gate}; do sleep 0.2; done`;
+    await create({ name: 'rebuild-index', schedule: '@hourly', executor_config: { shell: 'true', command } });
     const hourMs = 3_600_000;
     const due = [3, 2, 1].map((ago) => new Date((Math.floor(Date.now() / hourMs) - ago) * hourMs).toISOString());
     await post('/v1/jobs/rebuild-index/backfill', { due_times: due });
@@ -351,6 +350,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await look('runs to cancel');
     await question.getByRole('button', { name: 'Cancel runs' }).click();
     await active.getByText('Stopping').waitFor();
+    writeFileSync(gate, '');
   });
 
   walk('the Nodes page', 'nodes', async (page, look) => {
@@ -448,7 +448,10 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await waitUntil(() => Date.now() > due.getTime() + 2_000, { what: 'the due time is over' });
     await node().boot();
     await page.getByRole('link', { name: 'Live' }).waitFor();
-    const outage = page.getByRole('listitem').filter({ hasText: /No server (?:at|from)/ });
+    // The demo's week has an earlier outage, which is listed below this one.
+    const outages = page.getByRole('listitem').filter({ hasText: /No server (?:at|from)/ });
+    await outages.nth(1).waitFor();
+    const outage = outages.first();
     await outage.getByText(/^\d+ jobs missed a run/).click();
     await look('now outage');
     await outage.getByRole('button', { name: /^(?:Run|Rerun) \d+ jobs/ }).click();

@@ -30,10 +30,14 @@ export const logArguments = (folder: string): readonly string[] => [
   '--yes',
 ];
 
+export function writeScripts({ folder }: Demo): void {
+  mkdirSync(join(folder, 'jobs'), { recursive: true });
+  for (const job of shopJobs) if (!isHeartbeat(job)) writeFileSync(join(folder, scriptPath(job)), scriptOf(job));
+}
+
 /** Writes the scripts of the shop's jobs, and the state of a server that has run them for a week. */
 export async function writeDemo(demo: Demo): Promise<void> {
-  mkdirSync(join(demo.folder, 'jobs'), { recursive: true });
-  for (const job of shopJobs) if (!isHeartbeat(job)) writeFileSync(join(demo.folder, scriptPath(job)), scriptOf(job));
+  writeScripts(demo);
   const store = lmdbStores(join(demo.folder, 'data')).open('state', 'write');
   try {
     playWeek(store, demo);
@@ -72,7 +76,7 @@ function lastNightMs({ zone, nowMs }: Demo): number {
  *   minutes. Nobody has repeated these runs.
  * - For five hours, an import has been failing. Somebody is working on it.
  */
-function playWeek(store: Store, demo: Demo): void {
+export function playWeek(store: Store, demo: Demo): void {
   const { node, zone, nowMs } = demo;
   const nightMs = lastNightMs(demo);
   const during = (fromMs: number, forMs: number) => (atMs: number) => atMs >= fromMs && atMs < fromMs + forMs;
