@@ -247,7 +247,9 @@ class RunJudge {
   }
 
   #judgeAbsence({ job, reason, result }: RunNote): void {
-    this.#expect(result, absenceResults[reason.code] ?? result, `the result of a run of ${job} (${reason.code})`);
+    // Somebody counts on a planned run, so it is missed if its job was disabled.
+    const wanted = reason.request === 'plan' && reason.code === 'disabled' ? 'missed' : absenceResults[reason.code];
+    this.#expect(result, wanted ?? result, `the result of a run of ${job} (${reason.code})`);
     this.#count(result);
   }
 

@@ -1,5 +1,5 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
-import { jobName, wallMs } from '../../../common/units.ts';
+import { jobName, wallMs, wallNsOf } from '../../../common/units.ts';
 import type { JobRecord, Progress } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
@@ -188,7 +188,9 @@ export class WaitingCycles {
     const isOpenForAny = (cycle: Cycle): boolean =>
       !hasDueTime(result) &&
       this.#isCurrent(cycle) &&
-      cycle.results.every((one) => one.parent === result.parent || this.#isFresh(one, result.endedAtMs));
+      cycle.results.every(
+        (one) => one.parent === result.parent || (this.#isFresh(one, result.endedAtMs) && !this.#isOvertaken(one)),
+      );
     return (
       this.#cycles.find(({ results }) => results.some(isSame)) ??
       fitting.find(({ results }) =>
@@ -222,6 +224,7 @@ export class WaitingCycles {
         !hasDueTime(other) &&
         this.isWanted(other) &&
         this.#isFresh(other, nowMs) &&
+        !this.#isOvertaken(other) &&
         [...results, ...taken].every(fits)
       )
         taken.push(other);
@@ -325,6 +328,18 @@ export class WaitingCycles {
 
   #isFresh({ endedAtMs }: ParentResult, nowMs: WallMs): boolean {
     return nowMs - endedAtMs <= this.#withinMs;
+  }
+
+  /**
+   * Whether a parent has run again since a result without a due time. A blocked cycle keeps such a result for its
+   * repair, but it must not start the job together with a new result of another parent.
+   */
+  #isOvertaken(result: ParentResult): boolean {
+    const [parent] = this.#lines[result.parent] ?? [];
+    if (parent === undefined || hasDueTime(result) || !this.isWanted(result) || isPoll(parent)) return false;
+    const latest = this.#ledger.runs.get({ job: parent.name, runStamp: parent.latestRun });
+    if (latest === undefined || latest.runStamp <= result.runStamp || latest.purpose?.isBelated) return false;
+    return latest.runStamp >= wallNsOf(result.endedAtMs);
   }
 
   /** Returns the latest due time of the job before a parent that is due least often. */
