@@ -45,6 +45,7 @@ const remarks = [
   /^(?:[a-z]\w*: .*,|[a-z]\w*: '.*'|Node\.js v[\d.]+)$/,
   // Instructions for the user, such as where to find more information.
   /^(?:note: run with|npm ERR! (?:A complete log|\s*\/)|npm error A complete log|\[ERROR\]\s*(?:$|->|\[Help|To see|Re-run|For more|After correcting))/,
+  /^(?:Try|See|Run) [`'"‘].* (?:--help|-h)['"’]/,
   // Lines in which make(1) only reports that a command has failed.
   /^g?make(?:\[\d+\])?: \*\*\* .* Error \d+$/,
   // Lines without letters or digits, such as separators and brackets.

@@ -34,6 +34,11 @@ const outputs: readonly (readonly [string, string, string])[] = [
     "fatal: '/nope' does not appear to be a git repository\nPlease make sure you have the correct access rights.\n",
     "fatal: '/nope' does not appear to be a git repository",
   ],
+  [
+    'a wrong option',
+    "sync: unrecognized option '--no'\nTry 'sync --help' for more information.\n",
+    "sync: unrecognized option '--no'",
+  ],
   ['apt', 'Reading package lists...\nE: Unable to locate package nope\n', 'E: Unable to locate package nope'],
   [
     'a summary without errors',
