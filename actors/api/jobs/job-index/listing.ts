@@ -60,6 +60,12 @@ export class JobListing {
     this.#whenRead(() => done(this.#index));
   }
 
+  /** Returns the owner of a job, or undefined if it doesn't exist. Only decodes the job if the index may be outdated. */
+  ownerOf(name: JobName): string | undefined {
+    const indexed = this.#changed.has(name) ? undefined : this.#index.find(name);
+    return (indexed ?? this.#state.listedJob(name))?.owner;
+  }
+
   #whenRead(answer: () => void): void {
     // If other queries are already waiting, the next call of `readNextSlice` is already scheduled.
     if (this.#waiting.length === 0) {
@@ -174,9 +180,13 @@ const isOfAllByName = ({
   owner,
   status,
   disabled,
+  hasUnrepeated,
+  isBlocked,
 }: JobQuery): boolean =>
   sort === 'name' &&
   search === '' &&
   prefix === '' &&
+  !hasUnrepeated &&
+  !isBlocked &&
   metadata.length + tags.length + words.length === 0 &&
   [owner, status, disabled].every((filter) => filter === null);

@@ -138,6 +138,23 @@ describe('the job index', () => {
     expect(lists.read).toBe(0);
   });
 
+  it.each([{ hasUnrepeated: true }, { isBlocked: true }])('applies the filter %j while it is being built', (filter) => {
+    expect(new World().lists.page(filter)).toEqual({ total: 0, names: [] });
+  });
+
+  it('knows the owner of a job before it is built, and right after a change', () => {
+    const { state, lists } = new World();
+    const name = jobName('job');
+    state.setJob(name, { owner: 'ann' });
+    expect(lists.listing.ownerOf(name)).toBe('ann');
+    expect(lists.page({ owner: 'ann' }).names).toEqual([name]);
+    const { read } = lists;
+    expect([lists.listing.ownerOf(name), lists.read]).toEqual(['ann', read]);
+    state.setJob(name, { owner: 'bob' });
+    lists.listing.changed([name]);
+    expect(lists.listing.ownerOf(name)).toBe('bob');
+  });
+
   it('delays pages that are not sorted by name until it is built, even if the build starts again', () => {
     const { state, lists } = new World();
     const answers: number[] = [];
