@@ -645,6 +645,7 @@ class ApiActor implements Actor<ApiCommand> {
       state: this.#state,
       jobPage: (query, done) => this.#listing.page(query, done),
       jobIndex: (done) => this.#listing.index(done),
+      jobOwner: (name) => this.#listing.ownerOf(name),
       runReports: new RunReports({ ...clock, state: this.#state, rules, jobs: this.#listing }),
       problems: new PacedReads({ ...clock, version: () => String(this.#appliedIndex) }),
       jobLoads: this.#jobLoads,

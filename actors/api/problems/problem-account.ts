@@ -24,7 +24,7 @@ import { zoneOfTexts } from '../schedules/time-zone.ts';
 import { timeOf, timeOrNull } from '../server/answers.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
-import { type OwnedJob, type ProblemWithJobs, readJobs } from './open-problems.ts';
+import { type JobSources, type OwnedJob, type ProblemWithJobs, readJobs } from './open-problems.ts';
 import { accountSchema, problemHeadSchema, timezoneOfTexts } from './problem-schemas.ts';
 import { acknowledgementJson, causeJson, isRunning, jobProblemJson, type Situation } from './problem-views.ts';
 import type { ProblemServices } from './routes.ts';
@@ -72,7 +72,7 @@ const listResolved = route('GET /v1/resolved-problems', {
   },
   answers: { 200: [`Up to ${limits.listedResolved} problems, latest first.`, listOf(problemHeadSchema)] },
   errors: ['query_invalid'],
-  handle({ query, caller, call }, { state, rules, nowMs, after }: ProblemServices) {
+  handle({ query, caller, call }, { state, jobOwner, rules, nowMs, after }: ProblemServices) {
     const prefix = visibleJobs(caller, call.request.headers);
     const times = new LocalTimes(zoneOfTexts(rules, query.timezone, undefined), nowMs(), 'minute');
     function* read(): TimeSliced<readonly ValueOf<typeof problemHeadSchema>[]> {
@@ -84,7 +84,7 @@ const listResolved = route('GET /v1/resolved-problems', {
           heads.push({ ...headJson({ problem, jobs: [] }, times), job_count: problem.jobs });
           continue;
         }
-        const visible = yield* readJobs(state, problem.id, ({ job }) => job.startsWith(prefix));
+        const visible = yield* readJobs({ state, jobOwner }, problem.id, ({ job }) => job.startsWith(prefix));
         const jobs = visible.filter(({ owner }) => query.owner === '' || owner === query.owner);
         if (jobs.length > 0 || (query.owner === '' && isOfNode(problem)))
           heads.push(headJson({ problem, jobs }, times));
@@ -149,12 +149,12 @@ function lostRunsOf(affected: OwnedJob, times: LocalTimes): readonly Action[] {
 }
 
 function* readAccount(
-  sources: DateSources,
+  sources: DateSources & JobSources,
   problem: Problem,
   situation: Situation,
 ): TimeSliced<ValueOf<typeof accountSchema> | null> {
   const { state, nowMs, prefix, times } = situation;
-  const jobs = yield* readJobs(state, problem.id, ({ job }) => job.startsWith(prefix));
+  const jobs = yield* readJobs(sources, problem.id, ({ job }) => job.startsWith(prefix));
   if (jobs.length === 0 && !isOfNode(problem)) return null;
   const open = jobs.filter(({ end }) => end === null);
   const listed = [...open, ...jobs.filter(({ end }) => end !== null)].slice(0, limits.entriesOfProblem);

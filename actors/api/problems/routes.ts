@@ -46,7 +46,7 @@ const listProblems = route('GET /v1/problems', {
     const last = start + (cause === '' ? problemLimits.listedProblems : problemListLimits.listedProblemJobs);
     const view = { prefix: caller?.jobs ?? '', owner, cause, job, start, end: Math.min(query._end ?? last, last) };
     const isCounted = (job: JobName): boolean =>
-      isListed(caller, job) && (owner === '' || state.listedJob(job)?.owner === owner);
+      isListed(caller, job) && (owner === '' || services.jobOwner(job) === owner);
     return ({ answer }) =>
       readOpenProblems(services, (open) =>
         readCurrentOutage(services, (outage) =>
@@ -71,7 +71,7 @@ const listProblems = route('GET /v1/problems', {
 
 export type ProblemServices = Pick<
   Services,
-  'state' | 'problems' | 'activeWork' | 'cluster' | 'rules' | 'nowMs' | 'after'
+  'state' | 'jobOwner' | 'problems' | 'activeWork' | 'cluster' | 'rules' | 'nowMs' | 'after'
 >;
 
 export const problemRoutes = [listProblems];

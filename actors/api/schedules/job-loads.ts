@@ -164,61 +164,82 @@ interface Place {
   readonly endMs: number;
 }
 
-/** Number of jobs to process in one slice. */
+/** Number of jobs to process in one slice, which takes a few milliseconds. */
 const PLACED_PER_SLICE = 2_000;
+/** Computing the due times of a schedule takes as long as processing this number of jobs. */
+const JOBS_PER_SCHEDULE = 40;
+
+type Chain = Pick<PlannedChain, 'starts'> & { readonly jobs: (JobDemand & { readonly afterMs: number })[] };
 
 /**
- * Groups jobs into chains. The key is the job that starts the chain. A job that waits for several jobs belongs to the chain
- * of the one that usually ends last.
+ * Groups the jobs that start in the period into chains. The key is the job that starts the chain. A job that waits for
+ * several jobs belongs to the chain of the one that usually ends last.
  */
 export function* chainsOf(
   loads: ReadonlyMap<JobName, JobLoad>,
+  times: StartTimes,
   sizeOf: (place: string) => number,
-): TimeSliced<ReadonlyMap<JobName, PlannedChain['jobs']>> {
-  const places = new Map<string, Place | null>();
-  const visited = new Set<string>();
-  const chains = new Map<JobName, (JobDemand & { readonly afterMs: number })[]>();
-  let placed = 0;
-  for (const first of loads.values()) {
-    const open = [first];
-    for (let load = open.at(-1); load !== undefined; load = open.at(-1)) {
-      if (places.has(load.job)) {
-        open.pop();
-        continue;
-      }
-      visited.add(load.job);
-      const parents = load.parents.flatMap((name) => loads.get(jobName(name)) ?? []);
-      const missing = parents.filter(({ job }) => !visited.has(job));
-      if (missing.length > 0) {
-        open.push(...missing);
-        continue;
-      }
-      open.pop();
-      const place = placeOf(load, parents, places);
-      places.set(load.job, place);
-      if (place === null) continue;
-      const nodes = Math.min(load.maxNodes, Math.max(1, sizeOf(load.place)));
-      const { job, durationMs, pool } = load;
-      const demand = { job, durationMs, nodes, place: load.place, pool, afterMs: place.afterMs };
-      const chain = chains.get(place.root.job);
-      if (chain === undefined) chains.set(place.root.job, [demand]);
-      else chain.push(demand);
+): TimeSliced<ReadonlyMap<JobName, PlannedChain>> {
+  const demandOf = ({ job, durationMs, maxNodes, place, pool }: JobLoad, afterMs: number): Chain['jobs'][number] => {
+    return { job, durationMs, nodes: Math.min(maxNodes, Math.max(1, sizeOf(place))), place, pool, afterMs };
+  };
+  const chains = new Map<JobName, Chain>();
+  const children: JobLoad[] = [];
+  let [read, yieldedAt] = [0, 0];
+  for (const load of loads.values()) {
+    if (load.parents.length > 0) children.push(load);
+    else {
+      const starts = times.of(load);
+      if (starts.length > 0) chains.set(load.job, { starts, jobs: [demandOf(load, 0)] });
     }
-    placed += 1;
-    if (placed % PLACED_PER_SLICE === 0) yield;
+    read += 1;
+    const done = read + times.computed * JOBS_PER_SCHEDULE;
+    if (done - yieldedAt < PLACED_PER_SLICE) continue;
+    yieldedAt = done;
+    yield;
   }
+  for (const [child, place] of yield* placeChildren(children, loads))
+    if (place !== null) chains.get(place.root.job)?.jobs.push(demandOf(child, place.afterMs));
   return chains;
 }
 
-function placeOf(load: JobLoad, parents: readonly JobLoad[], places: ReadonlyMap<string, Place | null>): Place | null {
-  if (load.parents.length === 0) return load.timing && { root: load, afterMs: 0, endMs: load.durationMs };
+/** Returns the places of jobs with parents, each after those of its parents. Null if no schedule leads to the job. */
+function* placeChildren(
+  children: readonly JobLoad[],
+  loads: ReadonlyMap<JobName, JobLoad>,
+): TimeSliced<ReadonlyMap<JobLoad, Place | null>> {
+  const places = new Map<JobLoad, Place | null>();
+  const visited = new Set<JobLoad>();
+  for (const [at, first] of children.entries()) {
+    const open = [first];
+    for (let load = open.at(-1); load !== undefined; load = open.at(-1)) {
+      visited.add(load);
+      const parents = load.parents.flatMap((name) => loads.get(jobName(name)) ?? []);
+      const missing = parents.filter((parent) => parent.parents.length > 0 && !visited.has(parent));
+      if (missing.length > 0) open.push(...missing);
+      else {
+        open.pop();
+        if (!places.has(load)) places.set(load, placeAfter(parents, load, places));
+      }
+    }
+    if ((at + 1) % PLACED_PER_SLICE === 0) yield;
+  }
+  return places;
+}
+
+function placeAfter(
+  parents: readonly JobLoad[],
+  child: JobLoad,
+  places: ReadonlyMap<JobLoad, Place | null>,
+): Place | null {
   const endOf = ({ root, endMs }: Place): number => (root.timing?.nextMs ?? 0) + endMs;
   let last: Place | null = null;
-  for (const { job } of parents) {
-    const place = places.get(job) ?? null;
+  for (const parent of parents) {
+    const isRoot = parent.parents.length === 0 && parent.timing !== null;
+    const place = isRoot ? { root: parent, afterMs: 0, endMs: parent.durationMs } : (places.get(parent) ?? null);
     if (place !== null && (last === null || endOf(place) > endOf(last))) last = place;
   }
-  return last && { root: last.root, afterMs: last.endMs, endMs: last.endMs + load.durationMs };
+  return last && { root: last.root, afterMs: last.endMs, endMs: last.endMs + child.durationMs };
 }
 
 /** Computes the due times of jobs in a period. Jobs with the same schedule share the result. */

@@ -13,8 +13,6 @@ export const PERIOD_MINUTES = 1_440;
 const EARLIER_MINUTES = 360;
 /** Number of chains to add in one slice, which takes a few milliseconds. */
 const CHAINS_PER_SLICE = 500;
-/** Computing the due times of a schedule takes as long as adding this number of chains. */
-const CHAINS_PER_SCHEDULE = 10;
 
 /** The expected load of the nodes and pools in 24 hours. */
 export interface Forecast {
@@ -54,22 +52,12 @@ function* compute(
   const minutes = EARLIER_MINUTES + PERIOD_MINUTES;
   const times = new StartTimes(rules, wallMs(fromMs - EARLIER_MINUTES * MINUTE_MS), minutes);
   const load = new PlannedLoad(minutes);
-  const chains = new Map<JobName, PlannedChain>();
-  let read = 0;
-  let yieldedAt = 0;
-  for (const [root, jobs] of yield* chainsOf(loads, sizeOf)) {
-    const done = read + times.computed * CHAINS_PER_SCHEDULE;
-    if (done - yieldedAt >= CHAINS_PER_SLICE) {
-      yieldedAt = done;
-      yield;
-    }
-    read += 1;
-    const first = loads.get(root);
-    const starts = first === undefined ? [] : times.of(first);
-    if (starts.length === 0) continue;
-    const chain = { starts, jobs };
-    chains.set(root, chain);
+  const chains = yield* chainsOf(loads, times, sizeOf);
+  let added = 0;
+  for (const chain of chains.values()) {
     load.add(chain);
+    added += 1;
+    if (added % CHAINS_PER_SLICE === 0) yield;
   }
   return { load, chains };
 }

@@ -247,8 +247,12 @@ const getMetrics = route('GET /metrics', {
         after,
         nowMs,
         state,
+        jobOwner,
         problems: shared,
-      }: Pick<Services, 'problems' | 'metrics' | 'cluster' | 'jobIndex' | 'activeWork' | 'after' | 'nowMs' | 'state'>,
+      }: Pick<
+        Services,
+        'problems' | 'metrics' | 'cluster' | 'jobIndex' | 'jobOwner' | 'activeWork' | 'after' | 'nowMs' | 'state'
+      >,
     ) =>
     () => {
       let isAnswered = false;
@@ -262,7 +266,7 @@ const getMetrics = route('GET /metrics', {
       const cancel = after(JOBS_WAIT_MS, () => answer(noJobFacts));
       // Only the leader reports the counters of jobs. Otherwise, a sum over all nodes would count them several times.
       activeWork.unstarted(null, ({ length: unstarted }) =>
-        readOpenProblems({ state, problems: shared, after, nowMs }, (problems) => {
+        readOpenProblems({ state, jobOwner, problems: shared, after, nowMs }, (problems) => {
           const heldRuns = unstarted + countSkippedJobs(problems);
           if (!cluster.isLeader()) answer({ ...noJobFacts, heldRuns });
           else {

@@ -89,6 +89,7 @@ export interface Services extends Clock {
   readonly jobPage: (query: JobQuery, done: (page: JobPage) => void) => void;
   /** Passes the index of all jobs, which is kept in memory, to `done`, immediately or later. */
   readonly jobIndex: JobListing['index'];
+  readonly jobOwner: JobListing['ownerOf'];
   readonly runReports: RunReports;
   /** Jobs that need attention, cached by the prefix of job names to which they are limited. */
   readonly problems: PacedReads<readonly ProblemWithJobs[]>;

@@ -103,7 +103,9 @@ export function useLiveQuery<Name extends Operation>(
     refetchInterval: ({ state }) =>
       state.data?.headers.has('Carillon-No-Leader') ? leaderlessPollMs : (pollMs ?? false),
   });
-  const renewal = useRenewal({ queryKey, exact: true });
+  const hash = hashKey(queryKey);
+  // With `exact`, the key would be hashed again for each cached query, several times a second.
+  const renewal = useRenewal({ predicate: ({ queryHash }) => queryHash === hash });
   useEvents(({ events, missed }) => {
     // Every response also reports whether there is a leader, so all data is loaded again after an event about the
     // leader.
@@ -111,7 +113,7 @@ export function useLiveQuery<Name extends Operation>(
     if (isConcerned && !isOff) renewal.dataChanged(restMs);
   });
   const renew = useCallback(() => void refetch(), [refetch]);
-  const lastError = useLastError(hashKey(queryKey), error, data !== undefined && !isPlaceholderData);
+  const lastError = useLastError(hash, error, data !== undefined && !isPlaceholderData);
   return { answer: data, isPrevious: isPlaceholderData, error: lastError, renew };
 }
 

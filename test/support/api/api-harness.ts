@@ -210,6 +210,7 @@ export class ApiHarness {
         this.#listing.changesMissed();
         this.#listing.index(done);
       },
+      jobOwner: (name) => this.state.reader.listedJob(name)?.owner,
       runReports: new RunReports({
         state: this.state.reader,
         rules,
