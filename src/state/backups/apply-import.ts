@@ -19,6 +19,7 @@ import { dropSurplus } from '../runs/history/retention.ts';
 import { findPlan, type PlanLedger, type PlannedRecord, recordOfPlan, withoutStart } from '../runs/plan-ledger.ts';
 import { because } from '../runs/reasons.ts';
 import type { Run } from '../runs/records.ts';
+import { isTrialRun } from '../runs/runs.ts';
 import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
 import { restartInterval } from '../schedules/interval-after-end.ts';
 import { changeTimezone, setClockChange, setUntagged } from '../settings/apply-settings.ts';
@@ -205,11 +206,15 @@ function importExecution(ledger: Ledger, { record, output }: Item<'execution'>):
   else addConvertedAttempt(runs, run, attempt);
   runs.change(record, (stored) => withPurpose(ledger, stored));
   const executionsKept = job.executionsKept + 1;
-  const latestRun = laterStamp(record.runStamp, job.latestRun);
-  const dropped = dropSurplus(ledger, { ...job, executionsKept, latestRun });
-  ledger.putJob({ ...job, executionsKept: executionsKept - dropped, latestRun });
+  const latest = mayBeTrialOrPart(record) ? 'latestOtherRun' : 'latestRun';
+  const counted = { ...job, executionsKept, [latest]: laterStamp(record.runStamp, job[latest]) };
+  ledger.putJob({ ...counted, executionsKept: executionsKept - dropSurplus(ledger, counted) });
   return true;
 }
+
+/** The record of the run, which has its purpose, comes later in the backup. Until then, retention must keep the latest run. */
+const mayBeTrialOrPart = (record: Item<'execution'>['record']): boolean =>
+  isTrialRun(record) || record.input?.node !== undefined || record.startedBy?.how === 'failed_nodes';
 
 function importNote(ledger: Ledger, { note, stamp }: Item<'note'>): void {
   if (ledger.job(note.job) !== undefined) importAbsence(ledger, convertNote(ledger.runs, note, stamp, false));

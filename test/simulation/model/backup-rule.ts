@@ -1,21 +1,37 @@
-import { expect } from 'vitest';
 import { wallMs } from '../../../src/common/units.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import { runLimits } from '../../../src/state/runs/limits.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { backupBytes, restoreBytes } from '../../support/state/backups.ts';
 import { StateHarness } from '../../support/state/state-harness.ts';
+import type { Contradiction } from './run-rules.ts';
+
+/** An execution that was running during the backup is restored as lost. */
+const describe = ({ stamp, node, outcome }: ExecutionRecord): string =>
+  `${stamp} on ${node}: ${outcome === 'running' ? 'lost' : outcome}`;
+
+const isSubset = (some: readonly string[], all: readonly string[]): boolean => some.every((one) => all.includes(one));
 
 /** Whatever has happened, a new cluster accepts the backup, and gets the executions and the status of each job. */
-export function checkBackup(original: StateReader, atMs: number): void {
+export function checkBackup(original: StateReader, atMs: number): readonly Contradiction[] {
   const copy = new StateHarness();
   copy.nowMs = wallMs(atMs);
   restoreBytes(copy, backupBytes({ reader: original, nowMs: copy.nowMs }), (command) => copy.apply(command));
-  original.eachJob(({ name, status, openRuns }) => {
-    const executionsIn = (reader: StateReader): readonly string[] =>
-      reader.executions(name).map(({ stamp, node, outcome }) => `${stamp} on ${node}: ${outcome}`);
-    const expected = executionsIn(original).map((text) => text.replace(/running$/, 'lost'));
-    const restored = executionsIn(copy.reader);
-    // A restore also deletes the oldest executions that the retention of the job doesn't keep.
-    expect(restored, `restored executions of ${name}`).toEqual(expected.slice(-restored.length));
-    if (openRuns === 0) expect(copy.job(name).status, `restored status of ${name}`).toBe(status);
+  const found: Contradiction[] = [];
+  original.eachJob(({ name, status, openRuns, latestRun, retention }) => {
+    const demand = (isMet: boolean, rule: string, details: string): void => {
+      if (!isMet) found.push({ rule, details: `${name}: ${details}` });
+    };
+    const [before, after] = [original.executions(name), copy.reader.executions(name)];
+    const [had, has] = [before.map(describe), after.map(describe)];
+    const lists = `${had.join(', ')} became ${has.join(', ')}`;
+    const ofLatestRun = before.filter(({ runStamp }) => runStamp === latestRun).map(describe);
+    // A restore deletes the executions that the retention of the job doesn't keep.
+    const kept = Math.min(had.length, retention?.count ?? runLimits.executionsPerJob);
+    demand(isSubset(has, had) && has.length >= kept, 'a restore keeps executions', lists);
+    demand(isSubset(ofLatestRun, has), 'a restore keeps the latest run', lists);
+    const restored = copy.job(name).status;
+    demand(openRuns > 0 || restored === status, 'a restore keeps the status', `${status} became ${restored}`);
   });
+  return found;
 }

@@ -1,4 +1,5 @@
 import type { Received } from '../support/receivers.ts';
+import type { Contradiction } from './run-rules.ts';
 import type { Action, Scenario } from './scenario.ts';
 
 /** One start of a command. All times are milliseconds since the simulation began. */
@@ -51,4 +52,6 @@ export interface History {
   readonly repairMs: number;
   /** The model ignores commands after this time, all of which succeed. Waiting messages still arrive. */
   readonly endMs: number;
+  /** What was wrong in a new cluster that restored a backup from that time. */
+  readonly afterRestore: readonly Contradiction[];
 }

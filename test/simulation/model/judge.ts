@@ -6,8 +6,9 @@ import { play } from './world.ts';
 
 /** Plays a scenario, and returns the first contradiction to each rule of the model. */
 export async function findContradictions(scenario: Scenario): Promise<readonly Contradiction[]> {
-  const work = new Work(await play(scenario));
-  const all = [...checkRuns(work), ...checkAlarms(work)];
+  const history = await play(scenario);
+  const work = new Work(history);
+  const all = [...checkRuns(work), ...checkAlarms(work), ...history.afterRestore];
   return all.filter(({ rule }, at) => all.findIndex((other) => other.rule === rule) === at);
 }
 

@@ -83,13 +83,13 @@ class World {
     await this.#runUntil(repairMs + REPAIR_MS);
     const [endMs, processes] = [this.#nowMs, structuredClone(this.#processes)];
     const state = this.#fleet.leader()?.read();
-    if (state != null) checkBackup(state, MIDNIGHT_MS + Math.ceil(endMs));
+    const afterRestore = state == null ? [] : checkBackup(state, MIDNIGHT_MS + Math.ceil(endMs));
     await this.#awaitLastMessages();
     for (const { node } of this.#fleet.all)
       for (const event of node.events)
         if (event.type === 'actorFailed') throw new Error(`${complaining}: ${event.error}`);
-    const [deeds, views] = [this.#deeds, this.#views];
-    return { scenario: this.#scenario, processes, deeds, views, received: this.#receivers.received, repairMs, endMs };
+    const [deeds, views, received] = [this.#deeds, this.#views, this.#receivers.received];
+    return { scenario: this.#scenario, processes, deeds, views, received, repairMs, endMs, afterRestore };
   }
 
   async #awaitLastMessages(): Promise<void> {

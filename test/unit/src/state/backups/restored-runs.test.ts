@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { jobName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
 import { levelOf } from '../../../../../src/state/machine/log-entries.ts';
 import type { FinishItem } from '../../../../../src/state/runs/command-fields.ts';
@@ -110,4 +110,22 @@ describe.each([
       { result: 'succeeded' },
     ]);
   });
+});
+
+it.each([
+  ['a trial', { params: {}, command: 'true' }],
+  ['a run on one of its nodes', { params: {}, node: nodeName('n1') }],
+])('a restore keeps the latest run of a job with a small retention, although %s came after it', (_, input) => {
+  const original = new StateHarness();
+  original.adoptRules();
+  original.setJob(job, { retention: { count: 1, age: null } });
+  original.launch(job, 1_000, ['n0', 'n1']);
+  for (const record of original.running(job)) original.finish(record, 'failed');
+  original.nowMs = wallMs(original.nowMs + 10_000);
+  original.run(job, ['n1'], input);
+  original.finishAll(job);
+  const state = restored(original, false);
+  expect(runsOf(state)).toEqual(runsOf(original));
+  expect(state.job(job).status).toBe(original.job(job).status);
+  expect(state.job(job).latestRun).toBe(original.job(job).latestRun);
 });
