@@ -203,6 +203,7 @@ export class Alarms {
     const chain = this.#chainOf(job);
     const [first = job] = chain;
     if (first.parentJob !== '' || !hasDueTimes(first.schedule) || chain.some(({ disabled }) => disabled)) return null;
+    if (chain.some((one) => this.#awaitsFailure(one, beforeMs))) return null;
     const { forMs, atMs } = this.#lastDoneOf(job);
     const isDoneLate = atMs > deadlineMs && forMs >= beforeMs;
     if (isDoneLate || (forMs >= beforeMs && isFoundWorkDone(chain, forMs))) return null;
@@ -223,6 +224,15 @@ export class Alarms {
       if (dueMs === null || dueMs >= deadlineMs) return null;
     }
     return { deadlineMs, dueMs };
+  }
+
+  /** Whether a job only starts after failures of its parents, and they haven't failed since this time. */
+  #awaitsFailure(job: JobRecord, sinceMs: WallMs): boolean {
+    if (job.after?.on !== 'failure') return false;
+    const haveFailed = this.#parentsOf(job).map(
+      ({ lastError }) => lastError !== null && wallMsOfInstant(lastError) >= sinceMs,
+    );
+    return awaitsAll(job) ? haveFailed.includes(false) : !haveFailed.includes(true);
   }
 
   /** Until all servers are upgraded, only the end of the last success is known. */
@@ -295,8 +305,25 @@ export class Alarms {
    * start: a job that waits for all of its parents can't, and any other job needs only one that is enabled.
    */
   #parentOf(job: JobRecord): JobRecord | undefined {
-    const parents = parentsOf(job).flatMap((name) => this.#reads.job(jobName(name)) ?? []);
+    const parents = this.#parentsOf(job);
     return parents.find(({ disabled }) => disabled === awaitsAll(job)) ?? parents[0];
+  }
+
+  #parentsOf(job: JobRecord): readonly JobRecord[] {
+    return parentsOf(job).flatMap((name) => this.#reads.job(jobName(name)) ?? []);
+  }
+
+  /**
+   * Returns when the schedules before a child can start it again. A parent that is never due again doesn't excuse the
+   * child, because nobody would notice that it has stopped running.
+   */
+  #nextCycleMs(job: JobRecord, sinceMs: WallMs, known = new Map<JobName, WallMs>()): WallMs {
+    const parents = this.#parentsOf(job);
+    if (parents.length === 0) return expectedSince(this.#reads, job, sinceMs, sinceMs) ?? sinceMs;
+    const times = parents.map((parent) => known.get(parent.name) ?? this.#nextCycleMs(parent, sinceMs, known));
+    const nextMs = wallMs(awaitsAll(job) ? Math.max(...times) : Math.min(...times));
+    known.set(job.name, nextMs);
+    return nextMs;
   }
 
   /**
@@ -309,7 +336,8 @@ export class Alarms {
     const sinceMs = wallMs(Math.max(this.#lastDoneOf(job).atMs, this.#countsFrom(job)));
     if (job.disabled || nowMs - sinceMs <= overdueMs) return null;
     if (job.expiresAt !== null && nowMs > wallMsOfInstant(job.expiresAt)) return null;
-    const dueMs = expectedSince(this.#reads, job, sinceMs, sinceMs);
+    const dueMs =
+      job.parentJob === '' ? expectedSince(this.#reads, job, sinceMs, sinceMs) : this.#nextCycleMs(job, sinceMs);
     if (dueMs === null) return null;
     const fromMs = dueMs - sinceMs > overdueMs ? dueMs : sinceMs;
     return nowMs - fromMs > overdueMs ? fromMs : null;

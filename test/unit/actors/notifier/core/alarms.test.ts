@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Alarms } from '../../../../../actors/notifier/core/alarms.ts';
-import { jobName, type WallMs, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { instantOfMs, jobName, type WallMs, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { alarmNotification } from '../../../../../src/notifications/notifications.ts';
 import type { SchedulePause } from '../../../../../src/state/pauses/records.ts';
 import { alarmReads, raiseAlarms } from '../../../../support/state/alarm-reads.ts';
@@ -271,11 +271,11 @@ describe('an alarm gives the reason why the job has not succeeded', () => {
   });
 
   it('its parent has failed', () => {
-    child('report', 'import');
+    child('report', 'import', { notify: { ...notify, overdueAfter: '5h' } });
     endAt('import', at0214);
     expect(summariesAt(7.1)).toEqual([
       'was not done by 07:00: import failed at 02:14',
-      'has not succeeded for 26h: import failed at 02:14',
+      'has not succeeded for 5h: import failed at 02:14',
     ]);
   });
 
@@ -321,11 +321,46 @@ describe('an alarm gives the reason why the job has not succeeded', () => {
     expect(summariesAt(7.1)).toEqual([`was not done by 07:00: ${reason}`]);
   });
 
-  it('the job only runs after a failure of its parent, which has succeeded', () => {
+  it.each([
+    ['success', ['has not succeeded for 2h: import succeeded at 02:14']],
+    ['failed', ['was not done by 07:00: it failed at 03:00', 'has not succeeded for 2h: it failed at 03:00']],
+  ] as const)('the job only runs after a failure of its parent, whose outcome is %s', (outcome, expected) => {
     const after = { jobs: ['import'], when: 'any', on: 'failure', within: '24h' } as const;
-    child('cleanup', 'import', { after, notify });
-    endAt('import', at0214, 'success');
-    expect(summariesAt(7.1)).toEqual(['was not done by 07:00: import succeeded at 02:14']);
+    child('cleanup', 'import', { after, notify: { ...notify, overdueAfter: '2h' } });
+    endAt('import', at0214, outcome);
+    finish('cleanup', 'failed', 3);
+    expect(summariesAt(7.1)).toEqual(expected);
+  });
+});
+
+describe('a child with overdue_after', () => {
+  const overdue = { on: [], to: ['mail:a@b.c'], overdueAfter: '2h' };
+
+  it('is not overdue until its chain is due again', () => {
+    state.setJob('export', nightly);
+    state.setJob('load', { schedule: '', parentJob: 'export' });
+    state.setJob('report', { schedule: '', parentJob: 'load', notify: overdue });
+    launch('export', -22);
+    for (const name of ['export', 'load', 'report']) finish(name, 'success', -22);
+    expect([eventsAt(-10), eventsAt(3.9), eventsAt(4.1)]).toEqual([[], [], ['overdue']]);
+  });
+
+  it.each([
+    ['any', 4],
+    ['all', 7],
+  ] as const)('that starts after %s of the parents due at 2:00 and 5:00 is overdue at %i:00', (when, hour) => {
+    state.nowMs = atHour(-12);
+    state.setJob('a', nightly);
+    state.setJob('b', { ...nightly, schedule: '0 0 5 * * *' });
+    const after = { jobs: ['a', 'b'], when, on: 'success', within: '24h' } as const;
+    state.setJob('report', { schedule: '', parentJob: 'a', after, notify: overdue });
+    expect([eventsAt(hour - 0.1), eventsAt(hour + 0.1)]).toEqual([[], ['overdue']]);
+  });
+
+  it('is overdue if its parent is never due again', () => {
+    state.setJob('export', { ...nightly, expiresAt: instantOfMs(atHour(-22.5)) });
+    state.setJob('report', { schedule: '', parentJob: 'export', notify: overdue });
+    expect(eventsAt(-20)).toEqual(['overdue']);
   });
 });
 
