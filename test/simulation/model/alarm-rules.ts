@@ -232,8 +232,12 @@ function* checkOverdue(reader: Reader): Generator<Finding> {
   const limitMs = msOf(job.notify?.overdue_after ?? '1h');
   const successes = runs.filter((run) => may(run, 'success', 'idle'));
   const isExpected = isWatched(reader) && !/^@a(t|fter) /.test(job.schedule ?? '');
+  const roots = lineOf(work, job).filter((one) => parentsOf(one).length === 0);
+  const beginsLater = roots.filter((one) => one.starts_at !== undefined || /^@a(t|fter) /.test(one.schedule ?? ''));
+  // A child is due with its chain. These roots are first due within one period after 50 s.
+  const firstMs = Math.max(0, ...beginsLater.map((one) => dueTimes(one, 90_000).find((ms) => ms > 50_000) ?? 80_000));
   for (const sinceMs of isExpected ? [(CREATED_S + 1) * 1_000, ...successes.map(({ untilMs }) => untilMs)] : []) {
-    const dueMs = reader.dueMs(sinceMs + limitMs + SLACK_MS);
+    const dueMs = reader.dueMs(Math.max(sinceMs, firstMs) + limitMs + SLACK_MS);
     if (dueMs > work.history.endMs || reader.maySucceed(sinceMs + 1, dueMs) || reader.isSilenced(dueMs)) continue;
     const news = reader.isPerson ? reader.messages.filter(({ atMs }) => atMs > sinceMs + limitMs - GATHER_MS) : [];
     if (reader.about('overdue', 0, dueMs).length + news.length === 0) yield ['an overdue job is not reported', dueMs];
