@@ -46,6 +46,7 @@ import { KnownCluster, LeaderClient, SecretKeyWatch } from './nodes/cluster-view
 import { OutputSubscription } from './outputs/followers.ts';
 import { OpenOutputs } from './outputs/open-outputs.ts';
 import type { StoredOutput, StoredOutputQuery } from './outputs/output-finder.ts';
+import { OpenProblems } from './problems/open-problems.ts';
 import { ProblemWatch } from './problems/problem-watch.ts';
 import type { ApiCommand } from './protocol.ts';
 import { RunReports } from './runs/report/reports.ts';
@@ -65,7 +66,6 @@ import type {
   WebSocketListener,
 } from './server/http.ts';
 import type { Services, WebFile } from './server/services.ts';
-import { PacedReads } from './server/shared-reads.ts';
 import { StateSubscription } from './server/state-subscription.ts';
 import { ActorWrites } from './server/writes.ts';
 
@@ -297,6 +297,7 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #defaultZone: StoredDefaultZone;
   readonly #ownToken: OwnToken;
   readonly #outputs: OutputSubscription;
+  readonly #problems: OpenProblems;
   readonly #stateSubscription: StateSubscription;
   readonly #events: EventHub;
   readonly #server: HttpServer;
@@ -335,6 +336,13 @@ class ApiActor implements Actor<ApiCommand> {
       () => this.#cluster.defaultUntagged(),
       (delayMs, turn) => this.#timers.after(delayMs, turn),
     );
+    this.#problems = new OpenProblems({
+      state: this.#state,
+      jobOwner: (name) => this.#listing.ownerOf(name),
+      version: () => String(this.#appliedIndex),
+      nowMs: () => context.wallNow(),
+      after: (delayMs, turn) => this.#timers.after(delayMs, turn),
+    });
     const leader = new LeaderClient(context, this.#timers, this.#cluster);
     const waits = { launches: this.#waits, executions: this.#executionWaits };
     this.#writes = new ActorWrites(context, this.#proposer, this.#state, waits);
@@ -350,6 +358,7 @@ class ApiActor implements Actor<ApiCommand> {
       listing: this.#listing,
       jobLoads: this.#jobLoads,
       jobTexts: this.#jobTexts,
+      problems: this.#problems,
       launches: this.#waits,
       executions: this.#executionWaits,
       follows: this.#outputs.follows,
@@ -647,7 +656,7 @@ class ApiActor implements Actor<ApiCommand> {
       jobIndex: (done) => this.#listing.index(done),
       jobOwner: (name) => this.#listing.ownerOf(name),
       runReports: new RunReports({ ...clock, state: this.#state, rules, jobs: this.#listing }),
-      problems: new PacedReads({ ...clock, version: () => String(this.#appliedIndex) }),
+      problems: this.#problems,
       jobLoads: this.#jobLoads,
       forecast: new DueForecast({ ...clock, rules, jobs: this.#listing }),
       activeWork: new ActiveWork({ ...clock, state: this.#state, rules, cluster: this.#cluster }),

@@ -83,6 +83,8 @@ export interface StateTextsChanged {
   readonly changes: readonly EncodedChanges[];
   /** JSON array with the names of all jobs that were written or deleted. */
   readonly jobs: string;
+  /** The IDs of the problems that have changed. */
+  readonly problems: readonly string[];
 }
 
 /**

@@ -108,7 +108,8 @@ export class Subscribers {
     const { watch, notifiedIndex: after } = watcher;
     if (watch.of === 'texts') {
       const texts = { changes: encodeChanges(changes, entries), jobs: JSON.stringify(jobs) };
-      const event: StateTextsChanged = { type: 'stateTold', after, appliedIndex, ...texts };
+      const problems = [...new Set(changes.flatMap((change) => (change.type === 'problemChanged' ? change.id : [])))];
+      const event: StateTextsChanged = { type: 'stateTold', after, appliedIndex, ...texts, problems };
       // Sent without delay, because a client may immediately read the changed job from this server, even if another
       // server handled the change.
       if (changes.some(isWrite)) this.#context.send(watch.watcher, event);

@@ -11,7 +11,7 @@ import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { type Input, propose, type Reply, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
-import { type ProblemWithJobs, readOpenProblems } from './open-problems.ts';
+import type { ProblemWithJobs } from './open-problems.ts';
 import { acknowledgedSchema, causeSchema } from './problem-schemas.ts';
 import { acknowledgementJson, causeJson, leadingJob, stateOf } from './problem-views.ts';
 import { hasId } from './problems-json.ts';
@@ -162,7 +162,7 @@ const findOpenProblem =
   ): Reply<Body> =>
   ({ reply }) => {
     const visible = visibleJobs(caller, call.request.headers);
-    readOpenProblems(services, (open) =>
+    services.problems.read((open) =>
       reply(() => {
         const { problem, jobs: all } = open.find((one) => hasId(one.problem, id)) ?? refuse('cause_not_found');
         const jobs = all.filter(({ job }) => job.startsWith(visible));

@@ -9,7 +9,7 @@ import type { ClusterMember } from '../nodes/cluster-view.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
 import type { Writes } from '../server/writes.ts';
 import { type ConditionSources, type Conditions, findConditions } from './conditions.ts';
-import { type ProblemSources, type ProblemWithJobs, readOpenProblems } from './open-problems.ts';
+import type { OpenProblems, ProblemWithJobs } from './open-problems.ts';
 
 export const limits = {
   /** Minimum time between two searches of the leader for nodes that are down and jobs that can't run. */
@@ -37,7 +37,10 @@ interface Findings {
   readonly expiredRuns: readonly JobName[];
 }
 
-type Sources = ConditionSources & ProblemSources & { readonly writes: Pick<Writes, 'propose'> };
+type Sources = ConditionSources & {
+  readonly problems: Pick<OpenProblems, 'read'>;
+  readonly writes: Pick<Writes, 'propose'>;
+};
 
 /**
  * Looks for trouble that no run shows, such as a node that is down, or a job that no node can run. It only proposes what
@@ -67,7 +70,7 @@ export class ProblemWatch {
     const sources = this.#sources;
     const begunMs = sources.nowMs();
     this.#isSearching = true;
-    readOpenProblems(sources, (stored) =>
+    sources.problems.read((stored) =>
       findConditions(sources, stored, (conditions) => {
         const tookMs = sources.nowMs() - begunMs;
         this.#restMs = Math.min(Math.max(limits.problemSearchMs, REST_FACTOR * tookMs), MAX_REST_MS);

@@ -12,7 +12,6 @@ import type { Services } from '../server/services.ts';
 import { settingsDifferences } from '../settings/settings-differences.ts';
 import { readCurrentOutage } from './leaderless.ts';
 import { problemListLimits } from './limits.ts';
-import { readOpenProblems } from './open-problems.ts';
 import { problemsSchema, timezoneOfTexts } from './problem-schemas.ts';
 import { problemsJson } from './problems-json.ts';
 
@@ -48,7 +47,7 @@ const listProblems = route('GET /v1/problems', {
     const isCounted = (job: JobName): boolean =>
       isListed(caller, job) && (owner === '' || services.jobOwner(job) === owner);
     return ({ answer }) =>
-      readOpenProblems(services, (open) =>
+      services.problems.read((open) =>
         readCurrentOutage(services, (outage) =>
           readActivity(services, isCounted, (activity) => {
             answer({

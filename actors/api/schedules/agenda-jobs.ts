@@ -59,8 +59,9 @@ function upcomingJobs(
 ): Pick<AgendaJobs, 'scheduled' | 'triggered'> {
   const groups = new Map<string, ScheduledJobs & { readonly jobs: JobName[] }>();
   const triggered: JobName[] = [];
-  // Many jobs have the same tags.
+  // Many jobs have the same tags and schedules.
   const canRun = oncePerKey(hasNode);
+  const dependsOnName = oncePerKey((timing: string) => /[~H]/.test(timing.split('\0', 2)[1] ?? ''));
   for (const slot of byName) {
     const timing = timings.get(slot);
     if (disabled.get(slot) || !isSelected(slot) || !canRun(tags.get(slot))) continue;
@@ -69,7 +70,7 @@ function upcomingJobs(
       if (triggered.length < agendaLimits.agendaPastJobs) triggered.push(name);
       continue;
     }
-    const isNamed = /[~H]/.test(timing.split('\0', 2)[1] ?? '');
+    const isNamed = dependsOnName(timing);
     const key = isNamed ? `${timing}\0${name}` : timing;
     const group = groups.get(key);
     if (group === undefined) groups.set(key, { timing, name: isNamed ? name : '', jobs: [name] });

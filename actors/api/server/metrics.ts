@@ -10,7 +10,7 @@ import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../src/state/runs/run-results.ts';
 import { isTrialRun } from '../../../src/state/runs/runs.ts';
 import type { EndCounts, EndedJob } from '../jobs/job-index/job-index.ts';
-import { type ProblemWithJobs, readOpenProblems } from '../problems/open-problems.ts';
+import type { ProblemWithJobs } from '../problems/open-problems.ts';
 import { plainAnswer } from './answers.ts';
 import { answered, jsonOf, textContent } from './documentation.ts';
 import { route } from './route.ts';
@@ -247,12 +247,8 @@ const getMetrics = route('GET /metrics', {
         after,
         nowMs,
         state,
-        jobOwner,
         problems: shared,
-      }: Pick<
-        Services,
-        'problems' | 'metrics' | 'cluster' | 'jobIndex' | 'jobOwner' | 'activeWork' | 'after' | 'nowMs' | 'state'
-      >,
+      }: Pick<Services, 'problems' | 'metrics' | 'cluster' | 'jobIndex' | 'activeWork' | 'after' | 'nowMs' | 'state'>,
     ) =>
     () => {
       let isAnswered = false;
@@ -266,7 +262,7 @@ const getMetrics = route('GET /metrics', {
       const cancel = after(JOBS_WAIT_MS, () => answer(noJobFacts));
       // Only the leader reports the counters of jobs. Otherwise, a sum over all nodes would count them several times.
       activeWork.unstarted(null, ({ length: unstarted }) =>
-        readOpenProblems({ state, jobOwner, problems: shared, after, nowMs }, (problems) => {
+        shared.read((problems) => {
           const heldRuns = unstarted + countSkippedJobs(problems);
           if (!cluster.isLeader()) answer({ ...noJobFacts, heldRuns });
           else {

@@ -23,7 +23,7 @@ import type { ClusterView } from '../nodes/cluster-view.ts';
 import type { FollowOptions } from '../outputs/followers.ts';
 import type { OpenOutputs } from '../outputs/open-outputs.ts';
 import type { StoredOutput, StoredOutputQuery } from '../outputs/output-finder.ts';
-import type { ProblemWithJobs } from '../problems/open-problems.ts';
+import type { OpenProblems } from '../problems/open-problems.ts';
 import type { RunReports } from '../runs/report/reports.ts';
 import type { ActiveWork } from '../runs/running.ts';
 import type { DueForecast } from '../schedules/due-forecast.ts';
@@ -33,7 +33,6 @@ import type { EventFilter } from './events/event-texts.ts';
 import type { AnswerStream, WebSocketListener } from './http.ts';
 import type { Failure } from './outcomes.ts';
 import { Refusal, refuse } from './refusals.ts';
-import type { PacedReads } from './shared-reads.ts';
 import type { Writes } from './writes.ts';
 
 export const limits = {
@@ -92,7 +91,7 @@ export interface Services extends Clock {
   readonly jobOwner: JobListing['ownerOf'];
   readonly runReports: RunReports;
   /** Jobs that need attention, cached by the prefix of job names to which they are limited. */
-  readonly problems: PacedReads<readonly ProblemWithJobs[]>;
+  readonly problems: Pick<OpenProblems, 'read'>;
   readonly forecast: DueForecast;
   readonly jobLoads: JobLoads;
   readonly activeWork: ActiveWork;

@@ -5,6 +5,7 @@ import type { StateTextsChanged } from '../../state/protocol.ts';
 import type { JobListing } from '../jobs/job-index/listing.ts';
 import type { JobJsonCache } from '../jobs/job-json-cache.ts';
 import type { OutputFollowers } from '../outputs/followers.ts';
+import type { OpenProblems } from '../problems/open-problems.ts';
 import type { ExecutionWaiters, RunWaiters } from '../runs/waiting-requests.ts';
 import type { JobLoads } from '../schedules/job-loads.ts';
 
@@ -12,6 +13,7 @@ interface StateSubscribers {
   readonly listing: JobListing;
   readonly jobLoads: JobLoads;
   readonly jobTexts: JobJsonCache;
+  readonly problems: OpenProblems;
   readonly launches: RunWaiters;
   readonly executions: ExecutionWaiters;
   readonly follows: OutputFollowers;
@@ -31,8 +33,8 @@ export class StateSubscription {
     this.#subscribers = subscribers;
   }
 
-  changed({ changes, jobs }: StateTextsChanged): void {
-    const { listing, jobLoads, jobTexts, launches, executions, follows } = this.#subscribers;
+  changed({ changes, jobs, problems: ids }: StateTextsChanged): void {
+    const { listing, jobLoads, jobTexts, problems, launches, executions, follows } = this.#subscribers;
     if (launches.size > 0 || executions.size > 0 || follows.size > 0) {
       for (const change of changes.flatMap(decodeChanges)) this.#endWaits(change);
     }
@@ -40,6 +42,7 @@ export class StateSubscription {
     listing.changed(names);
     jobLoads.changed(names);
     jobTexts.invalidate(names);
+    problems.changed(ids);
   }
 
   /**
@@ -47,10 +50,11 @@ export class StateSubscription {
    * whether its run has already ended.
    */
   changesMissed(): void {
-    const { listing, jobLoads, jobTexts, launches, executions, follows } = this.#subscribers;
+    const { listing, jobLoads, jobTexts, problems, launches, executions, follows } = this.#subscribers;
     listing.changesMissed();
     jobLoads.changesMissed();
     jobTexts.clear();
+    problems.changesMissed();
     launches.recheck();
     const runs = (name: JobName, id: ExecutionId): boolean => this.#state.execution(name, id)?.outcome === 'running';
     executions.recheck(runs);

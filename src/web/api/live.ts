@@ -94,7 +94,11 @@ export function useLiveQuery<Name extends Operation>(
   const queryKey = [operation, query, path];
   const { data, error, refetch, isPlaceholderData } = useQuery<Answer<Operations[Name]['answer']>, ApiError>({
     queryKey,
-    queryFn: ({ signal }) => request(operation, { query, signal, ...(path === undefined ? {} : { path }) }),
+    queryFn: async ({ client, signal }) => {
+      // Starting a dozen requests would delay the first paint of a page, which can already show the earlier responses.
+      if (client.getQueryData(queryKey) !== undefined) await new Promise((resolve) => setTimeout(resolve));
+      return request(operation, { query, signal, ...(path === undefined ? {} : { path }) });
+    },
     enabled: !isOff,
     // Events only renew data while it is displayed. Cached data may be outdated when it is displayed again, for example
     // after the user has returned to an earlier filter.

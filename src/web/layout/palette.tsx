@@ -1,5 +1,13 @@
 import { Combobox, ComboboxItem, ComboboxList, ComboboxProvider, Dialog } from '@ariakit/react';
-import { type KeyboardEvent, useEffect, useEffectEvent, useRef, useState, useSyncExternalStore } from 'react';
+import {
+  type KeyboardEvent,
+  useDeferredValue,
+  useEffect,
+  useEffectEvent,
+  useRef,
+  useState,
+  useSyncExternalStore,
+} from 'react';
 import { messageOf } from '../api/client.ts';
 import { Icon } from '../components/icon.tsx';
 import { State } from '../components/state.tsx';
@@ -10,9 +18,12 @@ const focusNow = (field: HTMLElement | null): void => field?.focus();
 /** The command palette, which shows the results of `useCommands`. */
 export function Palette() {
   const [text, setText] = useState('');
-  const search = text.trim();
+  // The field and the typed text are painted before the results. Null while the palette opens.
+  const search = useDeferredValue<string | null>(text.trim(), null);
   const [error, setError] = useState<string | null>(null);
-  const { commands, isOld } = useCommands(search);
+  const found = useCommands(search ?? '');
+  const commands = search === null ? [] : found.commands;
+  const isOld = found.isOld || search !== text.trim();
   const [isEntered, setEntered] = useState(false);
   const isChosen = useRef(false);
   const isActing = useRef(false);
@@ -78,7 +89,7 @@ export function Palette() {
             >
               {typeof command.icon === 'string' ? <Icon name={command.icon} /> : <State {...command.icon} iconOnly />}
               <span className="one-line">
-                <Found text={command.words} search={search} />
+                <Found text={command.words} search={search ?? ''} />
               </span>
               <span className="push quiet">{command.kind}</span>
             </ComboboxItem>
@@ -89,7 +100,7 @@ export function Palette() {
             {error}
           </p>
         )}
-        {commands.length === 0 && <p className="palette-note quiet">No results</p>}
+        {search !== null && commands.length === 0 && <p className="palette-note quiet">No results</p>}
       </ComboboxProvider>
     </Dialog>
   );

@@ -9,6 +9,7 @@ import type { ClusterMember, ClusterView } from '../../../actors/api/nodes/clust
 import { OutputFollowers, storedOutput } from '../../../actors/api/outputs/followers.ts';
 import { OpenOutputs } from '../../../actors/api/outputs/open-outputs.ts';
 import type { OutputSoFar } from '../../../actors/api/outputs/output-snapshots.ts';
+import { OpenProblems } from '../../../actors/api/problems/open-problems.ts';
 import { ProblemWatch } from '../../../actors/api/problems/problem-watch.ts';
 import { RunReports } from '../../../actors/api/runs/report/reports.ts';
 import { ActiveWork } from '../../../actors/api/runs/running.ts';
@@ -19,7 +20,6 @@ import { EventHub } from '../../../actors/api/server/events/event-hub.ts';
 import type { HttpAnswer, RequestHeaders, WebSocketPort } from '../../../actors/api/server/http.ts';
 import type { Done, Result } from '../../../actors/api/server/outcomes.ts';
 import type { Services, WebFile } from '../../../actors/api/server/services.ts';
-import { PacedReads } from '../../../actors/api/server/shared-reads.ts';
 import type { ManualRunRequest, Writes } from '../../../actors/api/server/writes.ts';
 import type { TakeOverReport } from '../../../actors/dispatcher/take-over.ts';
 import { Fleet } from '../../../actors/fleet/fleet.ts';
@@ -117,6 +117,7 @@ export class ApiHarness {
   api: Api;
   readonly #fleet: Fleet;
   readonly #turns: (() => void)[] = [];
+  readonly #problems: OpenProblems;
   #problemReads = 0;
   readonly #jobTexts = new JobJsonCache();
   readonly #listing = new JobListing(this.state.reader, () => {
@@ -191,6 +192,17 @@ export class ApiHarness {
       propose: (command, done) => done({ type: 'applied', result: this.state.apply(command) }),
       publish: (event) => this.services.crontabs.hostRead(event),
     });
+    this.#problems = new OpenProblems({
+      state: this.state.reader,
+      jobOwner: (name) => this.services.jobOwner(name),
+      // A new version for each request, so that no result is reused.
+      version: () => {
+        this.#problemReads += 1;
+        return String(this.#problemReads);
+      },
+      nowMs: () => this.state.nowMs,
+      after: (delayMs, turn) => this.#after(delayMs, turn),
+    });
     this.services = {
       node: {
         name: NODE,
@@ -218,15 +230,13 @@ export class ApiHarness {
         nowMs: () => this.state.nowMs,
         after: (delayMs, turn) => this.#after(delayMs, turn),
       }),
-      problems: new PacedReads({
-        // A new version for each request, so that no result is reused.
-        version: () => {
-          this.#problemReads += 1;
-          return String(this.#problemReads);
+      problems: {
+        read: (done) => {
+          // Tests change the state directly, so nothing reports the changes.
+          this.#problems.changesMissed();
+          this.#problems.read(done);
         },
-        nowMs: () => this.state.nowMs,
-        after: (delayMs, turn) => this.#after(delayMs, turn),
-      }),
+      },
       forecast: new DueForecast({
         rules,
         jobs: { index: (done) => this.services.jobIndex(done) },

@@ -11,8 +11,8 @@ import { JobColumns, type SharedTextColumn, type Slot } from './columns.ts';
 import { compareCounts, compareTexts, compareTimes } from './stored-order.ts';
 
 export const limits = {
-  /** Number of cached filter results for lists of jobs. Each takes one byte per job. */
-  keptSelections: 4,
+  /** Number of cached filter results for lists of jobs. Each takes one byte per job. The page Jobs alone counts with six. */
+  keptSelections: 12,
 } as const;
 
 /** The beginning of the pair that each job from a crontab has in its metadata. */

@@ -263,6 +263,7 @@ class Api {
       appliedIndex: logIndex(appliedIndex),
       changes: encodeChanges(changes, [{ index: logIndex(appliedIndex), end: changes.length }]),
       jobs,
+      problems: [],
     });
   }
 

@@ -7,7 +7,7 @@ import { useRefusal } from '../../../api/session.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { RunStrip } from '../../../components/run-strip.tsx';
-import { State } from '../../../components/state.tsx';
+import { State, StateIcon } from '../../../components/state.tsx';
 import { FromNow } from '../../../components/times.tsx';
 import { useNow } from '../../../components/use-now.ts';
 import { awaitedBy } from '../../../format/after.ts';
@@ -62,22 +62,15 @@ export const JobRow = memo(function JobRow(props: Props) {
         )}
       </td>
       <td className="cell-name">
-        <State state={state} label={jobStateWords(state, job)} iconOnly />
+        {isWhole ? <State state={state} label={jobStateWords(state, job)} iconOnly /> : <StateIcon state={state} />}
         <NameLink name={name}>{job.displayname || name}</NameLink>
-        {job.not_repeated !== undefined && <Unrepeated job={job} count={job.not_repeated} />}
-      </td>
-      <td className="cell-words" title={job.schedule}>
-        <span className="spec code">{job.parent_job === '' ? job.schedule : ''}</span>
-        <span className="words">
-          {scheduleWords(job)}
-          {isWhole && <ZoneLabel job={job} />}
-        </span>
+        {isWhole && job.not_repeated !== undefined && <Unrepeated job={job} count={job.not_repeated} />}
       </td>
       {isWhole ? (
         <Details {...props} />
       ) : (
         <>
-          <td className="only-wide" colSpan={3} />
+          <td className="only-wide" colSpan={4} />
           <td className="only-wide only-broad" colSpan={3} />
         </>
       )}
@@ -134,6 +127,13 @@ function Details({ job, hasNoNode, pausedUntil, actions }: Props) {
   const history = historyOf(runs, missed, shownRuns);
   return (
     <>
+      <td className="cell-words" title={job.schedule}>
+        <span className="spec code">{job.parent_job === '' ? job.schedule : ''}</span>
+        <span className="words">
+          {scheduleWords(job)}
+          <ZoneLabel job={job} />
+        </span>
+      </td>
       <td className="cell-strip">
         {history.length > 0 && <RunStrip entries={history} places={shownRuns} nowMs={Date.now()} />}
       </td>

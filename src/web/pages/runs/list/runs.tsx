@@ -1,4 +1,4 @@
-import { type ComponentProps, useEffect } from 'react';
+import { type ComponentProps, useDeferredValue, useEffect } from 'react';
 import { useLiveQuery } from '../../../api/live.ts';
 import { Loading } from '../../../components/loading.tsx';
 import { Notice } from '../../../components/notice.tsx';
@@ -83,14 +83,20 @@ export default function RunsPage() {
 }
 
 function Report({ summary, view, change, team }: ComponentProps<typeof RunList>) {
+  // The tables take longest to render, so the verdict and the chart appear before them.
+  const isWhole = useDeferredValue(true, false);
   return (
     <>
       <Gaps summary={summary} />
       <Verdict summary={summary} team={team} />
       <RunChart summary={summary} selected={view.selected} onSelect={(selected) => change({ selected })} />
-      <NotRepeated scope={{ owner: team }} className="panel" />
-      <RunList summary={summary} view={view} change={change} team={team} />
-      <Teams teams={summary.teams} />
+      {isWhole && (
+        <>
+          <NotRepeated scope={{ owner: team }} className="panel" />
+          <RunList summary={summary} view={view} change={change} team={team} />
+          <Teams teams={summary.teams} />
+        </>
+      )}
     </>
   );
 }

@@ -1,10 +1,11 @@
+import { memo } from 'react';
 import { locale } from '../../../format/formats.ts';
 import type { RunSummary } from './summary.ts';
 import type { Result } from './view.ts';
 import { ViewLink } from './view-link.tsx';
 
 /** Shows for each team how many runs there were, and how many of its jobs have problems. */
-export function Teams({ teams }: { readonly teams: RunSummary['teams'] }) {
+export const Teams = memo(function Teams({ teams }: { readonly teams: RunSummary['teams'] }) {
   if (teams.length === 0) return null;
   return (
     <section className="panel" aria-labelledby="teams">
@@ -37,7 +38,7 @@ export function Teams({ teams }: { readonly teams: RunSummary['teams'] }) {
       </table>
     </section>
   );
-}
+});
 
 interface CountProps {
   readonly team: string;
