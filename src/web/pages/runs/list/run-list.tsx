@@ -1,4 +1,4 @@
-import { useEffect, useRef } from 'react';
+import { memo, useDeferredValue, useEffect, useMemo, useRef } from 'react';
 import { Link } from 'wouter';
 import type { Operations } from '../../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../../api/live.ts';
@@ -54,7 +54,11 @@ export function RunList({ summary, view, change, team }: Props) {
   const { fromMs, toMs } = selected ?? period;
   const statuses = statusesOf(result);
   const isDescending = (sort === 'scheduled_at') !== isReversed;
-  const { answer, error, renew } = useLiveQuery(
+  const {
+    answer: latest,
+    error,
+    renew,
+  } = useLiveQuery(
     'GET /v1/runs',
     {
       from: new Date(fromMs).toISOString(),
@@ -78,8 +82,10 @@ export function RunList({ summary, view, change, team }: Props) {
     if (listed.current !== summary) renew();
     listed.current = summary;
   }, [summary, renew]);
+  // After a click on a filter or a heading, the rows are replaced when the click has been painted.
+  const answer = useDeferredValue(latest);
   const rows = answer?.body ?? [];
-  const time = timeFormatOf(summary);
+  const time = useMemo(() => timeFormatOf(summary), [summary]);
   const total = answer?.total ?? 0;
   const all = countAll(summary, selected);
   return (
@@ -140,7 +146,7 @@ interface RowProps {
   readonly time: ReturnType<typeof timeFormatOf>;
 }
 
-function Row({ run, time }: RowProps) {
+const Row = memo(function Row({ run, time }: RowProps) {
   const { job, owner, scheduled_at: at, execution, duration_ms: duration, result, status } = run;
   const reason = [run.started_by ? triggerWords(run) : '', reasonOf(run)].filter((part) => part !== '').join(': ');
   const repetition = repetitionWords(run);
@@ -166,7 +172,7 @@ function Row({ run, time }: RowProps) {
       <td className="only-wide" />
     </tr>
   );
-}
+});
 
 function reasonOf(run: Run): string {
   const { result, error, last_line: lastLine, reason = '' } = run;
