@@ -7,7 +7,7 @@ export const limits = {
   maxUsageIntervalMs: 10_000,
   /**
    * Pause after a measurement, as a multiple of the measurement's duration. This limits measurements to 1 % of a
-   * processor.
+   * processor, unless the pause would exceed the longest interval.
    */
   usageRestFactor: 100,
 } as const;
@@ -96,7 +96,8 @@ export class UsageWatch {
       if (rows.length > 0) run.usage = highest(run.usage, rows, peakBytes);
     }
     const endedMs = nowMs();
-    this.#restsUntilMs = endedMs + (endedMs - startedMs) * limits.usageRestFactor;
+    // On an overloaded host, most of this duration is spent waiting for a processor.
+    this.#restsUntilMs = endedMs + Math.min((endedMs - startedMs) * limits.usageRestFactor, limits.maxUsageIntervalMs);
     this.#dueMs = Number.POSITIVE_INFINITY;
     this.#lookAt(endedMs + intervalMs, endedMs);
   }

@@ -91,4 +91,20 @@ describe('the measurement of running jobs', () => {
     expect(second()).toEqual({ cpuMs: 1_000, memoryBytes: 8 });
     expect(held.size).toBe(0);
   });
+
+  it('a measurement that was delayed by other processes is repeated within the longest interval', () => {
+    const [armed, clock] = [[] as (readonly [delayMs: number, fire: () => void])[], { nowMs: 0 }];
+    const after = (delayMs: number, fire: () => void) => {
+      armed.push([delayMs, fire]);
+      return () => undefined;
+    };
+    const readSlowly = (): readonly ProcessRow[] => {
+      clock.nowMs += 600;
+      return rows;
+    };
+    const table = { whenCurrent: (use: () => void) => use(), rows: readSlowly };
+    new UsageWatch({ table, timers: { after }, peakBytes: () => 5, nowMs: () => clock.nowMs }).add(10);
+    armed[0]?.[1]();
+    expect(armed.map(([delayMs]) => delayMs)).toEqual([limits.minUsageIntervalMs, limits.maxUsageIntervalMs]);
+  });
 });
