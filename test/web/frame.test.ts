@@ -251,6 +251,9 @@ describe('the web UI', needsBrowser, () => {
       await route.continue();
     });
     await page.keyboard.press('Control+k');
+    await page.getByRole('option').first().waitFor();
+    // On a slow computer, the results for the empty text are still displayed when Enter is pressed.
+    await (await page.context().newCDPSession(page)).send('Emulation.setCPUThrottlingRate', { rate: 4 });
     await page.keyboard.type('palette');
     await page.keyboard.press('Enter');
     entered();

@@ -71,7 +71,8 @@ export function Palette() {
             // Sets the focus immediately, so that text typed right after the shortcut isn't lost.
             ref={focusNow}
             autoSelect="always"
-            onKeyDown={pressed}
+            // Ariakit passes Enter to the selected item while the event is captured.
+            onKeyDownCapture={pressed}
             placeholder="Job, node, run, page or action"
             aria-label="Job, page or action"
           />
