@@ -1,4 +1,5 @@
-import type { JobName } from '../../../common/units.ts';
+import type { JobName, WallMs } from '../../../common/units.ts';
+import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { recordAbsence, skippedAt } from '../absences.ts';
@@ -20,17 +21,19 @@ export function block(
   if (job === undefined) return;
   const isKnown = laterMs.length === 0 && findUnrepeated(ledger.runs.reads, job, purpose)?.state === 'blocked';
   const forMs = laterMs.at(-1) ?? purpose.forMs;
-  const isLatest = forMs >= Math.max(job.lastDone?.forMs ?? 0, job.failure?.forMs ?? 0, job.blocked?.forMs ?? 0);
-  if (isLatest)
-    ledger.changeProgress(job, {
-      blocked: { forMs, parents: (run.blockedBy ?? []).map((one) => parentsOf(job).indexOf(one.job)) },
-    });
+  markBlocked(ledger, job, forMs, run.blockedBy);
   addUnrepeated(ledger, { ...run, state: 'blocked' });
   if (isKnown) return;
   const gapsMs = laterMs.map((atMs, at) => atMs - (laterMs[at - 1] ?? purpose.forMs));
   const times = { fromMs: purpose.forMs, toMs: forMs, count: 1 + laterMs.length, gapsMs };
   const startedBy = { how: 'parents', who: '', parents: run.follows ?? [] } as const;
   recordAbsence(ledger, { ...skippedAt(name, forMs, reason, 'parent'), ...times, isDue: true, startedBy }, out);
+}
+
+/** Makes `blocked` the state of a job, unless it has a result for a later cycle. */
+export function markBlocked(ledger: Ledger, job: JobRecord, forMs: WallMs, by: UnrepeatedRun['blockedBy'] = []): void {
+  if (forMs < Math.max(job.lastDone?.forMs ?? 0, job.failure?.forMs ?? 0, job.blocked?.forMs ?? 0)) return;
+  ledger.changeProgress(job, { blocked: { forMs, parents: by.map((one) => parentsOf(job).indexOf(one.job)) } });
 }
 
 /** Called when the work of a blocked cycle has moved to a later one. */

@@ -4,6 +4,7 @@ import type { JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { RecordOf, Table } from '../../machine/tables.ts';
 import { parentsOf } from '../chains/after.ts';
+import { markBlocked } from '../chains/blocked-runs.ts';
 import { unrepeatedOf } from '../conclude-run.ts';
 import { includesTime } from '../history/outcome-ranges.ts';
 import { readOutcomes } from '../history/stored-outcomes.ts';
@@ -17,7 +18,7 @@ import { hadNothingToDo, isFailedResult, isRunResult, isStoppedResult } from '..
 import { isTrialRun } from '../runs.ts';
 import { unrepeatedStates } from './records.ts';
 import { addUnrepeated, limits, takeUnrepeated } from './unrepeated-ledger.ts';
-import { findRecord } from './unrepeated-reads.ts';
+import { findRecord, unrepeatedRuns } from './unrepeated-reads.ts';
 
 /**
  * Derives from the stored runs and the history of a job whether it works, and which work wasn't done. Called after a
@@ -87,6 +88,10 @@ export function deriveFromPastRuns(ledger: Ledger, name: JobName, nowMs: WallMs)
         ...(run.failedNodes && { nodes: run.failedNodes }),
       });
   }
+  if (job.parentJob === '') return;
+  const current = ledger.job(name) ?? job;
+  const blocked = unrepeatedRuns(reads, name).findLast(({ state }) => state === 'blocked');
+  if (blocked !== undefined) markBlocked(ledger, current, blocked.purpose.forMs, blocked.blockedBy);
 }
 
 function* take<Item>(items: Iterable<Item>, limit: number): Generator<Item> {

@@ -129,3 +129,24 @@ it.each([
   expect(state.job(job).status).toBe(original.job(job).status);
   expect(state.job(job).latestRun).toBe(original.job(job).latestRun);
 });
+
+it.each([
+  ['is blocked after a restore if its parent has failed last', ['success', 'failed'], true],
+  ["isn't blocked after a restore if it has succeeded since", ['failed', 'success'], false],
+] as const)('a child %s', (_, outcomes, isBlocked) => {
+  const original = new StateHarness();
+  original.adoptRules();
+  original.setJob(job);
+  original.setJob('child', { schedule: '', parentJob: job });
+  for (const outcome of outcomes) {
+    original.nowMs = wallMs(original.nowMs + 3_600_000);
+    original.launch(job, 0);
+    for (const record of original.running(job)) original.finish(record, outcome);
+    original.assignAll();
+    original.finishAll('child');
+  }
+  const { blocked, unrepeated } = restored(original, false).job('child');
+  expect(blocked !== null).toBe(isBlocked);
+  expect(blocked).toEqual(original.job('child').blocked);
+  expect(unrepeated).not.toBeNull();
+});
