@@ -123,5 +123,7 @@ async function loadFollowers(name: string, signal: AbortSignal): Promise<string>
   const jobs = await Promise.all(names.map((job) => load(job).catch(() => null)));
   const count = jobs.filter((job) => job !== null && (job.after?.on ?? 'success') === 'success').length;
   if (count === 0) return '';
-  return count === 1 ? "The job that follows it won't start." : `The ${count} jobs that follow it won't start.`;
+  return count === 1
+    ? "The job that follows it won't start."
+    : `The ${count} jobs that directly follow it won't start.`;
 }

@@ -205,7 +205,7 @@ const columns = [
   ['schedule', undefined],
   ['runs', 120],
   ['last run', 104],
-  ['took', 72, true],
+  ['took', 88, true],
   ['next run', 144],
   ['team', 112, true],
   ['actions', 124, true],
