@@ -23,7 +23,7 @@ const sortKeys = ['id', ...jobSortFields] as const;
  * Texts that all job names contain. There are more of them than cached filter results, so no request is answered from
  * the cache.
  */
-const commonTexts = ['stor', 'tore', 'ored', 'red-', 'ed-0', 'store', 'tored', 'ored-', 'red-0'];
+const commonTexts = 'stor tore ored red- ed-0 store tored ored- red-0 stored tored- stored- tored-0'.split(' ');
 assert(
   commonTexts.length > limits.keptSelections,
   'each result is removed from the cache before its text is used again',
