@@ -2,7 +2,7 @@
  * Each release that adds commands or fields to the log gets a higher command level. Servers announce their level. New
  * commands and fields are only used once all servers of the cluster support them.
  */
-export const commandLevel = 10;
+export const commandLevel = 11;
 
 /**
  * The command level of the previous release, 0.7. All servers of a running cluster support it, because older ones are
@@ -11,6 +11,8 @@ export const commandLevel = 10;
 export const oldestLevel = 9;
 
 export const release08Level = 10;
+
+export const release09Level = 11;
 
 /**
  * Whether the state was converted from a release before the previous one, and no leader has adopted newer rules since.
