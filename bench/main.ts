@@ -7,9 +7,11 @@ import { type BenchOptions, readOptions, UsageError, usage } from './frame/optio
 import { Runner, type SuiteResult } from './frame/runner.ts';
 import type { Suite } from './frame/suite.ts';
 import { machineLines, suiteTable } from './frame/table.ts';
+import { midnightCases } from './midnight/cases.ts';
 import { markdownResults } from './report/markdown.ts';
 import { htmlPage, type Report } from './report/page.ts';
 import { suites } from './suites/index.ts';
+import { midnightName, midnightSuite } from './suites/midnight.ts';
 import { closedLoop } from './support/closed-loop.ts';
 
 /** Version of the JSON format. It is increased when a key is removed or changes its meaning. */
@@ -22,8 +24,9 @@ async function main(): Promise<number> {
   // Each child process has a listener that ends it when this process exits.
   process.setMaxListeners(0);
   const options = readOptions(process.argv.slice(2), {
-    alone: namesOf(suites),
+    alone: [...namesOf(suites), midnightName],
     beside: namesOf(besideSuites(lineupWith([]))),
+    midnightCases: midnightCases.map(({ name }) => name),
   });
   if (options.help) {
     print(usage);
@@ -68,8 +71,8 @@ async function runSuites(options: BenchOptions): Promise<readonly SuiteResult[]>
   return results;
 }
 
-function offeredSuites({ beside, quick }: BenchOptions): readonly Suite[] {
-  if (beside.length === 0) return suites;
+function offeredSuites({ beside, quick, midnight }: BenchOptions): readonly Suite[] {
+  if (beside.length === 0) return [...suites, midnightSuite(midnight)];
   return (quick ? quickSuites : besideSuites)(lineupWith(beside));
 }
 

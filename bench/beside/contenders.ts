@@ -23,7 +23,7 @@ export interface Lineup {
 export const allOf = ({ ours, others }: Lineup): readonly Contender[] => [ours, ...others];
 
 /** Dkron has no route for readiness, but accepts jobs when there is a leader. */
-const readyPath = '/v1/leader';
+export const readyPath = '/v1/leader';
 
 /**
  * Carillon is started with its launcher, as another build would be, because the launcher sets the number of threads and

@@ -3,7 +3,7 @@ import type { SeenStart } from '../observer/protocol.ts';
 
 const secondMs = 1_000;
 /** Server and observer use the same clock, which they read with this precision. */
-const earlyAtMostMs = 5;
+export const earlyAtMostMs = 5;
 
 /** The due times that count, from the first to before the last, in Unix milliseconds. Both are full seconds. */
 export interface CountedSeconds {

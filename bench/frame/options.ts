@@ -1,6 +1,6 @@
 import { realpathSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 
 /** A server for a comparison. */
@@ -9,6 +9,25 @@ export interface OtherServer {
   readonly name: string;
   /** A shell command, to which the flags are appended. */
   readonly command: string;
+}
+
+const systemKeys = ['carillon', 'previous', 'dkron'] as const;
+export type SystemKey = (typeof systemKeys)[number];
+
+/** What the suite `midnight` measures. */
+export interface MidnightOptions {
+  /** Empty for all cases. */
+  readonly cases: readonly string[];
+  /** Empty for all systems. */
+  readonly systems: readonly SystemKey[];
+  /** Null for the default of each case. */
+  readonly jobs: number | null;
+  /** Folder of the built previous release. Null if it has to be built. */
+  readonly previous: string | null;
+  /** Path of Dkron's program. Null to search `PATH`. */
+  readonly dkron: string | null;
+  /** Folder for CPU profiles. Null for none. */
+  readonly profiles: string | null;
 }
 
 export interface BenchOptions {
@@ -28,6 +47,7 @@ export interface BenchOptions {
   readonly quick: boolean;
   /** How long `memory` keeps the node busy, in seconds. Null for the default. */
   readonly sustainedSeconds: number | null;
+  readonly midnight: MidnightOptions;
 }
 
 export const usage = `npm run bench -- [options]
@@ -43,7 +63,15 @@ export const usage = `npm run bench -- [options]
   --seed NUMBER      seed for all random choices (default: 1)
   --directory PATH   directory for all data, on the disk to measure (default: the system's temporary directory)
   --sustain SECONDS  how long the suite 'memory' runs jobs while it measures (default: 60; its targets require 1200)
-  --help             print this help`;
+  --help             print this help
+
+With --only midnight:
+  --case NAME        only run this case; can be repeated
+  --system NAME      only measure this system: ${systemKeys.join(', ')}; can be repeated
+  --jobs NUMBER      number of jobs (default: depends on the case; Dkron gets at most 5000)
+  --previous FOLDER  a built clone of the previous release (default: it is built from the history of this clone)
+  --dkron PROGRAM    Dkron's program (default: dkron in PATH, if there is one)
+  --profile FOLDER   write a V8 CPU profile of each thread during the burst to this folder`;
 
 export class UsageError extends Error {
   override readonly name = 'UsageError';
@@ -53,6 +81,7 @@ export class UsageError extends Error {
 export interface SuiteNames {
   readonly alone: readonly string[];
   readonly beside: readonly string[];
+  readonly midnightCases: readonly string[];
 }
 
 /** Throws `UsageError` with a message for the user. */
@@ -60,9 +89,7 @@ export function readOptions(args: readonly string[], names: SuiteNames): BenchOp
   const values = parse(args);
   const { json, markdown, html, smoke, help, only, seed, directory, sustain, beside, quick } = values;
   const suites = beside.length === 0 ? names.alone : names.beside;
-  for (const name of only) {
-    if (!suites.includes(name)) throw new UsageError(`there is no suite '${name}'; there are ${suites.join(', ')}`);
-  }
+  for (const name of only) oneOf('suite', suites, name);
   if (quick && beside.length === 0) throw new UsageError('--quick can only be used with --beside');
   if (quick && only.length > 0) throw new UsageError('--quick and --only cannot be used together');
   if (json && markdown) throw new UsageError('--json and --markdown cannot be used together');
@@ -86,7 +113,40 @@ export function readOptions(args: readonly string[], names: SuiteNames): BenchOp
     sustainedSeconds,
     beside: otherServers(beside, values['beside-name']),
     quick,
+    midnight: midnightOptions(values, names.midnightCases),
   };
+}
+
+function midnightOptions(values: ReturnType<typeof parse>, caseNames: readonly string[]): MidnightOptions {
+  const { jobs, previous, dkron, profile } = values;
+  const given = [...values.case, ...values.system, jobs, previous, dkron, profile];
+  if (!values.only.includes('midnight') && given.some((value) => value !== undefined)) {
+    throw new UsageError('--case, --system, --jobs, --previous, --dkron and --profile require --only midnight');
+  }
+  if (jobs !== undefined && !/^[1-9]\d{0,5}$/.test(jobs)) {
+    throw new UsageError(`--jobs takes a whole number from 1 to 999999, not '${jobs}'`);
+  }
+  if (previous !== undefined && !isDirectory(resolve(previous, 'dist'))) {
+    throw new UsageError(`--previous: ${previous} is not a built clone of Carillon`);
+  }
+  if (dkron !== undefined && statSync(dkron, { throwIfNoEntry: false })?.isFile() !== true) {
+    throw new UsageError(`--dkron: ${dkron} is not a file`);
+  }
+  const absolute = (path: string | undefined): string | null => (path === undefined ? null : resolve(path));
+  return {
+    cases: values.case.map((name) => oneOf('case', caseNames, name)),
+    systems: values.system.map((name) => oneOf('system', systemKeys, name)),
+    jobs: jobs === undefined ? null : Number(jobs),
+    previous: absolute(previous),
+    dkron: absolute(dkron),
+    profiles: absolute(profile),
+  };
+}
+
+function oneOf<Name extends string>(what: string, names: readonly Name[], given: string): Name {
+  const found = names.find((name) => name === given);
+  if (found === undefined) throw new UsageError(`there is no ${what} '${given}'; there are ${names.join(', ')}`);
+  return found;
 }
 
 function otherServers(commands: readonly string[], given: readonly string[]): readonly OtherServer[] {
@@ -116,6 +176,12 @@ function parse(args: readonly string[]) {
         'beside-name': { type: 'string', multiple: true, default: [] },
         quick: { type: 'boolean', default: false },
         markdown: { type: 'boolean', default: false },
+        case: { type: 'string', multiple: true, default: [] },
+        system: { type: 'string', multiple: true, default: [] },
+        jobs: { type: 'string' },
+        previous: { type: 'string' },
+        dkron: { type: 'string' },
+        profile: { type: 'string' },
         directory: { type: 'string', default: tmpdir() },
       },
     }).values;

@@ -142,9 +142,20 @@ describe('the benchmark', () => {
     expect(stdout).not.toContain('mailbox');
   });
 
+  it('counts the calls of a burst, and the successes that the server reports', {
+    timeout: 120_000,
+  }, async () => {
+    const selection = ['--only', 'midnight', '--system', 'carillon', '--case', 'slow', '--jobs', '30'];
+    const { code, stdout, stderr } = await bench(...selection);
+    expect(code, stderr).toBe(0);
+    expect(stdout).toMatch(/jobs that never called +0 /);
+    expect(stdout).toMatch(/jobs that succeeded +30 /);
+    expect(readdirSync(directory)).toEqual(['config']);
+  });
+
   it('rejects an unknown suite', async () => {
     const { code, stdout, stderr } = await bench('--only', 'gongs');
     expect([code, stdout]).toEqual([2, '']);
-    expect(stderr).toContain(`there is no suite 'gongs'; there are ${names.join(', ')}\n`);
+    expect(stderr).toContain(`there is no suite 'gongs'; there are ${names.join(', ')}, midnight\n`);
   });
 });

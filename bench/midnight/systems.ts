@@ -1,0 +1,48 @@
+import { existsSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { readyPath } from '../beside/contenders.ts';
+import type { MidnightOptions, SystemKey } from '../frame/options.ts';
+import type { Scope } from '../frame/scope.ts';
+import type { NodeProgram } from '../support/node-process.ts';
+import { buildPreviousRelease, previousRelease, repository } from '../support/previous-release.ts';
+
+/** A scheduler that is measured. */
+export interface System {
+  readonly key: SystemKey;
+  readonly name: string;
+  readonly program: NodeProgram;
+  /** The program for the command line, to which a command is appended. */
+  readonly command: readonly string[];
+}
+
+/** Returns the selected systems. Without a selection, Dkron is left out if it isn't installed. */
+export function systemsOf(scope: Scope, options: MidnightOptions): readonly System[] {
+  const isSelected = (key: SystemKey): boolean => options.systems.length === 0 || options.systems.includes(key);
+  const systems: System[] = [];
+  if (isSelected('carillon')) systems.push(build('carillon', 'Carillon', repository));
+  if (isSelected('previous')) {
+    systems.push(build('previous', previousRelease.name, options.previous ?? buildPreviousRelease(scope)));
+  }
+  if (!isSelected('dkron')) return systems;
+  const dkron = options.dkron ?? installedDkron();
+  if (dkron !== null) return [...systems, system('dkron', 'Dkron', [dkron])];
+  const advice = 'there is no dkron in PATH: name the program with --dkron';
+  if (options.systems.includes('dkron')) throw new Error(advice);
+  process.stderr.write(`bench: Dkron is left out, because ${advice}\n`);
+  return systems;
+}
+
+const build = (key: SystemKey, name: string, folder: string): System =>
+  system(key, name, ['/bin/sh', join(folder, 'bin/carillon.cjs')]);
+
+const system = (key: SystemKey, name: string, command: readonly string[]): System => ({
+  key,
+  name,
+  command,
+  program: { command, readyPath },
+});
+
+function installedDkron(): string | null {
+  const candidates = (process.env.PATH ?? '').split(delimiter).map((folder) => join(folder, 'dkron'));
+  return candidates.find((path) => existsSync(path)) ?? null;
+}
