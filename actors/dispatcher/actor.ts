@@ -404,7 +404,6 @@ class DispatcherActor implements Actor<DispatcherCommand> {
 
   #setWorkers(members: readonly Member[], out: Effect[]): void {
     this.#secrets.setMembers(members);
-    this.#inbound.setMembers(members);
     const { workers, unannounced, listed } = findWorkers(members, this.#config);
     this.#core.setWorkers(workers, unannounced, out);
     this.#core.setListed(this.#now(), listed);

@@ -218,7 +218,7 @@ export interface LeadershipEvent {
 export type SnapshotQuestion =
   | ({
       readonly type: 'openSnapshot';
-      /** A format of the state that the receiver reads. Servers of release 0.7 only respond if it is exactly theirs. */
+      /** A format of the state that the receiver reads. */
       readonly format?: number;
       /** If it is set, the receiver reads all formats up to this one. */
       readonly newestFormat?: number;

@@ -26,7 +26,7 @@ export interface Member {
   readonly clusterId: string | null;
   /**
    * The newest log commands that this server understands, as a number. It increases with each release that adds
-   * commands. For an agent, it shows which start messages it understands. Agents of release 0.7 announce 0.
+   * commands. For an agent, it shows which start messages it understands.
    */
   readonly commandLevel: number;
 }

@@ -22,7 +22,6 @@ import type { Change } from '../../src/state/machine/changes.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import type { RunSummary } from '../../src/state/notifications/records.ts';
 import type { JobEvent, RunEvent } from '../../src/state/problems/job-events.ts';
-import { EVENTS_PER_COMMAND } from '../../src/state/problems/job-events.ts';
 import { raisedAlarms } from '../../src/state/problems/problem-reads.ts';
 import type { ExecutionRecord } from '../../src/state/runs/records.ts';
 import { LocalTimes, zoneOfJob } from '../../src/state/schedules/local-time.ts';
@@ -177,7 +176,6 @@ class NotifierActor implements Actor<NotifierCommand> {
       waitingWork: (name) => this.#reader.waitingWork(name),
       runs: (name) => this.#reader.runs(name),
       openExecutions: reads.openExecutions,
-      hasRules: (level) => (this.#reader.single('ruleLevel') ?? 0) >= level,
     });
     this.#eachSecond();
     context.ready();
@@ -228,10 +226,6 @@ class NotifierActor implements Actor<NotifierCommand> {
         if (message.isLeader && !this.#isLeader) {
           this.#alarms.begin();
           this.#summaries.begin();
-          this.#core.told.begin({
-            order: (this.#reader.appliedIndex() + 1) * EVENTS_PER_COMMAND - 1,
-            atMs: this.#nowMs,
-          });
           this.#core.begin(this.#nowMs);
         }
         if (this.#isLeader && !message.isLeader) {

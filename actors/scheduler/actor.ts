@@ -22,7 +22,7 @@ import { jobSchedule } from '../../src/state/jobs/apply-job.ts';
 import { ScheduleRules } from '../../src/state/jobs/definition/schedule-rules.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
-import { commandLevel, release08Level } from '../../src/state/machine/command-levels.ts';
+import { commandLevel } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import { levelOf } from '../../src/state/machine/log-entries.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
@@ -215,7 +215,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
       // Executions are only deleted while the clock is stable. If it is ahead for a moment, all of them seem to be old.
       if (this.#clockTrust.isSettled(atMs)) this.#pruneHistories(nowMs);
       this.#rewindJobs(nowMs, atMs);
-      this.#maintain(this.#zone.takeDue(this.#schedules, nowMs, atMs, level));
+      this.#maintain(this.#zone.takeDue(this.#schedules, nowMs, atMs));
       const reachedMs = this.#clockTrust.reachedMs(nowMs, atMs);
       const isRecorded = (beforeMs: WallMs): boolean =>
         waitMs <= 0 && !this.#isHeld && beforeMs <= reachedMs && this.#planner.isRecorded(beforeMs);
@@ -372,8 +372,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     for (const name of this.#retention.takeDue(nowMs, this.#context.monoNow())) {
       const job = this.#reader.job(name);
       if (job === undefined) continue;
-      const protectsRuns = (this.#reader.single('ruleLevel') ?? 0) >= release08Level;
-      const item = this.#retention.checked(this.#reader, job, nowMs, protectsRuns);
+      const item = this.#retention.checked(this.#reader, job, nowMs);
       if (item !== null) items.push(item);
     }
     if (items.length > 0) this.#maintain({ type: 'prune', items });

@@ -3,7 +3,6 @@ import type { Context } from '../../src/runtime/types.ts';
 import type { ScheduleInterner } from '../../src/schedule/schedule.ts';
 import { type ClockChangeRule, isNameOfUtc } from '../../src/schedule/zone-table.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
-import { release08Level } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import { scheduleLimits } from '../../src/state/schedules/limits.ts';
@@ -63,10 +62,10 @@ export class DefaultZone {
 
   /**
    * Returns the command that sets this server's time zone if the cluster has none yet, or else the next corrections.
-   * Must be called regularly while this server leads. `level`: the command level of all servers.
+   * Must be called regularly while this server leads.
    */
-  takeDue(schedules: ScheduleInterner, nowMs: WallMs, atMs: MonoMs, level: number): MaintenanceCommand | null {
-    if (this.#current === null) return this.#takeOwnZone(atMs, level);
+  takeDue(schedules: ScheduleInterner, nowMs: WallMs, atMs: MonoMs): MaintenanceCommand | null {
+    if (this.#current === null) return this.#takeOwnZone(atMs);
     const items = this.#corrections.takeDue(atMs, (name: JobName) => {
       const job = this.#reader.job(name);
       return job === undefined ? null : findCorrection(job, schedules, this.#current, nowMs);
@@ -80,12 +79,12 @@ export class DefaultZone {
   }
 
   /** The command can get lost, so it is repeated. */
-  #takeOwnZone(atMs: MonoMs, level: number): MaintenanceCommand | null {
+  #takeOwnZone(atMs: MonoMs): MaintenanceCommand | null {
     if (atMs < this.#proposeAtMs) return null;
     this.#proposeAtMs = atMs + scheduleLimits.dueRetryMs;
     // The earliest releases have stored no time zone either, and their jobs must keep their times.
     const { origin, jobCount } = this.#reader.meta();
-    if (this.#initialClockChange === 'once' && level >= release08Level && (origin === 0 || jobCount === 0))
+    if (this.#initialClockChange === 'once' && (origin === 0 || jobCount === 0))
       return { type: 'setClockChange', clockChange: 'once', timezone: this.#localZone, isChosen: false };
     return { type: 'setTimezone', timezone: this.#localZone, changedAtMs: null };
   }

@@ -112,6 +112,7 @@ it.each([
   { release: 'c2391537', job: 'secret' },
   { release: '09219287', job: 'secret' },
   { release: '567da8ef', job: 'secret' },
+  { release: '99884471', job: 'secret' },
 ])('a data directory of release $release opens completely', { timeout: 120_000 }, async ({ release, job }) => {
   const recording = path.join(recordings, release);
   const recorded: Readonly<Record<string, unknown>> = JSON.parse(
@@ -144,6 +145,7 @@ it.each([
   ['c2391537', [20, 21, 22]],
   ['09219287', [23, 24, 25]],
   ['567da8ef', [23, 24, 25]],
+  ['99884471', [24, 25, 26]],
 ])(
   'a backfill and a planned run continue after an upgrade from release %s',
   {

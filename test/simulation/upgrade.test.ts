@@ -24,11 +24,13 @@ import { changeStore, storeOf, UpgradedFleet } from './support/upgraded-fleet.ts
 
 vi.setConfig({ testTimeout: 600_000 });
 
-const recordings = readRecordings();
 /** `UPGRADE_SEEDS=100` tests more seeds. */
 const seeds = sampleOf(Array.from({ length: Number(process.env.UPGRADE_SEEDS ?? 4) }, (_, at) => at + 1));
 
-function recordingOf(seed: number): Recording & { readonly stores: readonly [MemoryStore, MemoryStore, MemoryStore] } {
+function recordingOf(
+  seed: number,
+  recordings = readRecordings(),
+): Recording & { readonly stores: readonly [MemoryStore, MemoryStore, MemoryStore] } {
   const recording = recordings[seed % recordings.length];
   const [early, middle, late] = recording?.stores ?? [];
   assert(recording !== undefined && early !== undefined && middle !== undefined && late !== undefined, 'three stores');
@@ -196,8 +198,8 @@ describe('servers that have converted their states at different entries', () => 
 });
 
 describe('entries that a release before the previous one has not applied', () => {
-  /** Releases 0.5 and 0.6 store the same records, except for the level of the rules. */
-  function asOfRelease05(store: MemoryStore): MemoryStore {
+  /** Only the level of the rules shows which release has applied the last entries. */
+  function withOlderRules(store: MemoryStore): MemoryStore {
     const copy = store.snapshot();
     const level = { key: singleKey('ruleLevel').slice(), value: singles.ruleLevel.encode(oldestLevel - 1) };
     copy.publish([level, { key: singleKey('check'), value: null }]);
@@ -207,7 +209,7 @@ describe('entries that a release before the previous one has not applied', () =>
   it.each(seeds)('start nothing, and nothing is launched until the servers share one state (seed %i)', (seed) => {
     const { entries, stores } = recordingOf(seed);
     const [early, middle] = stores;
-    const states = [middle, seed % 2 === 0 ? early : middle, middle].map(asOfRelease05);
+    const states = [middle, seed % 2 === 0 ? early : middle, middle].map(withOlderRules);
     const cluster = new UpgradedFleet(
       seed,
       states.map((state) => ({ state, entries })),
@@ -255,7 +257,7 @@ describe('a conversion', () => {
   });
 
   it('that outlasts the log shows its progress, while its server answers /health and lets the others launch', () => {
-    const { entries, stores } = recordingOf(2);
+    const { entries, stores } = recordingOf(2, readRecordings('0.7'));
     const cluster = new UpgradedFleet(2, Array(3).fill({ state: stores[2], entries }), { keepsFewEntries: true });
     const { fleet } = cluster;
     const slow = fleet.node('s3');
@@ -294,7 +296,7 @@ describe('a conversion', () => {
   });
 
   it.each([false, true])('continues after a crash at any step (power failure: %s)', (isPowerFailure) => {
-    const recording = recordingOf(isPowerFailure ? 1 : 2);
+    const recording = recordingOf(isPowerFailure ? 1 : 2, readRecordings('0.7'));
     const [, , state] = recording.stores;
     const expected = expectedTables(state, recording);
     let steps = 0;

@@ -27,6 +27,9 @@ export class PlacementRules {
         return this.#roundRobin(workers, job);
       case 'sticky':
         return workers.toSorted((a, b) => affinity(job, b.node) - affinity(job, a.node));
+      // This only chooses nodes for a run that no parent has triggered, if the parent has never run.
+      case 'parent':
+        return workers;
       default:
         return rule satisfies never;
     }

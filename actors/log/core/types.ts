@@ -78,8 +78,7 @@ interface Envelope {
 
 interface Urgency {
   /**
-   * The last entry for which somebody may wait on the receiver. Leaders of release 0.7 don't send it, and all their
-   * entries are urgent.
+   * The last entry for which somebody may wait on the receiver. Without it, all entries are urgent.
    */
   readonly urgent?: LogIndex;
 }

@@ -11,7 +11,6 @@ import { hasDueTimes, kindOfSchedule } from '../../../src/schedule/kinds.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { release08Level } from '../../../src/state/machine/command-levels.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { ALARMS_PER_JOB } from '../../../src/state/problems/apply-findings.ts';
 import type { JobAlarm } from '../../../src/state/problems/records.ts';
@@ -39,7 +38,6 @@ interface AlarmReads extends DelayReads {
   /** Returns the alarms of a job that its problems contain, and that are not over. */
   raisedAlarms(name: JobName): readonly JobAlarm[];
   openExecutions(name: JobName): readonly ExecutionRecord[];
-  hasRules(level: number): boolean;
   pauses(): readonly SchedulePause[];
   readonly rules: Pick<JobRules, 'next' | 'defaultTimezone' | 'offsetSeconds'>;
 }
@@ -204,7 +202,7 @@ export class Alarms {
     const [first = job] = chain;
     if (first.parentJob !== '' || !hasDueTimes(first.schedule) || chain.some(({ disabled }) => disabled)) return null;
     if (chain.some((one) => this.#awaitsFailure(one, beforeMs))) return null;
-    const { forMs, atMs } = this.#lastDoneOf(job);
+    const { forMs, atMs } = job.lastDone ?? { forMs: 0, atMs: 0 };
     const isDoneLate = atMs > deadlineMs && forMs >= beforeMs;
     if (isDoneLate || (forMs >= beforeMs && isFoundWorkDone(chain, forMs))) return null;
     const changedMs = Math.max(...chain.map((one) => one.effectiveFromMs));
@@ -233,12 +231,6 @@ export class Alarms {
       ({ lastError }) => lastError !== null && wallMsOfInstant(lastError) >= sinceMs,
     );
     return awaitsAll(job) ? haveFailed.includes(false) : !haveFailed.includes(true);
-  }
-
-  /** Until all servers are upgraded, only the end of the last success is known. */
-  #lastDoneOf({ lastDone, lastSuccess }: JobRecord): { readonly forMs: number; readonly atMs: number } {
-    const atMs = lastSuccess === null || this.#reads.hasRules(release08Level) ? 0 : wallMsOfInstant(lastSuccess);
-    return lastDone ?? { forMs: atMs, atMs };
   }
 
   /**
@@ -333,7 +325,7 @@ export class Alarms {
    * counts.
    */
   #overdueSince(job: JobRecord, overdueMs: number, nowMs: WallMs): WallMs | null {
-    const sinceMs = wallMs(Math.max(this.#lastDoneOf(job).atMs, this.#countsFrom(job)));
+    const sinceMs = wallMs(Math.max(job.lastDone?.atMs ?? 0, this.#countsFrom(job)));
     if (job.disabled || nowMs - sinceMs <= overdueMs) return null;
     if (job.expiresAt !== null && nowMs > wallMsOfInstant(job.expiresAt)) return null;
     const dueMs =

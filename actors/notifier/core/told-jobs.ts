@@ -1,11 +1,10 @@
 import type { JobName, WallMs } from '../../../src/common/units.ts';
 import { wallMs } from '../../../src/common/units.ts';
 import type { DeliveryEnd } from '../../../src/notifications/outbox.ts';
-import { release08Level } from '../../../src/state/machine/command-levels.ts';
 import type { TableReader } from '../../../src/state/machine/overlay.ts';
 import { toldKey } from '../../../src/state/problems/apply-told.ts';
 import type { JobEvent } from '../../../src/state/problems/job-events.ts';
-import type { ToldBefore, ToldJob } from '../../../src/state/problems/records.ts';
+import type { ToldJob } from '../../../src/state/problems/records.ts';
 import type { Listener } from './listeners.ts';
 import { type Knowledge, withTold } from './news.ts';
 
@@ -28,23 +27,9 @@ export class ToldJobs {
   readonly #unsaved = new Map<string, ToldJob>();
   /** The events that are on their way, in the order in which they were sent. */
   readonly #sending = new Map<string, JobEvent[]>();
-  #takeover: ToldBefore = { order: 0, atMs: 0 };
 
   constructor(state: TableReader) {
     this.#state = state;
-  }
-
-  /**
-   * Must be called when this node becomes the leader. Until all servers are upgraded, the former leader may not have stored
-   * what it has told, so this one only reports what follows.
-   */
-  begin(takeover: ToldBefore): void {
-    this.#takeover = takeover;
-  }
-
-  get #toldBefore(): ToldBefore {
-    const isUpgraded = (this.#state.single('ruleLevel') ?? 0) >= release08Level;
-    return isUpgraded ? (this.#state.single('toldBefore') ?? { order: 0, atMs: 0 }) : this.#takeover;
   }
 
   delivered(audience: Audience): Knowledge {
@@ -52,7 +37,7 @@ export class ToldJobs {
     const key = keyOf(audience);
     const [own, stored] = [this.#unsaved.get(key), this.#state.get('toldJobs', key)];
     const told = own === undefined || (stored !== undefined && stored.sentMs > own.sentMs) ? stored : own;
-    const { order, atMs: untilMs } = this.#toldBefore;
+    const { order, atMs: untilMs } = this.#state.single('toldBefore') ?? { order: 0, atMs: 0 };
     const orders: Record<JobEvent['type'], number> = { ...noOrders, ...told?.orders };
     for (const type of Object.keys(orders) as JobEvent['type'][]) orders[type] = Math.max(order, orders[type]);
     const blank = { sentMs: wallMs(0), failedMs: 0, failingSinceMs: 0, notRunMs: 0, knownAs: null };

@@ -85,7 +85,7 @@ export class RetentionSchedule {
    * Called for each job that is checked now. Returns which of its executions to delete, or null if there is nothing to
    * delete yet.
    */
-  checked(reads: RetentionReads, job: JobRecord, nowMs: WallMs, protectsRuns: boolean): PruneItem | null {
+  checked(reads: RetentionReads, job: JobRecord, nowMs: WallMs): PruneItem | null {
     const ageMs = this.#agesMs.get(job.name) ?? null;
     const endedBeforeMs = ageMs === null ? null : wallMs(Math.max(0, nowMs - ageMs));
     if (endedBeforeMs === null && !hasSurplusExecutions(job)) return null;
@@ -94,7 +94,7 @@ export class RetentionSchedule {
       nowNs: wallNsOf(nowMs),
       most: 1,
     };
-    const { expired, nextEndNs } = findExpired(reads, job, dropping, protectsRuns);
+    const { expired, nextEndNs } = findExpired(reads, job, dropping);
     if (expired.length === 0) {
       if (ageMs === null || job.executionsKept === job.executionsRunning) return null;
       if (nextEndNs === null) this.#keeping.add(job.name);

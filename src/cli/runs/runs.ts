@@ -87,8 +87,7 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
       return;
     }
     const summary = objectIn(await client.ask({ method: 'GET', path: `v1/runs/summary?${period}`, about: 'the runs' }));
-    // Servers of release 0.7 only count the results.
-    const counts = summary.statuses ?? summary.runs;
+    const counts = summary.statuses;
     host.output.out(`${isJsonObject(counts) ? summaryOf(counts) : ''}\n`);
     const time = await timeFormatFor(client, job);
     const rows = runs.map((run) => rowOf(run, time));

@@ -13,7 +13,6 @@ import { amount, later, listOf, long, record, type Static, text } from '../../en
 import type { StoreSnapshot } from '../../store/port.ts';
 import { isOwnTokenName } from '../access/access.ts';
 import type { CalendarRecord } from '../calendars/records.ts';
-import { previousExecutionOf, previousNoteOf } from '../conversion/convert-runs.ts';
 import { type PreviousExecution, type PreviousNote, previousNote } from '../conversion/previous-records.ts';
 import { noNode } from '../inbound/records.ts';
 import { decodeJob, encodeJob } from '../jobs/job-codec.ts';
@@ -29,19 +28,11 @@ import { partKey } from '../problems/problem-reads.ts';
 import type { Acknowledgement } from '../problems/records.ts';
 import { parentsOf } from '../runs/chains/after.ts';
 import { isPlanned, type PlannedRecord, plansOfJob } from '../runs/plan-ledger.ts';
-import {
-  absentRuns,
-  type ExecutionRecord,
-  outputKey,
-  type PlannedRun,
-  type Run,
-  startedRuns,
-} from '../runs/records.ts';
+import { absentRuns, type ExecutionRecord, outputKey, type Run, startedRuns } from '../runs/records.ts';
 import { decodeRun, encodeRun, executionCodec } from '../runs/run-codec.ts';
 import { isRunKey } from '../runs/run-keys.ts';
 import { isEarlier } from '../runs/run-ledger.ts';
 import { type SecretRecord, secretRecord } from '../secrets/records.ts';
-import type { DefaultTimezone } from '../settings/records.ts';
 import { type BackedUpSettings, backedUpSettings, jobAttachments } from './records.ts';
 
 const limits = {
@@ -361,7 +352,7 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
   const isPrevious = origin.hasPreviousFormat === true;
   const writer = new FrameWriter();
   yield writer.begin();
-  const { lastStamp, jobCount: jobs, timezone } = snapshot.meta();
+  const { lastStamp, jobCount: jobs } = snapshot.meta();
   const header = {
     ...origin,
     appliedIndex: snapshot.appliedIndex(),
@@ -373,7 +364,7 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
   yield* sharedFrames(snapshot, writer);
   for (const one of outboundRecords(snapshot))
     yield writer.frame(frameKinds.outbound, outboundRecord.write(one, '') as readonly Plain[]);
-  const attachmentsOf = attachmentsIn(snapshot, isPrevious);
+  const attachmentsOf = attachmentsIn(snapshot);
   for (const stored of parentsFirst(snapshot)) {
     if (stored === null) {
       yield null;
@@ -381,26 +372,24 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
     }
     yield writer.frame(
       frameKinds.job,
-      jobFields(encodeJob(isPrevious ? withOwnClockChange(stored, timezone) : stored), attachmentsOf(stored.name)),
+      jobFields(encodeJob(isPrevious ? withoutNewerKeys(stored) : stored), attachmentsOf(stored.name)),
     );
-    yield* historyFrames(snapshot, writer, stored, isPrevious);
-    if (!isPrevious) for (const run of plansOf(snapshot, stored.name)) yield runFrame(writer, run);
+    yield* historyFrames(snapshot, writer, stored);
+    for (const run of plansOf(snapshot, stored.name)) yield runFrame(writer, run);
   }
   yield writer.end();
 }
 
-/** The previous release has no default for clock changes, and writes `wall_clock` as null. */
-const withOwnClockChange = (job: JobRecord, defaults: DefaultTimezone | null): JobRecord => ({
-  ...job,
-  clockChange: (job.clockChange ?? defaults?.clockChange) === 'once' ? 'once' : null,
-});
+/** The previous release ignores keys that it doesn't know, but rejects unknown values. */
+const withoutNewerKeys = (job: JobRecord): JobRecord =>
+  job.placement === 'parent' ? { ...job, placement: null } : job;
 
 /** Empty lists are left out, so that servers of older releases can restore a backup that doesn't need them. */
 const ifAny = <Key extends string, Item>(key: Key, items: readonly Item[] = []) =>
   (items.length === 0 ? {} : { [key]: items }) as { readonly [Name in Key]?: readonly Item[] };
 
 /** The tokens that servers create for their own machines are left out. Each server creates its own. */
-function settingsOf(snapshot: StoredTables, { defaultUntagged, hasPreviousFormat }: BackupOrigin): BackedUpSettings {
+function settingsOf(snapshot: StoredTables, { defaultUntagged }: BackupOrigin): BackedUpSettings {
   const meta = snapshot.meta();
   const loginGroups = snapshot.single('loginGroups');
   return {
@@ -417,7 +406,7 @@ function settingsOf(snapshot: StoredTables, { defaultUntagged, hasPreviousFormat
     ...ifAny('cordons', snapshot.list('cordons')),
     ...ifAny('acknowledgements', acknowledgementsOf(snapshot)),
     ...ifAny('formerNames', snapshot.list('formerNames')),
-    ...(meta.timezone?.clockChange === 'once' && hasPreviousFormat !== true ? { clockChange: 'once' } : {}),
+    ...(meta.timezone?.clockChange === 'once' ? { clockChange: 'once' } : {}),
   };
 }
 
@@ -526,7 +515,7 @@ function* plansOf(snapshot: StoredTables, job: JobName): Generator<PlannedRecord
 }
 
 /** Returns a function that finds the records that belong to a job. */
-function attachmentsIn(snapshot: StoredTables, isPrevious: boolean): (job: JobName) => JobAttachments {
+function attachmentsIn(snapshot: StoredTables): (job: JobName) => JobAttachments {
   const pauses = activePauses(snapshot);
   return (job) => {
     const [id, firstName] = [snapshot.get('jobIds', job), snapshot.get('firstNames', job)];
@@ -538,59 +527,28 @@ function attachmentsIn(snapshot: StoredTables, isPrevious: boolean): (job: JobNa
     return {
       ...(id === undefined ? {} : { id }),
       ...(firstName === undefined ? {} : { firstName }),
-      ...ifAny(
-        'plannedRuns',
-        isPrevious
-          ? [...plansOf(snapshot, job)]
-              .filter(({ result }) => result === null)
-              .slice(0, PREVIOUS_PLANS)
-              .map(requestOfPlan)
-          : [],
-      ),
       ...ifAny('dueInPauses', dueInPauses),
       ...(urlSecret === undefined ? {} : { urlSecret }),
     };
   };
 }
 
-/** Release 0.6 has at most this number of planned runs. */
-const PREVIOUS_PLANS = 1_000;
-
-const requestOfPlan = ({ job, scheduledAtMs, plan, input, startedBy }: PlannedRecord): PlannedRun => ({
-  atMs: scheduledAtMs,
-  job,
-  id: plan.id,
-  input: input ?? null,
-  by: startedBy?.who ?? '',
-  failure: '',
-});
-
 const runFrame = (writer: FrameWriter, run: Run): Uint8Array =>
   writer.frame(frameKinds.run, [encodeRun({ ...run, attempts: [] })]);
 
 /** Each execution has its own frame, because outputs can be long. */
-function* historyFrames(
-  snapshot: StoredTables,
-  writer: FrameWriter,
-  job: JobRecord,
-  isPrevious: boolean,
-): Generator<Uint8Array> {
+function* historyFrames(snapshot: StoredTables, writer: FrameWriter, job: JobRecord): Generator<Uint8Array> {
   const { name, executionsKept, notesKept, openRuns } = job;
   const runs = executionsKept + openRuns === 0 ? [] : snapshot.list('runs', startedRuns(name));
-  const byStamp = new Map(runs.map((run) => [run.runStamp, run]));
   const separate = runs.some(({ more }) => more !== undefined) ? snapshot.list('attempts', `${name}\0`) : [];
   for (const attempt of [...runs.flatMap(({ attempts }) => attempts), ...separate].sort((a, b) =>
     isEarlier(a, b) ? -1 : 1,
   )) {
     const { shortOutput, ...execution } = attempt;
-    const run = isPrevious ? byStamp.get(attempt.runStamp) : undefined;
     const output = shortOutput ?? (attempt.outputBytes === 0 ? undefined : snapshot.get('outputs', outputKey(attempt)));
-    const record = executionCodec.encode(run === undefined ? execution : previousExecutionOf(attempt, run));
+    const record = executionCodec.encode(execution);
     yield writer.frame(frameKinds.execution, [record, output ?? new Uint8Array(0)]);
   }
-  for (const run of isPrevious ? [] : runs) yield runFrame(writer, run);
-  for (const run of notesKept === 0 ? [] : snapshot.list('runs', absentRuns(name)))
-    yield isPrevious
-      ? writer.frame(frameKinds.note, [run.runStamp, previousNote.encode(previousNoteOf(run))])
-      : runFrame(writer, run);
+  for (const run of runs) yield runFrame(writer, run);
+  for (const run of notesKept === 0 ? [] : snapshot.list('runs', absentRuns(name))) yield runFrame(writer, run);
 }

@@ -18,7 +18,7 @@ import { type PreviousExecution, previousNote } from '../conversion/previous-rec
 import { jobLevel } from '../jobs/command-fields.ts';
 import { submittedJob } from '../jobs/job-codec.ts';
 import { wallMs } from '../machine/command-fields.ts';
-import { oldestLevel, release08Level } from '../machine/command-levels.ts';
+import { oldestLevel } from '../machine/command-levels.ts';
 import type { RecordCodec } from '../machine/table-row.ts';
 import { tables } from '../machine/tables.ts';
 import { outboundRecord } from '../nodes/records.ts';
@@ -74,9 +74,4 @@ export const importFields = record({
 });
 export type Import = Static<typeof importFields>;
 
-export function importLevel(item: ImportItem): number {
-  if (item.type === 'job') return item.urlSecret === undefined ? jobLevel(item.job) : release08Level;
-  if (item.type === 'outbound') return release08Level;
-  if (item.type !== 'settings') return oldestLevel;
-  return item.clockChange !== undefined || item.webhooks?.some(({ sign }) => sign) ? release08Level : oldestLevel;
-}
+export const importLevel = (item: ImportItem): number => (item.type === 'job' ? jobLevel(item.job) : oldestLevel);

@@ -3,24 +3,26 @@ import { wallMsOf } from '../../common/units.ts';
 import type { Store } from '../../store/port.ts';
 import { singleKey } from '../machine/keys.ts';
 import { Ledger } from '../machine/ledger.ts';
-import { STATE_FORMAT } from '../machine/state-meta.ts';
+import { PREVIOUS_STATE_FORMAT, STATE_FORMAT } from '../machine/state-meta.ts';
 import { StateReader } from '../machine/state-reader.ts';
 import { stateWrites } from '../machine/state-writes.ts';
 import { recordPastTroubles } from '../problems/past-troubles.ts';
-import { waitsForOfEnds } from '../runs/chains/previous-rules/parent-ends.ts';
 import type { Run } from '../runs/records.ts';
 import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
 import type { ConversionStep } from './conversion-step.ts';
 import { limits } from './conversion-step.ts';
 import { withPurpose } from './convert-runs.ts';
+import { waitsForOfEnds } from './previous-parent-ends.ts';
 
-/** Adds to the next jobs what release 0.7 doesn't store. After the last one, marks the state as converted. */
+/** Adds to the next jobs what releases before 0.8 don't store. After the last one, marks the state as converted. */
 export function completeJobs(store: Store, origin: number): ConversionStep {
   const reader = new StateReader(store);
   const ledger = new Ledger(reader);
   const nowMs = wallMsOf(ledger.lastStampNs);
+  const isComplete = reader.meta().format === PREVIOUS_STATE_FORMAT;
+  const names = isComplete ? [] : reader.jobNamesAfter(reader.single('convertedJob') ?? '', limits.jobsPerStep);
   let [jobs, records] = [0, 0];
-  for (const name of reader.jobNamesAfter(reader.single('convertedJob') ?? '', limits.jobsPerStep)) {
+  for (const name of names) {
     if (records >= limits.recordsPerStep) break;
     records += completeJob(ledger, name, nowMs);
     const job = ledger.job(name);

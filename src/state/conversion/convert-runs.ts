@@ -5,12 +5,12 @@ import { runOfAbsence } from '../runs/absences.ts';
 import type { OutcomeKind } from '../runs/history/history-records.ts';
 import { currentGapMs, forDueTime, forPlan, forRequest, repeating } from '../runs/purposes.ts';
 import { leavesOutNodes } from '../runs/reasons.ts';
-import { type ExecutionRecord, newRun, noteOf, type Run } from '../runs/records.ts';
+import { type ExecutionRecord, newRun, type Run } from '../runs/records.ts';
 import type { RunLedger } from '../runs/run-ledger.ts';
 import { endStateOf, lastAttempts, withResult, withStop } from '../runs/run-results.ts';
 import { isRepetition, isTrialRun } from '../runs/runs.ts';
 import { guessRepetitions, recountNodes } from './previous-attempts.ts';
-import { reasonOfText, storedTextOf } from './previous-reasons.ts';
+import { reasonOfText } from './previous-reasons.ts';
 import type { PreviousExecution, PreviousNote, PreviousOpenRun } from './previous-records.ts';
 
 /**
@@ -106,22 +106,6 @@ export function convertNote(runs: RunLedger, note: PreviousNote, at: Stamp, isCo
   if (leavesOutNodes(reason)) runs.visit(job, addReason);
   const isDue = cause === 'schedule' && !leavesOutNodes(reason) && !isCounted;
   return runOfAbsence({ job, kind, fromMs, toMs, count, reason, cause, startedBy, isDue }, at);
-}
-
-/** Returns the note that release 0.6 stores for runs that didn't start. */
-export function previousNoteOf(run: Run): PreviousNote {
-  const { result: _, reason, ...note } = noteOf(run);
-  return { ...note, reason: storedTextOf(reason) };
-}
-
-/** Returns an execution as release 0.6 stores it. */
-export function previousExecutionOf(
-  { repeats: _, shortOutput: __, progress: ___, ...execution }: ExecutionRecord,
-  { succeeded, failed, result }: Run,
-): PreviousExecution {
-  return result !== null && failed > 0 && succeeded + failed > 1
-    ? { ...execution, nodeCounts: { succeeded, failed } }
-    : execution;
 }
 
 /** Adds its purpose to a run of a release before 0.8. */

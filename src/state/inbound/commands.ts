@@ -1,4 +1,3 @@
-import { release08Level } from '../machine/command-levels.ts';
 import { command } from '../machine/command-row.ts';
 import { applyDeliver } from './apply-deliver.ts';
 import { applyExpire } from './apply-expire.ts';
@@ -7,25 +6,21 @@ import { applyLateResult } from './apply-result.ts';
 import { deliverFields, expireFields, pingFields, resultFields, setJobUrlFields } from './command-fields.ts';
 import { applySetJobUrl } from './job-urls.ts';
 
-const level = release08Level;
-
 export const inboundCommands = {
   setJobUrl: command({
     code: 130,
-    level,
     fields: setJobUrlFields,
     purpose: 'change',
     audit: ({ job, replaces }) => (replaces ? { action: 'job_url_replaced', about: job } : null),
     apply: applySetJobUrl,
   }),
-  ping: command({ code: 131, level, fields: pingFields, purpose: 'launch', apply: applyPing }),
+  ping: command({ code: 131, fields: pingFields, purpose: 'launch', apply: applyPing }),
   /** The result of an attempt whose call was accepted with 202. */
-  reportResult: command({ code: 132, level, fields: resultFields, purpose: 'end', apply: applyLateResult }),
-  deliver: command({ code: 133, level, fields: deliverFields, purpose: 'launch', apply: applyDeliver }),
+  reportResult: command({ code: 132, fields: resultFields, purpose: 'end', apply: applyLateResult }),
+  deliver: command({ code: 133, fields: deliverFields, purpose: 'launch', apply: applyDeliver }),
   /** Ends the due times and attempts for which no ping or result has arrived in time. */
   expireAwaited: command({
     code: 134,
-    level,
     fields: expireFields,
     purpose: 'end',
     isRequested: false,

@@ -1,10 +1,8 @@
 import type { PlainCursor } from '../../encoding/msgpack.ts';
 import { amount, flag, later, listOf, nullable, record, type Static, text } from '../../encoding/shapes.ts';
 import { job, next, wallMs } from '../machine/command-fields.ts';
-import { oldestLevel, release08Level } from '../machine/command-levels.ts';
-import { hasRunFacts } from '../runs/run-facts.ts';
+import { oldestLevel, release09Level } from '../machine/command-levels.ts';
 import { moveEffects } from '../schedules/records.ts';
-import { hasStrictPlaceholders } from './definition/placeholder-modes.ts';
 import { submittedJob } from './job-codec.ts';
 import type { EncodedDefinition, SubmittedJob } from './records.ts';
 
@@ -62,21 +60,8 @@ export type ContinueBulkChange = Static<typeof continueBulkChangeFields>;
  * Returns the command level that servers need to read this job. If a later release adds keys to jobs, add a condition
  * for them here.
  */
-export function jobLevel({
-  clockChange,
-  runTimeout,
-  heartbeat,
-  trigger,
-  executor,
-  executorConfig,
-  params,
-}: SubmittedJob): number {
-  const isNewCall = executor === 'http' && Boolean(executorConfig?.sign || executorConfig?.proxy);
-  const texts = [...Object.values(executorConfig ?? {}), ...(params ?? []).map((param) => param.default ?? '')];
-  const hasNewPlaceholder = hasStrictPlaceholders(executorConfig) && texts.some(hasRunFacts);
-  return clockChange === 'wall_clock' || isNewCall || hasNewPlaceholder || (runTimeout ?? heartbeat ?? trigger) !== null
-    ? release08Level
-    : oldestLevel;
+export function jobLevel({ placement }: SubmittedJob): number {
+  return placement === 'parent' ? release09Level : oldestLevel;
 }
 
 export const bulkChangeItemLevel = ({ definition }: BulkChangeItem): number =>

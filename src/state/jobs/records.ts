@@ -43,7 +43,7 @@ export interface RetryPolicy {
 }
 
 /** How to choose nodes if more match the job's tags than are needed. */
-export const placementRules = ['least_loaded', 'round_robin', 'sticky'] as const;
+export const placementRules = ['least_loaded', 'round_robin', 'sticky', 'parent'] as const;
 export type PlacementRule = (typeof placementRules)[number];
 
 /** Which runs start first if nodes or pools are full. */
@@ -293,7 +293,7 @@ export const progressFields = {
    * in chronological order. There are almost always none.
    */
   recordedAhead: listOf(timeRange),
-  /** Only under the rules of release 0.7: finished runs of its parents that haven't triggered a run yet. */
+  /** Only in the data of releases before 0.8: finished runs of its parents that haven't triggered a run yet. */
   parentEnds: listOf(parentEnd),
   /** Whether a user has skipped the next due time, whichever time that is when the schedule changes. */
   skipsNext: flag,

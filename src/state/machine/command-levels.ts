@@ -5,10 +5,10 @@
 export const commandLevel = 11;
 
 /**
- * The command level of the previous release, 0.7. All servers of a running cluster support it, because older ones are
+ * The command level of the previous release, 0.8. All servers of a running cluster support it, because older ones are
  * refused (`oldestClusterRelease` in `src/common/version.ts`).
  */
-export const oldestLevel = 9;
+export const oldestLevel = 10;
 
 export const release08Level = 10;
 

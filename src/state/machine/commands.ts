@@ -1,10 +1,10 @@
 import type { WallMs } from '../../common/units.ts';
-import { wallMsOf } from '../../common/units.ts';
 import { amount, count, later, record, type Static, text } from '../../encoding/shapes.ts';
 import { accessCommands } from '../access/commands.ts';
 import type { Requester } from '../access/records.ts';
 import { backupCommands } from '../backups/commands.ts';
 import { calendarCommands } from '../calendars/commands.ts';
+import { leaveEarlyRules } from '../conversion/previous-rules.ts';
 import { crontabCommands } from '../crontabs/commands.ts';
 import { inboundCommands } from '../inbound/commands.ts';
 import { jobCommands } from '../jobs/commands.ts';
@@ -13,10 +13,7 @@ import { notificationCommands } from '../notifications/commands.ts';
 import { pauseCommands } from '../pauses/commands.ts';
 import { poolCommands } from '../pools/commands.ts';
 import { problemCommands } from '../problems/commands.ts';
-import { EVENTS_PER_COMMAND } from '../problems/job-events.ts';
-import { openProblems } from '../problems/problem-reads.ts';
 import { rerunCommands } from '../reruns/commands.ts';
-import { convertParentEnds } from '../runs/chains/previous-rules/parent-ends.ts';
 import { runCommands } from '../runs/commands.ts';
 import { scheduleCommands } from '../schedules/commands.ts';
 import { secretCommands } from '../secrets/commands.ts';
@@ -63,17 +60,7 @@ export const commands = {
     purpose: 'end',
     isRequested: false,
     apply(ledger, { level }, _, index) {
-      if (level >= release08Level && !ledger.hasRules(release08Level)) {
-        convertParentEnds(ledger);
-        ledger.overlay.setSingle('toldBefore', {
-          order: index * EVENTS_PER_COMMAND,
-          // An alarm may have been raised long after the last launch.
-          atMs: openProblems(ledger.problems.reads).reduce<number>(
-            (latest, { lastMs }) => Math.max(latest, lastMs),
-            wallMsOf(ledger.lastStampNs),
-          ),
-        });
-      }
+      if (level >= release08Level && !ledger.hasRules(release08Level)) leaveEarlyRules(ledger, index);
       ledger.adoptRules(level);
       return DONE;
     },

@@ -1,6 +1,5 @@
 import type { NodeName } from '../../common/units.ts';
 import { nullable, record, sortedStringMap, text } from '../../encoding/shapes.ts';
-import { release08Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applySetCordon } from './apply-cordon.ts';
@@ -28,7 +27,6 @@ export const nodeCommands = {
   setClusterIdentity: command({
     code: 120,
     fields: record({ identity: clusterIdentity }),
-    level: release08Level,
     purpose: 'change',
     apply(ledger, { identity }) {
       ledger.overlay.table('clusterIdentities').put(identity.fingerprint, identity);
@@ -38,7 +36,6 @@ export const nodeCommands = {
   addRegistrationToken: command({
     code: 121,
     fields: record({ token: registrationToken }),
-    level: release08Level,
     purpose: 'change',
     audit: ({ token }) => ({ action: 'registration_token_created', about: token.name }),
     apply: (ledger, { token }) => applyAddToken(ledger, token),
@@ -46,7 +43,6 @@ export const nodeCommands = {
   revokeRegistrationToken: command({
     code: 122,
     fields: record({ hash: text(), name: text() }),
-    level: release08Level,
     purpose: 'deletion',
     audit: ({ name }) => ({ action: 'registration_token_revoked', about: name }),
     apply: (ledger, { hash }) => applyRevokeTokens(ledger, [hash]),
@@ -54,7 +50,6 @@ export const nodeCommands = {
   setAgentTags: command({
     code: 123,
     fields: record({ name: text<NodeName>(), tags: sortedStringMap }),
-    level: release08Level,
     purpose: 'change',
     audit: ({ name }) => ({ action: 'node_tags_set', about: name }),
     apply: (ledger, { name, tags }, out) => applySetAgentTags(ledger, name, tags, out),
@@ -62,7 +57,6 @@ export const nodeCommands = {
   removeAgent: command({
     code: 124,
     fields: record({ name: text<NodeName>() }),
-    level: release08Level,
     purpose: 'deletion',
     audit: ({ name }) => ({ action: 'node_removed', about: name }),
     apply: (ledger, { name }, out) => applyRemoveAgent(ledger, name, out),
@@ -71,7 +65,6 @@ export const nodeCommands = {
   changeAgentSessions: command({
     code: 125,
     fields: sessionChanges,
-    level: release08Level,
     // Counts as a deletion, because agents must be able to reconnect and renew their leases even if the disk is full.
     purpose: 'deletion',
     apply: applySessionChanges,

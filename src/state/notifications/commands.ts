@@ -1,5 +1,4 @@
 import { record, text } from '../../encoding/shapes.ts';
-import { oldestLevel, release08Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import type { Overlay } from '../machine/overlay.ts';
@@ -20,7 +19,6 @@ export const notificationCommands = {
   setWebhook: command({
     code: 44,
     fields: record({ webhook: namedWebhook }),
-    level: ({ webhook }) => (webhook.sign === undefined ? oldestLevel : release08Level),
     purpose: 'change',
     audit: ({ webhook }) => ({ action: 'webhook_set', about: webhook.name }),
     apply(ledger, { webhook }) {

@@ -1,6 +1,5 @@
 import { type JobName, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
-import { release08Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { dropIfWaiting, dropWaiting } from '../pauses/pause-rules.ts';
@@ -199,7 +198,7 @@ function beginStep(ledger: Ledger, rerun: Rerun, at: number, step: PlannedStep, 
   const { repeats, follows } = step;
   const purpose =
     step.purpose ?? repeating(repeats === undefined ? forDueTime(scheduledAtMs) : forRequest(scheduledAtMs, repeats));
-  if (purpose.isRepair && ledger.hasRules(release08Level) && !isOutstanding(ledger, job, purpose))
+  if (purpose.isRepair && !isOutstanding(ledger, job, purpose))
     return { type: 'refused', reason: because('repeated_meanwhile') };
   const parents = follows?.map(({ job, runStamp, status }) => ({ job: ledger.currentName(job), runStamp, status }));
   const startedBy = { how: kind, who, ...(parents && { parents }), ...(repeats && { repeats }) };

@@ -1,6 +1,5 @@
 import { stamp, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
-import { release08Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { maxNodesOf, neededTags, UNLIMITED } from '../nodes/targets.ts';
 import type { NewRun } from '../runs/begin-launch.ts';
@@ -46,7 +45,6 @@ export function continueLatestRun(
     series !== undefined &&
     (maxNodes === UNLIMITED ? missing.every((node) => nodes.includes(node)) : nodes.length >= missing.length);
   const purpose = { ...repeating(work), ...(!isAll && { nodes }), ...(listed && { isRepair: true as const }) };
-  if (!ledger.hasRules(release08Level)) return { purpose };
   const { parents, repeats = isRequestedRun(latest) ? latest.runStamp : undefined } = latest.startedBy ?? {};
   const how = series === undefined ? 'one_node' : 'failed_nodes';
   return {

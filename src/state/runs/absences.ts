@@ -1,7 +1,6 @@
 import { type JobName, type Stamp, type WallMs, type WallNs, wallMs, wallMsOf, wallNsOf } from '../../common/units.ts';
 import { changedJob } from '../jobs/job-fields.ts';
 import type { Change } from '../machine/changes.ts';
-import { release08Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { OutcomeRange } from './history/history-records.ts';
 import { statsOfRun } from './history/minute-stats.ts';
@@ -75,7 +74,7 @@ export function storeAbsence(ledger: Ledger, run: Run): void {
 export function recordAbsence(ledger: Ledger, absence: Absence, out: Change[], into?: Stamp): Stamp {
   const { job, toMs } = absence;
   const earlier = into === undefined ? undefined : ledger.runs.absence({ job, runStamp: into });
-  // Release 0.7 takes a new stamp even for a run that has one, and all servers must assign the same stamps.
+  // A new stamp is used even for a run that has one, because all servers of a cluster must assign the same stamps.
   const allotted = earlier?.runStamp ?? ledger.allotStamp(wallNsOf(toMs));
   const added = runOfAbsence(absence, earlier?.runStamp ?? absence.runStamp ?? allotted);
   if (earlier === undefined) storeAbsence(ledger, added);
@@ -116,7 +115,7 @@ export function recordDroppedWork(
   if (isWholeRun) ledger.runs.put({ ...run, reason });
   const isRequested = ledger.reruns.setReason(run, reason) || run?.plan !== undefined;
   if (isWholeRun && run.plan !== undefined) {
-    recordUnstartedPlan(ledger, run, reason, nowNs, out);
+    recordUnstartedPlan(ledger, run, reason, out);
     return;
   }
   const skipped = isRequested
@@ -142,12 +141,10 @@ export function recordNotRepeated(
   if (ledger.job(job) !== undefined) recordAbsence(ledger, notRepeated(job, dueMs, reason, nowNs), out);
 }
 
-/** Records a planned run that didn't start, at its planned time. Release 0.7 records it at the current time. */
-export function recordUnstartedPlan(ledger: Ledger, run: Run, given: Reason, nowNs: WallNs, out: Change[]): void {
+/** Records a planned run that didn't start, at its planned time. */
+export function recordUnstartedPlan(ledger: Ledger, run: Run, given: Reason, out: Change[]): void {
   const { job, scheduledAtMs, startedBy } = run;
   const reason = { ...given, request: 'plan', requestedMs: scheduledAtMs } as const;
-  const absence = ledger.hasRules(release08Level)
-    ? { ...skippedAt(job, scheduledAtMs, reason, 'manual'), isDue: true, startedBy }
-    : notRepeated(job, scheduledAtMs, given, nowNs);
+  const absence = { ...skippedAt(job, scheduledAtMs, reason, 'manual'), isDue: true, startedBy };
   recordAbsence(ledger, { ...absence, runStamp: run.runStamp || undefined }, out);
 }

@@ -14,7 +14,6 @@ import { awaitResult, dropDeadline, withMoreOutput } from '../inbound/deadlines.
 import { applyDeleteJob, stopExecution, stopRequester } from '../jobs/apply-job.ts';
 import type { JobRecord, Progress } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release08Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { hasNotificationFor, hasRunAlarm } from '../notifications/notify-policy.ts';
@@ -24,7 +23,6 @@ import { restartInterval } from '../schedules/interval-after-end.ts';
 import { recordAbsence, recordDroppedWork, recordSkippedRun, skippedAt } from './absences.ts';
 import { type NewRun, openUnplacedRun, openUnplacedWork, startedByParents } from './begin-launch.ts';
 import type { ChildStart } from './chains/apply-after.ts';
-import { childrenAsBefore } from './chains/previous-rules/parent-ends.ts';
 import type { Finish, FinishItem } from './command-fields.ts';
 import { concludeAbsence, concludeRun } from './conclude-run.ts';
 import { endRun } from './end-run.ts';
@@ -36,7 +34,6 @@ import { hasSurplusExecutions } from './history/retention.ts';
 import { longestRowOf } from './job-health.ts';
 import { defaultInput, findRunObstacle, isExclusive, isFirstAttempt, isWorkDisabled, noRetry } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
-import { countFailuresAsBefore } from './previous-rules/failures-in-row.ts';
 import { because, type Reason } from './reasons.ts';
 import type {
   Begun,
@@ -79,8 +76,7 @@ export function settleRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[
   } else announceResult(ledger, run, atNs, out);
   const isDone = run.result === 'succeeded' && !hadNothingToDo(run) && !isTrialRun(run);
   // As in Dkron, an ephemeral job with children is not deleted: `applyDeleteJob` refuses this.
-  if (isDone && job.ephemeral && (run.purpose?.nodes === undefined || !ledger.hasRules(release08Level)))
-    applyDeleteJob(ledger, job.name, 'kept', out);
+  if (isDone && job.ephemeral && run.purpose?.nodes === undefined) applyDeleteJob(ledger, job.name, 'kept', out);
 }
 
 /** Draws the conclusions from the result of a run, and starts its children. `lost`: see `concludeRun`. */
@@ -91,11 +87,7 @@ function announceResult(ledger: Ledger, run: EndedRun, atNs: WallNs, out: Change
     ...endOfRun(before, run, isRunResult(run.result) ? run.result : null),
     ...(lost && { isCorrection: true }),
   });
-  let starts: Iterable<ChildStart> = concludeRun(ledger, run, nowMs, out, lost);
-  if (!ledger.hasRules(release08Level)) {
-    countFailuresAsBefore(ledger, before, run, lost !== undefined);
-    if (lost === undefined) starts = childrenAsBefore(ledger, before, run, nowMs, out);
-  }
+  const starts = concludeRun(ledger, run, nowMs, out, lost);
   const ended = out[position - 1];
   if (ended?.type === 'launchEnded' && before.failure !== null && ledger.job(run.job)?.failure === null)
     out[position - 1] = { ...ended, endedFailures: Math.max(1, longestRowOf(before)) };
@@ -146,8 +138,7 @@ export function startByRules(ledger: Ledger, given: NewRun, out: Change[]): Begu
   if (stored.heartbeat !== null) return { type: 'refused', reason: because('job_is_heartbeat', given.job) };
   const job = given.input === undefined ? ledger.withVariables(stored) : { ...stored, params: null };
   // A rerun can complete several cycles at once. Their runs wait for each other, instead of being skipped or replaced.
-  const takesTurns =
-    given.cause === 'parent' && given.purpose?.isBelated && isExclusive(job) && ledger.hasRules(release08Level);
+  const takesTurns = given.cause === 'parent' && given.purpose?.isBelated && isExclusive(job);
   const missing = ledger.findMissingVariable(stored.params);
   const obstacle = findRunObstacle(takesTurns ? { ...job, concurrency: 'queue' } : job, wallMsOf(given.nowNs), missing);
   if (obstacle !== null) return { type: 'refused', reason: obstacle };
@@ -204,10 +195,10 @@ function replaceOpen(ledger: Ledger, job: JobRecord, nowNs: WallNs, out: Change[
   }
 }
 
-/** The attempt itself has failed without a stop. Release 0.7 records it as stopped. */
+/** The attempt itself has failed without a stop. */
 export function markRetryCancelled(ledger: Ledger, attempt: ExecutionRecord, stop: StopReason): void {
   const by = stop === 'request' ? stopRequester(ledger) : {};
-  ledger.runs.putExecution({ ...attempt, ...by, ...(!ledger.hasRules(release08Level) && { stop }) });
+  ledger.runs.putExecution({ ...attempt, ...by });
 }
 
 /** Returns the attempt that the work repeats. Undefined for first attempts, and if retention has deleted it. */
@@ -239,10 +230,7 @@ export function dropUnplacedWork(ledger: Ledger, work: UnplacedWork, atNs: WallN
  * run. If the job was deleted, the execution's record is deleted as well. If the execution was already recorded as
  * lost, only its actual result is added to the record.
  */
-export function applyFinish(ledger: Ledger, given: Finish, out: Change[]): CommandResult {
-  const command = ledger.hasRules(release08Level)
-    ? given
-    : { ...given, items: given.items.map(({ ending: _, ...item }) => item) };
+export function applyFinish(ledger: Ledger, command: Finish, out: Change[]): CommandResult {
   for (const item of command.items) finishOne(ledger, item, command.nowNs, out);
   const nowMs = wallMsOf(command.nowNs);
   ledger.runs.history.removeExpired(nowMs);
@@ -356,7 +344,7 @@ function correctLostExecution(
   const corrected: ExecutionRecord = {
     ...lost,
     late: outcome,
-    ...(ledger.hasRules(release08Level) && detailsOf({ values: item.values, hadNothingToDo: item.hadNothingToDo })),
+    ...detailsOf({ values: item.values, hadNothingToDo: item.hadNothingToDo }),
   };
   // The record of a node's lost attempt keeps the explanation as its output. A report from elsewhere adds to it.
   const { output, droppedBytes } = item;

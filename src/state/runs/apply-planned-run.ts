@@ -1,7 +1,6 @@
 import { type WallNs, wallMs, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release08Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { recordUnstartedPlan } from './absences.ts';
@@ -18,8 +17,6 @@ import { isTrialRun } from './runs.ts';
 import { takeUnrepeated } from './unrepeated/unrepeated-ledger.ts';
 
 const limits = {
-  /** How long release 0.7 puts off a planned run if its job has as many unfinished runs as may wait. */
-  postponedMs: 5_000,
   /** Number of waiting planned runs of a job that one command starts or refuses. */
   waitingPlansPerCommand: 100,
 } as const;
@@ -51,9 +48,7 @@ export const otherTimeMessage = 'this Idempotency-Key belongs to a run at anothe
 function addPlan(ledger: Ledger, { run: given, timeText }: PlanRequest): CommandResult {
   const { plans } = ledger.runs;
   const run = recordOfPlan(given, ledger.overlay.table('jobIds').get(given.job) ?? '');
-  plans.add(
-    timeText !== undefined && ledger.hasRules(release08Level) ? { ...run, plan: { ...run.plan, timeText } } : run,
-  );
+  plans.add(timeText !== undefined ? { ...run, plan: { ...run.plan, timeText } } : run);
   plans.removeExpired(wallMsOf(ledger.lastStampNs), EXPIRED_PER_PLAN);
   return DONE;
 }
@@ -125,8 +120,7 @@ function startOrWait(ledger: Ledger, run: PlannedRecord, nowNs: WallNs, out: Cha
   // Thousands of runs can be planned for the same time. They must not be dropped because the queue of the job is full.
   const job = hasJob(plans.reads, run) ? ledger.job(run.job) : undefined;
   if (job === undefined || !isQueueFull(job)) startPlannedRun(ledger, run, nowNs, out);
-  else if (ledger.hasRules(release08Level)) plans.addWaiting(run);
-  else plans.add({ ...run, plan: { ...run.plan, startsAtMs: wallMs(wallMsOf(nowNs) + limits.postponedMs) } });
+  else plans.addWaiting(run);
 }
 
 const isQueueFull = ({ openRuns }: Pick<JobRecord, 'openRuns'>): boolean =>
@@ -163,7 +157,7 @@ function startPlannedRun(ledger: Ledger, run: PlannedRecord, nowNs: WallNs, out:
   const ended = withoutStart(run, begun.reason, nowMs);
   plans.addEnded(ended);
   if (!isCurrent) return;
-  recordUnstartedPlan(ledger, ended, begun.reason, nowNs, out);
+  recordUnstartedPlan(ledger, ended, begun.reason, out);
   if (!isTrialRun(run))
     concludeAbsence(
       ledger,

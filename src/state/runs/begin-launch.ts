@@ -1,14 +1,12 @@
 import { type JobName, type Stamp, type WallMs, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release08Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { neededTags } from '../nodes/targets.ts';
 import { lateLaunches } from '../schedules/catchup.ts';
 import { restartInterval } from '../schedules/interval-after-end.ts';
 import { awaitsPool } from './capacity.ts';
 import { parentBegan } from './chains/apply-after.ts';
-import { dropEarlierEnds, originsAfter } from './chains/previous-rules/parent-ends.ts';
 import { boundToNode, placementOf, poolOf, retryPauses } from './launch-rules.ts';
 import { isPlanned } from './plan-ledger.ts';
 import { forPlan, forRequest } from './purposes.ts';
@@ -98,13 +96,10 @@ export function beginRun(
   pending: number,
   out: Change[],
 ): void {
-  const { cause, scheduledAtMs, input, startedBy, ignoresPauses, rerun, plan, series, waitedFor, follows } = given;
+  const { cause, scheduledAtMs, input, startedBy, ignoresPauses, rerun, plan, series, waitedFor } = given;
   const plain = newRun(job.name, runStamp, scheduledAtMs, cause, pending);
-  const hasRules = ledger.hasRules(release08Level);
-  const origins =
-    follows?.length && !hasRules ? originsAfter(ledger, job, follows, { job: job.name, runStamp }) : undefined;
   const purpose = choosePurpose(job, given, runStamp);
-  const details = { input, startedBy, origins, purpose, ignoresPauses, rerun, plan, series, waitedFor };
+  const details = { input, startedBy, purpose, ignoresPauses, rerun, plan, series, waitedFor };
   const set = Object.entries(details).filter(([, value]) => value !== undefined);
   const run = set.length === 0 ? plain : { ...plain, ...Object.fromEntries(set) };
   ledger.runs.add(run);
@@ -119,8 +114,7 @@ export function beginRun(
     wallMsOf(given.nowNs),
     out,
   );
-  if (!hasRules) dropEarlierEnds(ledger, job, run);
-  else if (purpose !== undefined && job.dependentJobs !== null && ledger.followers > 0)
+  if (purpose !== undefined && job.dependentJobs !== null && ledger.followers > 0)
     parentBegan(ledger, job, purpose, wallMsOf(given.nowNs));
   out.push({ type: 'launchBegan', job: job.name, runStamp, cause, scheduledAtMs });
 }

@@ -1,8 +1,6 @@
 import type { JobName } from '../../common/units.ts';
-import { storedTextOf } from '../conversion/previous-reasons.ts';
 import { paramsOf, resolveParams } from '../jobs/params.ts';
 import type { JobRecord } from '../jobs/records.ts';
-import { release08Level } from '../machine/command-levels.ts';
 import type { Refused } from '../machine/command-results.ts';
 import { refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
@@ -21,26 +19,23 @@ export type CheckedRun =
 
 /** The job to run. Without the other functions, variables in parameters are not replaced. */
 export type RunReads = Pick<Ledger, 'job'> &
-  Partial<Pick<Ledger, 'withVariables' | 'fillParams' | 'findMissingVariable' | 'hasRules'>>;
+  Partial<Pick<Ledger, 'withVariables' | 'fillParams' | 'findMissingVariable'>>;
 
-function refuse(ledger: RunReads, code: RefusalCode, reason: Reason, advice = ''): RefusedRun {
-  const isKnown = ledger.hasRules?.(release08Level) ?? true;
-  return {
-    ok: false,
-    refusal: refused(code, reasonText(reason) + advice),
-    reason: isKnown ? reason : because('refused', storedTextOf(reason)),
-  };
-}
+const refuse = (code: RefusalCode, reason: Reason, advice = ''): RefusedRun => ({
+  ok: false,
+  refusal: refused(code, reasonText(reason) + advice),
+  reason,
+});
 
-const refuseDisabled = (ledger: RunReads, name: JobName): RefusedRun =>
-  refuse(ledger, 'job_disabled', because('job_disabled', name), ': enable it first');
+const refuseDisabled = (name: JobName): RefusedRun =>
+  refuse('job_disabled', because('job_disabled', name), ': enable it first');
 
 /** Checks whether a job can be run manually with this input, and adds the default parameters. */
 export function checkRun(ledger: RunReads, name: JobName, given: RunInput | undefined): CheckedRun {
   const job = ledger.job(name);
-  if (job === undefined) return refuse(ledger, 'job_not_found', because('job_missing', name));
-  if (job.heartbeat !== null) return refuse(ledger, 'job_is_heartbeat', because('job_is_heartbeat', name));
-  if (job.disabled && job.parentJob === '') return refuseDisabled(ledger, name);
+  if (job === undefined) return refuse('job_not_found', because('job_missing', name));
+  if (job.heartbeat !== null) return refuse('job_is_heartbeat', because('job_is_heartbeat', name));
+  if (job.disabled && job.parentJob === '') return refuseDisabled(name);
   const params = given?.params ?? {};
   // The values of a webhook come from outside, so they are never searched for placeholders.
   const values = (given?.delivery === undefined ? ledger.fillParams?.(params) : undefined) ?? params;
@@ -50,7 +45,7 @@ export function checkRun(ledger: RunReads, name: JobName, given: RunInput | unde
     const missing = ledger.findMissingVariable?.(defaults) ?? null;
     const reason =
       missing === null ? because('invalid_parameter', ...resolved.problem) : because('unset_variable', missing);
-    return refuse(ledger, 'run_invalid', reason);
+    return refuse('run_invalid', reason);
   }
   const isGiven = job.params !== null || given !== undefined;
   return { ok: true, job, input: isGiven ? { input: { ...given, params: resolved.values } } : {} };
@@ -61,4 +56,4 @@ export function checkRun(ledger: RunReads, name: JobName, given: RunInput | unde
  * the run doesn't have a node yet, and work of a disabled job is dropped when it would get one.
  */
 export const checkRequestedRun = (ledger: RunReads, name: JobName, input: RunInput | undefined): CheckedRun =>
-  ledger.job(name)?.disabled === true ? refuseDisabled(ledger, name) : checkRun(ledger, name, input);
+  ledger.job(name)?.disabled === true ? refuseDisabled(name) : checkRun(ledger, name, input);

@@ -2,7 +2,7 @@ import type { WallNs } from '../../common/units.ts';
 import { constant, later, listOf, long, record, text } from '../../encoding/shapes.ts';
 import { applyDeleteExecutions } from '../jobs/apply-job.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel, release08Level } from '../machine/command-levels.ts';
+import { oldestLevel } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyFinish } from './apply-finish.ts';
@@ -128,7 +128,6 @@ export const runCommands = {
   /** Plans a run, or changes the time and the parameters of one that hasn't started. */
   setPlannedRun: command({
     code: 93,
-    level: release08Level,
     fields: record({ run: plannedRun, timeText: text() }),
     purpose: 'change',
     audit: ({ run }) => ({ action: 'job_run_planned', about: run.job }),

@@ -2,7 +2,6 @@ import type { NodeName, WallMs } from '../../common/units.ts';
 import { stamp, wallMs } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release08Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { awaitsAll } from './chains/after.ts';
 import type { ChildStart, WorkEnd } from './chains/apply-after.ts';
@@ -54,7 +53,7 @@ export function concludeRun(
   const isRedundant =
     (purpose.isRepair || lost !== undefined) && listed === undefined && !mayBeCounted(job, purpose.forMs);
   const end = (outcome: WorkEnd['outcome']): readonly ChildStart[] =>
-    job.dependentJobs === null || isRedundant || listed?.wasDone || !ledger.hasRules(release08Level)
+    job.dependentJobs === null || isRedundant || listed?.wasDone
       ? []
       : passOn(ledger, job, { purpose, outcome, runStamp, endedAtMs: nowMs, isCorrection: lost !== undefined }, out);
   if (isStoppedResult(result)) return end('stopped');
@@ -136,7 +135,7 @@ export function concludeAbsence(
   const { purpose, reason, laterMs, recordedMs: endedAtMs } = run;
   if (job === undefined || !isObstacle(reason)) return;
   addUnrepeated(ledger, { ...run, state: 'missed' });
-  if (job.dependentJobs !== null && ledger.hasRules(release08Level))
+  if (job.dependentJobs !== null)
     passOn(ledger, job, { purpose, outcome: 'absent', runStamp: stamp(0n), endedAtMs, laterMs }, out);
 }
 

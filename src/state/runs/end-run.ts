@@ -1,5 +1,4 @@
 import type { WallMs } from '../../common/units.ts';
-import { release08Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { isPlanned } from './plan-ledger.ts';
 import type { EndedRun, Run } from './records.ts';
@@ -13,8 +12,7 @@ const limits = {
 /** Stores the result of a run, or corrects it after a late success. */
 export function endRun(ledger: Ledger, open: Run, atMs: WallMs): EndedRun {
   const { runs } = ledger;
-  const { ownFailures: _, ...asBefore } = open;
-  const run = withResult(withFailedNodes(ledger, ledger.hasRules(release08Level) ? open : asBefore), atMs);
+  const run = withResult(withFailedNodes(ledger, open), atMs);
   if (open.result === null && isPlanned(run)) runs.plans.ended(run);
   runs.put(run);
   return run;

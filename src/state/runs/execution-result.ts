@@ -10,7 +10,7 @@ import {
   sortedStringMap,
   text,
 } from '../../encoding/shapes.ts';
-import { oldestLevel, release08Level } from '../machine/command-levels.ts';
+import { oldestLevel } from '../machine/command-levels.ts';
 import { ending } from './endings.ts';
 
 /** What a node has measured during an execution. Undefined if it wasn't measured, for example by an older release. */
@@ -69,7 +69,7 @@ const levels: { readonly [Name in keyof ResultDetails]-?: number } = {
   pod: oldestLevel,
   hadNothingToDo: oldestLevel,
   ending: oldestLevel,
-  resultWithinMs: release08Level,
+  resultWithinMs: oldestLevel,
 };
 const names = Object.keys(levels) as readonly (keyof ResultDetails)[];
 

@@ -45,7 +45,7 @@ export const reasonCodes = [
   'missing_parameter',
   /** The job's `catchup`: its policy and, if they apply, its window and its cap. */
   'not_in_time',
-  /** Only under the rules of release 0.7: the message with which a request for this run would have been refused. */
+  /** Only in the data of releases before 0.8: the message with which a request for this run would have been refused. */
   'refused',
   'skipped_by_user',
   /** The run has succeeded, but starts no other jobs. */

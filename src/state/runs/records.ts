@@ -315,7 +315,7 @@ export const rareRunFields = {
       times: listOf(dueRange),
     }),
   ),
-  /** Only under the rules of release 0.7: the runs at the start of the chain that led to this one. */
+  /** Only in the data of releases before 0.8: the runs at the start of the chain that led to this one. */
   origins: later(listOf(runRef)),
   /** Only in the data of release 0.7. The conversion replaces it with `purpose`. */
   chain: later(record({ job: text<JobName>(), dueMs: amount<WallMs>() })),

@@ -1,7 +1,6 @@
 import type { WallMs } from '../../common/units.ts';
 import { amount, flag, nullable, oneOf, record, text } from '../../encoding/shapes.ts';
 import { clockChangeRules } from '../../schedule/zone-table.ts';
-import { release08Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { adoptTimezone, changeTimezone, setClockChange, setUntagged } from './apply-settings.ts';
@@ -25,7 +24,6 @@ export const settingCommands = {
      * cluster proposes the rule in its configuration.
      */
     fields: record({ clockChange: oneOf(...clockChangeRules), timezone: text(), isChosen: flag }),
-    level: () => release08Level,
     purpose: 'change',
     audit: () => ({ action: 'settings_changed', about: 'clock_change' }),
     apply(ledger, { clockChange, timezone, isChosen }, out, index) {

@@ -4,7 +4,7 @@ import { OutboundMembers } from '../../../actors/membership/outbound-members.ts'
 import type { Member, MembershipCommand } from '../../../actors/membership/protocol.ts';
 import { epoch, type MonoMs, monoMs, type NodeName } from '../../../src/common/units.ts';
 import type { ActorDefinition, Context, ReplyToken } from '../../../src/runtime/types.ts';
-import { release08Level } from '../../../src/state/machine/command-levels.ts';
+import { commandLevel } from '../../../src/state/machine/command-levels.ts';
 
 export interface RosterConfig {
   readonly nodeName: NodeName;
@@ -35,7 +35,7 @@ class Roster {
     this.#context = context;
     this.#config = config;
     const { nodeName: name, tags } = config;
-    const store = { storeId: null, clusterId: null, commandLevel: tags.server === 'true' ? 0 : release08Level };
+    const store = { storeId: null, clusterId: null, commandLevel: tags.server === 'true' ? 0 : commandLevel };
     this.#self = { name, address: '127.0.0.1', port: 8946, tags, status: 'alive', epoch: epoch(0), ...store };
     this.#greet();
     context.ready();

@@ -3,7 +3,6 @@ import { type JobName, type WallNs, wallMs, wallMsOf, wallNs, wallNsOf } from '.
 import { crc32c } from '../../../encoding/crc32c.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release08Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
@@ -85,7 +84,7 @@ export function applyPrune(ledger: Ledger, { items }: Prune): CommandResult {
 
 function drop(ledger: Ledger, job: JobRecord, dropping: Dropping): number {
   const reads = { ...ledger.runs.reads, job: (name: JobName) => ledger.job(name) };
-  const { expired } = findExpired(reads, job, dropping, ledger.hasRules(release08Level));
+  const { expired } = findExpired(reads, job, dropping);
   for (const [record, run] of expired) ledger.runs.deleteExecution(record, run);
   return expired.length;
 }
@@ -111,19 +110,18 @@ export type RetentionReads = Pick<TableReader, 'get' | 'scan'> & Pick<StateReads
 
 /**
  * Returns the executions of a job that have to be deleted, and the end of the next one that expires by its age. Those of
- * an open run, of the latest run, and of runs that a child needs are never deleted, except by release 0.7.
+ * an open run, of the latest run, and of runs that a child needs are never deleted.
  */
 export function findExpired(
   reads: RetentionReads,
   job: JobRecord,
   { endedBefore, nowNs, most, keptSinceMs = Number.POSITIVE_INFINITY }: Dropping,
-  protectsRuns: boolean,
 ) {
   const expired: (readonly [ExecutionRecord, Run | undefined])[] = [];
   let nextEndNs: WallNs | null = null;
   let surplus = countSurplusExecutions(job);
   if (surplus === 0 && endedBefore === null) return { expired, nextEndNs };
-  const needed = protectsRuns ? runsNeededByChildren(reads, job) : null;
+  const needed = runsNeededByChildren(reads, job);
   const isUnexamined = (run: Run | undefined): boolean =>
     run !== undefined && (run.result === null || (isFailedResult(run.result) && run.endedAtMs >= keptSinceMs));
   const isCurrent = ({ runStamp }: ExecutionRecord, run: Run | undefined): boolean =>
@@ -131,11 +129,11 @@ export function findExpired(
     (runStamp === job.latestOtherRun && runStamp > job.latestRun) ||
     isUnexamined(run ?? reads.get('runs', keyOfRun(job.name, runStamp)));
   visitExecutions(reads, job.name, (record, run) => {
-    if (record.outcome === 'running' || (protectsRuns && isCurrent(record, run))) return true;
+    if (record.outcome === 'running' || isCurrent(record, run)) return true;
     const isSurplus = surplus > 0;
     // Runs that a child needs don't count towards the limit, so that they don't displace newer ones.
     surplus -= 1;
-    if (needed?.has(record.runStamp)) return surplus > 0 || endedBefore !== null;
+    if (needed.has(record.runStamp)) return surplus > 0 || endedBefore !== null;
     const isLast = endedBefore === null || beganSince(record, endedBefore, nowNs);
     if (isSurplus || (!isLast && record.finishedAtNs < endedBefore)) expired.push([record, run]);
     else if (nextEndNs === null || record.finishedAtNs < nextEndNs) nextEndNs = record.finishedAtNs;

@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import { InboundStarts } from '../../../../actors/dispatcher/inbound-starts.ts';
 import { isResultTokenOf } from '../../../../src/security/result-tokens.ts';
 import type { ExecutionStart } from '../../../../src/state/machine/changes.ts';
-import { commandLevel, oldestLevel } from '../../../../src/state/machine/command-levels.ts';
 import { executionStart } from '../../../support/state/execution-start.ts';
 
 const key = Buffer.alloc(24, 1);
@@ -14,11 +13,9 @@ const signed = {
   ...withKey(`whsec_${key.toString('base64')}\n`),
 };
 
-function completed(fields: Partial<ExecutionStart>, level = commandLevel): ExecutionStart {
+function completed(fields: Partial<ExecutionStart>): ExecutionStart {
   const starts = new InboundStarts('https://jobs.example.com/', (delivery) => (delivery === '7' ? body : undefined));
-  const start = executionStart(1n, fields);
-  starts.setMembers([{ name: start.node, commandLevel: level }]);
-  return starts.complete(start);
+  return starts.complete(executionStart(1n, fields));
 }
 
 describe('a start message', () => {
@@ -36,19 +33,5 @@ describe('a start message', () => {
   it('of a command has the body of its webhook, and fails if that was deleted', () => {
     expect(completed({ executor: 'shell', delivery: '7' }).webhookBody).toBe(body);
     expect(completed({ executor: 'shell', delivery: '8' }).secrets?.problem).toContain('no longer stored');
-  });
-
-  it.each<readonly [string, Partial<ExecutionStart>]>([
-    ['sign', signed],
-    ['proxy', { executor: 'http', executorConfig: { proxy: 'proxy:3128' } }],
-    ['the body of a webhook', { executor: 'shell', delivery: '7' }],
-    ['${job.name}', { executor: 'http', executorConfig: { url: '${job.name}' }, clusterValues: { 'job.name': 'a' } }],
-  ])('makes a node of release 0.7 fail instead of ignoring %s', (feature, fields) => {
-    expect(completed(fields).secrets?.problem ?? '').toBe('');
-    const { secrets, node } = completed(fields, oldestLevel);
-    expect(secrets).toEqual({
-      values: {},
-      problem: `${feature} requires Carillon 0.8 or newer: upgrade the node ${node}`,
-    });
   });
 });

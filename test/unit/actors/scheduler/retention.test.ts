@@ -39,7 +39,7 @@ class World {
       this.looks += 1;
       const job = state.reader.job(name);
       if (job === undefined) continue;
-      const item = keeper.checked(state.reader, job, nowMs, true);
+      const item = keeper.checked(state.reader, job, nowMs);
       if (item !== null) items.push(item);
     }
     if (items.length > 0) state.apply({ type: 'prune', items });

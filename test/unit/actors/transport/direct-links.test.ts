@@ -96,7 +96,7 @@ describe.runIf(system.hasSocketDescriptors)('direct connections between the logs
     await b.until(() => b.receivedDirectly.length > 0);
   });
 
-  it('are not used with a server that sends no ticket, such as one of release 0.7', async () => {
+  it('are not used with a server that sends no ticket', async () => {
     const [a, b] = [start('a'), start('b', { hasDirectLinks: false })];
     await connectTransports(a, b);
     await a.until(() => a.directPeers.length > 0);

@@ -20,7 +20,7 @@ function upgrade(before: StateHarness): StateHarness {
     if (stored !== undefined) ledger.changeProgress(stored, { failure: null, lastDone: null, failuresInRow: 0 });
     for (const { purpose: _, ...run } of before.reader.runs(job)) ledger.runs.put(run);
   }
-  const counters = { ...before.reader.meta(), origin: 1, format: PREVIOUS_STATE_FORMAT };
+  const counters = { ...before.reader.meta(), origin: 1, format: PREVIOUS_STATE_FORMAT - 1 };
   const { tables, singles } = ledger.drain();
   before.store.publish(stateWrites({ tables, singles: { ...singles, counters } }, before.reader.appliedIndex()));
   const after = new StateHarness(before.store);
