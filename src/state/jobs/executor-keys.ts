@@ -56,6 +56,8 @@ const program = {
   mounts: { type: 'mounts', isLiteral: true, example: '/srv/data:/data:ro' },
 } as const;
 const { command, entrypoint, env, mounts } = program;
+const interpreter = { isLiteral: true } as const;
+const environment = { env, env_json: { type: 'jsonMap', isLiteral: true } } as const;
 const programLimits = { timeout: { type: 'duration' }, mem_limit: { type: 'size' } } as const;
 const programResults = { success_codes: exitCodes, no_retry_codes: exitCodes, nothing_to_do_codes: exitCodes } as const;
 const ofClients = { timeout: seconds, debug } as const;
@@ -64,7 +66,8 @@ const declared: Readonly<Record<ExecutorName, Readonly<Record<string, ConfigKey>
   shell: {
     command: { ...command, ...required },
     shell: text,
-    env,
+    interpreter,
+    ...environment,
     cwd: text,
     payload: text,
     ...programLimits,
@@ -75,8 +78,9 @@ const declared: Readonly<Record<ExecutorName, Readonly<Record<string, ConfigKey>
     image: required,
     command,
     shell: text,
+    interpreter,
     entrypoint,
-    env,
+    ...environment,
     cwd: text,
     user: text,
     mounts,
@@ -92,7 +96,7 @@ const declared: Readonly<Record<ExecutorName, Readonly<Record<string, ConfigKey>
     image: text,
     command,
     template: { isLiteral: true },
-    env,
+    ...environment,
     namespace: text,
     cluster: text,
     ...programLimits,
@@ -107,6 +111,7 @@ const declared: Readonly<Record<ExecutorName, Readonly<Record<string, ConfigKey>
     timeout: seconds,
     expectCode,
     expectBody: text,
+    redirects: { isLiteral: true },
     no_retry_codes: { type: 'statuses' },
     debug,
     tlsNoVerifyPeer: { type: 'flag' },

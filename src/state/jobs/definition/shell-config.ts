@@ -180,9 +180,31 @@ function namedShell(text: string): readonly string[] | null {
   const split = splitCommand(text);
   if (!split.ok || split.rest !== '') return null;
   const [program = '', ...args] = split.words;
-  if (!program.startsWith('/') && !shellNames.has(program)) return null;
-  return [program, ...args, ...(commandFlag.test(args.at(-1) ?? '') ? [] : ['-c'])];
+  const languageFlag = languageFlagOf(program.slice(program.lastIndexOf('/') + 1));
+  if (!program.startsWith('/') && !shellNames.has(program) && languageFlagOf(program) === null) return null;
+  const last = args.at(-1) ?? '';
+  const hasFlag = commandFlag.test(last) || last === languageFlag;
+  return [program, ...args, ...(hasFlag ? [] : [languageFlag ?? '-c'])];
 }
+
+/** Languages that `shell` can name too, and the option after which they accept a program. */
+const languageFlags: ReadonlyMap<string, string> = new Map([
+  ['python', '-c'],
+  ['perl', '-e'],
+  ['ruby', '-e'],
+  ['node', '-e'],
+  ['nodejs', '-e'],
+]);
+
+/** The name may end with a version, as in `python3.12`. Null if it is not the name of a language. */
+const languageFlagOf = (name: string): string | null =>
+  languageFlags.get(/^([a-z]+)[\d.]*$/.exec(name)?.[1] ?? '') ?? null;
+
+/** Whether a job's `shell` setting begins with the name of a language, such as `python3 -u`. */
+export const isLanguageName = (shell: string): boolean => languageFlagOf(shell.trim().split(' ')[0] ?? '') !== null;
+
+/** Whether a `cwd` is relative to the home of the job's user. */
+export const isInHome = (cwd: string): boolean => cwd === '~' || cwd.startsWith('~/');
 
 /** Whether a job's `shell` setting names a shell of Windows, where commands follow other rules. */
 export const isWindowsShell = (shell: string): boolean =>
