@@ -1,4 +1,4 @@
-import { oldestClusterRelease } from './version.ts';
+import { oldestClusterRelease, version } from './version.ts';
 
 type Tags = Readonly<Record<string, string>>;
 
@@ -8,9 +8,13 @@ const lineOf = (release: string): number => {
   return (major ?? 0) * 1_000 + (minor ?? 0);
 };
 
+/** Whether the tags of a node show that it has a release before this one. */
+export const hasEarlierRelease = (tags: Tags): boolean =>
+  tags.version !== undefined && lineOf(tags.version) < lineOf(version);
+
 /** Whether the release in the tags of a node is too old for this cluster. */
-export const hasOldRelease = ({ version }: Tags): boolean =>
-  version !== undefined && lineOf(version) < lineOf(oldestClusterRelease);
+export const hasOldRelease = (tags: Tags): boolean =>
+  tags.version !== undefined && lineOf(tags.version) < lineOf(oldestClusterRelease);
 
 /**
  * Explains why a node must not exchange messages with the nodes of this cluster. Null if its release is new enough. The

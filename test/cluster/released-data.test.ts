@@ -145,7 +145,7 @@ it.each([
   ['c2391537', [20, 21, 22]],
   ['09219287', [23, 24, 25]],
   ['567da8ef', [23, 24, 25]],
-  ['99884471', [24, 25, 26]],
+  ['99884471', [25, 26, 27]],
 ])(
   'a backfill and a planned run continue after an upgrade from release %s',
   {

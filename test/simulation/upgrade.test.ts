@@ -9,6 +9,7 @@ import { limits as conversionLimits } from '../../src/state/conversion/conversio
 import { commandLevel, oldestLevel } from '../../src/state/machine/command-levels.ts';
 import { needsConversion, singleKey, tableKey } from '../../src/state/machine/keys.ts';
 import { decodeEntry, splitEntry } from '../../src/state/machine/log-entries.ts';
+import { PREVIOUS_STATE_FORMAT } from '../../src/state/machine/state-meta.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { SINGLES_CODE, singles, tables } from '../../src/state/machine/tables.ts';
 import type { Store, StoreName } from '../../src/store/port.ts';
@@ -257,8 +258,12 @@ describe('a conversion', () => {
   });
 
   it('that outlasts the log shows its progress, while its server answers /health and lets the others launch', () => {
-    const { entries, stores } = recordingOf(2, readRecordings('0.7'));
-    const cluster = new UpgradedFleet(2, Array(3).fill({ state: stores[2], entries }), { keepsFewEntries: true });
+    const { entries, stores } = recordingOf(2);
+    // The previous format needs only one step, so the state claims an older one.
+    const state = stores[2].snapshot();
+    const counters = { ...new StateReader(state).meta(), format: PREVIOUS_STATE_FORMAT - 1 };
+    state.publish([{ key: singleKey('counters').slice(), value: singles.counters.encode(counters) }]);
+    const cluster = new UpgradedFleet(2, Array(3).fill({ state, entries }), { keepsFewEntries: true });
     const { fleet } = cluster;
     const slow = fleet.node('s3');
     cluster.slow.add('s3');

@@ -1,6 +1,7 @@
 import { epoch, type MonoMs, monoMs, type NodeName, type WallMs } from '../../../src/common/units.ts';
 import { secondOf } from '../../../src/encoding/json-time.ts';
-import { release08Level } from '../../../src/state/machine/command-levels.ts';
+import { hasEarlierRelease } from '../../../src/common/old-releases.ts';
+import { commandLevel, oldestLevel } from '../../../src/state/machine/command-levels.ts';
 import type { AgentSession, OutboundAgent } from '../../../src/state/nodes/records.ts';
 import { returnSpreadMs } from '../../../src/state/nodes/registration.ts';
 import { copyTag, outboundTag } from '../../../src/state/nodes/targets.ts';
@@ -175,8 +176,7 @@ export class Roster {
       epoch: session?.report.epoch ?? epoch(0),
       storeId: null,
       clusterId: null,
-      // Earlier releases have no outbound agents.
-      commandLevel: release08Level,
+      commandLevel: hasEarlierRelease(session?.report.tags ?? {}) ? oldestLevel : commandLevel,
     };
   }
 

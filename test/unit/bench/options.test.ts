@@ -2,7 +2,7 @@ import { tmpdir } from 'node:os';
 import { describe, expect, it } from 'vitest';
 import { readOptions, UsageError } from '../../../bench/frame/options.ts';
 
-const names = { alone: ['bells', 'clappers'], beside: ['gongs'] };
+const names = { alone: ['bells', 'clappers'], beside: ['gongs'], midnightCases: ['instant'] };
 
 describe('the options of the benchmark', () => {
   it('by default, the benchmark runs all suites, and prints a table instead of JSON', () => {

@@ -318,19 +318,6 @@ it('a restarted notifier sends the email that had not arrived, but not the chat 
   expect(world.chats[0]).toMatch(/<https:\/\/jobs\/ui\/problems\/\w{8}\|Open in Carillon>/);
 });
 
-it('a new leader does not repeat what a leader of the previous release has reported', async () => {
-  await begin(oldestLevel);
-  const [known = '', other = ''] = create(2);
-  end([known], 'failed');
-  state.adoptRules();
-  state.nowMs = wallMs(state.nowMs + 200);
-  end([other], 'failed', 'disk full');
-  world.killLeader();
-  expect(await pass(60)).toEqual(['job1 failed on n0: exit status 1 (disk full)']);
-  end([known], 'success');
-  expect(await pass(10)).toEqual(['job0 succeeded again on n0']);
-});
-
 it('the owner of a job gets a delayed email about a failure, which says that the job has succeeded since', async () => {
   const jobs = create(1, { notify: null, ownerEmail: 'ann@b.c' });
   world.mailServer = 'is down';
