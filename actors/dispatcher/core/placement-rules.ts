@@ -27,7 +27,7 @@ export class PlacementRules {
         return this.#roundRobin(workers, job);
       case 'sticky':
         return workers.toSorted((a, b) => affinity(job, b.node) - affinity(job, a.node));
-      // This only chooses nodes for a run that no parent has triggered, if the parent has never run.
+      // The parent's run has decided this, so there is nothing to prefer.
       case 'parent':
         return workers;
       default:

@@ -16,6 +16,7 @@ import type { Change } from '../../../src/state/machine/changes.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { hasRun } from '../../../src/state/machine/reads.ts';
 import { UNLIMITED, type Worker } from '../../../src/state/nodes/targets.ts';
+import { findParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
 import type { AssignItem, LaunchItem, MissedItem } from '../../../src/state/runs/command-fields.ts';
 import { isCapacityWait, isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
@@ -446,7 +447,7 @@ export class Placement {
    */
   #run(now: Now, request: RunRequest, out: Effect[]): void {
     const { origin, name, by, notesRefusal, input, key, nodes, series } = request;
-    const only = input?.node === undefined ? nodes : [input.node];
+    const only = input?.node === undefined ? (nodes ?? this.#parentNodes(request)) : [input.node];
     const targets = this.#place(only?.flatMap((node) => this.#only(node)) ?? this.#pick(request, false));
     const command: Command = {
       type: 'run',
@@ -465,6 +466,12 @@ export class Placement {
     this.#capacity.proposed(proposal, [{ targets }]);
   }
 
+  /** Undefined unless the job runs where its parent ran. */
+  #parentNodes({ name, placement }: NodeRequest): readonly NodeName[] | undefined {
+    const job = placement === 'parent' ? this.#stored.job(name) : undefined;
+    return job === undefined ? undefined : findParentNodes(this.#stored, job, {});
+  }
+
   #assignDue(now: Now, out: Effect[]): void {
     const due: AssignItem[] = [];
     const waited = this.#work.takeDue(now.monoMs).sort(byDueTime);
@@ -472,6 +479,10 @@ export class Placement {
     for (const waiting of waited) {
       const { work, tags, needsItsNode } = waiting;
       const { job, stamp } = work;
+      if (waiting.placement === 'parent' && work.node === null) {
+        due.push({ job, stamp, targets: [], followsParent: true });
+        continue;
+      }
       const targets = outdated.has(stamp) ? [] : this.#targetsOf(waiting);
       const isAbsent = targets.length === 0 && !outdated.has(stamp);
       const untilMs = waiting.nodeUntilMs ?? nodeUntilMs(now, waiting);

@@ -33,6 +33,7 @@ import { decodeRun, encodeRun, executionCodec } from '../runs/run-codec.ts';
 import { isRunKey } from '../runs/run-keys.ts';
 import { isEarlier } from '../runs/run-ledger.ts';
 import { type SecretRecord, secretRecord } from '../secrets/records.ts';
+import { jobForPreviousRelease, runForPreviousRelease } from './previous-format.ts';
 import { type BackedUpSettings, backedUpSettings, jobAttachments } from './records.ts';
 
 const limits = {
@@ -372,17 +373,14 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
     }
     yield writer.frame(
       frameKinds.job,
-      jobFields(encodeJob(isPrevious ? withoutNewerKeys(stored) : stored), attachmentsOf(stored.name)),
+      jobFields(encodeJob(isPrevious ? jobForPreviousRelease(stored) : stored), attachmentsOf(stored.name)),
     );
-    yield* historyFrames(snapshot, writer, stored);
-    for (const run of plansOf(snapshot, stored.name)) yield runFrame(writer, run);
+    yield* historyFrames(snapshot, writer, stored, isPrevious);
+    for (const run of plansOf(snapshot, stored.name))
+      yield runFrame(writer, isPrevious ? runForPreviousRelease(run) : run);
   }
   yield writer.end();
 }
-
-/** The previous release ignores keys that it doesn't know, but rejects unknown values. */
-const withoutNewerKeys = (job: JobRecord): JobRecord =>
-  job.placement === 'parent' ? { ...job, placement: null } : job;
 
 /** Empty lists are left out, so that servers of older releases can restore a backup that doesn't need them. */
 const ifAny = <Key extends string, Item>(key: Key, items: readonly Item[] = []) =>
@@ -537,7 +535,12 @@ const runFrame = (writer: FrameWriter, run: Run): Uint8Array =>
   writer.frame(frameKinds.run, [encodeRun({ ...run, attempts: [] })]);
 
 /** Each execution has its own frame, because outputs can be long. */
-function* historyFrames(snapshot: StoredTables, writer: FrameWriter, job: JobRecord): Generator<Uint8Array> {
+function* historyFrames(
+  snapshot: StoredTables,
+  writer: FrameWriter,
+  job: JobRecord,
+  isPrevious: boolean,
+): Generator<Uint8Array> {
   const { name, executionsKept, notesKept, openRuns } = job;
   const runs = executionsKept + openRuns === 0 ? [] : snapshot.list('runs', startedRuns(name));
   const separate = runs.some(({ more }) => more !== undefined) ? snapshot.list('attempts', `${name}\0`) : [];
@@ -549,6 +552,6 @@ function* historyFrames(snapshot: StoredTables, writer: FrameWriter, job: JobRec
     const record = executionCodec.encode(execution);
     yield writer.frame(frameKinds.execution, [record, output ?? new Uint8Array(0)]);
   }
-  for (const run of runs) yield runFrame(writer, run);
-  for (const run of notesKept === 0 ? [] : snapshot.list('runs', absentRuns(name))) yield runFrame(writer, run);
+  const absences = notesKept === 0 ? [] : snapshot.list('runs', absentRuns(name));
+  for (const run of [...runs, ...absences]) yield runFrame(writer, isPrevious ? runForPreviousRelease(run) : run);
 }

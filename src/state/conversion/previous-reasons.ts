@@ -13,7 +13,7 @@ const asCode =
  * The texts that releases up to 0.6 store for reasons, and that backups contain. They must never change, even if the
  * texts that users see do.
  */
-const storedTexts: Readonly<Record<ReasonCode, string | ((...values: string[]) => string)>> = {
+const storedTexts: Readonly<Partial<Record<ReasonCode, string | ((...values: string[]) => string)>>> = {
   disabled: 'job is disabled',
   not_yet_valid: 'job is not due to start yet',
   expired: 'job is expired',
@@ -34,11 +34,7 @@ const storedTexts: Readonly<Record<ReasonCode, string | ((...values: string[]) =
   queue_limit: (limit) => `as many launches wait as may (queue_limit ${limit})`,
   no_targets: (job) => `no target nodes found to run job ${job}`,
   job_missing: (job) => `there is no job ${job}`,
-  node_cordoned: asCode('node_cordoned'),
-  run_stopped: asCode('run_stopped'),
   cancelled: (who = '') => (who === '' ? 'cancelled' : `cancelled by ${who}`),
-  rollout_stopped: asCode('rollout_stopped'),
-  disabled_during_run: asCode('disabled_during_run'),
   rest_left_out: (times) => `${times} more past due times were left out, since one could not run`,
   missing_variable: (name) => `the variable ${name} does not exist`,
   missing_parameter: (name) =>
@@ -111,7 +107,7 @@ function withoutRequest(text: string, kind: RunNote['kind']): Reason {
 
 /** Returns the text that release 0.6 stores for a reason. */
 export function storedTextOf({ code, values, request, requestedMs }: Reason): string {
-  const stored = storedTexts[code];
+  const stored = storedTexts[code] ?? asCode(code);
   const text = typeof stored === 'string' ? stored : stored(...values);
   if (request === undefined) return text;
   if (requestedMs === undefined) return `run by hand: ${text}`;

@@ -432,7 +432,7 @@ export const jobFields: Fields = {
     type: oneOf(placementRules),
     unset: 'at random',
     about:
-      'how nodes are chosen if more of them match `tags` than are needed; `least_loaded`: those with the fewest executions; `round_robin`: each in turn; `sticky`: always the same ones while they are online',
+      'how nodes are chosen if more of them match `tags` than are needed; `least_loaded`: those with the fewest executions; `round_robin`: each in turn; `sticky`: always the same ones while they are online; `parent`: the nodes on which the first parent ran, regardless of `tags`',
   },
   pool: {
     type: text,

@@ -223,6 +223,11 @@ export class Ledger {
     return job;
   }
 
+  /** For functions that also work with the committed state. */
+  get reads() {
+    return { ...this.runs.reads, job: (name: string) => this.job(name) };
+  }
+
   /** Visits the jobs after the one with this name, in key order. */
   visitJobsAfter(name: string, visit: (job: JobSettings) => boolean): void {
     this.#settings.visit('', (key, job) => key === name || visit(job), name);

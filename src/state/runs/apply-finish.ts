@@ -32,7 +32,15 @@ import { correctDeletedRun, finishDeleted } from './history/deleted-runs.ts';
 import { statsOfExecution, statsOfRun } from './history/minute-stats.ts';
 import { hasSurplusExecutions } from './history/retention.ts';
 import { longestRowOf } from './job-health.ts';
-import { defaultInput, findRunObstacle, isExclusive, isFirstAttempt, isWorkDisabled, noRetry } from './launch-rules.ts';
+import {
+  defaultInput,
+  findRunObstacle,
+  isExclusive,
+  isFirstAttempt,
+  isWorkDisabled,
+  keepsItsNodes,
+  noRetry,
+} from './launch-rules.ts';
 import { runLimits } from './limits.ts';
 import { because, type Reason } from './reasons.ts';
 import type {
@@ -414,8 +422,7 @@ function nextAttempt(
     cause: ended.cause,
     reason,
     dueAtMs,
-    // Each node of a rollout has to run the job itself, so another node can't repeat a lost execution.
-    node: reason === 'retry' || job.rollout !== null ? ended.node : (ended.input?.node ?? null),
+    node: reason === 'retry' || keepsItsNodes(job) ? ended.node : (ended.input?.node ?? null),
     waits: null,
     repeats: executionId(ended.stamp, ended.node),
   };

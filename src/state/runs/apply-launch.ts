@@ -33,6 +33,8 @@ import { recordAbsence, recordDroppedWork, recordSkippedRun } from './absences.t
 import { admitRun, dropUnplacedWork, endDisabledRun, settleRun } from './apply-finish.ts';
 import { beginRun, type NewRun, openUnplacedRun, openUnplacedWork } from './begin-launch.ts';
 import { queueFull, waitOf } from './capacity.ts';
+import { parentsOf } from './chains/after.ts';
+import { findParentNodes, followsParentNodes } from './chains/parent-nodes.ts';
 import { checkRun } from './check-run.ts';
 import type {
   Assign,
@@ -348,12 +350,7 @@ function launchManually(ledger: Ledger, command: RunRequest, out: Change[]): Com
   const checked = checkRun(ledger, command.name, command.input);
   if (!checked.ok) return checked.refusal;
   const { job, input } = checked;
-  if (command.targets.length === 0) {
-    const reason = { ...missingNodeReason(job.name, command), request: 'manual' } as const;
-    if (command.notesRefusal === true)
-      recordSkippedRun(ledger, job.name, wallMsOf(command.nowNs), reason, out, 'manual');
-    return refused('no_targets', reasonText(because('no_targets', job.name)));
-  }
+  if (command.targets.length === 0) return refuseWithoutNode(ledger, job, command, out);
   if (hasTooManyRuns(job)) return refused('limit_reached', tooManyRuns);
   const full = queueFull(ledger, job, command.targets);
   if (full !== null) return refused('limit_reached', reasonText(full));
@@ -375,6 +372,20 @@ function launchManually(ledger: Ledger, command: RunRequest, out: Change[]): Com
   const runStamp = openRun(ledger, planned, targets, out);
   if (isRerun) listAsRerun(ledger, { job: name, runStamp }, nowNs);
   return { type: 'launched', runStamp };
+}
+
+function refuseWithoutNode(ledger: Ledger, job: JobRecord, command: RunRequest, out: Change[]): CommandResult {
+  const isForParentNodes = followsParentNodes(job) && command.input?.node === undefined;
+  const ofParent = isForParentNodes ? missingParentNodeReason(ledger, job) : null;
+  const recorded = { ...(ofParent ?? missingNodeReason(job.name, command)), request: 'manual' } as const;
+  if (command.notesRefusal === true)
+    recordSkippedRun(ledger, job.name, wallMsOf(command.nowNs), recorded, out, 'manual');
+  return refused('no_targets', reasonText(ofParent ?? because('no_targets', job.name)));
+}
+
+function missingParentNodeReason(ledger: Ledger, job: JobRecord): Reason {
+  const [node] = findParentNodes(ledger.reads, job, {});
+  return node === undefined ? unknownParentNode(job) : because('parent_node_away', node);
 }
 
 /** Lists a run on failed nodes as a rerun with one step, so that users can see its progress and stop it. */
@@ -433,6 +444,15 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
       continue;
     }
     const stops = isWorkDisabled(job, work.reason);
+    if (!stops && followsParentNodes(job) && work.node === null) {
+      bindToParentNodes(ledger, work, job, command.nowNs, out);
+      continue;
+    }
+    if (!stops && item.followsParent === true) {
+      // The job was changed in the meantime, so the dispatcher has to choose after all.
+      openUnplacedWork(ledger, work, job, out);
+      continue;
+    }
     if (!stops && item.awaitsNode === true) {
       // While the attempt waits for its node, it gives up its capacity and its place in the queue, so that it doesn't
       // block other attempts.
@@ -444,10 +464,54 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
       continue;
     }
     if (stops && isFirstAttempt(work.reason) && endDisabledRun(ledger, work, command.nowNs, out)) continue;
+    if (!stops && followsParentNodes(job) && work.node !== null && isFirstAttempt(work.reason)) {
+      missParentNode(ledger, work, work.node, item, command.nowNs, out);
+      continue;
+    }
     const reason = stops ? because('disabled') : missingNodeReason(job.name, item);
     dropUnplaced(ledger, work, !stops || isFirstAttempt(work.reason) ? reason : null, command.nowNs, out);
   }
   return DONE;
+}
+
+/** Replaces work that has no node by one piece of work for each node on which the parent ran. */
+function bindToParentNodes(ledger: Ledger, work: UnplacedWork, job: JobRecord, nowNs: WallNs, out: Change[]): void {
+  const run = ledger.runs.open(work);
+  if (run === undefined) {
+    ledger.deleteWork(work);
+    return;
+  }
+  if (work.waits !== null && !isItsTurn(job, work.waits)) {
+    openUnplacedWork(ledger, work, job, out);
+    return;
+  }
+  const nodes = findParentNodes(ledger.reads, job, run);
+  if (nodes.length === 0) {
+    dropUnplaced(ledger, work, unknownParentNode(job), nowNs, out);
+    return;
+  }
+  ledger.deleteWork(work);
+  ledger.runs.put({ ...run, pending: run.pending + nodes.length - 1 });
+  const waits = isCapacityWait(work.waits?.for) ? work.waits : null;
+  for (const [at, node] of nodes.entries()) {
+    const stamp = at === 0 ? work.stamp : ledger.allotStamp(nowNs);
+    openUnplacedWork(ledger, { ...work, stamp, node, waits }, job, out);
+  }
+}
+
+const unknownParentNode = (job: JobRecord): Reason => because('parent_node_unknown', parentsOf(job)[0] ?? '');
+
+function missParentNode(
+  ledger: Ledger,
+  work: UnplacedWork,
+  node: NodeName,
+  { cordonedNode }: AssignItem,
+  nowNs: WallNs,
+  out: Change[],
+): void {
+  ledger.runs.change(work, (run) => ({ ...run, missedNodes: [...(run.missedNodes ?? []), node] }));
+  const reason = because(cordonedNode === undefined ? 'parent_node_away' : 'node_cordoned', node);
+  dropUnplaced(ledger, work, reason, nowNs, out);
 }
 
 const missingNodeReason = (job: JobName, { cordonedNode }: Pick<AssignItem | RunRequest, 'cordonedNode'>): Reason =>

@@ -78,6 +78,8 @@ export const assignItem = record({
   /** Whether the work waits until its node returns. `targets` is then empty. */
   awaitsNode: later(constant(true), undefined, false),
   cordonedNode,
+  /** Whether the state chooses the nodes, because of `placement: parent`. `targets` is then empty. */
+  followsParent: later(constant(true)),
 });
 export type AssignItem = Static<typeof assignItem>;
 export const assignFields = record({

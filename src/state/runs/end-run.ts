@@ -12,10 +12,19 @@ const limits = {
 /** Stores the result of a run, or corrects it after a late success. */
 export function endRun(ledger: Ledger, open: Run, atMs: WallMs): EndedRun {
   const { runs } = ledger;
-  const run = withResult(withFailedNodes(ledger, open), atMs);
+  const run = withResult(withFailedNodes(ledger, withMissedNodes(open)), atMs);
   if (open.result === null && isPlanned(run)) runs.plans.ended(run);
   runs.put(run);
   return run;
+}
+
+/** A run must not succeed without some of its nodes. If it has started on none, it is missed instead. */
+function withMissedNodes(run: Run): Run {
+  if (run.missedNodes === undefined) return run;
+  const { missedNodes, ...rest } = run;
+  if (run.succeeded + run.failed === 0) return rest;
+  const failedNodes = [...(run.failedNodes ?? []), ...missedNodes];
+  return { ...rest, failed: run.failed + missedNodes.length, failedNodes };
 }
 
 /** While a run is open, `failedNodes` only has the nodes that it has left out. */

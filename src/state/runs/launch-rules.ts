@@ -76,11 +76,11 @@ export const placementOf = (job: Pick<JobRecord, 'placement' | 'priority'> | und
 
 /**
  * Returns whether only the assigned node can do the work, as an object to spread into a message. This is the case for
- * rollouts, for runs that a user has limited to one node, and for first attempts of a job that runs on all matching
- * nodes: any other node has its own execution.
+ * rollouts, for `placement: parent`, for runs that a user has limited to one node, and for first attempts of a job that
+ * runs on all matching nodes: any other node has its own execution.
  */
 export function boundToNode(
-  job: Pick<JobRecord, 'rollout' | 'tags' | 'executor' | 'executorConfig'> | undefined,
+  job: Pick<JobRecord, 'rollout' | 'placement' | 'tags' | 'executor' | 'executorConfig'> | undefined,
   { node, reason }: Pick<UnplacedWork, 'node' | 'reason'>,
   run: Pick<Run, 'cause' | 'input' | 'pending' | 'succeeded' | 'failed'> | undefined,
 ): { readonly needsItsNode?: true } {
@@ -88,11 +88,15 @@ export function boundToNode(
   // A manual run may only repeat the job on the nodes on which it has failed, even if this is a single one.
   const isForEachNode = hasSeveralNodes(run) || (run?.cause === 'manual' && job.tags !== null);
   const isBound =
-    job.rollout !== null ||
+    keepsItsNodes(job) ||
     run?.input?.node === node ||
     (isFirstAttempt(reason) && isForEachNode && parseTags(neededTags(job)).cardinality === UNLIMITED);
   return isBound ? { needsItsNode: true } : {};
 }
+
+/** Whether no other node may take over an attempt, even if it was lost. */
+export const keepsItsNodes = ({ rollout, placement }: Pick<JobRecord, 'rollout' | 'placement'>): boolean =>
+  rollout !== null || placement === 'parent';
 
 const hasSeveralNodes = (run: Pick<Run, 'pending' | 'succeeded' | 'failed'> | undefined): boolean =>
   run !== undefined && run.pending + run.succeeded + run.failed > 1;

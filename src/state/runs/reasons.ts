@@ -68,6 +68,10 @@ export const reasonCodes = [
   /** When the outage ended during which the ping may have been sent. */
   'unheard',
   'later_delivery',
+  /** The node on which the parent ran. */
+  'parent_node_away',
+  /** The parent. */
+  'parent_node_unknown',
 ] as const;
 export type ReasonCode = (typeof reasonCodes)[number];
 
@@ -116,6 +120,8 @@ const obstacles: ReadonlySet<ReasonCode> = new Set([
   'blocked',
   'results_expired',
   'unheard',
+  'parent_node_away',
+  'parent_node_unknown',
 ] as const);
 
 const choices: ReadonlySet<ReasonCode> = new Set(['cancelled', 'run_stopped', 'replaced', 'job_deleted'] as const);

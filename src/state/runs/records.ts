@@ -340,6 +340,8 @@ export const rareRunFields = {
   ownFailures: later(count()),
   /** Only for runs on several nodes: those on which the run has failed or didn't start. Retention may delete their attempts. */
   failedNodes: later(listOf(text<NodeName>())),
+  /** Only while the run is open: the nodes that were away for too long. They count as failed if it starts on another one. */
+  missedNodes: later(listOf(text<NodeName>())),
 };
 
 /** The record of a run, from the moment it is planned or launched until retention deletes it. */

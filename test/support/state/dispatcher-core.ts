@@ -8,6 +8,7 @@ export const createDispatcherCore = (): DispatcherCore =>
   new DispatcherCore({ below: () => 0 }, outputLimits.outputBytes, {
     job: () => undefined,
     get: () => undefined,
+    scan: () => undefined,
     execution: () => undefined,
     executionsOfRun: () => [],
   });

@@ -230,6 +230,8 @@ function ruleError(job: JobDraft, property: keyof JobDraft, rules: OwnRules): Jo
   switch (property) {
     case 'pool':
       return at('pool', poolNameError(job.pool ?? ''));
+    case 'placement':
+      return at('placement', placementError(job));
     case 'queueLimit':
       return at('queue_limit', job.concurrency === 'queue' ? null : 'queue_limit requires concurrency "queue"');
     case 'retry':
@@ -245,6 +247,13 @@ function ruleError(job: JobDraft, property: keyof JobDraft, rules: OwnRules): Jo
     default:
       return null;
   }
+}
+
+function placementError(job: JobDraft): string | null {
+  if (job.placement !== 'parent') return null;
+  if (job.parentJob === '' && job.after === null)
+    return 'placement "parent" requires a parent: set after, or remove placement';
+  return runsOutsideNodes(job) ? 'placement "parent" has no effect on a Kubernetes Job: remove it' : null;
 }
 
 const NS_PER_MS = 1_000_000n;

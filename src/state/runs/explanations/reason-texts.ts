@@ -104,6 +104,11 @@ const wordings: Readonly<Record<ReasonCode, Wording>> = {
   no_longer_expected: ['period', 'the job was changed while it waited for the ping'],
   unheard: ['leader', 'no ping arrived, but no server could receive one for a part of the grace time'],
   later_delivery: ['overlap', 'a later delivery took its place in the queue'],
+  parent_node_away: ['nodes', (node) => `the node ${node}, on which its parent ran, was not available`],
+  parent_node_unknown: [
+    'nodes',
+    (parent) => `it runs where ${parent} ran, but no such run is stored: run ${parent} first, or choose a node`,
+  ],
 };
 
 const fill = (sentence: Sentence, { values }: Reason): string =>

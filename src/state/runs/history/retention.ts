@@ -1,5 +1,5 @@
 import type { Stamp } from '../../../common/units.ts';
-import { type JobName, type WallNs, wallMs, wallMsOf, wallNs, wallNsOf } from '../../../common/units.ts';
+import { type WallNs, wallMs, wallMsOf, wallNs, wallNsOf } from '../../../common/units.ts';
 import { crc32c } from '../../../encoding/crc32c.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import type { JobRecord } from '../../jobs/records.ts';
@@ -83,8 +83,7 @@ export function applyPrune(ledger: Ledger, { items }: Prune): CommandResult {
 }
 
 function drop(ledger: Ledger, job: JobRecord, dropping: Dropping): number {
-  const reads = { ...ledger.runs.reads, job: (name: JobName) => ledger.job(name) };
-  const { expired } = findExpired(reads, job, dropping);
+  const { expired } = findExpired(ledger.reads, job, dropping);
   for (const [record, run] of expired) ledger.runs.deleteExecution(record, run);
   return expired.length;
 }

@@ -1,0 +1,19 @@
+import type { JobRecord } from '../jobs/records.ts';
+import { reasonText } from '../runs/explanations/reason-texts.ts';
+import { because, type Reason, reasonCodes } from '../runs/reasons.ts';
+import type { Run } from '../runs/records.ts';
+
+/* The previous release ignores fields that it doesn't know, but rejects unknown values. */
+
+const newerReasons: ReadonlySet<string> = new Set(reasonCodes.slice(reasonCodes.indexOf('later_delivery') + 1));
+
+export const jobForPreviousRelease = (job: JobRecord): JobRecord =>
+  job.placement === 'parent' ? { ...job, placement: null } : job;
+
+export function runForPreviousRelease(run: Run): Run {
+  const { reason } = run;
+  return reason === undefined ? run : { ...run, reason: reasonForPreviousRelease(reason) };
+}
+
+const reasonForPreviousRelease = (reason: Reason): Reason =>
+  newerReasons.has(reason.code) ? because('refused', reasonText(reason)) : reason;

@@ -1,0 +1,72 @@
+import { jobName, type NodeName } from '../../../common/units.ts';
+import { noNode } from '../../inbound/records.ts';
+import { currentName } from '../../jobs/former-names.ts';
+import type { JobDefinition, JobRecord } from '../../jobs/records.ts';
+import type { TableReader } from '../../machine/overlay.ts';
+import type { StateReads } from '../../machine/state-reader.ts';
+import { isSameWork, purposeOf } from '../purposes.ts';
+import { keyOfRun, type Run, startedRuns, type WorkRef } from '../records.ts';
+import { attemptsOf } from '../run-ledger.ts';
+import { hasSucceeded, isRunResult, lastAttempts } from '../run-results.ts';
+import { parentsOf } from './after.ts';
+
+/* `placement: parent`: a child runs where its parent has left its files. Retention keeps the runs that a child needs. */
+
+type Reads = Pick<TableReader, 'get' | 'scan'> & Pick<StateReads, 'job'>;
+
+export const followsParentNodes = (job: Pick<JobDefinition, 'placement'> | undefined): boolean =>
+  job?.placement === 'parent';
+
+/** Returns the nodes on which a run of the child belongs, sorted by name. Empty if no stored run of the parent shows them. */
+export function findParentNodes(
+  reads: Reads,
+  child: JobRecord,
+  run: Pick<Run, 'startedBy' | 'purpose'>,
+): readonly NodeName[] {
+  const parentRun = findParentRun(reads, child, run);
+  if (parentRun === undefined) return [];
+  const own = lastAttempts(attemptsOf(reads, parentRun)).map(({ node }) => node);
+  const nodes = new Set([...own, ...nodesBeforeRepair(reads, parentRun)]);
+  nodes.delete(noNode);
+  return [...nodes].sort();
+}
+
+function findParentRun(
+  reads: Reads,
+  child: JobRecord,
+  { startedBy, purpose }: Pick<Run, 'startedBy' | 'purpose'>,
+): Run | undefined {
+  // The results are in the order of the parents. With `when: any`, there is only the one that has started the run.
+  const [trigger] = startedBy?.parents ?? [];
+  if (trigger !== undefined) {
+    const job = currentName(reads, trigger.job);
+    return reads.get('runs', keyOfRun(job, trigger.runStamp));
+  }
+  const [firstParent = ''] = parentsOf(child);
+  const parent = reads.job(jobName(firstParent));
+  if (parent === undefined) return undefined;
+  const isBackfill = purpose?.isBelated === true;
+  if (isBackfill) return runsFor(reads, parent, purpose).at(-1);
+  return reads.get('runs', keyOfRun(parent.name, parent.latestRun));
+}
+
+/** A run that repairs some nodes completes the work that earlier runs have done on the others. */
+function nodesBeforeRepair(reads: Reads, repair: Run): readonly NodeName[] {
+  const { job, runStamp, purpose, series } = repair;
+  const isForSomeNodes = series !== undefined || purpose?.nodes !== undefined;
+  if (purpose?.isBelated !== true || !isForSomeNodes) return [];
+  const earlier = runsFor(reads, { name: job }, purpose).filter((run) => run.runStamp < runStamp);
+  const successes = earlier.flatMap((run) => attemptsOf(reads, run)).filter(hasSucceeded);
+  return [...(series?.succeeded ?? []), ...successes.map(({ node }) => node)];
+}
+
+/** Returns the ended runs of a job that were for this work, oldest first. */
+function runsFor(reads: Reads, { name }: Pick<JobRecord, 'name'>, work: WorkRef): readonly Run[] {
+  const runs: Run[] = [];
+  reads.scan('runs', startedRuns(name), (_, run) => {
+    const purpose = purposeOf(run);
+    if (isRunResult(run.result) && purpose !== null && isSameWork(purpose, work)) runs.push(run);
+    return true;
+  });
+  return runs;
+}
