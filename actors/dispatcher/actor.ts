@@ -410,11 +410,10 @@ class DispatcherActor implements Actor<DispatcherCommand> {
   }
 
   #sendLaunchDemand(): void {
-    const { term, isHeld } = this.#core.launchDemand;
-    const sent = this.#sentLaunchDemand;
-    if (sent?.term === term && sent.isHeld === isHeld) return;
-    this.#sentLaunchDemand = { term, isHeld };
-    this.#context.send(localRef<SchedulerCommand>('scheduler'), { type: 'dueWanted', ...this.#sentLaunchDemand });
+    const demand = this.#core.launchDemand;
+    if (this.#sentLaunchDemand?.term === demand.term) return;
+    this.#sentLaunchDemand = demand;
+    this.#context.send(localRef<SchedulerCommand>('scheduler'), { type: 'dueWanted', ...demand });
   }
 
   #perform(effects: readonly Effect[]): void {

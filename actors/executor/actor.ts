@@ -381,6 +381,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
       jobName: start.job,
       scheduledAtMs: start.scheduledAtMs,
       attempt: start.attempt,
+      priority: start.priority,
       ...inputOf(start),
       outputLimitBytes: getRetainedBytes(start.processors, this.#config.outputLimitBytes),
       ...(params === undefined ? {} : { params }),

@@ -29,6 +29,7 @@ export interface ExecutorPortsConfig extends ExecutorConfig {
   /** Socket of the container engine. Empty for the defaults of Docker and Podman. */
   readonly containerSocket: string;
   readonly kubernetes: AgentConfig['kubernetes'];
+  readonly httpConnectionsPerHost: number;
   /** Executors that users have added. */
   readonly plugins: PluginTable;
   /** The accounts of the processor `s3`. */
@@ -85,7 +86,7 @@ function openOthers(config: ExecutorPortsConfig): readonly (readonly [name: stri
       files,
     }),
     container: createContainerExecutor({ socket: config.containerSocket, nodeKey, stopGraceMs }),
-    http: createHttpExecutor({ version, files }),
+    http: createHttpExecutor({ version, files, connectionsPerHost: config.httpConnectionsPerHost }),
     ...createClientExecutors(new URL('../../src/executors/brokers/runner.js', import.meta.url)),
   };
   const host: PluginHost = { shell: () => executors.shell, scripts };

@@ -13,8 +13,10 @@ import {
   type ReplyToken,
 } from '../../src/runtime/types.ts';
 import { type ClusterKey, Keyring } from '../../src/security/keyring.ts';
+import { nodeLimits } from '../../src/state/nodes/limits.ts';
 import {
   crontabsTag,
+  httpConnectionsTag,
   inboundUrlTag,
   kubernetesTag,
   maxExecutionsTag,
@@ -158,6 +160,7 @@ interface OwnTagsConfig {
   readonly expect: number;
   /** Maximum number of concurrent executions. 0: unlimited. */
   readonly maxExecutions: number;
+  readonly httpConnectionsPerHost?: number;
   /** Whether the node runs `kubernetes` jobs. With `only`, it runs no others. Default: `off`. */
   readonly kubernetes?: 'off' | 'on' | 'only';
   /** Whether admins may manage the crontabs of this host. Default: false. */
@@ -191,6 +194,8 @@ class Tags {
     if (config.inboundUrl) this.#own.set(inboundUrlTag, config.inboundUrl);
     if (config.expect !== 0) this.#own.set('expect', String(config.expect));
     if (config.maxExecutions !== 0) this.#own.set(maxExecutionsTag, String(config.maxExecutions));
+    const { httpConnectionsPerHost: connections = nodeLimits.httpConnectionsPerHost } = config;
+    if (connections !== nodeLimits.httpConnectionsPerHost) this.#own.set(httpConnectionsTag, String(connections));
     if (config.kubernetes === 'on' || config.kubernetes === 'only') this.#own.set(kubernetesTag, 'on');
     if (config.kubernetes === 'only') this.#own.set(onlyTag, kubernetesTag);
     if (config.managesCrontabs === true) this.#own.set(crontabsTag, 'on');

@@ -129,7 +129,6 @@ class SchedulerActor implements Actor<SchedulerCommand> {
   #knownIndex: LogIndex = logIndex(0);
   /** True once the first scan has begun. From then on, changes of the state arrive as events. */
   #scanned = false;
-  #isHeld = false;
   /** The term in which the dispatcher accepts launches. Launches sent in another term would get lost. */
   #demandTerm: Term | null = null;
   /** The scan has read all jobs up to this name. Null if it is complete. */
@@ -165,7 +164,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
       this.#context.send(localRef<StateCommand>('state'), { type: 'watchState', watcher, of: 'schedules' });
     }
     if (actor === 'log') this.#context.send(localRef<LogCommand>('log'), { type: 'watchLeadership', watcher });
-    if (actor === 'dispatcher') this.#demandChanged(null, false);
+    if (actor === 'dispatcher') this.#demandTerm = null;
     this.#proposer.peerStarted(actor);
     this.#followLeadership();
   }
@@ -181,7 +180,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
         this.#followState(message);
         break;
       case 'dueWanted':
-        this.#demandChanged(message.term, message.isHeld);
+        this.#demandTerm = message.term;
         break;
       case 'proposalApplied':
       case 'proposalRefused':
@@ -218,12 +217,13 @@ class SchedulerActor implements Actor<SchedulerCommand> {
       this.#maintain(this.#zone.takeDue(this.#schedules, nowMs, atMs));
       const reachedMs = this.#clockTrust.reachedMs(nowMs, atMs);
       const isRecorded = (beforeMs: WallMs): boolean =>
-        waitMs <= 0 && !this.#isHeld && beforeMs <= reachedMs && this.#planner.isRecorded(beforeMs);
+        waitMs <= 0 && beforeMs <= reachedMs && this.#planner.isRecorded(beforeMs);
       const changes = this.#bulkChanges.takeDue(nowMs, atMs, (job) => this.#nextRun(job, nowMs));
       for (const command of [...this.#pauseEnds.takeDue(nowMs, atMs, isRecorded), ...changes]) this.#maintain(command);
       this.#maintain(this.#plannedStarts.takeDue(nowMs, atMs, reachedMs));
       this.#maintain(this.#awaited.takeDue(nowMs, atMs, reachedMs));
     }
+    this.#context.gauge('scheduler_due_held', Number(this.#planner.isBusy));
     if (this.#scanned && this.#scannedUpTo === null) this.#context.gauge('scheduler_jobs', this.#planner.jobCount);
     const dueInMs = (this.#planner.nextDeadline() ?? Number.POSITIVE_INFINITY) - nowMs;
     const leaderDeadlines = [this.#rewinds.nextDeadline(), this.#zone.nextDeadline(), this.#bulkChanges.nextDeadline()];
@@ -250,16 +250,6 @@ class SchedulerActor implements Actor<SchedulerCommand> {
   check(): void {
     this.#planner.check();
     this.#retention.check();
-  }
-
-  #demandChanged(inTerm: Term | null, isHeld: boolean): void {
-    if (isHeld && !this.#isHeld) {
-      this.#context.log.warn('more jobs are due than the nodes can start: the remaining jobs must wait');
-    }
-    this.#demandTerm = inTerm;
-    this.#isHeld = isHeld;
-    this.#context.gauge('scheduler_due_held', isHeld ? 1 : 0);
-    this.#step({ type: 'dueWanted', isHeld });
   }
 
   #followState(event: StateEvent): void {

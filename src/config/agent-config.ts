@@ -138,6 +138,7 @@ export interface AgentConfig {
   readonly outputLimitBytes: number;
   /** Maximum number of concurrent executions on this node. 0 for no limit. */
   readonly maxExecutions: number;
+  readonly httpConnectionsPerHost: number;
   readonly stopGraceMs: number;
   readonly drainTimeoutMs: number;
   /** Plugins that are executors or processors, by name (docs/reference/plugins.md). */

@@ -1,4 +1,5 @@
 import { dkronSubjectPrefix } from '../notifications/settings.ts';
+import { nodeLimits } from '../state/nodes/limits.ts';
 
 /**
  * All settings of `carillon agent`, in the order in which they are documented. Each setting can be given as a flag
@@ -338,6 +339,11 @@ export const flagTable = [
     'max-executions',
     0,
     'Maximum number of concurrent executions on this node; further ones wait. `0` means no limit. Not in Dkron.',
+  ),
+  int(
+    'http-connections-per-host',
+    nodeLimits.httpConnectionsPerHost,
+    'Maximum number of concurrent requests that HTTP jobs on this node send to one host; further ones wait. Not in Dkron.',
   ),
   duration('stop-grace', '10s', 'Time between SIGTERM and SIGKILL when an execution is stopped. Not in Dkron.'),
   duration(

@@ -206,6 +206,7 @@ class ConfigReader {
       managesCrontabs: settings.boolean('manage-crontabs'),
       outputLimitBytes: this.#integer('output-limit', 1, outputLimits.outputLimitBytes),
       maxExecutions: this.#integer('max-executions', 0, nodeLimits.executionsPerWorker),
+      httpConnectionsPerHost: this.#integer('http-connections-per-host', 1, nodeLimits.executionsPerWorker),
       stopGraceMs: settings.durationMs('stop-grace'),
       drainTimeoutMs: settings.durationMs('drain-timeout'),
       executors: readPlugins(this.#file, 'executors', this.#problems),

@@ -14,6 +14,7 @@ import { FileReserve } from '../platform/open-files.ts';
 import { systemRoots } from '../platform/system-roots.ts';
 import { poolShares } from '../platform/thread-pool.ts';
 import { systemTimers } from '../platform/timers.ts';
+import { nodeLimits } from '../state/nodes/limits.ts';
 import { readProxyUrl } from './find-proxy.ts';
 import { httpLimits } from './limits.ts';
 import { poolOptions } from './pool-options.ts';
@@ -25,8 +26,6 @@ export const limits = {
    * Maximum number of cached HTTP clients, as in Dkron. There is one for each combination of timeout and TLS settings.
    */
   httpClients: 100,
-  /** Maximum number of connections to one host, as in Dkron. */
-  httpConnectionsPerHost: 20,
   /** Time limit for the TLS handshake. */
   httpTlsHandshakeMs: 10_000,
   /**
@@ -288,7 +287,14 @@ export class HttpClients {
   readonly #files: FileWork;
   readonly #nowMs: () => number;
 
-  constructor(files: FileWork, nowMs = () => performance.now()) {
+  readonly #connectionsPerHost: number;
+
+  constructor(
+    files: FileWork,
+    connectionsPerHost: number = nodeLimits.httpConnectionsPerHost,
+    nowMs = () => performance.now(),
+  ) {
+    this.#connectionsPerHost = connectionsPerHost;
     this.#files = files;
     this.#nowMs = nowMs;
   }
@@ -330,7 +336,7 @@ export class HttpClients {
       return this.#held(known, []);
     }
     const settings = readClientSettings(config, files);
-    const agent = createAgent(settings, this.#lookup);
+    const agent = createAgent(settings, this.#lookup, this.#connectionsPerHost);
     const created = { files, readAtMs: this.#nowMs(), warningCount: settings.warnings.length };
     const client = { agent, timeoutMs: settings.timeoutMs, users: 0, isEvicted: false, ...created };
     if (known !== undefined) this.#remove(key, known);
@@ -388,14 +394,14 @@ export class HttpClients {
 }
 
 /** Creates a connection pool. Throws an error if the URL of the proxy is invalid. */
-function createAgent(settings: ClientSettings, lookup: LookupFunction): Dispatcher {
+function createAgent(settings: ClientSettings, lookup: LookupFunction, connections: number): Dispatcher {
   if (settings.proxy !== '') {
     const tls = { secureContext: secureContextOf(settings), rejectUnauthorized: settings.verifyPeer };
     return createProxyAgent(readProxyUrl('proxy', settings.proxy), tls);
   }
   return new Agent({
     ...poolOptions,
-    connections: limits.httpConnectionsPerHost,
+    connections,
     pipelining: 1,
     connect: createConnector(settings, lookup),
   });

@@ -54,6 +54,10 @@ export function titleOfCause({ code, values }: ProblemCause): string {
       return `Late starts, because the pool ${first} was full`;
     case 'busy_node':
       return `Late starts on ${first}`;
+    case 'busy_host':
+      return `Late starts, because all connections to ${first} were in use`;
+    case 'burst':
+      return 'Late starts, because many jobs were due at the same time';
     case 'awaited_node':
       return 'Late starts, because no node was available';
     case 'not_started':
@@ -99,14 +103,18 @@ export function titleOfProblem({ cause, downTags, openedMs, lastMs }: Problem, t
 export const pageOfProblem = (id: string): string => `ui/problems/${id}`;
 
 /** Says why a run has started late. */
-export function describeDelay(waitedFor: LateStartCause | null, pool: string, node: string): string {
+export function describeDelay(waitedFor: LateStartCause | null, poolOrHost: string, node: string): string {
   switch (waitedFor) {
     case 'launch':
       return 'no server was available in time';
     case 'nodes':
       return `${node} was not available`;
     case 'pool':
-      return `the pool ${pool} was full`;
+      return `the pool ${poolOrHost} was full`;
+    case 'connection':
+      return `all connections to ${poolOrHost} were in use`;
+    case 'burst':
+      return 'many jobs were due at the same time';
     case 'node':
     case null:
       return `${node} was busy or not available`;

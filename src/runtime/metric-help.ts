@@ -56,7 +56,7 @@ export const metricHelp: ReadonlyMap<string, string> = new Map(
     runtime_metric_table_full: 'Values of metrics for which the table of metrics had no capacity.',
     scheduler_clock_jumps: 'Jumps of the system clock that the scheduler has detected.',
     scheduler_due: 'Due runs that the scheduler has passed on for launching.',
-    scheduler_due_held: '1 while scheduled jobs are not launched, because too many executions wait for their start.',
+    scheduler_due_held: '1 while more jobs are due than the leader can launch at a time.',
     scheduler_jobs: 'Jobs that the scheduler of this server knows.',
     scheduler_jobs_rewound: 'Jobs that were scheduled again after the system clock was set back.',
     scheduler_missed_ranges: 'Ranges of due times that the scheduler has reported as missed.',

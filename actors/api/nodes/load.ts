@@ -11,6 +11,7 @@ import {
   time,
 } from '../../../src/encoding/json-schema.ts';
 import type { Running } from '../../../src/state/runs/active-runs.ts';
+import { isNodeWait } from '../../../src/state/runs/launch-rules.ts';
 import { endStates, hasSucceeded } from '../../../src/state/runs/run-results.ts';
 import { isListed } from '../access/authentication.ts';
 import { findEndedLast } from '../runs/ended-last.ts';
@@ -105,7 +106,7 @@ const getLoad = route('GET /v1/load', {
         activeWork.waiting(null, (work) => {
           const waiting = new Map<NodeName, number>();
           for (const { node, waits } of work) {
-            if (node !== null && waits?.for === 'node') waiting.set(node, (waiting.get(node) ?? 0) + 1);
+            if (node !== null && isNodeWait(waits?.for)) waiting.set(node, (waiting.get(node) ?? 0) + 1);
           }
           if (query.recent === true) recentRuns(services, (recent) => answer(loadsOf(running, waiting, recent)));
           else answer(loadsOf(running, waiting, null));

@@ -11,7 +11,7 @@ import {
 } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
-import { keyOfRun, type RunRef } from '../../../src/state/runs/records.ts';
+import { keyOfRun, type RunRef, type UnplacedWork } from '../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import { dispatcherLimits } from './limits.ts';
@@ -51,7 +51,7 @@ export function outdatedOf(waited: readonly WaitingWorkItem[], unknownUntilMs: W
   const latest = new Map<JobName, Set<Stamp>>();
   for (const { work, late, nodeUntilMs: awaited, needsItsNode, hasGivenUpCapacity } of waited.toReversed()) {
     if (work.cause !== 'schedule' || work.reason !== 'start') continue;
-    if (work.scheduledAtMs <= unknownUntilMs) outdated.add(work.stamp);
+    if (mayHaveRun(work, unknownUntilMs)) outdated.add(work.stamp);
     // A new leader doesn't know which launches gave up their capacity, but these still name the node that they had.
     const wasAccepted = work.waits !== null || hasGivenUpCapacity || (work.node !== null && needsItsNode !== true);
     if (awaited === null || wasAccepted) continue;
@@ -63,6 +63,9 @@ export function outdatedOf(waited: readonly WaitingWorkItem[], unknownUntilMs: W
   }
   return outdated;
 }
+
+export const mayHaveRun = ({ cause, reason, scheduledAtMs }: UnplacedWork, unknownUntilMs: WallMs): boolean =>
+  cause === 'schedule' && reason === 'start' && scheduledAtMs <= unknownUntilMs;
 
 const canBlockNextRun = ({ concurrency }: Pick<JobRecord, 'concurrency'>): boolean =>
   concurrency === 'forbid' || concurrency === 'queue';

@@ -25,6 +25,7 @@ import { type Chooser, kubernetesTag, neededTags, outboundTag, type Worker } fro
 import type { FinishItem, MissedItem, ReassignItem } from '../../../src/state/runs/command-fields.ts';
 import { readableBy } from '../../../src/state/runs/execution-result.ts';
 import { lostAttemptKey } from '../../../src/state/runs/history/deleted-runs.ts';
+import { hostOf } from '../../../src/state/runs/hosts.ts';
 import type {
   FinishedWork,
   LeaseRenewal,
@@ -36,6 +37,7 @@ import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts
 import type { ProposalOutcome } from '../../log/client.ts';
 import type { TakeOverNodes } from '../take-over.ts';
 import { Batcher, finishBytes, PendingProposals, reassignBytes, splitIntoChunks } from './batching.ts';
+import { calledHost } from './called-hosts.ts';
 import { annotationOf, createFinishItem, lossOf } from './finish-items.ts';
 import { Nodes } from './nodes.ts';
 import { giveUpTimeoutMs, judgeReport, Leases, OpenExecutions, rolledBack } from './open-executions.ts';
@@ -49,12 +51,6 @@ import { isUrgentResult } from './urgent-results.ts';
 export const limits = {
   /** If a node fails that watches Kubernetes Jobs, it takes up to this time until another node continues. */
   watcherCheckMs: 500,
-  /**
-   * Maximum number of executions that nodes were asked to start but haven't started. Beyond that, no due jobs are
-   * launched until half have started. Delayed runs start late or are recorded as missed, depending on the job's
-   * `catchup`.
-   */
-  maxPendingStarts: 2_048,
 } as const;
 
 function addTo<Key, Value>(lists: Map<Key, Value[]>, key: Key, value: Value): void {
@@ -109,8 +105,6 @@ export class DispatcherCore {
   readonly #rollback: RollbackCheck;
   /** When to check next whether runs outside of the nodes need another node that watches them. */
   #watchersDueMs = monoMs(0);
-  /** True while due launches are held back, because nodes are slow to acknowledge starts. */
-  #isHeld = false;
   readonly #isFollowed: (id: ExecutionId) => boolean;
   #term: Term | null = null;
 
@@ -145,21 +139,20 @@ export class DispatcherCore {
     this.#term = term;
     this.#placement.begin(now, work, rollback?.untilMs ?? wallMs(0));
     this.#leases.restart(now.monoMs);
-    for (const start of open) this.#executions.add(start, true, this.#leases.awakeMs(now.monoMs));
+    for (const start of open) this.#add(now, start, true);
     this.#requests.send(this.#nodes.online(), term, out);
     this.tick(now, out);
   }
 
   get launchDemand(): DueWanted {
     const term = this.#nodes.areAllStopping || this.#rollback.isInDoubt ? null : this.#term;
-    return { term, isHeld: this.#isHeld };
+    return { term };
   }
 
   /** Stops leading. Keeps the known workers, and the manual runs that have already been proposed. */
   end(out: Effect[]): void {
     this.#forget();
     this.#term = null;
-    this.#isHeld = false;
     this.#placement.end(out);
   }
 
@@ -410,8 +403,10 @@ export class DispatcherCore {
       return;
     }
     if (execution.phase === 'ending') return;
+    const { begunAtNs, host } = execution;
+    const durationMs = Math.max(0, Number(finished.finishedAtNs - finished.startedAtNs) / 1e6);
+    if (host !== undefined) this.#nodes.of(execution.start.node).load.callEnded(host, durationMs, now.monoMs);
     this.#executions.advance(execution, 'ending');
-    const { begunAtNs } = execution;
     const ended = begunAtNs === null ? finished : { ...finished, startedAtNs: begunAtNs };
     execution.ended = ended;
     if (execution.start.processors === null || finished.resultWithinMs !== undefined)
@@ -442,14 +437,17 @@ export class DispatcherCore {
     const item = createFinishItem(execution, execution.ended, output, now, this.#chooser, this.#storedBytes);
     const { job, node } = execution.start;
     const { worker, isStopping } = this.#nodes.of(node);
+    const stored = this.#stored.job(job);
     const isUrgent = isUrgentResult(execution.start, item, {
-      job: this.#stored.job(job),
+      job: stored,
       hasQueuedWork: this.#placement.hasQueuedWork(job),
       isNodeWaiting: isStopping || worker?.maxExecutions !== undefined,
       isFollowed: this.#isFollowed(id),
     });
     this.#ends.add(now.monoMs, readableBy(this.#level, item), isUrgent);
     execution.ended = null;
+    // The slot of a limited node is only free when the result is recorded, so the next run would have to wait again.
+    if (stored !== undefined && isUrgent && worker?.maxExecutions === undefined) this.#placement.resultCollected(now, stored);
   }
 
   isNodeStopping(node: NodeName): boolean {
@@ -510,8 +508,6 @@ export class DispatcherCore {
     this.#requests.askQueued(now.monoMs, this.#term, out);
     for (const execution of this.#executions.takeUnacknowledged(now.monoMs)) this.#send(now, execution, out);
     for (const execution of this.#executions.findDueStops(now.monoMs)) this.#stop(now, execution, out);
-    const maxPending = this.#isHeld ? limits.maxPendingStarts / 2 : limits.maxPendingStarts;
-    this.#isHeld = this.#executions.pendingStartCount >= maxPending;
   }
 
   #proposeEnds(now: Now, canShareWrite: boolean): readonly Effect[] {
@@ -549,6 +545,7 @@ export class DispatcherCore {
   check(): void {
     assert(this.#term !== null || this.#executions.size === 0, 'only a leader may track executions');
     this.#executions.check();
+    this.#placement.check();
   }
 
   /**
@@ -561,11 +558,16 @@ export class DispatcherCore {
     this.#rollback.allotted(start.stamp);
     if (start.node === noNode) return;
     this.#placement.workPlaced(now, start.stamp);
-    const execution = this.#executions.add(start, false, this.#leases.awakeMs(now.monoMs));
+    const execution = this.#add(now, start, false);
     const { worker } = this.#nodes.of(start.node);
     // If the node restarted before the assignment was committed, the execution must be assigned to its new process.
     if (worker !== null && worker.epoch > start.epoch) this.#reassign(now, execution, worker.epoch);
     else this.#send(now, execution, out);
+  }
+
+  #add(now: Now, start: ExecutionStart, isPossiblySent: boolean): OpenExecution {
+    const host = calledHost(this.#stored, hostOf(start), start);
+    return this.#executions.add(start, host, isPossiblySent, this.#leases.awakeMs(now.monoMs));
   }
 
   /**

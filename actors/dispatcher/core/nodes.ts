@@ -14,6 +14,7 @@ import {
 import type { RefusedAttach } from '../../../src/state/runs/node-messages.ts';
 import type { Target } from '../../../src/state/runs/records.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';
+import { NodeLoad } from './node-load.ts';
 import type { InitialState } from './types.ts';
 
 /**
@@ -72,6 +73,7 @@ export interface NodeRecord {
   endingCount: number;
   /** Number of executions that are proposed but not committed yet. */
   reservedCount: number;
+  readonly load: NodeLoad;
   /** How often pending proposals of `round_robin` jobs use the node. */
   turnCount: number;
 }
@@ -97,6 +99,7 @@ const newRecord = (name: NodeName): NodeRecord => ({
   openCount: 0,
   endingCount: 0,
   reservedCount: 0,
+  load: new NodeLoad(),
   turnCount: 0,
 });
 
@@ -129,6 +132,11 @@ export class Nodes {
 
   constructor(chooser: Chooser) {
     this.#chooser = chooser;
+  }
+
+  /** The time of the last `tick`. */
+  get nowMs(): MonoMs {
+    return this.#nowMs;
   }
 
   /** Returns the record of a node, and creates it if necessary. */

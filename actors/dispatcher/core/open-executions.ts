@@ -62,11 +62,6 @@ export class OpenExecutions {
     this.#nodes = nodes;
   }
 
-  /** Number of start messages that were sent but not acknowledged. */
-  get pendingStartCount(): number {
-    return this.#unacknowledged.size;
-  }
-
   get size(): number {
     return this.#byId.size;
   }
@@ -92,19 +87,20 @@ export class OpenExecutions {
    * state still contains the node that has started it.
    */
   move(
-    { start, phase, startedAtNs, begunAtNs, leasedAtMs }: OpenExecution,
+    { start, host, phase, startedAtNs, begunAtNs, leasedAtMs }: OpenExecution,
     to: Pick<Worker, 'node' | 'epoch'>,
   ): OpenExecution {
-    const moved = this.add({ ...start, node: to.node, epoch: to.epoch }, true, leasedAtMs);
+    const moved = this.add({ ...start, node: to.node, epoch: to.epoch }, host, true, leasedAtMs);
     moved.begunAtNs = begunAtNs ?? (phase === 'running' ? startedAtNs : start.assignedAtNs);
     return moved;
   }
 
   /** Adds an execution. If the same one was assigned to an earlier process of its node, that entry is replaced. */
-  add(start: ExecutionStart, isPossiblySent: boolean, leasedAtMs: number): OpenExecution {
+  add(start: ExecutionStart, host: string | undefined, isPossiblySent: boolean, leasedAtMs: number): OpenExecution {
     this.drop(start.id);
     const execution: OpenExecution = {
       start,
+      host,
       phase: 'starting',
       isPossiblySent,
       reassignedEpoch: null,
@@ -121,7 +117,9 @@ export class OpenExecutions {
     this.#byId.set(start.id, execution);
     this.#byNode.set(start.node, (this.#byNode.get(start.node) ?? new Set()).add(execution));
     if (runsOutsideNodes(start)) this.#outside.add(execution);
-    this.#nodes.of(start.node).openCount += 1;
+    const node = this.#nodes.of(start.node);
+    node.openCount += 1;
+    node.load.count(host, 'starting', 1);
     return execution;
   }
 
@@ -136,6 +134,7 @@ export class OpenExecutions {
     if (others?.delete(execution) === true && others.size === 0) this.#byNode.delete(execution.start.node);
     const node = this.#nodes.of(execution.start.node);
     node.openCount -= 1;
+    node.load.count(execution.host, execution.phase, -1);
     if (execution.phase === 'ending') node.endingCount -= 1;
   }
 
@@ -161,15 +160,7 @@ export class OpenExecutions {
   }
 
   clear(): void {
-    this.#byId.clear();
-    this.#byNode.clear();
-    this.#unacknowledged.clear();
-    this.#stopping.clear();
-    this.#outside.clear();
-    for (const node of this.#nodes.all()) {
-      node.openCount = 0;
-      node.endingCount = 0;
-    }
+    for (const id of [...this.#byId.keys()]) this.drop(id);
   }
 
   /** Called when a start message was sent, for the first time or again. */
@@ -209,6 +200,8 @@ export class OpenExecutions {
     const node = this.#nodes.of(execution.start.node);
     node.endingCount += Number(phase === 'ending') - Number(execution.phase === 'ending');
     node.hasResponded = true;
+    node.load.count(execution.host, phase, 1);
+    node.load.count(execution.host, execution.phase, -1);
     execution.phase = phase;
     this.#unacknowledged.delete(execution);
     if (phase === 'ending') this.stopSent(execution, null);

@@ -12,17 +12,19 @@ import {
   wallMs,
   wallMsOf,
 } from '../../../src/common/units.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { hasRun } from '../../../src/state/machine/reads.ts';
 import { UNLIMITED, type Worker } from '../../../src/state/nodes/targets.ts';
+import { getFreeCapacity } from '../../../src/state/pools/pools.ts';
 import { findParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
 import type { AssignItem, LaunchItem, MissedItem } from '../../../src/state/runs/command-fields.ts';
-import { isCapacityWait, isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
+import { advantageMsOf, isCapacityWait, isFirstAttempt, isNodeWait } from '../../../src/state/runs/launch-rules.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { Target, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
-import { nodeUntilMs, outdatedOf, RunsWithoutNodes } from './absent-nodes.ts';
+import { mayHaveRun, nodeUntilMs, outdatedOf, RunsWithoutNodes } from './absent-nodes.ts';
 import {
   assignBytes,
   LaunchBatches,
@@ -31,30 +33,18 @@ import {
   type PendingProposals,
   splitIntoChunks,
 } from './batching.ts';
+import { calledHost } from './called-hosts.ts';
 import { dispatcherLimits } from './limits.ts';
-import { NodeCapacity } from './node-capacity.ts';
+import { NodeCapacity, type Queues } from './node-capacity.ts';
+import { NodeQueues } from './node-queues.ts';
 import type { Nodes } from './nodes.ts';
 import { PlacementRules } from './placement-rules.ts';
+import { QueuedWork } from './queued-work.ts';
+import { RegistrationWindow, limits as registrationLimits } from './registration-window.ts';
 import type { Effect, RunRequest, StoredRuns, WaitingWorkInput } from './types.ts';
-import { byDueTime, QueuedWork, rankOf, WaitingWork } from './waiting-work.ts';
+import { byDueTime, rankOf, WaitingWork, type WaitingWorkItem } from './waiting-work.ts';
 
 export const limits = {
-  /** Longest time that a new leader waits for all nodes to register before it assigns work. */
-  registrationMs: 250,
-  /** Longest time that a new leader waits if only one of several nodes hasn't registered. */
-  lastRegistrationMs: 50,
-  /** If a new leader finds a run that is overdue by this much, it assumes that the whole cluster was down. */
-  outageMs: 10_000,
-  /**
-   * After an outage, a new leader waits this long for nodes to register. If servers were restored from a copy, only
-   * agents know the last runs.
-   */
-  registrationAfterOutageMs: 3_000,
-  /**
-   * Longest time that a new leader waits if no node has registered. A starting node may first have to kill leftover
-   * processes.
-   */
-  firstWorkerMs: 15_000,
   /**
    * Maximum number of requests to launch jobs that wait for nodes, or until the previous batch of launches is appended
    * to the log.
@@ -62,68 +52,9 @@ export const limits = {
   maxPendingLaunchRequests: 16_384,
   /** Number of jobs that keep a node busy starting them while the rest of a burst is recorded. */
   firstLaunchesPerNode: 16,
+  /** While this many commands that assign waiting work are pending, further work stays in the queues of the nodes. */
+  pendingAssignments: 2,
 } as const;
-
-/**
- * The period after an election in which the nodes report to the new leader. Due launches wait until this period ends.
- * Before that, hardly any nodes are known, so the launches would be recorded as skipped.
- */
-class RegistrationWindow {
-  #beganAtMs: MonoMs | null = null;
-  /** Number of alive members that have not published the epoch of their process yet. */
-  #unannounced = 0;
-  #announced = 0;
-  #missing = 0;
-  #isAfterOutage = false;
-
-  begin(nowMs: MonoMs): void {
-    this.#beganAtMs = nowMs;
-    this.#isAfterOutage = false;
-  }
-
-  /**
-   * Called if launches are so late that the whole cluster must have been down. The cluster may have been restored from
-   * an old copy of its data. Only the reports of the nodes can show this, so the leader waits longer for them, until
-   * more nodes have connected.
-   */
-  awaitAll(): void {
-    this.#isAfterOutage = true;
-  }
-
-  /** Sets the number of known workers, and the number of nodes that are likely to become workers soon. */
-  expect(announced: number, unannounced: number): void {
-    this.#announced = announced;
-    this.#unannounced = unannounced;
-  }
-
-  get isOver(): boolean {
-    return this.#beganAtMs === null;
-  }
-
-  /**
-   * When the leader stops waiting for reports, even if some are missing. Null if it no longer waits. While no worker is
-   * known, the leader waits longer.
-   */
-  get endsAtMs(): MonoMs | null {
-    if (this.#beganAtMs === null) return null;
-    if (this.#announced === 0) return monoMs(this.#beganAtMs + limits.firstWorkerMs);
-    if (this.#isAfterOutage) return monoMs(this.#beganAtMs + limits.registrationAfterOutageMs);
-    // If only one node is missing, it is probably the previous leader, which has just failed.
-    const isOneMissing = this.#missing === 1 && this.#announced > 2 && this.#unannounced === 0;
-    return monoMs(this.#beganAtMs + (isOneMissing ? limits.lastRegistrationMs : limits.registrationMs));
-  }
-
-  /** Returns true if the leader stops waiting now, because all workers have reported or the time is over. */
-  tryEnd(nowMs: MonoMs, missing: number): boolean {
-    this.#missing = missing;
-    const endsAtMs = this.endsAtMs;
-    if (endsAtMs === null) return false;
-    const isComplete = missing === 0 && this.#announced > 0 && this.#unannounced === 0;
-    if (!isComplete && nowMs < endsAtMs) return false;
-    this.#beganAtMs = null;
-    return true;
-  }
-}
 
 /** Whether one node is enough for the work, even if the job runs on several. */
 const isForOneNode = ({ node, reason }: UnplacedWork): boolean => node !== null || !isFirstAttempt(reason);
@@ -132,7 +63,19 @@ const isForOneNode = ({ node, reason }: UnplacedWork): boolean => node !== null 
 const byPriority = (a: DueLaunch, b: DueLaunch): number =>
   rankOf(a.scheduledAtMs, a.priority) - rankOf(b.scheduledAtMs, b.priority);
 
-type NodeRequest = Pick<RunRequest, 'name' | 'tags' | 'placement'>;
+/** Sorts launches for the free places of the nodes: by priority, and each job gets one before any gets a second. */
+function inOrderOfTurns(launches: readonly DueLaunch[]): readonly DueLaunch[] {
+  const counts = new Map<JobName, number>();
+  const turns = launches.map((launch) => {
+    const round = counts.get(launch.name) ?? 0;
+    counts.set(launch.name, round + 1);
+    return { launch, round, advantageMs: advantageMsOf(launch.priority) };
+  });
+  turns.sort((a, b) => b.advantageMs - a.advantageMs || a.round - b.round);
+  return turns.map(({ launch }) => launch);
+}
+
+type NodeRequest = Pick<RunRequest, 'name' | 'tags' | 'placement'> & { readonly host?: string | undefined };
 
 /**
  * Chooses nodes for due launches, for manual runs, and for work that the state has opened without a node (retries, for
@@ -153,6 +96,9 @@ export class Placement {
   readonly #runs = new LaunchBatches<RunRequest>();
   readonly #queued = new QueuedWork();
   readonly #capacity: NodeCapacity;
+  readonly #nodeQueues: NodeQueues;
+  /** The pending proposals of `assign` commands. */
+  readonly #assigning = new Set<number>();
   /** Due launches that wait until the nodes have reported to the new leader. */
   #earlyLaunches: (readonly DueLaunch[])[] = [];
   readonly #rules: PlacementRules;
@@ -170,6 +116,7 @@ export class Placement {
     this.#nodes = nodes;
     this.#proposals = proposals;
     this.#capacity = new NodeCapacity(nodes);
+    this.#nodeQueues = new NodeQueues(nodes, this.#capacity, this.#queued);
     this.#rules = new PlacementRules(nodes);
   }
 
@@ -178,10 +125,17 @@ export class Placement {
     this.#unknownUntilMs = unknownUntilMs;
     this.#registration.begin(now.monoMs);
     this.#beganAtMs = now.monoMs;
-    // Waiting work may have become runnable while there was no leader, so all of it is tried once.
-    for (const item of work) {
-      if (item.work.waits === null) this.#work.add(now, item);
+    // Waiting work may have become runnable while there was no leader. The queues of pools and nodes can be long, so
+    // only as much of them is tried as there is room for.
+    for (const item of work.map((given) => this.#withCalledHost(given))) {
+      const cause = item.work.waits?.for;
+      if (cause === undefined) this.#work.add(now, item);
+      else if (isNodeWait(cause) || (cause === 'pool' && item.pool !== undefined)) this.#enqueue(item);
       else this.#work.wake(now, item);
+    }
+    for (const name of this.#queued.pools()) {
+      const pool = this.#stored.get('pools', name);
+      this.#wakeOfPool(now, name, pool === undefined ? Number.POSITIVE_INFINITY : getFreeCapacity(pool));
     }
   }
 
@@ -205,7 +159,8 @@ export class Placement {
     for (const items of splitIntoChunks(missed, missedBytes)) {
       this.#proposals.propose({ type: 'missed', items, nowMs: wallMsOf(now.wallNs) }, out);
     }
-    const isLate = ({ scheduledAtMs }: DueLaunch): boolean => msUntil(scheduledAtMs, now.wallNs) < -limits.outageMs;
+    const isLate = ({ scheduledAtMs }: DueLaunch): boolean =>
+      msUntil(scheduledAtMs, now.wallNs) < -registrationLimits.outageMs;
     if (!this.#registration.isOver && launches.some(isLate)) this.#registration.awaitAll();
     if (this.#registration.isOver) this.#launches.add(now.monoMs, launches);
     // If too many launches are waiting, new ones are dropped. The scheduler sends every launch again until it is
@@ -219,19 +174,40 @@ export class Placement {
     else out.push({ type: 'requestEnded', origin: request.origin, refusal: 'overloaded' });
   }
 
-  workOpened(now: Now, item: WaitingWorkInput): void {
+  workOpened(now: Now, given: WaitingWorkInput): void {
+    const item = this.#withCalledHost(given);
     const { job, stamp, waits } = item.work;
     const before = this.#work.placed(stamp);
     if (waits !== null) {
-      this.#queued.enqueue(item);
+      this.#enqueue(item);
       // Work that waits for a node or a pool no longer blocks its job's queue, so the next run of the job is tried.
-      if (waits.for === 'node' || waits.for === 'pool') this.#wakeNextOf(now, job, ['job']);
+      if (isNodeWait(waits.for) || waits.for === 'pool') this.#wakeNextOf(now, job, ['job']);
     } else if (before === undefined || before.work.waits === null) this.#work.add(now, item);
     else {
       // This work has given up its capacity, because its node is absent. So the next item in the queue is tried.
       this.#work.wake(now, item, before);
       this.#wakeNextAfter(now, before);
     }
+  }
+
+  #withCalledHost(input: WaitingWorkInput): WaitingWorkInput {
+    const host = calledHost(this.#stored, input.host, input.work);
+    return host === undefined || host === input.host ? input : { ...input, host };
+  }
+
+  #enqueue(input: WaitingWorkInput): void {
+    const { node, waits } = input.work;
+    if (node !== null && isNodeWait(waits?.for)) this.#nodeQueues.add(node, input);
+    else this.#queued.enqueue(input);
+  }
+
+  /**
+   * Called when a result is about to be proposed. The next run of its pool is assigned with the same write to the log,
+   * so that the place isn't empty for another round trip. A child of the job may have a better claim to the place, but
+   * it only joins the queue when the result is applied.
+   */
+  resultCollected(now: Now, { pool, dependentJobs }: JobRecord): void {
+    if (pool !== null && dependentJobs === null) this.#wakeOfPool(now, pool, 1);
   }
 
   hasQueuedWork(job: JobName): boolean {
@@ -244,7 +220,8 @@ export class Placement {
   }
 
   changed(now: Now, change: Change): void {
-    if (change.type === 'poolFreed') this.#wakeFirst(now, change.free, () => this.#queued.takeOfPool(change.pool));
+    if (change.type === 'poolFreed')
+      this.#wakeOfPool(now, change.pool, change.free - this.#work.countWokenOf(change.pool));
     else if (change.type === 'jobDeleted') this.#jobDeleted(change.name);
     else if (change.type === 'untaggedSet') this.#nodes.untagged = change.untagged;
     else if (change.type === 'cordonSet') {
@@ -276,7 +253,7 @@ export class Placement {
 
   jobRenamed(from: JobName, to: JobName): void {
     this.#work.jobRenamed(from, to);
-    this.#queued.jobRenamed(from, to);
+    for (const item of this.#queued.takeAllOfJob(from)) this.#enqueue({ ...item, work: { ...item.work, job: to } });
     this.#heldUp.jobRenamed(from, to);
     this.#rules.jobDeleted(from);
   }
@@ -301,15 +278,16 @@ export class Placement {
    */
   #wakeNextAfter(now: Now, { work: { job, reason, waits }, pool }: WaitingWorkInput): void {
     if (waits === null && isFirstAttempt(reason)) return;
-    const isOfJob = waits !== null && waits.for !== 'pool' && waits.for !== 'node';
+    const isOfJob = waits !== null && waits.for !== 'pool' && !isNodeWait(waits.for);
     this.#wakeNextOf(now, job, [isOfJob ? waits.for : 'job']);
-    if (waits?.for === 'pool' && pool !== undefined) this.#wakeFirst(now, 1, () => this.#queued.takeOfPool(pool));
+    if (waits?.for === 'pool' && pool !== undefined) this.#wakeOfPool(now, pool, 1);
   }
 
   /** Called when the outcome of a proposal is known. Releases the slots that were reserved for it. */
   proposalEnded(proposal: number): void {
     this.#launches.answered(proposal);
     this.#runs.answered(proposal);
+    this.#assigning.delete(proposal);
     this.#capacity.answered(proposal);
     this.#rules.settled();
   }
@@ -323,11 +301,7 @@ export class Placement {
     // While launches are paused, due ones are dropped here. The scheduler sends them again until they are recorded.
     if (!isPaused) this.#launch(now, this.#splitBurst(now, due), out);
     for (const request of this.#runs.take(now.monoMs)) this.#run(now, request, out);
-    if (isPaused) return;
-    // A failed node counts as having no limit, so all work that waits for it is tried again and can get another node.
-    for (const node of this.#queued.nodes())
-      this.#wakeFirst(now, this.#capacity.freeSlots(node), () => this.#queued.takeOfNode(node));
-    this.#assignDue(now, out);
+    if (!isPaused) this.#assignDue(now, out);
   }
 
   nextDeadline(): MonoMs | null {
@@ -336,7 +310,12 @@ export class Placement {
     return earliestOf([workDueMs, this.#launches.nextDeadline(), this.#runs.nextDeadline()]);
   }
 
+  check(): void {
+    this.#capacity.check();
+  }
+
   #forget(): void {
+    this.#assigning.clear();
     this.#work.clear();
     this.#heldUp.clear();
     this.#launches.clear();
@@ -354,17 +333,13 @@ export class Placement {
     else this.#work.wake(now, next);
   }
 
-  /** Tries the work at the front of a queue again, one item for each free slot. */
-  #wakeFirst(now: Now, freeSlots: number, takeNext: () => WaitingWorkInput | undefined): void {
-    for (let left = freeSlots; left > 0; left -= 1) {
-      const item = takeNext();
+  /** Tries the work at the front of a pool's queue again, one item for each free place. */
+  #wakeOfPool(now: Now, pool: string, places: number): void {
+    for (let left = places; left > 0; left -= 1) {
+      const item = this.#queued.takeOfPool(pool);
       if (item === undefined) return;
       this.#work.wake(now, item);
     }
-  }
-
-  #place(targets: readonly Target[]): readonly Target[] {
-    return this.#capacity.take(targets, (node) => this.#queued.hasQueue(node));
   }
 
   /**
@@ -374,7 +349,7 @@ export class Placement {
     request: NodeRequest,
     mayWait: boolean,
     most = UNLIMITED,
-    rankOf = (worker: Worker): number => Number(this.#capacity.isFull(worker)),
+    rankOf = (worker: Worker): number => Number(this.#capacity.isFull(worker.node, request.host)),
   ): readonly Target[] {
     const { name, tags, placement } = request;
     const order =
@@ -415,17 +390,19 @@ export class Placement {
     const dropped = new Map(blocking.map((waiting) => [waiting.work.stamp, this.#withoutNode(waiting)]));
     this.#assign(now, [...dropped.values()], out);
     const jobs = new Map<JobName, LaunchItem[]>();
-    const hasPriorities = launches.some(({ priority }) => priority !== undefined);
-    for (const due of hasPriorities ? launches.toSorted(byPriority) : launches) {
-      const { tags, placement: _, priority: _priority, awaitsAbsentNodes, expectsPing, ...launch } = due;
-      const targets = expectsPing ? [] : this.#pick(due, true);
+    for (const due of inOrderOfTurns(launches)) {
+      const { tags, placement: _, priority: _priority, host: pattern, awaitsAbsentNodes, expectsPing, ...launch } = due;
+      const host = calledHost(this.#stored, pattern, { job: due.name });
+      const targets = expectsPing ? [] : this.#pick(host === pattern ? due : { ...due, host }, true);
       const awaitsAny = awaitsAbsentNodes === true && (targets.length === 0 || !this.#heldUp.joinNextRun(due));
       const absentNodes = awaitsAny ? this.#nodes.absent(tags) : [];
       const isWaiting = targets.length === 0 && absentNodes.length === 0 && !expectsPing;
       const awaitsNode = isWaiting && now.monoMs < this.#returnUntilMs(due.name, tags);
+      const placed = this.#capacity.take(targets, host, this.#queued);
       const item = {
         ...launch,
-        targets: this.#place(targets),
+        targets: placed,
+        ...(this.#nodeQueues.isOverloaded(due.name, host, placed) ? { isOverloaded: true as const } : {}),
         ...(awaitsNode ? { awaitsNode } : {}),
         ...(absentNodes.length > 0 ? { absentNodes } : {}),
       };
@@ -448,7 +425,9 @@ export class Placement {
   #run(now: Now, request: RunRequest, out: Effect[]): void {
     const { origin, name, by, notesRefusal, input, key, nodes, series } = request;
     const only = input?.node === undefined ? (nodes ?? this.#parentNodes(request)) : [input.node];
-    const targets = this.#place(only?.flatMap((node) => this.#only(node)) ?? this.#pick(request, false));
+    const host = calledHost(this.#stored, request.host, { job: name, params: input?.params });
+    const chosen = only?.flatMap((node) => this.#only(node)) ?? this.#pick({ ...request, host }, false);
+    const targets = this.#capacity.take(chosen, host, this.#queued);
     const command: Command = {
       type: 'run',
       nowNs: now.wallNs,
@@ -474,33 +453,38 @@ export class Placement {
 
   #assignDue(now: Now, out: Effect[]): void {
     const due: AssignItem[] = [];
+    const add = (item: AssignItem | null): void => void (item !== null && due.push(item));
     const waited = this.#work.takeDue(now.monoMs).sort(byDueTime);
     const outdated = outdatedOf(waited, this.#unknownUntilMs);
-    for (const waiting of waited) {
-      const { work, tags, needsItsNode } = waiting;
-      const { job, stamp } = work;
-      if (waiting.placement === 'parent' && work.node === null) {
-        due.push({ job, stamp, targets: [], followsParent: true });
-        continue;
-      }
-      const targets = outdated.has(stamp) ? [] : this.#targetsOf(waiting);
-      const isAbsent = targets.length === 0 && !outdated.has(stamp);
-      const untilMs = waiting.nodeUntilMs ?? nodeUntilMs(now, waiting);
-      const node = needsItsNode === true ? work.node : null;
-      const againMs = isAbsent
-        ? Math.min(
-            untilMs,
-            this.#returnUntilMs(job, tags, node, isForOneNode(work)),
-            this.#heldUp.untilMs(now, waiting),
-          )
-        : 0;
-      if (now.monoMs >= againMs) due.push(targets.length > 0 ? { job, stamp, targets } : this.#withoutNode(waiting));
-      else if (isCapacityWait(work.waits?.for)) {
-        waiting.nodeUntilMs = untilMs;
-        due.push({ job, stamp, targets, awaitsNode: true });
-      } else this.#work.awaitNode(waiting, untilMs, againMs);
-    }
+    for (const waiting of waited)
+      add(outdated.has(waiting.work.stamp) ? this.#withoutNode(waiting) : this.#choose(now, waiting, this.#queued));
+    if (this.#assigning.size < limits.pendingAssignments)
+      this.#nodeQueues.serve((input, queues) => {
+        const waiting = this.#work.takeNow(input);
+        add(
+          mayHaveRun(input.work, this.#unknownUntilMs) ? this.#withoutNode(input) : this.#choose(now, waiting, queues),
+        );
+      });
     this.#assign(now, due, out);
+  }
+
+  /** Returns what the state must do with the work. Null if the work waits here for a node that is away. */
+  #choose(now: Now, waiting: WaitingWorkItem, queues: Queues): AssignItem | null {
+    const { work, tags, needsItsNode } = waiting;
+    const { job, stamp } = work;
+    if (waiting.placement === 'parent' && work.node === null) return { job, stamp, targets: [], followsParent: true };
+    const targets = this.#capacity.take(this.#targetsOf(waiting), waiting.host, queues);
+    if (targets.length > 0) return { job, stamp, targets };
+    const untilMs = waiting.nodeUntilMs ?? nodeUntilMs(now, waiting);
+    const returnUntilMs = this.#returnUntilMs(job, tags, needsItsNode === true ? work.node : null, isForOneNode(work));
+    const againMs = Math.min(untilMs, returnUntilMs, this.#heldUp.untilMs(now, waiting));
+    if (now.monoMs >= againMs) return this.#withoutNode(waiting);
+    if (isCapacityWait(work.waits?.for)) {
+      waiting.nodeUntilMs = untilMs;
+      return { job, stamp, targets, awaitsNode: true };
+    }
+    this.#work.awaitNode(waiting, untilMs, againMs);
+    return null;
   }
 
   /** Work to which no node is assigned. It is then recorded as skipped. */
@@ -516,6 +500,7 @@ export class Placement {
   #assign(now: Now, due: readonly AssignItem[], out: Effect[]): void {
     for (const items of splitIntoChunks(due, assignBytes)) {
       const proposal = this.#proposals.propose({ type: 'assign', nowNs: now.wallNs, items }, out);
+      this.#assigning.add(proposal);
       for (const { stamp } of items) this.#work.proposed(stamp, proposal);
       this.#capacity.proposed(proposal, items);
     }
@@ -538,12 +523,12 @@ export class Placement {
    * Ranks nodes for a retry that prefers other nodes: first those on which the run hasn't failed, then the one whose
    * failure is the longest ago. Among nodes that have failed, free ones come first.
    */
-  #rankForRetry(work: UnplacedWork): (worker: Worker) => number {
+  #rankForRetry(work: UnplacedWork, host: string | undefined): (worker: Worker) => number {
     const failed = new Map<NodeName, number>();
     for (const { node, attempt, outcome } of this.#stored.executionsOfRun(work))
       if (outcome === 'failed' || outcome === 'lost') failed.set(node, Math.max(attempt, failed.get(node) ?? 0));
     return (worker) => {
-      const isFull = this.#capacity.isFull(worker);
+      const isFull = this.#capacity.isFull(worker.node, host);
       // If retention has already deleted all attempts, the node of the latest one is still known.
       const isLatest = failed.size === 0 && worker.node === work.node;
       const attempt = failed.get(worker.node) ?? Number(isLatest);
@@ -555,10 +540,10 @@ export class Placement {
    * A retry runs on the node of the previous attempt, as in Dkron. If that node is unavailable, another one is chosen,
    * unless the work needs its node.
    */
-  #targetsOf({ work, tags, retry, placement, needsItsNode }: WaitingWorkInput): AssignItem['targets'] {
+  #targetsOf({ work, tags, retry, placement, host, needsItsNode }: WaitingWorkInput): readonly Target[] {
     const before = work.node === null ? undefined : this.#nodes.available(work.node);
     if (before === undefined && needsItsNode === true) return [];
-    const wish = { name: work.job, tags, ...(placement === undefined ? {} : { placement }) };
+    const wish = { name: work.job, tags, host, ...(placement === undefined ? {} : { placement }) };
     const prefersOthers = retry?.elsewhere === true && needsItsNode !== true && !isFirstAttempt(work.reason);
     const chosen =
       before !== undefined && !prefersOthers
@@ -567,12 +552,8 @@ export class Placement {
             wish,
             true,
             isForOneNode(work) ? 1 : UNLIMITED,
-            prefersOthers ? this.#rankForRetry(work) : undefined,
+            prefersOthers ? this.#rankForRetry(work, host) : undefined,
           );
-    const targets = chosen.map(({ node, epoch }) => ({ node, epoch }));
-    // Work that waited for this node was taken from the front of its queue, so it must not be queued behind the other
-    // items.
-    const isBehind = (node: NodeName): boolean => work.waits?.for !== 'node' && this.#queued.hasQueue(node);
-    return this.#capacity.take(targets, isBehind);
+    return chosen.map(({ node, epoch }) => ({ node, epoch }));
   }
 }

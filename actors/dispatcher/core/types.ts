@@ -1,6 +1,5 @@
 import type { Epoch, ExecutionId, MonoMs, NodeName, Stamp, Term, WallNs } from '../../../src/common/units.ts';
-import type { PlacementRule } from '../../../src/state/jobs/records.ts';
-import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
+import type { Change, ExecutionStart, PlacementWish } from '../../../src/state/machine/changes.ts';
 import type { Origin } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
@@ -61,8 +60,6 @@ export interface DueWanted {
    * The term of this leader, or null if no due launches are accepted, for example while all nodes are shutting down.
    */
   readonly term: Term | null;
-  /** True if due launches must wait, because the nodes are slow to acknowledge starts. */
-  readonly isHeld: boolean;
 }
 
 /** What the state and the log contain when a leader begins. */
@@ -84,6 +81,8 @@ export interface OpenExecution {
   start: ExecutionStart;
   /** `starting`: the node hasn't acknowledged the start message. `ending`: the end is being processed or recorded. */
   phase: 'starting' | 'running' | 'ending';
+  /** The host that an HTTP job calls. Undefined for other executors. */
+  readonly host: string | undefined;
   /** False if this leader opened the execution and has never sent the start message, so that it can't have run. */
   isPossiblySent: boolean;
   /**
@@ -121,7 +120,6 @@ export type StoredRuns = Pick<StateReader, 'job' | 'get' | 'scan' | 'execution' 
 export type WaitingWorkInput = Omit<Extract<Change, { type: 'workOpened' }>, 'type'>;
 
 /** A request to run a job now. It ends with the effect `requestEnded`. */
-export interface RunRequest extends ManualRun {
+export interface RunRequest extends ManualRun, PlacementWish {
   readonly origin: Origin;
-  readonly placement?: PlacementRule;
 }

@@ -1,17 +1,14 @@
-import { assert } from '../../../src/common/assert.ts';
 import {
   type JobName,
   type MonoMs,
   monoMs,
-  type NodeName,
   type Now,
   type Stamp,
   wallMsOf,
   wallNs,
 } from '../../../src/common/units.ts';
-import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import type { Priority } from '../../../src/state/jobs/records.ts';
-import type { WaitCause } from '../../../src/state/runs/records.ts';
+import { advantageMsOf } from '../../../src/state/runs/launch-rules.ts';
 import { longestRetryPauseMs } from '../../../src/state/runs/retry-pauses.ts';
 import { RETRY_REFUSED_MS } from './batching.ts';
 import type { WaitingWorkInput } from './types.ts';
@@ -55,6 +52,22 @@ export class WaitingWork {
     const absence = { nodeUntilMs: before?.nodeUntilMs ?? null, hasGivenUpCapacity: before !== undefined };
     this.#waiting.set(input.work.stamp, { ...input, dueMs: now.monoMs, proposal: null, ...absence });
     this.#nextMs = Math.min(this.#nextMs, now.monoMs);
+  }
+
+  /** Like `wake` and `takeDue` together, for work whose nodes are chosen immediately. */
+  takeNow(input: WaitingWorkInput): WaitingWorkItem {
+    const dueMs = Number.POSITIVE_INFINITY;
+    const waiting = { ...input, dueMs, proposal: null, nodeUntilMs: null, hasGivenUpCapacity: false };
+    this.#waiting.set(input.work.stamp, waiting);
+    return waiting;
+  }
+
+  /** Returns how many pieces of work have left the queue of this pool, and haven't got their place yet. */
+  countWokenOf(pool: string): number {
+    let count = 0;
+    for (const waiting of this.#waiting.values())
+      count += Number(waiting.pool === pool && waiting.work.waits?.for === 'pool');
+    return count;
   }
 
   /** Returns the work that is due. It is not returned again until `refused` or `awaitNode` sets a new time. */
@@ -184,125 +197,12 @@ function pauseMs(now: Now, { work, retry }: WaitingWorkInput): number {
   return Math.min(restMs, Math.max(setForMs, longestRetryPauseMs(retry, work.attempt)));
 }
 
-type Queue = WaitingWorkInput[];
-
-/**
- * Work that waits for a free slot, with one queue for each job, pool and node. An item is removed from its queue when
- * it is tried again. If the state finds that it must wait longer, the item returns to its old position. Cancelled work
- * stays in the queue until it is tried.
- */
-export class QueuedWork {
-  readonly #jobs = new Map<JobName, Queue>();
-  readonly #pools = new Map<string, Queue>();
-  readonly #nodes = new Map<NodeName, Queue>();
-
-  enqueue(input: WaitingWorkInput): void {
-    const { job, node, stamp, waits } = input.work;
-    assert(waits !== null, 'work in a queue must have a reason to wait');
-    remove(this.#jobs, job, ({ work }) => work.stamp === stamp);
-    if (waits.for === 'node' && node !== null) insert(this.#nodes, node, input);
-    else if (waits.for === 'pool' && input.pool !== undefined) insert(this.#pools, input.pool, input);
-    else insert(this.#jobs, job, input);
-  }
-
-  /** Removes and returns the first item in the job's queue that waits for one of these reasons. */
-  takeOfJob(job: JobName, causes: readonly WaitCause[]): WaitingWorkInput | undefined {
-    const queue = this.#jobs.get(job);
-    const first = queue?.find(({ work }) => work.waits !== null && causes.includes(work.waits.for));
-    if (first !== undefined) remove(this.#jobs, job, (input) => input === first);
-    return first;
-  }
-
-  takeOfPool(pool: string): WaitingWorkInput | undefined {
-    return takeFirst(this.#pools, pool);
-  }
-
-  takeOfNode(node: NodeName): WaitingWorkInput | undefined {
-    return takeFirst(this.#nodes, node);
-  }
-
-  /** Removes and returns all items of a job, from all queues. */
-  takeAllOfJob(job: JobName): readonly WaitingWorkInput[] {
-    const taken = [...(this.#jobs.get(job) ?? [])];
-    this.#jobs.delete(job);
-    takeAll(this.#pools, job, taken);
-    takeAll(this.#nodes, job, taken);
-    return taken;
-  }
-
-  /** The job's items keep their positions, because these depend on their due times. */
-  jobRenamed(from: JobName, to: JobName): void {
-    for (const item of this.takeAllOfJob(from)) this.enqueue({ ...item, work: { ...item.work, job: to } });
-  }
-
-  nodes(): readonly NodeName[] {
-    return [...this.#nodes.keys()];
-  }
-
-  hasJobQueue(job: JobName): boolean {
-    return this.#jobs.has(job);
-  }
-
-  hasQueue(node: NodeName): boolean {
-    return this.#nodes.has(node);
-  }
-
-  clear(): void {
-    this.#jobs.clear();
-    this.#pools.clear();
-    this.#nodes.clear();
-  }
-}
-
-/** Removes and returns the first item of a queue. `shift` is fast even for long queues. */
-function takeFirst<Key>(queues: Map<Key, Queue>, key: Key): WaitingWorkInput | undefined {
-  const queue = queues.get(key);
-  const first = queue?.shift();
-  if (queue?.length === 0) queues.delete(key);
-  return first;
-}
-
-function takeAll<Key>(queues: Map<Key, Queue>, job: JobName, taken: WaitingWorkInput[]): void {
-  for (const [key, queue] of [...queues]) {
-    const ofJob = queue.filter(({ work }) => work.job === job);
-    if (ofJob.length === 0) continue;
-    taken.push(...ofJob);
-    remove(queues, key, ({ work }) => work.job === job);
-  }
-}
-
-function insert<Key>(queues: Map<Key, Queue>, key: Key, input: WaitingWorkInput): void {
-  const queue = queues.get(key);
-  if (queue === undefined) {
-    queues.set(key, [input]);
-    return;
-  }
-  // New work nearly always belongs at the end, so the search starts there.
-  let at = queue.length;
-  while (at > 0 && isBefore(input, queue[at - 1])) at -= 1;
-  queue.splice(at, 0, input);
-}
-
-const isBefore = (input: WaitingWorkInput, other: WaitingWorkInput | undefined): boolean =>
-  other !== undefined && byDueTime(input, other) < 0;
-
 export function byDueTime(one: WaitingWorkInput, other: WaitingWorkInput): number {
   const [a, b] = [one.work, other.work];
   const difference = rankOf(a.scheduledAtMs, one.priority) - rankOf(b.scheduledAtMs, other.priority);
   return difference || (a.stamp < b.stamp ? -1 : a.stamp > b.stamp ? 1 : 0);
 }
 
-/**
- * Returns the time by which runs are ordered. Their priority only moves this time by a fixed amount, so that no run waits
- * forever for later ones of a higher priority.
- */
-export const rankOf = (scheduledAtMs: number, priority: Priority = 'normal'): number =>
-  scheduledAtMs - { high: jobLimits.priorityMs, normal: 0, low: -jobLimits.priorityMs }[priority];
-
-function remove<Key>(queues: Map<Key, Queue>, key: Key, isGone: (input: WaitingWorkInput) => boolean): void {
-  const queue = queues.get(key);
-  if (queue === undefined) return;
-  const left = queue.filter((input) => !isGone(input));
-  if (left.length === 0) queues.delete(key);
-  else queues.set(key, left);
-}
+/** Returns the time by which runs are ordered. */
+export const rankOf = (scheduledAtMs: number, priority: Priority | undefined): number =>
+  scheduledAtMs - advantageMsOf(priority);

@@ -1,15 +1,9 @@
 import { assert } from '../../../src/common/assert.ts';
-import {
-  type ExecutionId,
-  earliestOf,
-  type MonoMs,
-  monoMs,
-  msUntil,
-  type Now,
-  type WallMs,
-} from '../../../src/common/units.ts';
+import { FairQueue, type Ticket } from '../../../src/common/fair-queue.ts';
+import { type ExecutionId, earliestOf, type MonoMs, monoMs, msUntil, type Now } from '../../../src/common/units.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
+import { advantageMsOf } from '../../../src/state/runs/launch-rules.ts';
 
 export const limits = {
   /**
@@ -21,57 +15,6 @@ export const limits = {
   nodeEndBatchingThreshold: 8,
 } as const;
 
-type Queue = Set<ExecutionId>;
-
-/**
- * Executions that are due and wait for their start, in one queue per due time. Every second execution is taken from the
- * queue with the earliest due time. The executions in between are taken from each queue in turn. So if a thousand jobs
- * are due at the same time, jobs that are due a moment later don't have to wait for all of them.
- */
-export class FairStartQueue {
-  /** The queues by their due time, oldest first. Empty queues are removed. */
-  readonly #queues = new Map<WallMs, Queue>();
-  /**
-   * The same queues, sorted by when an execution was last taken from them in turn. The queue that was used last comes
-   * last.
-   */
-  readonly #roundRobin = new Map<WallMs, Queue>();
-  #isTurnOfOldest = true;
-
-  get isEmpty(): boolean {
-    return this.#queues.size === 0;
-  }
-
-  has(id: ExecutionId): boolean {
-    return [...this.#queues.values()].some((queue) => queue.has(id));
-  }
-
-  add(id: ExecutionId, scheduledAtMs: WallMs): void {
-    const queue = this.#queues.get(scheduledAtMs);
-    if (queue !== undefined) {
-      queue.add(id);
-      return;
-    }
-    const begun = new Set([id]);
-    this.#queues.set(scheduledAtMs, begun);
-    this.#roundRobin.set(scheduledAtMs, begun);
-  }
-
-  /** Removes and returns the next execution to start. Returns undefined if none is waiting. */
-  take(): ExecutionId | undefined {
-    const [next] = this.#isTurnOfOldest ? this.#queues : this.#roundRobin;
-    if (next === undefined) return undefined;
-    const [scheduledAtMs, queue] = next;
-    const [id] = queue;
-    if (id !== undefined) queue.delete(id);
-    if (queue.size === 0) this.#queues.delete(scheduledAtMs);
-    if (queue.size === 0 || !this.#isTurnOfOldest) this.#roundRobin.delete(scheduledAtMs);
-    if (queue.size > 0 && !this.#isTurnOfOldest) this.#roundRobin.set(scheduledAtMs, queue);
-    this.#isTurnOfOldest = !this.#isTurnOfOldest;
-    return id;
-  }
-}
-
 /**
  * If the clock of this node is up to this much behind the leader's, an execution waits until it is also due by the clock
  * of the node. Otherwise, a job that is due at midnight would see the date of the previous day.
@@ -82,13 +25,13 @@ const slightlyBehindMs = 500;
  * Executions that the worker has accepted, but not started yet. If a start request arrived early, the execution waits
  * until it is due. The number of executions that are being started at the same time is limited, because a node that
  * spawns thousands of processes at once would hang. Executions beyond this limit are not acknowledged while they wait,
- * so the leader notices that the node is behind.
+ * so the leader hands over no more than a small reserve.
  */
 export class StartQueue {
   readonly #processExecutors: ReadonlySet<string>;
   /** Executions that are not due yet, and when they begin. */
-  readonly #early = new Map<ExecutionId, { readonly beginAtMs: MonoMs; readonly scheduledAtMs: WallMs }>();
-  readonly #waiting = new FairStartQueue();
+  readonly #early = new Map<ExecutionId, { readonly beginAtMs: MonoMs; readonly ticket: Ticket }>();
+  readonly #waiting = new FairQueue<ExecutionId>();
   readonly #underWay = new Set<ExecutionId>();
 
   /**
@@ -99,12 +42,19 @@ export class StartQueue {
     this.#processExecutors = processExecutors;
   }
 
-  add({ id, scheduledAtMs, cause, attempt }: ExecutionStart, now: Now): void {
+  add(start: ExecutionStart, now: Now): void {
+    const { id, scheduledAtMs, cause, attempt } = start;
     assert(!this.#underWay.has(id), 'an execution must only be started once');
     const untilDueMs = cause === 'schedule' && attempt === 1 ? msUntil(scheduledAtMs, now.wallNs) : 0;
     const delayMs = untilDueMs <= slightlyBehindMs ? Math.ceil(untilDueMs) : 0;
-    if (delayMs > 0) this.#early.set(id, { beginAtMs: monoMs(now.monoMs + delayMs), scheduledAtMs });
-    else this.#waiting.add(id, scheduledAtMs);
+    const ticket = {
+      sinceMs: now.monoMs,
+      advantageMs: advantageMsOf(start.priority),
+      freshAtMs: scheduledAtMs,
+      tieBreaker: 0,
+    };
+    if (delayMs > 0) this.#early.set(id, { beginAtMs: monoMs(now.monoMs + delayMs), ticket });
+    else this.#waiting.add(id, ticket);
   }
 
   isWaiting(id: ExecutionId): boolean {
@@ -119,7 +69,7 @@ export class StartQueue {
     const early = this.#early.get(id);
     if (early === undefined) return;
     this.#early.delete(id);
-    this.#waiting.add(id, early.scheduledAtMs);
+    this.#waiting.add(id, early.ticket);
   }
 
   /** When the next execution becomes due, among those whose start request arrived early. */
@@ -129,7 +79,7 @@ export class StartQueue {
 
   /** True if another execution can be started now. */
   get hasNext(): boolean {
-    return !this.#waiting.isEmpty && this.#hasCapacity;
+    return this.#waiting.size > 0 && this.#hasCapacity;
   }
 
   /** True if less urgent work should wait, because many executions are starting. */

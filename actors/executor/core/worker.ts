@@ -1,5 +1,13 @@
 import { assert, assertNever } from '../../../src/common/assert.ts';
-import { type ExecutionId, earliestOf, type MonoMs, monoMs, type Now, type Term } from '../../../src/common/units.ts';
+import {
+  type ExecutionId,
+  earliestOf,
+  type MonoMs,
+  monoMs,
+  type Now,
+  type Term,
+  wallNs,
+} from '../../../src/common/units.ts';
 import { decodeUtf8 } from '../../../src/encoding/json-reader.ts';
 import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
@@ -615,10 +623,11 @@ export class Worker {
     const { clock, droppedLines } = this.#live.last(id, result, closing, now, (part) => this.#send(part, out));
     const counted = droppedLines === undefined ? reported : { ...reported, droppedLines };
     const ending = createWorkEnd(held.entry.job ?? '', counted, stop, held.outputLimitBytes);
-    const { startedAtNs } = held.entry;
+    const waitedNs = BigInt(result.measured?.connectionWaitMs ?? 0) * 1_000_000n;
+    const startedAtNs = wallNs(held.entry.startedAtNs + waitedNs);
     const isTimed = ending.output.length > 0 && !isBrief({ startedAtNs, finishedAtNs: now.wallNs });
     this.#finish(
-      held.entry,
+      waitedNs === 0n ? held.entry : { ...held.entry, startedAtNs },
       isTimed ? { ...ending, outputTimes: clock.packed(result.droppedBytes) } : ending,
       now,
       out,

@@ -5,6 +5,7 @@ import type { AgentReport, AgentSession, OutboundAgent, RegistrationToken } from
 import { objectionTo } from '../../../src/state/nodes/registration.ts';
 import {
   crontabsTag,
+  httpConnectionsTag,
   kubernetesTag,
   maxExecutionsTag,
   type OwnTag,
@@ -20,6 +21,7 @@ const limits = {
 /** The tags that an agent may set. None of them lets a job select the agent. */
 const reportedTags: readonly OwnTag[] = [
   crontabsTag,
+  httpConnectionsTag,
   kubernetesTag,
   onlyTag,
   'carillon_started',

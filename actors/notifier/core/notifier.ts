@@ -30,7 +30,6 @@ import type { ExecutionRecord, Run, RunNote, RunResult } from '../../../src/stat
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { hasSucceeded, isFailedResult, isStoppedResult, lastAttempts } from '../../../src/state/runs/run-results.ts';
 import { isTrialRun } from '../../../src/state/runs/runs.ts';
-import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { formatDuration } from '../../../src/state/schedules/local-time.ts';
 import { CombinedMessages } from './combined-messages.ts';
 import { millisecondsOf } from './durations.ts';
@@ -505,10 +504,12 @@ export class NotifierCore {
 const hasChannel = (settings: NotificationSettings, channel: GeneralChannel): boolean =>
   (settings[generalChannels[channel]] || null) !== null;
 
+const RECENT_ENTRIES = 8_192;
+
 /** Deletes the oldest entry if there are too many. */
 function forgetOldest(recent: Set<string> | Map<string, unknown>): void {
   const [oldest] = recent.keys();
-  if (recent.size > scheduleLimits.maxPendingLaunches && oldest !== undefined) recent.delete(oldest);
+  if (recent.size > RECENT_ENTRIES && oldest !== undefined) recent.delete(oldest);
 }
 
 /** Returns the execution that explains the result of a run. Undefined if it is no longer stored. */

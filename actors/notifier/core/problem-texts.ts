@@ -132,6 +132,8 @@ const waitsByCause: Partial<Record<Problem['cause']['code'], LateStartCause>> = 
   no_server: 'launch',
   full_pool: 'pool',
   busy_node: 'node',
+  busy_host: 'connection',
+  burst: 'burst',
   awaited_node: 'nodes',
   earlier_runs: 'queue',
 };
@@ -284,7 +286,8 @@ function describeUnrepeated(sources: TextSources, jobs: readonly AffectedJob[]):
 /** The verb already says that the jobs started late. */
 function lateCauseOf({ cause: { code, values } }: Problem, title: string): string {
   const [name = ''] = values;
-  if (code === 'full_pool' || code === 'busy_node') return describeDelay(waitsByCause[code] ?? null, name, name);
+  if (code === 'full_pool' || code === 'busy_node' || code === 'busy_host' || code === 'burst')
+    return describeDelay(waitsByCause[code] ?? null, name, name);
   return code === 'awaited_node' ? 'no node was available' : title;
 }
 

@@ -1,11 +1,13 @@
 import { assert, assertNever } from '../../../src/common/assert.ts';
+import { FairQueue } from '../../../src/common/fair-queue.ts';
 import { instantOfMs, type JobName, type MonoMs, monoMs, type WallMs, wallMs } from '../../../src/common/units.ts';
 import type { Schedule } from '../../../src/schedule/compiled-schedule.ts';
 import { isDueAfterEnd } from '../../../src/schedule/kinds.ts';
-import { nextInstant, type ScheduleInterner } from '../../../src/schedule/schedule.ts';
+import { nextDueMs, nextInstant, type ScheduleInterner } from '../../../src/schedule/schedule.ts';
 import type { JobSchedule } from '../../../src/state/machine/changes.ts';
 import type { MissedItem } from '../../../src/state/runs/command-fields.ts';
 import { rolledBackMark } from '../../../src/state/runs/command-fields.ts';
+import { advantageMsOf } from '../../../src/state/runs/launch-rules.ts';
 import { isSeenAhead } from '../../../src/state/schedules/apply-rewind.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch, PlannerEffect, PlannerInput } from '../../../src/state/schedules/schedule-changes.ts';
@@ -13,19 +15,6 @@ import type { TimeRange } from '../../../src/state/schedules/time-range.ts';
 import { type AnchoredSchedule, type DueBounds, firstDueMs, planDue, planDueAfterEnd } from './due-times.ts';
 import { schedulerLimits } from './limits.ts';
 import { TimingWheel } from './timing-wheel.ts';
-
-export const limits = {
-  /**
-   * Number of jobs whose missed due times are counted without interruption. After a long outage, all jobs may have
-   * some.
-   */
-  missedPerTurn: 250,
-  /**
-   * Maximum number of due runs and ranges of missed runs in one message from the scheduler to the dispatcher: about 0.5
-   * MiB.
-   */
-  dueItemsPerBatch: 4_096,
-} as const;
 
 /**
  * Returns the period in which to search for the job's next due time. Some future due times may already be recorded, for
@@ -56,10 +45,14 @@ interface Entry {
   recordedMs: number;
   /** All due times up to this one were sent to the dispatcher. 0 if none of them is still waiting to be recorded. */
   plannedMs: number;
-  /** Number of launches that wait to be recorded, or that follow when the missed due times are recorded. */
+  /** Number of launches that wait to be recorded, or that follow the missed due times. It is at least 1 then. */
   launches: number;
-  /** When it was decided which due times are missed, if the later ones still have to be launched. Otherwise null. */
-  decidedAtMs: WallMs | null;
+  /** The first due time that isn't recorded. It is only valid while the job is in the wheel or overdue. */
+  dueMs: WallMs;
+  /** When the planner noticed that the job was due. Its `catchup` is judged by this time, however long it then waits. */
+  noticedAtMs: WallMs;
+  /** Whether its missed due times were sent, so that its launches follow without waiting for another turn. */
+  keepsTurn: boolean;
   /** When the due times were sent, or when some of them were last recorded. */
   plannedAtMs: number;
   scan: number;
@@ -86,8 +79,8 @@ interface Entry {
  *   due time, so the earlier one would never run. That is why only one batch per job is sent at a time.
  * - No server leads for a while. The next leader finds overdue jobs, and their `catchup` setting decides what still
  *   runs.
- * - The nodes are overloaded for long. Overdue jobs take turns, and each first records what it has missed. It keeps its
- *   turn and that decision for the launches. Otherwise, it would have missed more by its next turn, and never run again.
+ * - More jobs are due than the log can record at a time. They take turns in a `FairQueue`, and this wait doesn't use up
+ *   their `catchup`. After an outage, each job gets one launch before any gets a second.
  * - The clock jumps forward. This looks the same as an outage.
  * - The clock jumps back. Due times before the latest recorded one are skipped, so nothing runs twice.
  */
@@ -99,12 +92,18 @@ export class Planner {
   readonly #byId: (Entry | null)[] = [];
   readonly #freeIds: number[] = [];
   /** Jobs that are due but not sent yet, because this server doesn't lead or too many launches are pending. */
-  readonly #overdue = new Set<Entry>();
+  readonly #overdue = new FairQueue<Entry>();
+  /** Jobs that have had a launch of their backlog while others, which may be due too, haven't been read yet. */
+  readonly #awaitingScan = new Set<Entry>();
   /** Jobs whose launches wait to be recorded, ordered by how long they have waited. */
   readonly #unrecorded = new Set<Entry>();
   /** Number of launches that were sent but are not recorded yet. */
   #launchesUnderWay = 0;
-  #isHeld = false;
+  /** When a launch was last recorded, or none was pending. */
+  #progressAtMs = Number.NEGATIVE_INFINITY;
+  /** Since when this leader has launched jobs without a break. The time before counts against `catchup`. */
+  #activeSinceMs = wallMs(0);
+  #isScanning = false;
   #unknownUntilMs = wallMs(0);
   #leads = false;
   #scan = 1;
@@ -129,9 +128,12 @@ export class Planner {
     switch (input.type) {
       case 'scanStarted':
         this.#scan += 1;
+        this.#isScanning = true;
         return;
       case 'scanEnded':
         for (const entry of this.#entries.values()) if (entry.scan !== this.#scan) this.#remove(entry);
+        this.#isScanning = false;
+        for (const entry of [...this.#awaitingScan]) this.#arm(entry);
         return;
       case 'jobSet':
         this.#set(input.job, out);
@@ -156,12 +158,10 @@ export class Planner {
         return;
       case 'lead':
         this.#leads = true;
+        this.#progressAtMs = Number.NEGATIVE_INFINITY;
         return;
       case 'follow':
         this.#follow();
-        return;
-      case 'dueWanted':
-        this.#isHeld = input.isHeld;
         return;
       case 'time':
         this.#tick(wallMs(Math.floor(input.nowMs)), out);
@@ -181,9 +181,18 @@ export class Planner {
     return earliestMs === Number.POSITIVE_INFINITY ? null : wallMs(earliestMs);
   }
 
-  /** True if launches may be sent now. If the nodes can't keep up, more launches would only delay all of them. */
+  /** True if launches may be sent now. More of them would only delay the jobs that become due next. */
   get #mayHandOver(): boolean {
-    return this.#leads && !this.#isHeld && this.#launchesUnderWay < scheduleLimits.maxPendingLaunches;
+    return this.#leads && this.#launchesUnderWay < scheduleLimits.maxPendingLaunches;
+  }
+
+  /** True while due jobs wait for their turn, and the launches before them are being recorded. */
+  get isBusy(): boolean {
+    return this.#leads && this.#overdue.size > 0 && !this.#isStalled(this.#wheel.nowMs);
+  }
+
+  #isStalled(nowMs: number): boolean {
+    return Math.abs(nowMs - this.#progressAtMs) >= scheduleLimits.dueRetryMs;
   }
 
   /** Whether all due times before `beforeMs` are recorded in the state. */
@@ -195,7 +204,9 @@ export class Planner {
       const floorMs = wallMs(Math.max(effectiveFromMs, recordedMs, zoneSinceMs));
       return firstDueMs({ schedule, anchorMs }, { floorMs, startsAt, expiresAt, beforeMs }) !== null;
     };
-    return ![...this.#overdue, ...this.#unrecorded].some(isLate);
+    for (const entries of [this.#unrecorded, this.#overdue.items(), this.#awaitingScan])
+      for (const entry of entries) if (isLate(entry)) return false;
+    return true;
   }
 
   get jobCount(): number {
@@ -212,7 +223,8 @@ export class Planner {
       const dueMs = this.#wheel.deadlineOf(entry.id);
       assert(dueMs === null || entry.schedule !== null, 'only a job with a schedule may have a due time');
       assert(dueMs === null || dueMs > floorOf(entry), 'the next due time must be later than the last recorded one');
-      const places = [dueMs !== null, this.#overdue.has(entry), entry.plannedMs > 0].filter((is) => is).length;
+      const isOverdue = this.#overdue.has(entry) || this.#awaitingScan.has(entry);
+      const places = [dueMs !== null, isOverdue, entry.plannedMs > 0].filter((is) => is).length;
       assert(places <= 1, 'a job must be in at most one of these: wheel, overdue jobs, unrecorded jobs');
       assert(
         this.#unrecorded.has(entry) === entry.plannedMs > 0,
@@ -235,6 +247,8 @@ export class Planner {
     const hasProgress = job.highWaterMs > entry.recordedMs;
     entry.job = job;
     entry.recordedMs = job.highWaterMs;
+    if (hasProgress && entry.plannedMs > 0) this.#progressAtMs = this.#wheel.nowMs;
+    if (!isSameRevision) entry.noticedAtMs = wallMs(0);
     // A changed schedule makes pending launches of the old schedule invalid.
     if (!isSameRevision || entry.plannedMs <= entry.recordedMs) this.#settle(entry);
     else if (hasProgress) this.#await(entry, this.#wheel.nowMs);
@@ -244,9 +258,10 @@ export class Planner {
 
   #create(job: JobSchedule): Entry {
     const id = this.#freeIds.pop() ?? this.#byId.length;
-    const onItsWay = { plannedMs: 0, launches: 0, plannedAtMs: 0, decidedAtMs: null };
+    const onItsWay = { plannedMs: 0, launches: 0, plannedAtMs: 0 };
+    const turn = { dueMs: wallMs(0), noticedAtMs: wallMs(0), keepsTurn: false };
     const zone = { zoneVersion: this.#zoneVersion, zoneSinceMs: 0 };
-    const entry: Entry = { id, job, schedule: null, recordedMs: 0, ...onItsWay, scan: 0, ...zone };
+    const entry: Entry = { id, job, schedule: null, recordedMs: 0, ...onItsWay, ...turn, scan: 0, ...zone };
     this.#byId[id] = entry;
     this.#entries.set(job.name, entry);
     return entry;
@@ -255,6 +270,7 @@ export class Planner {
   #remove(entry: Entry): void {
     this.#settle(entry);
     this.#overdue.delete(entry);
+    this.#awaitingScan.delete(entry);
     this.#wheel.cancel(entry.id);
     this.#entries.delete(entry.job.name);
     this.#byId[entry.id] = null;
@@ -280,6 +296,7 @@ export class Planner {
     const entry = this.#entries.get(name);
     if (entry === undefined || upToMs <= entry.recordedMs) return;
     entry.recordedMs = upToMs;
+    if (entry.plannedMs > 0) this.#progressAtMs = this.#wheel.nowMs;
     if (upToMs < entry.plannedMs) {
       this.#await(entry, this.#wheel.nowMs);
       return;
@@ -317,6 +334,7 @@ export class Planner {
   /** Puts the job's next unrecorded due time into the wheel, unless launches are still waiting to be recorded. */
   #arm(entry: Entry): void {
     this.#overdue.delete(entry);
+    this.#awaitingScan.delete(entry);
     const { schedule, job } = entry;
     const dueMs =
       schedule === null || entry.plannedMs > 0
@@ -324,36 +342,58 @@ export class Planner {
         : firstDueMs({ schedule, anchorMs: job.anchorMs }, boundsOf(entry, schedule));
     if (dueMs === null) this.#wheel.cancel(entry.id);
     else this.#wheel.add(entry.id, dueMs);
+    entry.dueMs = dueMs ?? entry.dueMs;
   }
 
   #tick(nowMs: WallMs, out: PlannerEffect[]): void {
     if (nowMs < this.#wheel.nowMs) this.#rewind(nowMs);
+    const withTurns: Entry[] = [];
     for (const id of this.#wheel.advance(nowMs)) {
       const entry = this.#byId[id] ?? null;
       assert(entry !== null, 'a due time must belong to a job');
-      this.#overdue.add(entry);
+      if (entry.keepsTurn && this.#leads) withTurns.push(entry);
+      else this.#enqueue(entry, nowMs);
     }
     if (!this.#leads) return;
+    // A leader that was suspended, or whose log has stalled, is like no leader.
+    if (this.#isStalled(nowMs)) this.#activeSinceMs = nowMs;
+    if (this.#unrecorded.size === 0) this.#progressAtMs = nowMs;
     this.#retryUnrecorded(nowMs);
+    const jobs = withTurns.length + this.#overdue.size + this.#unrecorded.size;
+    const share = Math.max(1, Math.floor(scheduleLimits.maxPendingLaunches / jobs));
     const batch: Batch = { launches: [], missed: [] };
-    const due = [...this.#overdue];
-    const hasTurn = (entry: Entry): boolean => turnOf(entry, nowMs) !== null;
-    let missed = 0;
-    for (const entry of [...due.filter(hasTurn), ...due.filter((one) => !hasTurn(one))]) {
-      // Counting missed due times can take long, so the remaining jobs wait for the next turn of the event loop.
-      if (!hasTurn(entry) && (!this.#mayHandOver || missed >= limits.missedPerTurn)) break;
-      const before = batch.missed.length;
-      this.#handOver(entry, nowMs, batch);
-      missed += batch.missed.length - before;
-      if (batch.launches.length + batch.missed.length >= limits.dueItemsPerBatch) pushBatch(batch, out);
+    for (const entry of withTurns) this.#handOver(entry, nowMs, share, batch);
+    while (this.#mayHandOver) {
+      const entry = this.#overdue.take();
+      if (entry === undefined) break;
+      this.#handOver(entry, nowMs, share, batch);
     }
-    pushBatch(batch, out);
+    if (batch.launches.length + batch.missed.length === 0) return;
+    batch.launches.sort((a, b) => a.scheduledAtMs - b.scheduledAtMs);
+    out.push({ type: 'due', ...batch });
+  }
+
+  /** Lets a due job wait for its turn. Among jobs that are due together, those that are soon due again come first. */
+  #enqueue(entry: Entry, nowMs: WallMs): void {
+    const { schedule, job, dueMs } = entry;
+    assert(schedule !== null, 'a due job must have a schedule');
+    const isBacklog = entry.noticedAtMs >= dueMs && entry.noticedAtMs <= nowMs;
+    if (!isBacklog) entry.noticedAtMs = nowMs;
+    entry.keepsTurn = false;
+    if (isBacklog && this.#isScanning) {
+      this.#awaitingScan.add(entry);
+      return;
+    }
+    const isFresh = !isBacklog && nowMs - dueMs <= scheduleLimits.punctualMs;
+    const gapMs = (nextDueMs(schedule, dueMs, job.anchorMs) ?? Number.POSITIVE_INFINITY) - dueMs;
+    const advantageMs = advantageMsOf(job.priority);
+    this.#overdue.add(entry, { sinceMs: nowMs, advantageMs, freshAtMs: isFresh ? dueMs : null, tieBreaker: gapMs });
   }
 
   /** The clock was set back, so some overdue jobs are no longer due. */
   #rewind(nowMs: WallMs): void {
     this.#wheel.rewind(nowMs);
-    const overdue = [...this.#overdue];
+    const overdue = [...this.#overdue.items()];
     for (const entry of overdue) this.#arm(entry);
     for (const entry of this.#unrecorded) entry.plannedAtMs = Math.min(entry.plannedAtMs, nowMs);
   }
@@ -363,21 +403,15 @@ export class Planner {
     for (const entry of this.#unrecorded) {
       if (nowMs - entry.plannedAtMs < scheduleLimits.dueRetryMs) return;
       this.#settle(entry);
-      this.#overdue.add(entry);
+      this.#enqueue(entry, nowMs);
     }
   }
 
-  #handOver(entry: Entry, nowMs: WallMs, batch: Batch): void {
+  /** `share`: the number of launches that the job may have in this turn. */
+  #handOver(entry: Entry, nowMs: WallMs, share: number, batch: Batch): void {
     const { schedule, job } = entry;
     assert(schedule !== null && entry.plannedMs === 0, 'a due job must have a schedule and no pending launch');
-    const { name, scheduleRevision, tags, anchorMs, catchup, placement, priority, awaitsAbsentNodes, expectsPing } =
-      job;
-    const rule = {
-      ...(placement === undefined ? {} : { placement }),
-      ...(priority === undefined ? {} : { priority }),
-      ...(awaitsAbsentNodes === undefined ? {} : { awaitsAbsentNodes }),
-      ...(expectsPing === undefined ? {} : { expectsPing }),
-    };
+    const { name, scheduleRevision, anchorMs, catchup } = job;
     const bounds = {
       ...boundsOf(entry, schedule),
       unknownUntilMs: this.#unknownUntilMs,
@@ -385,9 +419,11 @@ export class Planner {
       isSkipped: (atMs: WallMs) => this.#isSkipped(name, atMs),
     };
     const plan = isDueAfterEnd(job.schedule) ? planDueAfterEnd : planDue;
-    const decidedAtMs = turnOf(entry, nowMs) ?? nowMs;
-    const { missed, launches } = plan({ schedule, anchorMs }, bounds, catchup, decidedAtMs);
-    entry.decidedAtMs = missed !== null && launches.length > 0 ? decidedAtMs : null;
+    const decidedAtMs = wallMs(Math.min(nowMs, Math.max(entry.noticedAtMs, entry.dueMs, this.#activeSinceMs)));
+    const { missed, launches: all } = plan({ schedule, anchorMs }, bounds, catchup, decidedAtMs);
+    const launches = all.slice(0, share);
+    entry.noticedAtMs = decidedAtMs;
+    entry.keepsTurn = missed !== null && launches.length > 0;
     const upToMs = missed?.toMs ?? launches.at(-1);
     if (missed !== null) {
       const reason = missed.fromMs <= this.#unknownUntilMs ? rolledBackMark : '';
@@ -396,14 +432,15 @@ export class Planner {
       batch.missed.push({ name, scheduleRevision, ...missed, reason, next });
     } else {
       for (const [index, scheduledAtMs] of launches.entries()) {
-        const following = launches[index + 1];
+        const following = all[index + 1];
         const next = following === undefined ? nextInstant(schedule, scheduledAtMs, anchorMs) : instantOfMs(following);
-        batch.launches.push({ name, scheduleRevision, scheduledAtMs, next, tags, ...rule });
+        const wasPunctual = decidedAtMs - scheduledAtMs <= scheduleLimits.punctualMs;
+        batch.launches.push(launchOf(job, scheduledAtMs, next, wasPunctual && nowMs > decidedAtMs));
       }
     }
     if (upToMs !== undefined) {
       entry.plannedMs = upToMs;
-      entry.launches = launches.length;
+      entry.launches = Math.max(1, launches.length);
       this.#launchesUnderWay += entry.launches;
       this.#await(entry, nowMs);
     }
@@ -412,23 +449,32 @@ export class Planner {
 }
 
 interface Batch {
-  launches: DueLaunch[];
-  missed: MissedItem[];
+  readonly launches: DueLaunch[];
+  readonly missed: MissedItem[];
 }
 
-/** Adds the batch of due times to the effects, and empties it for the next ones. */
-function pushBatch(batch: Batch, out: PlannerEffect[]): void {
-  const { launches, missed } = batch;
-  if (launches.length + missed.length === 0) return;
-  launches.sort((a, b) => a.scheduledAtMs - b.scheduledAtMs);
-  out.push({ type: 'due', launches, missed });
-  batch.launches = [];
-  batch.missed = [];
+function launchOf(
+  job: JobSchedule,
+  scheduledAtMs: WallMs,
+  next: DueLaunch['next'],
+  isBehindOthers: boolean,
+): DueLaunch {
+  const { name, scheduleRevision, tags, placement, priority, host, awaitsAbsentNodes, expectsPing } = job;
+  const launch: { -readonly [Key in keyof DueLaunch]: DueLaunch[Key] } = {
+    name,
+    scheduleRevision,
+    scheduledAtMs,
+    next,
+    tags,
+  };
+  if (placement !== undefined) launch.placement = placement;
+  if (priority !== undefined) launch.priority = priority;
+  if (host !== undefined) launch.host = host;
+  if (awaitsAbsentNodes !== undefined) launch.awaitsAbsentNodes = awaitsAbsentNodes;
+  if (expectsPing !== undefined) launch.expectsPing = expectsPing;
+  if (isBehindOthers) launch.isBehindOthers = true;
+  return launch;
 }
-
-/** When the job got its turn, or null if it has none. A turn lasts as long as a launch may take to be recorded. */
-const turnOf = ({ decidedAtMs }: Entry, nowMs: WallMs): WallMs | null =>
-  decidedAtMs !== null && decidedAtMs <= nowMs && nowMs - decidedAtMs < scheduleLimits.dueRetryMs ? decidedAtMs : null;
 
 const floorOf = ({ job, recordedMs, plannedMs, zoneSinceMs }: Entry): WallMs =>
   wallMs(Math.max(job.effectiveFromMs, recordedMs, plannedMs, zoneSinceMs));

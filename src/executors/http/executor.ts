@@ -25,11 +25,14 @@ import type {
   ExecutionResult,
   Executor,
 } from '../../state/jobs/executors.ts';
+import { nodeLimits } from '../../state/nodes/limits.ts';
 import { encodeText } from '../../state/outputs/outputs.ts';
 import { STATUS_VALUE } from '../../state/runs/chains/after.ts';
 import type { WayOfEnding } from '../../state/runs/endings.ts';
 import type { Measurements } from '../../state/runs/execution-result.ts';
+import { advantageMsOf } from '../../state/runs/launch-rules.ts';
 import { hidden, JobSecrets } from '../../state/secrets/job-secrets.ts';
+import { HostConnections } from './host-connections.ts';
 import { requestText, responseText } from './http-text.ts';
 import { SignedCall } from './signed-call.ts';
 
@@ -143,11 +146,21 @@ const noFiles: PemFiles = new Map();
 /** Hides secrets in the output of a job, because every user may read it. */
 const secrets = new JobSecrets();
 
-/** One execution of an HTTP job. Thousands of them may wait for a connection, so each consists of few objects. */
+/** What all executions of a node share. */
+interface Shared {
+  readonly clients: HttpClients;
+  readonly requests: PreparedRequestCache;
+  readonly connections: HostConnections;
+}
+
+/** One execution of an HTTP job. */
 class HttpRun {
   readonly #config: RunConfig;
   readonly #clients: HttpClients;
   readonly #requests: PreparedRequestCache;
+  readonly #connections: HostConnections;
+  readonly #turn: Pick<ExecutionRequest, 'priority' | 'scheduledAtMs'>;
+  #connectionWaitMs = 0;
   readonly #interruption = new Interruption();
   /** Lines in the output before the response body: the job's settings (if `debug` is set) and warnings. */
   #preamble = '';
@@ -163,11 +176,13 @@ class HttpRun {
   /** The host that may have received a signed call. */
   #sentTo: string | null = null;
 
-  constructor(request: ExecutionRequest, clients: HttpClients, requests: PreparedRequestCache) {
+  constructor(request: ExecutionRequest, { clients, requests, connections }: Shared) {
     this.#signed = request.signing === undefined ? null : new SignedCall(request, request.signing);
     this.#config = this.#signed?.config ?? request.config;
     this.#clients = clients;
     this.#requests = requests;
+    this.#connections = connections;
+    this.#turn = request;
   }
 
   /** Aborts the request. The result says that it was stopped. */
@@ -177,8 +192,12 @@ class HttpRun {
 
   /** Runs the request. May only be called once. Never rejects, because every failure becomes a failed result. */
   async result(outputLimitBytes: number): Promise<ExecutionResult> {
+    let takenOrigin: string | null = null;
     try {
       const request = this.#prepare();
+      const { origin } = request.wire;
+      if (!this.#connections.tryTake(origin)) await this.#awaitConnection(request);
+      takenOrigin = origin;
       const files = this.#clients.has(this.#config) ? noFiles : await this.#readFiles(request);
       const { client, release, warnings } = this.#clients.lease(this.#config, files);
       this.#preamble += warnings.join('');
@@ -213,7 +232,29 @@ class HttpRun {
       if (remark !== undefined) this.#preamble += `${remark}\n`;
       const result = this.#resultOf(text, error instanceof ExchangeError && error.isAnswered, outputLimitBytes);
       return { ...result, way: this.#wayOf(error), ...(remark === undefined ? {} : { remark }) };
+    } finally {
+      if (takenOrigin !== null) this.#connections.release(takenOrigin);
     }
+  }
+
+  /** Rejects if the execution is stopped first. */
+  #awaitConnection({ method, url, wire: { origin } }: HttpRequest): Promise<void> {
+    const sinceMs = performance.now();
+    const { priority, scheduledAtMs } = this.#turn;
+    const ticket = { sinceMs, advantageMs: advantageMsOf(priority), freshAtMs: scheduledAtMs, tieBreaker: 0 };
+    return new Promise((resolve, reject) => {
+      const granted = (): void => {
+        this.#connectionWaitMs = Math.floor(performance.now() - sinceMs);
+        this.#interruption.watch(null);
+        resolve();
+      };
+      const fail = (): void => {
+        this.#connections.stopWaiting(origin, granted);
+        reject(failure(method, formatGoUrl(url, true), this.#describeEnd('')));
+      };
+      this.#connections.wait(origin, ticket, granted);
+      this.#interruption.watch({ fail });
+    });
   }
 
   #signingOptions({ body, wire }: HttpRequest) {
@@ -243,6 +284,7 @@ class HttpRun {
     const { totalBytes = 0 } = this.#body ?? {};
     const output = joinTail(this.#body === null ? [preamble] : [preamble, this.#body.bytes()], outputLimitBytes);
     const response = this.#response;
+    const waited = this.#connectionWaitMs > 0 && { connectionWaitMs: this.#connectionWaitMs };
     return {
       success: error === '',
       error,
@@ -250,7 +292,7 @@ class HttpRun {
       droppedBytes: preamble.length + totalBytes - output.length,
       ...(response === null ? {} : { values: { [STATUS_VALUE]: String(response.status) } }),
       ...(isFinal ? { isFinal } : {}),
-      ...(this.#requestText === '' ? {} : { measured: this.#measured(totalBytes) }),
+      ...(this.#requestText === '' ? {} : { measured: { ...this.#measured(totalBytes), ...waited } }),
     };
   }
 
@@ -360,6 +402,7 @@ interface HttpExecutorOptions {
   readonly version: string;
   /** Reads the certificate files. Can be shared with other executors on the same thread. */
   readonly files?: FileWork;
+  readonly connectionsPerHost?: number;
 }
 
 /**
@@ -367,21 +410,28 @@ interface HttpExecutorOptions {
  * docs/reference/executors.md). As in Dkron, there is no output until the request has ended.
  */
 export function createHttpExecutor(options: HttpExecutorOptions): Executor {
-  return new HttpExecutor(`Carillon/${options.version}`, options.files ?? new FileWork(systemTimers));
+  const {
+    version,
+    files = new FileWork(systemTimers),
+    connectionsPerHost = nodeLimits.httpConnectionsPerHost,
+  } = options;
+  return new HttpExecutor({
+    clients: new HttpClients(files, connectionsPerHost),
+    requests: new PreparedRequestCache(`Carillon/${version}`),
+    connections: new HostConnections(connectionsPerHost),
+  });
 }
 
 class HttpExecutor implements Executor {
-  readonly #requests: PreparedRequestCache;
-  readonly #clients: HttpClients;
+  readonly #shared: Shared;
   readonly #running = new Map<HttpRun, Promise<void>>();
 
-  constructor(userAgent: string, files: FileWork) {
-    this.#clients = new HttpClients(files);
-    this.#requests = new PreparedRequestCache(userAgent);
+  constructor(shared: Shared) {
+    this.#shared = shared;
   }
 
   start(request: ExecutionRequest, events: ExecutionEvents): ExecutionHandle {
-    const run = new HttpRun(request, this.#clients, this.#requests);
+    const run = new HttpRun(request, this.#shared);
     const ended = run.result(request.outputLimitBytes).then((result) => {
       this.#running.delete(run);
       events.ended(result);
@@ -393,7 +443,7 @@ class HttpExecutor implements Executor {
   close(done: () => void): void {
     for (const run of this.#running.keys()) run.stop();
     void Promise.all(this.#running.values())
-      .then(() => this.#clients.close())
+      .then(() => this.#shared.clients.close())
       .then(done);
   }
 }

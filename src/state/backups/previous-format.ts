@@ -11,8 +11,13 @@ export const jobForPreviousRelease = (job: JobRecord): JobRecord =>
   job.placement === 'parent' ? { ...job, placement: null } : job;
 
 export function runForPreviousRelease(run: Run): Run {
-  const { reason } = run;
-  return reason === undefined ? run : { ...run, reason: reasonForPreviousRelease(reason) };
+  const { reason, waitedFor } = run;
+  return {
+    ...run,
+    ...(reason && { reason: reasonForPreviousRelease(reason) }),
+    ...(waitedFor === 'connection' && { waitedFor: 'node' }),
+    ...(waitedFor === 'burst' && { waitedFor: 'launch' }),
+  };
 }
 
 const reasonForPreviousRelease = (reason: Reason): Reason =>

@@ -4,6 +4,7 @@ import type { WayOfEnding } from '../runs/endings.ts';
 import type { ResultDetails } from '../runs/execution-result.ts';
 import type { EarlierStart, OutsideProgress } from '../runs/outside-progress.ts';
 import type { Cause } from '../runs/records.ts';
+import type { Priority } from './records.ts';
 
 /** What an `http` job with the setting `sign` needs. */
 export interface Signing {
@@ -25,6 +26,8 @@ export interface ExecutionRequest {
   readonly scheduledAtMs: number;
   /** Number of this attempt, starting at 1. */
   readonly attempt: number;
+  /** Undefined for a normal priority. */
+  readonly priority?: Priority | undefined;
   readonly config: Readonly<Record<string, string>>;
   /**
    * Values of the job's parameters. Programs get them as environment variables (`createParamVariables`). The

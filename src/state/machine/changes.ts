@@ -28,6 +28,7 @@ import {
 import type { AuditRecord } from '../access/records.ts';
 import { noNode } from '../inbound/records.ts';
 import type { JobRecord, JobStatus, PlacementRule, Priority } from '../jobs/records.ts';
+import { priorities } from '../jobs/records.ts';
 import type { Cordon } from '../nodes/records.ts';
 import type { NotifyPolicy } from '../notifications/notify-policy.ts';
 import type { SchedulePause } from '../pauses/records.ts';
@@ -61,6 +62,8 @@ export interface PlacementWish {
   readonly placement?: PlacementRule;
   /** Undefined for a normal priority. */
   readonly priority?: Priority;
+  /** Only for HTTP jobs. See `hostOf`. */
+  readonly host?: string;
 }
 
 /** The part of a job that the scheduler needs. */
@@ -165,6 +168,8 @@ export const startFields = record({
   /** See `Signing` and `ExecutionRequest`. The dispatcher adds these two when it sends the start message. */
   signing: optional(record({ keys: listOf(bytes), resultUrl: optional(text()) })),
   webhookBody: optional(bytes),
+  /** Undefined for a normal priority. */
+  priority: optional(oneOf(...priorities)),
 });
 
 export interface ExecutionStart extends Static<typeof startFields> {
@@ -203,19 +208,17 @@ export type Change =
   /** Followed by `jobSet` with the new name. */
   | { readonly type: 'jobRenamed'; readonly name: JobName; readonly to: JobName }
   /** An attempt that hasn't been assigned to nodes yet. The dispatcher assigns it when it is due. */
-  | {
+  | (PlacementWish & {
       readonly type: 'workOpened';
       readonly work: UnplacedWork;
       readonly tags: StringMap | null;
       readonly retry: RetryPauses | null;
-      readonly placement?: PlacementRule;
-      readonly priority?: Priority;
       readonly pool?: string;
       /** Whether the attempt can only run on `work.node`. */
       readonly needsItsNode?: true;
       /** How long the attempt may wait if its node is offline. */
       readonly late?: LateLaunches;
-    }
+    })
   | { readonly type: 'audited'; readonly record: AuditRecord }
   | { readonly type: 'untaggedSet'; readonly untagged: UntaggedRule }
   /** The default time zone has changed, so jobs that don't specify a time zone have different due times. */

@@ -70,7 +70,7 @@ function brokenJobInvariant(job: JobRecord): string | null {
 export function recountJob(ledger: Ledger, job: JobRecord): JobRecord {
   const executions = ledger.runs.executions(job.name);
   let notesKept = 0;
-  const waiting = { queue: 0, replace: 0, job: 0, pool: 0, node: 0 };
+  const waiting = { queue: 0, replace: 0, job: 0, pool: 0, node: 0, connection: 0 };
   ledger.runs.visitAbsences(job.name, () => {
     notesKept += 1;
     return true;
@@ -85,7 +85,7 @@ export function recountJob(ledger: Ledger, job: JobRecord): JobRecord {
     oldestOpenRun: stamp(0n),
     runsWaiting: waiting.queue + waiting.replace,
     executionsWaiting: waiting.job,
-    executionsWaitingForNode: waiting.node,
+    executionsWaitingForNode: waiting.node + waiting.connection,
     executionsWaitingForPool: waiting.pool,
     executionsKept: executions.length,
     executionsRunning: executions.filter(({ outcome }) => outcome === 'running').length,
@@ -417,7 +417,7 @@ export class Ledger {
     this.changeProgress(job, {
       runsWaiting: job.runsWaiting + by(['queue', 'replace']),
       executionsWaiting: job.executionsWaiting + by(['job']),
-      executionsWaitingForNode: job.executionsWaitingForNode + by(['node']),
+      executionsWaitingForNode: job.executionsWaitingForNode + by(['node', 'connection']),
       executionsWaitingForPool: job.executionsWaitingForPool + by(['pool']),
     });
   }

@@ -15,12 +15,17 @@ export interface Worker {
   readonly tags: StringMap;
   /** Maximum number of concurrent executions (`--max-executions`). Undefined if there is no limit. */
   readonly maxExecutions?: number;
+  /** Maximum number of concurrent requests to one host (`--http-connections-per-host`). Undefined for the default. */
+  readonly httpConnections?: number;
   /** Whether the node is draining or shutting down. It finishes its current work but gets nothing new. */
   readonly isLeaving?: boolean;
 }
 
 /** The tag in which nodes announce their maximum number of executions. */
 export const maxExecutionsTag = 'max_executions';
+
+/** The tag in which nodes announce their number of connections to one host, unless it is the default. */
+export const httpConnectionsTag = 'carillon_http_connections';
 
 /** The tag of nodes that run `kubernetes` jobs. */
 export const kubernetesTag = 'carillon_kubernetes';
@@ -53,6 +58,7 @@ export const inboundUrlTag = 'carillon_inbound';
 const reservedTags = [
   copyTag,
   crontabsTag,
+  httpConnectionsTag,
   inboundUrlTag,
   kubernetesTag,
   onlyTag,
@@ -84,8 +90,14 @@ export const tagsWithName = (node: string, tags: StringMap): StringMap => ({ [no
 /** Creates a worker from the tags that its node announces. */
 export function workerOf(node: NodeName, epoch: Epoch, announced: StringMap): Worker {
   const tags = tagsWithName(node, announced);
-  const most = Number(tags[maxExecutionsTag] ?? '');
-  return Number.isSafeInteger(most) && most > 0 ? { node, epoch, tags, maxExecutions: most } : { node, epoch, tags };
+  const maxExecutions = limitIn(tags[maxExecutionsTag]);
+  const httpConnections = limitIn(tags[httpConnectionsTag]);
+  return { node, epoch, tags, ...(maxExecutions && { maxExecutions }), ...(httpConnections && { httpConnections }) };
+}
+
+function limitIn(tag = ''): number | undefined {
+  const limit = Number(tag);
+  return Number.isSafeInteger(limit) && limit > 0 ? limit : undefined;
 }
 
 /** Returns random integers. Simulations use a seeded generator. */

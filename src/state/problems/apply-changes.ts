@@ -1,11 +1,13 @@
 import { executionId, type JobName, type WallMs, wallMs, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { type Change, isLateStart } from '../machine/changes.ts';
+import { release09Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { hasNotificationFor } from '../notifications/notify-policy.ts';
 import { reaches } from '../runs/job-health.ts';
 import { purposeOf } from '../runs/purposes.ts';
 import { isBlocked, isPause } from '../runs/reasons.ts';
-import type { RunNote } from '../runs/records.ts';
+import type { LateStartCause, RunNote } from '../runs/records.ts';
 import { newRun, type Run } from '../runs/records.ts';
 import { isFailedResult } from '../runs/run-results.ts';
 import { isTrialRun } from '../runs/runs.ts';
@@ -111,11 +113,17 @@ function recordEnd(
 function recordLateStart(ledger: Ledger, run: Run | undefined, nowMs: WallMs): void {
   const [job, first] = [run && ledger.job(run.job), run && findLateStart(ledger.runs, run)];
   if (run === undefined || job?.disabled !== false || first === undefined) return;
-  if (hasLateStart(ledger.problems, job.name, run)) return;
+  if (isWorkedOff(ledger, job, run) || hasLateStart(ledger.problems, job.name, run)) return;
   const trouble = troubleOfLateStart(job, run, first);
   // The end of the run can be much later than the end of the outage that has delayed it.
   recordTrouble(ledger.problems, job, trouble, run.result === null ? nowMs : trouble.evidence.run.atMs);
 }
+
+const burstWaits: ReadonlySet<LateStartCause | undefined> = new Set(['pool', 'node', 'connection', 'burst'] as const);
+
+/** Limits exist so that runs wait for them. That only concerns those who have asked to hear of late starts. */
+const isWorkedOff = (ledger: Ledger, { notify }: JobRecord, { waitedFor }: Run): boolean =>
+  burstWaits.has(waitedFor) && !hasNotificationFor(notify, 'late') && ledger.hasRules(release09Level);
 
 const endAlarms = ({ alarms }: AffectedJob, ends: (alarm: JobAlarm) => boolean): AffectedJob['alarms'] =>
   alarms.some(({ alarm, isOver }) => !isOver && ends(alarm))

@@ -42,6 +42,8 @@ const kinds: Readonly<Record<CauseCode, ProblemKind>> = {
   no_next_run: 'cannot_run',
   full_pool: 'late',
   busy_node: 'late',
+  busy_host: 'late',
+  burst: 'late',
   awaited_node: 'late',
   not_started: 'late',
   no_leader: 'late',

@@ -88,6 +88,9 @@ export const causeCodes = [
   'silence',
   /** An outage that still lasts. It is never stored. */
   'no_leader',
+  /** The host to which all connections were in use. */
+  'busy_host',
+  'burst',
 ] as const;
 export type CauseCode = (typeof causeCodes)[number];
 

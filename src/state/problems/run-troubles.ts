@@ -5,6 +5,7 @@ import { limits as changeLimits } from '../machine/changes.ts';
 import { cordonEffect } from '../nodes/live-tags.ts';
 import type { Ending } from '../runs/endings.ts';
 import { plainEnding } from '../runs/endings.ts';
+import { hostOf } from '../runs/hosts.ts';
 import type { ExecutionRecord, Run, RunNote } from '../runs/records.ts';
 import type { RunLedger } from '../runs/run-ledger.ts';
 import { hasSucceeded, lastAttempts } from '../runs/run-results.ts';
@@ -125,6 +126,8 @@ export function troubleOfLateStart(job: JobRecord, run: Run, first: ExecutionRec
     pool: causeOf('full_pool', [job.pool ?? '']),
     nodes: causeOf('awaited_node'),
     node: causeOf('busy_node', [first.node]),
+    connection: causeOf('busy_host', [hostOf(job) ?? '']),
+    burst: causeOf('burst'),
   };
   const isOwn = waitedFor === 'queue' || waitedFor === 'replace' || waitedFor === 'job';
   const cause = isOwn ? causeOf('earlier_runs', [job.name]) : causes[waitedFor];

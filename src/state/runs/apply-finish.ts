@@ -14,6 +14,7 @@ import { awaitResult, dropDeadline, withMoreOutput } from '../inbound/deadlines.
 import { applyDeleteJob, stopExecution, stopRequester } from '../jobs/apply-job.ts';
 import type { JobRecord, Progress } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release09Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { hasNotificationFor, hasRunAlarm } from '../notifications/notify-policy.ts';
@@ -37,6 +38,7 @@ import {
   findRunObstacle,
   isExclusive,
   isFirstAttempt,
+  isStartedLate,
   isWorkDisabled,
   keepsItsNodes,
   noRetry,
@@ -270,6 +272,7 @@ function finishOne(ledger: Ledger, item: FinishItem, nowNs: WallNs, out: Change[
   }
   const ended = ledger.runs.withOutput(endOf(record, item), item.output);
   ledger.runs.putExecution(ended);
+  noteConnectionWait(ledger, ended);
   ledger.stats.add(statsOfExecution(ended, wallMsOf(nowNs)));
   const counted = ledger.changeProgress(job, countEnd(job, item, isTrialRun(record)));
   if (item.outcome === 'success') addSuccess(ledger.runs, job, record);
@@ -295,6 +298,14 @@ function finishOne(ledger: Ledger, item: FinishItem, nowNs: WallNs, out: Change[
   });
   if (again !== null) openUnplacedWork(ledger, again, counted, out);
   else endOfNode(ledger, ended, nowNs, out);
+}
+
+/** A node gets a few more calls than it has connections, so a run that was handed over on time can still start late. */
+function noteConnectionWait(ledger: Ledger, ended: ExecutionRecord): void {
+  const { cause, attempt, scheduledAtMs, startedAtNs, measured } = ended;
+  if (measured?.connectionWaitMs === undefined || !ledger.hasRules(release09Level)) return;
+  if (cause !== 'schedule' || attempt > 1 || !isStartedLate(scheduledAtMs, startedAtNs)) return;
+  ledger.runs.change(ended, (run) => (run.waitedFor === undefined ? { ...run, waitedFor: 'connection' } : run));
 }
 
 /** The application has accepted the call, so the attempt goes on without its node. */

@@ -19,6 +19,7 @@ import { putAndNotify } from '../jobs/apply-job.ts';
 import { changedJob } from '../jobs/job-fields.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change, ExecutionStart } from '../machine/changes.ts';
+import { release09Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import { type Ledger, raiseHighWater } from '../machine/ledger.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
@@ -32,7 +33,7 @@ import { currentSchedule } from '../schedules/past-schedules.ts';
 import { recordAbsence, recordDroppedWork, recordSkippedRun } from './absences.ts';
 import { admitRun, dropUnplacedWork, endDisabledRun, settleRun } from './apply-finish.ts';
 import { beginRun, type NewRun, openUnplacedRun, openUnplacedWork } from './begin-launch.ts';
-import { queueFull, waitOf } from './capacity.ts';
+import { overloadOf, queueFull, waitOf } from './capacity.ts';
 import { parentsOf } from './chains/after.ts';
 import { findParentNodes, followsParentNodes } from './chains/parent-nodes.ts';
 import { checkRun } from './check-run.ts';
@@ -60,14 +61,14 @@ import {
   isExclusive,
   isFirstAttempt,
   isLimited,
+  isStartedLate,
   isWorkDisabled,
   retryPauses,
   tooManyRuns,
 } from './launch-rules.ts';
-import { runLimits } from './limits.ts';
 import { forDueTime } from './purposes.ts';
 import { because, type Reason } from './reasons.ts';
-import type { ExecutionRecord, RunInput, RunRef, Target, UnplacedWork, WorkWait } from './records.ts';
+import type { ExecutionRecord, LateStartCause, RunInput, RunRef, Target, UnplacedWork, WorkWait } from './records.ts';
 import { findRunOfKey, reusedKeyMessage, storeRunKey } from './run-keys.ts';
 import { deadlineOf, withTimeLeft } from './run-timeout.ts';
 import { isTrialRun } from './runs.ts';
@@ -153,7 +154,7 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
     stampAtNs,
     nowNs,
     ...defaultInput(filled),
-    ...(isLate(scheduledAtMs, nowNs) ? { waitedFor: 'launch' } : undefined),
+    ...(isStartedLate(scheduledAtMs, nowNs) && { waitedFor: lateLaunchCause(ledger, item) }),
   };
   const admission = admitRun(ledger, planned, out);
   if ('reason' in admission) {
@@ -164,7 +165,9 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
     openUnplacedRun(ledger, planned, admission.waitsFor, out);
     return;
   }
-  const full = queueFull(ledger, ledger.job(name) ?? job, targets);
+  const current = ledger.job(name) ?? job;
+  const isOverloaded = item.isOverloaded === true && ledger.hasRules(release09Level);
+  const full = isOverloaded ? overloadOf(ledger, current, targets) : queueFull(ledger, current, targets);
   if (full === null) openRun(ledger, planned, targets, out, absent);
   else skip(full);
 }
@@ -177,7 +180,8 @@ const nextDueMsOf = ({ schedule }: JobRecord, { next }: LaunchItem | MissedItem)
 const usualNextMs = ({ highWaterMs, effectiveFromMs, schedule }: JobRecord, { scheduledAtMs }: LaunchItem): number =>
   highWaterMs > effectiveFromMs && hasFixedDueTimes(schedule) ? 2 * scheduledAtMs - highWaterMs : 0;
 
-const isLate = (dueMs: WallMs, nowNs: WallNs): boolean => wallMsOf(nowNs) - dueMs > runLimits.lateStartThresholdMs;
+const lateLaunchCause = (ledger: Ledger, { isBehindOthers }: LaunchItem): LateStartCause =>
+  isBehindOthers === true && ledger.hasRules(release09Level) ? 'burst' : 'launch';
 
 export function openRun(
   ledger: Ledger,
@@ -212,7 +216,7 @@ function openOrQueue(ledger: Ledger, opening: Opening, target: Target, nowNs: Wa
   }
   const sinceMs = wallMsOf(nowNs);
   const stamp = ledger.allotStamp(nowNs);
-  const waits: WorkWait = { for: waitsFor, sinceMs };
+  const waits: WorkWait = { ...waitsFor, sinceMs };
   openUnplacedWork(
     ledger,
     { ...opening, stamp, reason: 'start', dueAtMs: sinceMs, node: target.node, waits },
@@ -270,7 +274,10 @@ function openExecution(ledger: Ledger, opening: Opening, target: Target, nowNs: 
 
 type StartedJob = Parameters<typeof isExclusive>[0] &
   Parameters<typeof isLimited>[0] &
-  Pick<JobRecord, 'executor' | 'executorConfig' | 'envSecrets' | 'processors' | 'retries' | 'retry' | 'runTimeout'>;
+  Pick<
+    JobRecord,
+    'executor' | 'executorConfig' | 'envSecrets' | 'processors' | 'retries' | 'retry' | 'runTimeout' | 'priority'
+  >;
 
 /**
  * Settings for an execution whose job was deleted. If it has already begun, it continues. Otherwise it fails, because
@@ -286,6 +293,7 @@ export const deletedJob: StartedJob = {
   retries: 0,
   retry: null,
   runTimeout: null,
+  priority: null,
 };
 
 /** `pool`: the pool of the job, if it has one. */
@@ -316,6 +324,7 @@ export function executionStart(
     stop: record.stop,
     ...(job.envSecrets === null ? {} : { envSecrets: job.envSecrets }),
     ...(isLimited(job, pool) ? { limited: true } : {}),
+    ...(job.priority === null ? {} : { priority: job.priority }),
   };
   return record.input === undefined ? start : withInput(start, record.input);
 }
@@ -562,7 +571,7 @@ function place(
   }
   ledger.deleteWork(work);
   const { reason, dueAtMs, node, waits: waited, ...opening } = work;
-  const hasWaited = isFirstAttempt(reason) && work.cause === 'schedule' && isLate(work.scheduledAtMs, nowNs);
+  const hasWaited = isFirstAttempt(reason) && work.cause === 'schedule' && isStartedLate(work.scheduledAtMs, nowNs);
   const placed = { ...run, pending: run.pending + targets.length - 1 };
   // After an outage, many runs start together and wait briefly for each other. The longer delay is the reason.
   const launchedMs = waited?.sinceMs ?? dueAtMs;
@@ -584,7 +593,7 @@ function placeOne(ledger: Ledger, work: UnplacedWork, target: Target, nowNs: Wal
     return;
   }
   const sinceMs = waits?.sinceMs ?? wallMsOf(nowNs);
-  openUnplacedWork(ledger, { ...work, node: target.node, waits: { for: waitsFor, sinceMs } }, job, out);
+  openUnplacedWork(ledger, { ...work, node: target.node, waits: { ...waitsFor, sinceMs } }, job, out);
 }
 
 /**

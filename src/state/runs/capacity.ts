@@ -1,12 +1,13 @@
 import type { JobRecord } from '../jobs/records.ts';
+import { release09Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { getFreeCapacity } from '../pools/pools.ts';
-import { isCapacityWait, isFirstAttempt } from './launch-rules.ts';
+import { isCapacityWait, isFirstAttempt, isNodeWait } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
 import { because, type Reason } from './reasons.ts';
-import type { Target, UnplacedWork } from './records.ts';
+import type { Target, UnplacedWork, WorkWait } from './records.ts';
 
-type Capacity = Pick<Ledger, 'pools' | 'visitWork'>;
+type Capacity = Pick<Ledger, 'pools' | 'visitWork' | 'hasRules'>;
 
 /**
  * Returns what an execution has to wait for, or null if it can start. The job's own limit is checked first, then the
@@ -19,11 +20,13 @@ export function waitOf(
   job: JobRecord,
   target: Target,
   { reason, waits }: Pick<UnplacedWork, 'reason' | 'waits'>,
-): 'job' | 'pool' | 'node' | null {
+): Omit<WorkWait, 'sinceMs'> | null {
   const hasPlace = job.rollout !== null && !isFirstAttempt(reason);
-  if (freeOfJob(ledger, job, !hasPlace && !isCapacityWait(waits?.for)) <= 0) return 'job';
-  if (freeInPool(ledger, job, waits?.for !== 'pool' && waits?.for !== 'node') <= 0) return 'pool';
-  return target.waits === true ? 'node' : null;
+  if (freeOfJob(ledger, job, !hasPlace && !isCapacityWait(waits?.for)) <= 0) return { for: 'job' };
+  if (freeInPool(ledger, job, waits?.for !== 'pool' && !isNodeWait(waits?.for)) <= 0) return { for: 'pool' };
+  if (target.waits !== true) return null;
+  const isForHost = target.host !== undefined && ledger.hasRules(release09Level);
+  return isForHost ? { for: 'connection', name: target.host } : { for: 'node' };
 }
 
 /** Returns how many more executions the job's `maxExecutions` and `rollout` allow. */
@@ -64,8 +67,21 @@ export function queueFull(ledger: Capacity, job: JobRecord, targets: readonly Ta
   const waiting = targets.filter((target, index) => target.waits === true || index >= free).length;
   const most = runLimits.queuedExecutionsPerJob;
   const queued = job.executionsWaiting + job.executionsWaitingForNode + job.executionsWaitingForPool;
+  // During a burst, a job for thousands of nodes may have to wait briefly on each of them.
+  const isAlone = queued === 0 && free >= targets.length && ledger.hasRules(release09Level);
   const counted = job.rollout === null ? queued + waiting : queued;
-  return waiting > 0 && counted > most ? because('too_many_executions') : null;
+  return waiting > 0 && counted > most && !isAlone ? overloadOf(ledger, job, targets) : null;
+}
+
+/** Returns why a run is missed whose job has too many waiting runs. It names the limit for which they wait. */
+export function overloadOf(ledger: Capacity, job: JobRecord, targets: readonly Target[]): Reason {
+  if (!ledger.hasRules(release09Level)) return because('too_many_executions');
+  if (freeOfJob(ledger, job, true) < targets.length) return because('too_many_executions', 'job');
+  if (freeInPool(ledger, job, true) < targets.length) return because('too_many_executions', 'pool', job.pool ?? '');
+  const host = targets.find((target) => target.host !== undefined)?.host;
+  return host === undefined
+    ? because('too_many_executions', 'node')
+    : because('too_many_executions', 'connection', host);
 }
 
 /** Whether a new execution of the job would join the queue of its pool. */

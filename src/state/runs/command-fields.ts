@@ -30,6 +30,10 @@ export const launchItem = record({
   awaitsNode: later(constant(true), undefined, false),
   /** Other matching nodes, which are offline. They run the job when they return. */
   absentNodes: later(listOf(text<NodeName>())),
+  /** Whether the leader knew of the due time punctually, but first had to launch other jobs. */
+  isBehindOthers: later(constant(true)),
+  /** Whether the run is missed instead of waiting, because too many runs already wait for one of its targets. */
+  isOverloaded: later(constant(true)),
 });
 export type LaunchItem = Static<typeof launchItem>;
 export const launchFields = record({ nowNs: wallNs, items: listOf(launchItem) });

@@ -22,6 +22,8 @@ export const measurements = record({
   /** For an HTTP job: the start lines and headers of request and response, and the length of the response body. */
   exchange: later(text()),
   responseBytes: later(count()),
+  /** How long an HTTP job has waited on its node for a connection. It doesn't count as part of the execution. */
+  connectionWaitMs: later(count()),
 });
 export type Measurements = Static<typeof measurements>;
 

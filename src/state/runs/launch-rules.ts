@@ -1,11 +1,19 @@
-import { compareInstants, instantOfMs, type WallMs, wallMs } from '../../common/units.ts';
+import { compareInstants, instantOfMs, type WallMs, type WallNs, wallMs, wallMsOf } from '../../common/units.ts';
 import { goDurationMs } from '../../encoding/go-text.ts';
+import { jobLimits } from '../jobs/limits.ts';
 import { findParameterWithoutValue, resolveParams } from '../jobs/params.ts';
-import { isPausedByFailures, type JobRecord, type RetryPolicy } from '../jobs/records.ts';
+import {
+  isPausedByFailures,
+  type JobDefinition,
+  type JobRecord,
+  type Priority,
+  type RetryPolicy,
+} from '../jobs/records.ts';
 import type { PlacementWish, RetryPauses } from '../machine/changes.ts';
 import { neededTags, parseTags, UNLIMITED } from '../nodes/targets.ts';
 import type { PoolRecord } from '../pools/records.ts';
 import { reasonText } from './explanations/reason-texts.ts';
+import { hostOf } from './hosts.ts';
 import { runLimits } from './limits.ts';
 import { because, type Reason } from './reasons.ts';
 import type { Run, RunInput, UnplacedWork, WaitCause } from './records.ts';
@@ -58,21 +66,35 @@ export const hasTooManyRuns = (job: JobRecord): boolean => job.openRuns >= runLi
 export const isWorkDisabled = (job: JobRecord, reason: UnplacedWork['reason']): boolean =>
   job.disabled && (isFirstAttempt(reason) || job.parentJob === '');
 
+export const isStartedLate = (dueMs: WallMs, startedAtNs: WallNs): boolean =>
+  wallMsOf(startedAtNs) - dueMs > runLimits.lateStartThresholdMs;
+
 /** Whether the attempt is the first one of its run. */
 export const isFirstAttempt = (reason: UnplacedWork['reason']): boolean => reason === 'child' || reason === 'start';
 
 /** Whether an attempt waits for capacity, and not for other runs to finish. */
 export const isCapacityWait = (cause: WaitCause | null | undefined): boolean =>
-  cause === 'job' || cause === 'pool' || cause === 'node';
+  cause === 'job' || cause === 'pool' || isNodeWait(cause);
+
+/** Whether an attempt has the capacity of its job and its pool, and only waits until its node can start it. */
+export const isNodeWait = (cause: WaitCause | null | undefined): boolean => cause === 'node' || cause === 'connection';
+
+/** Returns by how much earlier a run counts as due. It is a fixed amount, so that no run waits forever for later ones. */
+export function advantageMsOf(priority: Priority | undefined): number {
+  if (priority === 'high') return jobLimits.priorityMs;
+  return priority === 'low' ? -jobLimits.priorityMs : 0;
+}
 
 /**
- * Returns the job's placement rule and priority as an object to spread into a message. It is empty if there are none, to keep
- * messages small.
+ * Returns the job's placement rule, priority and host as an object to spread into a message. It is empty if there are
+ * none, to keep messages small.
  */
-export const placementOf = (job: Pick<JobRecord, 'placement' | 'priority'> | undefined): PlacementWish => ({
-  ...(job === undefined || job.placement === null ? {} : { placement: job.placement }),
-  ...(job === undefined || job.priority === null ? {} : { priority: job.priority }),
-});
+export function placementOf(job: JobDefinition | undefined): PlacementWish {
+  if (job === undefined) return {};
+  const { placement, priority } = job;
+  const host = hostOf(job);
+  return { ...(placement && { placement }), ...(priority && { priority }), ...(host !== undefined && { host }) };
+}
 
 /**
  * Returns whether only the assigned node can do the work, as an object to spread into a message. This is the case for

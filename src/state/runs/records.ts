@@ -127,8 +127,10 @@ export type Rollback = Static<typeof rollback>;
 export const target = record({
   node: text<NodeName>(),
   epoch: count<Epoch>(),
-  /** Whether the execution has to wait, because the node already runs its maximum number of executions. */
+  /** Whether the execution has to wait, because the node can't start it now. */
   waits: later(constant(true), undefined, false),
+  /** Set if it waits because the node has no free connection to this host. */
+  host: later(text()),
 });
 export type Target = Static<typeof target>;
 
@@ -267,9 +269,20 @@ export type RunResult = Exclude<DueOutcome, 'skipped' | 'missed'>;
 
 /**
  * Why a run started late. `launch`: the servers launched it late, for example because there was no leader. `nodes`: at
- * first, there was no node that could run the job. For the others, see `WaitCause`.
+ * first, there was no node that could run the job. `burst`: the leader first had to launch many other jobs. For the
+ * others, see `WaitCause`. Stored records contain positions in this list.
  */
-export const lateStartCauses = ['queue', 'replace', 'job', 'pool', 'node', 'launch', 'nodes'] as const;
+export const lateStartCauses = [
+  'queue',
+  'replace',
+  'job',
+  'pool',
+  'node',
+  'launch',
+  'nodes',
+  'connection',
+  'burst',
+] as const;
 export type LateStartCause = (typeof lateStartCauses)[number];
 
 /** Several due times of a job. */
@@ -393,11 +406,13 @@ export const newRun = (job: JobName, runStamp: Stamp, scheduledAtMs: WallMs, cau
 const workWait = record({
   /**
    * `queue`, `replace`: other runs of the job. `job`: the job's `maxExecutions`. `pool`: capacity of its pool. `node`:
-   * capacity of its node.
+   * capacity of its node. `connection`: a connection from its node to the host that it calls.
    */
-  for: oneOf('queue', 'replace', 'job', 'pool', 'node'),
+  for: oneOf('queue', 'replace', 'job', 'pool', 'node', 'connection'),
   /** When the wait began, by the clock of the server that proposed the command. */
   sinceMs: amount<WallMs>(),
+  /** Only for `connection`: the host, with its port if the URL has one. */
+  name: later(text()),
 });
 export type WorkWait = Static<typeof workWait>;
 export type WaitCause = WorkWait['for'];

@@ -1,7 +1,6 @@
 import type { StringMap } from '../../common/string-map.ts';
 import type { JobName, WallMs } from '../../common/units.ts';
-import type { PlacementRule, Priority } from '../jobs/records.ts';
-import type { Change, JobSchedule } from '../machine/changes.ts';
+import type { Change, JobSchedule, PlacementWish } from '../machine/changes.ts';
 import type { LaunchItem, MissedItem } from '../runs/command-fields.ts';
 import type { TimeRange } from './time-range.ts';
 
@@ -35,17 +34,14 @@ export type PlannerInput =
   | { readonly type: 'lead' }
   /** This server is not the leader. The planner continues to track due times, but launches nothing. */
   | { readonly type: 'follow' }
-  /** Sent by the dispatcher. `isHeld`: too many starts are pending, so due jobs have to wait. */
-  | { readonly type: 'dueWanted'; readonly isHeld: boolean }
   | { readonly type: 'time'; readonly nowMs: WallMs };
 
-export type DueLaunch = Omit<LaunchItem, 'targets' | 'absentNodes'> & {
-  readonly tags: StringMap | null;
-  readonly placement?: PlacementRule;
-  readonly priority?: Priority;
-  readonly awaitsAbsentNodes?: true;
-  readonly expectsPing?: true;
-};
+export type DueLaunch = Omit<LaunchItem, 'targets' | 'absentNodes' | 'isOverloaded'> &
+  PlacementWish & {
+    readonly tags: StringMap | null;
+    readonly awaitsAbsentNodes?: true;
+    readonly expectsPing?: true;
+  };
 
 export type PlannerEffect =
   /**

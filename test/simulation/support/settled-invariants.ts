@@ -66,6 +66,7 @@ export function withoutReason(reader: StateReader, mostOnNode: number): string[]
       job: executionsRunning + executionsWaitingForNode < (maxExecutions ?? Number.POSITIVE_INFINITY),
       pool: pool === undefined || getFreeCapacity(pool) > 0,
       node: mostOnNode === 0 || openOnNode < mostOnNode,
+      connection: openOnNode === 0,
     }[waits.for];
     // The first one in the queue for a node can change with each execution that ends there, even if the node runs fewer
     // than it may. So the text doesn't name it, because `whatStays` compares the texts.

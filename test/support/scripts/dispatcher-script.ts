@@ -344,7 +344,7 @@ export class DispatcherScript implements NodeSurroundings {
 
   #launchOf(name: JobName): DueLaunch {
     const job = this.state.job(name);
-    const { scheduleRevision, tags, placement, priority, awaitsAbsentNodes } = jobSchedule(job);
+    const { scheduleRevision, tags, placement, priority, host, awaitsAbsentNodes } = jobSchedule(job);
     const scheduledAtMs = this.#dispatcher.context.wallNow();
     return {
       name,
@@ -354,6 +354,7 @@ export class DispatcherScript implements NodeSurroundings {
       next: nextInstant(compiled(job.schedule), scheduledAtMs, scheduledAtMs),
       ...(placement === undefined ? {} : { placement }),
       ...(priority === undefined ? {} : { priority }),
+      ...(host === undefined ? {} : { host }),
       ...(awaitsAbsentNodes === undefined ? {} : { awaitsAbsentNodes }),
     };
   }
@@ -480,8 +481,8 @@ export class DispatcherScript implements NodeSurroundings {
       const { id, output } = message as ProcessorCommand;
       this.#dispatcher.deliver({ type: 'processed', id, output });
     } else if (actor === 'scheduler') {
-      const { term: wanted, isHeld } = message as Extract<SchedulerCommand, { type: 'dueWanted' }>;
-      this.#acceptsDue = wanted !== null && !isHeld;
+      const { term: wanted } = message as Extract<SchedulerCommand, { type: 'dueWanted' }>;
+      this.#acceptsDue = wanted !== null;
       if (this.#acceptsDue) this.#repeatDue();
     } else if (actor === 'api') this.#result.push(`refused: ${(message as { reason: string }).reason}`);
   }
@@ -529,4 +530,5 @@ const waitTexts: Readonly<Record<string, string>> = {
   replace: 'the run that it replaces',
   pool: 'its pool',
   node: 'a slot',
+  connection: 'a connection',
 };

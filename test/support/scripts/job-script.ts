@@ -516,6 +516,8 @@ const fields: Readonly<Record<string, (value: string) => Partial<SubmittedJob>>>
   priority: (priority) => ({ priority: priority as Priority }),
   /** kubernetes: the job runs as a Kubernetes Job, outside of the nodes. */
   kubernetes: () => ({ executor: 'kubernetes', executorConfig: { image: 'busybox' } }),
+  /** url=URL: the job calls this URL. */
+  url: (url) => ({ executor: 'http', executorConfig: { url, method: 'GET' } }),
   /** retention=COUNT[,AGE] */
   retention: (value) => {
     const [count, age = null] = value.split(',');

@@ -51,7 +51,7 @@ const commands: Readonly<Record<string, Command>> = {
   commit: (script) => script.endStall(true),
   /** lose: everything that the scheduler has sent in the meantime is lost. The log works again. */
   lose: (script) => script.endStall(false),
-  /** hold: the dispatcher accepts no launches, because the nodes can't keep up. */
+  /** hold: the dispatcher accepts no launches, for example because all nodes are stopping. */
   hold: (script) => script.demand(true),
   release: (script) => script.demand(false),
   /** restart-dispatcher: the dispatcher accepts no launches until `release`. */
@@ -171,7 +171,7 @@ export class SchedulerScript {
   }
 
   demand(isHeld: boolean): void {
-    this.#actor.deliver({ type: 'dueWanted', term: term(this.#term), isHeld });
+    this.#actor.deliver({ type: 'dueWanted', term: isHeld ? null : term(this.#term) });
   }
 
   pass(durationMs: number): void {

@@ -94,7 +94,7 @@ export class ScriptedNode {
         epoch: own,
         sameBoot: isSameBoot,
         journalSince: since,
-        executors: new Set(['shell', 'kubernetes']),
+        executors: new Set(['shell', 'http', 'kubernetes']),
         processExecutors: new Set(),
         outsideExecutors: new Set(['kubernetes']),
         outputLimitBytes: 1_000,

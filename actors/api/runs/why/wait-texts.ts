@@ -1,4 +1,5 @@
 import type { NodeName } from '../../../../src/common/units.ts';
+import { hostOf } from '../../../../src/state/runs/hosts.ts';
 import type { LateStartCause } from '../../../../src/state/runs/records.ts';
 import type { FactKind, Situation } from './situation.ts';
 
@@ -34,6 +35,11 @@ function limitOfJob({ definition }: Situation): string {
     : `max_executions: ${maxExecutions ?? '?'}`;
 }
 
+function calledHost({ waiting, definition }: Situation): string {
+  const awaited = waiting.find(({ waits }) => waits?.for === 'connection')?.waits?.name;
+  return awaited ?? (definition && hostOf(definition.job)) ?? 'its host';
+}
+
 export const waitTexts: Readonly<Record<LateStartCause, WaitText>> = {
   queue: {
     kind: 'overlap',
@@ -57,8 +63,18 @@ export const waitTexts: Readonly<Record<LateStartCause, WaitText>> = {
   },
   node: {
     kind: 'limit',
-    present: () => 'its node has reached its limit of concurrent executions',
-    past: () => 'its node had reached its limit of concurrent executions',
+    present: () => 'its node is busy starting other runs, or has reached its limit of concurrent executions',
+    past: () => 'its node was busy starting other runs, or had reached its limit of concurrent executions',
+  },
+  connection: {
+    kind: 'limit',
+    present: (situation) => `waiting for a connection to ${calledHost(situation)} (--http-connections-per-host)`,
+    past: (situation) => `it waited for a connection to ${calledHost(situation)} (--http-connections-per-host)`,
+  },
+  burst: {
+    kind: 'limit',
+    present: () => 'many jobs are due at the same time',
+    past: () => 'many jobs were due at the same time',
   },
   nodes: {
     kind: 'nodes',

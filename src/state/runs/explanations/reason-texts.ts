@@ -35,6 +35,21 @@ type Wording = readonly [kind: SkipText['kind'], text: Sentence, explanation?: S
 const notStartedOn = (nodes = ''): string => `not started on ${nodes} more ${nodes === '1' ? 'node' : 'nodes'}`;
 const byUser = (who = ''): string => (who === '' ? '' : ` by ${who}`);
 
+function describeOverload(cause = '', name = ''): string {
+  switch (cause) {
+    case 'connection':
+      return `too many runs were waiting for a connection to ${name} (--http-connections-per-host)`;
+    case 'node':
+      return 'too many runs were waiting for their node: add nodes, or raise --max-executions if it is set';
+    case 'pool':
+      return `too many runs were waiting for the pool ${name}: raise its size`;
+    case 'job':
+      return 'too many runs were waiting for others of the same job (max_executions)';
+    default:
+      return `more than ${runLimits.queuedExecutionsPerJob} executions of the job would have been waiting`;
+  }
+}
+
 const wordings: Readonly<Record<ReasonCode, Wording>> = {
   disabled: ['disabled', 'job is disabled', 'the job was disabled before the run could start'],
   not_yet_valid: ['period', 'job is not due to start yet', 'the schedule of the job had not taken effect yet'],
@@ -55,8 +70,11 @@ const wordings: Readonly<Record<ReasonCode, Wording>> = {
   ],
   too_many_executions: [
     'limit',
-    `${runLimits.queuedExecutionsPerJob} executions of the job wait: no more may`,
-    `more than ${runLimits.queuedExecutionsPerJob} executions of the job would have been waiting`,
+    (cause, name) =>
+      cause === 'connection'
+        ? describeOverload(cause, name)
+        : `${runLimits.queuedExecutionsPerJob} executions of the job wait: no more may`,
+    describeOverload,
   ],
   job_deleted: ['run', 'the job was deleted'],
   job_deleted_during_run: ['run', 'the job was deleted during the run'],

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { limits as batchingLimits } from '../../../../actors/dispatcher/core/batching.ts';
-import { type DispatcherCore, limits as dispatcherLimits } from '../../../../actors/dispatcher/core/dispatcher.ts';
+import type { DispatcherCore } from '../../../../actors/dispatcher/core/dispatcher.ts';
 import { giveUpTimeoutMs, limits as openExecutionsLimits } from '../../../../actors/dispatcher/core/open-executions.ts';
 import { limits as reportRequestsLimits } from '../../../../actors/dispatcher/core/report-requests.ts';
 import type { Effect } from '../../../../actors/dispatcher/core/types.ts';
@@ -8,7 +8,6 @@ import { logLimits } from '../../../../actors/log/core/limits.ts';
 import {
   type ExecutionId,
   epoch,
-  executionId,
   jobName,
   monoMs,
   type Now,
@@ -506,26 +505,6 @@ describe('the dispatcher', () => {
       const entry = encodeEntry(origin, { type: 'launch', nowNs: at(0).wallNs, items });
       expect(entry.length).toBeLessThan(logLimits.bytesPerAppend);
     }
-  });
-
-  it('holds back due launches while too many starts are pending, until half of them are acknowledged', () => {
-    core.begin(at(0), term(1), initialState(), out);
-    core.reported(at(0), report(), out);
-    const starts = Array.from({ length: dispatcherLimits.maxPendingStarts }, (_, index) => start(BigInt(index + 1)));
-    const opened = starts.map((each): Change => ({ type: 'executionOpened', start: each }));
-    core.changed(at(1), opened.slice(1), out);
-    core.tick(at(1), out);
-    expect(core.launchDemand.isHeld).toBe(false);
-    core.changed(at(2), opened.slice(0, 1), out);
-    core.tick(at(2), out);
-    expect(core.launchDemand.isHeld).toBe(true);
-    const half = dispatcherLimits.maxPendingStarts / 2;
-    for (const { id } of starts.slice(0, half)) core.startAcknowledged(id, wallNs(1n));
-    core.tick(at(3), out);
-    expect(core.launchDemand.isHeld).toBe(true);
-    core.startAcknowledged(starts[half]?.id ?? executionId(stamp(0n), N0), wallNs(1n));
-    core.tick(at(4), out);
-    expect(core.launchDemand.isHeld).toBe(false);
   });
 
   it('repeats a limited number of start requests per second, oldest first', () => {

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { limits as batchingLimits } from '../../../../actors/dispatcher/core/batching.ts';
 import type { DispatcherCore } from '../../../../actors/dispatcher/core/dispatcher.ts';
-import { limits as placementLimits } from '../../../../actors/dispatcher/core/placement.ts';
+import { limits as placementLimits } from '../../../../actors/dispatcher/core/registration-window.ts';
 import { limits as reportRequestsLimits } from '../../../../actors/dispatcher/core/report-requests.ts';
 import { STAMP_AHEAD_MS } from '../../../../actors/dispatcher/core/rollback-check.ts';
 import type { Effect } from '../../../../actors/dispatcher/core/types.ts';

@@ -10,6 +10,7 @@ const id = executionId(stamp(1n), node);
 
 const execution = (life: number, fields: Partial<OpenExecution> = {}): OpenExecution => ({
   start: executionStart(1n, { epoch: epoch(life) }),
+  host: undefined,
   phase: 'starting',
   isPossiblySent: true,
   reassignedEpoch: null,

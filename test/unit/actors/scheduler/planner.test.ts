@@ -1,5 +1,4 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { limits } from '../../../../actors/scheduler/core/planner.ts';
 import { instantOfMs, wallMs } from '../../../../src/common/units.ts';
 import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { jobOf, PlannerWorld, START } from '../../../support/state/planner-world.ts';
@@ -32,33 +31,73 @@ describe('the planner of a leader', () => {
     ]);
   });
 
-  test('reports the missed runs of many jobs in several turns of the event loop, and omits none', () => {
-    const count = 2 * limits.missedPerTurn + 1;
-    for (let at = 0; at < count; at += 1) world.set(jobOf(`j${at}`, '0 * * * * *'));
-    const turns = [world.pass(8 * 3_600_000)];
-    while ((world.planner.nextDeadline() ?? Number.POSITIVE_INFINITY) <= world.nowMs) turns.push(world.look());
-    const missed = turns.map((turn) => turn.reduce((sum, due) => sum + due.missed.length, 0));
-    expect(missed).toEqual([limits.missedPerTurn, limits.missedPerTurn, 1]);
-  });
+  describe('with more due jobs than it may launch at a time', () => {
+    const { maxPendingLaunches } = scheduleLimits;
+    const count = 3 * maxPendingLaunches;
+    const daily = '40 20 10 * * *';
+    const setAll = (schedule: string): void => {
+      for (let at = 0; at < count; at += 1) world.set(jobOf(`job${at}`, schedule));
+    };
+    const namesOf = (keys: readonly string[]) => keys.map((key) => key.split('@')[0]);
+    /** Lets the log record one batch after the other, each within this time. */
+    const workOff = (batchMs: number): void => {
+      while (world.inFlight.length > 0) {
+        world.commit();
+        world.pass(batchMs);
+      }
+    };
 
-  test('splits due launches into batches that fit into a message', () => {
-    const count = limits.dueItemsPerBatch + 5;
-    for (let index = 0; index < count; index += 1) world.set(jobOf(`job${index}`, '@every 10s'));
-    expect(world.pass(10_000).map(({ launches }) => launches.length)).toEqual([limits.dueItemsPerBatch, 5]);
-  });
+    test('waits until launches are recorded, instead of checking in a loop', () => {
+      setAll(daily);
+      world.pass(10_000);
+      expect(world.handedOver).toHaveLength(maxPendingLaunches);
+      expect(world.planner.isBusy).toBe(true);
+      expect(world.planner.nextDeadline()).toBe(START + 10_000 + scheduleLimits.dueRetryMs);
+      workOff(1);
+      expect(new Set(world.handedOver).size).toBe(count);
+      expect(world.planner.isBusy).toBe(false);
+    });
 
-  test('limits the number of launches that are not recorded yet, and sends more once records arrive', () => {
-    const ofEach = 60;
-    const handedOver = Math.ceil(scheduleLimits.maxPendingLaunches / ofEach);
-    for (let index = 0; index < handedOver + 3; index += 1) world.set(jobOf(`job${index}`, '@every 1s'));
-    world.pass(ofEach * 1_000);
-    const jobs = (): number => new Set(world.handedOver.map((key) => key.split('@')[0])).size;
-    expect(jobs()).toBe(handedOver);
-    // The planner waits for records or for its next retry, instead of checking in a loop.
-    expect(world.planner.nextDeadline()).toBe(START + ofEach * 1_000 + scheduleLimits.dueRetryMs);
-    world.commit();
-    world.pass(1);
-    expect(jobs()).toBe(handedOver + 3);
+    test('begins with high priority and with jobs that are soon due again, and keeps these on time', () => {
+      setAll(daily);
+      world.set(jobOf('urgent', daily, { priority: 'high' }));
+      world.set(jobOf('tick', '* * * * * *', { effectiveFromMs: wallMs(START + 9_500) }));
+      world.pass(10_000);
+      expect(namesOf(world.handedOver.slice(0, 2))).toEqual(['urgent', 'tick']);
+      world.commit();
+      const [second] = world.pass(1_000);
+      expect(second?.launches.map(({ name }) => name)).toContain('tick');
+    });
+
+    test('misses no run because of the wait, and says that it was behind others', () => {
+      for (let at = 0; at < count; at += 1)
+        world.set(jobOf(`job${at}`, daily, { catchup: { policy: 'all', window: '2s', cap: 1 } }));
+      world.pass(9_999);
+      world.pass(1);
+      workOff(4_000);
+      expect([world.missed, world.recorded.size]).toEqual([[], count]);
+      expect(world.effects.at(-1)).toMatchObject({
+        launches: expect.arrayContaining([expect.objectContaining({ isBehindOthers: true })]),
+      });
+    });
+
+    test('counts the time in which the log records nothing against the catch-up window', () => {
+      setAll(daily);
+      world.pass(10_000);
+      world.run(70_000, () => world.lose());
+      world.pass(scheduleLimits.dueRetryMs);
+      workOff(1);
+      expect([world.missed.length, world.recorded.size]).toEqual([count, 0]);
+    });
+
+    test('after an outage, launches each job once before any a second time, and misses only what was too late', () => {
+      setAll('@every 20s');
+      world.pass(110_000);
+      workOff(1);
+      expect(new Set(namesOf(world.handedOver.slice(0, count))).size).toBe(count);
+      expect(world.handedOver).toHaveLength(3 * count);
+      expect(world.missed.map((item) => item.count)).toEqual(Array(count).fill(2));
+    });
   });
 
   test('reuses the IDs of deleted jobs', () => {

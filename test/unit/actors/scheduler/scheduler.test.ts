@@ -34,7 +34,7 @@ class Scheduler {
 
   lead(cluster: Partial<LeadershipEvent> = {}): void {
     this.actor.deliver({ type: 'following', appliedIndex: this.state.reader.appliedIndex() });
-    this.actor.deliver({ type: 'dueWanted', term: term(1), isHeld: false });
+    this.actor.deliver({ type: 'dueWanted', term: term(1) });
     const place = { readableFrom: logIndex(1), barrier: logIndex(0), ...cluster };
     this.actor.deliver({ type: 'leadership', term: term(1), leader: nodeName('n0'), isLeader: true, ...place });
   }

@@ -34,7 +34,7 @@ describe('the certificate files of an HTTP client', () => {
 
   beforeEach(() => {
     nowMs = 0;
-    clients = new HttpClients(new FileWork(timers), () => nowMs);
+    clients = new HttpClients(new FileWork(timers), 20, () => nowMs);
     folder.write('client.pem', old.certificate);
     folder.write('client.key', old.key);
   });

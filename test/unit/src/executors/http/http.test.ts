@@ -13,8 +13,8 @@ import {
   limits as httpExecutorLimits,
   PreparedRequestCache,
 } from '../../../../../src/executors/http/executor.ts';
-import { limits as httpClientLimits } from '../../../../../src/http/client.ts';
 import type { ExecutionHandle, ExecutionResult, Executor } from '../../../../../src/state/jobs/executors.ts';
+import { nodeLimits } from '../../../../../src/state/nodes/limits.ts';
 import { needs } from '../../../../support/processes/programs.ts';
 
 type Config = Record<string, string>;
@@ -288,9 +288,9 @@ describe('stopping an HTTP job that waits for a connection', () => {
     });
     const url = await serveRaw(() => {
       arrived += 1;
-      if (arrived === httpClientLimits.httpConnectionsPerHost) allArrived();
+      if (arrived === nodeLimits.httpConnectionsPerHost) allArrived();
     });
-    const busy = Array.from({ length: httpClientLimits.httpConnectionsPerHost }, () => begin({ url, method: 'GET' }));
+    const busy = Array.from({ length: nodeLimits.httpConnectionsPerHost }, () => begin({ url, method: 'GET' }));
     await arrivals;
     const { handle, ended } = begin({ url, method: 'GET' });
     await Promise.resolve();
@@ -298,7 +298,7 @@ describe('stopping an HTTP job that waits for a connection', () => {
     expect(await ended).toMatchObject({ success: false, error: `Get "${url}": context canceled` });
     for (const each of busy) each.handle.stop(0);
     await Promise.all(busy.map((each) => each.ended));
-    expect(arrived).toBe(httpClientLimits.httpConnectionsPerHost);
+    expect(arrived).toBe(nodeLimits.httpConnectionsPerHost);
   });
 });
 
