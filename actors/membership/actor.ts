@@ -2,6 +2,7 @@ import { assert, assertNever } from '../../src/common/assert.ts';
 import { describeOldRelease, hasOldRelease } from '../../src/common/old-releases.ts';
 import type { StringMap } from '../../src/common/string-map.ts';
 import { epoch, type MonoMs, monoMs, type NodeName } from '../../src/common/units.ts';
+import { httpLimits } from '../../src/http/limits.ts';
 import { exitCodes } from '../../src/runtime/exit-codes.ts';
 import {
   type Actor,
@@ -13,7 +14,6 @@ import {
   type ReplyToken,
 } from '../../src/runtime/types.ts';
 import { type ClusterKey, Keyring } from '../../src/security/keyring.ts';
-import { nodeLimits } from '../../src/state/nodes/limits.ts';
 import {
   crontabsTag,
   httpConnectionsTag,
@@ -194,8 +194,8 @@ class Tags {
     if (config.inboundUrl) this.#own.set(inboundUrlTag, config.inboundUrl);
     if (config.expect !== 0) this.#own.set('expect', String(config.expect));
     if (config.maxExecutions !== 0) this.#own.set(maxExecutionsTag, String(config.maxExecutions));
-    const { httpConnectionsPerHost: connections = nodeLimits.httpConnectionsPerHost } = config;
-    if (connections !== nodeLimits.httpConnectionsPerHost) this.#own.set(httpConnectionsTag, String(connections));
+    const { httpConnectionsPerHost: connections = httpLimits.httpConnectionsPerHost } = config;
+    if (connections !== httpLimits.httpConnectionsPerHost) this.#own.set(httpConnectionsTag, String(connections));
     if (config.kubernetes === 'on' || config.kubernetes === 'only') this.#own.set(kubernetesTag, 'on');
     if (config.kubernetes === 'only') this.#own.set(onlyTag, kubernetesTag);
     if (config.managesCrontabs === true) this.#own.set(crontabsTag, 'on');

@@ -1,7 +1,7 @@
 import type { Pool } from 'undici';
 import { assert } from '../../src/common/assert.ts';
 import { limits as shellExecutorLimits } from '../../src/executors/shell/executor.ts';
-import { nodeLimits } from '../../src/state/nodes/limits.ts';
+import { httpLimits } from '../../src/http/limits.ts';
 import { type ConstantServer, startConstantServer } from '../baselines/constant-server.ts';
 import { ShellSlots } from '../baselines/shell-slots.ts';
 import { runTimed } from '../baselines/timed-slots.ts';
@@ -89,7 +89,7 @@ function shellCase(node: Pool, slots: ShellSlots, count: number): Case {
 
 function httpCase(scope: Scope, node: Pool, target: ConstantServer, count: number): Case {
   // Uses as many connections as the executor may open to one host.
-  const client = openPool(scope, target.url, nodeLimits.httpConnectionsPerHost);
+  const client = openPool(scope, target.url, httpLimits.httpConnectionsPerHost);
   const work = { executor: 'http', executor_config: { method: 'GET', url: `${target.url}/` } };
   return {
     type: 'case',
@@ -98,9 +98,9 @@ function httpCase(scope: Scope, node: Pool, target: ConstantServer, count: numbe
     ours: { name: 'node', run: () => runDueJobs(node, count, work) },
     baselines: [
       {
-        name: `undici Pool, ${nodeLimits.httpConnectionsPerHost} connections, to a ${target.name}`,
+        name: `undici Pool, ${httpLimits.httpConnectionsPerHost} connections, to a ${target.name}`,
         run: () =>
-          closedLoop(nodeLimits.httpConnectionsPerHost, count, async () => {
+          closedLoop(httpLimits.httpConnectionsPerHost, count, async () => {
             const { body } = await ask(client, { method: 'GET', path: '/', status: 200 });
             assert(body === 'done', 'the target answers');
           }),

@@ -1,5 +1,5 @@
+import { httpLimits } from '../http/limits.ts';
 import { dkronSubjectPrefix } from '../notifications/settings.ts';
-import { nodeLimits } from '../state/nodes/limits.ts';
 
 /**
  * All settings of `carillon agent`, in the order in which they are documented. Each setting can be given as a flag
@@ -342,7 +342,7 @@ export const flagTable = [
   ),
   int(
     'http-connections-per-host',
-    nodeLimits.httpConnectionsPerHost,
+    httpLimits.httpConnectionsPerHost,
     'Maximum number of concurrent requests that HTTP jobs on this node send to one host; further ones wait. Not in Dkron.',
   ),
   duration('stop-grace', '10s', 'Time between SIGTERM and SIGKILL when an execution is stopped. Not in Dkron.'),

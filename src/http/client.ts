@@ -14,7 +14,6 @@ import { FileReserve } from '../platform/open-files.ts';
 import { systemRoots } from '../platform/system-roots.ts';
 import { poolShares } from '../platform/thread-pool.ts';
 import { systemTimers } from '../platform/timers.ts';
-import { nodeLimits } from '../state/nodes/limits.ts';
 import { readProxyUrl } from './find-proxy.ts';
 import { httpLimits } from './limits.ts';
 import { poolOptions } from './pool-options.ts';
@@ -291,7 +290,7 @@ export class HttpClients {
 
   constructor(
     files: FileWork,
-    connectionsPerHost: number = nodeLimits.httpConnectionsPerHost,
+    connectionsPerHost: number = httpLimits.httpConnectionsPerHost,
     nowMs = () => performance.now(),
   ) {
     this.#connectionsPerHost = connectionsPerHost;

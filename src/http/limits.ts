@@ -1,4 +1,6 @@
 export const httpLimits = {
+  /** Default number of concurrent requests from a node to one host, as in Dkron. */
+  httpConnectionsPerHost: 20,
   /**
    * Time limit to connect to an HTTP server. Attempts that hang while a host is down would delay later requests to this
    * host.

@@ -262,7 +262,10 @@ describe('a conversion', () => {
     // The previous format needs only one step, so the state claims an older one.
     const state = stores[2].snapshot();
     const counters = { ...new StateReader(state).meta(), format: PREVIOUS_STATE_FORMAT - 1 };
-    state.publish([{ key: singleKey('counters').slice(), value: singles.counters.encode(counters) }]);
+    state.publish([
+      { key: singleKey('counters').slice(), value: singles.counters.encode(counters) },
+      { key: singleKey('check').slice(), value: null },
+    ]);
     const cluster = new UpgradedFleet(2, Array(3).fill({ state, entries }), { keepsFewEntries: true });
     const { fleet } = cluster;
     const slow = fleet.node('s3');

@@ -24,7 +24,8 @@ import {
   rerunKinds,
   stepStates,
 } from '../../../src/state/reruns/records.ts';
-import { isRerunActive, stepKey, stepsPrefix } from '../../../src/state/reruns/reruns.ts';
+import { isRerunActive } from '../../../src/state/reruns/reruns.ts';
+import { stepKey, stepsPrefix } from '../../../src/state/reruns/step-keys.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { because } from '../../../src/state/runs/reasons.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';

@@ -14,6 +14,7 @@ import {
 import { prefixesFor } from '../../../src/state/access/sessions.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { everyJob, givenSelector } from '../../../src/state/jobs/job-selector.ts';
+import type { Command } from '../../../src/state/machine/commands.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { rerunLimits } from '../../../src/state/reruns/limits.ts';
 import {
@@ -24,7 +25,9 @@ import {
   type RerunPlan,
 } from '../../../src/state/reruns/plan.ts';
 import { type Rerun, type RerunRequest, type RerunStep, rerunKinds } from '../../../src/state/reruns/records.ts';
-import { isRerunActive, rerunKey } from '../../../src/state/reruns/reruns.ts';
+import { isRerunActive } from '../../../src/state/reruns/reruns.ts';
+import { commandsToStart } from '../../../src/state/reruns/start-commands.ts';
+import { rerunKey } from '../../../src/state/reruns/step-keys.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { type Caller, local, mayAccessJob } from '../access/authentication.ts';
@@ -34,6 +37,7 @@ import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, type Reply, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+import type { Writes } from '../server/writes.ts';
 import { selectUnrepeated } from './not-repeated.ts';
 import { plannedJobs } from './planned-jobs.ts';
 import type { DateSources } from './repeated-params.ts';
@@ -72,7 +76,7 @@ const wishMembers = {
         id: optional({ ...text, description: 'From `GET /v1/not-repeated-runs`, if several runs have this time.' }),
       }),
     ),
-    maxItems: rerunLimits.rerunSteps,
+    maxItems: rerunLimits.stepsPerCommand,
     description: 'List of the runs to repeat, instead of a selection. Jobs that are running are left out.',
     example: '[{"job":"backup","scheduled_at":"2026-12-24T01:00:00Z"}]',
   }),
@@ -160,8 +164,8 @@ const startRerun = route('POST /v1/reruns', {
         reject('', `the plan contains no runs${why}`);
       }
       const who = caller?.name ?? '';
-      const command = { type: 'startRerun', nowNs: wallNsOf(nowMs()), plan, who, request, atOnce, steps } as const;
-      return propose(writes, command, () => {
+      const commands = commandsToStart({ nowNs: wallNsOf(nowMs()), plan, who, request, atOnce, steps });
+      return proposeInOrder(writes, commands, () => {
         // Two active reruns never have the same plan, because they can't have jobs in common. So the rerun with this
         // plan is the new one.
         const started = rerunsOf(state, 'rerun').findLast((rerun) => rerun.plan === plan) ?? refuse('rerun_not_found');
@@ -170,6 +174,11 @@ const startRerun = route('POST /v1/reruns', {
     });
   },
 });
+
+function proposeInOrder<Body>(writes: Writes, commands: readonly Command[], then: () => Reply<Body>): Reply<Body> {
+  const [first, ...rest] = commands;
+  return first === undefined ? then() : propose(writes, first, () => proposeInOrder(writes, rest, then));
+}
 
 /** Plans the rerun, which can take several turns, and then replies with the result of `make`. */
 const planned =

@@ -1,7 +1,8 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import type { JobName } from '../../../src/common/units.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import { isRerunActive, stepsPrefix } from '../../../src/state/reruns/reruns.ts';
+import { isRerunActive } from '../../../src/state/reruns/reruns.ts';
+import { stepsPrefix } from '../../../src/state/reruns/step-keys.ts';
 import { openRunsInSlices } from '../../../src/state/runs/active-runs.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import type { Services } from '../server/services.ts';

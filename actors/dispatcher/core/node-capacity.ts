@@ -1,6 +1,6 @@
 import { assert } from '../../../src/common/assert.ts';
 import type { NodeName } from '../../../src/common/units.ts';
-import { nodeLimits } from '../../../src/state/nodes/limits.ts';
+import { httpLimits } from '../../../src/http/limits.ts';
 import type { Worker } from '../../../src/state/nodes/targets.ts';
 import type { Target } from '../../../src/state/runs/records.ts';
 import { startKindOf } from './node-load.ts';
@@ -134,4 +134,4 @@ export class NodeCapacity {
   }
 }
 
-const connectionsOf = ({ httpConnections = nodeLimits.httpConnectionsPerHost }: Worker): number => httpConnections;
+const connectionsOf = ({ httpConnections = httpLimits.httpConnectionsPerHost }: Worker): number => httpConnections;

@@ -16,6 +16,14 @@ import { type AnchoredSchedule, type DueBounds, firstDueMs, planDue, planDueAfte
 import { schedulerLimits } from './limits.ts';
 import { TimingWheel } from './timing-wheel.ts';
 
+export const limits = {
+  /**
+   * Maximum number of runs that the scheduler has sent to the dispatcher and that aren't committed yet. Further ones
+   * wait. A job that becomes due during a burst only has to wait for these.
+   */
+  maxPendingLaunches: 512,
+} as const;
+
 /**
  * Returns the period in which to search for the job's next due time. Some future due times may already be recorded, for
  * example because the clock was ahead. The result is the first period before or between these recorded ranges that
@@ -53,6 +61,8 @@ interface Entry {
   noticedAtMs: WallMs;
   /** Whether its missed due times were sent, so that its launches follow without waiting for another turn. */
   keepsTurn: boolean;
+  /** Whether it waits for a further turn, with due times that were noticed earlier. */
+  isBacklog: boolean;
   /** When the due times were sent, or when some of them were last recorded. */
   plannedAtMs: number;
   scan: number;
@@ -99,6 +109,8 @@ export class Planner {
   readonly #unrecorded = new Set<Entry>();
   /** Number of launches that were sent but are not recorded yet. */
   #launchesUnderWay = 0;
+  /** Number of unrecorded jobs that keep their turn. */
+  #keptTurns = 0;
   /** When a launch was last recorded, or none was pending. */
   #progressAtMs = Number.NEGATIVE_INFINITY;
   /** Since when this leader has launched jobs without a break. The time before counts against `catchup`. */
@@ -183,7 +195,9 @@ export class Planner {
 
   /** True if launches may be sent now. More of them would only delay the jobs that become due next. */
   get #mayHandOver(): boolean {
-    return this.#leads && this.#launchesUnderWay < scheduleLimits.maxPendingLaunches;
+    if (!this.#leads || this.#launchesUnderWay >= limits.maxPendingLaunches) return false;
+    // A job whose missed due times are being recorded hasn't had its first launch yet.
+    return this.#overdue.next?.isBacklog !== true || this.#keptTurns === 0;
   }
 
   /** True while due jobs wait for their turn, and the launches before them are being recorded. */
@@ -259,7 +273,7 @@ export class Planner {
   #create(job: JobSchedule): Entry {
     const id = this.#freeIds.pop() ?? this.#byId.length;
     const onItsWay = { plannedMs: 0, launches: 0, plannedAtMs: 0 };
-    const turn = { dueMs: wallMs(0), noticedAtMs: wallMs(0), keepsTurn: false };
+    const turn = { dueMs: wallMs(0), noticedAtMs: wallMs(0), keepsTurn: false, isBacklog: false };
     const zone = { zoneVersion: this.#zoneVersion, zoneSinceMs: 0 };
     const entry: Entry = { id, job, schedule: null, recordedMs: 0, ...onItsWay, ...turn, scan: 0, ...zone };
     this.#byId[id] = entry;
@@ -325,6 +339,7 @@ export class Planner {
   }
 
   #settle(entry: Entry): void {
+    if (entry.plannedMs > 0 && entry.keepsTurn) this.#keptTurns -= 1;
     entry.plannedMs = 0;
     this.#launchesUnderWay -= entry.launches;
     entry.launches = 0;
@@ -360,7 +375,7 @@ export class Planner {
     if (this.#unrecorded.size === 0) this.#progressAtMs = nowMs;
     this.#retryUnrecorded(nowMs);
     const jobs = withTurns.length + this.#overdue.size + this.#unrecorded.size;
-    const share = Math.max(1, Math.floor(scheduleLimits.maxPendingLaunches / jobs));
+    const share = Math.max(1, Math.floor(limits.maxPendingLaunches / jobs));
     const batch: Batch = { launches: [], missed: [] };
     for (const entry of withTurns) this.#handOver(entry, nowMs, share, batch);
     while (this.#mayHandOver) {
@@ -379,6 +394,7 @@ export class Planner {
     assert(schedule !== null, 'a due job must have a schedule');
     const isBacklog = entry.noticedAtMs >= dueMs && entry.noticedAtMs <= nowMs;
     if (!isBacklog) entry.noticedAtMs = nowMs;
+    entry.isBacklog = isBacklog;
     entry.keepsTurn = false;
     if (isBacklog && this.#isScanning) {
       this.#awaitingScan.add(entry);
@@ -440,6 +456,7 @@ export class Planner {
     }
     if (upToMs !== undefined) {
       entry.plannedMs = upToMs;
+      this.#keptTurns += Number(entry.keepsTurn);
       entry.launches = Math.max(1, launches.length);
       this.#launchesUnderWay += entry.launches;
       this.#await(entry, nowMs);

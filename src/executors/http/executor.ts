@@ -14,6 +14,7 @@ import {
   type ResponseHead,
 } from '../../http/exchange.ts';
 import { formatGoUrl, parseGoUrl } from '../../http/go-url.ts';
+import { httpLimits } from '../../http/limits.ts';
 import { type HttpRequest, httpRequest, isToken, parseHeaders } from '../../http/request.ts';
 import { FileWork } from '../../platform/file-work.ts';
 import { systemTimers } from '../../platform/timers.ts';
@@ -25,7 +26,6 @@ import type {
   ExecutionResult,
   Executor,
 } from '../../state/jobs/executors.ts';
-import { nodeLimits } from '../../state/nodes/limits.ts';
 import { encodeText } from '../../state/outputs/outputs.ts';
 import { STATUS_VALUE } from '../../state/runs/chains/after.ts';
 import type { WayOfEnding } from '../../state/runs/endings.ts';
@@ -413,7 +413,7 @@ export function createHttpExecutor(options: HttpExecutorOptions): Executor {
   const {
     version,
     files = new FileWork(systemTimers),
-    connectionsPerHost = nodeLimits.httpConnectionsPerHost,
+    connectionsPerHost = httpLimits.httpConnectionsPerHost,
   } = options;
   return new HttpExecutor({
     clients: new HttpClients(files, connectionsPerHost),

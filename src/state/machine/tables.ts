@@ -11,7 +11,7 @@ import { outputTables } from '../outputs/tables.ts';
 import { pauseTables } from '../pauses/tables.ts';
 import { poolTables } from '../pools/tables.ts';
 import { problemSingles, problemTables } from '../problems/tables.ts';
-import { rerunTables } from '../reruns/tables.ts';
+import { rerunSingles, rerunTables } from '../reruns/tables.ts';
 import { runSingles, runTables } from '../runs/tables.ts';
 import { secretTables } from '../secrets/tables.ts';
 import { variableTables } from '../variables/tables.ts';
@@ -75,6 +75,7 @@ export const singles = {
   lacksProblems: single(field(flag), clusterInternals),
   ...jobSingles,
   ...runSingles,
+  ...rerunSingles,
   ...accessSingles,
   ...problemSingles,
   ...notificationSingles,

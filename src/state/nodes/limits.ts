@@ -4,8 +4,6 @@ export const nodeLimits = {
    * wait.
    */
   executionsPerWorker: 16_384,
-  /** Default number of concurrent requests from a node to one host, as in Dkron. */
-  httpConnectionsPerHost: 20,
   /**
    * After `maxConcurrentStarts` is reached, further executions wait until this many can start together and share one
    * journal write.

@@ -12,13 +12,15 @@ import { because } from '../runs/reasons.ts';
 import type { Begun, WorkRef } from '../runs/records.ts';
 import { startAfterPause, startRequestedRun } from '../runs/requested-runs.ts';
 import { findRecord, mayBeCounted, unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
-import type { StartBackfill, StartRerun, StopRerun } from './command-fields.ts';
+import type { DraftRerun, StartBackfill, StartRerun, StopRerun } from './command-fields.ts';
 import type { PlannedStep, Rerun } from './records.ts';
 import { inputOfStep, isRerunActive, type NewRerun } from './reruns.ts';
 
 export const limits = {
   /** Maximum number of unfinished reruns. */
   activeReruns: 20,
+  /** A rerun starts no step while this many earlier ones have to wait, because each end of a run checks all of them. */
+  waitingStepsAhead: 1_000,
 } as const;
 
 /**
@@ -27,7 +29,10 @@ export const limits = {
  */
 export function applyStartRerun(ledger: Ledger, command: StartRerun): CommandResult {
   const { nowNs, plan, who, request, atOnce, steps } = command;
-  for (const { job } of steps) {
+  const draft = command.draft && ledger.reruns.large.draftOf(plan);
+  if (draft?.steps !== command.draft?.steps) return draftReplaced;
+  const jobs = [...(draft === undefined ? [] : ledger.reruns.jobsOf(draft)), ...steps.map(({ job }) => job)];
+  for (const job of jobs) {
     const other = ledger.reruns.activeOf(job);
     if (other !== undefined)
       return refused(
@@ -37,7 +42,22 @@ export function applyStartRerun(ledger: Ledger, command: StartRerun): CommandRes
   }
   if (ledger.reruns.all('rerun').filter(({ endedAtMs }) => endedAtMs === null).length >= limits.activeReruns)
     return refused('limit_reached', `there are already ${limits.activeReruns} unfinished reruns: stop one of them`);
-  ledger.reruns.begin({ kind: 'rerun', plan, who, request, atOnce }, steps, nowNs);
+  const given = { kind: 'rerun', plan, who, request, atOnce } as const;
+  if (draft === undefined) ledger.reruns.begin(given, steps, nowNs);
+  else {
+    ledger.reruns.large.addSteps(draft, steps);
+    ledger.reruns.beginDraft({ ...given, id: draft.id }, jobs, nowNs);
+  }
+  return DONE;
+}
+
+const draftReplaced = refused('rerun_overlaps', 'another large rerun was started at the same time: try again');
+
+/** A client that repeats its request sends the same steps again, so those that are already stored are ignored. */
+export function applyDraftRerun({ reruns }: Ledger, { plan, first, steps }: DraftRerun): CommandResult {
+  const draft = reruns.large.draftOf(plan) ?? (first === 0 ? reruns.large.beginDraft(reruns.nextId, plan) : undefined);
+  if (draft === undefined || first > draft.steps) return draftReplaced;
+  if (first === draft.steps) reruns.large.addSteps(draft, steps);
   return DONE;
 }
 
@@ -106,8 +126,9 @@ function stop(ledger: Ledger, rerun: Rerun, nowNs: WallNs, out: Change[]): void 
   const { reruns } = ledger;
   const stoppedAtMs = wallMsOf(nowNs);
   reruns.put({ ...rerun, stoppedAtMs, endedAtMs: rerun.running === 0 ? stoppedAtMs : null });
-  for (let at = 0; at < rerun.total; at += 1) {
+  for (let [at, running] = [0, rerun.running]; at < rerun.total && running > 0; at += 1) {
     const { state, runStamp, planned } = reruns.step(rerun, at) ?? {};
+    running -= Number(state === 'running');
     const run =
       state === 'running' && runStamp && planned ? ledger.runs.open({ job: planned.job, runStamp }) : undefined;
     const drop = rerun.kind === 'failed_nodes' ? dropWaiting : dropIfWaiting;
@@ -122,6 +143,7 @@ function stop(ledger: Ledger, rerun: Rerun, nowNs: WallNs, out: Change[]): void 
  * Called after each command. If the command has ended runs, starts the next steps of the reruns that waited for them.
  */
 export function continueReruns(ledger: Ledger, out: Change[]): void {
+  ledger.reruns.large.deleteLeftovers();
   for (const [id, nowNs] of ledger.reruns.takeContinuable()) {
     const rerun = ledger.reruns.get(id);
     if (rerun !== undefined && rerun.endedAtMs === null) continueRerun(ledger, rerun, nowNs, out);
@@ -141,23 +163,28 @@ function continueRerun(ledger: Ledger, before: Rerun, nowNs: WallNs, out: Change
   /** The other runs of a backfill would fail in the same way, unless a user has only stopped some of them. */
   const isHopeless = (): boolean =>
     before.kind === 'backfill' && cancelled > 0 && cancelled > countStoppedSteps(ledger, before);
-  for (let at = next; isActive && at < total && running < atOnce && !isHopeless(); at += 1) {
-    const step = reruns.step(before, at);
-    const isAwaiting = step?.planned.after.some((other) => !hasEnded(ledger, before, other)) === true;
-    if (step?.state === 'waiting' && !isAwaiting) {
-      const begun = beginStep(ledger, before, at, step.planned, nowNs, out);
-      if (begun.type === 'started') {
-        reruns.putStep(before, at, { ...step, state: 'running', runStamp: begun.runStamp });
-        running += 1;
-      } else if (begun.type === 'refused') {
-        const { job, scheduledAtMs } = step.planned;
-        // Users find the reason in the steps of a rerun. For the other kinds, they look at the job.
-        if (before.kind !== 'rerun') recordNotRepeated(ledger, job, scheduledAtMs, begun.reason, nowNs, out);
-        reruns.putStep(before, at, { ...step, state: 'cancelled', endedAtMs: nowMs, reason: begun.reason });
-        cancelled += 1;
-      } else if (before.kind === 'backfill') break; // The other steps have the same job, so they have to wait, too.
-    }
-    if (next === at && reruns.step(before, at)?.state !== 'waiting') next += 1;
+  const mayBegin = (): boolean => isActive && running < atOnce && !isHopeless();
+  let passed = 0;
+  for (const [at, step] of mayBegin() ? reruns.waitingSteps(before) : []) {
+    const isAwaiting = step.planned.after.some((other) => !hasEnded(ledger, before, other));
+    const begun = isAwaiting ? null : beginStep(ledger, before, at, step.planned, nowNs, out);
+    if (begun?.type === 'started') {
+      reruns.putStep(before, at, { ...step, state: 'running', runStamp: begun.runStamp });
+      running += 1;
+    } else if (begun?.type === 'refused') {
+      const { job, scheduledAtMs } = step.planned;
+      // Users find the reason in the steps of a rerun. For the other kinds, they look at the job.
+      if (before.kind !== 'rerun') recordNotRepeated(ledger, job, scheduledAtMs, begun.reason, nowNs, out);
+      reruns.putStep(before, at, { ...step, state: 'cancelled', endedAtMs: nowMs, reason: begun.reason });
+      cancelled += 1;
+    } else passed += 1;
+    // The other steps of a backfill have the same job, so they have to wait, too.
+    const isStuck = begun?.type === 'blocked' && before.kind === 'backfill';
+    if (isStuck || !mayBegin() || (before.kind === 'rerun' && passed >= limits.waitingStepsAhead)) break;
+  }
+  if (isActive) {
+    const [firstWaiting] = reruns.waitingSteps(before);
+    next = firstWaiting?.[0] ?? total;
   }
   const stoppedAtMs = isActive && isHopeless() ? nowMs : before.stoppedAtMs;
   if (stoppedAtMs !== before.stoppedAtMs && next < total)

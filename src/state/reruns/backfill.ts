@@ -1,6 +1,7 @@
 import type { JobName, WallMs } from '../../common/units.ts';
 import type { StateReads } from '../machine/state-reader.ts';
-import { isRerunActive, stepsPrefix } from './reruns.ts';
+import { isRerunActive } from './reruns.ts';
+import { stepsPrefix } from './step-keys.ts';
 
 interface BackfillProgress {
   readonly total: number;

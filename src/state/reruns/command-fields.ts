@@ -26,8 +26,14 @@ export const startRerunFields = record({
   /** Maximum number of concurrent steps. */
   atOnce: count(),
   steps: listOf(plannedStep),
+  /** Set if earlier commands have stored the first steps: their number, and the jobs of all steps for the audit log. */
+  draft: later(record({ steps: count(), jobs: text() })),
 });
 export type StartRerun = Static<typeof startRerunFields>;
+
+/** `first`: the position of the first of these steps in the plan. */
+export const draftRerunFields = record({ plan: text(), first: count(), steps: listOf(plannedStep) });
+export type DraftRerun = Static<typeof draftRerunFields>;
 
 export const stopRerunFields = record({ nowNs: wallNs, id: count() });
 export type StopRerun = Static<typeof stopRerunFields>;

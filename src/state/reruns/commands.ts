@@ -1,10 +1,11 @@
 import { record } from '../../encoding/shapes.ts';
 import { type AuditedJobs, auditedJobs, nameJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
+import { oldestLevel, release09Level } from '../machine/command-levels.ts';
 import { command } from '../machine/command-row.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { applyBackfill, applyStartRerun, applyStopBackfill, applyStopRerun } from './apply-rerun.ts';
-import { backfillFields, startRerunFields, stopRerunFields } from './command-fields.ts';
+import { applyBackfill, applyDraftRerun, applyStartRerun, applyStopBackfill, applyStopRerun } from './apply-rerun.ts';
+import { backfillFields, draftRerunFields, startRerunFields, stopRerunFields } from './command-fields.ts';
 import type { PlannedStep } from './records.ts';
 
 export const jobsOfSteps = (steps: readonly PlannedStep[]): string => nameJobs(steps.map(({ job }) => job));
@@ -12,8 +13,7 @@ export const jobsOfSteps = (steps: readonly PlannedStep[]): string => nameJobs(s
 export function jobsOfRerun(ledger: Ledger, id: number): AuditedJobs {
   const rerun = ledger.reruns.get(id);
   if (rerun === undefined) return {};
-  const steps = Array.from({ length: rerun.total }, (_, at) => ledger.reruns.step(rerun, at)?.planned ?? []).flat();
-  return auditedJobs(jobsOfSteps(steps));
+  return auditedJobs(nameJobs(ledger.reruns.jobsOf(rerun)));
 }
 
 export const rerunCommands = {
@@ -37,8 +37,17 @@ export const rerunCommands = {
     code: 37,
     fields: startRerunFields,
     purpose: 'change',
-    audit: ({ steps }) => ({ action: 'rerun_started', about: jobsOfSteps(steps) }),
+    level: ({ draft }) => (draft === undefined ? oldestLevel : release09Level),
+    audit: ({ steps, draft }) => ({ action: 'rerun_started', about: draft?.jobs ?? jobsOfSteps(steps) }),
     apply: applyStartRerun,
+  }),
+  /** Stores some steps of a large rerun. Nothing runs until `startRerun` adds the last ones. */
+  draftRerun: command({
+    code: 51,
+    fields: draftRerunFields,
+    level: () => release09Level,
+    purpose: 'change',
+    apply: applyDraftRerun,
   }),
   stopRerun: command({
     code: 38,

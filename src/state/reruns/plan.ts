@@ -20,10 +20,11 @@ import { rerunLimits } from './limits.ts';
 import { orderSteps } from './order.ts';
 import { findPastRuns, type MissedPeriod, type PastRun, type PastRunSources, pastRunOf } from './past-runs.ts';
 import { type PlannedStep, type RerunRequest, rerunCauses } from './records.ts';
-import { isRerunActive, stepsPrefix } from './reruns.ts';
+import { isRerunActive } from './reruns.ts';
+import { stepsPrefix } from './step-keys.ts';
 
 const limits = {
-  /** Maximum size of the parameters of all runs in a rerun, in bytes. They are part of one log entry. */
+  /** Maximum size of the parameters of the runs in one command, in bytes. A rerun needs one for each 1,000 runs. */
   rerunInputBytes: 1 << 20,
 } as const;
 
@@ -61,7 +62,7 @@ export interface RerunPlan {
 }
 
 const notFound = "can't be repeated: the job doesn't exist, or you have no permission to run it";
-const tooMany = `more than ${rerunLimits.rerunSteps} runs would be repeated: choose a shorter period, or fewer jobs`;
+const tooMany = `more than ${rerunLimits.rerunSteps.toLocaleString('en')} runs would be repeated: choose a shorter period, or fewer jobs`;
 
 /** Plans a rerun. Returns an error message if it would be too large. */
 export function* planRerun(
@@ -75,12 +76,12 @@ export function* planRerun(
       const job = mayRun(planner, name) ? given.state.job(name) : undefined;
       if (job === undefined || !selectsJob(request.selector, job) || !mayHaveRuns(job, request)) continue;
       draft.add(job, request);
-      if (draft.size > rerunLimits.rerunSteps * 10) return tooMany;
+      if (draft.size > rerunLimits.rerunSteps) return tooMany;
     }
     yield;
   }
   addDeletedJobs(draft.leftOut, draft.sources, request, planner);
-  return draft.complete();
+  return yield* draft.complete();
 }
 
 /** Number of chosen runs to look up in one time slice, which takes a few milliseconds. */
@@ -108,7 +109,7 @@ export function* planChosenRuns(
     else if (draft.add(job, request, id) === 0) draft.leftOut.add(name, atMs, "can't be repeated: it is not stored");
     if (at % CHOSEN_PER_SLICE === CHOSEN_PER_SLICE - 1) yield;
   }
-  return draft.complete();
+  return yield* draft.complete();
 }
 
 /** Plans a rerun of listed runs, and of whatever else the jobs that they have blocked are waiting for. */
@@ -120,10 +121,10 @@ export function* planUnrepeated(
   const draft = new PlanDraft(given, planner, yield* readPlannedSteps(given.state), true);
   for (const runs of runsByJob) {
     for (const run of runs) if (mayRun(planner, run.job)) draft.addListed(run.job, run);
-    if (draft.size > rerunLimits.rerunSteps * 10) return tooMany;
+    if (draft.size > rerunLimits.rerunSteps) return tooMany;
     yield;
   }
-  return draft.complete();
+  return yield* draft.complete();
 }
 
 /** Collects the runs of a plan before they are ordered. */
@@ -138,6 +139,8 @@ class PlanDraft {
   /** The blocked runs that start by themselves when the steps have succeeded. */
   readonly #blocked: UnrepeatedRun[] = [];
   readonly #seen = new Set<string>();
+  /** The jobs of the steps. Reading them again would take seconds in a large plan. */
+  readonly #jobs = new Map<JobName, JobRecord>();
 
   /** `owners`: see `readPlannedSteps`. */
   constructor(given: PlanSources, planner: Planner, owners: ReadonlyMap<string, string>, completesCycles = false) {
@@ -181,6 +184,7 @@ class PlanDraft {
       obstacleOf(job, run, this.#planner);
     if (reason !== null) this.leftOut.add(name, scheduledAtMs, reason);
     else this.#steps.push(run);
+    if (reason === null) this.#jobs.set(name, job);
     for (const { blocked } of this.#completesCycles ? this.#followersOf(job, purpose) : [])
       if (blocked !== undefined && mayRun(this.#planner, blocked.job)) this.addListed(blocked.job, blocked);
   }
@@ -199,34 +203,49 @@ class PlanDraft {
     return `starts when ${parents.map((one) => one.job).join(' and ')} ${parents.length === 1 ? 'has' : 'have'} succeeded`;
   }
 
-  complete(): RerunPlan | string {
+  *complete(): TimeSliced<RerunPlan | string> {
     const { state } = this.sources;
     if (this.size > rerunLimits.rerunSteps) return tooMany;
-    if (Buffer.byteLength(JSON.stringify(this.#steps.map(({ input }) => input))) > limits.rerunInputBytes)
+    const separate = this.#withoutTriggered().map(({ blockedBy, isInputLost, settled, ...step }) => step);
+    yield;
+    const steps = orderSteps(separate, (name) => this.#jobs.get(name) ?? state.job(name));
+    const parts = chunksOf(steps, rerunLimits.stepsPerCommand);
+    if (
+      parts.some((part) => Buffer.byteLength(JSON.stringify(part.map(({ input }) => input))) > limits.rerunInputBytes)
+    )
       return 'the runs have too many parameters for one rerun: choose a shorter period, or fewer jobs';
-    const separate = this.#withoutTriggered();
-    const steps = orderSteps(
-      separate.map(({ blockedBy, isInputLost, settled, ...step }) => step),
-      (name) => state.job(name),
-    );
-    const jobs = [...new Set(steps.map(({ job }) => job))].flatMap((name) => state.job(name) ?? []);
-    const text = JSON.stringify([steps, jobs.map(definitionChecksum)], (_, value) =>
-      typeof value === 'bigint' ? String(value) : value,
-    );
-    const triggered = new Map(jobs.map((job) => [job.name, this.#triggeredBy(job, steps)]));
+    let checksum = '';
+    const notes: RerunPlan['notes'][number][] = [];
+    const worksByJob = new Map<JobName, WorkRef[]>();
+    for (const part of parts) {
+      yield;
+      const ofNewJobs = part.filter(({ job }) => !worksByJob.has(job));
+      notes.push(...changesSince(state, ofNewJobs));
+      for (const { job, purpose } of part) {
+        const works = worksByJob.get(job) ?? [];
+        worksByJob.set(job, works);
+        if (purpose !== undefined) works.push(purpose);
+      }
+      const jobs = [...new Set(ofNewJobs.map(({ job }) => job))].flatMap((name) => this.#jobs.get(name) ?? []);
+      checksum = shortHash(checksum + JSON.stringify([part, jobs.map(definitionChecksum)], withBigIntsAsText));
+    }
+    yield;
+    const triggered = new Map([...worksByJob].map(([name, works]) => [name, this.#triggeredBy(name, works)]));
     return {
-      id: shortHash(text),
+      id: checksum || shortHash(JSON.stringify([[], []])),
       steps,
       leftOut: this.leftOut.all,
       triggered,
-      notes: [...changesSince(state, steps), ...this.#warnings(steps)],
+      notes: [...notes, ...this.#warnings(steps)],
     };
   }
 
   /** Leaves out the runs of a child that a step of its parent starts anyway, because they would run twice. */
   #withoutTriggered(): readonly PastRun[] {
     const works = new Set(this.#steps.map(({ job, purpose }) => `${runKey(job, purpose.forMs)}\0${purpose.id}`));
-    const ancestors = oncePerKey((name: JobName) => lineOf(this.sources.state, name));
+    const ancestors = oncePerKey((name: JobName) =>
+      lineOf({ job: (one) => this.#jobs.get(one) ?? this.sources.state.job(one) }, name),
+    );
     return this.#steps.filter(({ job, purpose, scheduledAtMs }) => {
       const line = ancestors(job);
       const isSimple = line.every((one) => parentsOf(one).length < 2 && one.after?.on !== 'failure');
@@ -239,12 +258,12 @@ class PlanDraft {
   }
 
   /** Returns the jobs that start after the steps of a job, directly or through other jobs. */
-  #triggeredBy(first: JobRecord, steps: readonly PlannedStep[]): readonly JobName[] {
+  #triggeredBy(name: JobName, works: readonly WorkRef[]): readonly JobName[] {
+    const first = this.#jobs.get(name);
+    if (first === undefined || first.dependentJobs === null) return [];
     const found = new Set<JobName>();
     // The list grows while it is iterated.
-    const open = steps.flatMap(({ job, purpose }) =>
-      job === first.name && purpose ? { parent: first, work: purpose as WorkRef } : [],
-    );
+    const open = works.map((work) => ({ parent: first, work }));
     for (const { parent, work } of open)
       for (const { job, blocked } of this.#followersOf(parent, work)) {
         if (found.has(job.name) || (awaitsAll(job) && blocked === undefined)) continue;
@@ -257,7 +276,7 @@ class PlanDraft {
   #warnings(steps: readonly PlannedStep[]): RerunPlan['notes'] {
     const { state } = this.sources;
     const followers = steps.flatMap(({ job: name, purpose }) => {
-      const job = state.job(name);
+      const job = this.#jobs.get(name);
       return job && purpose ? this.#followersOf(job, purpose).flatMap(({ blocked }) => blocked ?? []) : [];
     });
     const blocked = [
@@ -270,15 +289,32 @@ class PlanDraft {
     const children = new Set(
       [...blocked, ...steps.filter(({ follows }) => follows !== undefined)].map(({ job }) => job),
     );
+    const blockedOf = byJob(blocked);
+    const resultsOf = byJob([...successes, ...steps]);
     return [...children].flatMap((name) => {
-      const [job, isOwn] = [state.job(name), (run: { readonly job: JobName }): boolean => run.job === name];
+      const job = state.job(name);
       const message =
-        (job && findLostCycles(state, job, blocked.filter(isOwn))) ??
-        findLostResults(state, [...successes, ...steps].filter(isOwn));
+        (job && findLostCycles(state, job, blockedOf.get(name) ?? [])) ??
+        findLostResults(state, resultsOf.get(name) ?? []);
       return message === null ? [] : { job: name, message };
     });
   }
 }
+
+function byJob<Item extends { readonly job: JobName }>(items: readonly Item[]): ReadonlyMap<JobName, readonly Item[]> {
+  const lists = new Map<JobName, Item[]>();
+  for (const item of items) {
+    const list = lists.get(item.job) ?? [];
+    lists.set(item.job, list);
+    list.push(item);
+  }
+  return lists;
+}
+
+const chunksOf = <Item>(items: readonly Item[], size: number): readonly (readonly Item[])[] =>
+  Array.from({ length: Math.ceil(items.length / size) }, (_, at) => items.slice(at * size, (at + 1) * size));
+
+const withBigIntsAsText = (_: string, value: unknown): unknown => (typeof value === 'bigint' ? String(value) : value);
 
 const runKey = (job: JobName, atMs: WallMs): string => `${job}\0${atMs}`;
 

@@ -100,3 +100,14 @@ export const rerunRecord = record({
   input: later(runInput),
 });
 export type Rerun = Static<typeof rerunRecord>;
+
+/** What is needed to store and to delete reruns that are too large for one command. */
+export const largeReruns = record({
+  /** The highest number that a draft has had. It is never used again, because its steps may still be stored. */
+  lastId: count(),
+  /** The rerun whose steps are being stored. Users only see it when it is complete. */
+  draft: nullable(record({ id: count(), plan: text(), steps: count() })),
+  /** Reruns and drafts that no longer exist, with the number of their steps that are still to be deleted. */
+  leftovers: listOf(record({ id: count(), steps: count() })),
+});
+export type LargeReruns = Static<typeof largeReruns>;

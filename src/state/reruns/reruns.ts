@@ -3,18 +3,14 @@ import { everyJob } from '../jobs/job-selector.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
 import { because, type Reason } from '../runs/reasons.ts';
 import type { RerunRef, Run, RunInput } from '../runs/records.ts';
+import { LargeRerunLedger } from './large-reruns.ts';
 import type { PlannedStep, Rerun, RerunRequest, RerunStep } from './records.ts';
+import { rerunKey, stepKey, stepsPrefix } from './step-keys.ts';
 
 export const limits = {
   /** Number of finished reruns that are stored. */
   finishedReruns: 20,
 } as const;
-
-/** Zero-padded, so that keys sort by number. */
-export const rerunKey = (id: number): string => String(id).padStart(10, '0');
-export const stepsPrefix = ({ id }: Pick<Rerun, 'id'>): string => `${rerunKey(id)}\0`;
-export const stepKey = (rerun: Pick<Rerun, 'id'>, step: number): string =>
-  stepsPrefix(rerun) + String(step).padStart(6, '0');
 
 export const isRerunActive = ({ stoppedAtMs, endedAtMs }: Rerun): boolean => stoppedAtMs === null && endedAtMs === null;
 
@@ -51,19 +47,24 @@ export class RerunLedger {
   readonly #reruns: OverlayTable<Rerun>;
   readonly #steps: OverlayTable<RerunStep>;
   readonly #toContinue = new Map<number, WallNs>();
-  /** All reruns by number, oldest first. Cached, because they are needed often. Null until they are read. */
+  /** All reruns by number. Cached, because they are needed often. Null until they are read. */
   #all: Map<number, Rerun> | null = null;
   /**
    * The numbers of the active reruns of each job. They are derived from the records and held in memory, because they are
    * needed whenever a run ends. Null until they are needed for the first time.
    */
   #byJob: Map<JobName, readonly number[]> | null = null;
-  /** For each rerun, the positions of its steps by the runs that they have started. Filled by `stepOfRun`. */
-  readonly #stepsByRun = new Map<number, Map<Stamp, number>>();
+  /**
+   * For each unfinished rerun, marks the steps that are known to have begun. While an early step has to wait, each search
+   * for the next one would otherwise read all of them again.
+   */
+  readonly #begun = new Map<number, Uint8Array>();
+  readonly large: LargeRerunLedger;
 
   constructor(overlay: Overlay) {
     this.#reruns = overlay.table('reruns');
     this.#steps = overlay.table('rerunSteps', () => false);
+    this.large = new LargeRerunLedger(overlay, this.#steps);
   }
 
   get #known(): Map<number, Rerun> {
@@ -79,7 +80,8 @@ export class RerunLedger {
   }
 
   all(kind: Rerun['kind']): readonly Rerun[] {
-    return [...this.#known.values()].filter((rerun) => rerun.kind === kind);
+    // A draft gets its number before smaller reruns that begin earlier.
+    return [...this.#known.values()].filter((rerun) => rerun.kind === kind).sort((a, b) => a.id - b.id);
   }
 
   /** Returns the job's backfill that has not ended. A job has at most one. */
@@ -99,22 +101,28 @@ export class RerunLedger {
 
   putStep(rerun: Rerun, at: number, step: RerunStep): void {
     this.#steps.put(stepKey(rerun, at), step);
-    if (step.runStamp !== null) this.#stepsByRun.get(rerun.id)?.set(step.runStamp, at);
   }
 
-  /** Returns the step that has started a run. Undefined if this rerun hasn't started it. */
-  stepOfRun(rerun: Rerun, run: Stamp): RerunStep | undefined {
-    let steps = this.#stepsByRun.get(rerun.id);
-    if (steps === undefined) {
-      steps = new Map();
-      this.#stepsByRun.set(rerun.id, steps);
-      for (let at = 0; at < rerun.total; at += 1) {
-        const runStamp = this.step(rerun, at)?.runStamp ?? null;
-        if (runStamp !== null) steps.set(runStamp, at);
-      }
+  /** Yields the steps that haven't begun, with their positions. */
+  *waitingSteps(rerun: Rerun): Generator<readonly [at: number, step: RerunStep]> {
+    const begun = this.#begun.get(rerun.id) ?? new Uint8Array(rerun.total);
+    this.#begun.set(rerun.id, begun);
+    for (let at = begun.indexOf(0, rerun.next); at >= 0; at = begun.indexOf(0, at + 1)) {
+      const step = this.step(rerun, at);
+      if (step?.state === 'waiting') yield [at, step];
+      else begun[at] = 1;
     }
-    const at = steps.get(run);
-    return at === undefined ? undefined : this.step(rerun, at);
+  }
+
+  /** Returns the job of each stored step. */
+  jobsOf(rerun: Pick<Rerun, 'id'>): readonly JobName[] {
+    const jobs: JobName[] = [];
+    this.#steps.visit(stepsPrefix(rerun), (_, { planned }) => jobs.push(planned.job) > 0);
+    return jobs;
+  }
+
+  get nextId(): number {
+    return Math.max(this.large.lastId, ...this.#known.keys()) + 1;
   }
 
   /**
@@ -125,7 +133,7 @@ export class RerunLedger {
     const total = given.total ?? steps.length;
     const first = total - steps.length;
     const rerun: Rerun = {
-      id: ([...this.#known.keys()].at(-1) ?? 0) + 1,
+      id: this.nextId,
       plan: '',
       request: requestFor(steps),
       ...notStarted,
@@ -136,14 +144,29 @@ export class RerunLedger {
       ...given,
       jobsPrefix: commonPrefix(steps.map(({ job }) => job)),
     };
-    const ended = this.all(rerun.kind).filter(({ endedAtMs }) => endedAtMs !== null);
-    for (const old of ended.slice(0, Math.max(0, ended.length - limits.finishedReruns + 1))) this.#delete(old);
     for (const [at, planned] of steps.entries()) {
       const runStamp = begun[at] ?? null;
       const state = runStamp === null ? 'waiting' : 'running';
       this.putStep(rerun, first + at, { planned, state, runStamp, endedAtMs: null });
     }
-    for (const job of new Set(steps.map(({ job }) => job))) addId(this.#active, job, rerun.id);
+    return this.#add(
+      rerun,
+      steps.map(({ job }) => job),
+      nowNs,
+    );
+  }
+
+  /** Like `begin`, if all steps are already stored under the number `given.id`. `jobs`: the job of each. */
+  beginDraft(given: NewRerun & Pick<Rerun, 'id' | 'plan' | 'request'>, jobs: readonly JobName[], nowNs: WallNs): void {
+    const progress = { ...notStarted, startedAtMs: wallMsOf(nowNs), total: jobs.length, next: 0, running: 0 };
+    this.large.endDraft();
+    this.#add({ ...progress, ...given, jobsPrefix: commonPrefix(jobs) }, jobs, nowNs);
+  }
+
+  #add(rerun: Rerun, jobs: readonly JobName[], nowNs: WallNs): Rerun {
+    const ended = this.all(rerun.kind).filter(({ endedAtMs }) => endedAtMs !== null);
+    for (const old of ended.slice(0, Math.max(0, ended.length - limits.finishedReruns + 1))) this.#delete(old);
+    for (const job of jobs) addId(this.#active, job, rerun.id);
     this.put(rerun);
     this.#toContinue.set(rerun.id, nowNs);
     return rerun;
@@ -153,6 +176,7 @@ export class RerunLedger {
     this.#known.set(rerun.id, rerun);
     this.#reruns.put(rerunKey(rerun.id), rerun);
     if (isRerunActive(rerun)) return;
+    this.#begun.delete(rerun.id);
     for (const [job, ids] of this.#active) {
       const others = ids.filter((other) => other !== rerun.id);
       if (others.length === 0) this.#active.delete(job);
@@ -162,9 +186,8 @@ export class RerunLedger {
 
   #delete(rerun: Rerun): void {
     this.#known.delete(rerun.id);
-    this.#stepsByRun.delete(rerun.id);
     this.#reruns.delete(rerunKey(rerun.id));
-    for (let step = 0; step < rerun.total; step += 1) this.#steps.delete(stepKey(rerun, step));
+    this.large.deleteSteps(rerun.id, rerun.total);
   }
 
   /** Called when a run has ended. `isIdle`: whether the job has no other unfinished run. */
@@ -220,7 +243,7 @@ export class RerunLedger {
       const jobs: JobName[] = [];
       this.#steps.visit(stepsPrefix(rerun), (key, { planned, ...state }) => {
         const job = planned.job === from ? to : planned.job;
-        this.#steps.put(key, { ...state, planned: { ...planned, job } });
+        if (job === to) this.#steps.put(key, { ...state, planned: { ...planned, job } });
         return jobs.push(job) > 0;
       });
       const names = rerun.request.selector.names.map((name) => (name === from ? to : name)).sort();

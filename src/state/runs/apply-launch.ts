@@ -16,6 +16,7 @@ import { hasFixedDueTimes, isDueAfterEnd } from '../../schedule/kinds.ts';
 import { expectPing, hasEarlyPing, withoutEarlyPing } from '../inbound/due-pings.ts';
 import { catchupOf } from '../inbound/grace.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
+import { interpreterFor } from '../jobs/definition/script-config.ts';
 import { changedJob } from '../jobs/job-fields.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change, ExecutionStart } from '../machine/changes.ts';
@@ -330,11 +331,12 @@ export function executionStart(
 }
 
 function withInput(start: ExecutionStart, { params, command, env, delivery }: RunInput): ExecutionStart {
-  const executorConfig = {
-    ...start.executorConfig,
-    ...(command === undefined ? {} : { command }),
-    ...(env === undefined ? {} : { env }),
-  };
+  const executorConfig = { ...start.executorConfig };
+  if (command !== undefined) executorConfig.command = command;
+  if (command !== undefined && 'interpreter' in executorConfig)
+    executorConfig.interpreter = interpreterFor(command) ?? '';
+  if (env !== undefined) executorConfig.env = env;
+  if (env !== undefined) delete executorConfig.env_json;
   const given = Object.keys(params).length === 0 ? {} : { params };
   return { ...start, executorConfig, ...given, ...(delivery !== undefined && { delivery }) };
 }

@@ -30,8 +30,6 @@ export const runLimits = {
    * record.
    */
   valuesBytes: 4_096,
-  /** Maximum number of ancestors that are searched to determine which runs of a job's parents belong together. */
-  ancestorsCompared: 1_000,
   /** Maximum number of missed, skipped, lost or late runs in a list, newest first. Reading more would block the API. */
   listedLaunches: 10_000,
   /** An execution is listed as late if it started more than this after its due time. */

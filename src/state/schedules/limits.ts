@@ -11,11 +11,6 @@ export const scheduleLimits = {
    * delays.
    */
   punctualMs: 1_000,
-  /**
-   * Maximum number of runs that the scheduler has sent to the dispatcher and that aren't committed yet. Further ones
-   * wait. A job that becomes due during a burst only has to wait for these.
-   */
-  maxPendingLaunches: 512,
   /** If a due run isn't committed within this time, the scheduler sends it to the dispatcher again. */
   dueRetryMs: 5_000,
   /**

@@ -113,7 +113,7 @@ export const irrelevantKeys: Readonly<Record<string, readonly string[]>> = {
   'it only decides what a process does, and whether it fails': [
     'processors',
     'env_secrets',
-    ...ofExecutors(`shell env cwd payload timeout mem_limit success_codes su image entrypoint user mounts network cpus pull
+    ...ofExecutors(`shell interpreter env env_json redirects cwd payload timeout mem_limit success_codes su image entrypoint user mounts network cpus pull
       registry_user registry_password template namespace cluster url method headers body expectCode expectBody debug
       tlsNoVerifyPeer tlsRootCAsFile tlsCertificateFile tlsCertificateKeyFile brokerAddress topic key message tlsEnable
       tlsInsecureSkipVerify saslUsername saslPassword saslMechanism subject userName password exchange queue.name

@@ -179,7 +179,7 @@ export class OneNode {
         const simulated = createSimulatedExecutor(this.machine, timer, slowestDeathMs);
         return {
           journal: world.disk.openJournal(world),
-          executors: new Map(['simulated', 'shell'].map((name) => [name, simulated])),
+          executors: new Map(['simulated', 'shell', 'http'].map((name) => [name, simulated])),
           bootId: this.machine.bootId,
           guard: noGuard,
         };

@@ -19,7 +19,7 @@ import type { Change } from '../../../src/state/machine/changes.ts';
 import type { Command as JobCommand } from '../../../src/state/machine/commands.ts';
 import { readBackfill } from '../../../src/state/reruns/backfill.ts';
 import type { RerunStep } from '../../../src/state/reruns/records.ts';
-import { stepsPrefix } from '../../../src/state/reruns/reruns.ts';
+import { stepsPrefix } from '../../../src/state/reruns/step-keys.ts';
 import { awaitedParents } from '../../../src/state/runs/chains/after.ts';
 import type { LaunchItem } from '../../../src/state/runs/command-fields.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';

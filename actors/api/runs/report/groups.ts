@@ -2,7 +2,8 @@ import type { TimeSliced } from '../../../../src/common/time-slices.ts';
 import type { JobName } from '../../../../src/common/units.ts';
 import type { JobGroup } from '../../../../src/notifications/reported-problems.ts';
 import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
-import { isRerunActive, stepsPrefix } from '../../../../src/state/reruns/reruns.ts';
+import { isRerunActive } from '../../../../src/state/reruns/reruns.ts';
+import { stepsPrefix } from '../../../../src/state/reruns/step-keys.ts';
 
 /** The current states of jobs in groups. */
 export interface JobStates {

@@ -12,6 +12,8 @@ import type { ParentResult } from './records.ts';
 const limits = {
   /** How many lines of each parent's output are passed to a job in its environment. */
   parentOutputLines: 20,
+  /** Maximum number of ancestors that are searched to determine which runs of a job's parents belong together. */
+  ancestorsCompared: 1_000,
 } as const;
 
 type Follower = Pick<JobDefinition, 'parentJob' | 'after'>;
@@ -56,7 +58,7 @@ export function lineOf(jobs: Jobs, name: string): readonly JobRecord[] {
   // The set grows while it is iterated.
   const names = new Set([name]);
   for (const one of names) {
-    const job = line.length < runLimits.ancestorsCompared ? jobs.job(jobName(one)) : undefined;
+    const job = line.length < limits.ancestorsCompared ? jobs.job(jobName(one)) : undefined;
     if (job !== undefined) line.push(job);
     for (const parent of job === undefined ? [] : parentsOf(job)) names.add(parent);
   }

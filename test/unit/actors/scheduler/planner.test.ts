@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
+import { limits } from '../../../../actors/scheduler/core/planner.ts';
 import { instantOfMs, wallMs } from '../../../../src/common/units.ts';
 import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { jobOf, PlannerWorld, START } from '../../../support/state/planner-world.ts';
@@ -32,7 +33,7 @@ describe('the planner of a leader', () => {
   });
 
   describe('with more due jobs than it may launch at a time', () => {
-    const { maxPendingLaunches } = scheduleLimits;
+    const { maxPendingLaunches } = limits;
     const count = 3 * maxPendingLaunches;
     const daily = '40 20 10 * * *';
     const setAll = (schedule: string): void => {

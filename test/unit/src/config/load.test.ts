@@ -122,6 +122,7 @@ describe('the default settings', () => {
       managesCrontabs: false,
       outputLimitBytes: 256_000,
       maxExecutions: 0,
+      httpConnectionsPerHost: 20,
       stopGraceMs: 10_000,
       drainTimeoutMs: 10_800_000,
       executors: {},

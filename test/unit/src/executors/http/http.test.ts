@@ -13,8 +13,8 @@ import {
   limits as httpExecutorLimits,
   PreparedRequestCache,
 } from '../../../../../src/executors/http/executor.ts';
+import { httpLimits } from '../../../../../src/http/limits.ts';
 import type { ExecutionHandle, ExecutionResult, Executor } from '../../../../../src/state/jobs/executors.ts';
-import { nodeLimits } from '../../../../../src/state/nodes/limits.ts';
 import { needs } from '../../../../support/processes/programs.ts';
 
 type Config = Record<string, string>;
@@ -279,7 +279,7 @@ describe('stopping an HTTP job', () => {
   });
 });
 
-describe('stopping an HTTP job that waits for a connection', () => {
+describe('an HTTP job that waits for a connection', () => {
   it('an HTTP job that waits for a free connection can be stopped immediately, and sends no request', async () => {
     let arrived = 0;
     let allArrived: () => void = () => undefined;
@@ -288,9 +288,9 @@ describe('stopping an HTTP job that waits for a connection', () => {
     });
     const url = await serveRaw(() => {
       arrived += 1;
-      if (arrived === nodeLimits.httpConnectionsPerHost) allArrived();
+      if (arrived === httpLimits.httpConnectionsPerHost) allArrived();
     });
-    const busy = Array.from({ length: nodeLimits.httpConnectionsPerHost }, () => begin({ url, method: 'GET' }));
+    const busy = Array.from({ length: httpLimits.httpConnectionsPerHost }, () => begin({ url, method: 'GET' }));
     await arrivals;
     const { handle, ended } = begin({ url, method: 'GET' });
     await Promise.resolve();
@@ -298,7 +298,18 @@ describe('stopping an HTTP job that waits for a connection', () => {
     expect(await ended).toMatchObject({ success: false, error: `Get "${url}": context canceled` });
     for (const each of busy) each.handle.stop(0);
     await Promise.all(busy.map((each) => each.ended));
-    expect(arrived).toBe(nodeLimits.httpConnectionsPerHost);
+    expect(arrived).toBe(httpLimits.httpConnectionsPerHost);
+  });
+
+  it('its time limit only begins with its request, and jobs with other settings share the connections', async () => {
+    await new Promise<void>((resolve) => executor.close(resolve));
+    executor = createHttpExecutor({ version: '1.2.3', connectionsPerHost: 1 });
+    const url = await serve((request, response) => request.url === '/quick' && response.end());
+    // The first one times out after the limit of the second one would have ended.
+    const hanging = begin({ url: `${url}/hanging`, method: 'GET', timeout: '2' });
+    const { success, measured } = await begin({ url: `${url}/quick`, method: 'GET', timeout: '1' }).ended;
+    expect([success, (await hanging.ended).success]).toEqual([true, false]);
+    expect(measured?.connectionWaitMs).toBeGreaterThan(1_000);
   });
 });
 

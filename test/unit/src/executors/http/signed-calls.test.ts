@@ -7,9 +7,9 @@ import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { createWorkEnd } from '../../../../../actors/executor/core/tracked-executions.ts';
 import { createHttpExecutor } from '../../../../../src/executors/http/executor.ts';
+import { httpLimits } from '../../../../../src/http/limits.ts';
 import { describeFailure } from '../../../../../src/notifications/ending-texts.ts';
 import type { ExecutionRequest, ExecutionResult, Executor } from '../../../../../src/state/jobs/executors.ts';
-import { nodeLimits } from '../../../../../src/state/nodes/limits.ts';
 import { newAuthority, serverPair } from '../../../../support/cluster/certificates.ts';
 import { waitUntil } from '../../../../support/wait-until.ts';
 
@@ -98,8 +98,8 @@ describe('a signed call', () => {
     vi.useFakeTimers({ toFake: ['Date'], now: 1_000_000 });
     const held: ServerResponse[] = [];
     respond = (response) => held.push(response);
-    const calls = Array.from({ length: nodeLimits.httpConnectionsPerHost + 1 }, () => call());
-    await waitUntil(() => held.length === nodeLimits.httpConnectionsPerHost, { what: 'all connections are in use' });
+    const calls = Array.from({ length: httpLimits.httpConnectionsPerHost + 1 }, () => call());
+    await waitUntil(() => held.length === httpLimits.httpConnectionsPerHost, { what: 'all connections are in use' });
     vi.setSystemTime(2_000_000);
     respond = (response) => response.end();
     for (const response of held) response.end();
