@@ -1,7 +1,7 @@
 import { basename, dirname, isAbsolute, join } from 'node:path';
 import { parse as parseToml, TomlError } from 'smol-toml';
-import { describePastedCharacters } from '../encoding/input-text.ts';
 import { describeJsonError } from '../encoding/json-reader.ts';
+import { describePastedCharacters } from '../encoding/pasted-text.ts';
 import { type ReadAs, YamlFault, YamlText } from '../encoding/yaml.ts';
 import { inEtc } from '../platform/system.ts';
 import { fileOnlyKeys, flags } from './flag-table.ts';

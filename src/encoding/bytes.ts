@@ -52,7 +52,9 @@ function rank(unit: number): number {
 const paddingCode = '='.charCodeAt(0);
 const isNewline = (code: number | undefined): boolean => code === 10 || code === 13;
 
-const digitCodes = new Set(Buffer.from('ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'));
+const digitCodes = new Set(
+  new TextEncoder().encode('ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'),
+);
 
 export type Base64 = { readonly ok: true; readonly bytes: Uint8Array } | { readonly ok: false; readonly error: string };
 

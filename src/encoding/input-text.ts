@@ -71,17 +71,6 @@ export const foreignByte = /[\udc80-\udcff]/u;
 /** Returns the invalid byte from which the character was created. */
 export const byteOf = (character: string): number => character.charCodeAt(0) - surrogateOfByte0;
 
-/**
- * Returns advice for a syntax error that was caused by copying text from a web page, for example with non-breaking
- * spaces. Empty if the line has no such problem.
- */
-export function describePastedCharacters(text: string, line: number): string {
-  const written = text.split('\n')[line - 1] ?? '';
-  if (/[\u00a0\u200b\u3000]/.test(written))
-    return '; the line contains a special space, probably copied from a web page: replace it with a normal one';
-  return written.startsWith('```') ? '; remove the lines with ```' : '';
-}
-
 export const isGzip = (bytes: Uint8Array): boolean => startsWith(bytes, [0x1f, 0x8b]);
 
 const startsWith = (bytes: Uint8Array, start: readonly number[]): boolean =>

@@ -12,7 +12,7 @@ import {
   visit,
 } from 'yaml';
 
-import { describePastedCharacters } from './input-text.ts';
+import { describePastedCharacters } from './pasted-text.ts';
 
 /** Thrown for invalid YAML. The message also says how to fix the error. `line` starts at 1. */
 export class YamlFault extends Error {

@@ -10,8 +10,8 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { sortedMap } from '../../../src/encoding/json-writer.ts';
-import { findInexactNumber } from '../../../src/state/jobs/definition/usual-forms.ts';
 import { isWithinInputLimit } from '../../../src/state/jobs/params.ts';
+import { findInexactNumber } from '../../../src/state/jobs/spelling/usual-forms.ts';
 import type { RunInput } from '../../../src/state/runs/records.ts';
 import { isRunKey } from '../../../src/state/runs/run-keys.ts';
 import type { Call } from '../server/call.ts';

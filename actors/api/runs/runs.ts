@@ -1,8 +1,8 @@
+import { findNearest } from '../../../src/common/nearest-word.ts';
 import { nodeName, type Stamp } from '../../../src/common/units.ts';
 import { isJsonObject, type JsonObject } from '../../../src/encoding/json-object.ts';
 import { flag, readJson, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor } from '../../../src/state/access/sessions.ts';
-import { findNearest } from '../../../src/state/jobs/definition/job-warnings.ts';
 import { configKeys } from '../../../src/state/jobs/executor-keys.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { cordonText, liveTags, noNodeReason } from '../../../src/state/nodes/live-tags.ts';

@@ -2,8 +2,8 @@ import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-objec
 import { visible } from '../../encoding/visible-text.ts';
 import { shellQuoted } from '../../importers/crontab/foreign-bytes.ts';
 import { quietPauseMs } from '../../importers/crontab/quiet-time.ts';
+import { isComputedKey } from '../../state/jobs/definition/defined-part.ts';
 import { type ApiClient, objectIn, objectsIn } from '../client/api-client.ts';
-import { isComputedKey } from '../jobs/apply/plan.ts';
 import { importKeysOf, jobsByOrigin, metadataOf } from '../jobs/apply/scopes.ts';
 import { answersYes } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes, messageOf, untilInterrupted } from '../program/types.ts';

@@ -5,6 +5,8 @@ import type { Command } from 'commander';
 import { resolvePath } from '../../config/file.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { yamlOf } from '../../encoding/yaml-writer.ts';
+import { readEnvironment } from '../../state/jobs/definition/environment-config.ts';
 import {
   fileFormat,
   formatKey,
@@ -24,7 +26,7 @@ import { type ApiOptions, addApiOptions, nonEmpty } from '../program/shared.ts';
 import { CliError, type CliHost, messageOf } from '../program/types.ts';
 import type { Setting } from './apply/file-settings.ts';
 import { contentOfText } from './apply/job-files.ts';
-import { jobYaml, yamlOf } from './apply/job-yaml.ts';
+import { jobYaml } from './apply/job-yaml.ts';
 import { withoutSecrets } from './apply/settings-plan.ts';
 import { permissionsOfCaller, storedSettings } from './apply/stored-settings.ts';
 
@@ -41,6 +43,7 @@ interface ExportOptions extends ApiOptions {
   readonly owner?: string;
   readonly jobs?: string;
   readonly secrets?: true;
+  readonly short?: true;
 }
 
 export function addExportCommand(jobs: Command, host: CliHost): void {
@@ -50,6 +53,7 @@ export function addExportCommand(jobs: Command, host: CliHost): void {
     .usage('<folder> [options]')
     .option('--owner <name>', 'Only jobs of this owner', nonEmpty('--owner'))
     .option('--jobs <prefix>', 'Only jobs whose names begin with this text', nonEmpty('--jobs'))
+    .option('--short', 'Write jobs as the guide does, with keys such as command and url next to the name')
     .option('--secrets', `Write passwords instead of ${HIDDEN}. 'jobs apply' restores them if the job exists`);
   addApiOptions(command).action((folder: string, options: ExportOptions) => exportJobs(folder, options, host));
 }
@@ -82,7 +86,7 @@ async function exportJobs(folder: string, options: ExportOptions, host: CliHost)
       throw new CliError(
         `${visible(ofSettings.file)} isn't a valid file with only settings, so it isn't overwritten. 'carillon jobs check' shows errors in it`,
       );
-    const files = wanted.map((job) => fileOf(directory, job));
+    const files = wanted.map((job) => fileOf(directory, job, options));
     const foreign = files.filter(({ isForeign }) => isForeign).map(({ file }) => visible(file));
     if (foreign.length > 0)
       throw new CliError(
@@ -120,10 +124,10 @@ function hasReadablePassword({ executor_config: config }: JsonObject): boolean {
   const isReadable = (text: string, places: readonly PasswordPlace[]): boolean =>
     places.some(({ start, end }) => text.slice(start, end) !== HIDDEN && !text.startsWith('${', start));
   const command = textOf(config, 'command');
-  const variables = [...textOf(config, 'env').matchAll(/(?<![^,])([^,=]+)=([^,]*)/g)];
+  const variables = [...readEnvironment({ env: textOf(config, 'env'), env_json: textOf(config, 'env_json') })];
   return (
     isReadable(command, findPasswords(command)) ||
-    variables.some(([, name = '', value = '']) => isReadable(value, findPasswordsInVariable(name, value)))
+    variables.some(([name, value]) => isReadable(value, findPasswordsInVariable(name, value)))
   );
 }
 
@@ -145,11 +149,11 @@ function fileNameOf(job: string): string {
   return `${[...job].slice(0, 50).join('')}.${createHash('sha256').update(job).digest('hex').slice(0, 16)}.yaml`;
 }
 
-function fileOf(directory: string, job: JsonObject): JobFile {
+function fileOf(directory: string, job: JsonObject, { short }: ExportOptions): JobFile {
   const name = textOf(job, 'name');
   return compared(
     join(directory, fileNameOf(name)),
-    jobYaml(job),
+    jobYaml(job, short ? 'short' : 'api'),
     ({ jobs, sections: found }) => jobs.length === 1 && jobs[0]?.name === name && found.length === 0,
   );
 }

@@ -191,3 +191,9 @@ export const neededKeys = namesWhere(({ isRequired }) => isRequired === true);
 /** Whether the `timeout` of this executor is a number of seconds, instead of a duration such as `90s`. */
 export const hasTimeoutInSeconds = (executor: string): boolean =>
   executorKeys.get(executor)?.get('timeout')?.type === 'seconds';
+
+/**
+ * The key in `executor_config` that says how placeholders are replaced. Every release stores such keys, and sends them
+ * to the node that runs the job.
+ */
+export const placeholderModeKey = 'placeholders';

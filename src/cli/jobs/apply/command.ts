@@ -3,8 +3,8 @@ import { textOf } from '../../../encoding/json-object.ts';
 import { visible } from '../../../encoding/visible-text.ts';
 import { cronExtensions } from '../../../schedule/cron-extensions.ts';
 import { IntlZones } from '../../../schedule/time-zones.ts';
-import { renamedFromKey } from '../../../state/jobs/definition/file-format.ts';
 import { ScheduleRules } from '../../../state/jobs/definition/schedule-rules.ts';
+import { renamedFromKey } from '../../../state/jobs/spelling/short-keys.ts';
 import {
   type ApiAnswer,
   type ApiClient,

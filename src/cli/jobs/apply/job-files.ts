@@ -5,21 +5,17 @@ import { textOf } from '../../../encoding/input-text.ts';
 import { isJsonObject, type JsonObject, textOf as textIn } from '../../../encoding/json-object.ts';
 import { describeJsonError } from '../../../encoding/json-reader.ts';
 import { visible } from '../../../encoding/visible-text.ts';
-import { type ReadAs, YamlFault, YamlText } from '../../../encoding/yaml.ts';
+import { YamlFault, YamlText } from '../../../encoding/yaml.ts';
 import { parseCrontab } from '../../../importers/crontab/crontab.ts';
 import type { SectionKey } from '../../../state/jobs/definition/file-format.ts';
-import {
-  fileFormat,
-  formatKey,
-  isSectionKey,
-  renamedFromKey,
-  sectionKeys,
-} from '../../../state/jobs/definition/file-format.ts';
-import { type FieldType, keyOf, namedFields } from '../../../state/jobs/job-fields.ts';
+import { fileFormat, formatKey, isSectionKey, sectionKeys } from '../../../state/jobs/definition/file-format.ts';
+import { readJob } from '../../../state/jobs/spelling/read-job.ts';
+import { scriptNotes } from '../../../state/jobs/spelling/script-notes.ts';
+import { renamedFromKey } from '../../../state/jobs/spelling/short-keys.ts';
+import { jobInYaml } from '../../../state/jobs/spelling/yaml-types.ts';
 import { CliError, type CliHost, messageOf } from '../../program/types.ts';
 import { type FiledSetting, readSection, type Setting } from './file-settings.ts';
 import { type FoundFiles, filesAt } from './folders.ts';
-import { ownName, withOwnKeys } from './foreign-keys.ts';
 import { withPlaceholderModeInJson } from './placeholder-mode.ts';
 import { isImportedWith, originOf, readScope, type Scope } from './scopes.ts';
 
@@ -64,6 +60,9 @@ interface FileContent extends Gaps {
   /** The sections that the text contains, even if they are empty. */
   readonly sections: readonly SectionKey[];
   readonly warnings: readonly string[];
+  readonly notes: readonly string[];
+  /** The names of the jobs whose settings stand next to their name. */
+  readonly shortJobs: readonly string[];
 }
 
 /**
@@ -73,13 +72,15 @@ interface FileContent extends Gaps {
 export function contentOfText(text: string, isJson: boolean | null): FileContent {
   const problems: string[] = [];
   const warnings: string[] = [];
+  const notes: string[] = [];
+  const shortJobs: string[] = [];
   const documents = (isJson ?? canBeJson(text)) ? jsonDocuments(text) : yamlDocuments(text);
   const values = documents.flatMap(({ jobs }) => jobs);
   if (values.length === 1 && !isJsonObject(values[0])) refuseCrontab(text);
   const jobs = values.map((value, index) => {
     if (!isJsonObject(value)) problems.push(`entry ${index + 1} is not a job: expected a map of keys and values`);
     else if (!isWithin(value, maxDepth)) problems.push(`entry ${index + 1} is nested too deeply for a job`);
-    else return withKnownKeys(value, problems, warnings);
+    else return withKnownKeys(value, { problems, warnings, notes, shortJobs });
     return {};
   });
   const used = documents.flatMap(({ outer }) => usedSections(outer, problems, warnings));
@@ -92,7 +93,7 @@ export function contentOfText(text: string, isJson: boolean | null): FileContent
   const blankSections = used
     .filter(({ value }) => value === null)
     .map(({ key }) => `"${key}" has no value. Remove the key, or write "${key}: {}" to delete all of its entries`);
-  return { jobs, settings, sections: used.map(({ key }) => key), warnings, skipped, blankSections };
+  return { jobs, settings, sections: used.map(({ key }) => key), warnings, notes, shortJobs, skipped, blankSections };
 }
 
 const looksLikeJob = (value: unknown): boolean => isJsonObject(value) && 'name' in value;
@@ -230,63 +231,29 @@ function partsOf(contents: unknown): {
 const isEmpty = (node: unknown): boolean =>
   node === null || node === undefined || (isScalar(node) && node.value === null);
 
-const jobIn = (yaml: YamlText, node: unknown): unknown => (isMap(yaml.resolve(node)) ? yaml.read(node, job) : null);
+const jobIn = (yaml: YamlText, node: unknown): unknown =>
+  isMap(yaml.resolve(node)) ? yaml.read(node, jobInYaml) : null;
 
-const texts: ReadAs = { member: () => 'text' };
-const textMaps: ReadAs = { member: () => texts };
-function readAs(type: FieldType): ReadAs {
-  switch (type.kind) {
-    case 'text':
-    case 'choice':
-    case 'duration':
-    case 'texts':
-    case 'time':
-      return 'text';
-    case 'textMap':
-      return texts;
-    case 'textMaps':
-      return textMaps;
-    case 'parts':
-    case 'partsList':
-      return membersOf(Object.entries(type.parts).map(([name, part]) => [keyOf(name), part.type]));
-    default:
-      return 'typed';
-  }
-}
-function membersOf(types: readonly (readonly [key: string, type: FieldType])[]): ReadAs {
-  const members = new Map(types.map(([key, type]) => [key, readAs(type)]));
-  // Other keys are the names of parameters, as in `params: {version: 1.10}`.
-  const parts: ReadAs = { member: (key) => members.get(key) ?? parts };
-  return parts;
-}
-/**
- * In YAML, `timeout: 30` is a number and `shell: true` a boolean. They are converted to strings where a string is
- * required.
- */
-const fields = new Map(namedFields.map(({ key, type }) => [key, readAs(type)]));
-/** A body that is written as a map or a list is sent as JSON, so its values keep their types. */
-const body: ReadAs = { member: () => 'json', item: 'json' };
-const executorSettings = { member: (key: string): ReadAs => (key === 'body' ? body : 'text') };
-const job: ReadAs = {
-  member(key) {
-    const name = ownName(key);
-    if (name === undefined) return executorSettings.member(key);
-    return name === 'executor_config' ? executorSettings : (fields.get(name) ?? 'text');
-  },
-};
+type Findings = Readonly<Record<'problems' | 'warnings' | 'notes' | 'shortJobs', string[]>>;
 
 /** Unknown keys, which the API ignores, are added to `problems`. */
-function withKnownKeys({ $schema: _, ...given }: JsonObject, problems: string[], warnings: string[]): JsonObject {
+function withKnownKeys(
+  { $schema: _, ...given }: JsonObject,
+  { problems, warnings, notes, shortJobs }: Findings,
+): JsonObject {
   const scope = readScope(given);
   if (typeof scope === 'string') problems.push(scope);
   if (scope !== null) return given;
-  const own = withOwnKeys(given);
+  const own = readJob(given);
   const { name, [renamedFromKey]: former = null } = own.job;
   const about = typeof name === 'string' ? `job ${JSON.stringify(name)}: ` : '';
   if (former !== null && typeof former !== 'string')
     problems.push(`${about}${renamedFromKey} must be the name of a job`);
   problems.push(...own.problems.map((problem) => about + problem));
   warnings.push(...own.warnings.map((warning) => about + warning));
+  const aboutScript = scriptNotes(own.job, 'file').map(({ text }) => text);
+  notes.push(...[...own.notes, ...aboutScript].map((note) => about + note));
+  if (typeof name === 'string' && !('executor_config' in given)) shortJobs.push(name);
   return withPlaceholderModeInJson(own.job, 'strict');
 }
 
@@ -352,8 +319,10 @@ export interface FileContents extends JobFiles, Gaps {
   readonly settings: readonly FiledSetting[];
   /** The sections that the files contain, even if they are empty. */
   readonly sections: ReadonlySet<SectionKey>;
-  /** A line for each key or word that has no effect. */
+  /** A line for each warning and note about the spelling, such as a key that has no effect. */
   readonly warnings: string;
+  /** The names of the jobs whose settings stand next to their name. */
+  readonly shortJobs: ReadonlySet<string>;
 }
 
 /** Reads all files of `--file`. Throws a `CliError` with all problems. */
@@ -364,7 +333,7 @@ export async function readJobs(path: string, host: Pick<CliHost, 'config' | 'inp
   const files = isPiped ? [await contentOfInput(host.input)] : contentOfFiles(found.files, workingDirectory);
   const jobs = files.flatMap(({ file, jobs: all }) => all.map((job) => filedJob(file, job)));
   const sections = new Set(files.flatMap((one) => one.sections));
-  const linesOf = (key: 'warnings' | 'skipped' | 'blankSections'): readonly string[] =>
+  const linesOf = (key: 'warnings' | 'notes' | 'skipped' | 'blankSections'): readonly string[] =>
     files.flatMap((one) => one[key].map((line) => visible(`${one.file}: ${line}`)));
   const warnings = [...found.skipped.map(visible), ...linesOf('warnings')];
   if (jobs.length === 0 && sections.size === 0) {
@@ -379,9 +348,19 @@ export async function readJobs(path: string, host: Pick<CliHost, 'config' | 'inp
     sections,
     skipped: [...found.skipped.map(visible), ...linesOf('skipped')],
     blankSections: linesOf('blankSections'),
-    warnings: warnings.map((warning) => `Warning: ${warning}\n`).join(''),
+    warnings: [
+      ...warnings.map((warning) => `Warning: ${warning}\n`),
+      ...firstNotes(linesOf('notes')).map((note) => `Note: ${note}\n`),
+    ].join(''),
+    shortJobs: new Set(files.flatMap((one) => one.shortJobs)),
   };
 }
+
+/** More notes would push the plan and the warnings off the screen. */
+const maxNotes = 20;
+
+const firstNotes = (notes: readonly string[]): readonly string[] =>
+  notes.length > maxNotes ? [...notes.slice(0, maxNotes), `and ${notes.length - maxNotes} more`] : notes;
 
 const filedJob = (file: string, { [renamedFromKey]: renamedFrom, ...job }: JsonObject): FiledJob =>
   typeof renamedFrom === 'string' ? { file, job, renamedFrom } : { file, job };

@@ -1,10 +1,7 @@
 import { isJsonObject, type JsonObject } from '../../../encoding/json-object.ts';
 import { decodeJob } from '../../../state/jobs/definition/job-json.ts';
-import {
-  lacksPlaceholderMode,
-  type PlaceholderMode,
-  placeholderModeKey,
-} from '../../../state/jobs/definition/placeholder-modes.ts';
+import { lacksPlaceholderMode, type PlaceholderMode } from '../../../state/jobs/definition/placeholder-modes.ts';
+import { placeholderModeKey } from '../../../state/jobs/executor-keys.ts';
 
 /** Like `withPlaceholderMode`, for a job with the keys of the API. An invalid job stays the same. */
 export function withPlaceholderModeInJson(job: JsonObject, mode: PlaceholderMode): JsonObject {

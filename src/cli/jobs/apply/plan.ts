@@ -2,11 +2,12 @@ import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-ob
 import { formatInstant } from '../../../encoding/json-time.ts';
 import { visible } from '../../../encoding/visible-text.ts';
 import { unusedName } from '../../../importers/crontab/crontab-jobs.ts';
-import { decodeJob, explain, type JobDraft, shownKeys, submittedJob } from '../../../state/jobs/definition/job-json.ts';
+import { isComputedKey } from '../../../state/jobs/definition/defined-part.ts';
+import { decodeJob, explain, type JobDraft, submittedJob } from '../../../state/jobs/definition/job-json.ts';
 import { type JobRules, validateJob } from '../../../state/jobs/definition/job-rules.ts';
 import { withPlaceholderMode } from '../../../state/jobs/definition/placeholder-modes.ts';
 import { findAwsSchedule } from '../../../state/jobs/definition/schedule-warnings.ts';
-import { definitionFields, keyOf, namedFields } from '../../../state/jobs/job-fields.ts';
+import { definitionFields, keyOf } from '../../../state/jobs/job-fields.ts';
 import { findParentCycle } from '../../../state/runs/chains/after.ts';
 import { describeLostSecret, JobSecrets, type SecretRestoreResult } from '../../../state/secrets/job-secrets.ts';
 import { parentsIn } from '../../client/api-client.ts';
@@ -564,14 +565,6 @@ export function planJson(
     refused,
   });
 }
-
-const computedKeys: ReadonlySet<string> = new Set([
-  ...namedFields.filter((field) => field.isComputed).map(({ key }) => key),
-  ...shownKeys,
-]);
-
-/** Whether the key is computed by the server. Such keys are never compared or sent. */
-export const isComputedKey = (key: string): boolean => computedKeys.has(key);
 
 /**
  * The definition of a job in a normalized form: a map from paths, such as `executor_config.command`, to JSON values.

@@ -1,5 +1,5 @@
 import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
-import { renamedFromKey } from '../../../state/jobs/definition/file-format.ts';
+import { renamedFromKey } from '../../../state/jobs/spelling/short-keys.ts';
 import type { FiledJob } from './job-files.ts';
 
 interface Renames {

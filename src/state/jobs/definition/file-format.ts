@@ -13,9 +13,6 @@ import { clockChangeRules } from '../../../schedule/zone-table.ts';
 import { roles, tokenRules } from '../../access/records.ts';
 import { untaggedRules } from '../../settings/records.ts';
 
-/** The key with which a job in a file names its former name. It isn't stored. */
-export const renamedFromKey = 'renamed_from';
-
 /**
  * A file only sets up variables, pools and the like if it contains this key and value. Otherwise, the keys next to
  * `jobs` are just a place for YAML anchors.

@@ -1,12 +1,12 @@
 import { assertNever } from '../../../common/assert.ts';
 import type { JsonObject } from '../../../encoding/json-object.ts';
 import type { Schema } from '../../../encoding/json-schema.ts';
-import { configKeys } from '../executor-keys.ts';
+import { configKeys, placeholderModeKey } from '../executor-keys.ts';
 import { clientKinds, executorNames } from '../executors.ts';
 import { definitionFields, type FieldType, keyOf, namedFields, type Part } from '../job-fields.ts';
-import { fileFormat, formatKey, renamedFromKey, sectionKeys, sections } from './file-format.ts';
-import { placeholderModeKey } from './placeholder-modes.ts';
-import { hasCollectionForm, mainParts } from './usual-forms.ts';
+import { executorsBySetting, renamedFromKey, shortKeys } from '../spelling/short-keys.ts';
+import { hasCollectionForm, mainParts } from '../spelling/usual-forms.ts';
+import { fileFormat, formatKey, sectionKeys, sections } from './file-format.ts';
 
 /** For choices that exclude each other. With `anyOf`, yaml-language-server shows `||` instead of the description of a key. */
 const oneOf = (...choices: readonly JsonObject[]): JsonObject => ({ oneOf: choices });
@@ -87,11 +87,9 @@ function settingsOf(executor: string): readonly string[] {
 }
 
 /** The settings from which `apply` infers the executor, in the order in which it looks for them. */
-const typicalSettings = [
-  ['container', ['image']],
-  ['http', ['url']],
-  ['shell', ['command', 'script']],
-] as const;
+const typicalSettings = executorsBySetting.map(
+  ([setting, executor]) => [executor, setting === 'command' ? [setting, 'script'] : [setting]] as const,
+);
 
 const hasAny = (keys: readonly string[]): JsonObject => anyOf(...keys.map((key) => ({ required: [key] })));
 
@@ -125,7 +123,7 @@ function jobSchema(): JsonObject {
       else: { properties: { ...each(own, shortSchema), ...each(others, () => false), executor_config: config } },
     };
   });
-  const typical = typicalSettings.map(([, [key]]) => key);
+  const typical = executorsBySetting.map(([setting]) => setting);
   const undecided = {
     if: hasAny(['executor', 'script', ...typical]),
     else: { properties: each(typical, shortSchema) },
@@ -143,7 +141,8 @@ function jobSchema(): JsonObject {
       unoffered.map(([key, schema]) => [`^${key.replaceAll('.', '[.]')}$`, schema]),
     ),
     ...closed({
-      script: described(ref('text'), 'same as `command`'),
+      script: described(oneOf(ref('text'), listOf(ref('text'))), shortKeys.script.about),
+      node: described(ref('text'), shortKeys.node.about),
       ...Object.fromEntries(fields),
       [renamedFromKey]: described(
         ref('text'),

@@ -16,6 +16,7 @@ import { withRecipientKind } from '../../notifications/recipients.ts';
 import { awaitedParents } from '../../runs/chains/after.ts';
 import { type FieldType, keyOf, type NamedField, namedFields, type Part } from '../job-fields.ts';
 import { isPausedByFailures, type JobDefinition, type JobRecord, type SubmittedJob } from '../records.ts';
+import { shownKeys } from './defined-part.ts';
 import { describeWrongValue, type WrongValue } from './wrong-values.ts';
 
 export const limits = {
@@ -400,18 +401,6 @@ const foldCase = (key: string): string =>
 /** Fields by their JSON key. */
 const fieldsByKey: ReadonlyMap<string, NamedField> = new Map(namedFields.map((field) => [field.key, field]));
 
-/** Read-only keys in responses. Clients may send them back, so they aren't reported as unknown. */
-export const shownKeys: ReadonlySet<string> = new Set([
-  'waits_for',
-  'runs',
-  'missed_runs',
-  'usual_ms',
-  'paused_after_failures',
-  'blocked_by',
-  'not_repeated',
-  'skips_next',
-  'first_due',
-]);
 const MAX_UNKNOWN_KEYS = 10;
 
 class JobDecoder {

@@ -1,3 +1,4 @@
+import { findNearest } from '../../../common/nearest-word.ts';
 import type { StringMap } from '../../../common/string-map.ts';
 import { type WallMs, wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import { SECONDS_PER_DAY } from '../../../encoding/calendar.ts';
@@ -22,12 +23,11 @@ import { HIDDEN, hasHiddenPassword } from '../../secrets/masked-command.ts';
 import { findReferencedSecrets } from '../../secrets/stored-secrets.ts';
 import type { UntaggedRule } from '../../settings/records.ts';
 import type { ValueType } from '../executor-keys.ts';
-import { configKeys, executorKeys, neededKeys } from '../executor-keys.ts';
+import { configKeys, executorKeys, neededKeys, placeholderModeKey } from '../executor-keys.ts';
 import { resolveConfigKey, runsOutsideNodes } from '../executors.ts';
 import { keyOf, namedFields } from '../job-fields.ts';
 import type { SubmittedJob } from '../records.ts';
 import type { JobRules } from './job-rules.ts';
-import { placeholderModeKey } from './placeholder-modes.ts';
 import { placeholderWarnings } from './placeholder-warnings.ts';
 import { findScheduleMistakes } from './schedule-warnings.ts';
 import {
@@ -306,25 +306,6 @@ function noExecutor(keys: readonly string[]): string {
 function suggestKey(key: string, known: readonly string[]): string {
   const nearest = findNearest(key, known);
   return nearest === undefined ? `: known keys are ${known.join(', ')}` : `: did you mean ${nearest}?`;
-}
-
-/** Returns a known key that is so similar to `key` that a typing error is likely. Undefined if there is none. */
-export function findNearest(key: string, known: readonly string[]): string | undefined {
-  const plain = (text: string): string => text.toLowerCase().replace(/[^a-z]/g, '');
-  return known.find((other) => distance(plain(key), plain(other)) <= 1 + Math.floor(key.length / 8));
-}
-
-/** Returns the Levenshtein distance between two words. */
-function distance(from: string, to: string): number {
-  let row = Array.from({ length: to.length + 1 }, (_, at) => at);
-  for (const [index, letter] of [...from.slice(0, 64)].entries()) {
-    const next = [index + 1];
-    for (const [at, other] of [...to].entries()) {
-      next.push(Math.min((row[at] ?? 0) + (letter === other ? 0 : 1), (row[at + 1] ?? 0) + 1, (next[at] ?? 0) + 1));
-    }
-    row = next;
-  }
-  return row[to.length] ?? 0;
 }
 
 /**

@@ -2,6 +2,7 @@ import type { StringMap } from '../../../common/string-map.ts';
 import { dateFormatError } from '../../runs/run-dates.ts';
 import { hasRunFacts } from '../../runs/run-facts.ts';
 import { isDueInDefaultZone } from '../../schedules/local-time.ts';
+import { placeholderModeKey } from '../executor-keys.ts';
 import { findPlaceholders, hasPlaceholders, type Placeholder } from '../params.ts';
 import type { SubmittedJob } from '../records.ts';
 
@@ -10,9 +11,6 @@ import type { SubmittedJob } from '../records.ts';
  * to do so, and their records look like all others. So the full rules only apply to jobs that have a setting for them.
  * Files and the API add it to the jobs for which it matters.
  */
-
-/** The key in `executor_config`. Every release stores such keys, and sends them to the node that runs the job. */
-export const placeholderModeKey = 'placeholders';
 
 export type PlaceholderMode = 'strict' | 'basic';
 

@@ -1,10 +1,11 @@
 import { dateFormatError, findDateMacro } from '../../runs/run-dates.ts';
 import { runPlaceholderError } from '../../runs/run-placeholders.ts';
 import { findUsedVariables, missingVariableReason } from '../../variables/variables.ts';
+import { placeholderModeKey } from '../executor-keys.ts';
 import { executorsWithEnvironment } from '../executors.ts';
 import { findPlaceholders, getParamVariableName, hasPlaceholders, type Placeholder } from '../params.ts';
 import type { SubmittedJob } from '../records.ts';
-import { findStrictPlaceholder, hasStrictPlaceholders, placeholderModeKey } from './placeholder-modes.ts';
+import { findStrictPlaceholder, hasStrictPlaceholders } from './placeholder-modes.ts';
 
 type CheckedJob = Pick<
   SubmittedJob,

@@ -177,7 +177,7 @@ it('each warning in the sources has a case', () => {
   ].join('\n');
   const sources = [
     ...['job', 'placeholder', 'schedule'].map((name) => `state/jobs/definition/${name}-warnings.ts`),
-    'cli/jobs/apply/short-keys.ts',
+    'state/jobs/spelling/implied-settings.ts',
   ].map((file) => readFileSync(new URL(`../../../../../src/${file}`, import.meta.url), 'utf8'));
   // Outside of comments, five words in a row only occur in messages.
   const phrases =

@@ -280,10 +280,37 @@ describe('with a server', () => {
     expect(modeOfJob()).toBe('strict');
   });
 
-  it.each(['{A: "1,2"}', '["A=1,2"]'])('names the comma in env: %s, and accepts its advice', async (env) => {
-    expect((await apply(`{name: a, ${manual}, env: ${env}}`)).error).toContain('a value in env contains a comma');
-    await run('vars set list 1,2');
-    expect((await apply(`{name: a, ${manual}, env: {A: "\${var.list}"}}`)).out).toContain('Applied');
+  it.each(['{A: "1,2"}', '["A=1,2"]'])('stores the comma in env: %s', async (env) => {
+    expect((await apply(`{name: a, ${manual}, env: ${env}}`)).out).toContain('Applied');
+    expect(api.harness.state.job('a')?.executorConfig).toEqual({ command: 'date', env_json: '{"A":"1,2"}' });
+  });
+
+  it('names the comma in env if the executor is a plugin', async () => {
+    const { error } = await apply(`{name: a, ${manual}, executor: own, env: {A: "1,2"}}`);
+    expect(error).toContain('a value in env contains a comma');
+  });
+
+  it('shows the interpreter that a file adds to a stored script, which an export leaves as it is', async () => {
+    const script = '#!/bin/bash -e\nfalse\necho done\n';
+    api.create({ name: 'a', executor_config: { command: script } });
+    for (const options of ['', ' --short']) {
+      await run(`jobs export out${options}`);
+      const { out, error } = await run('jobs diff out --strict');
+      expect(out).toContain('1 unchanged');
+      expect(error).toContain('Note: out/a.yaml: job "a": the line #!/bin/bash -e is ignored in executor_config');
+    }
+    const { out } = await apply(JSON.stringify({ name: 'a', schedule: '@manually', script }));
+    expect(out).toContain('executor_config.interpreter: not set → "/bin/bash -e"');
+    await run('jobs export out --short');
+    expect(readFileSync(join(folder.path, 'out/a.yaml'), 'utf8')).toContain(
+      'name: a\nschedule: "@manually"\nscript: |\n  #!/bin/bash -e\n  false\n  echo done\n',
+    );
+  });
+
+  it('prints notes, which do not fail --strict', async () => {
+    const { out, error } = await apply('{name: a, schedule: "@manually", script: "false\\ndate"}');
+    expect(out).toContain('Applied');
+    expect(error).toMatch(/^Note: a.yaml: job "a": the script continues after a command fails.* #!\/bin\/sh -e\n$/);
   });
 
   it('jobs export warns about the passwords that it writes', async () => {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { decodeJob, explain } from '../../../../../src/state/jobs/definition/job-json.ts';
 import { validateJob } from '../../../../../src/state/jobs/definition/job-rules.ts';
-import { withUsualForms } from '../../../../../src/state/jobs/definition/usual-forms.ts';
 import { exampleJob } from '../../../../../src/state/jobs/definition/wrong-values.ts';
 import { namedFields } from '../../../../../src/state/jobs/job-fields.ts';
+import { withUsualForms } from '../../../../../src/state/jobs/spelling/usual-forms.ts';
 import { testRules } from '../../../../support/api/api-harness.ts';
 
 const decode = (job: unknown) => decodeJob(new TextEncoder().encode(JSON.stringify(job)));

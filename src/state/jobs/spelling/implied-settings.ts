@@ -1,25 +1,33 @@
 import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
-import { durationMsOf } from '../../../schedule/spelled-durations.ts';
+import { canLoseBody } from '../definition/http-config.ts';
+import { interpreterFor } from '../definition/script-config.ts';
 import {
   detectShellOperators,
   findExpansion,
   hasShellSyntax,
   splitCommand,
   withoutQuotedText,
-} from '../../../state/jobs/definition/shell-config.ts';
-import { hasTimeoutInSeconds } from '../../../state/jobs/executor-keys.ts';
+} from '../definition/shell-config.ts';
+import { executorKeys } from '../executor-keys.ts';
+import { usualDuration, usualSeconds } from './usual-forms.ts';
 
 interface Completed {
   readonly job: JsonObject;
   readonly warnings: readonly string[];
 }
 
+/** The settings that `withImpliedSettings` may add. Those of a group are added together. */
+export const impliedSettings = [['shell', 'interpreter'], ['method'], ['expectCode'], ['redirects']] as const;
+
+/** Whether the text begins with a line that names its interpreter. */
+export const hasInterpreterLine = (script: string): boolean => /^\uFEFF?#![ \t]*\S/.test(script);
+
 /**
  * Settings that stand next to the name of a job, such as `command` or `url`, aren't Dkron's, so they don't have Dkron's
  * defaults. This adds the settings that give them their expected meaning. `isShort`: whether a setting was written in
  * this way. `isInferred`: whether the job doesn't name its executor.
  */
-export function withShortKeyDefaults(
+export function withImpliedSettings(
   job: JsonObject,
   isShort: (setting: string) => boolean,
   isInferred: boolean,
@@ -37,16 +45,29 @@ export function withShortKeyDefaults(
         'the body is sent with GET, so most servers ignore it. To send it with POST, set "method": "POST"; if this is intended, set "method": "GET"',
       );
   }
-  if (executor === 'http' && has('url')) settings.expectCode ??= '2xx';
-  if (hasTimeoutInSeconds(executor) && has('timeout')) {
-    const seconds = (durationMsOf(textOf(given, 'timeout')) ?? Number.NaN) / 1_000;
-    if (Number.isInteger(seconds)) settings.timeout = String(seconds);
+  if (executor === 'http' && has('url')) {
+    settings.expectCode ??= '2xx';
+    const request = { method: textOf(settings, 'method'), body: textOf(given, 'body'), sign: textOf(given, 'sign') };
+    if (canLoseBody(request)) settings.redirects ??= 'keep_body';
+  }
+  // Tools for YAML 1.1 convert an unquoted `off` to false.
+  if (executor === 'http' && has('redirects') && given.redirects === 'false') settings.redirects = 'off';
+  for (const [key, { type }] of executorKeys.get(executor) ?? []) {
+    const value = has(key) ? given[key] : null;
+    if (typeof value === 'string' && type === 'seconds') settings[key] = usualSeconds(value);
+    if (typeof value === 'string' && type === 'duration' && value.includes(' ')) settings[key] = usualDuration(value);
   }
   const isProgram = executor === 'shell' || (executor === 'container' && !('entrypoint' in given));
   const command = textOf(given, 'command');
-  if (isProgram && has('command') && textOf(given, 'shell') === '' && !hasShellSyntax(command)) {
-    if (failsWithoutShell(command, executor)) settings.shell = 'true';
-    else warnings.push(...literalWarnings(command));
+  if (isProgram && has('command') && textOf(given, 'shell') === '') {
+    if (hasInterpreterLine(command)) {
+      settings.shell = 'true';
+      const interpreter = interpreterFor(command);
+      if (interpreter !== null) settings.interpreter ??= interpreter;
+    } else if (!hasShellSyntax(command)) {
+      if (failsWithoutShell(command, executor)) settings.shell = 'true';
+      else warnings.push(...literalWarnings(command));
+    }
   }
   return { job: { ...job, executor_config: settings }, warnings };
 }

@@ -1,10 +1,12 @@
+import { goDurationMs } from '../../../encoding/go-text.ts';
 import { isJsonObject } from '../../../encoding/json-object.ts';
 import { withSecondsField } from '../../../schedule/foreign-schedules.ts';
 import { goDurationOf } from '../../../schedule/spelled-durations.ts';
+import { writeEnvironment } from '../definition/environment-config.ts';
 import type { ValueType } from '../executor-keys.ts';
-import { keysByName } from '../executor-keys.ts';
+import { executorKeys, keysByName } from '../executor-keys.ts';
 import { type FieldType, keyOf, namedFields, type Part } from '../job-fields.ts';
-import { renamedFromKey } from './file-format.ts';
+import { renamedFromKey } from './short-keys.ts';
 
 type Values = Readonly<Record<string, unknown>>;
 
@@ -28,11 +30,28 @@ export function withUsualForms(job: Values): Values {
     const type = fieldsByKey.get(key)?.type;
     if (key === renamedFromKey) return [key, textOf(value)];
     if (type === undefined || value === null) return [key, value];
-    if (key === 'schedule' && typeof value === 'string') return [key, withSecondsField(withGoInterval(value))];
-    if (key === 'executor_config' && isJsonObject(value)) return [key, configOf(value)];
+    if (key === 'schedule' && typeof value === 'string') return [key, usualSchedule(value)];
+    if (key === 'executor_config' && isJsonObject(value)) return [key, usualSettings(String(job.executor), value)];
     return [key, usualForm(type, value, key)];
   });
   return Object.fromEntries(entries);
+}
+
+/** Converts the five fields of a crontab, and intervals in days, to a schedule that the API accepts. */
+export const usualSchedule = (schedule: string): string => withSecondsField(withGoInterval(schedule));
+
+/** Converts a duration such as `1 h 30 min` or `1,000 days` to the format of the API. Other texts stay the same. */
+export function usualDuration(text: string): string {
+  if (goDurationMs(text) !== null) return text;
+  const plain = text.trim().replace(/(?<=\d),(?=\d{3}\b)/g, '');
+  const joined = plain.replace(/(?<=\d) (?=[a-z])|(?<=[a-z]) (?=\d)/g, '');
+  return goDurationOf(plain) ?? (goDurationMs(joined) === null ? text : joined);
+}
+
+/** Converts a duration to a number of seconds. Other texts stay the same. */
+export function usualSeconds(text: string): string {
+  const seconds = (goDurationMs(usualDuration(text)) ?? Number.NaN) / 1_000;
+  return Number.isInteger(seconds) ? String(seconds) : text;
 }
 
 /** Converts intervals such as `@every 1d`, which Dkron rejects. */
@@ -46,8 +65,9 @@ function usualForm(type: FieldType, value: unknown, key: string): unknown {
   switch (type.kind) {
     case 'text':
     case 'choice':
-    case 'duration':
       return textOf(value);
+    case 'duration':
+      return typeof value === 'string' ? usualDuration(value) : textOf(value);
     case 'time':
       return typeof value === 'string' ? rfc3339(value) : value;
     case 'flag':
@@ -184,7 +204,7 @@ function pairsOf(value: readonly unknown[] | Values, separator: string): readonl
 }
 
 /** Writes the words of a command in quotes where necessary. */
-function commandOf(words: readonly unknown[]): string | null {
+export function commandOf(words: readonly unknown[]): string | null {
   const texts = words.map(textOf);
   if (!texts.every((text) => typeof text === 'string')) return null;
   return texts.map((text) => (/^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`)).join(' ');
@@ -198,8 +218,21 @@ function writerOf(setting: string): Writer | undefined {
 /** Whether this setting of an executor can also be written as a list or a map. */
 export const hasCollectionForm = (setting: string): boolean => writerOf(setting) !== undefined;
 
-const configOf = (config: Values): Values =>
-  mapValues(config, (value, key) => {
+/** Converts the settings of an executor to texts. A value that has no such form stays the same. */
+export function usualSettings(executor: string, config: Values): Values {
+  const settings = mapValues(config, (value, key) => {
     if (typeof value !== 'object' || value === null) return textOf(value);
     return writerOf(key)?.(value as readonly unknown[] | Values) ?? value;
   });
+  const { env, ...others } = settings;
+  const acceptsCommas = executorKeys.get(executor)?.has('env_json') === true && !('env_json' in config);
+  const lines = acceptsCommas && (isJsonObject(env) || Array.isArray(env)) ? pairsOf(env, '=') : null;
+  if (lines === null || !lines.every((line) => line.includes('='))) return settings;
+  return { ...others, ...writeEnvironment(lines.map((line) => splitAt(line, '='))) };
+}
+
+/** Splits a line such as `NAME=value` at the first separator. */
+export function splitAt(line: string, separator: string): readonly [name: string, value: string] {
+  const at = line.indexOf(separator);
+  return [line.slice(0, at), line.slice(at + separator.length)];
+}

@@ -1,5 +1,5 @@
 import { isJsonObject, type JsonObject } from '../../../encoding/json-object.ts';
-import { findInexactNumber } from '../../../state/jobs/definition/usual-forms.ts';
+import { findInexactNumber } from './usual-forms.ts';
 
 interface DescribedBody {
   readonly job: JsonObject;
@@ -35,7 +35,7 @@ export function withJsonContentType(job: JsonObject, written: unknown): Describe
 }
 
 /** Returns null if the setting is invalid, which other checks report. */
-function headersIn(setting: unknown): readonly string[] | null {
+export function headersIn(setting: unknown): readonly string[] | null {
   if (setting === '') return [];
   try {
     const headers: unknown = typeof setting === 'string' ? JSON.parse(setting) : null;

@@ -1,0 +1,103 @@
+import type { StringMap } from '../../../common/string-map.ts';
+import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
+import { readEnvironment } from '../definition/environment-config.ts';
+import { interpreterFor, interpreterOf } from '../definition/script-config.ts';
+import { isForWindows, shellWordsOf, withoutQuotedText } from '../definition/shell-config.ts';
+import { hasInterpreterLine } from './implied-settings.ts';
+import { hasSetE } from './script-lists.ts';
+
+/** Where a note is shown, which decides how its advice is worded. */
+export type Place = 'file' | 'form';
+
+/** A remark about a job that may well be intended. `field`: the path of the setting that it is about. */
+export interface JobNote {
+  readonly field: string;
+  readonly text: string;
+}
+
+/** Returns the notes about the command and the environment of a job, which has the keys of the API. */
+export function scriptNotes(job: JsonObject, place: Place): readonly JobNote[] {
+  const executor = textOf(job, 'executor');
+  if (executor !== 'shell' && executor !== 'container') return [];
+  const config = textsIn(job.executor_config);
+  const isWindows = isForWindows({ tags: textsIn(job.tags), executorConfig: config });
+  const aboutCommand = [ignoredLineNote(job, place), isWindows ? null : errorNote(config), remoteNote(job, config)];
+  return [
+    ...aboutCommand.flatMap((text) => (text === null ? [] : { field: 'executor_config.command', text })),
+    ...(isWindows ? [] : expansionNotes(config)).map((text) => ({ field: 'executor_config.env', text })),
+  ];
+}
+
+function textsIn(map: unknown): StringMap {
+  const entries = Object.entries(isJsonObject(map) ? map : {});
+  return Object.fromEntries(entries.flatMap(([key, value]) => (typeof value === 'string' ? [[key, value]] : [])));
+}
+
+/** Says why the `#!` line of the job's script has no effect. Null if it has one, or if there is no such line. */
+export function ignoredLineNote(job: JsonObject, place: Place): string | null {
+  const config = textsIn(job.executor_config);
+  const { command = '', shell = '' } = config;
+  const named = interpreterFor(command);
+  const isProgram = job.executor === 'shell' || job.executor === 'container';
+  if (!isProgram || named === null || named === interpreterOf(config)) return null;
+  const ignored = `the line #!${named.slice(0, 100)} is ignored`;
+  // Imported scripts often name the same program in both places.
+  if (interpreterOf(config) === null && named.endsWith(`/${shell}`)) return null;
+  if (named === shell || named.endsWith(`env ${shell}`)) return null;
+  if (shell !== '' && interpreterOf(config) === null) {
+    const advice = place === 'file' ? 'remove the key "shell"' : 'set "Shell" to "Automatic"';
+    return `${ignored}, because the job selects a shell. To use the line, ${advice}`;
+  }
+  if (place === 'form') return `${ignored}. To use it, edit the script, or apply a file that has it under "script"`;
+  return `${ignored} in executor_config. To use it, write the script under the key "script", without "shell" and "interpreter"`;
+}
+
+const stopsAtErrors = /\bset\s+(?:-[a-z]+\s+)*(?:-[a-z]*e|-o\s+errexit)/;
+
+function errorNote(config: StringMap): string | null {
+  const { command = '', shell = '' } = config;
+  if (!command.trim().includes('\n') || hasInterpreterLine(command) || !hasSetE(shell)) return null;
+  if (stopsAtErrors.test(command) || / -[a-z]*e/.test(shell) || shellWordsOf(config) === null) return null;
+  const code = withoutQuotedText(command.replace(/^[ \t]*#.*$/gm, '').replaceAll('\\\n', ' '));
+  const lines = code.split('\n').map((line) => line.trim());
+  const commands = lines.filter((line) => line !== '' && !/(?:&&|\|)$/.test(line));
+  if (commands.length < 2) return null;
+  const firstLine = shell === '' || shell === 'true' ? '#!/bin/sh -e' : 'set -e';
+  return `the script continues after a command fails, and only the last one decides its result. To stop at the first error, begin it with the line ${firstLine}`;
+}
+
+/** Programs that only wait for a command that runs elsewhere. If they are killed, the command continues. */
+const remoteStarters: readonly (readonly [pattern: RegExp, name: string, example: string])[] = [
+  [/\b(?:docker|podman)(?:[ -]compose)?\b[^\n;|&]{0,200}? exec\s/, 'docker exec', 'docker exec app timeout 1h COMMAND'],
+  [/\bkubectl\b[^\n;|&]{0,200}? exec\s/, 'kubectl exec', 'kubectl exec app -- timeout 1h COMMAND'],
+  // With a terminal, the remote command gets SIGHUP when the connection ends.
+  [
+    /(?:^|[\n;|&(]|\b(?:exec|sudo|then|do) )[ \t]{0,40}(?:\/usr\/bin\/)?ssh (?![^\n]{0,200}-tt)/,
+    'ssh',
+    'ssh host timeout 1h COMMAND',
+  ],
+];
+
+function remoteNote(job: JsonObject, { command = '', timeout = '' }: StringMap): string | null {
+  const isStopped = timeout !== '' || textOf(job, 'run_timeout') !== '' || job.concurrency === 'replace';
+  if (!isStopped) return null;
+  for (const [pattern, name, example] of remoteStarters) {
+    const found = pattern.exec(command);
+    if (found === null) continue;
+    const rest = command.slice(found.index + found[0].length);
+    if (/[\s"']timeout\s/.test(rest)) continue;
+    return `stopping a run ends ${name}, but not the command that it has started, which can then overlap with later runs. Give that command its own time limit, as in: ${example}`;
+  }
+  return null;
+}
+
+/** Only values that look like paths are checked, because a `$` in other values may be part of a password. */
+function expansionNotes(config: StringMap): readonly string[] {
+  return [...readEnvironment(config)].flatMap(([name, value]) => {
+    const isPath = /^[\w/.:~${}-]{1,200}$/.test(value) && /\/|^~$|^\$\{?[A-Z_]+\}?$/.test(value);
+    const [found] = /(?<=^|:)~(?=\/|:|$)|(?<=^|[/:])\$(?:[A-Z_][A-Z\d_]*\b|\{[A-Z_][A-Z\d_]*\})/.exec(value) ?? [];
+    if (!isPath || found === undefined) return [];
+    const line = `export ${name}="${value.replace(/(?<=^|:)~/g, () => '$HOME')}"`;
+    return `${found} is not expanded in the variable ${name}. Write the whole value, or set it in the script: ${line}`;
+  });
+}

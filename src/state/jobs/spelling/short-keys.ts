@@ -1,0 +1,73 @@
+import type { JsonObject } from '../../../encoding/json-object.ts';
+
+/** The key with which a job in a file names its former name. It isn't stored. */
+export const renamedFromKey = 'renamed_from';
+
+/** What a key means: the keys of the API that replace it. Null if the value makes no sense for the key. */
+export type Meaning = (value: unknown) => JsonObject | null;
+
+export const setting =
+  (key: string, convert: (value: unknown) => unknown = (value) => value): Meaning =>
+  (value) => {
+    const converted = convert(value);
+    return converted === null ? null : { [key]: converted };
+  };
+export const config =
+  (key: string, convert?: (value: unknown) => unknown): Meaning =>
+  (value) => {
+    const inner = setting(key, convert)(value);
+    return inner === null ? null : { executor_config: inner };
+  };
+
+/** A number without a unit. */
+export const inUnit =
+  (unit: string) =>
+  (value: unknown): unknown =>
+    typeof value === 'number' || (typeof value === 'string' && /^\d+$/.test(value)) ? `${value}${unit}` : value;
+export const seconds = inUnit('s');
+
+interface ShortKey {
+  /** Undefined if the key is the setting with the same name, and unknown for executors that have no such setting. */
+  readonly meaning: Meaning | undefined;
+  /** Describes the key in the documentation, as a phrase. */
+  readonly about: string;
+}
+
+const key = (about: string, meaning?: Meaning): ShortKey => ({ meaning, about });
+
+const nodeTag: Meaning = (name) => {
+  const isName = (typeof name === 'string' && name !== '') || Number.isSafeInteger(name);
+  return isName ? { tags: { node: name } } : null;
+};
+
+/** The keys that the guide teaches and the API doesn't have. The other settings of an executor are accepted like them. */
+export const shortKeys = {
+  node: key('name of the node that runs the job; short for the tag `node`', nodeTag),
+  image: key('image of a container in which the command runs', config('image')),
+  command: key(
+    'a command, or a list of its words; runs in a shell if it contains operators, `$VARIABLE`, `*` or `~`',
+    config('command'),
+  ),
+  script: key(
+    'like `command`; a `#!` line selects the interpreter; a list of commands with arguments runs until one fails',
+    config('command'),
+  ),
+  shell: key('a shell or language such as `bash` or `python3`, or `false` for none; overrides the `#!` line'),
+  env: key('environment variables, as a map; `$VARIABLE` and `~` are not expanded', config('env')),
+  cwd: key('working directory; may begin with `~`', config('cwd')),
+  su: key('user who runs the command'),
+  url: key('URL to call', config('url')),
+  method: key('method of the request. Default: `GET`, or `POST` for signed calls', config('method')),
+  headers: key('headers of the request, as a map', config('headers')),
+  body: key('body of the request; a map or a list is sent as JSON', config('body')),
+  expectCode: key('statuses that count as success. Default: `2xx`'),
+  redirects: key('`follow`, `off`, or `keep_body`, which fails if a 301 would drop the body. Default: `keep_body`'),
+  timeout: key('time limit of each attempt, such as `90s`', config('timeout', seconds)),
+} as const;
+
+/** If a job doesn't name its executor, the first of these settings that it has shows which one is meant. */
+export const executorsBySetting = [
+  ['image', 'container'],
+  ['url', 'http'],
+  ['command', 'shell'],
+] as const;

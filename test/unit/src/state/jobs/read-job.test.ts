@@ -1,0 +1,99 @@
+import { describe, expect, it } from 'vitest';
+import type { JsonObject } from '../../../../../src/encoding/json-object.ts';
+import { readJob } from '../../../../../src/state/jobs/spelling/read-job.ts';
+import { scriptNotes } from '../../../../../src/state/jobs/spelling/script-notes.ts';
+
+const settingsOf = (keys: JsonObject): unknown => readJob(keys).job.executor_config;
+const notesOf = (keys: JsonObject): readonly string[] => scriptNotes(readJob(keys).job, 'file').map(({ text }) => text);
+
+describe('a #! line', () => {
+  it.each([
+    ['#!/bin/bash -e\nfalse\necho done', '/bin/bash -e'],
+    ['#!/usr/bin/env python3\r\nprint(1)\r\n', '/usr/bin/env python3'],
+    ['\ufeff#! /usr/bin/perl -w\nprint 1', '/usr/bin/perl -w'],
+    ['#!/bin/sh\ndate', undefined],
+  ])('in %j selects the interpreter %s', (script, interpreter) => {
+    for (const keys of [{ script }, { command: script }])
+      expect(settingsOf(keys)).toEqual({ command: script, shell: 'true', interpreter });
+    expect(notesOf({ script })).toEqual([]);
+  });
+
+  const script = '#!/bin/bash -e\nfalse';
+  it.each([
+    [{ script, shell: 'zsh' }, 'remove the key "shell"'],
+    [{ executor: 'shell', executor_config: { command: script } }, 'write the script under the key "script"'],
+  ])('is ignored in %j, with a note', (keys, advice) => {
+    expect(settingsOf(keys)).not.toHaveProperty('interpreter');
+    expect(notesOf(keys)).toEqual([expect.stringContaining(advice)]);
+  });
+});
+
+describe('a list under script or run', () => {
+  it.each(['script', 'run'])('under %s stops at the first error if its first item has arguments', (key) => {
+    const { job, notes, warnings } = readJob({ [key]: ['pg_dump shop', './upload.sh'] });
+    expect(job.executor_config).toEqual({ command: 'set -e\npg_dump shop\n./upload.sh\n' });
+    expect([...notes, ...warnings, ...scriptNotes(job, 'file')]).toEqual([]);
+  });
+
+  it.each([
+    [['./dump.sh', './upload.sh'], 'warnings', 'runs: ./dump.sh ./upload.sh. ', 'script: ./dump.sh && ./upload.sh'],
+    [['python3', 'report.py'], 'notes', 'runs: python3 report.py. ', 'rename the key to "command"'],
+    [['/opt/My App/run', '-v'], 'notes', "runs: '/opt/My App/run' -v. ", 'rename the key to "command"'],
+  ] as const)('%j remains one command, with one of the %s', (script, kind, effect, advice) => {
+    const read = readJob({ script });
+    expect(read.job).toEqual(readJob({ command: script }).job);
+    expect([...read.notes, ...read.warnings]).toEqual(read[kind]);
+    expect(read[kind][0]).toContain(effect);
+    expect(read[kind][0]).toContain(advice);
+  });
+
+  it('is refused for a language that has no set -e', () => {
+    expect(readJob({ script: ['import os', 'print(1)'], shell: 'python3' }).problems).toHaveLength(1);
+  });
+});
+
+it('node selects a node by its name, together with other tags', () => {
+  expect(readJob({ node: 'web1', tags: { role: 'web' } }).job).toEqual({ tags: { role: 'web', node: 'web1' } });
+  expect(readJob({ node: ['a', 'b'] }).problems).toEqual([expect.stringContaining('must have a single value')]);
+});
+
+it.each([
+  [{ method: 'POST', body: 'a' }, 'keep_body'],
+  [{ method: 'POST', body: 'a', redirects: 'follow' }, 'follow'],
+  [{ method: 'POST' }, undefined],
+  [{ redirects: false }, 'off'],
+])('a call with %j has the redirects %s', (keys, redirects) => {
+  expect((settingsOf({ url: 'http://a/', ...keys }) as JsonObject).redirects).toBe(redirects);
+});
+
+it('heartbeat and trigger without a value have their defaults, unless the job is complete without them', () => {
+  expect(readJob({ schedule: '@daily', heartbeat: null }).job.heartbeat).toEqual({});
+  expect(readJob({ command: 'date', trigger: null }).job.trigger).toEqual({});
+  const { job, notes } = readJob({ schedule: '@daily', command: 'date', trigger: null });
+  expect([job.trigger, notes]).toEqual([null, [expect.stringContaining('write trigger: {}')]]);
+});
+
+it('the error about nice shows it in the command', () => {
+  expect(readJob({ command: 'date', nice: 19 }).problems).toEqual([expect.stringContaining('command: nice -n 19 ')]);
+});
+
+it.each([
+  [{ script: 'cp a b\necho done' }, 'begin it with the line #!/bin/sh -e'],
+  [{ script: 'cp a b\necho done', shell: 'bash' }, 'begin it with the line set -e'],
+  [{ command: 'date', env: { PATH: '/opt/bin:$PATH' } }, 'export PATH="/opt/bin:$PATH"'],
+  [{ command: 'date', env: { D: '~/bak' } }, 'export D="$HOME/bak"'],
+  [{ command: 'docker exec app sleep 61', timeout: '3s' }, 'docker exec app timeout'],
+  [{ command: 'kubectl -n shop exec app -- sleep 61', run_timeout: '3s' }, 'kubectl exec app -- timeout'],
+  [{ command: 'ssh db sleep 61', concurrency: 'replace' }, 'ssh host timeout'],
+])('the note about %j says what to write', (keys, advice) => {
+  expect(notesOf(keys)).toEqual([expect.stringContaining(advice)]);
+});
+
+it.each([
+  { script: 'set -eu\ncp a b\necho done' },
+  { script: '# Copies.\ncp a \\\n  b &&\n  echo done' },
+  { script: 'import os\nprint(1)', shell: 'python3' },
+  { command: 'date', env: { PASSWORD: 'a$B!c', TO: '${var.to}/a', L: 'a,b' }, cwd: '~/x' },
+  { command: 'docker exec app sleep 61' },
+  { command: 'docker exec app timeout 3s sleep 61', timeout: '5s' },
+])('%j needs no note', (keys) => expect(notesOf(keys)).toEqual([]));
