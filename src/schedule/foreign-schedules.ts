@@ -10,6 +10,8 @@ export interface Translation {
   readonly schedule: string | null;
   /** A sentence about the difference. Empty if there is none. */
   readonly note: string;
+  /** Set if the other scheduler has no use for the schedule either, so that its format is not the real problem. */
+  readonly cause?: string;
 }
 
 const order: readonly FieldName[] = ['second', 'minute', 'hour', 'dayOfMonth', 'month', 'dayOfWeek'];
@@ -71,7 +73,9 @@ function translateCrontab(fields: readonly string[]): Translation | null {
   const schedule = translated?.ok ? translated.schedule : convertFields(['0', ...fields], 0);
   // With a field for seconds, the same fields would be valid, but due on other days.
   if (translated?.ok === false && translated.reason === bothDaysReason) return { schedule: null, note: bothDaysReason };
-  return schedule === null ? null : { schedule, note: 'The first field is for seconds' };
+  if (schedule === null) return null;
+  const cause = translated?.ok === false ? { cause: translated.reason } : {};
+  return { schedule, note: 'The first field is for seconds', ...cause };
 }
 
 /** Converts seven fields. The last one is the year, which Carillon doesn't have. */

@@ -24,7 +24,7 @@ export function explainScheduleError(written: string, error: string, isValid: (s
   if (translated.schedule === null) return `${reason}; ${note}`;
   const schedule = `${translated.schedule}${weeks}`;
   if (!isValid(schedule)) return reason;
-  return `${reason}; did you mean ${quoteAsGo(schedule)}?${note === '' ? '' : ` ${note}`}`;
+  return `${translated.cause ?? reason}; did you mean ${quoteAsGo(schedule)}?${note === '' ? '' : ` ${note}`}`;
 }
 
 function reasonOf(written: string, error: string): string {

@@ -27,6 +27,8 @@ export function goDurationOf(text: string): string | null {
   let total = 0;
   for (const [, number = '', unit = ''] of text.matchAll(/(\d+(?:\.\d+)?)\s*([a-z]+)/gi)) {
     const name = unit.toLowerCase();
+    // `ms` is not the plural of `m`.
+    if (name === 'ms') return null;
     const seconds = unitSeconds.get(name) ?? unitSeconds.get(name.replace(/s$/, ''));
     if (seconds === undefined) return null;
     total += Number(number) * seconds;
