@@ -129,6 +129,7 @@ export const notInSample = [
     'run-with',
     'runs',
     'schedule',
+    'script-form',
     'settings',
     'single-sign-on',
     'why',

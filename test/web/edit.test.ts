@@ -60,11 +60,11 @@ describe('the job form', needsBrowser, () => {
       await page.getByText('Where?').waitFor();
       const rows = page.locator('.form > .line > .label, .form summary > b').filter({ visible: true });
       expect(await rows.allTextContents()).toEqual([
+        'Name',
         'What should happen?',
         'When?',
         'Where?',
         'Who is notified?',
-        'Name',
         'More settings',
       ]);
       await select(page, 'Run a container');
@@ -364,8 +364,8 @@ describe('the job form', needsBrowser, () => {
     await create({ name: 'taken' });
     await visit('/ui/new', async (page) => {
       await page.getByLabel('Name', { exact: true }).fill('taken');
-      await commandIn(page).fill('echo "$HOME"');
-      await page.getByText('"$HOME" is not expanded').waitFor();
+      await commandIn(page).fill('rm a?.tmp');
+      await page.getByText('To let a shell interpret it, set "Shell" to "sh"').waitFor();
       await commandIn(page).fill('echo "<b>"');
       await page.getByText('A job with this name already exists').first().waitFor();
       await fillCron(page, '0 61 * * * *');
@@ -500,8 +500,8 @@ describe('the job form', needsBrowser, () => {
     await visit('/ui/jobs', async (page) => {
       await page.getByRole('heading', { name: 'Jobs' }).waitFor();
       await page.keyboard.press('n');
-      await page.locator('[data-path="executor_config.command"]:focus').waitFor();
-      await page.keyboard.type('date');
+      await page.locator('[data-path="name"]:focus').waitFor();
+      await page.keyboard.type('typed-by-keys');
       const reach = async (path: string): Promise<void> => {
         for (let step = 0; step < 20; step += 1) {
           await page.keyboard.press('Tab');
@@ -509,10 +509,10 @@ describe('the job form', needsBrowser, () => {
         }
         throw new Error(`no field ${path}`);
       };
+      await reach('executor_config.command');
+      await page.keyboard.type('date');
       await reach('schedule');
       await page.keyboard.type('04:30');
-      await reach('name');
-      await page.keyboard.type('typed-by-keys');
       await page.getByText('Daily at 04:30').waitFor();
       await page.keyboard.press('Control+Enter');
       await page.waitForURL('**/ui/jobs/typed-by-keys');
@@ -520,7 +520,7 @@ describe('the job form', needsBrowser, () => {
       await page.goto('/ui/jobs/typed-by-keys/edit');
       await open(page, 'Environment');
       await page.getByLabel('Variables, name 1').fill('STAGE');
-      await page.getByLabel('Variables, value 1').fill('test');
+      await page.getByLabel('Variables, value 1').fill('a,b');
       await page.getByLabel('Variables, name 2').fill('B');
       await page.getByText('2 variables').last().waitFor();
       await page.keyboard.press('Control+Enter');
@@ -528,7 +528,7 @@ describe('the job form', needsBrowser, () => {
     });
     expect(await get('/v1/jobs/typed-by-keys')).toMatchObject({
       schedule: '0 30 4 * * *',
-      executor_config: { command: 'date', env: 'STAGE=test,B=' },
+      executor_config: { command: '#!/bin/sh -e\ndate', env: 'B=', env_json: '{"STAGE":"a,b"}' },
     });
   });
 

@@ -1,4 +1,3 @@
-import type { StringMap } from '../../../src/common/string-map.ts';
 import { executionId, type JobName, jobName } from '../../../src/common/units.ts';
 import { InputError, utf8Of } from '../../../src/encoding/input-text.ts';
 import {
@@ -38,7 +37,6 @@ import {
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { type JobQuery, type JobSortField, jobSortFields } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import { liveTags } from '../../../src/state/nodes/live-tags.ts';
 import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';
 import type { Caller } from '../access/authentication.ts';
@@ -53,20 +51,13 @@ import { type Done, type Failure, type Result, retryWhileChanged } from '../serv
 import { order, page, parseLenientInteger, type Query } from '../server/query.ts';
 import { Refusal, refuse } from '../server/refusals.ts';
 import { type Input, type QueryValues, type Reply, route } from '../server/route.ts';
-import {
-  computeNextRun,
-  findJob,
-  jobNotFound,
-  refuseJob,
-  type Services,
-  shownJob,
-  untaggedRule,
-} from '../server/services.ts';
+import { computeNextRun, findJob, jobNotFound, refuseJob, type Services, shownJob } from '../server/services.ts';
 import { healthJson } from './health-json.ts';
 import { changeHeader } from './job-changes.ts';
 import { refuseDraft } from './job-checks.ts';
 import type { JobText } from './job-json-cache.ts';
 import { jobSchema, listedJobSchema, submittedJobSchema } from './job-schemas.ts';
+import { listWarnings, warningContext } from './job-warnings.ts';
 import { jobListLimits } from './limits.ts';
 
 const limits = {
@@ -522,32 +513,10 @@ export function findWarnings(
   job: SubmittedJob,
   { unknownKeys, hasMailServer }: SentJob,
 ): readonly JobWarning[] {
-  const { cluster, rules, nowMs, state } = services;
-  const live = liveTags(cluster.regionMembers()).all;
-  const nodes = live.length === 0 ? null : live;
-  const hasSize = (pool: string): boolean => typeof state.get('pools', pool)?.size === 'number';
-  const calendarDays = (name: string): StringMap | undefined => state.get('calendars', name)?.days;
-  const hasSecret = (name: string): boolean => isJobName(name) && state.get('secrets', name) !== undefined;
-  const hasWebhook = (name: string): boolean => state.get('webhooks', name) !== undefined;
-  const hasVariable = (name: string): boolean => isJobName(name) && state.get('variables', name) !== undefined;
-  const untagged = () => untaggedRule(services);
-  const context = {
-    rules,
-    nowMs: nowMs(),
-    nodes,
-    untagged,
-    clockChange: rules.defaultClockChange(),
-    hasSize,
-    calendarDays,
-    hasSecret,
-    hasVariable,
-    hasWebhook,
-    hasMailServer,
-  };
   return [
     ...warningsAbout('', unknownKeyWarnings(unknownKeys, job.executor)),
-    ...locateWarnings(job, context),
-    ...warningsAbout('params', warnOfInvalidPlans(state, job)),
+    ...locateWarnings(job, warningContext(services, hasMailServer)),
+    ...warningsAbout('params', warnOfInvalidPlans(services.state, job)),
   ];
 }
 
@@ -634,6 +603,7 @@ export const jobRoutes = [
   route('PATCH /v1/jobs', { id: 'createOrUpdateJobPatch', ...creating }),
   setJob,
   getJob,
+  listWarnings,
   deleteJob,
   toggleJob,
   listOwners,

@@ -3,6 +3,7 @@ import { crontabKey } from '../../state/crontabs/crontab-key.ts';
 import { lineKey } from '../../state/crontabs/crontab-switches.ts';
 import type { FiledJob, JobFiles } from '../jobs/apply/job-files.ts';
 import { lineRef, metadataOf } from '../jobs/apply/scopes.ts';
+import { workOf } from './respaced-lines.ts';
 
 /**
  * ID of a system crontab that was read from standard input, such as `web1:-1a2b3c4d`. Its path isn't known, so the ID
@@ -86,8 +87,16 @@ const jobsOf = (jobs: readonly JsonObject[], id: string): readonly JsonObject[] 
  * their commands and users are the same.
  */
 function isSameCrontab(before: readonly JsonObject[], after: readonly JsonObject[]): boolean {
-  const commandOf = (job: JsonObject): string =>
+  const idOf = (job: JsonObject): string =>
     `${metadataOf(job, lineKey)} ${isJsonObject(job.executor_config) ? textOf(job.executor_config, 'su') : ''}`;
+  return [idOf, workOf].some((commandOf) => haveSameLines(before, after, commandOf));
+}
+
+function haveSameLines(
+  before: readonly JsonObject[],
+  after: readonly JsonObject[],
+  commandOf: (job: JsonObject) => string,
+): boolean {
   const commandsOf = (jobs: readonly JsonObject[]): readonly string[] => jobs.map(commandOf).sort();
   const lineOf = (job: JsonObject): string => `${commandOf(job)} ${textOf(job, 'schedule')}`;
   const lines = new Set(before.map(lineOf));

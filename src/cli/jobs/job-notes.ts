@@ -8,6 +8,7 @@ import { dayNumbers } from '../../schedule/calendars.ts';
 import { cronExtensions } from '../../schedule/cron-extensions.ts';
 import { IntlZones } from '../../schedule/time-zones.ts';
 import { clockChangeRules } from '../../schedule/zone-table.ts';
+import { mayMissParentsNode } from '../../state/jobs/definition/chain-notes.ts';
 import { decodeJob, submittedJob } from '../../state/jobs/definition/job-json.ts';
 import {
   findMailRecipients,
@@ -18,6 +19,7 @@ import {
 import { ScheduleRules } from '../../state/jobs/definition/schedule-rules.ts';
 import { executorNames, processorNames } from '../../state/jobs/executors.ts';
 import type { SubmittedJob } from '../../state/jobs/records.ts';
+import { inShortSpelling } from '../../state/jobs/spelling/short-keys.ts';
 import { tagsWithName } from '../../state/nodes/targets.ts';
 import { isMailbox } from '../../state/notifications/recipients.ts';
 import { findReferencedSecrets } from '../../state/secrets/stored-secrets.ts';
@@ -81,19 +83,28 @@ const recipientsOf = (jobs: readonly SubmittedJob[]): readonly string[] => [
   ...new Set(jobs.flatMap(findMailRecipients)),
 ];
 
+interface AppliedFiles {
+  /** Variables, pools and the like that will be stored together with the jobs. */
+  readonly planned: readonly Setting[];
+  /** The jobs whose settings stand next to their name. Their warnings use these keys. */
+  readonly shortJobs: ReadonlySet<string>;
+  /** The jobs on the server, which may be the parents of the new ones. */
+  readonly stored: readonly JsonObject[];
+}
+
 const maxWarnings = 20;
 /** Serf's status for a member that is alive. */
 const alive = 1;
 
 /**
- * Returns a warning for each setting in these jobs that has no effect, or probably not the intended one. `planned`:
- * variables, pools and the like that will be stored together with the jobs.
+ * Returns a warning for each setting in these jobs that has no effect, or probably not the intended one. `files`: what
+ * `apply` knows beyond the jobs.
  */
 export async function warningsOf(
   client: ApiClient,
   jobs: readonly JsonObject[],
   host: CliHost,
-  planned: readonly Setting[] = [],
+  { planned, shortJobs, stored }: AppliedFiles = { planned: [], shortJobs: new Set(), stored: [] },
 ): Promise<string> {
   const orPlanned = (wanted: Setting['section'], has: Has | undefined): Has | undefined =>
     has && ((name) => has(name) || planned.some((one) => one.section === wanted && one.name === name));
@@ -130,8 +141,26 @@ export async function warningsOf(
   };
   const aboutMail = await mailNote(client, mailed, { hasMailServer, isCluster: (nodes ?? []).length > 1 });
   const aboutWebhooks = (await missingSecretLines(client, planned)).map((line) => `Warning: ${line}\n`).join('');
-  return aboutMail + aboutWebhooks + warningLines(read, submitted, context);
+  const aboutChains = chainNote(submitted, stored, context);
+  return aboutMail + aboutWebhooks + warningLines(read, submitted, context, shortJobs) + aboutChains;
 }
+
+/** Returns a note about the children that may not find the files that their parents have written. */
+function chainNote(jobs: readonly SubmittedJob[], stored: readonly JsonObject[], context: WarningContext): string {
+  const children = jobs.filter((job) => firstParentOf(job) !== '');
+  const parentNames = new Set(children.map(firstParentOf));
+  const storedParents = readJobs(stored.filter((job) => parentNames.has(textOf(job, 'name')))).map(({ job }) => job);
+  const parents = new Map<string, SubmittedJob>([...storedParents, ...jobs].map((job) => [job.name, job]));
+  const cluster = { nodes: context.nodes ?? [], untagged: context.untagged?.() ?? 'all' };
+  const names = children.flatMap((child) => {
+    const parent = parents.get(firstParentOf(child));
+    return parent !== undefined && mayMissParentsNode(child, parent, cluster) ? child.name : [];
+  });
+  if (names.length === 0) return '';
+  return `Note: these jobs may run on another node than their parent: ${listed(names)}. If they need its files, set placement: parent\n`;
+}
+
+const firstParentOf = ({ after, parentJob }: SubmittedJob): string => after?.jobs[0] ?? parentJob;
 
 /** Returns a sentence for each secret that one of these webhooks needs, but that doesn't exist. */
 export async function missingSecretLines(client: ApiClient, planned: readonly Setting[]): Promise<readonly string[]> {
@@ -151,7 +180,11 @@ export async function missingSecretLines(client: ApiClient, planned: readonly Se
 }
 
 /** Returns the warnings that don't depend on the settings, nodes and secrets of a cluster. */
-export function warningsWithoutServer(jobs: readonly JsonObject[], host: CliHost): string {
+export function warningsWithoutServer(
+  jobs: readonly JsonObject[],
+  shortJobs: ReadonlySet<string>,
+  host: CliHost,
+): string {
   const read = readJobs(jobs);
   const context = {
     rules: new ScheduleRules(new IntlZones('UTC'), cronExtensions),
@@ -162,13 +195,19 @@ export function warningsWithoutServer(jobs: readonly JsonObject[], host: CliHost
     hasSecret: undefined,
   };
   const submitted = read.map(({ job }) => ({ ...job, calendars: null }));
-  return warningLines(read, submitted, context);
+  return warningLines(read, submitted, context, shortJobs);
 }
 
-function warningLines(read: readonly ReadJob[], submitted: readonly SubmittedJob[], context: WarningContext): string {
+function warningLines(
+  read: readonly ReadJob[],
+  submitted: readonly SubmittedJob[],
+  context: WarningContext,
+  shortJobs: ReadonlySet<string>,
+): string {
   const warnings = submitted.flatMap((job, index) =>
     [...unknownKeyWarnings(read[index]?.unknownKeys ?? [], job.executor), ...jobWarnings(job, context)].map(
-      (warning) => `Warning: job ${visible(job.name)}: ${visible(warning)}\n`,
+      (warning) =>
+        `Warning: job ${visible(job.name)}: ${visible(shortJobs.has(job.name) ? inShortSpelling(warning) : warning)}\n`,
     ),
   );
   const more = warnings.length - maxWarnings;

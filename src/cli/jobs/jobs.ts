@@ -4,7 +4,7 @@ import { visible } from '../../encoding/visible-text.ts';
 import { jobSortFields } from '../../state/machine/reads.ts';
 import { nodeTag } from '../../state/nodes/targets.ts';
 import type { AnyJob, Listed } from '../client/answer-types.ts';
-import { type ApiClient, listOf, objectIn, objectsIn, objectsOf, parentsIn, withApi } from '../client/api-client.ts';
+import { type ApiClient, listOf, objectIn, objectsIn, objectsOf, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { addUrlCommand } from '../inbound/url.ts';
 import { type PauseEnds, readPauseEnds } from '../pauses/paused-jobs.ts';
@@ -26,7 +26,7 @@ import { addPlannedCommand, addSkipCommand, plannedRunWarnings } from '../runs/p
 import { addRunCommand } from '../runs/start-run.ts';
 import { healthText } from '../runs/unrepeated.ts';
 import { addMoveCommand } from '../schedules/move.ts';
-import { addNextCommand, afterText, isPaused, markedNext, pausedText } from '../schedules/next.ts';
+import { addNextCommand, isPaused, markedNext, pausedText, timingText } from '../schedules/next.ts';
 import { lineDifferences } from '../show/line-differences.ts';
 import { type Cell, type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
@@ -194,7 +194,7 @@ const jobColumns: readonly Column[] = [
 function jobRow(job: AnyJob, nowMs: number, time: TimeFormat, pauseEnds: PauseEnds): readonly Cell[] {
   return [
     textOf(job, 'name'),
-    parentsIn(job).length === 0 ? textOf(job, 'schedule') : afterText(job),
+    timingText(job),
     pauseCell(job, time(pauseEnds(job))) ??
       (job.disabled === true ? '' : waitText(job, nowMs) || markedNext(job, time)),
     time(lastEnd(job)),

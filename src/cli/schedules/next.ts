@@ -21,6 +21,16 @@ const maxTimes = jobLimits.previewedDueTimes;
 
 const nextDue = (job: AnyJob): string => textOf(job, 'first_due') || textOf(job, 'next');
 
+/** Whether the job has a trigger, but neither a schedule nor parents. */
+const isOnWebhook = (job: AnyJob): boolean =>
+  job.trigger !== undefined && parentsIn(job).length === 0 && ['', '@manually'].includes(textOf(job, 'schedule'));
+
+/** Describes what starts the job, for a column of a table. */
+export function timingText(job: AnyJob): string {
+  if (isOnWebhook(job)) return 'On webhook';
+  return parentsIn(job).length === 0 ? textOf(job, 'schedule') : afterText(job);
+}
+
 const skippedMark = ' (skipped)';
 
 /** Like `shownNext`, but marks a run that a user has skipped. */
@@ -61,6 +71,7 @@ async function showNext(name: string, { api, json, count }: NextOptions, host: C
 /** Says when the job runs next, or why it doesn't. */
 export async function nextText(client: ApiClient, job: AnyJob, time: TimeFormat): Promise<string> {
   const name = textOf(job, 'name');
+  if (isOnWebhook(job) && job.disabled !== true) return `Next run: ${timingText(job)}`;
   const idle = reasonWithoutTimes(job, time);
   if (idle !== null) return `${name} ${idle}`;
   const query = new URLSearchParams({ at: nextDue(job) });
@@ -83,6 +94,7 @@ function reasonWithoutTimes(job: AnyJob, time?: TimeFormat): string | null {
   if (isJsonObject(job.after)) return `has no schedule: it runs ${visible(afterText(job))}`;
   if (parent !== '') return `has no schedule: it runs after each success of ${visible(parent)}`;
   const schedule = textOf(job, 'schedule');
+  if (isOnWebhook(job)) return 'runs on webhook: it has no schedule';
   if (schedule === '@manually') return 'has no schedule: it only runs when it is started manually';
   if (shownTime(textOf(job, 'next')) === '' && schedule.endsWith(afterEndWords))
     return `is running, and its next interval begins when this run ends: ${visible(schedule)}`;

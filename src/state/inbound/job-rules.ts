@@ -4,7 +4,7 @@ import { keyOf } from '../jobs/job-fields.ts';
 import { declarationError, findParameterWithoutValue, paramsOf } from '../jobs/params.ts';
 
 /** The keys that only concern jobs that Carillon starts itself. */
-const notForHeartbeats = [
+export const notForHeartbeats = [
   ...['executor', 'executorConfig', 'tags', 'retries', 'retry', 'runTimeout', 'onLost', 'processors', 'envSecrets'],
   ...[
     'after',

@@ -41,7 +41,7 @@ const units: readonly (readonly [letter: string, one: string])[] = [
 /** Describes in words when a job runs. If this isn't possible, returns the schedule itself. */
 export function scheduleWords({ schedule, ...follower }: Timed): string {
   if (follower.parent_job !== '') return afterWords(follower);
-  if (follower.trigger && (schedule === '' || schedule === '@manually')) return 'By a webhook';
+  if (follower.trigger && (schedule === '' || schedule === '@manually')) return 'On webhook';
   return specWords(schedule) ?? schedule;
 }
 

@@ -5,6 +5,7 @@ import { buildProgram } from '../../../src/cli/program/program.ts';
 import { flags } from '../../../src/config/flag-table.ts';
 import { webhookRecipes } from '../../../src/notifications/webhook-recipes.ts';
 import { definitionFields, type FieldType, keyOf, leastOf, type Part } from '../../../src/state/jobs/job-fields.ts';
+import { shortKeys } from '../../../src/state/jobs/spelling/short-keys.ts';
 import { errorStatuses } from '../api/openapi.ts';
 import { noTerminal } from '../cli/cli.ts';
 import { fakeConfigHost } from '../fakes/config-host.ts';
@@ -119,6 +120,8 @@ const jobKeyList = (): string =>
     ]),
   );
 
+const shortKeyList = (): string => list(Object.entries(shortKeys).map(([key, { about }]) => [code(key), about]));
+
 /** Lists all services for webhooks, with the settings that they need and the request that they receive. */
 const recipeList = (): string =>
   webhookRecipes
@@ -138,6 +141,7 @@ const references: ReadonlyMap<string, () => string> = new Map([
   ['src/config/flag-table.ts', flagList],
   ['actors/api/routes.ts', routeList],
   ['actors/api/server/errors.ts', errorTable],
+  ['src/state/jobs/spelling/short-keys.ts', shortKeyList],
   ['src/state/jobs/job-fields.ts', jobKeyList],
   ['src/notifications/webhook-recipes.ts', recipeList],
 ]);

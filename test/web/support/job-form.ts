@@ -28,3 +28,14 @@ export async function addChip(page: Page, label: string, text: string): Promise<
 }
 
 export const commandIn = (page: Page) => page.getByRole('textbox', { name: 'Command' });
+
+/** Inserts text at the caret of the script box, as pasting does. */
+export async function pasteScript(page: Page, text: string): Promise<void> {
+  await commandIn(page).focus();
+  await page.keyboard.insertText(text);
+}
+
+export async function saveAndRun(page: Page, job: string): Promise<void> {
+  await page.getByRole('button', { name: 'Save and run' }).click();
+  await page.waitForURL(`**/ui/jobs/${job}/runs/*`);
+}

@@ -110,7 +110,7 @@ async function checkFiles(path: string | undefined, options: CheckOptions, host:
   const others = [...new Set(jobs.flatMap(parentsIn))].filter((name) => !names.has(name));
   makePlan({ files, stored: others.map((name) => ({ name })), prune: null, rules: plainRules() });
   planSettings({ filed: files.settings, stored: [], prunes: false });
-  report(files.warnings + warningsWithoutServer(jobs, host), options, host);
+  report(files.warnings + warningsWithoutServer(jobs, files.shortJobs, host), options, host);
   if (others.length > 0) host.output.error(`Note: these parent jobs must exist on the server: ${listed(others)}\n`);
   host.output.out(`${quantity(jobs.length, 'job')} checked\n`);
 }
@@ -199,7 +199,11 @@ async function applyFiles(path: string | undefined, options: ApplyOptions, host:
     host.output.error([...(await plannedRunWarnings(client, plan.prunes.flat())).values()].join(''));
     const unsupported = new UnsupportedJobs();
     for (const job of jobs) unsupported.addJson(job);
-    const warnings = await warningsOf(client, jobs, host, read.settings);
+    const warnings = await warningsOf(client, jobs, host, {
+      planned: read.settings,
+      shortJobs: read.shortJobs,
+      stored,
+    });
     report(read.warnings + settings.notes + unsupported.notes + warnings, options, host);
     if (!dryRun && options.yes !== true) warnOfRunCounts(rehearsals, host);
     if (dryRun || !(yes || (await isConfirmed(plan, host)))) {

@@ -7,10 +7,12 @@ import { decodeJob, explain, type JobDraft, submittedJob } from '../../../state/
 import { type JobRules, validateJob } from '../../../state/jobs/definition/job-rules.ts';
 import { withPlaceholderMode } from '../../../state/jobs/definition/placeholder-modes.ts';
 import { findAwsSchedule } from '../../../state/jobs/definition/schedule-warnings.ts';
+import { importKeys } from '../../../state/jobs/import-keys.ts';
 import { definitionFields, keyOf } from '../../../state/jobs/job-fields.ts';
 import { findParentCycle } from '../../../state/runs/chains/after.ts';
 import { describeLostSecret, JobSecrets, type SecretRestoreResult } from '../../../state/secrets/job-secrets.ts';
 import { parentsIn } from '../../client/api-client.ts';
+import { withRespacedLines } from '../../crontabs/respaced-lines.ts';
 import { CliError, exitCodes } from '../../program/types.ts';
 import { lineDifferences } from '../../show/line-differences.ts';
 import type { Paint } from '../../show/table.ts';
@@ -19,7 +21,6 @@ import type { FiledJob, JobFiles } from './job-files.ts';
 import { planRenames } from './renames.ts';
 import {
   crontabsMissingInFiles,
-  importKeys,
   importKeysOf,
   isImportedWith,
   isSelected,
@@ -155,7 +156,8 @@ interface PlanInput {
 const maxProblems = 20;
 
 /** Plans the changes that make the jobs on the server match the files. Throws a `CliError` if this is impossible. */
-export function makePlan({ files, stored: current, prune, rules }: PlanInput): Plan {
+export function makePlan({ files: read, stored: current, prune, rules }: PlanInput): Plan {
+  const files = withRespacedLines(read, current);
   const { formerNames, stored, problems: renameProblems } = planRenames(files.jobs, current);
   failOn(renameProblems);
   const { scopes } = files;
@@ -232,12 +234,12 @@ function findPrunedImports(
 }
 
 /** Whether the file would disable a job that was imported from a crontab and is enabled on the server. */
-const disablesEnabledJob = ({ job }: FiledJob, stored: JsonObject | undefined): boolean =>
+const disablesEnabledJob = ({ job, origin }: FiledJob, stored: JsonObject | undefined): boolean =>
   job.disabled === true &&
   stored !== undefined &&
   stored.disabled !== true &&
   originOf(stored) !== null &&
-  originOf(stored) === originOf(job);
+  [origin, originOf(job)].includes(originOf(stored));
 
 const hasHash = (job: JsonObject = {}): boolean => metadataOf(job, importKeysOf(job).hash) !== '';
 

@@ -9,6 +9,7 @@ import { objectAt, withoutDefaults } from '../../../importers/kubernetes/manifes
 import { cronExtensions } from '../../../schedule/cron-extensions.ts';
 import { IntlZones } from '../../../schedule/time-zones.ts';
 import { ScheduleRules } from '../../../state/jobs/definition/schedule-rules.ts';
+import { foreignKeys } from '../../../state/jobs/import-keys.ts';
 import {
   kubernetesProblem,
   kubernetesTag,
@@ -34,7 +35,7 @@ import {
 import { CliError, type CliHost, exitCodes } from '../../program/types.ts';
 import { quantity } from '../../show/words.ts';
 import { type Change, changeText, planWrite } from '../apply/plan.ts';
-import { foreignKeys, lineRef, metadataOf } from '../apply/scopes.ts';
+import { lineRef, metadataOf } from '../apply/scopes.ts';
 import { findRefusedJobs } from './cronjob-checks.ts';
 import { jobOf, settingsHash } from './imported-jobs.ts';
 import { KubernetesApi, NoKubernetesAccess } from './kubernetes-api.ts';

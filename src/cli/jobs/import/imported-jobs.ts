@@ -10,9 +10,9 @@ import { describeHarmless } from '../../../importers/tracked-value.ts';
 import { cronExtensions } from '../../../schedule/cron-extensions.ts';
 import { IntlZones } from '../../../schedule/time-zones.ts';
 import { ScheduleRules } from '../../../state/jobs/definition/schedule-rules.ts';
+import { foreignKeys } from '../../../state/jobs/import-keys.ts';
 import { jobsInText } from '../apply/job-files.ts';
 import { planWrite } from '../apply/plan.ts';
-import { foreignKeys } from '../apply/scopes.ts';
 
 /** Combines jobs from the same source that are in several files. Afterwards, each job has its own ID. */
 export function combineForeignJobs(all: readonly ForeignJobs[]): readonly ForeignJobs[] {

@@ -13,6 +13,7 @@ import {
   kubernetesProblem,
   matchesTags,
   neededTags,
+  nodeTag,
   outboundTag,
   parseTags,
 } from '../../nodes/targets.ts';
@@ -27,13 +28,16 @@ import { configKeys, executorKeys, neededKeys, placeholderModeKey } from '../exe
 import { resolveConfigKey, runsOutsideNodes } from '../executors.ts';
 import { keyOf, namedFields } from '../job-fields.ts';
 import type { SubmittedJob } from '../records.ts';
+import { keysForRelease09 } from './agent-needs.ts';
 import type { JobRules } from './job-rules.ts';
 import { placeholderWarnings } from './placeholder-warnings.ts';
 import { findScheduleMistakes } from './schedule-warnings.ts';
+import { interpreterOf } from './script-config.ts';
 import {
   detectShellOperators,
   findExpansion,
   isForWindows,
+  isLanguageName,
   isUnknownShell,
   shellWordsOf,
   splitCommand,
@@ -138,6 +142,7 @@ export function locateWarnings(
     ...warningsAbout('executor_config', [...placeholderWarnings(job, hasVariable), ...executorWarnings(job)]),
     ...warningsAbout('schedule', schedule),
     ...warningsAbout('tags', nodes === null || job.heartbeat !== null ? [] : tagWarnings(neededTags(job), nodes)),
+    ...warningsAbout('executor_config', olderAgentWarnings(job, nodes ?? [])),
     ...everywhere.map((text) => ({ text, field: 'tags', untagged: true })),
     ...warningsAbout('notify', recipients),
     ...warningsAbout(
@@ -151,6 +156,34 @@ export function locateWarnings(
       const field = Object.values(job.envSecrets ?? {}).includes(secret) ? 'env_secrets' : 'executor_config';
       return { text: noSecret(secret), field, secret };
     }),
+  ];
+}
+
+/**
+ * Returns the warnings about what a stored job needs and the cluster lacks, such as a secret. Unlike the others, they
+ * can become true or false without an edit. Those about the schedule and the tags are left out, because the next runs
+ * and the problems of the job show them.
+ */
+export function clusterWarnings(job: CheckedJob, context: WarningContext): readonly JobWarning[] {
+  const anywhere = new Set(jobWarnings(job, { rules: context.rules, nowMs: context.nowMs, nodes: null }));
+  return locateWarnings(job, context).filter(
+    ({ text, field }) => !anywhere.has(text) && field !== 'schedule' && field !== 'tags',
+  );
+}
+
+const namedAgents = 10;
+
+function olderAgentWarnings(job: CheckedJob, nodes: readonly StringMap[]): readonly string[] {
+  const keys = keysForRelease09(job.executor, job.executorConfig);
+  if (keys.length === 0) return [];
+  const wanted = parseTags(neededTags(job));
+  const older = nodes.filter((own) => /^0\.[0-8]\./.test(own.version ?? '') && matchesTags(wanted, own));
+  if (older.length === 0) return [];
+  const names = older.map((own) => own[nodeTag] ?? '').sort();
+  const more = names.length > namedAgents ? ` and ${names.length - namedAgents} more` : '';
+  const needs = keys.map((key) => (key === 'interpreter' ? 'its #! line' : `the value of ${key.replace('_json', '')}`));
+  return [
+    `the job needs Carillon 0.9 for ${needs.join(' and ')}, but these matching nodes have an older release: ${names.slice(0, namedAgents).join(', ')}${more}. Upgrade them, or select other nodes`,
   ];
 }
 
@@ -314,7 +347,7 @@ function suggestKey(key: string, known: readonly string[]): string {
 const signs = /[\\'"`();&|<>]/;
 
 function* commandWarnings(config: StringMap, isWindows: boolean): Generator<string> {
-  const { command = '', shell = '', env = '' } = config;
+  const { command = '', shell = '', env = '', env_json: json = '' } = config;
   if (isUnknownShell(shell)) {
     yield `executor_config.shell ${JSON.stringify(shell)} is not a known shell, so the command runs without a shell: use "true", the name of a shell such as bash, or a path`;
   }
@@ -322,6 +355,7 @@ function* commandWarnings(config: StringMap, isWindows: boolean): Generator<stri
     if (signs.test(command)) yield* splitWarnings(command);
     if (shell === '') yield* expansionWarnings(command);
   } else if (
+    isShellText(config) &&
     withoutQuotedText(command)
       .split(/\s+/)
       .some((word) => word.includes('?') && /[^&]&[\w-]+=/.test(word))
@@ -329,9 +363,15 @@ function* commandWarnings(config: StringMap, isWindows: boolean): Generator<stri
     yield 'the & in the URL makes the shell run the command in the background, so every run succeeds: put quotes around the URL';
   }
   // A copy of a job from a crontab has the marks of the hidden passwords, but not the passwords.
-  if (hasHiddenPassword(command) || env.split(',').some(hasHiddenPassword)) {
+  if (hasHiddenPassword(command) || [...env.split(','), json].some(hasHiddenPassword)) {
     yield `executor_config contains ${HIDDEN} in place of a password. If this is a copy of another job, enter the password, or use env_secrets`;
   }
+}
+
+/** Whether the rules of shells apply to the command, which may also be a program in another language. */
+function isShellText(config: StringMap): boolean {
+  const interpreter = interpreterOf(config);
+  return interpreter === null ? !isLanguageName(config.shell ?? '') : /sh(?:\s|$)/.test(interpreter);
 }
 
 /** Warnings for a command that runs without a shell. */
@@ -383,7 +423,7 @@ const valueWarnings: Readonly<Partial<Record<ValueType, ValueWarning>>> = {
     const cut = value.split(',').find((entry) => entry.trim() !== '' && !entry.includes('='));
     return cut === undefined
       ? null
-      : `is split at commas, so ${JSON.stringify(cut)} is ignored. If it is part of a value, set the variable in the command instead`;
+      : `is split at commas, so ${JSON.stringify(cut)} is ignored. If it is part of a value, write env as a map in a job file, or set the variable in the command`;
   },
   seconds(value, _, executor) {
     if (value.includes('${') || parseGoInteger(value).ok) return null;

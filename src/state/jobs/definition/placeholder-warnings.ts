@@ -3,13 +3,13 @@ import { runPlaceholderError } from '../../runs/run-placeholders.ts';
 import { findUsedVariables, missingVariableReason } from '../../variables/variables.ts';
 import { placeholderModeKey } from '../executor-keys.ts';
 import { executorsWithEnvironment } from '../executors.ts';
-import { findPlaceholders, getParamVariableName, hasPlaceholders, type Placeholder } from '../params.ts';
+import { findPlaceholders, getParamVariableName, hasPlaceholders, type Placeholder, paramsOf } from '../params.ts';
 import type { SubmittedJob } from '../records.ts';
 import { findStrictPlaceholder, hasStrictPlaceholders } from './placeholder-modes.ts';
 
 type CheckedJob = Pick<
   SubmittedJob,
-  'schedule' | 'timezone' | 'executor' | 'executorConfig' | 'params' | 'processors' | 'notify' | 'parentJob'
+  'schedule' | 'timezone' | 'executor' | 'executorConfig' | 'params' | 'processors' | 'notify' | 'parentJob' | 'trigger'
 >;
 
 /** Warns about placeholders that aren't replaced. `hasVariable`: undefined if the variables aren't known. */
@@ -35,14 +35,15 @@ export function placeholderWarnings(job: CheckedJob, hasVariable?: (name: string
   return [...new Set(all)];
 }
 
-function settingWarning(placeholder: Placeholder, { executor, params, parentJob }: CheckedJob): string | null {
+function settingWarning(placeholder: Placeholder, job: CheckedJob): string | null {
+  const { executor, parentJob } = job;
   const { key, text, kind, name } = placeholder;
   if (!hasPlaceholders(executor, key) || (key === 'env' && kind === 'secret'))
     return `${text} is not replaced in executor_config.${key}: ${adviceFor(placeholder, executor)}`;
   if (kind === 'run') return runPlaceholderError(placeholder);
   if (kind === 'value' && parentJob === '')
     return `${text} has no value, so every run will fail: values come from the jobs in "after", and this job has none`;
-  const isUndeclared = kind === 'param' && !(params ?? []).some((param) => param.name === name);
+  const isUndeclared = kind === 'param' && !paramsOf(job).some((param) => param.name === name);
   return isUndeclared
     ? `${text} is not declared, so every run will fail: add ${paramEntry(name, 'VALUE')} to params`
     : null;

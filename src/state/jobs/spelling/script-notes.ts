@@ -15,10 +15,12 @@ export interface JobNote {
   readonly text: string;
 }
 
+/** Whether a shell or an interpreter can run the command of this job. */
+export const hasScript = ({ executor }: JsonObject): boolean => executor === 'shell' || executor === 'container';
+
 /** Returns the notes about the command and the environment of a job, which has the keys of the API. */
 export function scriptNotes(job: JsonObject, place: Place): readonly JobNote[] {
-  const executor = textOf(job, 'executor');
-  if (executor !== 'shell' && executor !== 'container') return [];
+  if (!hasScript(job)) return [];
   const config = textsIn(job.executor_config);
   const isWindows = isForWindows({ tags: textsIn(job.tags), executorConfig: config });
   const aboutCommand = [ignoredLineNote(job, place), isWindows ? null : errorNote(config), remoteNote(job, config)];
@@ -38,8 +40,7 @@ export function ignoredLineNote(job: JsonObject, place: Place): string | null {
   const config = textsIn(job.executor_config);
   const { command = '', shell = '' } = config;
   const named = interpreterFor(command);
-  const isProgram = job.executor === 'shell' || job.executor === 'container';
-  if (!isProgram || named === null || named === interpreterOf(config)) return null;
+  if (!hasScript(job) || named === null || named === interpreterOf(config)) return null;
   const ignored = `the line #!${named.slice(0, 100)} is ignored`;
   // Imported scripts often name the same program in both places.
   if (interpreterOf(config) === null && named.endsWith(`/${shell}`)) return null;

@@ -43,26 +43,34 @@ const nodeTag: Meaning = (name) => {
 /** The keys that the guide teaches and the API doesn't have. The other settings of an executor are accepted like them. */
 export const shortKeys = {
   node: key('name of the node that runs the job; short for the tag `node`', nodeTag),
-  image: key('image of a container in which the command runs', config('image')),
+  image: key('image of a container in which the command runs; selects the executor `container`', config('image')),
   command: key(
     'a command, or a list of its words; runs in a shell if it contains operators, `$VARIABLE`, `*` or `~`',
     config('command'),
   ),
   script: key(
-    'like `command`; a `#!` line selects the interpreter; a list of commands with arguments runs until one fails',
+    'like `command`; in both, a `#!` line selects the interpreter. If the first item of a list has arguments, the items are commands that run until one fails',
     config('command'),
   ),
   shell: key('a shell or language such as `bash` or `python3`, or `false` for none; overrides the `#!` line'),
   env: key('environment variables, as a map; `$VARIABLE` and `~` are not expanded', config('env')),
   cwd: key('working directory; may begin with `~`', config('cwd')),
   su: key('user who runs the command'),
-  url: key('URL to call', config('url')),
+  mounts: key('folders and volumes of a container, such as `/srv/data:/data:ro`'),
+  url: key('URL to call; selects the executor `http`', config('url')),
   method: key('method of the request. Default: `GET`, or `POST` for signed calls', config('method')),
   headers: key('headers of the request, as a map', config('headers')),
   body: key('body of the request; a map or a list is sent as JSON', config('body')),
   expectCode: key('statuses that count as success. Default: `2xx`'),
+  sign: key('name of the secret with which the call is signed'),
+  result_within: key('how long a signed call may report its result after the status 202'),
   redirects: key('`follow`, `off`, or `keep_body`, which fails if a 301 would drop the body. Default: `keep_body`'),
   timeout: key('time limit of each attempt, such as `90s`', config('timeout', seconds)),
+  mem_limit: key('memory limit, such as `512MB`'),
+  success_codes: key('exit codes that count as success. Default: `0`'),
+  no_retry_codes: key('exit codes or statuses that are not retried'),
+  nothing_to_do_codes: key('exit codes that mean that there was nothing to do'),
+  [renamedFromKey]: key('former name of the job, so that `apply` renames it'),
 } as const;
 
 /** If a job doesn't name its executor, the first of these settings that it has shows which one is meant. */
@@ -71,3 +79,6 @@ export const executorsBySetting = [
   ['url', 'http'],
   ['command', 'shell'],
 ] as const;
+
+/** Rewords a message for a job whose settings stand next to its name. */
+export const inShortSpelling = (message: string): string => message.replace(/\bexecutor_config\.(?=\w)/g, '');

@@ -1,12 +1,11 @@
 import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
 import { definedPart, partDefaultsOf, withPartDefaults } from '../definition/defined-part.ts';
-import { readEnvironment } from '../definition/environment-config.ts';
 import { hasTimeoutInSeconds } from '../executor-keys.ts';
 import { impliedSettings } from './implied-settings.ts';
-import { headersIn } from './json-body.ts';
 import { readJob } from './read-job.ts';
+import { headerRows, variableRows } from './rows.ts';
 import { shortKeys } from './short-keys.ts';
-import { mainParts, splitAt } from './usual-forms.ts';
+import { mainParts } from './usual-forms.ts';
 
 /** Proposes a shorter spelling of a job. It may have another meaning. */
 type Shortening = (job: JsonObject) => JsonObject;
@@ -74,22 +73,6 @@ const settingNextToName =
     if (!isJsonObject(settings) || Object.hasOwn(job, key)) return job;
     return { ...withMap(job, 'executor_config', without(settings, key)), [key]: settings[key] };
   };
-
-export type Row = readonly [name: string, value: string];
-
-/** Returns the variables in these settings. Null if `env` has an entry without a value, such as a hidden one. */
-export function variableRows(settings: JsonObject): readonly Row[] | null {
-  const env = textOf(settings, 'env');
-  if (env !== '' && env.split(',').some((entry) => entry.indexOf('=') < 1)) return null;
-  return [...readEnvironment({ env, env_json: textOf(settings, 'env_json') })];
-}
-
-/** Returns the headers in these settings. Null if they are invalid. */
-export function headerRows(settings: JsonObject): readonly Row[] | null {
-  const lines = headersIn(settings.headers ?? '');
-  if (lines === null || lines.some((line) => !line.includes(':'))) return null;
-  return lines.map((line) => splitAt(line, ':')).map(([name, value]) => [name, value.trim()]);
-}
 
 function environmentAsMap(job: JsonObject): JsonObject {
   const rows = variableRows(job) ?? [];

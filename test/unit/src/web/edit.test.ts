@@ -1,33 +1,31 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { startKeys } from '../../../../src/web/pages/jobs/edit/actions.ts';
+import { jobsInText } from '../../../../src/cli/jobs/apply/job-files.ts';
+import { definedPart } from '../../../../src/state/jobs/definition/defined-part.ts';
+import { chosenShellOf, readValue, withScript } from '../../../../src/state/jobs/spelling/edit-job.ts';
 import {
+  bodyOf,
   changes,
   copyOf,
-  draftOf,
   kindOf,
   merged,
   readPairs,
   settings,
+  startKeys,
   withEvents,
   withValue,
   writePairs,
 } from '../../../../src/web/pages/jobs/edit/draft.ts';
-import {
-  completeCron,
-  completeDuration,
-  inWordsOfForm,
-  mainFieldsOf,
-  readRows,
-  sectionsFor,
-  valuesIn,
-  writeRows,
-} from '../../../../src/web/pages/jobs/edit/fields.ts';
+import { mainFieldsOf, rowsIn, sectionsFor, valuesIn } from '../../../../src/web/pages/jobs/edit/fields.ts';
+import { inWordsOfForm } from '../../../../src/web/pages/jobs/edit/form-words.ts';
 import { gapsIn } from '../../../../src/web/pages/jobs/edit/gaps.ts';
-import { readJob, writeJob } from '../../../../src/web/pages/jobs/edit/job-yaml.ts';
+import { readYaml, writeYaml } from '../../../../src/web/pages/jobs/edit/job-yaml.ts';
+import { newChild } from '../../../../src/web/pages/jobs/edit/new-job.ts';
+import { interpreterWords } from '../../../../src/web/pages/jobs/edit/script.ts';
 import { fieldOf, isErrorOf, plainSentence } from '../../../../src/web/pages/jobs/edit/server-errors.ts';
 import { textWithoutSecrets } from '../../../../src/web/pages/jobs/edit/typed-secrets.ts';
 import { ApiHarness, header, textOf } from '../../../support/api/api-harness.ts';
+import { asStored, variedJobs } from '../../../support/jobs/varied-jobs.ts';
 
 const job = {
   id: 'a',
@@ -46,7 +44,7 @@ const job = {
 };
 
 describe('a job in the job form', () => {
-  const draft = draftOf(job);
+  const draft = definedPart(job);
 
   it('the job form stores only settings that differ from their defaults', () => {
     expect(Object.keys(draft)).toEqual(['name', 'schedule', 'tags', 'processors', 'executor', 'executor_config']);
@@ -166,9 +164,8 @@ describe('the job form', () => {
     ],
     ['environment', '***', null],
     ['headers', 'Accept: x', null],
-  ] as const)('converts %s to rows and back: %s', (kind, text, rows) => {
-    expect(readRows(kind, text)).toEqual(rows);
-    if (rows !== null) expect(writeRows(kind, [...rows, ['', '']])).toBe(text);
+  ] as const)('converts %s to rows: %s', (kind, text, rows) => {
+    expect(rowsIn(kind, { executor_config: { env: text, headers: text } })).toEqual(rows);
   });
 
   it.each([
@@ -187,35 +184,97 @@ describe('the job form', () => {
     ['10 min', '10m'],
     ['1 h 36 min', '1h36m'],
     ['8.4 s', '8.4s'],
-    ['640 ms', '0.64s'],
+    ['640 ms', '640ms'],
     ['1,000 days', '24000h'],
     ['90m', '90m'],
     ['10 months', '10 months'],
     ['', ''],
   ])('converts the duration "%s" to "%s"', (typed, duration) => {
-    expect(completeDuration(typed)).toBe(duration);
+    expect(readValue('shell', 'retry.interval', typed)).toBe(duration);
+  });
+
+  it.each([
+    ['shell', 'executor_config.timeout', '30', '30s'],
+    ['http', 'executor_config.timeout', '2 min', '120'],
+    ['shell', 'retries', ' 3', 3],
+    ['shell', 'retries', 'three', 'three'],
+  ])('in a %s job, %s: %j is stored as %j', (executor, path, typed, stored) => {
+    expect(readValue(executor, path, typed)).toBe(stored);
+  });
+
+  it.each([
+    'schedule: 30 2 * * *\ncommand: echo $HOME',
+    'command: [echo, a, b]',
+    'script: [pg_dump shop, ./upload.sh]\nnode: web1\nenv: {L: "a,b", V: 1.10}',
+    'script: |\n  #!/usr/bin/env python3\n  print(1)',
+    'url: http://a/\nmethod: POST\nbody: {a: 1}\ntimeout: 1m',
+    'command: date\ntrigger: {when: {deleted: false}}\nafter: extract',
+    'heartbeat:',
+    'jobs:\n  - {name: a, depends_on: b}',
+    '{"retries": 2}',
+  ])('the YAML %j means the same as in a file', (text) => {
+    expect(readYaml(text)).toMatchObject({ problems: [] });
+    expect(readYaml(text).job).toEqual(jobsInText(text, false)[0]);
+  });
+
+  it.each([
+    ['- a', 'The job must be a map'],
+    ['- name: a\n- name: b', 'several jobs'],
+    ['a: &x\n  b: *x', 'Line 2: the anchor &x contains itself'],
+    ['comand: date', 'did you mean command?'],
+  ])('refuses the YAML %j', (text, problem) => {
+    expect(readYaml(text).problems).toEqual([expect.stringContaining(problem)]);
+  });
+
+  it('opening and saving a job changes nothing, in the form and in its YAML view', () => {
+    fc.assert(
+      fc.property(variedJobs, (stored) => {
+        const draft = definedPart(stored);
+        expect(asStored({ ...bodyOf(draft) })).toEqual(stored);
+        expect(asStored(readYaml(writeYaml(draft)).job)).toEqual(stored);
+      }),
+    );
+  });
+
+  it.each([
+    ['date', 'Runs without a shell'],
+    ['echo "$PARAM_X"', 'Runs with /bin/sh'],
+    ['tar cf backup-$(date +%F) .', 'Runs with /bin/sh'],
+    ['#!/bin/bash -e\nfalse', 'Runs with /bin/bash -e'],
+    ['#!/usr/bin/env python3\nprint(1)', 'Runs with /usr/bin/env python3'],
+  ])('the script %j means the same as in a file, whatever stood there before', (script, words) => {
+    const [inFile = {}] = jobsInText(JSON.stringify({ script, cwd: '/srv' }), true);
+    for (const before of ['ls', 'ls *', '#!/usr/bin/perl\n1']) {
+      const [draft = {}] = jobsInText(JSON.stringify({ script: before, cwd: '/srv' }), true);
+      expect(withScript(draft, script, chosenShellOf(draft)).job).toEqual(inFile);
+    }
+    expect(interpreterWords(inFile)).toBe(words);
+  });
+
+  it.each(['true', 'false', 'bash'])('editing a script keeps the chosen shell %s', (shell) => {
+    const draft = { executor: 'shell', executor_config: { command: 'rm a?.tmp', shell } };
+    const command = '#!/bin/zsh\nls';
+    expect(withScript(draft, command, chosenShellOf(draft)).job.executor_config).toEqual({ command, shell });
   });
 
   it.each([
     [
-      'schedule: "30 2 * * *"\ncommand: echo $HOME',
-      { schedule: '0 30 2 * * *', executor: 'shell', executor_config: { command: 'echo $HOME', shell: 'true' } },
+      'To expand it, set "shell": "true"; or set "shell": "false"',
+      'To expand it, set "Shell" to "sh"; or set "Shell" to "None"',
     ],
-    [
-      'url: http://a/\nmethod: PUT',
-      { executor: 'http', executor_config: { url: 'http://a/', method: 'PUT', expectCode: '2xx' } },
-    ],
-    ['after: extract', { after: { jobs: ['extract'] } }],
-    ['{"retries": 2}', { retries: 2 }],
-    ['- a', 'The job must be a map with keys such as name and schedule'],
-    ['a: &x\n  b: *x', expect.any(String)],
-  ])('reads the YAML %j', (text, expected) => {
-    expect(readJob(text)).toEqual(expected);
-  });
+    ['set "method": "POST"', 'set "Method" to "POST"'],
+    ['set "expectCode": "2xx"', 'set "Expected status codes" to "2xx"'],
+    ['set "clock_change": "once"', 'set "If daylight saving time skips or repeats the time" to "Run once"'],
+    ['executor_config.url must start with', '"URL" must start with'],
+    ['add {"name": "m", "default": "x"} to params', 'add the parameter m with the default "x" under "Parameters"'],
+    ['To create it: carillon vars set a VALUE', 'To create it, open Settings'],
+  ])('the hint %j uses the words of the form', (hint, words) => expect(inWordsOfForm(hint)).toBe(words));
 
-  it('a job is the same after it was converted to YAML and back', () => {
-    const tricky = { ...draftOf(job), executor_config: { command: 'a\n  b: #c\n', shell: 'true', timeout: '30' } };
-    expect(readJob(writeJob(tricky))).toEqual(tricky);
+  it("a new child runs on its parent's node, and has its recipients except for monitors", () => {
+    const notify = { on: ['failure'], to: ['mail:ann@example.com', 'ping:https://a/***'], slow_after: '1h' };
+    const child = newChild({ ...definedPart(job), owner: 'Data', notify }, { untagged: 'all', region: 'global' });
+    expect(child).toMatchObject({ parent_job: 'a', placement: 'parent', owner: 'Data' });
+    expect([child.tags, child.notify]).toEqual([undefined, { on: ['failure'], to: ['mail:ann@example.com'] }]);
   });
 
   it('stores invalid YAML without its secrets', () => {
@@ -225,13 +284,13 @@ describe('the job form', () => {
 
   it.each([
     ['30 4 * * *', '0 30 4 * * *'],
-    ['0 2 * * 5-7', '0 0 2 * * 5-6,0'],
+    ['0 2 * * 5-7', '0 0 2 * * 5,6,0'],
     ['TZ=Europe/Berlin 0 2 * * 7', 'TZ=Europe/Berlin 0 0 2 * * 0'],
     ['0 2 */2 * 1', '0 2 */2 * 1'],
     ['0 30 4 * * *', '0 30 4 * * *'],
     ['@every 5m', '@every 5m'],
   ])('completes the schedule %s', (typed, schedule) => {
-    expect(completeCron(typed)).toBe(schedule);
+    expect(readValue('shell', 'schedule', typed)).toBe(schedule);
   });
 });
 

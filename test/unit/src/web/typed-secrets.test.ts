@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { neededKeys } from '../../../../src/state/jobs/executor-keys.ts';
 import { secretKeys } from '../../../../src/state/secrets/job-secrets.ts';
 import type { Draft } from '../../../../src/web/pages/jobs/edit/draft.ts';
-import { gapsIn, neededBy } from '../../../../src/web/pages/jobs/edit/gaps.ts';
+import { gapsIn } from '../../../../src/web/pages/jobs/edit/gaps.ts';
 import { forgottenIn, textWithoutSecrets, withoutSecrets } from '../../../../src/web/pages/jobs/edit/typed-secrets.ts';
 
 const command = (text: string): Draft => ({ executor: 'shell', executor_config: { command: text } });
@@ -71,7 +71,6 @@ describe('the settings without which a job cannot be saved', () => {
   it.each([...neededKeys].filter(([, keys]) => keys.length > 0))(
     'are those that the %s executor requires',
     (executor, keys) => {
-      expect(neededBy(executor)).toEqual(keys);
       const draft = { name: 'a', schedule: '@daily', executor };
       expect(gapsIn(draft, 'cron').length).toBeGreaterThan(0);
       const config = Object.fromEntries(keys.map((key) => [key, 'x']));

@@ -1,11 +1,13 @@
 import type { ReactNode } from 'react';
+import { withScript } from '../../../../state/jobs/spelling/edit-job.ts';
 import { Segments } from '../../../components/segments.tsx';
-import { type Action, actionKeys, actionOf, actions, startKeys } from './actions.ts';
-import { textAt } from './draft.ts';
+import { type Action, actionOf, actions } from './actions.ts';
+import { actionKeys, startKeys, textAt, withValue } from './draft.ts';
 import { FieldView } from './field.tsx';
-import { type Field, mainFieldsOf } from './fields.ts';
+import { commandField, type Field, mainFieldsOf } from './fields.ts';
 import { Line } from './parts.tsx';
 import { selectKind } from './schedule-fields.tsx';
+import { ScriptField } from './script-field.tsx';
 import type { JobForm } from './use-form.ts';
 
 const otherFields: readonly Field[] = [
@@ -33,12 +35,9 @@ export function ActionFields({ form, children }: { readonly form: JobForm; reado
   };
   // The image and the command mean the same in both places, while the other settings differ.
   const move = (to: string): void => {
-    const config = Object.fromEntries(
-      ['image', 'command']
-        .map((key) => [key, textAt(form.draft, `executor_config.${key}`)])
-        .filter(([, text]) => text !== ''),
-    );
-    form.swap(actionKeys, `engine ${executor}`, `engine ${to}`, { executor: to, executor_config: config });
+    const moved = withValue({ executor: to }, 'executor_config.image', textAt(form.draft, 'executor_config.image'));
+    const { job } = withScript(moved, textAt(form.draft, commandField.path), '');
+    form.swap(actionKeys, `engine ${executor}`, `engine ${to}`, job);
   };
   return (
     <Line label="What should happen?">
@@ -58,9 +57,13 @@ export function ActionFields({ form, children }: { readonly form: JobForm; reado
         </p>
       )}
       <div className={executor === 'shell' ? 'fields sole' : 'fields'}>
-        {(mainFieldsOf(form.draft) ?? otherFields).map((field) => (
-          <FieldView key={field.path} field={field} form={form} />
-        ))}
+        {(mainFieldsOf(form.draft) ?? otherFields).map((field) =>
+          field === commandField && executor !== 'kubernetes' ? (
+            <ScriptField key={field.path} form={form} />
+          ) : (
+            <FieldView key={field.path} field={field} form={form} />
+          ),
+        )}
         {children}
       </div>
     </Line>

@@ -1,4 +1,7 @@
+import { withPartDefaults } from '../../../../state/jobs/definition/defined-part.ts';
+import { readJob } from '../../../../state/jobs/spelling/read-job.ts';
 import { type Draft, isHeartbeat, textAt } from './draft.ts';
+import { scriptStart } from './script.ts';
 
 /** An answer to the first question of the form: what should happen? */
 export interface Action {
@@ -9,16 +12,6 @@ export interface Action {
   readonly isFor: (draft: Draft) => boolean;
 }
 
-/** The keys of a job that are replaced when the user selects another answer. */
-export const actionKeys = ['executor', 'executor_config', 'heartbeat'];
-
-/** The other keys that a heartbeat can't have, because they concern runs that Carillon starts. */
-export const startKeys = [
-  ...['tags', 'placement', 'rollout', 'pool', 'priority', 'concurrency', 'queue_limit', 'max_executions', 'catchup'],
-  ...['retries', 'retry', 'run_timeout', 'on_lost', 'pause_after_failures', 'ephemeral'],
-  ...['params', 'env_secrets', 'processors', 'trigger'],
-];
-
 const hasExecutor =
   (...executors: readonly string[]) =>
   (draft: Draft): boolean =>
@@ -27,12 +20,12 @@ const hasExecutor =
 const other: Action = { id: 'other', label: 'Other', initial: {}, isFor: () => true };
 
 export const actions: readonly Action[] = [
-  { id: 'shell', label: 'Run a command', initial: { executor: 'shell' }, isFor: hasExecutor('shell') },
+  { id: 'shell', label: 'Run a command', initial: readJob({ script: scriptStart }).job, isFor: hasExecutor('shell') },
   {
     id: 'http',
     label: 'Call a URL',
-    // Without expected codes, every response is a success, as in Dkron.
-    initial: { executor: 'http', executor_config: { method: 'GET', expectCode: '2xx' } },
+    // A redirect often leads to a login page, whose status would make the run succeed.
+    initial: readJob({ url: '', redirects: 'off' }).job,
     isFor: hasExecutor('http'),
   },
   {
@@ -44,7 +37,7 @@ export const actions: readonly Action[] = [
   {
     id: 'heartbeat',
     label: 'Watch something that runs elsewhere',
-    initial: { heartbeat: { grace: '10m', timeout: '12h' } },
+    initial: withPartDefaults({ heartbeat: {} }),
     isFor: isHeartbeat,
   },
   other,

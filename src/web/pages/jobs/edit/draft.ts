@@ -1,33 +1,12 @@
 import type { SubmittedJob } from '../../../../../dist/api-types.d.ts';
+import { notForHeartbeats } from '../../../../state/inbound/job-rules.ts';
+import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
+import { importKeys } from '../../../../state/jobs/import-keys.ts';
+import { keyOf } from '../../../../state/jobs/job-fields.ts';
 import { readInterval } from '../../../format/schedule-text.ts';
 
 /** A job in the form. It only contains settings that differ from their defaults. */
 export type Draft = Readonly<Record<string, unknown>>;
-
-/** Fields that the server computes. The form doesn't contain them. */
-const computed = [
-  'id',
-  'success_count',
-  'error_count',
-  'last_success',
-  'last_error',
-  'status',
-  'next',
-  'dependent_jobs',
-  'runs',
-  'missed_runs',
-  'usual_ms',
-  'waits_for',
-  'paused_after_failures',
-  'blocked_by',
-  'not_repeated',
-  'skips_next',
-  'first_due',
-];
-const defaults: Draft = { concurrency: 'allow', retries: 0, disabled: false, ephemeral: false };
-
-/** Keys that have a meaning even as an empty map. */
-const switches = ['heartbeat', 'trigger'];
 
 export const isMap = (value: unknown): value is Draft =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
@@ -39,19 +18,16 @@ const isNothing = (value: unknown): boolean =>
   (Array.isArray(value) && value.length === 0) ||
   (isMap(value) && Object.keys(value).length === 0);
 
-export const isHeartbeat = (draft: Draft): boolean => isMap(draft.heartbeat);
+/** The keys that are replaced together if the user selects another kind of trigger, or another kind of work. */
+export const timingKeys = ['schedule', 'parent_job', 'after'];
+export const actionKeys = ['executor', 'executor_config', 'heartbeat'];
 
-export function draftOf(job: Readonly<Record<string, unknown>>): Draft {
-  const kept = Object.entries(job).filter(
-    ([key, value]) =>
-      !computed.includes(key) &&
-      (!isNothing(value) || (isMap(value) && switches.includes(key))) &&
-      value !== defaults[key] &&
-      // If the job has `after`, `parent_job` is left out, because it only repeats the first parent.
-      !(key === 'parent_job' && isMap(job.after)),
-  );
-  return Object.fromEntries(kept);
-}
+/** The other keys that a heartbeat can't have, because they concern runs that Carillon starts. */
+export const startKeys = [...notForHeartbeats.map(keyOf), 'concurrency', 'queue_limit'].filter(
+  (key) => !timingKeys.includes(key) && !actionKeys.includes(key),
+);
+
+export const isHeartbeat = (draft: Draft): boolean => isMap(draft.heartbeat);
 
 export function valueAt(draft: Draft, path: string): unknown {
   return path.split('.').reduce<unknown>((value, key) => (isMap(value) ? value[key] : undefined), draft);
@@ -77,24 +53,12 @@ export function withValue(draft: Draft, path: string, value: unknown, keepsEmpty
   return { ...draft, [key]: next };
 }
 
-/** Metadata that identifies the crontab line, or the job of another scheduler, from which a job was imported. */
-const importKeys = [
-  'crontab',
-  'crontab_line',
-  'crontab_hash',
-  'crontab_disabled',
-  'imported_from',
-  'imported_id',
-  'imported_hash',
-  'imported_disabled',
-];
-
 /**
  * Returns a copy of a job, without the metadata that identifies its origin. `carillon jobs import` would
  * otherwise confuse the copy with the original.
  */
 export const copyOf = (draft: Draft): Draft =>
-  importKeys.reduce<Draft>(
+  [...importKeys].reduce<Draft>(
     (copy, key) => withValue(copy, `metadata.${key}`, undefined),
     withValue(draft, 'name', `${textAt(draft, 'name')}-copy`),
   );
@@ -105,10 +69,7 @@ const isSame = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.s
  * Groups of settings that depend on each other. When two versions of a job are merged, all settings of a group are
  * taken from the same version.
  */
-const groups = [
-  ['schedule', 'parent_job', 'after'],
-  ['executor', 'executor_config', 'heartbeat'],
-] as const;
+const groups = [timingKeys, actionKeys];
 
 /** Merges the user's changes (`mine`) with the version that someone else has saved since `base` (`theirs`). */
 export function merged(base: Draft, mine: Draft, theirs: Draft): Draft {
@@ -119,7 +80,7 @@ export function merged(base: Draft, mine: Draft, theirs: Draft): Draft {
     const isShared = group[0] === 'executor' && mine.executor === theirs.executor;
     if (isMine && !isShared) for (const key of group) result[key] = mine[key];
   }
-  return draftOf(result);
+  return definedPart(result);
 }
 
 function mergedMaps(base: Draft, mine: Draft, theirs: Draft): Draft {

@@ -8,7 +8,7 @@ import { countText } from '../../../format/formats.ts';
 import { jobPath } from '../../../format/job-state.ts';
 import { LeaveGuard } from '../../../layout/leave-guard.tsx';
 import { Conflict } from './conflict.tsx';
-import { changes, type Draft, merged, textAt } from './draft.ts';
+import { changes, type Draft, isHeartbeat, merged, textAt } from './draft.ts';
 import { reveal } from './folded.tsx';
 import { FormView } from './form-view.tsx';
 import type { Mistake } from './gaps.ts';
@@ -19,7 +19,6 @@ import { restored } from './stored-drafts.ts';
 import { type JobForm, useForm } from './use-form.ts';
 import { useSave } from './use-save.ts';
 import { useSubmit } from './use-submit.ts';
-import { WarningList } from './warnings.tsx';
 
 const YamlView = lazy(() => import('./yaml-view.tsx'));
 
@@ -44,10 +43,14 @@ export function Editor({ before, start }: Props) {
   const list = changes(base ?? {}, draft);
   const typed = changes(base ?? start, draft).length + (isBroken ? 1 : 0);
   const stored = useStoredDraft({ base, draft, aside, json, isChanged: typed > 0 });
-  const { save, isSaving, problem, theirs, forget } = useSave(base, stored.remove);
+  const { save, setRunning, isSaving, problem, theirs, forget } = useSave(base, stored.remove);
   const back = isNew ? '/jobs' : jobPath(name);
 
-  const { submit, questioned, close } = useSubmit({ draft, isNew, isBroken, check, showAll, save });
+  const { submit: checkAndSave, questioned, close } = useSubmit({ draft, isNew, isBroken, check, showAll, save });
+  const submit = (isRunning = false): void => {
+    setRunning(isRunning);
+    checkAndSave();
+  };
 
   return (
     <form
@@ -104,13 +107,19 @@ export function Editor({ before, start }: Props) {
       <div className="columns">
         {view === 'yaml' ? (
           <Suspense fallback={<div />}>
-            <YamlView base={base} draft={draft} replace={replace} broken={json} setBroken={setJson} />
+            <YamlView
+              base={base}
+              draft={draft}
+              warnings={form.warnings}
+              replace={replace}
+              broken={json}
+              setBroken={setJson}
+            />
           </Suspense>
         ) : (
           <FormView form={form} isNew={isNew} changed={list} />
         )}
         <div className="stack">
-          {view === 'yaml' && <WarningList list={form.warnings} />}
           <NextRuns draft={draft} />
           {!isNew && list.length > 0 && <Effects draft={draft} />}
           {!isNew && <Changes list={list} />}
@@ -121,9 +130,14 @@ export function Editor({ before, start }: Props) {
       <div className="save-bar">
         <Verdict form={form} mistakes={mistakes} isBroken={isBroken} problem={problem} />
         <span className="push" />
-        <button className="button" type="button" onClick={() => navigate(back)}>
+        <button className="button only-wide" type="button" onClick={() => navigate(back)}>
           Cancel
         </button>
+        {!isHeartbeat(draft) && (
+          <ActionButton job={textAt(draft, 'name')} className="button" disabled={isSaving} onClick={() => submit(true)}>
+            Save and run
+          </ActionButton>
+        )}
         <ActionButton
           job={textAt(draft, 'name')}
           className="button main"

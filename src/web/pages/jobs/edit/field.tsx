@@ -1,9 +1,10 @@
 import { type ReactNode, type RefCallback, useId, useState } from 'react';
+import { readValue } from '../../../../state/jobs/spelling/edit-job.ts';
 import { Select, Suggestions } from '../../../components/dialog-parts.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { fieldTime } from '../../../format/time-of-day.ts';
 import { readLines, readPairs, textAt, valueAt, writeLines, writePairs } from './draft.ts';
-import { completeDuration, completeSeconds, type Field } from './fields.ts';
+import type { Field } from './fields.ts';
 import type { FormState } from './form-state.ts';
 import { ParamFields } from './param-fields.tsx';
 import { focusNow } from './parts.tsx';
@@ -100,8 +101,10 @@ function Control({ field, form, attributes }: ControlProps) {
     case 'area':
       return (
         <textarea
-          className="input code"
-          rows={Math.min(12, Math.max(2, value.split('\n').length))}
+          ref={moveCaretToEnd}
+          className="input code growing"
+          rows={Math.max(3, value.split('\n').length)}
+          autoCapitalize="off"
           spellCheck={false}
           value={value}
           onChange={({ target }) => set(target.value)}
@@ -110,10 +113,12 @@ function Control({ field, form, attributes }: ControlProps) {
       );
     case 'pairs':
       return <Written field={field} form={form} attributes={attributes} read={readPairs} write={writePairs} />;
-    case 'duration':
-    case 'seconds': {
-      const read = kind === 'duration' ? completeDuration : completeSeconds;
-      return <Written field={field} form={form} attributes={attributes} read={read} write={String} isCode={false} />;
+    case 'number':
+    case 'duration': {
+      const read = (text: string): unknown => text.trim() && readValue(textAt(form.draft, 'executor'), path, text);
+      const keyboard = kind === 'number' ? ({ inputMode: 'numeric' } as const) : {};
+      const all = { ...attributes, ...keyboard };
+      return <Written field={field} form={form} attributes={all} read={read} write={String} isCode={false} />;
     }
     case 'environment':
     case 'headers':
@@ -145,24 +150,21 @@ function Control({ field, form, attributes }: ControlProps) {
     default:
       return (
         <input
-          className={kind === 'code' ? 'input code' : 'input'}
-          inputMode={kind === 'number' ? 'numeric' : undefined}
+          className={kind === 'code' || kind === 'secret' ? 'input code' : 'input'}
           placeholder={empty}
           spellCheck={false}
           autoComplete="off"
           value={value}
-          onChange={({ target }) => form.set(path, kind === 'number' ? numberIn(target.value) : target.value)}
+          onChange={({ target }) => set(target.value)}
           {...attributes}
         />
       );
   }
 }
 
-/**
- * Converts text to a whole number. Other text is returned unchanged, so that the server responds with a suitable error
- * message.
- */
-const numberIn = (text: string): number | string => (/^\d{1,15}$/.test(text.trim()) ? Number(text) : text);
+/** Otherwise, text that is typed after the Tab key would stand before the `#!` line. */
+const moveCaretToEnd: RefCallback<HTMLTextAreaElement> = (area) =>
+  area?.setSelectionRange(area.value.length, area.value.length);
 
 /** Converts a time to the browser's time zone, in the format of `datetime-local`. */
 function localTime(text: string): string {

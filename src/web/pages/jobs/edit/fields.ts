@@ -1,8 +1,18 @@
 import type { Job } from '../../../../../dist/api-types.d.ts';
+import { headerRows, type Row, variableRows } from '../../../../state/jobs/spelling/rows.ts';
 import { catchupCap, executionsPerJob } from '../../../api/server-limits.ts';
 import { capital, locale } from '../../../format/formats.ts';
-import { startKeys } from './actions.ts';
-import { type Draft, isHeartbeat, isMap, readPairs, textAt, valueAt, writeLines, writePairs } from './draft.ts';
+import {
+  type Draft,
+  isHeartbeat,
+  isMap,
+  readPairs,
+  startKeys,
+  textAt,
+  valueAt,
+  writeLines,
+  writePairs,
+} from './draft.ts';
 
 /** Executors for which the form has fields. */
 type KnownExecutor = 'shell' | 'http' | 'container' | 'kubernetes';
@@ -15,10 +25,10 @@ export interface Field {
   readonly kind?:
     | 'text'
     | 'code'
+    | 'secret'
     | 'area'
     | 'number'
     | 'duration'
-    | 'seconds'
     | 'choice'
     | 'choices'
     | 'lines'
@@ -57,6 +67,8 @@ export interface Section {
   /** The executors for which this section is shown. If undefined, the section is shown for all jobs. */
   readonly executor?: KnownExecutor | readonly KnownExecutor[];
 }
+
+export const whereParentRan = 'Where its parent ran';
 
 export const poolField: Field = { path: 'pool', label: 'Pool', empty: 'none' };
 export const priorityField: Field = {
@@ -99,20 +111,21 @@ const urlFields: readonly Field[] = [
   { path: 'executor_config.url', label: 'URL', kind: 'code', width: 'wide', example: 'https://example.com/refresh' },
 ];
 
-const commandField: Field = { path: 'executor_config.command', label: 'Command', kind: 'area', width: 'full' };
+export const commandField: Field = { path: 'executor_config.command', label: 'Command', kind: 'area', width: 'full' };
 
-const shellField: Field = {
+export const shellField: Field = {
   path: 'executor_config.shell',
   label: 'Shell',
   kind: 'choice',
   width: 'half',
   options: [
-    ['', 'Only for operators such as | and &&'],
+    ['', 'Automatic'],
     ['true', 'sh'],
     ['bash', 'bash'],
     ['bash -eo pipefail', 'bash, stops at the first failing command'],
     ['false', 'None: run the program directly'],
   ],
+  hint: 'Automatic follows the #! line, or uses sh if the command needs it',
   words: (shell) => ({ true: 'with sh', false: 'no shell' })[shell] ?? `with ${shell}`,
 };
 
@@ -187,11 +200,11 @@ export function mainFieldsOf(draft: Draft): readonly Field[] | undefined {
 }
 
 /** Executors that run programs. */
-export const programs = ['shell', 'container', 'kubernetes'] as const;
+const programs = ['shell', 'container', 'kubernetes'] as const;
 
 const environmentField: Field = { path: 'executor_config.env', label: 'Variables', kind: 'environment', width: 'full' };
 
-const secretsField: Field = {
+export const secretsField: Field = {
   path: 'env_secrets',
   label: 'Variables from secrets',
   kind: 'pairs',
@@ -241,9 +254,21 @@ const sections: readonly Section[] = [
         example: '2xx or 200,404',
       },
       {
+        path: 'executor_config.redirects',
+        label: 'Redirects',
+        kind: 'choice',
+        width: 'half',
+        options: [
+          ['off', "Don't follow"],
+          ['keep_body', 'Follow, but fail if a 301 drops the body'],
+          ['', 'Follow'],
+        ],
+        hint: 'A redirect to a login page would count as a success',
+      },
+      {
         path: 'executor_config.sign',
         label: 'Sign with the secret',
-        kind: 'code',
+        kind: 'secret',
         width: 'half',
         empty: 'not signed',
         hint: 'Lets the application verify the call',
@@ -271,7 +296,7 @@ const sections: readonly Section[] = [
         example: '30 min',
         executor: programs,
       },
-      { path: 'executor_config.timeout', label: 'Timeout in seconds', kind: 'seconds', empty: '30', executor: 'http' },
+      { path: 'executor_config.timeout', label: 'Timeout in seconds', kind: 'duration', empty: '30', executor: 'http' },
       {
         path: 'retries',
         label: 'Retries',
@@ -462,7 +487,7 @@ const sections: readonly Section[] = [
       {
         path: 'trigger.secret',
         label: "Sender's secret",
-        kind: 'code',
+        kind: 'secret',
         width: 'half',
         hint: 'The name of a secret, not its value',
         applies: (draft) => !['', 'url'].includes(textAt(draft, 'trigger.from')),
@@ -532,6 +557,7 @@ const sections: readonly Section[] = [
           ['least_loaded', 'Least loaded'],
           ['round_robin', 'Round robin'],
           ['sticky', 'Same node while it is up'],
+          ['parent', whereParentRan],
         ],
       },
       {
@@ -642,19 +668,13 @@ export function sectionsFor(draft: Draft): readonly Section[] {
     .filter(({ fields }) => fields.length > 0);
 }
 
-/**
- * Replaces JSON keys in an error message from the server with the labels of the form, as in `"Retry interval" must be a
- * duration`.
- */
-export function inWordsOfForm(sentence: string): string {
-  const labels = [...sections.flatMap(({ fields }) => fields), ...heartbeatFields].map(
-    ({ path, label }) => [path, label] as const,
-  );
-  return sentence.replace(/\b[a-z]+(?:[._][a-z]+)+\b/gi, (key) => {
-    const label = labels.find(([path]) => path === key.charAt(0).toLowerCase() + key.slice(1))?.[1];
-    return label === undefined ? key : `"${label.replace(/,.*/, '')}"`;
-  });
-}
+/** All fields that have a label. */
+export const labelledFields: readonly Field[] = [
+  ...sections.flatMap(({ fields }) => fields),
+  ...heartbeatFields,
+  ...urlFields,
+  ...imageFields,
+];
 
 /** Summarises the values in a section, for example "3 retries, 10m apart". Empty if no field has a value. */
 export function valuesIn({ fields }: Section, draft: Draft): string {
@@ -670,9 +690,10 @@ export function valuesIn({ fields }: Section, draft: Draft): string {
 
 const typedKinds: ReadonlySet<Field['kind']> = new Set(['params', 'pairs', 'lines']);
 
-function valueWords({ path, label, kind = 'text', options = [], words }: Field, draft: Draft): string {
+function valueWords(field: Field, draft: Draft): string {
+  const { path, label, kind = 'text', options = [], words } = field;
+  if (!hasValue(field, draft)) return '';
   const value = valueAt(draft, path);
-  if (value === undefined) return '';
   const text = isMap(value) ? writePairs(value) : textAt(draft, path);
   if (words !== undefined) return words(text);
   const optionOf = (name: string): string => options.find(([option]) => option === name)?.[1] ?? name;
@@ -693,7 +714,7 @@ function valueWords({ path, label, kind = 'text', options = [], words }: Field, 
       return optionOf(text).toLowerCase();
     case 'environment':
     case 'headers':
-      return countWords(String(readRows(kind, text)?.length ?? 1), kind === 'headers' ? 'header' : 'variable');
+      return countWords(String(rowsIn(kind, draft)?.length ?? 1), kind === 'headers' ? 'header' : 'variable');
     case 'time':
       return `${label.toLowerCase()} ${new Date(text).toLocaleDateString(locale)}`;
     default:
@@ -707,85 +728,15 @@ export type Param = Partial<NonNullable<Job['params']>[number]>;
 export const paramsIn = (value: unknown): readonly Param[] =>
   Array.isArray(value) ? (value.filter(isMap) as readonly Param[]) : [];
 
-export type Row = readonly [name: string, value: string];
-
-/** Converts `A=1,B=2` or `["Accept: text/plain"]` to rows. Null if the text has a different format. */
-export function readRows(kind: 'environment' | 'headers', text: string): readonly Row[] | null {
-  if (text === '') return [];
-  const lines = kind === 'environment' ? text.split(',') : listIn(text);
-  const separator = kind === 'environment' ? '=' : ':';
-  if (lines === null || lines.some((line) => !line.includes(separator))) return null;
-  return lines.map((line) => {
-    const at = line.indexOf(separator);
-    return [line.slice(0, at), kind === 'headers' ? line.slice(at + 1).trim() : line.slice(at + 1)];
-  });
+/** Returns the variables or the headers of a job as rows. Null if their text has another format. */
+export function rowsIn(kind: 'environment' | 'headers', { executor_config: given }: Draft): readonly Row[] | null {
+  const settings = isMap(given) ? given : {};
+  return kind === 'environment' ? variableRows(settings) : headerRows(settings);
 }
 
-function listIn(text: string): readonly string[] | null {
-  try {
-    const value: unknown = JSON.parse(text);
-    return Array.isArray(value) && value.every((line) => typeof line === 'string') ? value : null;
-  } catch {
-    return null;
-  }
-}
+/** Returns the paths at which the value of a field is stored. */
+export const storedPathsOf = ({ path, kind }: Field): readonly string[] =>
+  kind === 'environment' ? [path, `${path}_json`] : [path];
 
-export function writeRows(kind: 'environment' | 'headers', rows: readonly Row[]): string {
-  const filled = rows.filter(([name, value]) => name !== '' || value !== '');
-  if (filled.length === 0) return '';
-  if (kind === 'environment') return filled.map((row) => row.join('=')).join(',');
-  return JSON.stringify(filled.map((row) => row.join(': ')));
-}
-
-const unitsMs: readonly (readonly [name: RegExp, ms: number])[] = [
-  [/^ms$/, 1],
-  [/^(?:s|secs?|seconds?)$/, 1_000],
-  [/^(?:m|mins?|minutes?)$/, 60_000],
-  [/^(?:h|hrs?|hours?)$/, 3_600_000],
-  [/^(?:d|days?)$/, 86_400_000],
-  [/^(?:w|weeks?)$/, 604_800_000],
-];
-
-/** Parses a duration as the pages print it, such as "1 h 30 min". NaN if the text isn't one. */
-function durationMsOf(text: string): number {
-  const plain = text
-    .toLowerCase()
-    .replace(/,(?=\d{3}\b)/g, '')
-    .trim();
-  if (!/^(?:\d+(?:\.\d+)? *[a-z]+ *)+$/.test(plain)) return Number.NaN;
-  const parts = [...plain.matchAll(/([\d.]+) *([a-z]+)/g)].map(
-    ([, amount, unit = '']) => Number(amount) * (unitsMs.find(([name]) => name.test(unit))?.[1] ?? Number.NaN),
-  );
-  return Math.round(parts.reduce((sum, ms) => sum + ms));
-}
-
-/** Converts "10 min" to the format of the API. Other texts stay the same, and the server checks them. */
-export function completeDuration(text: string): string {
-  const ms = durationMsOf(text);
-  if (!Number.isSafeInteger(ms) || /^(?:[\d.]+(?:h|ms|m|s))+$/.test(text)) return text;
-  const parts = { h: Math.floor(ms / 3_600_000), m: Math.floor(ms / 60_000) % 60, s: (ms % 60_000) / 1_000 };
-  return (
-    Object.entries(parts)
-      .map(([unit, amount]) => (amount === 0 ? '' : amount + unit))
-      .join('') || '0s'
-  );
-}
-
-/** Converts "10 min" to a number of seconds. */
-export function completeSeconds(text: string): string {
-  const seconds = durationMsOf(text) / 1_000;
-  return Number.isSafeInteger(seconds) ? String(seconds) : text;
-}
-
-/** Converts a cron expression with the five fields of a crontab to six fields. */
-export function completeCron(text: string): string {
-  const [, zone = '', rest = ''] = /^((?:CRON_)?TZ=\S*\s+)?(.*)$/s.exec(text.trim()) ?? [];
-  const [minute = '', hour, day = '', month, weekday, ...more] = rest.split(/\s+/);
-  if (weekday === undefined || more.length > 0 || minute.startsWith('@')) return text;
-  // If a day field starts with a star, cron requires both day fields to match, which six fields can't express.
-  const days = [day, weekday];
-  if (days.some((field) => field.startsWith('*')) && !days.includes('*')) return text;
-  // In a crontab, Sunday can also be 7.
-  const weekdays = weekday.split(',').map((item) => item.replace(/^7$/, '0').replace(/^([0-6])-7$/, '$1-6,0'));
-  return `${zone}0 ${minute} ${hour} ${day} ${month} ${weekdays.join(',')}`;
-}
+export const hasValue = (field: Field, draft: Draft): boolean =>
+  storedPathsOf(field).some((path) => valueAt(draft, path) !== undefined);

@@ -1,3 +1,4 @@
+import type { JobNote } from '../../../../state/jobs/spelling/script-notes.ts';
 import type { Draft } from './draft.ts';
 
 /** A setting that is valid, but may not do what the user wants. */
@@ -5,6 +6,8 @@ export interface Warning {
   /** Path of the field at which it is shown. */
   readonly path: string;
   readonly message: string;
+  /** The message for the YAML view, which has keys instead of labels. */
+  readonly keyMessage: string;
   /** The name of a secret that doesn't exist. */
   readonly secret?: string | undefined;
 }
@@ -16,4 +19,5 @@ export interface FormState {
   readonly leave: (path: string) => void;
   readonly errorAt: (path: string) => string | null;
   readonly warnings?: readonly Warning[];
+  readonly notes?: readonly JobNote[];
 }

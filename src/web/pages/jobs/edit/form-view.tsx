@@ -1,6 +1,6 @@
-import { useEffect, useId, useRef } from 'react';
+import { useId } from 'react';
 import { ActionFields } from './action-fields.tsx';
-import { type Change, isHeartbeat, valueAt } from './draft.ts';
+import { type Change, isHeartbeat, valueAt, withValue } from './draft.ts';
 import { FieldView } from './field.tsx';
 import {
   type Field,
@@ -9,17 +9,21 @@ import {
   poolField,
   recipientsField,
   type Section,
+  secretsField,
   sectionsFor,
+  shellField,
+  storedPathsOf,
   valuesIn,
 } from './fields.ts';
 import { Folded } from './folded.tsx';
-import type { FormState } from './form-state.ts';
 import { OwnerName, PoolName } from './job-names.tsx';
 import { Line } from './parts.tsx';
 import { ProcessorFields } from './processor-fields.tsx';
 import { Recipients } from './recipients.tsx';
 import { RunOnFields } from './run-on-fields.tsx';
 import { ScheduleFields } from './schedule-fields.tsx';
+import { ShellField } from './script-field.tsx';
+import { SecretName, SecretVariables } from './secret-fields.tsx';
 import type { JobForm } from './use-form.ts';
 
 interface Props {
@@ -33,10 +37,9 @@ const nameField: Field = { path: 'name', label: 'Name', width: 'full', hint: 'Lo
 /** Asks what should happen, when, where, and who is notified. All other settings are under one heading. */
 export function FormView({ form, isNew, changed }: Props) {
   const nameId = useId();
-  const box = useRef<HTMLDivElement>(null);
-  useEffect(() => {
-    if (isNew) box.current?.querySelector<HTMLElement>('textarea, input[data-path]')?.focus();
-  }, [isNew]);
+  // Settings that the first fields already show don't open a section.
+  const placed = withValue(form.draft, 'placement', form.draft.placement === 'parent' ? '' : form.draft.placement);
+  const chosen = withValue(placed, shellField.path, form.shell);
   const isWatched = isHeartbeat(form.draft);
   const sections = sectionsFor(form.draft);
   const fieldsOf = (question: Section['question']) =>
@@ -48,31 +51,28 @@ export function FormView({ form, isNew, changed }: Props) {
   );
   const stateOf = (paths: readonly string[]) => ({
     isChanged: !isNew && changed.some(({ path }) => paths.some((one) => path === one || path.startsWith(`${one}.`))),
-    hasValue: paths.some((path) => valueAt(form.draft, path) !== undefined),
+    hasValue: paths.some((path) => valueAt(chosen, path) !== undefined),
     mistakes: paths.filter((path) => form.errorAt(path) !== null).length,
     warnings: form.warnings.filter(({ path }) => paths.includes(path)).length,
   });
   const wordsOf = (section: Section): string =>
-    [
-      valuesIn(section, form.draft),
-      ...(section.hasProcessors ? Object.keys(valueAt(form.draft, 'processors') ?? {}) : []),
-    ]
+    [valuesIn(section, chosen), ...(section.hasProcessors ? Object.keys(valueAt(form.draft, 'processors') ?? {}) : [])]
       .filter((words) => words !== '')
       .join(', ');
   const summary = more.map(wordsOf).filter((words) => words !== '');
   return (
-    <div className="form" ref={box}>
+    <div className="form">
+      {isNew && (
+        <Line label="Name" field={nameId}>
+          <FieldView id={nameId} field={nameField} form={form} isFirst />
+        </Line>
+      )}
       <ActionFields form={form}>{fieldsOf('what')}</ActionFields>
       <ScheduleFields form={form}>{fieldsOf('when')}</ScheduleFields>
       {!isWatched && <RunOnFields form={form} />}
       <Line label="Who is notified?">
         <div className="fields">{fieldsOf('who')}</div>
       </Line>
-      {isNew && (
-        <Line label="Name" field={nameId}>
-          <FieldView id={nameId} field={nameField} form={form} />
-        </Line>
-      )}
       <div className="folds">
         <Folded
           title="More settings"
@@ -102,19 +102,22 @@ export function FormView({ form, isNew, changed }: Props) {
 }
 
 const pathsOf = ({ fields, hasProcessors }: Section): readonly string[] => [
-  ...fields.map(({ path }) => path),
+  ...fields.flatMap(storedPathsOf),
   ...(hasProcessors ? ['processors'] : []),
 ];
 
-const Fields = ({ section, form }: { readonly section: Section; readonly form: FormState }) =>
+const Fields = ({ section, form }: { readonly section: Section; readonly form: JobForm }) =>
   section.fields
     .filter((field) => isShown(field, form.draft))
     .map((field) => <PickedField key={field.path} field={field} form={form} />);
 
 /** Shows a field. Some fields have a list of suggestions. */
-function PickedField({ field, form }: { readonly field: Field; readonly form: FormState }) {
+function PickedField({ field, form }: { readonly field: Field; readonly form: JobForm }) {
   if (field === poolField) return <PoolName form={form} />;
   if (field === ownerField) return <OwnerName form={form} />;
   if (field === recipientsField) return <Recipients form={form} />;
+  if (field === shellField) return <ShellField form={form} />;
+  if (field === secretsField) return <SecretVariables form={form} />;
+  if (field.kind === 'secret') return <SecretName field={field} form={form} />;
   return <FieldView field={field} form={form} />;
 }

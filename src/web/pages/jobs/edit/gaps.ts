@@ -1,6 +1,9 @@
+import { neededKeys } from '../../../../state/jobs/executor-keys.ts';
 import { scheduleGap } from '../../../format/schedule-text.ts';
 import { type Draft, isHeartbeat, isMap, type Kind, textAt } from './draft.ts';
+import { mainFieldsOf } from './fields.ts';
 import { parentsIn } from './parents.ts';
+import { hasCommands } from './script.ts';
 
 /** An error in a job. `path` is null if it isn't about a single field. */
 export interface Mistake {
@@ -8,29 +11,25 @@ export interface Mistake {
   readonly message: string;
 }
 
-/** The settings that each executor requires, with the message that is displayed if they are missing. */
-const neededFields: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  shell: { command: 'Enter a command' },
-  container: { image: 'Enter an image' },
-  kubernetes: { image: 'Enter an image' },
-  http: { url: 'Enter a URL', method: 'Select a method' },
+/** What the form says if a required field is empty. */
+const requests: Readonly<Record<string, string>> = {
+  command: 'Enter a command',
+  image: 'Enter an image',
+  url: 'Enter a URL',
+  method: 'Select a method',
 };
 
-/**
- * The settings that are required by executors without their own fields in the form. For these executors, the user
- * enters all settings as `key=value` in a single field.
- */
-const neededSettings: Readonly<Record<string, readonly string[]>> = {
-  kafka: ['brokerAddress', 'topic'],
-  nats: ['url', 'subject'],
-  rabbitmq: ['url', 'queue.name'],
-  grpc: ['url'],
-  gcppubsub: ['project', 'topic'],
-};
-
-/** Returns the settings that an executor requires. */
-export const neededBy = (executor: string): readonly string[] =>
-  neededSettings[executor] ?? Object.keys(neededFields[executor] ?? {});
+function executorGaps(draft: Draft): readonly Mistake[] {
+  const executor = textAt(draft, 'executor');
+  const config = isMap(draft.executor_config) ? draft.executor_config : {};
+  const has = (key: string): boolean => hasCommands(String(config[key] ?? config[`${key}.file`] ?? ''));
+  const needed = executor === 'kubernetes' && !has('template') ? ['image'] : (neededKeys.get(executor) ?? []);
+  const missing = needed.filter((key) => !has(key));
+  if (mainFieldsOf(draft) !== undefined)
+    return missing.map((key) => ({ path: `executor_config.${key}`, message: requests[key] ?? `Enter ${key}` }));
+  // The settings of other executors are entered in a single field.
+  return missing.length === 0 ? [] : [{ path: 'executor_config', message: `Enter ${missing.join(' and ')}` }];
+}
 
 /**
  * Returns what has to be entered before the job can be saved. The API accepts some of these jobs for compatibility with
@@ -38,11 +37,6 @@ export const neededBy = (executor: string): readonly string[] =>
  */
 export function gapsIn(draft: Draft, kind: Kind): readonly Mistake[] {
   const executor = textAt(draft, 'executor');
-  const config = isMap(draft.executor_config) ? draft.executor_config : {};
-  const has = (key: string): boolean => String(config[key] ?? '').trim() !== '';
-  const isInTemplate = executor === 'kubernetes' && has('template');
-  const fields = Object.entries(neededFields[executor] ?? {}).filter(([key]) => !isInTemplate && !has(key));
-  const settings = (neededSettings[executor] ?? []).filter((key) => !has(key) && !has(`${key}.file`));
   const schedule = kind === 'parent' || kind === 'webhook' ? null : scheduleGap(textAt(draft, 'schedule'));
   return [
     ...(textAt(draft, 'name') === '' ? [{ path: 'name', message: 'Enter a name' }] : []),
@@ -50,7 +44,6 @@ export function gapsIn(draft: Draft, kind: Kind): readonly Mistake[] {
     ...(kind === 'parent' && parentsIn(draft).length === 0 ? [{ path: 'parent_job', message: 'Add a job' }] : []),
     ...(kind === 'webhook' && !isMap(draft.trigger) ? [{ path: 'trigger.from', message: 'Select a sender' }] : []),
     ...(executor === '' && !isHeartbeat(draft) ? [{ path: 'executor', message: 'Enter the name of an executor' }] : []),
-    ...fields.map(([key, message]) => ({ path: `executor_config.${key}`, message })),
-    ...(settings.length === 0 ? [] : [{ path: 'executor_config', message: `Enter ${settings.join(' and ')}` }]),
+    ...executorGaps(draft),
   ];
 }

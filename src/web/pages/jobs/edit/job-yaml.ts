@@ -1,47 +1,36 @@
-import { parse, stringify } from 'yaml';
-import { actions } from './actions.ts';
-import { type Draft, isMap, textAt, valueAt, withValue } from './draft.ts';
-import { completeCron } from './fields.ts';
+import { isMap, isSeq } from 'yaml';
+import { isJsonObject } from '../../../../encoding/json-object.ts';
+import { YamlFault, YamlText } from '../../../../encoding/yaml.ts';
+import { yamlOf } from '../../../../encoding/yaml-writer.ts';
+import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
+import { type ReadJob, readJob } from '../../../../state/jobs/spelling/read-job.ts';
+import { writeJob } from '../../../../state/jobs/spelling/write-job.ts';
+import { jobInYaml } from '../../../../state/jobs/spelling/yaml-types.ts';
+import type { Draft } from './draft.ts';
 
-export const writeJob = (draft: Draft): string => stringify(draft, { lineWidth: 0, aliasDuplicateObjects: false });
+export const writeYaml = (draft: Draft): string => yamlOf(writeJob(draft));
 
-/** Parses a job in YAML or JSON. Returns an error message if the text isn't valid. */
-export function readJob(text: string): Draft | string {
+/** Reads a text with one job, as `carillon apply` does. If the text is invalid, the result has problems. */
+export function readYaml(text: string): ReadJob {
   try {
-    const value: unknown = parse(text, { logLevel: 'error' });
-    // An alias can refer to its own map, which couldn't be sent.
-    if (isMap(value)) return withLongForms(JSON.parse(JSON.stringify(value)));
-    return 'The job must be a map with keys such as name and schedule';
+    const yaml = new YamlText(text);
+    const [node, ...others] = yaml.documents.flatMap(({ contents }) => jobsIn(contents));
+    if (others.length > 0) return invalid('The text has several jobs. Enter one, or use carillon apply');
+    const given = yaml.read(node, jobInYaml);
+    if (!isJsonObject(given)) return invalid('The job must be a map with keys such as name and schedule');
+    const read = readJob(given);
+    return { ...read, job: definedPart(read.job) };
   } catch (error) {
-    return (error instanceof Error ? error.message : '').split('\n')[0]?.replace(/:$/, '') ?? '';
+    if (error instanceof RangeError) return invalid('The text is nested too deeply');
+    if (error instanceof YamlFault) return invalid(`Line ${error.line}: ${error.message}`);
+    throw error;
   }
 }
 
-/** Settings of executors that job files can have next to the name of the job. */
-const shortKeys = ['command', 'url', 'method', 'image', 'timeout', 'shell', 'cwd'];
-const impliedExecutors = [
-  ['url', 'http'],
-  ['image', 'container'],
-  ['command', 'shell'],
-] as const;
+const invalid = (problem: string): ReadJob => ({ job: {}, problems: [problem], warnings: [], notes: [] });
 
-/**
- * Converts the short forms that most examples in the manual use to the keys of the API. The server reports other ones as
- * errors or as unknown keys.
- */
-function withLongForms(given: Draft): Draft {
-  const short = shortKeys.filter((key) => key in given && valueAt(given, `executor_config.${key}`) === undefined);
-  const executor = textAt(given, 'executor') || (impliedExecutors.find(([key]) => short.includes(key))?.[1] ?? '');
-  const initial =
-    'executor' in given || 'executor_config' in given ? {} : actions.find(({ id }) => id === executor)?.initial;
-  let job = short.reduce<Draft>(
-    (before, key) => withValue(withValue(before, key, undefined), `executor_config.${key}`, textAt(given, key)),
-    { ...given, ...initial },
-  );
-  if (executor === 'shell' && short.includes('command') && valueAt(job, 'executor_config.shell') === undefined)
-    job = withValue(job, 'executor_config.shell', 'true');
-  if (typeof job.schedule === 'string') job = { ...job, schedule: completeCron(job.schedule) };
-  return typeof job.after === 'string' || Array.isArray(job.after)
-    ? { ...job, after: { jobs: [job.after].flat() } }
-    : job;
+/** A job that is pasted from a file may be the only item of a list, or of `jobs`. */
+function jobsIn(contents: unknown): readonly unknown[] {
+  const list = isMap(contents) && contents.items.length === 1 ? contents.get('jobs', true) : contents;
+  return isSeq(list) ? list.items : [contents];
 }

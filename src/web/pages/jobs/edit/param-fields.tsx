@@ -1,5 +1,7 @@
+import { executorsWithEnvironment } from '../../../../state/jobs/executors.ts';
+import { getParamVariableName } from '../../../../state/jobs/params.ts';
 import { textAt, valueAt } from './draft.ts';
-import { type Param, paramsIn, programs } from './fields.ts';
+import { type Param, paramsIn } from './fields.ts';
 import type { FormState } from './form-state.ts';
 
 const texts = [
@@ -72,8 +74,8 @@ export function ParamFields({ path, form }: { readonly path: string; readonly fo
 /** Says how the job reads its parameters. */
 function usageOf(params: readonly Param[], executor: string): string {
   const names = params.flatMap(({ name }) => (typeof name === 'string' && name !== '' ? name : []));
-  const isProgram = programs.some((one) => one === executor);
-  const referenceOf = (name: string): string => (isProgram ? `$PARAM_${name.toUpperCase()}` : `\${param.${name}}`);
+  const isProgram = executorsWithEnvironment.includes(executor);
+  const referenceOf = (name: string): string => (isProgram ? `$${getParamVariableName(name)}` : `\${param.${name}}`);
   if (names.length === 0) return `The job reads a parameter named day as ${referenceOf('day')}.`;
   return `The job reads ${names.length === 1 ? 'it' : 'them'} as ${names.map(referenceOf).join(', ')}.`;
 }

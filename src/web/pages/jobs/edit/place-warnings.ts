@@ -1,7 +1,9 @@
+import { inShortSpelling } from '../../../../state/jobs/spelling/short-keys.ts';
 import { capital } from '../../../format/formats.ts';
 import { type Draft, textAt, valueAt } from './draft.ts';
-import { inWordsOfForm, isShown, mainFieldsOf, sectionsFor } from './fields.ts';
+import { isShown, labelledFields, mainFieldsOf, sectionsFor } from './fields.ts';
 import type { Warning } from './form-state.ts';
+import { inWordsOfForm } from './form-words.ts';
 
 /** A warning as the server reports it. `field` is a key of the job, or empty. */
 export interface ServerWarning {
@@ -12,7 +14,7 @@ export interface ServerWarning {
 }
 
 /** Fields that contain only the name of a secret. */
-const secretNames = ['executor_config.sign', 'trigger.secret'];
+const secretNames = labelledFields.filter(({ kind }) => kind === 'secret').map(({ path }) => path);
 
 /** Finds the field of the form at which a warning is shown. If no field fits, that is the command or the URL. */
 export function placeWarning({ text, field = '', secret }: ServerWarning, draft: Draft): Warning {
@@ -35,5 +37,10 @@ export function placeWarning({ text, field = '', secret }: ServerWarning, draft:
   const effect = path === 'trigger.secret' ? 'every delivery will be refused' : 'every run will fail';
   const message =
     secret === undefined ? capital(inWordsOfForm(text)) : `The secret ${secret} doesn't exist, so ${effect}.`;
-  return { path: path ?? main.at(-1) ?? '', message, secret };
+  return {
+    path: path ?? main.at(-1) ?? '',
+    message,
+    keyMessage: secret === undefined ? capital(inShortSpelling(text)) : message,
+    secret,
+  };
 }

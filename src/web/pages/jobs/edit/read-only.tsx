@@ -3,7 +3,7 @@ import { Notice } from '../../../components/notice.tsx';
 import { useTitle } from '../../../components/use-title.ts';
 import { jobPath } from '../../../format/job-state.ts';
 import type { Draft } from './draft.ts';
-import { writeJob } from './job-yaml.ts';
+import { writeYaml } from './job-yaml.ts';
 
 interface Props {
   readonly name: string;
@@ -25,7 +25,7 @@ export default function ReadOnly({ name, job, refusal }: Props) {
         {refusal}.
       </Notice>
       <section className="definition" tabIndex={0} aria-label="Job definition">
-        <pre>{writeJob(job)}</pre>
+        <pre>{writeYaml(job)}</pre>
       </section>
     </>
   );

@@ -1,4 +1,5 @@
 import { useEffect, useId, useRef, useState } from 'react';
+import { usualSchedule } from '../../../../state/jobs/spelling/usual-forms.ts';
 import { useCalendars } from '../../../api/calendars.ts';
 import { useClusterClockChange } from '../../../api/cluster-zone.ts';
 import { Select } from '../../../components/dialog-parts.tsx';
@@ -22,7 +23,6 @@ import {
 import { ownZone } from '../../../format/zone.ts';
 import { type Draft, textAt, valueAt } from './draft.ts';
 import { Written } from './field.tsx';
-import { completeCron } from './fields.ts';
 import type { FormState } from './form-state.ts';
 import { Chips, FieldError, Row } from './parts.tsx';
 
@@ -326,7 +326,7 @@ const readCron = (text: string): string =>
   text
     .split('\n')
     .filter((line) => line.trim() !== '')
-    .map((line) => completeCron(line.trim()))
+    .map((line) => usualSchedule(line.trim()))
     .join('; ');
 const writeCron = (value: unknown): string => String(value).replace(/\s*;\s*/g, '\n');
 

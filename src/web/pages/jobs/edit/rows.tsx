@@ -1,6 +1,8 @@
 import { type ReactNode, useState } from 'react';
-import { textAt } from './draft.ts';
-import { type Field, type Row, readRows, writeRows } from './fields.ts';
+import type { Row } from '../../../../state/jobs/spelling/rows.ts';
+import { usualSettings } from '../../../../state/jobs/spelling/usual-forms.ts';
+import { type Draft, textAt } from './draft.ts';
+import { type Field, rowsIn, storedPathsOf } from './fields.ts';
 import type { FormState } from './form-state.ts';
 
 interface Props {
@@ -14,10 +16,18 @@ interface Props {
  * A table of names and values, which always contains an additional empty row. If the text can't be displayed as rows,
  * `children` is shown instead.
  */
-export function Rows({ field: { path, label }, kind, form, children }: Props) {
-  const text = textAt(form.draft, path);
-  const [typed, setTyped] = useState<readonly Row[]>(() => readRows(kind, text) ?? []);
-  const rows = writeRows(kind, typed) === text ? typed : readRows(kind, text);
+export function Rows({ field, kind, form, children }: Props) {
+  const { path, label } = field;
+  const paths = storedPathsOf(field);
+  const jobWith = (all: readonly Row[]): Draft => {
+    const filled = all.filter((row) => row.join('') !== '').map(([name, value]) => ({ name, value }));
+    const given = filled.length === 0 ? {} : { [path.replace('executor_config.', '')]: filled };
+    return { executor_config: usualSettings(textAt(form.draft, 'executor'), given) };
+  };
+  const [typed, setTyped] = useState<readonly Row[]>(() => rowsIn(kind, form.draft) ?? []);
+  const typedJob = jobWith(typed);
+  const isCurrent = paths.every((one) => textAt(typedJob, one) === textAt(form.draft, one));
+  const rows = isCurrent ? typed : rowsIn(kind, form.draft);
   if (rows === null) return children;
   const last = rows.at(-1);
   const shown: readonly Row[] = last === undefined || last.join('') !== '' ? [...rows, ['', '']] : rows;
@@ -26,7 +36,8 @@ export function Rows({ field: { path, label }, kind, form, children }: Props) {
   const change = (place: number, row: Row): void => {
     const next = shown.map((one, at) => (at === place ? row : one));
     setTyped(next);
-    form.set(path, writeRows(kind, next));
+    const job = jobWith(next);
+    for (const one of paths) form.set(one, textAt(job, one));
   };
   return (
     <div className="rows">
@@ -46,7 +57,7 @@ export function Rows({ field: { path, label }, kind, form, children }: Props) {
           <input
             className="input code"
             aria-label={`${label}, value ${place + 1}`}
-            placeholder={kind === 'headers' ? 'Value' : 'Value, without commas'}
+            placeholder="Value"
             spellCheck={false}
             autoComplete="off"
             value={value}

@@ -1,15 +1,19 @@
 import { useMembers, usePlacement } from '../../../api/targets.ts';
+import { Select } from '../../../components/dialog-parts.tsx';
 import { Matches } from '../../../components/matches.tsx';
 import { Segments } from '../../../components/segments.tsx';
 import { pairTexts } from '../../../format/formats.ts';
 import { tagsOf } from '../../../format/member.ts';
 import { countWords, type RunOn, readRunOn, type Tags, writeRunOn } from '../../../format/run-on.ts';
 import { type Draft, isMap, readPairs, valueAt } from './draft.ts';
-import type { FormState } from './form-state.ts';
+import { whereParentRan } from './fields.ts';
 import { Chips, FieldError, Line } from './parts.tsx';
+import type { JobForm } from './use-form.ts';
 import { FieldWarnings } from './warnings.tsx';
 
 const every = 'every';
+/** The option for `placement: parent` in the list of hosts. No tag can select a host with a colon in its name. */
+const ofParent = 'placement:parent';
 
 function tagsIn(draft: Draft): Tags {
   const tags = valueAt(draft, 'tags');
@@ -20,46 +24,72 @@ function tagsIn(draft: Draft): Tags {
  * Fields for the nodes on which the job runs. If the job has no tags, they show where it runs because of the cluster's
  * settings.
  */
-export function RunOnFields({ form }: { readonly form: FormState }) {
+export function RunOnFields({ form }: { readonly form: JobForm }) {
   const placement = usePlacement();
   const members = useMembers() ?? [];
   if (placement === null) return null;
   const runOn = readRunOn(tagsIn(form.draft), placement);
   const set = (next: RunOn): void => form.set('tags', writeRunOn(next, placement));
   const counts = [...new Set([1, null, runOn.count])];
-  /** Adds the tags that the user has typed. They may contain the number of nodes, as in `role=web:2`. */
+  /** Adds the hosts and tags that the user has typed. Tags may contain the number of nodes, as in `role=web:2`. */
   const add = (text: string): void => {
+    if (!text.includes('=')) {
+      selectHost(text);
+      return;
+    }
     const added = readRunOn(readPairs(text), placement);
     const hasCount = /:/.test(text) && added.count !== null;
     set({ count: hasCount ? added.count : runOn.count, tags: { ...runOn.tags, ...added.tags } });
   };
+  const { node: host = '', ...otherTags } = runOn.tags;
+  const isWithParent = form.draft.placement === 'parent';
+  const selectHost = (name: string): void => {
+    if (name === ofParent || isWithParent) form.set('placement', name === ofParent ? 'parent' : undefined);
+    if (name === '') set({ count: 1, tags: otherTags });
+    else if (name === ofParent) form.set('tags', undefined);
+    else set({ count: null, tags: { ...otherTags, node: name } });
+  };
+  const hosts = [...new Set([host, ...members.map(({ Name, Tags: own }) => own.node ?? Name)])].filter(Boolean).sort();
   return (
     <Line label="Where?">
-      <Segments
-        label="Run on"
-        options={counts.map((count) => [count ?? every, countWords(count)] as const)}
-        value={runOn.count ?? every}
-        onSelect={(value) => set({ ...runOn, count: value === every ? null : Number(value) })}
-      />
       <div className="inline">
+        <Select
+          aria-label="Host"
+          value={isWithParent ? ofParent : host}
+          onChange={selectHost}
+          options={hosts.map((name) => [name, name])}
+        >
+          <option value="">Any host</option>
+          {(form.kind === 'parent' || isWithParent) && <option value={ofParent}>{whereParentRan}</option>}
+        </Select>
+        {!isWithParent && (host === '' || runOn.count !== null) && (
+          <Segments
+            label="Run on"
+            options={counts.map((count) => [count ?? every, countWords(count)] as const)}
+            value={runOn.count ?? every}
+            onSelect={(value) => set({ ...runOn, count: value === every ? null : Number(value) })}
+          />
+        )}
+      </div>
+      <div className="inline" hidden={isWithParent && form.draft.tags === undefined}>
         <span className="quiet">with tags</span>
         <Chips
           path="tags"
-          items={pairTexts(runOn.tags)}
+          items={pairTexts(otherTags)}
           onRemove={(item) => {
             const tags = Object.entries(runOn.tags).filter((pair) => pair.join('=') !== item);
             set({ ...runOn, tags: Object.fromEntries(tags) });
           }}
           label="Add tag"
-          placeholder="key=value"
-          suggestions={[...new Set(members.flatMap(tagsOf))].sort()}
+          placeholder="key=value, or a host"
+          suggestions={[...[...new Set(members.flatMap(tagsOf))].sort(), ...hosts]}
           onAdd={add}
         />
         <div className="push">
           <Matches tags={runOn.tags} members={members} placement={placement} />
         </div>
       </div>
-      <FieldError>{form.errorAt('tags')}</FieldError>
+      <FieldError>{form.errorAt('tags') ?? (isWithParent ? form.errorAt('placement') : null)}</FieldError>
       <FieldWarnings form={form} path="tags" />
     </Line>
   );

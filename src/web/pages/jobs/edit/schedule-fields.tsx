@@ -4,7 +4,7 @@ import { unscheduledWords } from '../../../format/schedule.ts';
 import { usualRepeat, writeRepeat } from '../../../format/schedule-text.ts';
 import { fieldTime } from '../../../format/time-of-day.ts';
 import { ownZone } from '../../../format/zone.ts';
-import { isHeartbeat, type Kind, textAt } from './draft.ts';
+import { isHeartbeat, type Kind, textAt, timingKeys } from './draft.ts';
 import type { FormState } from './form-state.ts';
 import { IntervalFields } from './interval-fields.tsx';
 import { ParentFields } from './parent-fields.tsx';
@@ -34,7 +34,7 @@ const schedules: Readonly<Record<Kind, () => string>> = {
 export function selectKind(form: JobForm, selected: Kind): void {
   const { kind, draft } = form;
   form.setKind(selected);
-  form.swap(['schedule', 'parent_job', 'after'], `when ${kind}`, `when ${selected}`, {
+  form.swap(timingKeys, `when ${kind}`, `when ${selected}`, {
     schedule: schedules[selected](),
   });
   // A job can have a webhook in addition to any schedule, so the other choices keep it.

@@ -1,15 +1,11 @@
+import { HIDDEN, secretNames } from '../../../../state/secrets/masked-command.ts';
 import { type Draft, isMap } from './draft.ts';
 import type { Mistake } from './gaps.ts';
 
 /** Placeholder for secrets in stored drafts. After a draft is restored, the user has to type the secrets again. */
 const typed = '•••';
-/** Placeholder for a secret that the user hasn't changed. The server uses the same one. */
-const unchanged = '***';
 
-/** Names of settings, variables, headers and URL parameters that contain secrets, as in `secretNames` of the server. */
-const names =
-  'passw(?:or)?d|passphrase|secret|token|credential|api[-_]?key|access[-_]?key|private[-_]?key|signature|service[-_]?account|dsn|auth(?!ors?\\b)|cookie';
-const secretName = new RegExp(names, 'i');
+const names = secretNames.source;
 
 /**
  * Matches a word that contains one of the names. It only matches from the start of a word, because trying each position
@@ -36,7 +32,7 @@ const secretsInText: readonly RegExp[] = [
 ];
 
 /** Whether the text is a reference such as `$PASSWORD` or `${secret.NAME}`, which doesn't contain the secret itself. */
-const isReference = (text: string): boolean => text === unchanged || /^["']?(?:(?:Basic|Bearer|Token) )?\$/i.test(text);
+const isReference = (text: string): boolean => text === HIDDEN || /^["']?(?:(?:Basic|Bearer|Token) )?\$/i.test(text);
 
 const hide = (text: string, mark: string): string =>
   secretsInText.reduce(
@@ -86,13 +82,13 @@ function hidden(key: string, value: unknown, known: unknown): unknown {
     return value.map((one: unknown) => hidden(key, one, others.includes(one) ? one : undefined));
   }
   if (isMap(value)) {
-    const isSecret = typeof value.name === 'string' && secretName.test(value.name);
+    const isSecret = typeof value.name === 'string' && secretNames.test(value.name);
     const copy = withoutSecrets(value, isMap(known) ? known : {});
     return isSecret && 'default' in value ? { ...copy, default: typed } : copy;
   }
   if (typeof value !== 'string' || value === '') return value;
-  const mark = value === known ? unchanged : typed;
-  const isWhole = secretName.test(key) && !key.endsWith('.file') && !isReference(value);
+  const mark = value === known ? HIDDEN : typed;
+  const isWhole = secretNames.test(key) && !key.endsWith('.file') && !isReference(value);
   return isWhole ? mark : hide(value, mark);
 }
 

@@ -1,10 +1,14 @@
 import { queryOptions, useQuery, useQueryClient } from '@tanstack/react-query';
 import { type RefObject, useEffect, useRef, useState } from 'react';
+import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
+import { chosenShellOf, withScript } from '../../../../state/jobs/spelling/edit-job.ts';
+import { hasScript, scriptNotes } from '../../../../state/jobs/spelling/script-notes.ts';
 import { ApiError, request, textOfHeader } from '../../../api/client.ts';
 import type { LeftOutTime } from '../../../components/due-times.tsx';
 import { bodyOf, type Draft, type Kind, kindOf, textAt, withEvents, withValue } from './draft.ts';
-import { inWordsOfForm } from './fields.ts';
+import { commandField } from './fields.ts';
 import type { FormState, Warning } from './form-state.ts';
+import { inWordsOfForm } from './form-words.ts';
 import { gapsIn, type Mistake } from './gaps.ts';
 import { parentsIn } from './parents.ts';
 import { placeWarning, type ServerWarning } from './place-warnings.ts';
@@ -20,6 +24,9 @@ export interface JobForm extends FormState {
    */
   readonly swap: (paths: readonly string[], from: string, to: string, initial: Draft) => void;
   readonly warnings: readonly Warning[];
+  /** The shell that the user has chosen. Empty if it follows from the command. */
+  readonly shell: string;
+  readonly setScript: (command: string, shell: string) => void;
   readonly kind: Kind;
   readonly setKind: (kind: Kind) => void;
 }
@@ -43,6 +50,8 @@ interface Form {
 export function useForm(start: Draft, isNew: boolean): Form {
   const [draft, setDraft] = useState(start);
   const [kind, setKind] = useState(() => kindOf(start));
+  // While a script is typed, it may happen to imply the chosen shell, so the draft alone doesn't show this choice.
+  const [shell, setShell] = useState(() => chosenShellOf(start));
   const [left, setLeft] = useState<ReadonlySet<string>>(new Set());
   const [isAllShown, setAllShown] = useState(false);
   const [isRestored, setRestored] = useState(false);
@@ -53,18 +62,27 @@ export function useForm(start: Draft, isNew: boolean): Form {
   const mistakes = withGaps(answer.mistakes, gaps, kind);
   // Omits warnings that the form doesn't need: those about a setting that has an error, and the one about missing tags,
   // because the form always shows where the job runs.
-  const warnings = answer.warnings
+  const command = textAt(draft, commandField.path);
+  const ofScript = withScript(draft, command, shell).warnings.map((text): ServerWarning => ({ text }));
+  const warnings = [...answer.warnings, ...(hasScript(draft) ? ofScript : [])]
     .filter(({ text, untagged }) => !untagged && mistakes.every(({ path }) => path === null || !text.startsWith(path)))
     .map((warning) => placeWarning(warning, draft));
   const form: JobForm = {
     draft,
     warnings,
+    notes: scriptNotes(draft, 'form'),
+    shell,
+    setScript: (script, chosen) => {
+      setShell(chosen);
+      setDraft((before) => definedPart(withScript(before, script, chosen).job));
+    },
     kind,
     setKind,
     set: (path, value) => setDraft((before) => withEvents(withValue(before, path, value), before, isNew)),
     swap: (paths, from, to, initial) => {
       aside.current = new Map([...aside.current, [from, Object.fromEntries(paths.map((path) => [path, draft[path]]))]]);
       const values = aside.current.get(to) ?? initial;
+      if (paths.includes('executor')) setShell(chosenShellOf(values));
       setDraft((before) => paths.reduce((next, path) => withValue(next, path, values[path]), before));
     },
     leave: (path) => setLeft((before) => new Set([...before, path])),
@@ -78,6 +96,7 @@ export function useForm(start: Draft, isNew: boolean): Form {
   const replace = (next: Draft): void => {
     setDraft(next);
     setKind(kindOf(next));
+    setShell(chosenShellOf(next));
   };
   const restore = (next: Draft, values: Aside): void => {
     aside.current = values;

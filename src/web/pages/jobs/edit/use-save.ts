@@ -1,16 +1,22 @@
 import { useQueryClient } from '@tanstack/react-query';
-import { useState } from 'react';
+import { useRef, useState } from 'react';
 import { useLocation } from 'wouter';
-import { request } from '../../../api/client.ts';
+import type { Job } from '../../../../../dist/api-types.d.ts';
+import { idOfStamp, stamp } from '../../../../common/units.ts';
+import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
+import { messageOf, request } from '../../../api/client.ts';
+import { needsValues } from '../../../components/run-with.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
-import { jobPath } from '../../../format/job-state.ts';
+import { jobPath, runPath } from '../../../format/job-state.ts';
 import { allowLeaving } from '../../../layout/leave-guard.tsx';
-import { bodyOf, type Draft, draftOf, textAt } from './draft.ts';
-import { inWordsOfForm } from './fields.ts';
+import { bodyOf, type Draft, textAt } from './draft.ts';
+import { inWordsOfForm } from './form-words.ts';
 import { plainSentence } from './server-errors.ts';
 
 interface Save {
   readonly save: (draft: Draft) => void;
+  /** Sets whether the job is run after it is saved. The choice also holds if a dialog comes in between. */
+  readonly setRunning: (isRunning: boolean) => void;
   readonly isSaving: boolean;
   /** The reason why saving has failed, or null. */
   readonly problem: string | null;
@@ -26,11 +32,12 @@ export function useSave(base: Draft | null, onSaved: () => void): Save {
   const [, navigate] = useLocation();
   const { attempt, error, isBusy } = useAttempt();
   const [theirs, setTheirs] = useState<Draft | null>(null);
+  const isRunning = useRef(false);
 
   const write = async (draft: Draft): Promise<void> => {
     const job = textAt(draft, 'name');
     if (base !== null) {
-      const current = draftOf(
+      const current = definedPart(
         (await request('GET /v1/jobs/{job}', { path: { job }, query: { consistent: true } })).body,
       );
       const known = theirs ?? base;
@@ -39,18 +46,47 @@ export function useSave(base: Draft | null, onSaved: () => void): Save {
         return;
       }
     }
-    await request('POST /v1/jobs', { body: bodyOf(draft) });
+    const { body: saved } = await request('POST /v1/jobs', { body: bodyOf(draft) });
     allowLeaving();
     onSaved();
+    const { path, notRun } = isRunning.current ? await startRun(saved) : { path: jobPath(job) };
     await client.invalidateQueries();
-    navigate(jobPath(job));
+    navigate(path, { state: { notRun } });
   };
 
   return {
     save: (draft) => attempt(() => write(draft)),
+    setRunning: (isWanted) => {
+      isRunning.current = isWanted;
+    },
     isSaving: isBusy,
     problem: error && inWordsOfForm(plainSentence(error)),
     theirs,
     forget: () => setTheirs(null),
   };
+}
+
+/** The new run is among this many latest ones, even if the job is also due meanwhile. */
+const latestRuns = 20;
+
+interface NextPage {
+  readonly path: string;
+  /** Why the job wasn't run. The page of the job shows it, because the job is saved anyway. */
+  readonly notRun?: string;
+}
+
+/** Runs a job, and returns the page with its output. A run that has to wait is shown on the page of its job. */
+async function startRun(saved: Job): Promise<NextPage> {
+  const job = saved.name;
+  if (needsValues(saved)) return { path: `${jobPath(job)}?with` };
+  let run: string;
+  try {
+    const { headers } = await request('POST /v1/jobs/{job}/run', { path: { job } });
+    run = idOfStamp(stamp(BigInt(headers.get('Carillon-Launch') ?? 0)));
+  } catch (error) {
+    return { path: jobPath(job), notRun: messageOf(error) };
+  }
+  const answer = await request('GET /v1/executions', { query: { job, _end: latestRuns } }).catch(() => null);
+  const started = answer?.body.filter((entry) => 'id' in entry).find((entry) => entry.run === run);
+  return { path: started === undefined ? jobPath(job) : runPath(job, started.id) };
 }

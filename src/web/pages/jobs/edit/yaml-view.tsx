@@ -1,12 +1,17 @@
 import { useState } from 'react';
+import { scriptNotes } from '../../../../state/jobs/spelling/script-notes.ts';
 import { Icon } from '../../../components/icon.tsx';
+import { capital } from '../../../format/formats.ts';
 import type { Draft } from './draft.ts';
-import { readJob, writeJob } from './job-yaml.ts';
+import type { Warning } from './form-state.ts';
+import { readYaml, writeYaml } from './job-yaml.ts';
+import { NoteList, WarningList } from './warnings.tsx';
 
 interface Props {
   /** The stored job, so that changed lines can be highlighted. Null if it is new. */
   readonly base: Draft | null;
   readonly draft: Draft;
+  readonly warnings: readonly Warning[];
   readonly replace: (draft: Draft) => void;
   /** The typed text, if it is invalid. Otherwise null. */
   readonly broken: string | null;
@@ -19,16 +24,20 @@ interface Typed {
 }
 
 /** A text editor for the job as YAML. */
-export default function YamlView({ base, draft, replace, broken, setBroken }: Props) {
+export default function YamlView({ base, draft, warnings, replace, broken, setBroken }: Props) {
   const [typed, setTyped] = useState<Typed | null>(null);
   // If the draft was typed here and hasn't changed since, its text is displayed as typed, without reformatting.
-  const text = broken ?? (typed?.draft === draft ? typed.text : writeJob(draft));
-  const read = broken === null ? null : readJob(broken);
-  const error = typeof read === 'string' ? read : null;
+  const text = broken ?? (typed?.draft === draft ? typed.text : writeYaml(draft));
+  const read = readYaml(text);
+  const error = read.problems.length === 0 ? null : read.problems.map(capital).join('\n');
+  const allWarnings = [
+    ...read.warnings.map((warning) => ({ message: capital(warning) })),
+    ...warnings.map(({ keyMessage, secret }) => ({ message: keyMessage, secret })),
+  ];
   const change = (next: string): void => {
-    const job = readJob(next);
-    setBroken(typeof job === 'string' ? next : null);
-    if (typeof job === 'string') return;
+    const { job, problems } = readYaml(next);
+    setBroken(problems.length > 0 ? next : null);
+    if (problems.length > 0) return;
     setTyped({ text: next, draft: job });
     replace(job);
   };
@@ -51,12 +60,14 @@ export default function YamlView({ base, draft, replace, broken, setBroken }: Pr
         />
       </div>
       {error !== null && (
-        <p className="error" role="alert">
+        <p className="error lines" role="alert">
           <Icon name="failed" />
           <span>{error}</span>
         </p>
       )}
-      <p className="quiet">Changes are also applied to the form, and vice versa. You can also paste JSON.</p>
+      <WarningList list={[...new Map(allWarnings.map((one) => [one.message, one])).values()]} />
+      <NoteList texts={[...read.notes, ...scriptNotes(read.job, 'file').map((note) => note.text)]} />
+      <p className="quiet">The text means the same as in a job file. Changes are also applied to the form.</p>
     </div>
   );
 }
@@ -67,6 +78,6 @@ interface Line {
 }
 
 function linesOf(text: string, base: Draft | null): readonly Line[] {
-  const saved = base === null ? null : new Set(writeJob(base).split('\n'));
+  const saved = base === null ? null : new Set(writeYaml(base).split('\n'));
   return text.split('\n').map((line, at) => ({ number: at + 1, isChanged: saved !== null && !saved.has(line) }));
 }

@@ -1,13 +1,26 @@
 import type { ReactNode } from 'react';
 import type { Job } from '../../../../../dist/api-types.d.ts';
+import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
+import { interpreterOf } from '../../../../state/jobs/definition/script-config.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { type Fact, Facts } from '../../../components/facts.tsx';
 import { RunsOn } from '../../../components/runs-on.tsx';
 import { capital, locale } from '../../../format/formats.ts';
 import { minuteWords } from '../../../format/time-of-day.ts';
 import { isWebPage } from '../../../format/web-page.ts';
-import { type Draft, draftOf, isMap, settings, textAt, valueAt } from '../edit/draft.ts';
-import { exceptField, type Field, mainFieldsOf, paramsIn, readRows, sectionsFor } from '../edit/fields.ts';
+import { type Draft, isMap, settings, textAt, valueAt, withValue } from '../edit/draft.ts';
+import {
+  exceptField,
+  type Field,
+  hasValue,
+  mainFieldsOf,
+  paramsIn,
+  rowsIn,
+  sectionsFor,
+  shellField,
+  storedPathsOf,
+  whereParentRan,
+} from '../edit/fields.ts';
 
 /** Settings that other parts of the page show. */
 const shownElsewhere =
@@ -18,17 +31,25 @@ const shownElsewhere =
  * their names and texts. Settings with default values are left out.
  */
 export function Definition({ job }: { readonly job: Job }) {
-  const draft = draftOf(job);
+  const defined = definedPart(job);
+  // With an interpreter, `shell` only says that the script is passed on as one text.
+  const hasInterpreter = interpreterOf(job.executor_config ?? {}) !== null;
+  const repeated = [...(hasInterpreter ? [shellField.path] : []), ...(job.placement === 'parent' ? ['placement'] : [])];
+  const draft = repeated.reduce((before, path) => withValue(before, path, undefined), defined);
   const main = mainFieldsOf(draft) ?? [];
   const fields = [exceptField, ...sectionsFor(draft).flatMap((section) => section.fields)];
-  const known = [...main, ...fields].map(({ path }) => path);
+  const known = [...main, ...fields].flatMap(storedPathsOf);
   const others = settings(draft).filter(
     ([path]) => !shownElsewhere.test(path) && !known.some((one) => path === one || path.startsWith(`${one}.`)),
   );
   const factOf = (field: Field): Fact => [field.label.replace(/, one per line$/, ''), wordsAt(field, draft)];
   const facts: readonly Fact[] = [
     ...main.map(factOf),
-    ['Run on', job.heartbeat === undefined && <RunsOn key="nodes" tags={job.tags} />],
+    [
+      'Run on',
+      job.heartbeat === undefined &&
+        (job.placement === 'parent' ? whereParentRan : <RunsOn key="nodes" tags={job.tags} />),
+    ],
     ...fields.filter(({ path }) => !shownElsewhere.test(path)).map(factOf),
     ...useGeneralRecipients(job),
     ['Metadata', job.metadata && <Tags tags={job.metadata} />],
@@ -56,6 +77,7 @@ const labelOf = (path: string): string =>
 function wordsAt(field: Field, draft: Draft): ReactNode {
   const { path, kind, options = [] } = field;
   const value = valueAt(draft, path);
+  if (kind === 'environment') return hasValue(field, draft) && <Text text={linesOf(field, draft).join('\n')} />;
   // The times of a heartbeat decide when it fails, so they are shown even if they are the defaults.
   const isDefault = String(value) === field.empty && !path.startsWith('heartbeat.');
   if (!value || String(value) === '' || isDefault) return null;
@@ -102,7 +124,7 @@ function useGeneralRecipients({ notify, owner_email: email }: Job): readonly Fac
 
 /** Whether the value can have many lines. */
 const isLong = ({ kind }: Field): boolean =>
-  kind === 'environment' || kind === 'headers' || kind === 'params' || kind === 'area' || kind === 'pairs';
+  kind === 'headers' || kind === 'params' || kind === 'area' || kind === 'pairs';
 
 function linesOf({ kind, path }: Field, draft: Draft): readonly string[] {
   const value = valueAt(draft, path);
@@ -110,7 +132,7 @@ function linesOf({ kind, path }: Field, draft: Draft): readonly string[] {
   if (path === 'env_secrets') return settings(draft).flatMap(([key, name]) => secretLine(key, name));
   if (kind === 'pairs' && isMap(value)) return settings(value).map((pair) => pair.join('='));
   const text = textAt(draft, path);
-  const rows = kind === 'environment' || kind === 'headers' ? readRows(kind, text) : null;
+  const rows = kind === 'environment' || kind === 'headers' ? rowsIn(kind, draft) : null;
   return rows?.map((row) => row.join(kind === 'headers' ? ': ' : '=')) ?? [text];
 }
 

@@ -33,6 +33,7 @@ import { PastRuns } from './past-runs.tsx';
 import { PlannedRuns } from './planned-runs.tsx';
 import { Rename } from './rename.tsx';
 import { isExecution, isUnrun, isWaiting, Runs } from './runs.tsx';
+import { Warnings } from './warnings.tsx';
 
 const drawnRuns = 60;
 const fewRuns = 15;
@@ -107,6 +108,7 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
       />
       <Refusal refused={refused} start={start} forget={forget} />
       {mayRun && <WithValues job={job} renew={renew} />}
+      <Warnings job={job} />
       <NoNode job={job} />
       <Paused job={job} renew={renew} />
       <Incident job={job} />

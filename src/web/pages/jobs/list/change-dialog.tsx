@@ -11,7 +11,7 @@ import { Icon } from '../../../components/icon.tsx';
 import { countText } from '../../../format/formats.ts';
 import { type Draft, withValue } from '../edit/draft.ts';
 import { FieldView } from '../edit/field.tsx';
-import { type Field, ownerField } from '../edit/fields.ts';
+import { type Field, ownerField, storedPathsOf } from '../edit/fields.ts';
 import type { FormState } from '../edit/form-state.ts';
 import { useDebounced } from '../edit/use-form.ts';
 import { patchOf, settingGroups } from './change-settings.ts';
@@ -31,7 +31,7 @@ interface Props {
 export default function ChangeDialog({ jobs, selection, executor, onConfirm, onClose }: Props) {
   const groups = settingGroups(executor);
   const [paths, setPaths] = useState<readonly string[]>([]);
-  const [draft, setDraft] = useState<Draft>({});
+  const [draft, setDraft] = useState<Draft>({ executor });
   const teams = useTeamNames();
   const prefix = listedPrefix(useWho());
   const all = groups.flatMap(({ fields }) => fields);
@@ -56,9 +56,9 @@ export default function ChangeDialog({ jobs, selection, executor, onConfirm, onC
     leave: () => undefined,
     errorAt: () => null,
   };
-  const remove = ({ path }: Field): void => {
-    setPaths(paths.filter((one) => one !== path));
-    setDraft(withValue(draft, path, undefined));
+  const remove = (field: Field): void => {
+    setPaths(paths.filter((one) => one !== field.path));
+    setDraft(storedPathsOf(field).reduce((before, path) => withValue(before, path, undefined), draft));
   };
   const submit = (event: FormEvent): void => {
     event.preventDefault();

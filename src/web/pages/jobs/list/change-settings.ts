@@ -1,5 +1,6 @@
+import { usualSchedule } from '../../../../state/jobs/spelling/usual-forms.ts';
 import { type Draft, isMap, textAt, valueAt } from '../edit/draft.ts';
-import { completeCron, exceptField, type Field, sectionsFor } from '../edit/fields.ts';
+import { exceptField, type Field, sectionsFor, storedPathsOf } from '../edit/fields.ts';
 
 /** A group of settings that can be changed for several jobs. */
 interface Group {
@@ -88,14 +89,17 @@ export function patchOf(fields: readonly Field[], draft: Draft): Draft | null {
     const value = valueAt(draft, path);
     if (isMap(value)) return Object.entries(value).reduce((all, [key, one]) => put(all, [path, key], one), before);
     if (field.kind === 'pairs') return before;
-    return put(before, path.split('.'), newValue(field, value));
+    return storedPathsOf(field).reduce(
+      (all, one) => put(all, one.split('.'), newValue(field, valueAt(draft, one))),
+      before,
+    );
   }, {});
   return Object.keys(patch).length === 0 ? null : patch;
 }
 
 function newValue({ path, options }: Field, value: unknown): unknown {
   if (options === answers && !path.startsWith('executor_config.')) return value === 'true';
-  return path === 'schedule' && typeof value === 'string' ? completeCron(value) : (value ?? null);
+  return path === 'schedule' && typeof value === 'string' ? usualSchedule(value) : (value ?? null);
 }
 
 function put(patch: Draft, [key = '', ...rest]: readonly string[], value: unknown): Draft {

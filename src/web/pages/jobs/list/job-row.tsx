@@ -239,7 +239,7 @@ function NextRun({ job, hasNoNode, pausedUntil }: Pick<Props, 'job' | 'hasNoNode
 
 function whyNever({ schedule, expires_at: end, trigger, heartbeat }: ListedJob): string {
   if ((schedule === '' || schedule === '@manually') && (trigger ?? heartbeat) !== undefined)
-    return trigger ? 'by a webhook' : 'by a ping';
+    return trigger ? 'on webhook' : 'on ping';
   if (schedule === '@manually') return 'manual';
   if (end === null && schedule.endsWith(' after the last run')) return 'after this run';
   return end !== null && Date.parse(end) < Date.now() ? 'expired' : 'no next run';

@@ -48,6 +48,16 @@ describe('importing a changed crontab', () => {
     expect(api.names()).toEqual(['web1-bank-run', 'web1-new', 'web1-shop-run', 'web2-bank-run', 'web2-shop-run']);
   });
 
+  it('a line that gains or loses spaces at its end stays the same job', async () => {
+    const names = api.names();
+    for (const crontab of [shop.replaceAll('\n', '  \n'), shop.replaceAll('\n', '\t\n'), shop]) {
+      const { out, error } = await run(['apply', '-f', '-'], (await imported(crontab, ...web1)).out);
+      expect(out).toContain('0 to create, 2 to change');
+      expect(error).not.toContain('missing from the input');
+      expect(api.names()).toEqual(names);
+    }
+  });
+
   it('--prune --yes deletes only jobs that were imported from the same crontab', async () => {
     api.create({ name: 'manual' });
     const { out } = await imported(later, ...web1);
@@ -435,6 +445,10 @@ describe('carillon jobs import --machine', () => {
       /^Note: 1 job .* will stay enabled: belfry-backup\. If cron still runs their lines, /m,
     );
     expect(api.harness.state.reader.job('belfry-backup')).toMatchObject({ schedule: '0 0 3 * * *', disabled: false });
+    folder.write('etc/cron.d/backup', '0 2 * * * ann /srv/backup.sh  \n');
+    const respaced = await apply((await run(['import', '--machine', '--root', folder.path])).out);
+    expect(respaced).toContainEqual(expect.stringContaining('0 to create, 1 to change'));
+    expect(api.harness.state.reader.job('belfry-backup')?.disabled).toBe(false);
     // The new line gets the name of the enabled job, but cron still runs it.
     folder.write('etc/cron.d/backup', '0 2 * * * ann /srv/backup.sh --all\n');
     const next = await run(['import', '--machine', '--root', folder.path]);

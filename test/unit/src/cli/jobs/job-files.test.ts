@@ -6,9 +6,11 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { contentOfText, jobsInText } from '../../../../../src/cli/jobs/apply/job-files.ts';
 import { jobYaml } from '../../../../../src/cli/jobs/apply/job-yaml.ts';
+import { nodeName } from '../../../../../src/common/units.ts';
 import { jobFileSchemaText } from '../../../../../src/state/jobs/definition/file-schema.ts';
 import { decodeJob, submittedJob } from '../../../../../src/state/jobs/definition/job-json.ts';
 import { configKeys } from '../../../../../src/state/jobs/executor-keys.ts';
+import { testMember } from '../../../../support/api/api-harness.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 import { cli, noTerminal } from '../../../../support/cli/cli.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
@@ -43,6 +45,20 @@ describe('short keys', () => {
     const job = read(`executor: ${executor}\n${keys.map((key) => `${key}: 7`).join('\n')}`);
     expect(Object.keys(job?.executor_config ?? {}).sort()).toEqual([...keys].sort());
   });
+});
+
+it('the reference lists each key of a job in the guide', () => {
+  const docs = new URL('../../../../../docs/', import.meta.url);
+  const reference = readFileSync(new URL('api/jobs.md', docs), 'utf8');
+  const keys = readdirSync(new URL('guide', docs))
+    .flatMap((page) => [
+      ...readFileSync(new URL(`guide/${page}`, docs), 'utf8').matchAll(/```yaml\n(# \S+\.yaml\n.*?)```/gs),
+    ])
+    .flatMap(([, text = '']) => parseAllDocuments(text).map((document) => document.toJS()))
+    .flatMap((file) => file.jobs ?? file)
+    .flatMap((job) => ('name' in job ? Object.keys(job) : []));
+  expect(keys).toContain('command');
+  expect([...new Set(keys)].filter((key) => key !== '<<' && !reference.includes(`\n- \`${key}\`: `))).toEqual([]);
 });
 
 it.each([
@@ -311,6 +327,32 @@ describe('with a server', () => {
     const { out, error } = await apply('{name: a, schedule: "@manually", script: "false\\ndate"}');
     expect(out).toContain('Applied');
     expect(error).toMatch(/^Note: a.yaml: job "a": the script continues after a command fails.* #!\/bin\/sh -e\n$/);
+  });
+
+  it('notes that a child may run on another node than its stored parent', async () => {
+    api.harness.members = ['w1', 'w2'].map((name) => ({
+      ...testMember,
+      name: nodeName(name),
+      tags: { ...testMember.tags, kind: 'w' },
+    }));
+    api.create({ name: 'dump', executor: 'shell', tags: { kind: 'w:1' } });
+    const child = 'name: upload\nafter: dump\ncommand: date\ntags: {kind: "w:1"}\n';
+    const { out, error } = await apply(child);
+    expect(out).toContain('Applied');
+    expect(error).toContain('another node than their parent: upload. If they need its files, set placement: parent');
+    expect((await apply(`${child}placement: parent`, '--dry-run')).error).toBe('');
+  });
+
+  it('uses the keys of the file in warnings', async () => {
+    const { error } = await apply('{name: a, schedule: "@daily", url: a.example}', '--dry-run');
+    expect(error).toContain('Warning: job a: url must start with http://');
+  });
+
+  it('says that a job with only a trigger runs on webhook', async () => {
+    await apply('name: a\ncommand: date\ntrigger:\n');
+    expect((await run('jobs list')).out).toMatch(/^a +On webhook +- /m);
+    expect((await run('jobs next a')).error).toBe('a runs on webhook: it has no schedule\n');
+    expect((await run('jobs get a')).out).not.toContain('# next');
   });
 
   it('jobs export warns about the passwords that it writes', async () => {

@@ -1,0 +1,49 @@
+import type { StringMap } from '../../../src/common/string-map.ts';
+import { listOf, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
+import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
+import { clusterWarnings, type WarningContext } from '../../../src/state/jobs/definition/job-warnings.ts';
+import { liveTags } from '../../../src/state/nodes/live-tags.ts';
+import { route } from '../server/route.ts';
+import { findJob, type Services, untaggedRule } from '../server/services.ts';
+
+type Checking = Pick<Services, 'cluster' | 'nowMs' | 'rules' | 'state'>;
+
+/** Returns the facts about the cluster on which the warnings about a job depend. */
+export function warningContext(services: Checking, hasMailServer: boolean | undefined): WarningContext {
+  const { cluster, rules, nowMs, state } = services;
+  const live = liveTags(cluster.regionMembers()).all;
+  return {
+    rules,
+    nowMs: nowMs(),
+    nodes: live.length === 0 ? null : live,
+    untagged: () => untaggedRule(services),
+    clockChange: rules.defaultClockChange(),
+    hasSize: (pool) => typeof state.get('pools', pool)?.size === 'number',
+    calendarDays: (name): StringMap | undefined => state.get('calendars', name)?.days,
+    hasSecret: (name) => isJobName(name) && state.get('secrets', name) !== undefined,
+    hasVariable: (name) => isJobName(name) && state.get('variables', name) !== undefined,
+    hasWebhook: (name) => state.get('webhooks', name) !== undefined,
+    hasMailServer,
+  };
+}
+
+export const listWarnings = route('GET /v1/jobs/:job/warnings', {
+  id: 'listJobWarnings',
+  summary: 'List what a job needs and the cluster lacks, such as a secret or a mail server.',
+  access: 'viewer of the job',
+  answers: {
+    200: [
+      'The warnings that are true now.',
+      listOf(objectOf({ text, secret: optional({ ...text, description: 'The name of a missing secret.' }) })),
+    ],
+  },
+  errors: ['job_not_found'],
+  handle({ path }, services: Checking & Pick<Services, 'requests'>) {
+    const job = findJob(services, path.job);
+    return ({ answer }) =>
+      services.requests.hasMailServer((hasMailServer) => {
+        const warnings = clusterWarnings(job, warningContext(services, hasMailServer));
+        answer(warnings.map((warning) => ({ text: warning.text, secret: warning.secret })));
+      });
+  },
+});

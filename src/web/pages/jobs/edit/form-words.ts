@@ -1,0 +1,32 @@
+import { type Field, labelledFields } from './fields.ts';
+
+function fieldAt(key: string): Field | undefined {
+  const paths = [key.charAt(0).toLowerCase() + key.slice(1), `executor_config.${key}`];
+  return labelledFields.find(({ path }) => paths.includes(path));
+}
+
+const nameOf = ({ label }: Field): string => `"${label.replace(/,.*/, '')}"`;
+
+function settingWords(advice: string, key: string, value: string): string {
+  const field = fieldAt(key);
+  if (field === undefined) return advice;
+  const [, option = value] = field.options?.find(([one]) => one === value) ?? [];
+  return `set ${nameOf(field)} to "${option.replace(/[,:].*/, '')}"`;
+}
+
+const parameterWords = (_: string, name: string, value: string): string =>
+  `add the parameter ${name} with the default ${value} under "Parameters"`;
+
+/**
+ * Messages of the server and of the reader name the keys of a file, and commands. This replaces them with the labels and
+ * pages of the web interface, as in `set "Shell" to "sh"`.
+ */
+export const inWordsOfForm = (sentence: string): string =>
+  sentence
+    .replace(/\bset "(\w+)": "([^"]*)"/g, settingWords)
+    .replace(/\badd \{"name": "(\w+)", "default": (".*?")\} to params/g, parameterWords)
+    .replace(/\b(To create it|To set a size): carillon .*$/, '$1, open Settings')
+    .replace(/\b[a-z]+(?:[._][a-z]+)+\b/gi, (key) => {
+      const field = fieldAt(key);
+      return field === undefined ? key : nameOf(field);
+    });

@@ -1,0 +1,156 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Page } from 'playwright-core';
+import { afterAll, describe, expect, it } from 'vitest';
+import { TemporaryFolder } from '../support/temporary-folder.ts';
+import { barriersOf } from './support/axe.ts';
+import { needsBrowser } from './support/browser.ts';
+import { startInterface } from './support/interface.ts';
+import { addChip, commandIn, open, pasteScript, saveAndRun, select } from './support/job-form.ts';
+import { takePicture } from './support/pictures.ts';
+
+describe('scripts in the job form', needsBrowser, () => {
+  const { node, visit, create } = startInterface(() => [`--secrets-key=${Buffer.alloc(16, 7).toString('base64')}`]);
+  const folder = new TemporaryFolder();
+  afterAll(() => folder.remove());
+
+  const get = async (path: string) => JSON.parse((await node().request({ method: 'GET', path })).text);
+  const setSecret = (name: string) =>
+    node().request({ method: 'PUT', path: `/v1/secrets/${name}`, body: '{"value":"correct horse"}' });
+  const save = async (page: Page, job: string): Promise<void> => {
+    await page.getByRole('button', { name: /^(Save changes|Create job)$/ }).click();
+    await page.waitForURL(`**/ui/jobs/${job}`);
+  };
+  const nameIn = (page: Page) => page.getByLabel('Name', { exact: true });
+
+  it('starts with #!/bin/sh -e in a box that grows, below the name', async () => {
+    await visit('/ui/new', async (page) => {
+      await page.getByText('Runs with /bin/sh -e').waitFor();
+      expect(await commandIn(page).inputValue()).toBe('#!/bin/sh -e\n');
+      const [name, before] = [await nameIn(page).boundingBox(), await commandIn(page).boundingBox()];
+      expect(name?.y).toBeLessThan(before?.y ?? 0);
+      await takePicture(page, 'script-new');
+      const script = `#!/usr/bin/env python3\n${'print("ding")\n'.repeat(20)}`;
+      await pasteScript(page, script);
+      await page.getByText('Runs with /usr/bin/env python3').waitFor();
+      expect(await commandIn(page).inputValue()).toBe(script);
+      expect((await commandIn(page).boundingBox())?.height).toBeGreaterThan(400);
+      expect(await page.getByLabel('Retries', { exact: true }).isVisible()).toBe(false);
+      await commandIn(page).fill('cp a b\necho done');
+      await page.getByText('begin it with the line #!/bin/sh -e').waitFor();
+      await takePicture(page, 'script-note');
+      expect(await barriersOf(page, 'script')).toEqual([]);
+    });
+  });
+
+  it('Save and run shows the output while the job runs, with a secret and a host from the lists', async () => {
+    await setSecret('prod-db');
+    const gate = join(folder.path, 'gate');
+    await visit('/ui/new', async (page) => {
+      await nameIn(page).fill('live');
+      await commandIn(page).fill(`echo "length \${#PROD_DB}"; until [ -e ${gate} ]; do sleep 0.1; done`);
+      await page.getByLabel('Host', { exact: true }).selectOption('n0');
+      await open(page, 'Environment');
+      await page.getByLabel('Add a secret').selectOption('prod-db');
+      await takePicture(page, 'script-secrets');
+      await saveAndRun(page, 'live');
+      await page.getByText('length 13', { exact: true }).waitFor();
+      await page.getByRole('heading').getByText('Running').waitFor();
+      writeFileSync(gate, '');
+      await page.getByRole('heading').getByText('Succeeded').waitFor();
+    });
+    expect(await get('/v1/jobs/live')).toMatchObject({ tags: { node: 'n0' }, env_secrets: { PROD_DB: 'prod-db' } });
+  });
+
+  it('Save and run says why a saved job was not run, and a typed name selects a host', async () => {
+    await visit('/ui/new', async (page) => {
+      await nameIn(page).fill('nowhere');
+      await commandIn(page).fill('date');
+      await addChip(page, 'Add tag', 'web1');
+      await page.getByRole('button', { name: 'Save and run' }).click();
+      await page.getByRole('alert').getByText('Saved, but not run.').waitFor();
+      await takePicture(page, 'script-not-run');
+    });
+    expect((await get('/v1/jobs/nowhere')).tags).toEqual({ node: 'web1' });
+  });
+
+  it('a stored #! line is ignored until the script is edited, and the page of the job says so', async () => {
+    const settings = { command: '#!/bin/bash -e\nfalse\necho done', env: 'A=1,2', timeout: '90s' };
+    await create({ name: 'stored', executor_config: settings });
+    const before = await get('/v1/jobs/stored');
+    await visit('/ui/jobs/stored', async (page) => {
+      await page.getByText('The line #!/bin/bash -e is ignored').waitFor();
+      await takePicture(page, 'script-ignored');
+      await page.getByRole('button', { name: 'Edit job' }).click();
+      await page.getByText('Runs with /bin/sh', { exact: true }).waitFor();
+      await select(page, 'YAML');
+      const yaml = page.getByRole('textbox', { name: 'Job definition as YAML' });
+      await yaml.fill(`${await yaml.inputValue()}owner: Data\n`);
+      await takePicture(page, 'script-yaml');
+      await select(page, 'Form');
+      await save(page, 'stored');
+      expect(await get('/v1/jobs/stored')).toEqual({ ...before, owner: 'Data' });
+
+      await page.getByRole('button', { name: 'Edit job' }).click();
+      await commandIn(page).fill('#!/bin/bash -e\nfalse');
+      await page.locator('.diff').getByText('executor_config.interpreter').waitFor();
+      await save(page, 'stored');
+      await page.getByText('Interpreter', { exact: true }).waitFor();
+      expect(await page.getByText('is ignored').count()).toBe(0);
+    });
+  });
+
+  it('the YAML view reads lists and values as a file does', async () => {
+    await visit('/ui/new', async (page) => {
+      await select(page, 'YAML');
+      const yaml = page.getByRole('textbox', { name: 'Job definition as YAML' });
+      await yaml.fill('name: listed\nnice: 19');
+      await page.getByRole('alert').getByText('command: nice -n 19').waitFor();
+      await yaml.fill('name: listed\ncommand: [echo, a, b]\ntrigger: {when: {deleted: false}}');
+      await save(page, 'listed');
+      await page.getByText('On webhook').waitFor();
+      await takePicture(page, 'script-webhook');
+    });
+    expect(await get('/v1/jobs/listed')).toMatchObject({
+      executor_config: { command: 'echo a b' },
+      trigger: { when: { deleted: 'false' } },
+    });
+  });
+
+  it('proposes to turn redirects off', async () => {
+    await visit('/ui/new', async (page) => {
+      await nameIn(page).fill('called');
+      await select(page, 'Call a URL');
+      await page.getByLabel('URL', { exact: true }).fill(`${node().url}/health`);
+      await takePicture(page, 'script-url');
+      await save(page, 'called');
+    });
+    expect((await get('/v1/jobs/called')).executor_config).toMatchObject({ redirects: 'off', expectCode: '2xx' });
+  });
+
+  it("a job that is added on the Chain page runs on its parent's node, and has its recipients", async () => {
+    const notify = { on: ['failure', 'recovery'], to: ['mail:ann@example.com'] };
+    await create({ name: 'dump', notify });
+    await visit('/ui/jobs/dump/chain', async (page) => {
+      await page.getByRole('link', { name: 'New job' }).click();
+      await nameIn(page).fill('upload');
+      await pasteScript(page, 'date');
+      await takePicture(page, 'script-child');
+      await save(page, 'upload');
+      await page.getByText('Where its parent ran').waitFor();
+    });
+    expect(await get('/v1/jobs/upload')).toMatchObject({ parent_job: 'dump', placement: 'parent', notify });
+  });
+
+  it('the page of a job shows a missing secret and mail server while they are missing', async () => {
+    await create({ name: 'lacking', env_secrets: { TOKEN: 'api-token' }, owner_email: 'ann@example.com' });
+    await visit('/ui/jobs/lacking', async (page) => {
+      const warning = page.getByText('The secret api-token does not exist');
+      await warning.waitFor();
+      await takePicture(page, 'script-missing');
+      await setSecret('api-token');
+      await warning.waitFor({ state: 'detached' });
+      await page.getByText('will receive no email').waitFor();
+    });
+  });
+});
