@@ -109,7 +109,8 @@ describe('scripts in the job form', needsBrowser, () => {
       await yaml.fill('name: listed\ncommand: [echo, a, b]\ntrigger: {when: {deleted: false}}');
       await save(page, 'listed');
       await page.getByText('On webhook').waitFor();
-      await takePicture(page, 'script-webhook');
+      await page.goto('/ui/jobs');
+      await page.getByRole('row', { name: /listed/ }).getByText('on webhook', { exact: true }).waitFor();
     });
     expect(await get('/v1/jobs/listed')).toMatchObject({
       executor_config: { command: 'echo a b' },

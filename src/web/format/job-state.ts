@@ -3,8 +3,8 @@ import { type StateName, stateWords } from './states.ts';
 
 export type Run = NonNullable<ListedJob['runs']>[number];
 
-/** The value of `next` if a job has no next run. Dkron also uses this value. */
-const noTime = '0001-01-01T00:00:00Z';
+/** The values of `next` if a job has no next run, as in Dkron. Jobs without a schedule have the second one. */
+const noTimes = ['0001-01-01T00:00:00Z', '1970-01-01T00:00:00Z'];
 
 type NextRun = { readonly type: 'never' } | { readonly type: 'paused' } | { readonly type: 'due'; readonly at: string };
 
@@ -15,7 +15,7 @@ type NextRun = { readonly type: 'never' } | { readonly type: 'paused' } | { read
 export function nextRun(job: Pick<ListedJob, 'next' | 'first_due' | 'expires_at' | 'paused_after_failures'>): NextRun {
   const { next, first_due: at = next, expires_at: end } = job;
   if (job.paused_after_failures !== undefined) return { type: 'paused' };
-  if (at === noTime || (end !== null && Date.parse(at) > Date.parse(end))) return { type: 'never' };
+  if (noTimes.includes(at) || (end !== null && Date.parse(at) > Date.parse(end))) return { type: 'never' };
   return { type: 'due', at };
 }
 

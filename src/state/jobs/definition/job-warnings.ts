@@ -65,6 +65,7 @@ type CheckedJob = Pick<
   | 'notify'
   | 'trigger'
   | 'heartbeat'
+  | 'placement'
 >;
 
 export interface WarningContext {
@@ -126,8 +127,9 @@ export function locateWarnings(
     ...(job.parentJob === '' ? scheduleWarnings(job, rules, nowMs) : []),
     ...(job.parentJob === '' && clockChange === 'wall_clock' ? clockChangeWarnings(job, rules, nowMs) : []),
   ];
+  const isPlacedByTags = job.heartbeat === null && job.placement !== 'parent';
   const everywhere =
-    nodes === null || untagged === undefined || job.heartbeat !== null
+    nodes === null || untagged === undefined || !isPlacedByTags
       ? []
       : untaggedWarnings(neededTags(job), nodes, untagged);
   const recipients = [
@@ -141,7 +143,7 @@ export function locateWarnings(
   return [
     ...warningsAbout('executor_config', [...placeholderWarnings(job, hasVariable), ...executorWarnings(job)]),
     ...warningsAbout('schedule', schedule),
-    ...warningsAbout('tags', nodes === null || job.heartbeat !== null ? [] : tagWarnings(neededTags(job), nodes)),
+    ...warningsAbout('tags', nodes === null || !isPlacedByTags ? [] : tagWarnings(neededTags(job), nodes)),
     ...warningsAbout('executor_config', olderAgentWarnings(job, nodes ?? [])),
     ...everywhere.map((text) => ({ text, field: 'tags', untagged: true })),
     ...warningsAbout('notify', recipients),

@@ -39,7 +39,8 @@ function shorteningsFor(job: JsonObject): readonly Shortening[] {
   return [
     ...settings.map(settingNextToName),
     ...impliedSettings.map((group) => (before: JsonObject) => without(before, ...group)),
-    (before) => without(before, 'executor'),
+    // Otherwise, removing the last short key would also remove the executor.
+    (before) => ('executor_config' in before ? before : without(before, 'executor')),
     environmentAsMap,
     headersAsMap,
     timeoutWithUnit,

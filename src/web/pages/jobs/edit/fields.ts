@@ -125,7 +125,7 @@ export const shellField: Field = {
     ['bash -eo pipefail', 'bash, stops at the first failing command'],
     ['false', 'None: run the program directly'],
   ],
-  hint: 'Automatic follows the #! line, or uses sh if the command needs it',
+  hint: 'Automatic: the #! line, or sh if needed',
   words: (shell) => ({ true: 'with sh', false: 'no shell' })[shell] ?? `with ${shell}`,
 };
 
@@ -263,7 +263,7 @@ const sections: readonly Section[] = [
           ['keep_body', 'Follow, but fail if a 301 drops the body'],
           ['', 'Follow'],
         ],
-        hint: 'A redirect to a login page would count as a success',
+        hint: 'If followed, even a login page counts as a success',
       },
       {
         path: 'executor_config.sign',

@@ -1,3 +1,4 @@
+import { capital } from '../../../format/formats.ts';
 import { type Field, labelledFields } from './fields.ts';
 
 function fieldAt(key: string): Field | undefined {
@@ -30,3 +31,6 @@ export const inWordsOfForm = (sentence: string): string =>
       const field = fieldAt(key);
       return field === undefined ? key : nameOf(field);
     });
+
+/** Begins a message with a capital letter, unless it begins with an email address. */
+export const asSentence = (message: string): string => (/^\S+@/.test(message) ? message : capital(message));

@@ -1,9 +1,8 @@
 import { inShortSpelling } from '../../../../state/jobs/spelling/short-keys.ts';
-import { capital } from '../../../format/formats.ts';
 import { type Draft, textAt, valueAt } from './draft.ts';
 import { isShown, labelledFields, mainFieldsOf, sectionsFor } from './fields.ts';
 import type { Warning } from './form-state.ts';
-import { inWordsOfForm } from './form-words.ts';
+import { asSentence, inWordsOfForm } from './form-words.ts';
 
 /** A warning as the server reports it. `field` is a key of the job, or empty. */
 export interface ServerWarning {
@@ -36,11 +35,11 @@ export function placeWarning({ text, field = '', secret }: ServerWarning, draft:
   const path = [withSecret, first, field, general[field]].find((one) => one !== undefined && paths.includes(one));
   const effect = path === 'trigger.secret' ? 'every delivery will be refused' : 'every run will fail';
   const message =
-    secret === undefined ? capital(inWordsOfForm(text)) : `The secret ${secret} doesn't exist, so ${effect}.`;
+    secret === undefined ? asSentence(inWordsOfForm(text)) : `The secret ${secret} doesn't exist, so ${effect}.`;
   return {
     path: path ?? main.at(-1) ?? '',
     message,
-    keyMessage: secret === undefined ? capital(inShortSpelling(text)) : message,
+    keyMessage: secret === undefined ? inShortSpelling(text) : message,
     secret,
   };
 }

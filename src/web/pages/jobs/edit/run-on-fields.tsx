@@ -71,7 +71,7 @@ export function RunOnFields({ form }: { readonly form: JobForm }) {
           />
         )}
       </div>
-      <div className="inline" hidden={isWithParent && form.draft.tags === undefined}>
+      <div className="inline" hidden={isWithParent}>
         <span className="quiet">with tags</span>
         <Chips
           path="tags"

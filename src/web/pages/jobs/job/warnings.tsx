@@ -7,7 +7,7 @@ import { useRefusal } from '../../../api/session.ts';
 import { Notice } from '../../../components/notice.tsx';
 import { capital } from '../../../format/formats.ts';
 import { jobPath } from '../../../format/job-state.ts';
-import { inWordsOfForm } from '../edit/form-words.ts';
+import { asSentence, inWordsOfForm } from '../edit/form-words.ts';
 
 /** No event reports that a mail server, a webhook or a variable was added. */
 const pollMs = 30_000;
@@ -36,12 +36,12 @@ export function Warnings({ job }: { readonly job: Job }) {
           title="Saved, but not run."
           action={{ label: 'Close', run: () => navigate(jobPath(name), { replace: true }) }}
         >
-          {capital(notRun)}
+          {capital(notRun.replace(/^the job was not run: /i, ''))}
         </Notice>
       )}
       {texts.map((text) => (
         <Notice key={text} {...(mayEdit && !text.includes('Settings') ? { action: edit } : {})}>
-          {capital(text)}.
+          {asSentence(text)}.
         </Notice>
       ))}
     </>
