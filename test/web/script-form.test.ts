@@ -110,7 +110,10 @@ describe('scripts in the job form', needsBrowser, () => {
       await save(page, 'listed');
       await page.getByText('On webhook').waitFor();
       await page.goto('/ui/jobs');
-      await page.getByRole('row', { name: /listed/ }).getByText('on webhook', { exact: true }).waitFor();
+      await page
+        .getByRole('row', { name: /listed/ })
+        .getByText('on webhook', { exact: true })
+        .waitFor();
     });
     expect(await get('/v1/jobs/listed')).toMatchObject({
       executor_config: { command: 'echo a b' },
@@ -130,7 +133,7 @@ describe('scripts in the job form', needsBrowser, () => {
   });
 
   it("a job that is added on the Chain page runs on its parent's node, and has its recipients", async () => {
-    const notify = { on: ['failure', 'recovery'], to: ['mail:ann@example.com'] };
+    const notify = { on: ['failure', 'recovery'], to: ['mail:ann@example.com', 'slack:http://127.0.0.1:9/secret'] };
     await create({ name: 'dump', notify });
     await visit('/ui/jobs/dump/chain', async (page) => {
       await page.getByRole('link', { name: 'New job' }).click();
@@ -140,7 +143,24 @@ describe('scripts in the job form', needsBrowser, () => {
       await save(page, 'upload');
       await page.getByText('Where its parent ran').waitFor();
     });
-    expect(await get('/v1/jobs/upload')).toMatchObject({ parent_job: 'dump', placement: 'parent', notify });
+    expect(await get('/v1/jobs/upload?secrets=shown')).toMatchObject({
+      parent_job: 'dump',
+      placement: 'parent',
+      notify,
+    });
+  });
+
+  it('a copy keeps its hidden recipients, and deleting one of two equal masks is refused', async () => {
+    const to = ['aaa', 'bbb'].map((path) => `slack:http://127.0.0.1:9/${path}`);
+    await create({ name: 'chatty', notify: { to } });
+    await visit('/ui/new?from=chatty', async (page) => {
+      await save(page, 'chatty-copy');
+      await page.goto('/ui/jobs/chatty-copy/edit');
+      await page.getByLabel('Recipients, one per line').fill('slack:http://127.0.0.1:9/***');
+      await page.getByRole('button', { name: 'Save changes' }).click();
+      await page.getByText('several stored ones look the same. Enter the value itself.').first().waitFor();
+    });
+    expect((await get('/v1/jobs/chatty-copy?secrets=shown')).notify.to).toEqual(to);
   });
 
   it('the page of a job shows a missing secret and mail server while they are missing', async () => {

@@ -39,7 +39,7 @@ import { type JobQuery, type JobSortField, jobSortFields } from '../../../src/st
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';
-import type { Caller } from '../access/authentication.ts';
+import { type Caller, mayAccessJob } from '../access/authentication.ts';
 import { latestRunsJson } from '../runs/execution-texts.ts';
 import { warnOfInvalidPlans, warnOfOrphanedPlans } from '../runs/plan-warnings.ts';
 import { changeId, jobWriteCodes, jsonOf, location, writeCodes } from '../server/documentation.ts';
@@ -318,6 +318,7 @@ const savingParameters = {
     },
   }),
   check: { ...flag, description: 'Only validate the job, without storing it.' },
+  secrets_from: { ...text, description: 'For a copy: the job whose hidden secrets replace `***`.' },
 };
 
 interface SavingInput extends Pick<Input<never, QueryValues<typeof savingParameters>>, 'query' | 'caller' | 'call'> {
@@ -361,7 +362,10 @@ const saving = {
     const draft = lacksPlaceholderMode(sent)
       ? withPlaceholderMode(sent, inheritedPlaceholderMode(services.state.job(jobName(sent.name))))
       : sent;
-    const whole = withStoredSecrets(services, draft);
+    const whole =
+      query.secrets_from === undefined
+        ? withStoredSecrets(services, draft)
+        : withCopiedSecrets(services, caller, draft, query.secrets_from);
     if (!whole.ok) throw new Refusal(whole.failure);
     const { job } = whole.value;
     const save = (hasMailServer?: boolean): Reply<never> => {
@@ -447,8 +451,26 @@ function withStoredSecrets({ secrets, state }: Pick<Services, 'secrets' | 'state
   const stored = state.job(jobName(draft.name));
   const kept = secrets.keep(draft, stored);
   if (kept.ok) return { ok: true, value: { job: submittedJob(kept.job), ...(stored && { replaces: stored }) } };
-  const message = `Job validation failed: ${describeLostSecret(kept.key)}.`;
-  return { ok: false, failure: { code: 'job_invalid', message, field: kept.key } };
+  return lostSecret(kept.key);
+}
+
+/** Whoever may change the original could also send its secrets elsewhere, so this gives no further access. */
+function withCopiedSecrets(
+  services: Pick<Services, 'secrets' | 'state'>,
+  caller: Caller | null,
+  draft: JobDraft,
+  name: string,
+): Result<WholeJob> {
+  const isAllowed = isJobName(name) && mayAccessJob(caller, name);
+  const original = isAllowed ? services.state.job(jobName(name)) : undefined;
+  if (original === undefined) return withStoredSecrets(services, draft);
+  const kept = services.secrets.keepInCopy(draft, original);
+  return kept.ok ? { ok: true, value: { job: submittedJob(kept.job) } } : lostSecret(kept.key);
+}
+
+function lostSecret(field: string): Result<never> {
+  const message = `Job validation failed: ${describeLostSecret(field)}.`;
+  return { ok: false, failure: { code: 'job_invalid', message, field } };
 }
 
 /**

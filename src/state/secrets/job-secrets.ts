@@ -3,6 +3,7 @@ import { crontabKey } from '../crontabs/crontab-key.ts';
 import type { ConfigKey } from '../jobs/executor-keys.ts';
 import { executorKeys } from '../jobs/executor-keys.ts';
 import { findPasswords, findPasswordsInVariable, HIDDEN, type PasswordPlace, secretNames } from './masked-command.ts';
+import { type ListEntry, restoreMasks, type StoredEntry } from './masked-lists.ts';
 
 interface HasRecipients {
   readonly to: readonly string[];
@@ -135,6 +136,14 @@ export class JobSecrets {
   }
 
   /**
+   * Like `keep`, for a new job that was copied from `original`. The passwords of a crontab line aren't restored, because
+   * they are only hidden in the job that belongs to this line.
+   */
+  keepInCopy<Job extends WithSecrets>(job: Job, original: WithSecrets): SecretRestoreResult<Job> {
+    return this.keep(job, isFromCrontab(original) ? { ...original, executorConfig: null, metadata: null } : original);
+  }
+
+  /**
    * Returns the name of the function in `finders` that finds the secrets in this value. Null if the value contains
    * none.
    */
@@ -151,7 +160,7 @@ export class JobSecrets {
 }
 
 export const describeLostSecret = (key: string): string =>
-  `${key} contains the placeholder "${HIDDEN}" for a hidden secret, but no stored job has that secret. Enter the value itself, or export the job with GET /v1/jobs?secrets=shown`;
+  `${key} contains the placeholder "${HIDDEN}" for a hidden secret, but no stored job has that secret, or several stored ones look the same. Enter the value itself, or export the job with GET /v1/jobs?secrets=shown`;
 
 const ownValue = <Value>(table: Readonly<Record<string, Value>> | null | undefined, name: string): Value | undefined =>
   table && Object.hasOwn(table, name) ? table[name] : undefined;
@@ -184,26 +193,19 @@ function hideRecipients<Policy extends HasRecipients>(notify: Policy | null): Po
 
 /**
  * Replaces each recipient that contains `***` with the stored recipient that was displayed in this form. Null if there
- * is no such recipient.
+ * is no such recipient, or if it is unclear which one is meant.
  */
 function keepRecipients<Policy extends HasRecipients>(notify: Policy, stored: HasRecipients | null): Policy | null {
-  if (!notify.to.some((recipient) => isWebhook(recipient) && recipient.includes(HIDDEN))) return notify;
-  const left = [...(stored?.to ?? [])];
-  const to: string[] = [];
-  for (const recipient of notify.to) {
-    const isMark = isWebhook(recipient) && recipient.includes(HIDDEN);
-    const at = left.findIndex((one) => (isMark ? hideRecipient(one) : one) === recipient);
-    const [known] = at < 0 ? [] : left.splice(at, 1);
-    if (isMark && known === undefined) return null;
-    to.push(known ?? recipient);
-  }
-  return { ...notify, to };
+  const isMask = (recipient: string): boolean => isWebhook(recipient) && recipient.includes(HIDDEN);
+  if (!notify.to.some(isMask)) return notify;
+  const entryOf = (value: string): StoredEntry => ({ label: hideRecipient(value), value });
+  const sent = notify.to.map((one) => (isMask(one) ? { label: one, value: null } : entryOf(one)));
+  const to = restoreMasks(sent, (stored?.to ?? []).map(entryOf));
+  return to === null ? null : { ...notify, to };
 }
 
 /** The position of a secret within a value. `label` identifies the same secret in another version of the value. */
-interface Span extends PasswordPlace {
-  readonly label: string;
-}
+type Span = PasswordPlace & ListEntry;
 
 export const isSecretName = (name: string): boolean => secretNames.test(name);
 
@@ -221,9 +223,10 @@ const parameter = /([?&]([^=&#\s]+)=)([^&#\s]*)/g;
 function inAddresses(value: string): readonly Span[] {
   // Called for each header of each response, so it must be fast for values that can't be a URL with a secret.
   if (!/[@?&]/.test(value)) return [];
-  const users = [...value.matchAll(user)].map(({ index, 1: before = '', 2: text = '' }) =>
-    spanAt(index + before.length, text, 'user'),
-  );
+  const users = [...value.matchAll(user)].map(({ index, 0: all, 1: before = '', 2: text = '' }) => {
+    const rest = value.slice(index + all.length, index + all.length + 300);
+    return { ...spanAt(index + before.length, text, 'user'), place: /^[^\s/?#,]*/.exec(rest)?.[0] };
+  });
   const parameters = [...value.matchAll(parameter)]
     .filter(({ 2: name = '' }) => isSecretName(name) || name === 'key' || name === 'sig')
     .map(({ index, 1: before = '', 2: name = '', 3: text = '' }) => spanAt(index + before.length, text, `?${name}`));
@@ -277,7 +280,7 @@ const spanAt = (start: number, text: string, label: string): Span => ({ start, e
 const labelled = (value: string, places: readonly PasswordPlace[]): readonly Span[] =>
   places.map(({ start, end }, at) => {
     const before = value.slice(Math.max(start - 80, places[at - 1]?.end ?? 0), start);
-    return { start, end, label: /[\w-]*\W*$/.exec(before)?.[0] ?? '' };
+    return { start, end, label: /[\w-]*\W*$/.exec(before)?.[0] ?? '', place: before.replace(/^.*[\n;|&]/s, '').trim() };
   });
 
 const inCommand = (value: string): readonly Span[] => labelled(value, findPasswords(value));
@@ -336,24 +339,18 @@ function revealed(value: string, stored: string | undefined, finder: Finder): st
   const spans = inOrder(finders[finder](value), finder === 'commands' ? movedMarks(value, known) : []);
   const isMark = ({ start, end }: Span): boolean => value.slice(start, end) === HIDDEN;
   if (!spans.some(isMark)) return value;
-  const seen = new Map<string, number>();
-  let isComplete = true;
-  const text = replaced(value, spans, (span) => {
-    const at = seen.get(span.label) ?? 0;
-    seen.set(span.label, at + 1);
-    if (!isMark(span)) return value.slice(span.start, span.end);
-    const secret = known.filter(({ label }) => label === span.label)[at];
-    if (secret === undefined) isComplete = false;
-    return secret === undefined ? '' : (stored ?? '').slice(secret.start, secret.end);
-  });
-  return isComplete ? text : null;
+  const secrets = restoreMasks(
+    spans.map((span) => ({ ...span, value: isMark(span) ? null : value.slice(span.start, span.end) })),
+    known.map((span) => ({ ...span, value: (stored ?? '').slice(span.start, span.end) })),
+  );
+  return secrets === null ? null : replaced(value, spans, (_, at) => secrets[at] ?? '');
 }
 
-function replaced(value: string, spans: readonly Span[], replacement: (span: Span) => string): string {
+function replaced(value: string, spans: readonly Span[], replacement: (span: Span, at: number) => string): string {
   let from = 0;
   let text = '';
-  for (const span of spans) {
-    text += value.slice(from, span.start) + replacement(span);
+  for (const [at, span] of spans.entries()) {
+    text += value.slice(from, span.start) + replacement(span, at);
     from = span.end;
   }
   return text + value.slice(from);

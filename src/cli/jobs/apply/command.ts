@@ -108,8 +108,8 @@ async function checkFiles(path: string | undefined, options: CheckOptions, host:
   const names = new Set(jobs.map((job) => textOf(job, 'name')));
   // Parents that aren't in the files may exist on the server.
   const others = [...new Set(jobs.flatMap(parentsIn))].filter((name) => !names.has(name));
-  makePlan({ files, stored: others.map((name) => ({ name })), prune: null, rules: plainRules() });
-  planSettings({ filed: files.settings, stored: [], prunes: false });
+  makePlan({ files, stored: others.map((name) => ({ name })), prune: null, rules: plainRules(), isOffline: true });
+  planSettings({ filed: files.settings, stored: [], prunes: false, isOffline: true });
   report(files.warnings + warningsWithoutServer(jobs, files.shortJobs, host), options, host);
   if (others.length > 0) host.output.error(`Note: these parent jobs must exist on the server: ${listed(others)}\n`);
   host.output.out(`${quantity(jobs.length, 'job')} checked\n`);

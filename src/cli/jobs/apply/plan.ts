@@ -150,13 +150,15 @@ interface PlanInput {
    */
   readonly prune: Selector | null;
   readonly rules: JobRules;
+  /** Whether the server's secrets are unknown, so that each `***` may stand for one. */
+  readonly isOffline?: boolean;
 }
 
 /** Maximum number of problems that an error message lists. Further problems are only counted. */
 const maxProblems = 20;
 
 /** Plans the changes that make the jobs on the server match the files. Throws a `CliError` if this is impossible. */
-export function makePlan({ files: read, stored: current, prune, rules }: PlanInput): Plan {
+export function makePlan({ files: read, stored: current, prune, rules, isOffline }: PlanInput): Plan {
   const files = withRespacedLines(read, current);
   const { formerNames, stored, problems: renameProblems } = planRenames(files.jobs, current);
   failOn(renameProblems);
@@ -181,7 +183,7 @@ export function makePlan({ files: read, stored: current, prune, rules }: PlanInp
     const staysEnabled = isStopped && entry.origin !== undefined && hasHash(entry.job) && hasHash(before);
     if (isStopped) (staysEnabled ? stayEnabled : willBeDisabled).push(name);
     const job = staysEnabled ? { ...entry.job, disabled: false } : withUsersChoice(withoutStaleHash(entry), before);
-    const write = planWrite(name, file, job, before, rules);
+    const write = planWrite(name, file, job, before, rules, isOffline ? job : before);
     if (typeof write === 'string') problems.push(`${file}: job ${JSON.stringify(name)}: ${write}`);
     else if (write !== null) writes.push(write);
   }
@@ -378,9 +380,10 @@ export function planWrite(
   job: JsonObject,
   stored: JsonObject | undefined,
   rules: JobRules,
+  withSecrets = stored,
 ): PlannedWrite | string | null {
   const sent = Object.fromEntries(Object.entries(job).filter(([key]) => !isComputedKey(key)));
-  const after = readDefinition(sent, rules, stored);
+  const after = readDefinition(sent, rules, withSecrets);
   if (!after.ok) return after.error;
   const before = stored === undefined ? null : readDefinition(stored, null);
   const changes = before === null ? null : shownChanges(before, after);

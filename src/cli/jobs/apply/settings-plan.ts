@@ -7,6 +7,7 @@ import { findPlaceholders } from '../../../state/jobs/params.ts';
 import { readRecipient, withRecipientKind } from '../../../state/notifications/recipients.ts';
 import { hideRecipient } from '../../../state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../../state/secrets/masked-command.ts';
+import { restoreMasks, type StoredEntry } from '../../../state/secrets/masked-lists.ts';
 import { CliError, exitCodes } from '../../program/types.ts';
 import { type FiledSetting, type Setting, settingOf, titleOf } from './file-settings.ts';
 import type { Change, SettingStep } from './plan.ts';
@@ -45,25 +46,28 @@ export function withoutSecrets(setting: Setting, isShown = isPublic): Setting {
   });
 }
 
-/** Replaces each value that an export has hidden by the stored one. Null if there is no such value. */
+/** Replaces each value that an export has hidden by the stored one. Null if there is none, or if it is ambiguous. */
 function withStoredSecrets(wanted: Setting, stored: Setting | undefined): Setting | null {
   if (wanted.section !== 'webhooks' && wanted.section !== 'summaries') return wanted;
   const allHidden = (setting: Setting): JsonObject => withoutSecrets(setting, () => false).values;
   const [ownHidden, storedHidden] = [allHidden(wanted), stored === undefined ? {} : allHidden(stored)];
-  let isComplete = true;
-  const values = Object.entries(wanted.values).map(([key, value]) => {
-    const [hidden, known] = [[storedHidden[key]].flat(), [stored?.values[key]].flat()];
-    const restored = [value].flat().map((text, index) => {
-      if (!String(text).includes(HIDDEN) || text !== [ownHidden[key]].flat()[index]) return text;
-      const at = hidden.indexOf(text);
-      isComplete &&= at >= 0;
-      // Several recipients can look the same when they are hidden, so each stored one is only used once.
-      hidden[at] = null;
-      return known[at];
-    });
-    return [key, Array.isArray(value) ? restored : restored[0]];
-  });
-  return isComplete ? { ...wanted, values: Object.fromEntries(values) } : null;
+  const values = new Map(Object.entries(wanted.values));
+  for (const [key, value] of Object.entries(wanted.values)) {
+    const sent = entriesOf(value, ownHidden[key]).map((entry) =>
+      entry.value.includes(HIDDEN) && entry.value === entry.label ? { ...entry, value: null } : entry,
+    );
+    if (sent.every((entry) => entry.value !== null)) continue;
+    const restored = restoreMasks(sent, entriesOf(stored?.values[key], storedHidden[key]));
+    if (restored === null) return null;
+    values.set(key, Array.isArray(value) ? restored : restored[0]);
+  }
+  return { ...wanted, values: Object.fromEntries(values) };
+}
+
+/** Pairs a text, or each text of a list, with its hidden form. */
+function entriesOf(value: unknown, hidden: unknown): readonly StoredEntry[] {
+  const labels = [hidden].flat();
+  return [value ?? []].flat().map((text, at) => ({ label: String(labels[at]), value: String(text) }));
 }
 
 interface SettingsInput {
@@ -74,6 +78,8 @@ interface SettingsInput {
   readonly prunes: boolean;
   /** The prefix of the jobs to which the caller is limited. */
   readonly prefix?: string;
+  /** Whether the server's secrets are unknown, so that each `***` may stand for one. */
+  readonly isOffline?: boolean;
 }
 
 export interface SettingsPlan {
@@ -88,7 +94,7 @@ const bySection = (a: Setting, b: Setting): number => sectionKeys.indexOf(a.sect
 const isSame = (a: Setting, b: Setting): boolean => JSON.stringify(a.values) === JSON.stringify(b.values);
 
 /** Plans the changes that make the settings match the files. Throws a `CliError` if this is impossible. */
-export function planSettings({ filed, stored, prunes, prefix = '' }: SettingsInput): SettingsPlan {
+export function planSettings({ filed, stored, prunes, prefix = '', isOffline = false }: SettingsInput): SettingsPlan {
   const present = new Map(stored.map((setting) => [titleOf(setting), setting]));
   const files = new Map<string, string>();
   const problems: string[] = [];
@@ -103,10 +109,12 @@ export function planSettings({ filed, stored, prunes, prefix = '' }: SettingsInp
   for (const given of filed.toSorted(bySection)) {
     const [title, { file }] = [titleOf(given), given];
     const before = present.get(title);
-    const after = withStoredSecrets(given, before);
+    const after = isOffline ? given : withStoredSecrets(given, before);
     if (files.has(title)) problems.push(`${file}: ${title} is also defined in ${files.get(title)}`);
     else if (after === null)
-      problems.push(`${file}: ${title}: replace ${HIDDEN} by the real value, which isn't stored`);
+      problems.push(
+        `${file}: ${title}: replace ${HIDDEN} by the real value, which isn't stored or looks like another stored one`,
+      );
     else if (isHidden(given)) files.set(title, file);
     else if (before === undefined) {
       steps.push(stepOf(after, null));

@@ -8,6 +8,7 @@ import { hasDueTimes } from '../../../schedule/kinds.ts';
 import { descriptors } from '../../../schedule/parse.ts';
 import { durationMsOf } from '../../../schedule/spelled-durations.ts';
 import type { ClockChangeRule } from '../../../schedule/zone-table.ts';
+import { crontabKey } from '../../crontabs/crontab-key.ts';
 import {
   describeCaseMismatch,
   kubernetesProblem,
@@ -66,6 +67,7 @@ type CheckedJob = Pick<
   | 'trigger'
   | 'heartbeat'
   | 'placement'
+  | 'metadata'
 >;
 
 export interface WarningContext {
@@ -322,7 +324,9 @@ function executorWarnings(job: CheckedJob): readonly string[] {
     ...(executor === 'kubernetes' && !runsOutsideNodes({ executor, executorConfig })
       ? ['executor_config has neither image nor template, so every run will fail']
       : []),
-    ...(executor === 'shell' || executor === 'container' ? commandWarnings(config, isForWindows(job)) : []),
+    ...(executor === 'shell' || executor === 'container'
+      ? [...commandWarnings(config, isForWindows(job)), ...maskWarnings(job)]
+      : []),
     ...(executor === 'http' ? requestWarnings(config) : []),
     ...[...(executorKeys.get(executor) ?? [])].flatMap(([name, { type }]) => {
       const warning = type && config[name] && valueWarnings[type]?.(config[name], name, executor);
@@ -349,7 +353,7 @@ function suggestKey(key: string, known: readonly string[]): string {
 const signs = /[\\'"`();&|<>]/;
 
 function* commandWarnings(config: StringMap, isWindows: boolean): Generator<string> {
-  const { command = '', shell = '', env = '', env_json: json = '' } = config;
+  const { command = '', shell = '' } = config;
   if (isUnknownShell(shell)) {
     yield `executor_config.shell ${JSON.stringify(shell)} is not a known shell, so the command runs without a shell: use "true", the name of a shell such as bash, or a path`;
   }
@@ -364,7 +368,13 @@ function* commandWarnings(config: StringMap, isWindows: boolean): Generator<stri
   ) {
     yield 'the & in the URL makes the shell run the command in the background, so every run succeeds: put quotes around the URL';
   }
-  // A copy of a job from a crontab has the marks of the hidden passwords, but not the passwords.
+}
+
+/** A copy of a job from a crontab has the marks of the hidden passwords, but not the passwords. */
+function* maskWarnings({ executorConfig, metadata }: CheckedJob): Generator<string> {
+  // In the job of the crontab line itself, the server restores them.
+  if (metadata?.[crontabKey] !== undefined) return;
+  const { command = '', env = '', env_json: json = '' } = executorConfig ?? {};
   if (hasHiddenPassword(command) || [...env.split(','), json].some(hasHiddenPassword)) {
     yield `executor_config contains ${HIDDEN} in place of a password. If this is a copy of another job, enter the password, or use env_secrets`;
   }

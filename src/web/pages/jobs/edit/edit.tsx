@@ -64,7 +64,8 @@ function Loaded({ name, purpose }: { readonly name: string; readonly purpose: 'e
   }
   if (data === undefined) return null;
   if (refusal !== null) return <ReadOnly name={name} job={data} refusal={refusal} />;
-  if (purpose === 'child') return placement && <Editor before={null} start={newChild(data, placement)} />;
-  if (purpose === 'copy') return <Editor before={null} start={copyOf(data)} />;
+  if (purpose === 'child')
+    return placement && <Editor before={null} original={name} start={newChild(data, placement)} />;
+  if (purpose === 'copy') return <Editor before={null} original={name} start={copyOf(data)} />;
   return <Editor before={data} start={data} />;
 }

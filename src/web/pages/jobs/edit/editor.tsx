@@ -26,15 +26,18 @@ interface Props {
   /** The stored job, or null if it is new. */
   readonly before: Draft | null;
   readonly start: Draft;
+  /** The job from which a new one has copied settings, and whose hidden secrets it gets. */
+  readonly original?: string;
 }
 
 /** The form to edit a job. Next to it, the user can see what will happen after saving. */
-export function Editor({ before, start }: Props) {
+export function Editor({ before, start, original }: Props) {
   const isNew = before === null;
+  const query = original === undefined ? {} : { secrets_from: original };
   const name = textAt(start, 'name');
   useTitle(isNew ? 'New job' : `Edit ${name}`);
   const [, navigate] = useLocation();
-  const { draft, replace, aside, restore, form, mistakes, check, showAll } = useForm(start, isNew);
+  const { draft, replace, aside, restore, form, mistakes, check, showAll } = useForm(start, isNew, query);
   const [view, setView] = useState<'form' | 'yaml'>('form');
   /** The text that the user has typed into the YAML view, if it is invalid. Otherwise null. */
   const [json, setJson] = useState<string | null>(null);
@@ -43,7 +46,7 @@ export function Editor({ before, start }: Props) {
   const list = changes(base ?? {}, draft);
   const typed = changes(base ?? start, draft).length + (isBroken ? 1 : 0);
   const stored = useStoredDraft({ base, draft, aside, json, isChanged: typed > 0 });
-  const { save, setRunning, isSaving, problem, theirs, forget } = useSave(base, stored.remove);
+  const { save, setRunning, isSaving, problem, theirs, forget } = useSave(base, query, stored.remove);
   const back = isNew ? '/jobs' : jobPath(name);
 
   const { submit: checkAndSave, questioned, close } = useSubmit({ draft, isNew, isBroken, check, showAll, save });

@@ -12,6 +12,11 @@ export interface Warning {
   readonly secret?: string | undefined;
 }
 
+/** The query parameters with which a job is checked and saved. */
+export interface SavingQuery {
+  readonly secrets_from?: string;
+}
+
 export interface FormState {
   readonly draft: Draft;
   readonly set: (path: string, value: unknown) => void;

@@ -26,6 +26,7 @@ export const inWordsOfForm = (sentence: string): string =>
   sentence
     .replace(/\bset "(\w+)": "([^"]*)"/g, settingWords)
     .replace(/\badd \{"name": "(\w+)", "default": (".*?")\} to params/g, parameterWords)
+    .replace(/, or export the job with GET \S+?(?=\.?$)/, '')
     .replace(/\b(To create it|To set a size): carillon .*$/, '$1, open Settings')
     .replace(/\b[a-z]+(?:[._][a-z]+)+\b/gi, (key) => {
       const field = fieldAt(key);

@@ -7,7 +7,7 @@ import { ApiError, request, textOfHeader } from '../../../api/client.ts';
 import type { LeftOutTime } from '../../../components/due-times.tsx';
 import { bodyOf, type Draft, type Kind, kindOf, textAt, withEvents, withValue } from './draft.ts';
 import { commandField } from './fields.ts';
-import type { FormState, Warning } from './form-state.ts';
+import type { FormState, SavingQuery, Warning } from './form-state.ts';
 import { inWordsOfForm } from './form-words.ts';
 import { gapsIn, type Mistake } from './gaps.ts';
 import { parentsIn } from './parents.ts';
@@ -47,7 +47,7 @@ interface Form {
 }
 
 /** Manages the state of the form. The server validates it while the user is typing. */
-export function useForm(start: Draft, isNew: boolean): Form {
+export function useForm(start: Draft, isNew: boolean, query: SavingQuery): Form {
   const [draft, setDraft] = useState(start);
   const [kind, setKind] = useState(() => kindOf(start));
   // While a script is typed, it may happen to imply the chosen shell, so the draft alone doesn't show this choice.
@@ -57,7 +57,7 @@ export function useForm(start: Draft, isNew: boolean): Form {
   const [isRestored, setRestored] = useState(false);
   const aside = useRef<Aside>(new Map());
   const client = useQueryClient();
-  const answer = useCheck(draft, isNew);
+  const answer = useCheck(draft, isNew, query);
   const gaps = [...gapsIn(draft, kind), ...(isRestored ? forgottenIn(draft) : [])];
   const mistakes = withGaps(answer.mistakes, gaps, kind);
   // Omits warnings that the form doesn't need: those about a setting that has an error, and the one about missing tags,
@@ -92,7 +92,7 @@ export function useForm(start: Draft, isNew: boolean): Form {
     },
   };
   const check = async (): Promise<readonly Mistake[]> =>
-    withGaps((await client.fetchQuery({ ...checkOf(draft, isNew), staleTime: 0 })).mistakes, gaps, kind);
+    withGaps((await client.fetchQuery({ ...checkOf(draft, isNew, query), staleTime: 0 })).mistakes, gaps, kind);
   const replace = (next: Draft): void => {
     setDraft(next);
     setKind(kindOf(next));
@@ -136,21 +136,21 @@ interface Check {
 const nothingFound: Check = { mistakes: [], warnings: [] };
 
 /** Checks whether the server would accept the job. */
-function useCheck(draft: Draft, isNew: boolean): Check {
+function useCheck(draft: Draft, isNew: boolean, query: SavingQuery): Check {
   const { data } = useQuery({
-    ...checkOf(useDebounced(draft), isNew),
+    ...checkOf(useDebounced(draft), isNew, query),
     gcTime: 0,
     placeholderData: (before: Check | undefined) => before,
   });
   return data ?? nothingFound;
 }
 
-const checkOf = (draft: Draft, isNew: boolean) =>
+const checkOf = (draft: Draft, isNew: boolean, query: SavingQuery) =>
   queryOptions({
-    queryKey: ['check', isNew, draft],
+    queryKey: ['check', isNew, draft, query],
     queryFn: async ({ signal }): Promise<Check> => {
       const [{ mistakes, warnings }, taken] = await Promise.all([
-        checked(draft, signal),
+        checked(draft, query, signal),
         isNew ? takenName(draft, signal) : null,
       ]);
       return { mistakes: taken === null ? mistakes : [taken, ...mistakes], warnings };
@@ -165,11 +165,11 @@ const mostMistakes = 12;
  * Finds all errors of a job. The server only reports the first one, so the affected setting is removed from a copy,
  * which is then checked again.
  */
-async function checked(draft: Draft, signal: AbortSignal): Promise<Check> {
+async function checked(draft: Draft, query: SavingQuery, signal: AbortSignal): Promise<Check> {
   const mistakes: Mistake[] = [];
   let copy = draft;
   for (let checks = 0; checks < mostMistakes; checks += 1) {
-    const { mistake, warnings } = await checkedOnce(copy, signal);
+    const { mistake, warnings } = await checkedOnce(copy, query, signal);
     if (mistake === null) return { mistakes, warnings: mistakes.every(({ path }) => path === 'name') ? warnings : [] };
     const isKnown = mistakes.some(({ path }) => path === mistake.path);
     if (!isKnown) mistakes.push(mistake);
@@ -189,9 +189,13 @@ interface CheckedOnce {
   readonly warnings: readonly ServerWarning[];
 }
 
-async function checkedOnce(draft: Draft, signal: AbortSignal): Promise<CheckedOnce> {
+async function checkedOnce(draft: Draft, query: SavingQuery, signal: AbortSignal): Promise<CheckedOnce> {
   try {
-    const { headers } = await request('POST /v1/jobs', { query: { check: true }, body: bodyOf(draft), signal });
+    const { headers } = await request('POST /v1/jobs', {
+      query: { ...query, check: true },
+      body: bodyOf(draft),
+      signal,
+    });
     const texts: readonly string[] = JSON.parse(headers.get('Carillon-Warnings') ?? '[]');
     const fields: readonly Omit<ServerWarning, 'text'>[] = JSON.parse(headers.get('Carillon-Warning-Fields') ?? '[]');
     const warnings = texts.map((text, at) => {

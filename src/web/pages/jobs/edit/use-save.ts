@@ -10,6 +10,7 @@ import { useAttempt } from '../../../components/use-attempt.ts';
 import { jobPath, runPath } from '../../../format/job-state.ts';
 import { allowLeaving } from '../../../layout/leave-guard.tsx';
 import { bodyOf, type Draft, textAt } from './draft.ts';
+import type { SavingQuery } from './form-state.ts';
 import { inWordsOfForm } from './form-words.ts';
 import { plainSentence } from './server-errors.ts';
 
@@ -27,7 +28,7 @@ interface Save {
 }
 
 /** Saves the job and opens its page. If someone else has changed the job since `base`, it isn't saved. */
-export function useSave(base: Draft | null, onSaved: () => void): Save {
+export function useSave(base: Draft | null, query: SavingQuery, onSaved: () => void): Save {
   const client = useQueryClient();
   const [, navigate] = useLocation();
   const { attempt, error, isBusy } = useAttempt();
@@ -46,7 +47,7 @@ export function useSave(base: Draft | null, onSaved: () => void): Save {
         return;
       }
     }
-    const { body: saved } = await request('POST /v1/jobs', { body: bodyOf(draft) });
+    const { body: saved } = await request('POST /v1/jobs', { query, body: bodyOf(draft) });
     allowLeaving();
     onSaved();
     const { path, notRun } = isRunning.current ? await startRun(saved) : { path: jobPath(job) };

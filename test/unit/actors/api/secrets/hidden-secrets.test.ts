@@ -31,3 +31,17 @@ it('rejects a job with a hint if it contains a masked secret whose value the ser
   const refused = api.send('POST', '/v1/jobs', { body: saved });
   expect([refused.status, textOf(refused)]).toEqual([400, expect.stringContaining('GET /v1/jobs?secrets=shown')]);
 });
+
+it('a copy only gets the hidden secrets of a job that the caller may change, and the response hides them', () => {
+  for (const name of ['report', 'billing-report'])
+    api.send('POST', '/v1/jobs', { body: JSON.stringify({ ...mail, name }) });
+  const copy = { ...JSON.parse(textOf(api.send('GET', '/v1/jobs/report'))), name: 'billing-copy' };
+  const permissions = { name: 'billing', role: 'operator', jobs: 'billing-' };
+  const { token } = JSON.parse(textOf(api.send('POST', '/v1/tokens', { body: JSON.stringify(permissions) })));
+  api.asksForTokens = true;
+  const request = { headers: { authorization: `Bearer ${token}` }, body: JSON.stringify(copy) };
+  expect(api.send('POST', '/v1/jobs?secrets_from=report', request).status).toBe(400);
+  const saved = api.send('POST', '/v1/jobs?secrets_from=billing-report', request);
+  expect([saved.status, textOf(saved).includes('hunter22')]).toEqual([201, false]);
+  expect(api.state.job('billing-copy')?.executorConfig).toEqual(mail.executor_config);
+});

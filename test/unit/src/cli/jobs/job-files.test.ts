@@ -355,6 +355,32 @@ describe('with a server', () => {
     expect((await run('jobs get a')).out).not.toContain('# next');
   });
 
+  const slackUrls = ['aaa', 'bbb'].map((path) => `slack:https://hooks.example/${path}`);
+  const summaryWith = (to: readonly string[]): string =>
+    JSON.stringify({ format: 'carillon/v1', summaries: { morning: { at: '07:30', to } } });
+
+  it('jobs check accepts the masks in an export', async () => {
+    api.create({ name: 'a', executor: 'shell', executor_config: { command: 'date' }, notify: { to: slackUrls } });
+    api.create({
+      name: 'b',
+      executor: 'shell',
+      executor_config: { command: 'mysql -pTiger99', shell: 'true' },
+      metadata: { crontab: 'db1' },
+    });
+    await apply(summaryWith(slackUrls));
+    await run('jobs export out');
+    for (const file of ['a.yaml', 'b.yaml', 'cluster.settings.yaml'])
+      expect(readFileSync(join(folder.path, 'out', file), 'utf8')).toContain('***');
+    expect(await run('jobs check out --strict')).toMatchObject({ exitCode: 0, out: '2 jobs checked\n', error: '' });
+  });
+
+  it('refuses a summary from which one of two equal masks was deleted', async () => {
+    const mask = 'slack:https://hooks.example/***';
+    await apply(summaryWith(slackUrls));
+    expect((await apply(summaryWith([mask, mask]))).out).toContain('1 unchanged');
+    expect((await apply(summaryWith([mask]))).error).toContain('looks like another stored one');
+  });
+
   it('jobs export warns about the passwords that it writes', async () => {
     api.create({ name: 'a', executor_config: { command: 'mysqldump -pTiger99 shop' } });
     api.create({ name: 'b', executor_config: { command: 'psql', env: 'A=1,PGPASSWORD=Tiger99' } });

@@ -133,3 +133,46 @@ it('the command and the variables of a job from a crontab are unchanged after th
     { numRuns: 500 },
   );
 });
+
+describe('lists with several equal masks', () => {
+  const [first, second, mask] = ['T1/aaa', 'T2/bbb', '***'].map((path) => `slack:https://hooks.example/${path}`);
+  const notifying = (...to: readonly (string | undefined)[]) => ({
+    ...job('shell', {}),
+    notify: { to: to.map(String) },
+  });
+  const recipientsAfter = (...to: readonly (string | undefined)[]) => {
+    const kept = secrets.keep(notifying(...to), notifying(first, second));
+    return kept.ok ? kept.job.notify.to : null;
+  };
+
+  it('refuses to guess which recipient was deleted or replaced', () => {
+    expect(recipientsAfter(mask)).toBeNull();
+    expect(recipientsAfter(mask, 'slack:https://hooks.example/new')).toBeNull();
+  });
+
+  it('restores recipients if each stored one is accounted for', () => {
+    expect(recipientsAfter(mask, 'mail:ann', mask)).toEqual([first, 'mail:ann', second]);
+    expect(recipientsAfter(mask, first)).toEqual([second, first]);
+    expect(recipientsAfter(second)).toEqual([second]);
+  });
+
+  it.each([
+    ['nats', 'url', 'nats://u:1@a,nats://u:2@b', 'nats://***@b', 'nats://u:2@b'],
+    ['nats', 'url', 'nats://u:1@a,nats://u:2@b', 'nats://***@b,nats://***@a', 'nats://u:2@b,nats://u:1@a'],
+    ['nats', 'url', 'nats://u:1@a,nats://u:2@b', 'nats://***@c', null],
+    ['nats', 'url', 'nats://u:1@a,nats://u:1@b', 'nats://***@c', 'nats://u:1@c'],
+    ['http', 'headers', '["Cookie: a","Cookie: b"]', '["Cookie: ***"]', null],
+    ['http', 'url', 'http://a/?token=1&token=2', 'http://a/?token=***', null],
+    ['shell', 'command', 'mysql -u a -pOne; mysql -u b -pTwo', 'mysql -u b -p***', 'mysql -u b -pTwo'],
+  ])('%s, %s: after %s, %s becomes %s', (executor, key, stored, sent, expected) => {
+    const jobWith = (value: string) => ({ ...job(executor, { [key]: value }), metadata: { crontab: 'db1' } });
+    const kept = secrets.keep(jobWith(sent), jobWith(stored));
+    expect(kept.ok ? kept.job.executorConfig?.[key] : null).toBe(expected);
+  });
+});
+
+it('a copy of a crontab job does not get its passwords, which would be visible there', () => {
+  const original = { ...job('shell', { command: 'mysql -pOne' }), metadata: { crontab: 'db1' } };
+  const copy = job('shell', { command: 'mysql -p***' });
+  expect(secrets.keepInCopy(copy, original)).toEqual({ ok: true, job: copy });
+});
