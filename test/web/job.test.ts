@@ -408,7 +408,7 @@ describe('a job in the web UI', needsBrowser, () => {
       await page.getByRole('link', { name: 'View all 4 jobs' }).waitFor();
       await addChip(page, 'Add job', 'orders');
       await page.getByLabel('Result').selectOption('finished');
-      await page.getByRole('button', { name: /^Save/ }).click();
+      await page.getByRole('button', { name: 'Save changes' }).click();
       await page.getByRole('button', { name: 'Run now' }).waitFor();
       await page.getByText('After report and orders, on any result').first().waitFor();
       expect(await jobOf('mail')).toMatchObject({

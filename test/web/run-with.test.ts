@@ -169,7 +169,7 @@ describe('the dialogs to run a job with options and to backfill it', needsBrowse
       await row(2).getByLabel('Required').check();
       expect(await barriersOf(page, 'form')).toEqual([]);
       await takePicture(page, 'params-wide-light');
-      await page.getByRole('button', { name: /^Save/ }).click();
+      await page.getByRole('button', { name: 'Save changes' }).click();
       await page.getByRole('button', { name: 'Run now' }).click();
       await page.getByRole('dialog').getByRole('combobox', { name: 'table' }).waitFor();
       expect((await get('/v1/jobs/declares')).params).toEqual([

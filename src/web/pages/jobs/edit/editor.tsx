@@ -133,7 +133,7 @@ export function Editor({ before, start, original }: Props) {
       <div className="save-bar">
         <Verdict form={form} mistakes={mistakes} isBroken={isBroken} problem={problem} />
         <span className="push" />
-        <button className="button only-wide" type="button" onClick={() => navigate(back)}>
+        <button className="button" type="button" onClick={() => navigate(back)}>
           Cancel
         </button>
         {!isHeartbeat(draft) && (

@@ -729,6 +729,8 @@ const backfillCases: Case[] = [
   { ask: 'GET /v1/jobs/ended/why' },
   { ask: 'GET /v1/jobs/ended/why?at=noon', code: 'query_invalid' },
   { ask: 'GET /v1/jobs/none/why', code: 'job_not_found' },
+  { ask: 'GET /v1/jobs/ended/warnings' },
+  { ask: 'GET /v1/jobs/none/warnings', code: 'job_not_found' },
   { ask: 'GET /v1/jobs/ended/backfill' },
   { ask: 'GET /v1/jobs/ended/backfill?from=x', code: 'query_invalid' },
   { ask: 'POST /v1/jobs/ended/backfill', body: pastTimes },

@@ -191,7 +191,6 @@ describe('keys of a job', () => {
     'host: web1',
     'priorityClassName: batch',
     'priority_weight: 10',
-    'nice: 19',
     'queue: default',
     'secrets: [db-password]',
     'parameters: {day: monday}',
