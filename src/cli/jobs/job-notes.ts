@@ -12,9 +12,10 @@ import { mayMissParentsNode } from '../../state/jobs/definition/chain-notes.ts';
 import { decodeJob, submittedJob } from '../../state/jobs/definition/job-json.ts';
 import {
   findMailRecipients,
-  jobWarnings,
+  locateWarnings,
   unknownKeyWarnings,
   type WarningContext,
+  warningsAbout,
 } from '../../state/jobs/definition/job-warnings.ts';
 import { ScheduleRules } from '../../state/jobs/definition/schedule-rules.ts';
 import { executorNames, processorNames } from '../../state/jobs/executors.ts';
@@ -204,14 +205,19 @@ function warningLines(
   context: WarningContext,
   shortJobs: ReadonlySet<string>,
 ): string {
-  const warnings = submitted.flatMap((job, index) =>
-    [...unknownKeyWarnings(read[index]?.unknownKeys ?? [], job.executor), ...jobWarnings(job, context)].map(
-      (warning) =>
-        `Warning: job ${visible(job.name)}: ${visible(shortJobs.has(job.name) ? inShortSpelling(warning) : warning)}\n`,
-    ),
-  );
-  const more = warnings.length - maxWarnings;
-  return warnings.slice(0, maxWarnings).join('') + (more > 0 ? `Warning: and ${more} more\n` : '');
+  const found = submitted.flatMap((job, index) => {
+    const ofKeys = warningsAbout('', unknownKeyWarnings(read[index]?.unknownKeys ?? [], job.executor));
+    return [...ofKeys, ...locateWarnings(job, context)].map(({ text, isNote = false }) => ({
+      isNote,
+      line: `job ${visible(job.name)}: ${visible(shortJobs.has(job.name) ? inShortSpelling(text) : text)}`,
+    }));
+  });
+  const linesOf = (title: 'Warning' | 'Note'): string => {
+    const lines = found.filter(({ isNote }) => isNote === (title === 'Note')).map(({ line }) => line);
+    const more = lines.length > maxWarnings ? [`and ${lines.length - maxWarnings} more`] : [];
+    return [...lines.slice(0, maxWarnings), ...more].map((line) => `${title}: ${line}\n`).join('');
+  };
+  return linesOf('Warning') + linesOf('Note');
 }
 
 /**

@@ -100,6 +100,8 @@ export interface JobWarning {
   readonly secret?: string;
   /** Set if the job runs on all nodes, because it has no tags. */
   readonly untagged?: boolean;
+  /** Set if the job works as well as before, so that `apply --strict` must not fail. */
+  readonly isNote?: boolean;
 }
 
 export const warningsAbout = (field: string, texts: readonly string[]): readonly JobWarning[] =>
@@ -146,7 +148,7 @@ export function locateWarnings(
     ...warningsAbout('executor_config', [...placeholderWarnings(job, hasVariable), ...executorWarnings(job)]),
     ...warningsAbout('schedule', schedule),
     ...warningsAbout('tags', nodes === null || !isPlacedByTags ? [] : tagWarnings(neededTags(job), nodes)),
-    ...warningsAbout('executor_config', olderAgentWarnings(job, nodes ?? [])),
+    ...olderAgentWarnings(job, nodes ?? []),
     ...everywhere.map((text) => ({ text, field: 'tags', untagged: true })),
     ...warningsAbout('notify', recipients),
     ...warningsAbout(
@@ -177,18 +179,20 @@ export function clusterWarnings(job: CheckedJob, context: WarningContext): reado
 
 const namedAgents = 10;
 
-function olderAgentWarnings(job: CheckedJob, nodes: readonly StringMap[]): readonly string[] {
+function olderAgentWarnings(job: CheckedJob, nodes: readonly StringMap[]): readonly JobWarning[] {
   const keys = keysForRelease09(job.executor, job.executorConfig);
   if (keys.length === 0) return [];
   const wanted = parseTags(neededTags(job));
-  const older = nodes.filter((own) => /^0\.[0-8]\./.test(own.version ?? '') && matchesTags(wanted, own));
+  const mayRun = (own: StringMap): boolean => job.placement === 'parent' || matchesTags(wanted, own);
+  const older = nodes.filter((own) => /^0\.[0-8]\./.test(own.version ?? '') && mayRun(own));
   if (older.length === 0) return [];
   const names = older.map((own) => own[nodeTag] ?? '').sort();
   const more = names.length > namedAgents ? ` and ${names.length - namedAgents} more` : '';
   const needs = keys.map((key) => (key === 'interpreter' ? 'its #! line' : `the value of ${key.replace('_json', '')}`));
-  return [
-    `the job needs Carillon 0.9 for ${needs.join(' and ')}, but these matching nodes have an older release: ${names.slice(0, namedAgents).join(', ')}${more}. Upgrade them, or select other nodes`,
-  ];
+  const text = `the job needs Carillon 0.9 for ${needs.join(' and ')}, but these matching nodes have an older release: ${names.slice(0, namedAgents).join(', ')}${more}. Upgrade them, or select other nodes`;
+  // The reader adds these keys to unchanged files. Older nodes ignore them, and run the job as they did before.
+  const isNote = keys.every((key) => key === 'interpreter' || key === 'redirects');
+  return [{ text, field: 'executor_config', isNote }];
 }
 
 function calendarWarnings(
