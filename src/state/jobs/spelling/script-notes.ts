@@ -3,6 +3,7 @@ import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-ob
 import { readEnvironment } from '../definition/environment-config.ts';
 import { interpreterFor, interpreterOf } from '../definition/script-config.ts';
 import { isForWindows, shellWordsOf, withoutQuotedText } from '../definition/shell-config.ts';
+import { importKeys } from '../import-keys.ts';
 import { hasInterpreterLine } from './implied-settings.ts';
 import { hasSetE } from './script-lists.ts';
 
@@ -23,7 +24,13 @@ export function scriptNotes(job: JsonObject, place: Place): readonly JobNote[] {
   if (!hasScript(job)) return [];
   const config = textsIn(job.executor_config);
   const isWindows = isForWindows({ tags: textsIn(job.tags), executorConfig: config });
-  const aboutCommand = [ignoredLineNote(job, place), isWindows ? null : errorNote(config), remoteNote(job, config)];
+  // An imported script treats errors as it did in its former scheduler, and parts of it may be generated.
+  const isImported = Object.keys(textsIn(job.metadata)).some((key) => importKeys.has(key));
+  const aboutCommand = [
+    ignoredLineNote(job, place),
+    isWindows || isImported ? null : errorNote(config),
+    remoteNote(job, config),
+  ];
   return [
     ...aboutCommand.flatMap((text) => (text === null ? [] : { field: 'executor_config.command', text })),
     ...(isWindows ? [] : expansionNotes(config)).map((text) => ({ field: 'executor_config.env', text })),

@@ -92,6 +92,7 @@ it.each([
 it.each([
   { script: 'set -eu\ncp a b\necho done' },
   { script: '# Copies.\ncp a \\\n  b &&\n  echo done' },
+  { script: 'cp a b\necho done', metadata: { imported_from: 'rundeck' } },
   { script: 'import os\nprint(1)', shell: 'python3' },
   { command: 'date', env: { PASSWORD: 'a$B!c', TO: '${var.to}/a', L: 'a,b' }, cwd: '~/x' },
   { command: 'docker exec app sleep 61' },
