@@ -157,6 +157,8 @@ interface PipeEvents {
    * any more.
    */
   end(clean: boolean): void;
+  /** Called before `end`, in the turn of the event loop in which it has found that the last writer is gone. */
+  closing(): void;
 }
 
 /**
@@ -194,6 +196,7 @@ class PipeReader {
     socket.on('error', () => undefined);
     socket.on('end', () => {
       this.#isClean = true;
+      this.#events.closing();
     });
     socket.on('close', () => this.#end(this.#isClean));
   }
@@ -352,6 +355,7 @@ export class JobOutput {
   readonly #reader: PipeReader;
   readonly #abandoned: AbandonedPipes;
   #wanted = true;
+  #closing: () => void = () => undefined;
 
   /** `descriptor` is the reading end of the pipe. This object closes it. */
   constructor(path: string, descriptor: number, pipes: NamedPipes, abandoned: AbandonedPipes, events: OutputEvents) {
@@ -361,6 +365,7 @@ export class JobOutput {
       chunk: (bytes) => {
         if (this.#wanted) events.output(bytes);
       },
+      closing: () => this.#closing(),
       end: (clean) => {
         abandoned.delete(this.#reader);
         if (clean) pipes.giveBack(path);
@@ -370,8 +375,12 @@ export class JobOutput {
     });
   }
 
-  /** Reads the output until its end. Must only be called when the job has opened the pipe. */
-  follow(): void {
+  /**
+   * Reads the output until its end. Must only be called when the job has opened the pipe.
+   * `closing` is called as soon as the last writer has closed it.
+   */
+  follow(closing: () => void = () => undefined): void {
+    this.#closing = closing;
     this.#reader.follow();
   }
 

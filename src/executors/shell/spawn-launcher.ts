@@ -11,6 +11,7 @@ import type {
   LaunchPlan,
   ProcessEnd,
 } from '../../platform/processes/launcher.ts';
+import { fatalSignalOf } from '../../platform/processes/process-table.ts';
 import type { Stdio, StoreFiles } from '../../store/store-files.ts';
 import type { OpenFileLimiter } from './job-open-files.ts';
 import { type JobOutput, type OutputPipes, openForChildToWrite } from './job-output.ts';
@@ -112,6 +113,8 @@ class SpawnedProcess implements Launch {
   /** The pipe for the job's output. Null if the job writes to sockets that Node.js has created. */
   #output: JobOutput | null = null;
   #wanted = true;
+  /** The signal that has ended the process, as the kernel has reported it. Null if there is none, or if it is unknown. */
+  #fatalSignal: number | null = null;
 
   constructor(plan: LaunchPlan, events: LaunchEvents, options: SpawnLauncherOptions) {
     this.#events = events;
@@ -150,22 +153,28 @@ class SpawnedProcess implements Launch {
 
   #watch(child: ChildProcess, pid: number, niceness: number): void {
     if (niceness !== 0) lowerPriority(pid, niceness);
-    if (this.#output === null) this.#followSockets(child);
-    else this.#output.follow();
+    // A dying process closes its output before its parent is notified, and libuv handles that notification last. So at
+    // this moment, the kernel usually still knows the signal. See `endOf`.
+    const closing = (): void => {
+      if (child.exitCode === null && child.signalCode === null) this.#fatalSignal = fatalSignalOf(pid);
+    };
+    if (this.#output === null) this.#followSockets(child, closing);
+    else this.#output.follow(closing);
     child.once('spawn', () => this.#events.started(pid));
     child.once('exit', (code, signal) => {
       this.#output?.expectEnd();
-      this.#events.ended(endOf(code, signal), null);
+      this.#events.ended(endOf(code, signal, this.#fatalSignal), null);
     });
   }
 
-  #followSockets(child: ChildProcess): void {
+  #followSockets(child: ChildProcess, closing: () => void): void {
     const streams = [child.stdout, child.stderr].filter((stream): stream is Readable => stream !== null);
     let open = streams.length;
     for (const stream of streams) {
       stream.on('data', (chunk: Buffer) => {
         if (this.#wanted) this.#events.output(chunk);
       });
+      stream.once('end', closing);
       stream.once('close', () => {
         open -= 1;
         if (open === 0 && this.#wanted) this.#events.outputEnded();
@@ -194,12 +203,13 @@ const spawnOptions = (plan: LaunchPlan, stdio: Stdio[]): SpawnOptions => ({
 const linuxSignals: Partial<Record<NodeJS.Signals, number>> = { SIGBUS: 7, SIGUSR1: 10, SIGUSR2: 12, SIGSYS: 31 };
 
 /**
- * Converts the exit status that Node.js reports. Node.js has no names for real-time signals. So if such a signal has
- * ended the process, this can't be distinguished from an exit with code 0.
+ * Converts the exit status that Node.js reports. Node.js has no names for real-time signals. If such a signal has
+ * ended the process, it reports an exit with code 0, and only `fatalSignal` shows the difference.
  */
-function endOf(code: number | null, signal: NodeJS.Signals | null): ProcessEnd {
+function endOf(code: number | null, signal: NodeJS.Signals | null, fatalSignal: number | null): ProcessEnd {
   if (signal !== null)
     return { type: 'signalled', signal: linuxSignals[signal] ?? constants.signals[signal], coreDumped: false };
+  if (code === 0 && fatalSignal !== null) return { type: 'signalled', signal: fatalSignal, coreDumped: false };
   return { type: 'exited', code: code ?? 0 };
 }
 

@@ -292,3 +292,21 @@ export class CachedProcessTable implements ProcessTable {
     return this.#table.rows();
   }
 }
+
+/** Positions of `flags` and `exit_code` in /proc/PID/stat, counted from the field after the name. See proc(5). */
+const FLAGS_FIELD = 6;
+const EXIT_CODE_FIELD = 49;
+const PF_EXITING = 0x4;
+
+/** Returns the signal of which a process that hasn't been reaped yet is dying. Null if there is none, or without /proc. */
+export function fatalSignalOf(pid: number): number | null {
+  try {
+    const line = readFileSync(`/proc/${pid}/stat`, 'latin1');
+    const fields = line.slice(line.lastIndexOf(')') + 2).split(' ');
+    const isExiting = (Number(fields[FLAGS_FIELD]) & PF_EXITING) !== 0;
+    const signal = Number(fields[EXIT_CODE_FIELD]) & 0x7f;
+    return isExiting && signal !== 0 ? signal : null;
+  } catch {
+    return null;
+  }
+}
