@@ -463,13 +463,13 @@ function inputOf(start: ExecutionStart): Pick<ExecutionRequest, 'config' | 'vari
   const lookup = placeholderLookupOf(start);
   const config = executor === 'shell' ? given : fillPlaceholders(given, lookup, executor);
   const fillsEnv = hasStrictPlaceholders(given) && hasPlaceholders(executor, 'env');
-  const own = given.env !== undefined && fillsEnv ? fillEnvironment(given.env, lookup) : null;
+  const own = fillsEnv ? fillEnvironment(given, lookup) : {};
   const variables = [
-    ...Object.entries(own?.variables ?? {}),
+    ...Object.entries(own),
     ...Object.entries(envSecrets ?? {}).map(([name, secret]) => [name, lookup('secret', secret) ?? '']),
   ];
   return {
-    config: own === null ? config : { ...config, env: own.env },
+    config,
     ...(variables.length === 0 ? {} : { variables: Object.fromEntries(variables) }),
   };
 }

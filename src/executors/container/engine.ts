@@ -42,9 +42,10 @@ export interface ContainerState {
 }
 
 interface Call {
-  readonly method: 'GET' | 'POST' | 'DELETE';
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
   readonly path: string;
   readonly query?: Readonly<Record<string, string>>;
+  /** Bytes are sent as they are, and everything else as JSON. */
   readonly body?: unknown;
   readonly headers?: Readonly<Record<string, string>>;
   /** Aborts the call. If it is absent, the call is aborted after `executionLimits.engineCallTimeoutMs`. */
@@ -99,6 +100,12 @@ export class ContainerEngine {
   async create(name: string, body: unknown): Promise<string> {
     const answer = await this.#ask({ method: 'POST', path: '/containers/create', query: { name }, body });
     return textIn(answer, 'Id');
+  }
+
+  /** Unpacks a tar archive into the root folder of a container. */
+  async unpack(id: string, archive: Uint8Array): Promise<void> {
+    const headers = { 'Content-Type': 'application/x-tar' };
+    await this.#ask({ method: 'PUT', path: `/containers/${id}/archive`, query: { path: '/' }, headers, body: archive });
   }
 
   /** Returns a stream of everything that the container prints after this call. `LogFrames` decodes the stream. */
@@ -184,7 +191,7 @@ export class ContainerEngine {
       const why = `found no Docker or Podman on this node: expected its socket at ${this.#sockets.join(' or ')}. If it is elsewhere, set --container-socket`;
       return Promise.reject(new EngineSilent(why));
     }
-    const payload = body === undefined ? '' : JSON.stringify(body);
+    const payload = body instanceof Uint8Array ? body : (JSON.stringify(body) ?? '');
     const length = { 'Content-Type': 'application/json', 'Content-Length': Buffer.byteLength(payload) };
     // `attach` and `wait` last as long as the container runs, so they don't count towards the limit of concurrent
     // calls.

@@ -2,7 +2,11 @@ import type { IncomingMessage } from 'node:http';
 import { TailBuffer } from '../../common/tail-buffer.ts';
 import { formatGoDuration } from '../../encoding/go-text.ts';
 import { systemTimers, type Timers } from '../../platform/timers.ts';
-import { type ContainerConfig, readContainerConfig } from '../../state/jobs/definition/container-config.ts';
+import {
+  type ContainerConfig,
+  readContainerConfig,
+  SCRIPT_NAME,
+} from '../../state/jobs/definition/container-config.ts';
 import type {
   ExecutionEvents,
   ExecutionHandle,
@@ -25,6 +29,7 @@ import {
   LogFrames,
   labels,
 } from './engine.ts';
+import { scriptArchive } from './script-archive.ts';
 
 export const limits = {
   /**
@@ -284,8 +289,9 @@ class ContainerExecution implements ExecutionHandle {
     }
   }
 
-  async #runContainer(id: string, { successCodes }: ContainerConfig): Promise<string> {
+  async #runContainer(id: string, { script, successCodes }: ContainerConfig): Promise<string> {
     const { engine } = this.#tools;
+    if (script !== null) await engine.unpack(id, scriptArchive(SCRIPT_NAME, script));
     // The output is attached before the container starts, so that none is missed.
     const stream = await engine.attach(id, this.#over.signal);
     const drain = new OutputDrain(this.#tools.timers);

@@ -1,5 +1,6 @@
 import { userInfo } from 'node:os';
 import { jobSystem } from '../../platform/processes/job-system.ts';
+import { readEnvironment } from '../../state/jobs/definition/environment-config.ts';
 import type { ExecutionRequest } from '../../state/jobs/executors.ts';
 import { createParamVariables } from '../../state/jobs/params.ts';
 import { createParentVariables } from '../../state/runs/chains/after.ts';
@@ -62,8 +63,8 @@ export const jobVariables: readonly string[] = [
 ];
 
 /**
- * Creates the environment of an execution: inherited variables, then the job's `env` (`KEY=value,KEY2=value2`), its
- * parameters and secrets, and finally `jobVariables`.
+ * Creates the environment of an execution: inherited variables, then the job's own, its parameters and secrets, and
+ * finally `jobVariables`.
  */
 export function jobEnvironment(
   inherited: ReadonlyMap<string, string>,
@@ -71,10 +72,7 @@ export function jobEnvironment(
   nodeKey: string,
 ): ReadonlyMap<string, string> {
   const environment = new Map(inherited);
-  for (const entry of (request.config.env ?? '').split(',')) {
-    const equals = entry.indexOf('=');
-    if (equals > 0) environment.set(entry.slice(0, equals), entry.slice(equals + 1));
-  }
+  for (const [name, value] of readEnvironment(request.config)) environment.set(name, value);
   for (const [name, value] of createParamVariables(request.params ?? {})) environment.set(name, value);
   for (const [name, value] of createParentVariables(request.parents ?? [])) environment.set(name, value);
   for (const [name, value] of Object.entries(request.variables ?? {})) environment.set(name, value);

@@ -15,7 +15,7 @@ import { timeLimitOf } from '../../state/runs/endings.ts';
 import type { Measurements } from '../../state/runs/execution-result.ts';
 import { executionLimits } from '../limits.ts';
 import { EXECUTION_ID_VARIABLE, NODE_KEY_VARIABLE } from './environment.ts';
-import { endText, type ShellJob, shellCodeOf, signalText, startErrorText } from './job.ts';
+import { endText, launchErrorText, type ShellJob, shellCodeOf, signalText } from './job.ts';
 import { ProcessTree } from './process-tree.ts';
 import type { Usage, UsageWatch } from './usage-watch.ts';
 
@@ -143,7 +143,7 @@ export class ShellExecution {
         this.#outputEnded = true;
         this.#finishIfOver();
       },
-      failed: (code) => this.#finish(startErrorText(job.plan.program, code), shellCodeOf(code)),
+      failed: (code) => this.#finish(launchErrorText(job, code), shellCodeOf(code)),
     });
   }
 

@@ -15,14 +15,14 @@ import type {
 import { nodeLimits } from '../../state/nodes/limits.ts';
 import type { ReadValues } from '../../state/runs/chains/after.ts';
 import { StoreFiles } from '../../store/store-files.ts';
-import { BodyFiles } from './body-files.ts';
 import { BODY_VARIABLE, inheritedEnvironment, jobVariables, VALUES_VARIABLE } from './environment.ts';
 import { type ExecutionTools, findOrphan, MemoryWatch, ShellExecution, TreeKiller } from './execution.ts';
-import { prepareJob } from './job.ts';
+import { prepareJob, withFullDirectory } from './job.ts';
 import { jobOpenFiles, OpenFileLimiter } from './job-open-files.ts';
 import { NamedPipes, OutputPipes, ValueFiles } from './job-output.ts';
 import { SHELL_OWNER_VARIABLE } from './pooled-shell.ts';
 import { PathChecks } from './programs.ts';
+import { type FileContent, RunFiles } from './run-files.ts';
 import { ShellPool } from './shell-pool.ts';
 import { SpawnLauncher, UserGroupSetter } from './spawn-launcher.ts';
 import { UsageWatch } from './usage-watch.ts';
@@ -121,7 +121,7 @@ export interface ShellExecutorOptions {
    */
   readonly stopGraceMs?: number;
   /**
-   * A directory for named pipes and for files with values. No other process may use it. Defaults to a temporary
+   * A directory for named pipes, scripts and files with values. No other process may use it. Defaults to a temporary
    * directory.
    */
   readonly scratchDirectory?: string;
@@ -156,7 +156,7 @@ class ShellExecutor implements Executor {
   readonly #pipes: NamedPipes | null;
   readonly #outputs: OutputPipes | null;
   readonly #values: ValueFiles;
-  readonly #bodies: BodyFiles;
+  readonly #files: RunFiles;
   readonly #storeFiles = new StoreFiles();
   readonly #table: CachedProcessTable;
   readonly #killer: TreeKiller;
@@ -176,7 +176,7 @@ class ShellExecutor implements Executor {
     this.#pipes = NamedPipes.open(options.scratchDirectory ?? null);
     this.#outputs = this.#pipes === null ? null : new OutputPipes(this.#pipes);
     this.#values = new ValueFiles(options.scratchDirectory ?? null);
-    this.#bodies = new BodyFiles(options.scratchDirectory ?? null);
+    this.#files = new RunFiles(options.scratchDirectory ?? null, nodeKey);
     this.#table = new CachedProcessTable(processTable);
     this.#killer = new TreeKiller(this.#table, timers);
     this.#tools = {
@@ -191,7 +191,9 @@ class ShellExecutor implements Executor {
     };
   }
 
-  start(request: ExecutionRequest, events: ExecutionEvents): ExecutionHandle {
+  start(given: ExecutionRequest, events: ExecutionEvents): ExecutionHandle {
+    const config = withFullDirectory(given.config, this.#inherited);
+    const request = config === given.config ? given : { ...given, config };
     const checked = this.#pathChecks.check(request.config);
     if (checked === null) return this.#start(request, events);
     const begin = (): ExecutionHandle => this.#start(request, events);
@@ -224,22 +226,30 @@ class ShellExecutor implements Executor {
   #start(request: ExecutionRequest, events: ExecutionEvents): ExecutionHandle {
     const prepared = prepareJob(request, this.#inherited, this.#tools.nodeKey);
     if (!prepared.ok) return refuse(prepared.error, events, prepared.shellCode);
-    const { plan } = prepared.job;
-    const body = request.webhookBody && this.#bodies.write(request.webhookBody, plan.account);
-    if (typeof body === 'string') return refuse(body, events);
+    const { plan, script: text } = prepared.job;
+    const bytes = request.webhookBody;
+    const body = bytes && this.#files.write([{ name: 'body', bytes, mode: 0o600 }], plan.account);
+    if (typeof body === 'string') return refuse(`the body of the webhook can't be stored in a file: ${body}`, events);
+    const script = text === null ? null : this.#files.write(scriptFiles(text), plan.account);
+    if (typeof script === 'string') {
+      body?.remove();
+      return refuse(`the script can't be stored in a file: ${script}`, events);
+    }
+    const args = script === null ? plan.args : [...plan.args, jobSystem.pathArgument(script.path)];
     const values = this.#values.for(request.executionId, plan.account);
     const environment = new Map(plan.environment);
     if (values !== null) environment.set(VALUES_VARIABLE, values.path);
     if (body !== undefined) environment.set(BODY_VARIABLE, body.path);
     const execution: ShellExecution = new ShellExecution(
       request,
-      { ...prepared.job, plan: { ...plan, environment } },
+      { ...prepared.job, plan: { ...plan, args, environment } },
       {
         started: (process) => events.started?.(process),
         output: (chunk) => events.output(chunk),
         ended: (result) => {
           this.#running.delete(execution);
           body?.remove();
+          script?.remove();
           events.ended(withValues(result, values?.take() ?? null));
           this.#closeIfIdle();
         },
@@ -302,6 +312,15 @@ class ShellExecutor implements Executor {
     });
   }
 }
+
+/**
+ * The interpreter reads the script, so this also works on a file system with `noexec`. The `package.json` keeps Node.js
+ * from using one in a folder above, whose `type` would decide whether the script can call `require`.
+ */
+const scriptFiles = (text: string): readonly [FileContent, FileContent] => [
+  { name: 'script', bytes: Buffer.from(text), mode: 0o700 },
+  { name: 'package.json', bytes: Buffer.from('{}'), mode: 0o600 },
+];
 
 /**
  * Adds the values that the job has set for the jobs that run after it. If these values are invalid, the execution

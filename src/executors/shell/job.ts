@@ -1,11 +1,15 @@
 import { statSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { homedir } from 'node:os';
+import { join, resolve } from 'node:path';
+import type { StringMap } from '../../common/string-map.ts';
 import { decodeBase64 } from '../../encoding/bytes.ts';
 import { parseGoDuration, quoteAsGo } from '../../encoding/go-text.ts';
 import { Accounts } from '../../platform/processes/accounts.ts';
 import { jobSystem } from '../../platform/processes/job-system.ts';
 import type { Account, LaunchPlan, ProcessEnd } from '../../platform/processes/launcher.ts';
+import { interpreterOf, scriptOf } from '../../state/jobs/definition/script-config.ts';
 import {
+  isInHome,
   largestExitCodes,
   parseMemoryLimit,
   parseSuccessCodes,
@@ -124,6 +128,10 @@ const script = 'if [ -n "$1" ]; then cd -- "$1" || exit 126; fi; shift; exec "$@
 /** A shell job that is ready to be started. */
 export interface ShellJob {
   readonly plan: LaunchPlan;
+  /** If this isn't null, the path of a file with this text must be added to the arguments of the plan. */
+  readonly script: string | null;
+  /** The job's `interpreter`. Null if it has none. */
+  readonly interpreter: string | null;
   /** Time limit in ns. Null if there is none. If it is negative, the job times out immediately, as in Dkron. */
   readonly timeoutNs: bigint | null;
   /** Memory limit in bytes. Null if there is none. */
@@ -165,9 +173,12 @@ export function prepareJob(
 
 function readJob(request: ExecutionRequest, inherited: ReadonlyMap<string, string>, nodeKey: string): ShellJob {
   const { config } = request;
-  const native = jobSystem.readCommand(config, inherited);
+  const interpreter = interpreterOf(config);
+  const asFile = scriptOf(config);
+  const native = jobSystem.readCommand(config, interpreter === null ? null : asFile, inherited);
   if (native?.ok === false) throw new BadJob(native.error);
-  const words = native === null ? wordsOf(config) : [native.argumentZero, ...native.args];
+  const words = native === null ? (asFile?.words ?? wordsOf(config)) : [native.argumentZero, ...native.args];
+  const script = (native === null ? asFile?.text : native.script) ?? null;
   const user = accountOf(config.su ?? '');
   const account = isAgentsOwn(user) ? null : user;
   const input = payloadOf(config.payload ?? '');
@@ -180,11 +191,12 @@ function readJob(request: ExecutionRequest, inherited: ReadonlyMap<string, strin
   const directory = config.cwd ?? '';
   const workingDirectory = directory === '' ? null : resolve(directory);
   const program = native?.program ?? programOf(name, inherited.get('PATH') ?? '', environment.get('PATH') ?? '');
+  if (program === null) throw notFound(name, interpreter);
   if ([...environment].some((entry) => entry.join('').includes('\0'))) {
     throw new BadJob('exec: environment variable contains NUL');
   }
   const plan = { program, argumentZero: name, args, environment, workingDirectory, account, input };
-  const job = { plan, timeoutNs, memoryLimitBytes, successCodes };
+  const job = { plan, script, interpreter, timeoutNs, memoryLimitBytes, successCodes };
   const hasNul = args.some((word) => word.includes('\0'));
   if (account !== null && !hasNul && isHiddenFromAgent(program, workingDirectory)) {
     return { ...job, plan: startedByUser(plan) };
@@ -192,7 +204,7 @@ function readJob(request: ExecutionRequest, inherited: ReadonlyMap<string, strin
   checkDirectory(directory, program, (config.timeout ?? '') === '' && user === null);
   if (native !== null) return job;
   const why = hasNul ? 'EINVAL' : whyNotStarted(program, workingDirectory);
-  if (why !== null) throw new BadJob(startErrorText(program, why), shellCodeOf(why));
+  if (why !== null) throw new BadJob(launchErrorText(job, why), shellCodeOf(why));
   return job;
 }
 
@@ -200,7 +212,31 @@ function readJob(request: ExecutionRequest, inherited: ReadonlyMap<string, strin
 export const shellCodeOf = (code: string): number | undefined => ({ ENOENT: 127, EACCES: 126, ENOEXEC: 126 })[code];
 
 /** Returns Go's error message for a program that couldn't be started. `code` is a system error such as `ENOENT`. */
-export const startErrorText = (program: string, code: string): string => `fork/exec ${program}: ${errorText(code)}`;
+const startErrorText = (program: string, code: string): string => `fork/exec ${program}: ${errorText(code)}`;
+
+/** Like `startErrorText`, but explains a missing interpreter, which Dkron doesn't know. */
+export const launchErrorText = ({ plan, interpreter }: ShellJob, code: string): string =>
+  interpreter !== null && code === 'ENOENT' ? missingInterpreterText(plan.program) : startErrorText(plan.program, code);
+
+const missingInterpreterText = (program: string): string =>
+  `the interpreter ${program} was not found on this node: install it, or change the #! line of the script`;
+
+function notFound(name: string, interpreter: string | null): BadJob {
+  const ofDkron = `exec: ${quoteAsGo(name)}: executable file not found in $PATH`;
+  return new BadJob(interpreter === null ? ofDkron : missingInterpreterText(name), shellCodeOf('ENOENT'));
+}
+
+/**
+ * Returns the config with a `cwd` in which a leading `~` is replaced by the home of the job's user. If that user is
+ * unknown, `prepareJob` reports it.
+ */
+export function withFullDirectory(config: StringMap, inherited: ReadonlyMap<string, string>): StringMap {
+  const { cwd = '', su = '' } = config;
+  if (!isInHome(cwd)) return config;
+  const found = su === '' ? null : accounts.find(su.split(':')[0] ?? '', null);
+  const home = found?.type === 'found' ? found.account.home : (inherited.get('HOME') ?? homedir());
+  return { ...config, cwd: join(home, cwd.slice(1)) };
+}
 
 function wordsOf(config: ExecutionRequest['config']): readonly string[] {
   const command = config.command ?? '';
@@ -263,16 +299,14 @@ function successCodesOf(text: string): ReadonlySet<number> {
 
 /**
  * Finds a program. As in Dkron, a name without a slash is searched for in the job's `PATH`, and then in the agent's
- * `PATH`. So the program is found even if the job sets a `PATH` that doesn't contain its folder.
+ * `PATH`. So the program is found even if the job sets a `PATH` that doesn't contain its folder. Null if it isn't found.
  */
-function programOf(name: string, agentPath: string, jobPath: string): string {
+function programOf(name: string, agentPath: string, jobPath: string): string | null {
   if (name === '') throw new BadJob('exec: no command');
   if (name.includes('/')) return name;
   const inJobPath = jobPath === agentPath ? null : findInPath(name, absoluteOnly(jobPath));
   const found = inJobPath ?? findInPath(name, agentPath);
-  if (found === null)
-    throw new BadJob(`exec: ${quoteAsGo(name)}: executable file not found in $PATH`, shellCodeOf('ENOENT'));
-  if (!found.startsWith('/')) {
+  if (found !== null && !found.startsWith('/')) {
     throw new BadJob(`exec: ${quoteAsGo(name)}: cannot run executable found relative to current directory`);
   }
   return found;

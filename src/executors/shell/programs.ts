@@ -3,6 +3,8 @@ import { open, stat } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import { type FileWork, UnresponsivePathError } from '../../platform/file-work.ts';
 import type { LaunchPlan } from '../../platform/processes/launcher.ts';
+import { readEnvironment } from '../../state/jobs/definition/environment-config.ts';
+import { scriptOf } from '../../state/jobs/definition/script-config.ts';
 import { SHELL, shellWordsOf, splitCommand } from '../../state/jobs/definition/shell-config.ts';
 
 const limits = {
@@ -263,15 +265,14 @@ export class PathChecks {
 }
 
 function programSearchOf(config: Readonly<Record<string, string>>): ProgramSearch {
-  const { command = '', cwd = '', env = '' } = config;
+  const { command = '', cwd = '' } = config;
   const directory = cwd === '' ? '' : resolve(cwd);
-  const [shell] = shellWordsOf(config) ?? [];
+  const [shell] = scriptOf(config)?.words ?? shellWordsOf(config) ?? [];
   const split = shell === undefined ? splitCommand(command) : null;
   const named = split?.ok === true ? (split.words[0] ?? '') : (shell ?? '');
   const program = named === SHELL ? '' : named;
-  if (program === '' || program.includes('/') || !env.includes('PATH=')) return { directory, program, folders: [] };
-  const searchPath = env.split(',').findLast((entry) => entry.startsWith('PATH='));
-  const folders = searchPath?.slice('PATH='.length).split(':') ?? [];
+  if (program === '' || program.includes('/')) return { directory, program, folders: [] };
+  const folders = readEnvironment(config).get('PATH')?.split(':') ?? [];
   return { directory, program, folders: folders.filter((folder) => isAbsolute(folder)) };
 }
 

@@ -1,47 +1,100 @@
-import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import {
+  chmodSync,
+  chownSync,
+  lstatSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { jobSystem } from '../../platform/processes/job-system.ts';
 import type { Account } from '../../platform/processes/launcher.ts';
 
-export interface BodyFile {
+export interface RunFile {
   readonly path: string;
   readonly remove: () => void;
 }
 
-/** Provides the body of a webhook as a file, while the job that it has started is running. */
-export class BodyFiles {
+export interface FileContent {
+  readonly name: string;
+  readonly bytes: Uint8Array;
+  readonly mode: number;
+}
+
+/**
+ * Provides the files that a job needs while it is running: its script, and the body of a webhook. Only the user of the
+ * job can read them.
+ */
+export class RunFiles {
   readonly #directory: string | null;
+  /** The beginning of the names of this node's folders. */
+  readonly #prefix: string;
 
   /** `parent` must not be used by any other process. If it is null, the system's temporary directory is used. */
-  constructor(parent: string | null) {
-    this.#directory = parent === null ? null : join(parent, 'bodies');
-    // A node that was killed leaves its files behind.
+  constructor(parent: string | null, nodeKey: string) {
+    this.#directory = parent === null ? null : resolve(parent, 'runs');
+    this.#prefix = `carillon-run-${nodeKey}-`;
+    // A node that was killed leaves its files behind. Only root can have run jobs as other users.
     if (this.#directory !== null) removeFolder(this.#directory);
+    if (nodeKey !== '' && process.geteuid?.() === 0) this.#removeSharedLeftovers();
   }
 
-  /** Returns the reason if the file can't be written. `account`: the user of the job, if it isn't that of the node. */
-  write(body: Uint8Array, account: Account | null): BodyFile | string {
+  /**
+   * Writes files to a new folder, and returns the path of the first one, or the reason why that has failed. `account`:
+   * the user of the job, if it isn't that of the node.
+   */
+  write(files: readonly [FileContent, ...FileContent[]], account: Account | null): RunFile | string {
     // Other users can't access the node's directory.
-    const parent = (account === null ? this.#directory : null) ?? tmpdir();
+    const parent = (account === null ? this.#directory : null) ?? findSharedFolder();
     let folder: string | null = null;
     const remove = (): void => {
       if (folder !== null) removeFolder(folder);
     };
     try {
       mkdirSync(parent, { recursive: true, mode: 0o700 });
-      folder = mkdtempSync(join(parent, 'carillon-webhook-'));
-      const path = join(folder, 'body');
-      writeFileSync(path, body, { mode: 0o600 });
-      if (account !== null) {
-        chownSync(path, account.userId, account.groupId);
-        chmodSync(folder, 0o711);
+      folder = mkdtempSync(join(parent, this.#prefix));
+      for (const { name, bytes, mode } of files) {
+        writeFileSync(join(folder, name), bytes, { mode });
+        if (account !== null) chownSync(join(folder, name), account.userId, account.groupId);
       }
-      return { path, remove };
+      if (account !== null) chmodSync(folder, 0o711);
+      return { path: join(folder, files[0].name), remove };
     } catch (error) {
       remove();
-      return `the body of the webhook can't be stored in a file: ${error instanceof Error ? error.message : error}`;
+      return error instanceof Error ? error.message : String(error);
     }
   }
+
+  #removeSharedLeftovers(): void {
+    const parent = findSharedFolder();
+    try {
+      const folders = readdirSync(parent).filter((name) => name.startsWith(this.#prefix));
+      for (const name of folders) {
+        // Anybody can create a folder with such a name.
+        if (lstatSync(join(parent, name)).uid === 0) removeFolder(join(parent, name));
+      }
+    } catch {
+      // Jobs can also run if old files remain.
+    }
+  }
+}
+
+/** Returns a temporary folder that all users can enter. That of root may be private, for example with `pam_tmpdir`. */
+function findSharedFolder(): string {
+  const folders = jobSystem.temporaryFolders().map((folder) => resolve(folder));
+  return folders.find(isOpenToAll) ?? folders[0] ?? '';
+}
+
+function isOpenToAll(folder: string): boolean {
+  try {
+    if ((statSync(folder).mode & 0o001) === 0) return false;
+  } catch {
+    return false;
+  }
+  return dirname(folder) === folder || isOpenToAll(dirname(folder));
 }
 
 function removeFolder(folder: string): void {

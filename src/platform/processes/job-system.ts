@@ -6,7 +6,7 @@ import { WindowsLauncher } from '../windows/launcher.ts';
 import { withoutModulesOfPwsh } from '../windows/module-path.ts';
 import { fromConsoleCodePage, OutputDecoder } from '../windows/output-decoder.ts';
 import { WindowsProcessTable } from '../windows/process-table.ts';
-import type { JobCommand, Launcher } from './launcher.ts';
+import type { JobCommand, JobScript, Launcher } from './launcher.ts';
 import { LinuxProcessTable, type ProcessTable } from './process-table.ts';
 import { PsProcessTable } from './ps-process-table.ts';
 
@@ -22,7 +22,9 @@ export interface JobSystem {
   /** Returns the launcher that this system needs. Null if it starts processes as Unix does. */
   openLauncher(table: ProcessTable): Launcher | null;
   /** Reads the command of a job. Null if this system splits commands into words as Unix does. */
-  readCommand(config: StringMap, inherited: ReadonlyMap<string, string>): JobCommand | null;
+  readCommand(config: StringMap, script: JobScript | null, inherited: ReadonlyMap<string, string>): JobCommand | null;
+  /** Returns the argument of a launch plan with which a program gets this path. */
+  pathArgument(path: string): string;
   /** Folders for temporary files, the preferred one first. */
   temporaryFolders(): readonly string[];
   /** Converts the file with values that a job has written. */
@@ -43,6 +45,7 @@ const unix: JobSystem = {
   openProcessTable: () => (existsSync('/proc/self/stat') ? new LinuxProcessTable() : new PsProcessTable()),
   openLauncher: () => null,
   readCommand: () => null,
+  pathArgument: (path) => path,
   temporaryFolders: () => [tmpdir(), '/tmp'],
   decodeValues: (file) => file,
 };
@@ -53,10 +56,11 @@ const windows: JobSystem = {
   userVariables: [],
   openProcessTable: () => new WindowsProcessTable(),
   openLauncher: (table) => (table instanceof WindowsProcessTable ? new WindowsLauncher(table) : null),
-  readCommand(config, inherited) {
+  readCommand(config, script, inherited) {
     const [, systemRoot = 'C:\\Windows'] = [...inherited].find(([name]) => /^SystemRoot$/i.test(name)) ?? [];
-    return windowsCommand(config, { system: systemRoot, agent: process.cwd() });
+    return windowsCommand(config, { system: systemRoot, agent: process.cwd() }, script);
   },
+  pathArgument: (path) => `"${path}"`,
   temporaryFolders: () => [tmpdir(), `${process.env.SystemRoot ?? 'C:\\Windows'}\\Temp`],
   // The redirections of Windows PowerShell write UTF-16, and those of cmd the code page.
   decodeValues(file) {

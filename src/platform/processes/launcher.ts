@@ -16,8 +16,15 @@ export interface LaunchPlan {
 
 /** The program and the arguments for the command of a job, or why the job can't run. */
 export type JobCommand =
-  | ({ readonly ok: true } & Pick<LaunchPlan, 'program' | 'argumentZero' | 'args'>)
+  /** If there is a `script`, the path of a file with this text must be added to the arguments. */
+  | ({ readonly ok: true; readonly script?: string } & Pick<LaunchPlan, 'program' | 'argumentZero' | 'args'>)
   | { readonly ok: false; readonly error: string };
+
+/** The words of a `#!` line, and the text that they run. */
+export interface JobScript {
+  readonly words: readonly string[];
+  readonly text: string;
+}
 
 export interface Account {
   readonly name: string;

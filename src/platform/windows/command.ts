@@ -1,7 +1,7 @@
 import { win32 } from 'node:path';
 import type { StringMap } from '../../common/string-map.ts';
 import { parseGoBool } from '../../encoding/go-text.ts';
-import type { JobCommand } from '../processes/launcher.ts';
+import type { JobCommand, JobScript } from '../processes/launcher.ts';
 
 /** The settings of the `shell` executor that need features of Unix, and what to do instead. */
 const unsupported: Readonly<Record<string, string>> = {
@@ -22,8 +22,12 @@ export interface WindowsFolders {
  * Returns the command line of a job. A program on Windows gets a single line and splits it itself, so the text of the
  * user is passed on unchanged.
  */
-export function windowsCommand(config: StringMap, folders: WindowsFolders): JobCommand {
-  const command = commandOf(config, folders.system);
+export function windowsCommand(
+  config: StringMap,
+  folders: WindowsFolders,
+  script: JobScript | null = null,
+): JobCommand {
+  const command = commandOf(config, folders.system, script);
   const directory = win32.resolve(folders.agent, config.cwd ?? '');
   // cmd only prints a warning, and then runs the command in the folder of Windows, where it may delete the wrong files.
   if (command.ok && nameOf(command.program) === 'cmd' && directory.startsWith('\\'))
@@ -39,13 +43,14 @@ const nameOf = (program: string): string =>
     .toLowerCase()
     .replace(/\.exe$/, '');
 
-function commandOf(config: StringMap, systemRoot: string): JobCommand {
+function commandOf(config: StringMap, systemRoot: string, script: JobScript | null): JobCommand {
   for (const [key, advice] of Object.entries(unsupported))
     if ((config[key] ?? '') !== '') return refuse(`${key} is not supported on Windows. ${advice}`);
   const command = (config.command ?? '').trim();
   const shell = (config.shell ?? '').trim();
   if (command === '') return refuse('Command missing');
   if (`${shell}${command}`.includes('\0')) return refuse('the command contains a zero byte');
+  if (script !== null) return withInterpreter(script, systemRoot);
   const isWanted = parseGoBool(shell === '' ? 'true' : shell);
   if (isWanted.ok && !isWanted.value) return withoutShell(command);
   const { program, rest } = splitProgram(isWanted.ok ? 'cmd' : shell);
@@ -57,6 +62,18 @@ function commandOf(config: StringMap, systemRoot: string): JobCommand {
   if (name === 'powershell') return inPowerShell(inSystem('WindowsPowerShell/v1.0/powershell.exe'), rest, command);
   if (name === 'pwsh') return inPowerShell(program, rest, command);
   return started(program, rest, /(?:^|\s)-[a-z]*c[a-z]*$/.test(rest) ? '' : '-c', quoteArgument(command));
+}
+
+/** Windows has neither `/usr/bin` nor `env`, so the interpreter is found by its name, as Git and Python's launcher do. */
+function withInterpreter({ words, text }: JobScript, systemRoot: string): JobCommand {
+  const line = words.join(' ').replace(/^(?:\S*\/)?env (?:-S ?)?/, '');
+  const shell = line.replace(/^\/\S*\//, '');
+  const { program, rest } = splitProgram(shell);
+  // PowerShell reads the `#!` line as a comment, and its execution policy may forbid files.
+  if (['powershell', 'pwsh'].includes(nameOf(program))) return commandOf({ shell, command: text }, systemRoot, null);
+  if (nameOf(program) === 'cmd')
+    return refuse("cmd can't run a script with a #! line. Use a batch file, or PowerShell");
+  return { ...started(program, rest), script: text };
 }
 
 function withoutShell(command: string): JobCommand {
@@ -99,7 +116,7 @@ function strictScript(script: string): string {
   return `${usings}$ErrorActionPreference = 'Stop'; ${inUtf8}; . {${script.slice(usings.length)}\n}; ${exit}`;
 }
 
-const started = (program: string, ...parts: readonly string[]): JobCommand => ({
+const started = (program: string, ...parts: readonly string[]): Extract<JobCommand, { ok: true }> => ({
   ok: true,
   program,
   argumentZero: `"${program}"`,

@@ -95,6 +95,7 @@ const declared: Readonly<Record<ExecutorName, Readonly<Record<string, ConfigKey>
   kubernetes: {
     image: text,
     command,
+    interpreter,
     template: { isLiteral: true },
     ...environment,
     namespace: text,

@@ -2,6 +2,7 @@ import type { StringMap } from '../../common/string-map.ts';
 import type { RunInput } from '../runs/records.ts';
 import { runDateError } from '../runs/run-dates.ts';
 import { withoutRunFacts } from '../runs/run-facts.ts';
+import { isEnvironmentKey, readEnvironment } from './definition/environment-config.ts';
 import { isLiteralKey } from './executor-keys.ts';
 import { executorsWithEnvironment } from './executors.ts';
 import type { JobParameter } from './records.ts';
@@ -145,26 +146,18 @@ export const findPlaceholders = (settings: StringMap): readonly Placeholder[] =>
 
 /** Whether `fillPlaceholders` or `fillEnvironment` reads the placeholders in this setting. Otherwise they are just text. */
 export const hasPlaceholders = (executor: string, key: string): boolean =>
-  key === 'env' ? executorsWithEnvironment.includes(executor) : executor !== 'shell' && !isLiteralKey(executor, key);
+  isEnvironmentKey(key)
+    ? executorsWithEnvironment.includes(executor)
+    : executor !== 'shell' && !isLiteralKey(executor, key);
 
-/**
- * Takes the variables whose values contain placeholders out of the setting `env`, and replaces the placeholders. They
- * are returned separately, so that a comma in a value can't begin another variable.
- */
-export function fillEnvironment(
-  env: string,
-  lookup: PlaceholderLookup,
-): { readonly env: string; readonly variables: StringMap } {
-  const rest: string[] = [];
-  const variables: [string, string][] = [];
-  for (const entry of env.split(',')) {
-    const equals = entry.indexOf('=');
-    const value = entry.slice(equals + 1);
-    const filled = fillText('env', value, (kind, name) => (kind === 'secret' ? undefined : lookup(kind, name)));
-    if (equals > 0 && filled !== value) variables.push([entry.slice(0, equals), filled]);
-    else rest.push(entry);
-  }
-  return { env: rest.join(','), variables: Object.fromEntries(variables) };
+/** Returns the job's variables whose values contain placeholders, with the placeholders replaced. */
+export function fillEnvironment(config: StringMap, lookup: PlaceholderLookup): StringMap {
+  const withoutSecrets: PlaceholderLookup = (kind, name) => (kind === 'secret' ? undefined : lookup(kind, name));
+  const filled = [...readEnvironment(config)].flatMap(([name, value]) => {
+    const text = fillText('env', value, withoutSecrets);
+    return text === value ? [] : [[name, text]];
+  });
+  return Object.fromEntries(filled);
 }
 
 /**

@@ -1,6 +1,7 @@
 import type { StringMap } from '../../common/string-map.ts';
 import { idOfStamp } from '../../common/units.ts';
 import { formatInstant } from '../../encoding/json-time.ts';
+import { isEnvironmentKey } from '../jobs/definition/environment-config.ts';
 import { hasStrictPlaceholders, isBasicPlaceholder } from '../jobs/definition/placeholder-modes.ts';
 import {
   findPlaceholders,
@@ -99,7 +100,7 @@ const factsOf = ({ job, runStamp, attempt }: ExecutionStart): RunFacts => ({
 function reasonOf(placeholder: Placeholder, value: string | undefined): string | null {
   const { key, kind, name } = placeholder;
   // Missing secrets are reported when the secrets are decrypted.
-  if (kind === 'secret') return key === 'env' ? 'use env_secrets for secrets' : null;
+  if (kind === 'secret') return isEnvironmentKey(key) ? 'use env_secrets for secrets' : null;
   if (value !== undefined) return key === 'url' && isDotSegment(value) ? `${value} would change the path` : null;
   if (kind === 'run') return runPlaceholderError(placeholder);
   if (kind === 'var') return missingVariableReason(name);

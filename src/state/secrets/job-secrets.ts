@@ -42,7 +42,7 @@ export const secretKeys: Readonly<Record<'executors' | 'processors', Readonly<Re
  * The secrets of a `shell` job that was imported from a crontab. Before the import, only root and the user of the
  * crontab could read them, so they are hidden, unlike in other `shell` jobs.
  */
-const crontabRow: Row = { command: 'commands', env: 'variables', payload: 'whole' };
+const crontabRow: Row = { command: 'commands', env: 'variables', env_json: 'whole', payload: 'whole' };
 
 const isFromCrontab = (job: WithSecrets | undefined): boolean =>
   job?.executor === 'shell' && job.metadata?.[crontabKey] !== undefined;

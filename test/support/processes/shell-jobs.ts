@@ -1,10 +1,17 @@
 import { createShellExecutor, type ShellExecutorOptions } from '../../../src/executors/shell/executor.ts';
+import { interpreterFor } from '../../../src/state/jobs/definition/script-config.ts';
 import type { ExecutionHandle, ExecutionResult, Executor, ProcessIdentity } from '../../../src/state/jobs/executors.ts';
 import type { ParentRun } from '../../../src/state/runs/chains/after.ts';
 
 export type Config = Readonly<Record<string, string>>;
 
 export const modes = ['pool', 'spawn'] as const;
+
+/** Returns the settings in which a script is stored. */
+export function scriptConfig(command: string): Config {
+  const interpreter = interpreterFor(command);
+  return { command, shell: 'true', ...(interpreter === null ? {} : { interpreter }) };
+}
 
 /** An execution that can be waited for. */
 export interface RunningJob {

@@ -1,6 +1,10 @@
 import type { StringMap } from '../../../common/string-map.ts';
 import { parseGoDuration } from '../../../encoding/go-text.ts';
+import { scriptOf } from './script-config.ts';
 import { parseMemoryLimit, parseSuccessCodes, shellWordsOf, splitCommand } from './shell-config.ts';
+
+/** The name of a job's script in the root folder of its container. */
+export const SCRIPT_NAME = 'carillon-script';
 
 const pullPolicies = ['missing', 'always', 'never'] as const;
 
@@ -13,6 +17,8 @@ export interface ContainerConfig {
   /** The container's entrypoint. Null to use that of the image. */
   readonly entrypoint: readonly string[] | null;
   readonly command: readonly string[] | null;
+  /** The text of the file `SCRIPT_NAME`. Null if the command needs no file. */
+  readonly script: string | null;
   /** The working directory. Empty to use that of the image. */
   readonly workingDirectory: string;
   readonly user: string;
@@ -56,7 +62,7 @@ function read(written: StringMap): ContainerConfig {
     pull: pullOf(written.pull ?? ''),
     login: user === '' ? null : { user, password },
     entrypoint: written.entrypoint === undefined ? null : wordsOf('entrypoint', written.entrypoint),
-    command: commandOf(written),
+    ...commandOf(written),
     workingDirectory: written.cwd ?? '',
     user: written.user ?? '',
     mounts: mountsOf(written.mounts ?? ''),
@@ -75,11 +81,13 @@ function pullOf(text: string): ContainerConfig['pull'] {
 }
 
 /** Handles `command` and `shell` like the `shell` executor, but the default shell is the container's /bin/sh. */
-function commandOf(written: StringMap): readonly string[] | null {
+function commandOf(written: StringMap): Pick<ContainerConfig, 'command' | 'script'> {
   const { command = '' } = written;
-  if (command.trim() === '') return null;
+  if (command.trim() === '') return { command: null, script: null };
+  const script = scriptOf(written);
+  if (script !== null) return { command: [...script.words, `/${SCRIPT_NAME}`], script: script.text };
   const shell = shellWordsOf(written, ['/bin/sh', '-c']);
-  return shell === null ? wordsOf('command', command) : [...shell, command];
+  return { command: shell === null ? wordsOf('command', command) : [...shell, command], script: null };
 }
 
 function wordsOf(key: string, text: string): readonly string[] {

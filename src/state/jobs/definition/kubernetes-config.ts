@@ -2,6 +2,7 @@ import type { StringMap } from '../../../common/string-map.ts';
 import { parseGoDuration } from '../../../encoding/go-text.ts';
 import { parseKubernetesYaml } from '../../../encoding/kubernetes-yaml.ts';
 import { YamlFault } from '../../../encoding/yaml.ts';
+import { scriptOf } from './script-config.ts';
 import { parseMemoryLimit, parseSuccessCodes } from './shell-config.ts';
 
 /** A container in a pod template, with the fields that Carillon reads or changes. */
@@ -82,7 +83,8 @@ function read(written: StringMap): KubernetesConfig {
 }
 
 /** Creates the template from `image` and `command`, or reads `template`. */
-function templateOf({ image = '', command = '', template = '' }: StringMap): PodTemplate {
+function templateOf(written: StringMap): PodTemplate {
+  const { image = '', command = '', template = '' } = written;
   if (template.trim() !== '') {
     const other = image !== '' ? 'image' : command !== '' ? 'command' : null;
     if (other !== null) throw new BadValue(`${other} can't be used together with template, which also defines it`);
@@ -91,8 +93,17 @@ function templateOf({ image = '', command = '', template = '' }: StringMap): Pod
   if (image.trim() === '')
     throw new BadValue('image is missing: set it to the name of an image, such as alpine:3, or set template');
   if (/\s/.test(image.trim())) throw new BadValue('image must not contain spaces');
-  const words = command.trim() === '' ? {} : { command: ['/bin/sh', '-c', escapeReferences(command)] };
+  const words = command.trim() === '' ? {} : { command: commandOf(written).map(escapeReferences) };
   return { spec: { containers: [{ name: 'main', image: image.trim(), ...words }] } };
+}
+
+/** Writes its first argument to a file, and runs the other arguments with the path of this file. */
+const scriptStarter = 'file=$(mktemp) && printf %s "$1" >"$file" && shift && exec "$@" "$file"';
+
+function commandOf({ command = '', interpreter = '' }: StringMap): readonly string[] {
+  const script = interpreter === '' ? null : scriptOf({ command, interpreter });
+  if (script === null) return ['/bin/sh', '-c', command];
+  return ['/bin/sh', '-c', scriptStarter, 'carillon', script.text, ...script.words];
 }
 
 /** Kubernetes replaces `$(NAME)` by the value of a variable, and `$$` by `$`. This returns the text that it leaves as it was. */

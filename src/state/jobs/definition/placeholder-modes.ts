@@ -5,6 +5,7 @@ import { isDueInDefaultZone } from '../../schedules/local-time.ts';
 import { placeholderModeKey } from '../executor-keys.ts';
 import { findPlaceholders, hasPlaceholders, type Placeholder } from '../params.ts';
 import type { SubmittedJob } from '../records.ts';
+import { isEnvironmentKey } from './environment-config.ts';
 
 /*
  * Release 0.6 sent variables, dates and placeholders without a value as they are. Jobs that it has stored must continue
@@ -21,7 +22,7 @@ type CheckedJob = Pick<SubmittedJob, 'schedule' | 'timezone' | 'executor' | 'exe
 
 /** Whether a placeholder in the settings works in the same way in both modes. `params`: the names of the job's parameters. */
 export function isBasicPlaceholder({ key, kind, name }: Placeholder, params: readonly string[]): boolean {
-  if (key === 'env') return false;
+  if (isEnvironmentKey(key)) return false;
   if (kind === 'run') return name === 'scheduled_at' && params.length > 0;
   return kind === 'secret' || (kind === 'param' && params.includes(name));
 }

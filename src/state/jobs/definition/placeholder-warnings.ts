@@ -5,6 +5,7 @@ import { placeholderModeKey } from '../executor-keys.ts';
 import { executorsWithEnvironment } from '../executors.ts';
 import { findPlaceholders, getParamVariableName, hasPlaceholders, type Placeholder, paramsOf } from '../params.ts';
 import type { SubmittedJob } from '../records.ts';
+import { isEnvironmentKey } from './environment-config.ts';
 import { findStrictPlaceholder, hasStrictPlaceholders } from './placeholder-modes.ts';
 
 type CheckedJob = Pick<
@@ -38,7 +39,7 @@ export function placeholderWarnings(job: CheckedJob, hasVariable?: (name: string
 function settingWarning(placeholder: Placeholder, job: CheckedJob): string | null {
   const { executor, parentJob } = job;
   const { key, text, kind, name } = placeholder;
-  if (!hasPlaceholders(executor, key) || (key === 'env' && kind === 'secret'))
+  if (!hasPlaceholders(executor, key) || (isEnvironmentKey(key) && kind === 'secret'))
     return `${text} is not replaced in executor_config.${key}: ${adviceFor(placeholder, executor)}`;
   if (kind === 'run') return runPlaceholderError(placeholder);
   if (kind === 'value' && parentJob === '')
@@ -60,7 +61,10 @@ const paramEntry = (name: string, value: string): string =>
 /** Says how a program gets a value whose placeholder isn't replaced. */
 function adviceFor(placeholder: Placeholder, executor: string): string {
   const { key, text, kind, name } = placeholder;
-  if (!executorsWithEnvironment.includes(executor) || !['command', 'entrypoint', 'env', 'template'].includes(key))
+  if (
+    !executorsWithEnvironment.includes(executor) ||
+    !['command', 'entrypoint', 'env', 'env_json', 'template'].includes(key)
+  )
     return 'write the value itself';
   if (kind === 'secret') return 'add the secret to env_secrets, and use its environment variable instead';
   if (kind === 'param') return `use the environment variable $${getParamVariableName(name)} instead`;
@@ -130,7 +134,7 @@ function* foreignFormWarnings({ params, executor, executorConfig }: CheckedJob):
         : `${date.macro} is not replaced: add ${paramEntry('day', date.meant)} to params, and use $PARAM_DAY in the command`;
     }
     for (const { text, meant } of findForeignForms(key, value)) {
-      const works = isRead && !(key === 'env' && meant.kind === 'secret');
+      const works = isRead && !(isEnvironmentKey(key) && meant.kind === 'secret');
       yield `${text} is not replaced: ${works ? `did you mean ${meant.text}?` : adviceFor(meant, executor)}`;
     }
     // Commands and bodies may contain templates for other programs, but a URL or a header has no use for them.

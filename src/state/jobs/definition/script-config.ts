@@ -1,6 +1,6 @@
 import type { StringMap } from '../../../common/string-map.ts';
 import { parseGoBool } from '../../../encoding/go-text.ts';
-import { SHELL } from './shell-config.ts';
+import { SHELL, shellWordsOf } from './shell-config.ts';
 
 const firstLine = /^\uFEFF?#!(?<rest>[^\n]*)/;
 
@@ -21,4 +21,46 @@ export function interpreterOf({ interpreter = '', shell = '' }: StringMap): stri
   if (interpreter.trim() === '') return null;
   const isWanted = parseGoBool(shell === '' ? 'true' : shell);
   return isWanted.ok && isWanted.value ? interpreter.trim() : null;
+}
+
+/** A command that is written to a file, whose path becomes the last argument of a program. */
+export interface Script {
+  /** The program and its options. */
+  readonly words: readonly string[];
+  readonly text: string;
+}
+
+/** Linux refuses an argument of this size. */
+const TOO_LONG_ARGUMENT_BYTES = 128 << 10;
+
+/** Null if the command needs no file, because it runs without a shell, or can be an argument of its shell. */
+export function scriptOf(config: StringMap): Script | null {
+  const { command = '' } = config;
+  const interpreter = interpreterOf(config);
+  if (interpreter !== null) return { words: splitInterpreter(interpreter), text: withUnixLines(command) };
+  if (Buffer.byteLength(command) < TOO_LONG_ARGUMENT_BYTES) return null;
+  const shell = shellWordsOf(config);
+  return shell === null ? null : { words: withoutCommandFlag(shell), text: command };
+}
+
+/**
+ * Splits the options at spaces, as macOS does. Linux would pass them as a single argument, with which
+ * `#!/bin/bash -euo pipefail` fails. After `env -S`, they stay together, because `env` also interprets quotes.
+ */
+function splitInterpreter(interpreter: string): readonly string[] {
+  const [, env, rest] = /^((?:\S*\/)?env)[ \t]+(-[iv]*S.*)$/s.exec(interpreter) ?? [];
+  return env === undefined || rest === undefined ? interpreter.split(/[ \t]+/) : [env, rest];
+}
+
+/** Removes what editors on Windows add. If the first line ends without CR, the others keep theirs, which may be data. */
+function withUnixLines(script: string): string {
+  const text = script.replace(/^\uFEFF/, '');
+  return /^[^\n]*\r\n/.test(text) ? text.replaceAll('\r\n', '\n') : text;
+}
+
+/** Turns `bash -c` into `bash`, and `bash -lc` into `bash -l`. */
+function withoutCommandFlag(shell: readonly string[]): readonly string[] {
+  const flag = shell.at(-1) ?? '';
+  const others = shell.slice(0, -1);
+  return flag.length === 2 ? others : [...others, flag.replace('c', '')];
 }

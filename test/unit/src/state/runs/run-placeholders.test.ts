@@ -40,9 +40,11 @@ it('the ID of the run, its attempt and the name of the job are replaced in setti
 
 it('a value in env can contain commas without setting other variables', () => {
   const env = 'A=${HOME},LIST=${var.list},DAY=${run.date-1d}';
-  expect(fillEnvironment(env, placeholderLookupOf(resolved('shell', { env }).start))).toEqual({
-    env: 'A=${HOME}',
-    variables: { LIST: 'a,PATH=/x', DAY: '2026-02-28' },
+  const config = { env, env_json: '{"DAYS":"${run.date-1d},${run.date}"}' };
+  expect(fillEnvironment(config, placeholderLookupOf(resolved('shell', config).start))).toEqual({
+    LIST: 'a,PATH=/x',
+    DAY: '2026-02-28',
+    DAYS: '2026-02-28,2026-03-01',
   });
 });
 
