@@ -7,6 +7,7 @@ import type { ExecutionHandle, ExecutionResult, Executor } from '../../src/state
 import { HeldTimers } from '../support/fakes/held-timers.ts';
 import { fewThreads, withNode } from '../support/processes/node-process.ts';
 import { needs } from '../support/processes/programs.ts';
+import { scriptConfig } from '../support/processes/shell-jobs.ts';
 import { image, Podman, podmanPrograms, registryLogin } from '../support/services/podman.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient, isRunning } from './support/dkron-client.ts';
@@ -84,6 +85,18 @@ describe.skipIf(why !== '')(
       ];
       // The engine reads stdout and stderr separately, so lines of one may overtake those of the other.
       expect(text.split('\n').sort()).toEqual(lines.sort());
+    });
+
+    it('container jobs run a long script with the interpreter of its #! line, and name one that is missing', async () => {
+      const text = `#!/bin/ash -e\r\n${'# twenty characters\r\n'.repeat(10_000)}echo "$LIST"\r\nfalse\r\necho done\r\n`;
+      const [stopped, ofAwk, missing] = await Promise.all([
+        begin({ ...scriptConfig(text), user: '7', env_json: '{"LIST":"a,b"}' }).result,
+        begin(scriptConfig('#!/bin/awk -f\nBEGIN { print 6 * 7 }')).result,
+        begin(scriptConfig('#!/usr/bin/ruby\nputs 1')).result,
+      ]);
+      expect(stopped).toMatchObject({ error: 'exit status 1', text: 'a,b\n' });
+      expect(ofAwk).toMatchObject({ success: true, text: '42\n' });
+      expect(missing).toMatchObject({ success: false, error: expect.stringContaining('/usr/bin/ruby') });
     });
 
     it('container jobs fail on a non-zero exit code, if they run out of memory, and on an error of the container engine', async () => {

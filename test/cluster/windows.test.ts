@@ -3,6 +3,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../support/processes/free-ports.ts';
 import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { scriptConfig } from '../support/processes/shell-jobs.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { run } from './support/cli-process.ts';
 import { DkronClient, isRunning } from './support/dkron-client.ts';
@@ -136,6 +137,8 @@ describe('Windows', { ...needsWindows, timeout: 180_000 }, () => {
       JSON.stringify(['a b', '\\\\host\\share', '%A%', '&', 'ü']),
     ],
     ['variables whose names differ in case', { command: 'node env.cjs TEMP', env: 'temp=C:\\own' }, '["C:\\\\own"]'],
+    ['a script with #! and CRLF', scriptConfig('#!/usr/bin/env node\r\nconsole.log(`a\r\n"b" %c%`);\r\n'), 'a\n"b" %c%'],
+    ['a language as the shell', { shell: 'node', command: 'console.log("a");\nconsole.log("b");' }, 'a\nb'],
     ['a payload', { command: 'node input.cjs', payload: btoa('from stdin') }, 'from stdin'],
     ['an exit code that counts as a success', { command: '"two words.cmd" x', success_codes: '4' }, 'batch x'],
     ['standard error', { command: 'echo problem>&2' }, 'problem'],
@@ -148,6 +151,7 @@ describe('Windows', { ...needsWindows, timeout: 180_000 }, () => {
   });
 
   it.each<readonly [string, Config, RegExp]>([
+    ['a missing interpreter', scriptConfig('#!/usr/bin/ruby\nputs 1'), /^the interpreter ruby was not found/],
     ['an exit code', { command: 'node -e "process.exit(3010)"' }, /^exit status 3010$/],
     ['a missing program', { command: 'nowhere', shell: 'false' }, /nowhere: no such file or directory/],
     ['a missing working directory', { command: 'cd', cwd: 'C:\\no\\where' }, /^chdir C:\\no\\where: no such file/],

@@ -1,4 +1,5 @@
 import { win32 } from 'node:path';
+import { languageFlagOf } from '../../common/language-flags.ts';
 import type { StringMap } from '../../common/string-map.ts';
 import { parseGoBool } from '../../encoding/go-text.ts';
 import type { JobCommand, JobScript } from '../processes/launcher.ts';
@@ -61,7 +62,9 @@ function commandOf(config: StringMap, systemRoot: string, script: JobScript | nu
   if (name === 'cmd') return inCmd(inSystem('cmd.exe'), rest, command);
   if (name === 'powershell') return inPowerShell(inSystem('WindowsPowerShell/v1.0/powershell.exe'), rest, command);
   if (name === 'pwsh') return inPowerShell(program, rest, command);
-  return started(program, rest, /(?:^|\s)-[a-z]*c[a-z]*$/.test(rest) ? '' : '-c', quoteArgument(command));
+  const flag = languageFlagOf(name) ?? '-c';
+  const hasFlag = /(?:^|\s)-[a-z]*c[a-z]*$/.test(rest) || rest.split(' ').at(-1) === flag;
+  return started(program, rest, hasFlag ? '' : flag, quoteArgument(command));
 }
 
 /** Windows has neither `/usr/bin` nor `env`, so the interpreter is found by its name, as Git and Python's launcher do. */

@@ -1,3 +1,4 @@
+import { languageFlagOf } from '../../../common/language-flags.ts';
 import type { StringMap } from '../../../common/string-map.ts';
 import { parseGoBool } from '../../../encoding/go-text.ts';
 
@@ -186,19 +187,6 @@ function namedShell(text: string): readonly string[] | null {
   const hasFlag = commandFlag.test(last) || last === languageFlag;
   return [program, ...args, ...(hasFlag ? [] : [languageFlag ?? '-c'])];
 }
-
-/** Languages that `shell` can name too, and the option after which they accept a program. */
-const languageFlags: ReadonlyMap<string, string> = new Map([
-  ['python', '-c'],
-  ['perl', '-e'],
-  ['ruby', '-e'],
-  ['node', '-e'],
-  ['nodejs', '-e'],
-]);
-
-/** The name may end with a version, as in `python3.12`. Null if it is not the name of a language. */
-const languageFlagOf = (name: string): string | null =>
-  languageFlags.get(/^([a-z]+)[\d.]*$/.exec(name)?.[1] ?? '') ?? null;
 
 /** Whether a job's `shell` setting begins with the name of a language, such as `python3 -u`. */
 export const isLanguageName = (shell: string): boolean => languageFlagOf(shell.trim().split(' ')[0] ?? '') !== null;

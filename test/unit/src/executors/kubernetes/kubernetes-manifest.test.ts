@@ -1,6 +1,8 @@
+import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import { createManifests } from '../../../../../src/executors/kubernetes/job-manifest.ts';
 import { readKubernetesConfig } from '../../../../../src/state/jobs/definition/kubernetes-config.ts';
+import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 
 /** The rules of Kubernetes for the names of Jobs and the values of labels. */
 const validName = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
@@ -42,4 +44,16 @@ it('reads octal numbers and booleans in a template as kubectl does, and leaves t
     volumes: [{ name: 'no', secret: { defaultMode: 0o755, optional: true } }],
     nodeSelector: { tty: 'on' },
   });
+});
+
+it('the command of a pod runs a script with the interpreter of its #! line', () => {
+  const command = '#!/bin/bash -e\r\n[[ $$ ]] && echo "$(echo 100%s)"\r\nfalse\r\necho done';
+  const read = readKubernetesConfig({ image: 'bash', command, interpreter: '/bin/bash -e' });
+  if (!read.ok) throw new Error(read.error);
+  const words = read.config.template.spec.containers[0]?.command ?? [];
+  const [program = '', ...args] = words.map((word) => word.replaceAll('$$', '$'));
+  const folder = new TemporaryFolder();
+  const { status, stdout } = spawnSync(program, args, { encoding: 'utf8', env: { ...process.env, TMPDIR: folder.path } });
+  folder.remove();
+  expect([status, stdout]).toEqual([1, '100%s\n']);
 });

@@ -33,9 +33,23 @@ describe('the command line of a job on Windows', () => {
     ],
     ['"C:\\P 7\\pwsh.exe"', 'ls', '"C:\\P 7\\pwsh.exe" -NoProfile -NonInteractive -Command "…ls…"'],
     ['bash', 'ls', '"bash" -c "ls"'],
+    ['node', '1', '"node" -e "1"'],
+    ['python3 -u', '1', '"python3" -u -c "1"'],
     ['bash -lc', 'ls', '"bash" -lc "ls"'],
   ])('with the shell %j and the command %j', (shell, command, line) => {
     expect(lineOf({ shell, command }).replace(/\$ErrorAction.*?\. \{(.*)\n.*\}/, '…$1…')).toBe(line);
+  });
+
+  it.each([
+    ['/usr/bin/env python3', { program: 'python3', args: [], script: 'text' }],
+    ['/usr/bin/env -S bash -e', { program: 'bash', args: ['-e'], script: 'text' }],
+    ['/bin/sh -e', { program: 'sh', args: ['-e'], script: 'text' }],
+    ['C:\\Python\\python.exe -u', { program: 'C:\\Python\\python.exe', args: ['-u'], script: 'text' }],
+    ['/usr/bin/env pwsh', { program: 'pwsh', args: expect.arrayContaining([expect.stringContaining('{text')]) }],
+    ['cmd', { error: expect.stringContaining("cmd can't run a script") }],
+  ])('finds the interpreter of #!%s', (line, expected) => {
+    const script = { words: line.split(' '), text: 'text' };
+    expect(windowsCommand({ command: 'text' }, { system: 'C:\\Windows', agent: 'C:\\' }, script)).toMatchObject(expected);
   });
 
   it.each([
