@@ -28,6 +28,8 @@ COPY --from=build --chown=node:node /build/data /data
 # Links the default data directory to the volume. An environment variable would override the user's configuration file.
 RUN ln -s /data carillon.data \
  && ln -s /carillon/bin/carillon.cjs /usr/local/bin/carillon
+# The working directory of jobs; see bin/container.sh. A container may run as any user.
+RUN install -d -m 1777 /jobs
 USER node
 VOLUME /data
 # Ports for the HTTP API, for gossip, and for connections between nodes.

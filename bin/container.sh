@@ -2,6 +2,20 @@
 # Process 1 of the container image: passes signals on to Carillon, ends with its exit code, and reaps processes that
 # jobs leave behind, which Node.js doesn't do.
 
+# Jobs start in /jobs, away from the link to the data. But if a volume was created while they started in this directory,
+# their commands may depend on it. DKRON_JOB_DIR has a lower precedence than CARILLON_JOB_DIR.
+jobs=${PWD%/*}/jobs
+if [ "${1-}" = agent ] && [ -d "$jobs" ]; then
+  [ -e carillon.data/oldest-release ] || touch carillon.data/has-job-dir 2>/dev/null
+  if [ -e carillon.data/has-job-dir ] || [ ! -e carillon.data/oldest-release ]; then
+    export DKRON_JOB_DIR="${DKRON_JOB_DIR:-$jobs}"
+  elif [ -z "${CARILLON_JOB_DIR-}${DKRON_JOB_DIR-}" ]; then
+    echo "carillon: jobs start in $PWD, where a job that cleans up can delete the data. Set CARILLON_JOB_DIR=$jobs" >&2
+  fi
+  # This is the home of a user who isn't in /etc/passwd, and it contains the data.
+  [ "${HOME:-/}" != / ] || export HOME="$jobs"
+fi
+
 # A shell redirects the standard input of background commands to /dev/null, so it is copied before the command starts.
 exec 3<&0
 sh bin/carillon.cjs "$@" <&3 3<&- &

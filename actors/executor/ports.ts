@@ -26,6 +26,7 @@ export interface ExecutorPortsConfig extends ExecutorConfig {
   readonly dataDirectory: string;
   /** How shell jobs are started: each with `spawn`, or in shells that were started in advance. */
   readonly mode: AgentConfig['executorMode'];
+  readonly jobDirectory: AgentConfig['jobDirectory'];
   /** Socket of the container engine. Empty for the defaults of Docker and Podman. */
   readonly containerSocket: string;
   readonly kubernetes: AgentConfig['kubernetes'];
@@ -81,6 +82,7 @@ function openOthers(config: ExecutorPortsConfig): readonly (readonly [name: stri
     shell: createShellExecutor({
       mode: config.mode === 'spawn' ? 'spawn' : 'pool',
       stopGraceMs,
+      jobDirectory: config.jobDirectory,
       scratchDirectory: join(dataDirectory, 'scratch'),
       nodeKey,
       files,

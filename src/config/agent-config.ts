@@ -130,6 +130,8 @@ export interface AgentConfig {
   readonly threads: 'actors' | 'grouped' | 'compact';
   /** How jobs are started. With `none`, this server runs no jobs. */
   readonly executorMode: 'auto' | 'spawn' | 'none';
+  /** The directory in which shell jobs start. Null for the working directory of the node. */
+  readonly jobDirectory: string | null;
   /** Socket of Docker or Podman. Empty for the default locations. */
   readonly containerSocket: string;
   readonly kubernetes: KubernetesSettings;

@@ -345,6 +345,12 @@ export const flagTable = [
     httpLimits.httpConnectionsPerHost,
     'Maximum number of concurrent requests that HTTP jobs on this node send to one host; further ones wait. Not in Dkron.',
   ),
+  text(
+    'job-dir',
+    '',
+    'path',
+    'Directory in which shell jobs start, and at which a relative `cwd` begins. It is created if necessary. Default: the working directory of the node. Not in Dkron.',
+  ),
   duration('stop-grace', '10s', 'Time between SIGTERM and SIGKILL when an execution is stopped. Not in Dkron.'),
   duration(
     'drain-timeout',

@@ -38,6 +38,7 @@ import { type ConfigFile, readConfigFile, resolvePath, textMap } from './file.ts
 import type { FlagNameOf } from './flag-table.ts';
 import type { ConfigHost } from './host.ts';
 import { readInbound } from './inbound.ts';
+import { jobDirectoryNotice } from './job-directory.ts';
 import { loginNotices, readLogin } from './login.ts';
 import { pluginDirectories, readPlugins } from './plugins.ts';
 import { configPath, type GivenFlags, mergeSettings, type Settings, unknownVariables } from './settings.ts';
@@ -197,6 +198,7 @@ class ConfigReader {
       ui: settings.boolean('ui'),
       threads: this.#choice('threads', ['actors', 'grouped', 'compact']),
       executorMode: this.#executorMode(isServer),
+      jobDirectory: settings.text('job-dir') === '' ? null : resolvePath(this.#host, settings.text('job-dir')),
       containerSocket: settings.text('container-socket'),
       kubernetes: {
         mode: this.#choice('kubernetes', ['off', 'on', 'only']),
@@ -217,7 +219,11 @@ class ConfigReader {
       notifications: readNotifications(settings, accounts, (flag, problem) => this.#refuse(flag, problem)),
       accounts,
     };
-    for (const notice of [openPortsNotice(config), unreachableNotice(config.advertiseAddress, join.targets)]) {
+    for (const notice of [
+      openPortsNotice(config),
+      unreachableNotice(config.advertiseAddress, join.targets),
+      jobDirectoryNotice(this.#host, config, this.#file.path),
+    ]) {
       if (notice !== null) this.notices.push(notice);
     }
     if (connect !== null && Object.keys(config.tags).length > 0) {

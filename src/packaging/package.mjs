@@ -215,6 +215,7 @@ function writeFile(folder, path, text, mode = 0o644) {
 function layOutFiles({ settings, files, texts }, tree) {
   const write = (path, text) => writeFile(files, path, text);
   write('usr/lib/systemd/system/carillon.service', fs.readFileSync(join(settings, 'debian', 'carillon.service')));
+  write('usr/share/carillon/job-directory.conf', fs.readFileSync(join(settings, 'debian', 'job-directory.conf')));
   write('usr/share/bash-completion/completions/carillon', texts.completion.bash);
   write('usr/share/fish/vendor_completions.d/carillon.fish', texts.completion.fish);
   write('usr/share/man/man1/carillon.1.gz', gzipSync(texts.man));

@@ -2,10 +2,11 @@
 # `npm run package:try`: installs, upgrades and removes the packages from `npm run package` in a minimal Debian system,
 # and runs jobs there, with one server and with three. `npm run package:try -- bullseye` uses another release of Debian
 # than that of this machine. The RPM package is installed in the same system. Requires root, mmdebstrap and
-# systemd-analyze. The system has its own process and network namespaces.
+# systemd-analyze. The system has its own process and network namespaces. OLD_PACKAGE can name the Debian package
+# of an earlier release, from which it then upgrades.
 set -eu
 if [ "${1-}" != inside ]; then
-  cd "$(dirname "$0")/.."
+  cd "$(dirname "$0")/../.."
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
   . /etc/os-release
@@ -20,7 +21,9 @@ if [ "${1-}" != inside ]; then
   tar -xzf packages/carillon-*-linux-"$node".tar.gz -C "$work/root/opt/carillon" --strip-components=1
   # The old package is a copy with a lower version, and with a file that the new package no longer contains. As in
   # release 0.3.0, its configuration file is different, and is a conffile of dpkg.
-  dpkg-deb --raw-extract "$work/root/new.deb" "$work/old"
+  # The home of its user is the data directory, as up to release 0.8.
+  dpkg-deb --raw-extract "${OLD_PACKAGE:-$work/root/new.deb}" "$work/old"
+  sed -i 's,--home-dir /var/lib/carillon-jobs,--home-dir /var/lib/carillon,' "$work/old/DEBIAN/postinst"
   sed -i 's/^Version: .*/Version: 0.2.0~before/' "$work/old/DEBIAN/control"
   touch "$work/old/usr/lib/carillon/gone"
   mkdir -p "$work/old/etc/carillon"
@@ -29,6 +32,7 @@ if [ "${1-}" != inside ]; then
   rm -r "$work/old/usr/share/carillon" "$work/old/etc/needrestart" "$work/old/DEBIAN/postrm"
   echo /etc/carillon/carillon.yml >"$work/old/DEBIAN/conffiles"
   dpkg-deb --root-owner-group -Znone --build "$work/old" "$work/root/old.deb" >/dev/null
+  touch "$work/root/is-test-root"
   unshare --net --mount --pid --fork --kill-child sh src/packaging/try-package.sh inside "$work/root"
   exit
 fi
@@ -46,10 +50,18 @@ holds() {
     exit 1
   fi
 }
+# Prints all values of a setting of the service.
+setting() {
+  cat "$root/usr/lib/systemd/system/carillon.service" "$root"/etc/systemd/system/carillon.service.d/*.conf 2>/dev/null |
+    sed -n "s/^$1=//p"
+}
 start() {
   # Starts the node in the same way as the systemd unit.
-  debian install -d -o carillon -g carillon -m 750 /var/lib/carillon
-  chroot "$root" setpriv --reuid=carillon --regid=carillon --init-groups env -C /var/lib/carillon \
+  for name in $(setting StateDirectory); do debian install -d -o carillon -g carillon -m 750 "/var/lib/$name"; done
+  home=$(debian getent passwd carillon | cut -d: -f6)
+  : >"$root/log"
+  chroot "$root" setpriv --reuid=carillon --regid=carillon --init-groups \
+    env -C "$(setting WorkingDirectory | tail -n 1)" HOME="$home" \
     carillon agent --data-dir=/var/lib/carillon --drain-timeout=10m >"$root/log" 2>&1 &
   node=$!
   until grep -q '"ready: ' "$root/log"; do
@@ -60,6 +72,28 @@ start() {
 stop() {
   kill "$node"
   wait "$node"
+}
+
+# Runs the shell command $2 as the job $1, and prints its output.
+job() {
+  printf 'name: %s\nschedule: "@manually"\nexecutor: shell\nexecutor_config:\n  shell: "true"\n  command: |\n    %s\n' "$1" "$2" |
+    debian carillon jobs apply --yes -f - >&2
+  debian carillon jobs run "$1" --wait >&2
+  debian carillon executions logs "$1"
+}
+warnings() { grep -c 'A JOB THAT CLEANS UP' "$root/log" || true; }
+# Checks that a job that empties its working directory and its home harms no data. The node must be running.
+cleans_up() {
+  holds "$1: the node logs no warning about the directory of jobs" [ "$(warnings)" = 0 ]
+  holds "$1: jobs have a separate directory and home" \
+    [ "$(job places 'touch a ~/.b; echo "$PWD" ~')" = '/var/lib/carillon-jobs /var/lib/carillon-jobs' ]
+  # The first command ensures that the job deletes nothing on any other system.
+  job clean-up 'test -e /is-test-root || exit 1; cd /missing; rm -rf ./* ~/* ~/.[!.]*' >/dev/null
+  holds "$1: a job empties them" [ -z "$(debian ls -A /var/lib/carillon-jobs)" ]
+  stop
+  start
+  holds "$1: jobs and history remain" \
+    [ "$(debian carillon executions logs places)" = '/var/lib/carillon-jobs /var/lib/carillon-jobs' ]
 }
 
 # Starts a cluster of three servers with the command $1, and runs a job in it.
@@ -92,9 +126,7 @@ holds 'only the user of the service can read the settings' \
   [ "$(debian stat -c '%U:%G %a' /etc/carillon/carillon.yml)" = 'root:carillon 640' ]
 echo 'log-level: debug' >>"$root/etc/carillon/carillon.yml"
 start
-printf 'name: hello\nschedule: "@manually"\nexecutor: shell\nexecutor_config:\n  command: id -un\n' | debian carillon jobs apply --yes -f -
-debian carillon jobs run hello --wait
-holds 'a job runs as the user of the service' [ "$(debian carillon executions logs hello)" = carillon ]
+holds 'a job runs as the user of the service' [ "$(job hello 'echo a >report; echo b >~/.netrc; id -un')" = carillon ]
 stop
 
 # Without a terminal, dpkg can't ask anything.
@@ -103,6 +135,16 @@ holds 'an upgrade removes old files' [ ! -e "$root/usr/lib/carillon/gone" ]
 holds 'an upgrade keeps settings' grep -q 'log-level: debug' "$root/etc/carillon/carillon.yml"
 start
 holds 'an upgrade keeps jobs and history' [ "$(debian carillon executions logs hello)" = carillon ]
+holds 'an upgrade keeps the files of jobs' [ "$(job files 'echo $(cat report ~/.netrc)')" = 'a b' ]
+holds 'the node warns that jobs start in the data directory' [ "$(warnings)" = 1 ]
+stop
+# The steps of the warning.
+debian install -d -o carillon -g carillon -m 750 /var/lib/carillon-jobs
+debian mv /var/lib/carillon/report /var/lib/carillon/.netrc /var/lib/carillon-jobs
+echo 'job-dir: /var/lib/carillon-jobs' >>"$root/etc/carillon/carillon.yml"
+debian usermod --home /var/lib/carillon-jobs carillon
+start
+cleans_up 'after the steps of the warning'
 stop
 cluster carillon
 
@@ -113,19 +155,29 @@ debian dpkg --purge carillon
 holds 'purging the package removes the settings' [ ! -e "$root/etc/carillon" ]
 holds 'purging the package keeps the data' [ -d "$root/var/lib/carillon/log" ]
 
+debian userdel carillon
+debian rmdir /var/lib/carillon-jobs
 debian dpkg --install /new.deb
+debian chown -R carillon: /var/lib/carillon
+holds 'systemd accepts the unit of a new installation' systemd-analyze --root="$root" verify carillon.service
+start
+cleans_up 'a new Debian package'
+stop
 holds 'the first installation creates the settings, which only the user of the service can read' \
   [ "$(debian stat -c '%U:%G %a' /etc/carillon/carillon.yml)" = 'root:carillon 640' ]
 debian dpkg --purge carillon
 holds 'purging the package removes the settings that it created' [ ! -e "$root/etc/carillon" ]
 
 # The names of the libraries in Debian are unknown to rpm.
+debian userdel carillon
 debian rpm --install --nodeps /new.rpm
+debian chown -R carillon: /var/lib/carillon
 holds 'the RPM package creates the settings, which only the user of the service can read' \
   [ "$(debian stat -c '%U:%G %a' /etc/carillon/carillon.yml)" = 'root:carillon 640' ]
 echo 'log-level: debug' >>"$root/etc/carillon/carillon.yml"
 start
 holds 'the RPM package opens the data of the Debian package' [ "$(debian carillon executions logs hello)" = carillon ]
+cleans_up 'a new RPM package'
 stop
 debian rpm --upgrade --force --nodeps /new.rpm
 holds 'an upgrade of the RPM package keeps settings' grep -q 'log-level: debug' "$root/etc/carillon/carillon.yml"

@@ -137,7 +137,11 @@ describe('Windows', { ...needsWindows, timeout: 180_000 }, () => {
       JSON.stringify(['a b', '\\\\host\\share', '%A%', '&', 'ü']),
     ],
     ['variables whose names differ in case', { command: 'node env.cjs TEMP', env: 'temp=C:\\own' }, '["C:\\\\own"]'],
-    ['a script with #! and CRLF', scriptConfig('#!/usr/bin/env node\r\nconsole.log(`a\r\n"b" %c%`);\r\n'), 'a\n"b" %c%'],
+    [
+      'a script with #! and CRLF',
+      scriptConfig('#!/usr/bin/env node\r\nconsole.log(`a\r\n"b" %c%`);\r\n'),
+      'a\n"b" %c%',
+    ],
     ['a language as the shell', { shell: 'node', command: 'console.log("a");\nconsole.log("b");' }, 'a\nb'],
     ['a payload', { command: 'node input.cjs', payload: btoa('from stdin') }, 'from stdin'],
     ['an exit code that counts as a success', { command: '"two words.cmd" x', success_codes: '4' }, 'batch x'],

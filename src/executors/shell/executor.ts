@@ -1,3 +1,4 @@
+import { mkdirSync } from 'node:fs';
 import { FileWork } from '../../platform/file-work.ts';
 import { jobSystem } from '../../platform/processes/job-system.ts';
 import type { Launcher } from '../../platform/processes/launcher.ts';
@@ -43,6 +44,14 @@ function killLeftoverShells(table: ProcessTable, owner: string): void {
     // The shell itself is the session leader. The other processes of the session belong to jobs, which are killed
     // separately.
     if (pid === sessionId && table.hasEnvironmentEntry(pid, mark)) table.signal(pid, 'SIGKILL');
+  }
+}
+
+function createJobDirectory(path: string): void {
+  try {
+    mkdirSync(path, { recursive: true, mode: 0o750 });
+  } catch {
+    // Jobs that need the directory then fail with its name. Other jobs can run.
   }
 }
 
@@ -125,6 +134,8 @@ export interface ShellExecutorOptions {
    * directory.
    */
   readonly scratchDirectory?: string;
+  /** The directory in which jobs start. Defaults to the working directory of this process. */
+  readonly jobDirectory?: string | null;
   /** The environment variables of the agent. Jobs inherit some of them. Defaults to the environment of this process. */
   readonly environment?: Readonly<Record<string, string | undefined>>;
   /**
@@ -153,6 +164,7 @@ export function createShellExecutor(options: ShellExecutorOptions): Executor {
 
 class ShellExecutor implements Executor {
   readonly #inherited: ReadonlyMap<string, string>;
+  readonly #jobDirectory: string | null;
   readonly #pipes: NamedPipes | null;
   readonly #outputs: OutputPipes | null;
   readonly #values: ValueFiles;
@@ -172,6 +184,8 @@ class ShellExecutor implements Executor {
     const { timers = systemTimers, processTable = jobSystem.openProcessTable(), nodeKey = '' } = options;
     if (nodeKey !== '' && system.hasHelperShells) killLeftoverShells(processTable, nodeKey);
     this.#inherited = inheritedEnvironment(options.environment ?? process.env);
+    this.#jobDirectory = options.jobDirectory ?? null;
+    if (this.#jobDirectory !== null) createJobDirectory(this.#jobDirectory);
     this.#pathChecks = new PathChecks(this.#inherited.get('PATH') ?? '', options.files ?? new FileWork(timers));
     this.#pipes = NamedPipes.open(options.scratchDirectory ?? null);
     this.#outputs = this.#pipes === null ? null : new OutputPipes(this.#pipes);
@@ -192,7 +206,7 @@ class ShellExecutor implements Executor {
   }
 
   start(given: ExecutionRequest, events: ExecutionEvents): ExecutionHandle {
-    const config = withFullDirectory(given.config, this.#inherited);
+    const config = withFullDirectory(given.config, this.#inherited, this.#jobDirectory);
     const request = config === given.config ? given : { ...given, config };
     const checked = this.#pathChecks.check(request.config);
     if (checked === null) return this.#start(request, events);

@@ -227,12 +227,16 @@ function notFound(name: string, interpreter: string | null): BadJob {
 }
 
 /**
- * Returns the config with a `cwd` in which a leading `~` is replaced by the home of the job's user. If that user is
- * unknown, `prepareJob` reports it.
+ * Returns the config with a `cwd` that begins at the node's directory for jobs, if it has one, or after a leading `~` at
+ * the home of the job's user. If that user is unknown, `prepareJob` reports it.
  */
-export function withFullDirectory(config: StringMap, inherited: ReadonlyMap<string, string>): StringMap {
+export function withFullDirectory(
+  config: StringMap,
+  inherited: ReadonlyMap<string, string>,
+  jobDirectory: string | null,
+): StringMap {
   const { cwd = '', su = '' } = config;
-  if (!isInHome(cwd)) return config;
+  if (!isInHome(cwd)) return jobDirectory === null ? config : { ...config, cwd: resolve(jobDirectory, cwd) };
   const found = su === '' ? null : accounts.find(su.split(':')[0] ?? '', null);
   const home = found?.type === 'found' ? found.account.home : (inherited.get('HOME') ?? homedir());
   return { ...config, cwd: join(home, cwd.slice(1)) };

@@ -21,7 +21,7 @@ cp -a 'TREE/.' %{buildroot}
 
 %pre
 if ! getent passwd carillon >/dev/null; then
-  useradd --system --user-group --home-dir /var/lib/carillon --shell /sbin/nologin carillon
+  useradd --system --user-group --home-dir /var/lib/carillon-jobs --shell /sbin/nologin carillon
 fi
 # The node is stopped before its files change, because it loads code while it is running. It first waits for its jobs.
 if [ "$1" -gt 1 ] && [ -d /run/systemd/system ]; then
@@ -32,6 +32,17 @@ if [ "$1" -gt 1 ] && [ -d /run/systemd/system ]; then
   if [ -e /run/carillon.upgrade ]; then
     systemctl stop carillon
   fi
+fi
+
+%post
+# If the user is left from an installation whose jobs started in the data directory, they may have files there.
+if [ "$1" -eq 1 ] && [ "$(getent passwd carillon | cut -d: -f6)" = /var/lib/carillon-jobs ]; then
+  install -D -m 644 /usr/share/carillon/job-directory.conf /etc/systemd/system/carillon.service.d/10-job-directory.conf
+fi
+
+%postun
+if [ "$1" -eq 0 ]; then
+  rm -f /etc/systemd/system/carillon.service.d/10-job-directory.conf
 fi
 
 %preun
@@ -56,6 +67,7 @@ fi
 /usr/lib/carillon
 /usr/lib/systemd/system/carillon.service
 /usr/share/bash-completion/completions/carillon
+/usr/share/carillon
 /usr/share/fish/vendor_completions.d/carillon.fish
 /usr/share/man/man1/carillon.1.gz
 /usr/share/zsh/site-functions/_carillon

@@ -117,6 +117,7 @@ describe('the default settings', () => {
       ui: true,
       threads: 'actors',
       executorMode: 'auto',
+      jobDirectory: null,
       containerSocket: '',
       kubernetes: { mode: 'off', kubeconfig: '', namespace: '' },
       managesCrontabs: false,

@@ -1,6 +1,6 @@
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, realpathSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
@@ -37,6 +37,26 @@ describe('process 1 of the container', () => {
     container.stdin.end('jobs');
     const [output, [code]] = await Promise.all([text(container.stdout), once(container, 'close')]);
     expect([JSON.parse(output), code]).toEqual([['one', 'two words', 'jobs'], 78]);
+  });
+
+  it('starts jobs in a separate directory, unless the volume is older than this rule', () => {
+    const image = new TemporaryFolder();
+    folder = image;
+    const program = 'console.log(process.env.DKRON_JOB_DIR, process.env.HOME)';
+    image.write('carillon/dist/bundle/actors/main.js', program);
+    image.write('carillon/bin/carillon.cjs', readFileSync(path.join(root, 'bin/carillon.cjs')));
+    for (const name of ['jobs', 'carillon/carillon.data']) mkdirSync(path.join(image.path, name));
+    const jobs = path.join(realpathSync(image.path), 'jobs');
+    const start = (HOME: string): readonly string[] => {
+      const options = { cwd: path.join(image.path, 'carillon'), env: { PATH: process.env.PATH, HOME } };
+      const { stdout, stderr } = spawnSync('sh', [path.join(root, 'bin/container.sh'), 'agent'], options);
+      return [String(stdout), String(stderr)];
+    };
+    expect(start('/')).toEqual([`${jobs} ${jobs}\n`, '']);
+    image.write('carillon/carillon.data/oldest-release', '0.9.0');
+    expect(start('/home/node')).toEqual([`${jobs} /home/node\n`, '']);
+    image.delete('carillon/carillon.data/has-job-dir');
+    expect(start('/home/node')).toEqual(['undefined /home/node\n', expect.stringContaining('Set CARILLON_JOB_DIR=')]);
   });
 
   it('forwards signals to the node, and waits for the node to end', async () => {

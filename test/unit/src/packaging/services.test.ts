@@ -15,12 +15,13 @@ it('the daemon of macOS only runs files from folders of root, and has the paths 
   const plist = readText('src/packaging/macos/carillon.plist').replace(/<!--.*?-->/gs, '');
   const valuesOf = (key: string): string[] =>
     new RegExp(`<key>${key}</key>(.*?)<key>`, 's').exec(plist)?.[1]?.match(/(?<=<string>)[^<]+/g) ?? [];
-  const [node, program, , dataFlag] = valuesOf('ProgramArguments');
+  const [node, program, , dataFlag, jobFlag = ''] = valuesOf('ProgramArguments');
   expect([node, program]).toEqual(['/opt/carillon/bin/node', '/opt/carillon/bin/carillon']);
   expect(valuesOf('PATH')).toEqual(['/usr/bin:/bin:/usr/sbin:/sbin']);
   expect(dataFlag).toBe(`--data-dir=${systems.darwin?.serviceData}`);
   const manual = readText('docs/operate/windows-and-macos.md');
   expect(manual).toContain(`Its data is in \`${systems.darwin?.serviceData}\``);
+  expect(manual).toContain(`Jobs start in \`${jobFlag.replace('--job-dir=', '')}\``);
   expect(manual).toContain(`begin at \`${valuesOf('WorkingDirectory')}\``);
 });
 

@@ -50,10 +50,13 @@ it('the command of a pod runs a script with the interpreter of its #! line', () 
   const command = '#!/bin/bash -e\r\n[[ $$ ]] && echo "$(echo 100%s)"\r\nfalse\r\necho done';
   const read = readKubernetesConfig({ image: 'bash', command, interpreter: '/bin/bash -e' });
   if (!read.ok) throw new Error(read.error);
-  const words = read.config.template.spec.containers[0]?.command ?? [];
+  const words = read.config.template.spec.containers[0]?.command as readonly string[];
   const [program = '', ...args] = words.map((word) => word.replaceAll('$$', '$'));
   const folder = new TemporaryFolder();
-  const { status, stdout } = spawnSync(program, args, { encoding: 'utf8', env: { ...process.env, TMPDIR: folder.path } });
+  const { status, stdout } = spawnSync(program, args, {
+    encoding: 'utf8',
+    env: { ...process.env, TMPDIR: folder.path },
+  });
   folder.remove();
   expect([status, stdout]).toEqual([1, '100%s\n']);
 });

@@ -121,6 +121,20 @@ describe.each(modes)('scripts in %s mode', (mode) => {
     expect(await outputOf({ command: 'pwd', cwd: '~/none' })).toContain(`chdir ${home}/none: no such file`);
   });
 
+  it('starts jobs in the directory for jobs, and nowhere else if it is missing', async () => {
+    const jobDirectory = join(dirname(home), 'new/jobs');
+    const separate = new ShellJobs({ mode, jobDirectory });
+    const pwd = async (cwd: string): Promise<string> => (await separate.record({ command: 'pwd', cwd })).output;
+    expect([await pwd(''), await pwd('..'), await pwd('/')]).toEqual([
+      `${jobDirectory}\n`,
+      `${dirname(jobDirectory)}\n`,
+      '/\n',
+    ]);
+    folder.delete('new');
+    expect(await pwd('')).toBe(`chdir ${jobDirectory}: no such file or directory\n`);
+    await separate.close();
+  });
+
   it('replaces ~ by the home of the user in su', needsRoot, async () => {
     expect(await run('#!/bin/sh\n[ . -ef "$HOME" ] && echo same', { su: 'daemon', cwd: '~' })).toBe('same\n');
   });

@@ -49,7 +49,9 @@ describe('the command line of a job on Windows', () => {
     ['cmd', { error: expect.stringContaining("cmd can't run a script") }],
   ])('finds the interpreter of #!%s', (line, expected) => {
     const script = { words: line.split(' '), text: 'text' };
-    expect(windowsCommand({ command: 'text' }, { system: 'C:\\Windows', agent: 'C:\\' }, script)).toMatchObject(expected);
+    expect(windowsCommand({ command: 'text' }, { system: 'C:\\Windows', agent: 'C:\\' }, script)).toMatchObject(
+      expected,
+    );
   });
 
   it.each([
