@@ -435,8 +435,10 @@ interface ExchangeOptions {
   readonly lateHeaders?: () => readonly string[];
   /** Called when the request is written to a connection. */
   readonly sent?: () => void;
-  /** If true, a redirect is the final response. */
-  readonly ignoresRedirects?: boolean;
+  /** Whether to follow a redirect of this request. If not, it is the final response. By default, all are followed. */
+  readonly follows?: (status: number, request: HttpRequest) => boolean;
+  /** Called with the target of each redirect that is followed, without its password. */
+  readonly redirected?: (url: string) => void;
 }
 
 export interface MethodChange {
@@ -486,10 +488,11 @@ export async function exchange(first: HttpRequest, options: ExchangeOptions): Pr
     const head = await new Promise<ResponseHead>((resolve, reject) => {
       new Call(request, first.method, options, resolve, reject).send();
     });
-    if (!isRedirect(head) || options.ignoresRedirects === true) return head;
+    if (!isRedirect(head) || options.follows?.(head.status, request) === false) return head;
     const { status, location } = head;
     const keepsBody = withBody.has(status);
     const next = redirected(request, first, keepsBody, location);
+    options.redirected?.(formatGoUrl(next.url, true));
     // If the method has changed, the caller is informed. Status 303 is an exception, because it explicitly requests the
     // change.
     if (next.method !== request.method && status !== 303) {
@@ -507,7 +510,7 @@ export async function exchange(first: HttpRequest, options: ExchangeOptions): Pr
   }
 }
 
-const isRedirect = ({ status, location }: Pick<ResponseHead, 'status' | 'location'>): boolean =>
+export const isRedirect = ({ status, location }: Pick<ResponseHead, 'status' | 'location'>): boolean =>
   location !== '' && (withBody.has(status) || withoutBody.has(status));
 
 type Redirected = Omit<HttpRequest, 'headers' | 'wire'>;

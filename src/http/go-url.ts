@@ -81,7 +81,7 @@ function isAllowed(sequence: string, part: UrlPart): boolean {
   return true;
 }
 
-const percentOf = (byte: string): string => `%${byte.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`;
+export const percentOf = (byte: string): string => `%${byte.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`;
 
 /**
  * A URL as parsed by Go's net/url, which differs from the WHATWG standard for some URLs. The differences are visible in

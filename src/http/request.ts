@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { domainToASCII } from 'node:url';
 import { quoteAsGo } from '../encoding/go-text.ts';
-import { basicAuthorization, type GoUrl, hostText, requestTarget } from './go-url.ts';
+import { basicAuthorization, type GoUrl, hostText, percentOf, requestTarget } from './go-url.ts';
 
 /**
  * Request headers. Names are capitalised as in Go. If a header occurs several times, its values are joined to a single
@@ -149,7 +149,8 @@ function wireOf(request: Parts, userAgent: string): Wire {
   return {
     unsendableReason,
     origin: `${url.scheme}://${asciiHost(url)}`,
-    path: requestTarget(url).replaceAll(' ', '%20'),
+    // Go sends the query as it is, but many servers reject spaces and bytes beyond ASCII.
+    path: requestTarget(url).replace(/[ \x80-\xff]/g, percentOf),
     headers: sentHeaders(request, userAgent),
     serverName: headers.has('Host') ? serverNameOf(url) : null,
     hasImplicitGzip: asksForGzip(method, headers),

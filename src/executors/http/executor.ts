@@ -10,6 +10,7 @@ import {
   exchange,
   failure,
   Interruption,
+  isRedirect,
   isUnreadable,
   type ResponseHead,
 } from '../../http/exchange.ts';
@@ -19,6 +20,7 @@ import { type HttpRequest, httpRequest, isToken, parseHeaders } from '../../http
 import { FileWork } from '../../platform/file-work.ts';
 import { systemTimers } from '../../platform/timers.ts';
 import { durationMsOf } from '../../schedule/spelled-durations.ts';
+import { type RedirectMode, redirectModeError, redirectModeOf } from '../../state/jobs/definition/http-config.ts';
 import type {
   ExecutionEvents,
   ExecutionHandle,
@@ -33,7 +35,7 @@ import type { Measurements } from '../../state/runs/execution-result.ts';
 import { advantageMsOf } from '../../state/runs/launch-rules.ts';
 import { hidden, JobSecrets } from '../../state/secrets/job-secrets.ts';
 import { HostConnections } from './host-connections.ts';
-import { requestText, responseText } from './http-text.ts';
+import { redirectText, requestText, responseText } from './http-text.ts';
 import { SignedCall } from './signed-call.ts';
 
 export const limits = {
@@ -172,6 +174,8 @@ class HttpRun {
   #response: ResponseHead | null = null;
   /** Start line and headers of the request. Empty if it could not be sent. */
   #requestText = '';
+  /** The target of the last redirect that was followed. Empty if there was none. */
+  #finalUrl = '';
   readonly #signed: SignedCall | null;
   /** The host that may have received a signed call. */
   #sentTo: string | null = null;
@@ -212,6 +216,10 @@ class HttpRun {
           body,
           methodChanged: ({ status: of, from, to, url }) => {
             this.#preamble += `Redirected with status ${of}: ${from} became ${to} ${url}, without the body\n`;
+          },
+          follows: (status, redirected) => this.#follows(status, redirected),
+          redirected: (url) => {
+            this.#finalUrl = url;
           },
           ...this.#signingOptions(request),
         });
@@ -263,8 +271,16 @@ class HttpRun {
     const sent = (): void => {
       this.#sentTo = new URL(wire.origin).host;
     };
-    // Whoever receives a redirected call could pass it on to the application.
-    return { lateHeaders: () => signed.headers(body), sent, ignoresRedirects: true };
+    return { lateHeaders: () => signed.headers(body), sent };
+  }
+
+  #follows(status: number, { method, body }: HttpRequest): boolean {
+    const mode = redirectModeOf(this.#config);
+    // Whoever receives a redirected signed call could pass it on to the application.
+    if (this.#signed !== null || mode === 'off') return false;
+    // After the status 302 or 303, the handler may have done its work. With 301, it has never run.
+    const losesBody = status === 301 && body.length > 0 && method !== 'GET' && method !== 'HEAD';
+    return mode !== 'keep_body' || !losesBody;
   }
 
   /** Returns how long the result may take if the application reports it later. Otherwise null. */
@@ -297,8 +313,9 @@ class HttpRun {
   }
 
   #measured(responseBytes: number): Measurements {
-    if (this.#response === null) return { exchange: this.#requestText };
-    return { exchange: this.#requestText + responseText(this.#response), responseBytes };
+    const sent = this.#requestText + redirectText(this.#finalUrl);
+    if (this.#response === null) return { exchange: sent };
+    return { exchange: sent + responseText(this.#response), responseBytes };
   }
 
   #prepare(): HttpRequest {
@@ -307,6 +324,7 @@ class HttpRun {
       this.#preamble += `Config: ${formatConfig(secrets.hideConfig('executors', 'http', config) ?? {})}\n`;
     if (config.sign && this.#signed === null)
       throw new RunFailed('the leader has sent no key for executor_config.sign: upgrade all servers');
+    if (redirectModeOf(config) === null) throw new RunFailed(redirectModeError(config));
     const { request, warning, text } = this.#requests.of(config);
     this.#requestText = text;
     this.#preamble += warning;
@@ -339,14 +357,15 @@ class HttpRun {
   #judge({ status, location }: ResponseHead): void {
     if (this.#signed !== null && status >= 300) {
       const target = hidden(location, 'addresses');
-      const isRedirect = status < 400 && target !== '';
       throw new RunFailed(
-        isRedirect
+        status < 400 && target !== ''
           ? `the server redirected the call to ${target}, but signed calls follow no redirects`
           : `the server responded with ${status}, but signed calls need 2xx`,
       );
     }
     const { expectCode = '', expectBody = '' } = this.#config;
+    if (isRedirect({ status, location }) && !isExpected(expectCode, status))
+      throw redirectFailure(redirectModeOf(this.#config), status, hidden(location, 'addresses'));
     if (expectCode !== '' && !isExpected(expectCode, status)) {
       throw new RunFailed('received response code does not match the expected code');
     }
@@ -364,6 +383,13 @@ class HttpRun {
   #describeEnd(ofTimeout: string): string {
     return this.#endedBy === 'timeout' ? `context deadline exceeded${ofTimeout}` : 'context canceled';
   }
+}
+
+/** Explains a redirect that wasn't followed. A request that would lose its body isn't retried, because its URL is wrong. */
+function redirectFailure(mode: RedirectMode | null, status: number, target: string): Error {
+  const found = `the server redirected the request to ${target} with status ${status}`;
+  if (mode === 'keep_body') return new ExchangeError(`${found}, which would drop its body: use the new URL`, true);
+  return new RunFailed(`${found}, but redirects are off`);
 }
 
 /** Accepts lists such as `200,204`, and classes such as `2xx`. Spaces are ignored, as in Dkron. */

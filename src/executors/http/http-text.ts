@@ -38,6 +38,10 @@ export function requestText({ method, headers, wire }: HttpRequest): string {
   return textOf('>', lines);
 }
 
+/** Returns a line with the URL to which redirects have led, without secrets. Empty if there is no such URL. */
+export const redirectText = (url: string): string =>
+  url === '' ? '' : textOf('*', [`Redirected to ${hidden(url, 'addresses')}`]);
+
 /**
  * Returns status and headers of a response, like `curl -v`. The values of headers that may contain secrets are hidden.
  */

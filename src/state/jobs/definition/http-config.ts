@@ -14,6 +14,9 @@ export function redirectModeOf({ redirects = '' }: StringMap): RedirectMode | nu
   return redirectModes.find((mode) => mode === redirects) ?? null;
 }
 
+export const redirectModeError = ({ redirects = '' }: StringMap): string =>
+  `executor_config.redirects must be one of ${redirectModes.join(', ')}, but is ${JSON.stringify(redirects.slice(0, 60))}`;
+
 /** Whether `keep_body` makes a difference for this request. Signed calls follow no redirects anyway. */
 export function canLoseBody({ method = '', body = '', sign = '' }: StringMap): boolean {
   return body !== '' && sign === '' && !['GET', 'HEAD'].includes(method.toUpperCase());

@@ -30,6 +30,7 @@ import { resolveConfigKey, runsOutsideNodes } from '../executors.ts';
 import { keyOf, namedFields } from '../job-fields.ts';
 import type { SubmittedJob } from '../records.ts';
 import { keysForRelease09 } from './agent-needs.ts';
+import { redirectModeError, redirectModeOf } from './http-config.ts';
 import type { JobRules } from './job-rules.ts';
 import { placeholderWarnings } from './placeholder-warnings.ts';
 import { findScheduleMistakes } from './schedule-warnings.ts';
@@ -422,6 +423,7 @@ function* requestWarnings(config: StringMap): Generator<string> {
     const example = JSON.stringify([headers.includes(':') && !/["[{]/.test(headers) ? headers : 'Name: value']);
     yield `executor_config.headers is not a JSON array of headers and is ignored: did you mean ${example}?`;
   }
+  if (redirectModeOf(config) === null) yield `${redirectModeError(config)}; every run will fail`;
   const codes = expectCode.replace(/,$/, '').split(',');
   if (expectCode === '') {
     if (!config.sign)

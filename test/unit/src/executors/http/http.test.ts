@@ -574,6 +574,58 @@ describe('redirects of an HTTP job', () => {
     expect(got.headers['content-type']).toBe(body === '' ? undefined : 'text/plain');
   });
 
+  it('with keep_body, a POST that would lose its body by status 301 fails without a retry', async () => {
+    const requested: unknown[] = [];
+    const url = await serve((request, response) => {
+      requested.push(request.url);
+      response.writeHead(request.url === '/' ? 308 : 301, { Location: request.url === '/' ? '/a' : '/a/' }).end();
+    });
+    expect(await run({ url, method: 'POST', body: 'b', redirects: 'keep_body' })).toMatchObject({
+      error: 'the server redirected the request to /a/ with status 301, which would drop its body: use the new URL',
+      isFinal: true,
+      values: { http_status: '301' },
+    });
+    expect(requested).toEqual(['/', '/a']);
+  });
+
+  it.each([
+    [301, ''],
+    [302, 'b'],
+    [303, 'b'],
+    [307, 'b'],
+  ])('with keep_body, status %d is followed for the body %j, and the run shows the final URL', async (status, body) => {
+    const url = await redirecting(status);
+    const { success, measured } = await run({ url: `${url}/start`, method: 'POST', body, redirects: 'keep_body' });
+    expect(success).toBe(true);
+    expect(measured?.exchange).toContain(`\n* Redirected to ${url}/end?q\n\n< HTTP/1.1 200`);
+  });
+
+  it('the final URL is shown without its secrets', async () => {
+    const url = await serve((request, response) => {
+      response.writeHead(request.url === '/' ? 302 : 200, { Location: '/login?token=s3cret' }).end();
+    });
+    expect((await run({ url, method: 'GET' })).measured?.exchange).toContain(`Redirected to ${url}/login?token=***\n`);
+  });
+
+  it('if redirects are off, a redirect fails the run unless its status is expected', async () => {
+    const config = { url: `${await redirecting(302)}/start`, method: 'GET', redirects: 'off' };
+    const error = 'the server redirected the request to end?q with status 302, but redirects are off';
+    expect(await run(config)).toMatchObject({ error });
+    expect(await run({ ...config, expectCode: '2xx' })).toMatchObject({ error });
+    expect(await run({ ...config, expectCode: '2xx,302' })).toMatchObject({ success: true });
+    expect((await run({ ...config, redirects: 'no' })).error).toContain('must be one of follow, keep_body, off');
+  });
+
+  it('characters beyond ASCII in a query are encoded once, also after a redirect', async () => {
+    const url = await serve((request, response) => {
+      const location = Buffer.from(`/end?from=${request.url}&to=Köln`).toString('latin1');
+      if (request.url?.startsWith('/x')) response.writeHead(302, { location }).end();
+      else echo(request, response);
+    });
+    const got = await echoed({ url: `${url}/x?city=München&a=%C3%BC+🔔`, method: 'GET' });
+    expect(got.url).toBe('/end?from=/x?city=M%C3%BCnchen&a=%C3%BC+%F0%9F%94%94&to=K%C3%B6ln');
+  });
+
   it('after a redirect, credentials are only sent to the same host', async () => {
     const port = (await serve(echo)).split(':').at(-1);
     const headers = '["Authorization: secret","X-A: b"]';
