@@ -1,4 +1,5 @@
 import { BlockList, isIP } from 'node:net';
+import { version } from '../common/version.ts';
 import { isLoopback } from '../platform/loopback.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -51,3 +52,9 @@ function isWithin(address: string, network: string, length: number): boolean {
   list.addSubnet(network, length, family);
   return list.check(address, family);
 }
+
+/**
+ * Some proxies only open a tunnel for a client with a name. undici also adds this header to requests without a tunnel,
+ * unless they have one whose name is spelled in the same way.
+ */
+export const proxyUserAgent = `Carillon/${version}`;

@@ -1,5 +1,5 @@
 import type { buildConnector, Dispatcher } from 'undici';
-import { findProxy } from './find-proxy.ts';
+import { findProxy, proxyUserAgent } from './find-proxy.ts';
 
 export type Fetch = (url: string, init?: RequestInit) => Promise<Response>;
 
@@ -18,7 +18,14 @@ export function fetchThroughProxy(
     if (proxy === null) return await fetch(url, init);
     // Node's `fetch` doesn't accept agents of another undici release. The whole package is only loaded if it is needed.
     const undici = await import('undici');
-    const dispatcher = agents.get(proxy) ?? new undici.ProxyAgent({ uri: proxy, requestTls: tls, proxyTunnel: false });
+    const dispatcher =
+      agents.get(proxy) ??
+      new undici.ProxyAgent({
+        uri: proxy,
+        headers: { 'user-agent': proxyUserAgent },
+        requestTls: tls,
+        proxyTunnel: false,
+      });
     agents.set(proxy, dispatcher);
     // The types of both releases differ, but their `fetch` functions are compatible.
     const send = undici.fetch as unknown as (url: string, init: object) => Promise<Response>;

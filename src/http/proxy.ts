@@ -4,7 +4,7 @@ import connect from 'undici/lib/api/api-connect.js';
 import Pool from 'undici/lib/dispatcher/pool.js';
 import ProxyAgent from 'undici/lib/dispatcher/proxy-agent.js';
 import { systemRoots } from '../platform/system-roots.ts';
-import { findProxy } from './find-proxy.ts';
+import { findProxy, proxyUserAgent } from './find-proxy.ts';
 import { httpLimits } from './limits.ts';
 import { poolOptions } from './pool-options.ts';
 
@@ -17,6 +17,7 @@ export function createProxyAgent(
   const tls = { secureContext, timeout: httpLimits.httpConnectMs };
   return new ProxyAgent({
     uri: proxy,
+    headers: { 'User-Agent': proxyUserAgent },
     // Only https requests use a tunnel, because many proxies don't allow tunnels to port 80.
     proxyTunnel: false,
     // undici's pools lack the `connect` method unless all of undici is imported, so it is added here.

@@ -13,19 +13,32 @@ const systemRootFiles = inEtc(
 );
 
 /**
- * Returns the system's trusted certificates. Undefined if there are none. In this case, the certificates that are
- * included in Node.js are used.
+ * Returns the trusted certificates: those of the system or, if it has none, of Node.js, and those in the files that
+ * `NODE_EXTRA_CA_CERTS` and `SSL_CERT_FILE` name. Undefined if the default of Node.js applies.
  */
 export function systemRoots(): Buffer | undefined {
-  const chosen = process.env.SSL_CERT_FILE;
-  for (const file of chosen === undefined || chosen === '' ? systemRootFiles : [chosen]) {
-    try {
-      return readFileSync(file);
-    } catch {
-      // If the file can't be read, the next path is tried, because each system has only one of these files.
-    }
+  const { NODE_EXTRA_CA_CERTS = '', SSL_CERT_FILE = '' } = process.env;
+  const added = [NODE_EXTRA_CA_CERTS, SSL_CERT_FILE].flatMap((file) => readRoots(file) ?? []);
+  const own = rootsOfSystem();
+  if (added.length === 0) return own;
+  return Buffer.from([own ?? tls.rootCertificates.join('\n'), ...added].join('\n'));
+}
+
+function rootsOfSystem(): Buffer | undefined {
+  // Each system has only one of these files.
+  for (const file of systemRootFiles) {
+    const roots = readRoots(file);
+    if (roots !== undefined) return roots;
   }
   return process.platform === 'win32' ? windowsRoots() : undefined;
+}
+
+function readRoots(file: string): Buffer | undefined {
+  try {
+    return readFileSync(file);
+  } catch {
+    return undefined;
+  }
 }
 
 /** Available since Node.js 22.15. */

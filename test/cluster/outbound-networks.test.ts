@@ -154,7 +154,7 @@ describe('outbound agents whose firewalls drop all incoming traffic', options, (
     [
       'a certificate of an unknown CA',
       () => ['direct', `https://${proxy}`, { SSL_CERT_FILE: '' }],
-      /HTTPS handshake failed.*SSL_CERT_FILE/,
+      /HTTPS handshake failed.*NODE_EXTRA_CA_CERTS/,
     ],
     ['a proxy that requires a login', () => ['office', `https://${proxy}`, through('')], /proxy \S+ requires a login/],
     [

@@ -54,7 +54,7 @@ function httpsAdvice(code: string, time: string): string {
     return `the certificate is not valid at ${time}, the time of this host. If that time is wrong, correct the clock. Otherwise, renew the certificate`;
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return 'the certificate is for another name: use that one in --connect';
   if (/CERT|SIGNATURE/.test(code))
-    return "this host does not trust the certificate: add its CA to those of the system, or set SSL_CERT_FILE to the CA's file";
+    return "this host does not trust the certificate: add its CA to those of the system, or set NODE_EXTRA_CA_CERTS to the CA's file";
   return 'if the server uses plain HTTP, --connect must begin with http://';
 }
 

@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { connect, isIP, type Socket } from 'node:net';
 import { unescape as decodeLeniently } from 'node:querystring';
 import { type ConnectionOptions, connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
-import { findProxy } from '../../../src/http/find-proxy.ts';
+import { findProxy, proxyUserAgent } from '../../../src/http/find-proxy.ts';
 import type { InnerTls, OpenInnerTls } from '../../../src/outbound/inner-tls.ts';
 import { outboundLimits } from '../../../src/outbound/limits.ts';
 import { systemRoots } from '../../../src/platform/system-roots.ts';
@@ -22,6 +22,7 @@ interface WsClient {
 
 interface WsOptions {
   readonly createConnection: () => Socket;
+  readonly headers: Readonly<Record<string, string>>;
   readonly perMessageDeflate: false;
   readonly maxPayload: number;
 }
@@ -121,7 +122,11 @@ export class WebSocketLine implements Line {
       this.#begin('proxy');
       const path = `${this.#url.hostname}:${portOf(this.#url)}`;
       const login = Buffer.from(decodeLeniently(`${proxy.username}:${proxy.password}`)).toString('base64');
-      const headers = { host: path, ...(proxy.username === '' ? {} : { 'proxy-authorization': `Basic ${login}` }) };
+      const headers = {
+        'user-agent': proxyUserAgent,
+        host: path,
+        ...(proxy.username === '' ? {} : { 'proxy-authorization': `Basic ${login}` }),
+      };
       request({ method: 'CONNECT', path, headers, createConnection: () => socket })
         .on('connect', ({ statusCode }) =>
           statusCode === 200 ? this.#upgrade(socket) : this.#fail(String(statusCode)),
@@ -135,7 +140,12 @@ export class WebSocketLine implements Line {
     this.#secure(plain, this.#url, (socket) => {
       this.#begin('upgrade');
       const maxPayload = outboundLimits.socketMessageBytes;
-      const client = new WebSocket(this.#url, { createConnection: () => socket, perMessageDeflate: false, maxPayload });
+      const client = new WebSocket(this.#url, {
+        createConnection: () => socket,
+        headers: { 'user-agent': proxyUserAgent },
+        perMessageDeflate: false,
+        maxPayload,
+      });
       client.on('unexpected-response', (_, { statusCode, headers }) =>
         this.#fail(String(statusCode), headers['carillon-error']?.toString()),
       );

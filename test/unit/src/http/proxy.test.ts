@@ -67,14 +67,14 @@ describe('a notification that is sent through a proxy', () => {
   const seen: string[] = [];
   const proxy = createServer((request, response) => {
     seen.push(`${request.method} ${request.url} ${request.headers['proxy-authorization']}`);
-    response.end('received');
+    response.end(request.headersDistinct['user-agent']?.length === 1 ? 'received' : 'expected one User-Agent');
   }).on('connect', (request, socket) => {
     seen.push(`${request.method} ${request.url} ${request.headers['proxy-authorization']}`);
     if (request.url === 'closed.invalid:443') {
       socket.destroy();
       return;
     }
-    if (request.url !== 'hooks.invalid:443') {
+    if (request.url !== 'hooks.invalid:443' || request.headers['user-agent'] === undefined) {
       socket.end('HTTP/1.1 403 Forbidden\r\n\r\n');
       return;
     }
@@ -97,7 +97,7 @@ describe('a notification that is sent through a proxy', () => {
     }
   });
   beforeEach(() => {
-    vi.stubEnv('SSL_CERT_FILE', `${folder.path}/ca.pem`);
+    vi.stubEnv('NODE_EXTRA_CA_CERTS', `${folder.path}/ca.pem`);
     vi.stubEnv('NO_PROXY', '');
     for (const name of ['HTTP_PROXY', 'HTTPS_PROXY']) vi.stubEnv(name, `http://ann:secret@127.0.0.1:${portOf(proxy)}`);
   });

@@ -173,7 +173,7 @@ it('contacts the OpenID provider through the proxy in HTTPS_PROXY', needs('opens
   const port = await listen(login);
   const proxy = createServer();
   proxy.on('connect', (request, socket) => {
-    received.push(`CONNECT ${request.url}`);
+    received.push(`CONNECT ${request.url} ${request.headers['user-agent']?.split('/')[0]}`);
     const target = connect(port, '127.0.0.1', () => socket.write('HTTP/1.1 200 OK\r\n\r\n'));
     target.pipe(socket).pipe(target);
   });
@@ -192,7 +192,7 @@ it('contacts the OpenID provider through the proxy in HTTPS_PROXY', needs('opens
     expect(await oidc.loginUrl('https://jobs.example/', attempt)).toContain(`${issuer}/auth?`);
     await expect(oidc.refresh({ subject: 'a', refreshToken: 'r', idToken: '' })).rejects.toThrow('invalid_grant');
     expect(received).toEqual([
-      'CONNECT login.example:443',
+      'CONNECT login.example:443 Carillon',
       'GET login.example/.well-known/openid-configuration ',
       expect.stringMatching(/^POST login\.example\/token .*refresh_token=r/),
     ]);
