@@ -1,6 +1,7 @@
 import net from 'node:net';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { pingLines } from '../../src/web/format/ping-lines.ts';
 import { freePorts } from '../support/processes/free-ports.ts';
 import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { scriptConfig } from '../support/processes/shell-jobs.ts';
@@ -239,6 +240,25 @@ describe('Windows', { ...needsWindows, timeout: 180_000 }, () => {
       const command =
         "# A\nusing namespace System.IO\nparam($a = 'x.txt')\ncmd /c exit 7\n[Path]::GetExtension($a) # end";
       expect(await runJob({ command, shell })).toEqual([false, 'exit status 7\n.txt']);
+    });
+
+    it('sends the right ping with the lines that the page of a heartbeat offers, even if a ping fails', async () => {
+      const endings = {
+        'cmd /c exit 0': '0',
+        'cmd /c exit 7': 'fail',
+        'Get-Item C:\\nowhere': 'fail',
+        'exit 2': 'fail',
+      };
+      // A function takes precedence over the cmdlet of the same name.
+      const ping = 'function Invoke-RestMethod { Write-Host "ping $($args[-1])"; throw "refused" }';
+      const lines = pingLines('PowerShell', 'URL', '').replace('your-command', '.\\work.ps1');
+      machine.write('pings.ps1', `${ping}\n${lines}`);
+      for (const [work, end] of Object.entries(endings)) {
+        machine.write('work.ps1', work);
+        const command = `${shell} -NoProfile -ExecutionPolicy Bypass -File pings.ps1`;
+        const [success, output] = await runJob({ command, shell: 'false' });
+        expect([success, output.match(/(?<=ping URL\/)\w+/g)], work).toEqual([end === '0', ['start', end]]);
+      }
     });
 
     it('prints a table at its end, even after a program', async () => {
