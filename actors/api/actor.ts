@@ -207,6 +207,7 @@ export interface ApiConfig {
   readonly inboundAddress?: Address | null;
   /** See `AgentConfig`. */
   readonly inboundUrl?: string;
+  readonly isInboundUrlGuessed?: boolean;
   readonly ui: boolean;
   readonly version: string;
   readonly region: string;
@@ -637,7 +638,7 @@ class ApiActor implements Actor<ApiCommand> {
   }
 
   #services(ports: ApiPorts): Services {
-    const { nodeName, version, region, encrypted, ui, inboundUrl = '' } = this.#config;
+    const { nodeName, version, region, encrypted, ui, inboundUrl = '', isInboundUrlGuessed = false } = this.#config;
     const context = this.#context;
     const clock = {
       nowMs: () => context.wallNow(),
@@ -650,7 +651,7 @@ class ApiActor implements Actor<ApiCommand> {
     const rules = ports.rules(calendars, () => this.#defaultZone.read());
     return {
       ...clock,
-      node: { name: nodeName, version, region, encrypted, ui, inboundUrl },
+      node: { name: nodeName, version, region, encrypted, ui, inboundUrl, isInboundUrlGuessed },
       state: this.#state,
       jobPage: (query, done) => this.#listing.page(query, done),
       jobIndex: (done) => this.#listing.index(done),

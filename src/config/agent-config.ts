@@ -71,6 +71,8 @@ export interface AgentConfig {
   readonly inboundAddress: Address | null;
   /** The URL at which other hosts reach the inbound routes, ending in a slash. Empty if they can't. */
   readonly inboundUrl: string;
+  /** Whether the node has chosen one of its own addresses for `inboundUrl`, which is wrong in a container or behind NAT. */
+  readonly isInboundUrlGuessed: boolean;
   /** Host names under which a proxy forwards requests to the API, in lower case. */
   readonly httpNames: readonly string[];
   readonly httpServer: HttpServerChoice;

@@ -12,7 +12,7 @@ export function readInbound(
   settings: Settings,
   { httpAddress, httpTls, login: { publicUrl } }: Api,
   refuse: (flag: string, problem: string) => void,
-): Pick<AgentConfig, 'inboundAddress' | 'inboundUrl'> {
+): Pick<AgentConfig, 'inboundAddress' | 'inboundUrl' | 'isInboundUrlGuessed'> {
   const written = settings.text('inbound-addr');
   const result = written === '' ? null : resolveAddress(host, written, null);
   if (result?.ok === false) refuse('inbound-addr', result.problem);
@@ -26,10 +26,13 @@ export function readInbound(
   };
   const publicUrlOf = (address: Address | null): string =>
     address === null || isLoopback(address.host) ? '' : urlOf(address);
+  const givenUrl = readBaseUrl(settings.text('inbound-url'), (problem) => refuse('inbound-url', problem));
   const inboundUrl =
-    readBaseUrl(settings.text('inbound-url'), (problem) => refuse('inbound-url', problem)) ||
+    givenUrl ||
     publicUrlOf(inboundAddress) ||
     publicUrl ||
     (inboundAddress === null ? publicUrlOf(httpAddress) : urlOf(inboundAddress));
-  return { inboundAddress, inboundUrl };
+  const listening = inboundAddress ?? httpAddress;
+  const isInboundUrlGuessed = givenUrl === '' && isEveryAddress(listening.host) && inboundUrl === urlOf(listening);
+  return { inboundAddress, inboundUrl, isInboundUrlGuessed };
 }

@@ -8,6 +8,7 @@ import { refuse, reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
 import { findJob, refuseJob, type Services } from '../server/services.ts';
 import { isUuid } from './admission.ts';
+import { urlHint, urlHintSchema } from './url-hint.ts';
 
 /** Returns the job that a request names. If it has no URL, the request is refused. */
 export function findJobWithUrl(services: Pick<Services, 'state'>, name: string): JobRecord {
@@ -35,7 +36,7 @@ const getJobUrl = route('POST /v1/jobs/:job/url', {
     }),
   }),
   invalid: describeError('url_invalid', 400, 'The request for a URL is invalid: see the message.'),
-  answers: { 200: ['The URL.', objectOf({ url: text, kind: oneOf(['ping', 'webhook']) })] },
+  answers: { 200: ['The URL.', objectOf({ url: text, kind: oneOf(['ping', 'webhook']), hint: urlHintSchema })] },
   errors: ['job_not_found', 'job_has_no_url', 'url_in_use', 'servers_too_old', ...writeCodes],
   handle({ path, body, call }, services: Pick<Services, 'state' | 'writes' | 'node' | 'access'>) {
     const { state, writes, node, access } = services;
@@ -44,11 +45,12 @@ const getJobUrl = route('POST /v1/jobs/:job/url', {
     if (uuid !== undefined && !isUuid(uuid))
       reject('uuid', 'uuid must be a UUID such as 5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278');
     const base = node.inboundUrl || `${access.isTls ? 'https' : 'http'}://${call.request.headers.host}/`;
+    const hint = urlHint(node);
     const current = () => {
       const secret = state.get('jobUrls', name) ?? refuseJob(name);
       return heartbeat === null
-        ? ({ url: `${base}hooks/${secret}`, kind: 'webhook' } as const)
-        : ({ url: `${base}ping/${secret}`, kind: 'ping' } as const);
+        ? ({ url: `${base}hooks/${secret}`, kind: 'webhook', hint } as const)
+        : ({ url: `${base}ping/${secret}`, kind: 'ping', hint } as const);
     };
     const replaces = body.replace === true || uuid !== undefined;
     if (!replaces && state.get('jobUrls', name) !== undefined) return current();

@@ -21,6 +21,7 @@ import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import { identitySecretName, type RegistrationToken } from '../../../src/state/nodes/records.ts';
 import { encryptionAdvice, isUsable, lacksEncryption, tokenIdOf } from '../../../src/state/nodes/registration.ts';
 import { inboundUrlTag } from '../../../src/state/nodes/targets.ts';
+import { urlHint, urlHintSchema } from '../inbound/url-hint.ts';
 import { checkSealing } from '../secrets/secrets.ts';
 import { timeOf } from '../server/answers.ts';
 import { writeCodes } from '../server/documentation.ts';
@@ -95,6 +96,7 @@ const created = objectOf({
   token: text,
   urls: { ...listOf(text), description: 'The values for `--connect`.' },
   command: { ...text, description: 'The command that starts the agent on its host.' },
+  hint: urlHintSchema,
 });
 
 type Creating = Pick<
@@ -126,7 +128,9 @@ const createToken = route('POST /v1/registration-tokens', {
       propose(writes, { type: 'addRegistrationToken', token: stored }, () => {
         const token = writeToken({ ...hosts, secret, cluster: fingerprint });
         const connect = urls.map((url) => `--connect ${/^[\w:/.-]+$/.test(url) ? url : `"${url}"`}`).join(' ');
-        return { ...tokenJson(stored), token, urls, command: `carillon agent ${connect} --register ${token}` };
+        const command = `carillon agent ${connect} --register ${token}`;
+        // If this server only listens on loopback, the URLs are those of other servers.
+        return { ...tokenJson(stored), token, urls, command, hint: node.inboundUrl === '' ? undefined : urlHint(node) };
       }),
     );
   },

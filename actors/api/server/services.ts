@@ -53,6 +53,8 @@ interface NodeFacts {
   readonly ui: boolean;
   /** The URL at which other hosts reach the inbound routes, ending in a slash. Empty if they can't. */
   readonly inboundUrl: string;
+  /** Whether the node has chosen one of its own addresses for `inboundUrl`. */
+  readonly isInboundUrlGuessed: boolean;
 }
 
 /** The events that clients can subscribe to. */

@@ -21,6 +21,8 @@ export function addUrlCommand(jobs: Command, host: CliHost): void {
     withApi(api, host, async (client) => {
       const request = { method: 'POST', path: jobPath(name, '/url'), about: `job ${visible(name)}` } as const;
       const answer = await client.ask({ ...request, body: JSON.stringify({ replace, uuid }) });
+      const hint = textOf(objectIn(answer), 'hint');
+      if (!json && hint !== '') host.output.error(`${visible(hint)}\n`);
       host.output.out(`${json ? answer.text : visible(textOf(objectIn(answer), 'url'))}\n`);
     }),
   );

@@ -57,7 +57,8 @@ async function addHosts(name: string, { api, json, tag, count, expires }: AddOpt
       host.output.out(`${answer.text}\n`);
       return;
     }
-    const { command, expires_at: until } = objectIn(answer);
+    const { command, expires_at: until, hint } = objectIn(answer);
+    if (hint !== undefined) host.output.error(`${visible(hint)}\n`);
     const where = count === undefined ? `on ${visible(name)}` : `on up to ${quantity(count, 'host')}`;
     host.output.error(`Run this ${where}. The token is valid until ${until}, and cannot be shown again:\n`);
     host.output.out(`${visible(command)}\n`);

@@ -211,6 +211,7 @@ export class ApiHarness {
         encrypted: false,
         ui,
         inboundUrl: 'https://jobs.example.com/',
+        isInboundUrlGuessed: false,
       },
       state: this.state.reader,
       jobPage: (query, done) => {

@@ -20,6 +20,7 @@ interface Props {
 interface Invitation {
   readonly name: string;
   readonly command: string;
+  readonly hint: string | undefined;
   readonly isUsed: boolean;
 }
 
@@ -57,7 +58,7 @@ function HostForm({ onCreated }: { readonly onCreated: (invitation: Invitation) 
     attempt(async () => {
       const tags = parseTagList(String(values.get('tags')));
       const { body } = await request('POST /v1/registration-tokens', { body: { name, tags } });
-      onCreated({ name, command: body.command, isUsed: false });
+      onCreated({ name, command: body.command, hint: body.hint, isUsed: false });
     });
   };
   return (
@@ -85,7 +86,7 @@ interface ArrivalProps extends Invitation {
   readonly onNext: () => void;
 }
 
-function Arrival({ name, command, node, onNext }: ArrivalProps) {
+function Arrival({ name, command, hint, node, onNext }: ArrivalProps) {
   if (node !== undefined) {
     const [tag = `node=${name}`] = tagsOf(node);
     return (
@@ -103,6 +104,7 @@ function Arrival({ name, command, node, onNext }: ArrivalProps) {
   return (
     <>
       <NewSecret label={`Install Carillon on ${name}, and run this there`} secret={command} />
+      {hint !== undefined && <p className="quiet">{hint}</p>}
       <p className="host-fields" role="status">
         <State state="waiting" label={`Waiting for ${name}.`} />
         <span className="quiet">

@@ -87,6 +87,7 @@ describe('the default settings', () => {
       connect: null,
       inboundAddress: null,
       inboundUrl: '',
+      isInboundUrlGuessed: false,
       httpNames: [],
       httpServer: 'auto',
       insecureOpen: false,
@@ -524,7 +525,8 @@ describe('the inbound address', () => {
     [{ 'inbound-addr': '[fd00::7]:8090', 'public-url': 'https://private.example.com' }, 'http://[fd00::7]:8090/'],
     [{ 'inbound-addr': ':8090', 'inbound-url': 'https://in.example.com' }, 'https://in.example.com/'],
   ])('with %j, other hosts use the URL %j', async (flags, url) => {
-    expect((await load(flags, machine)).config.inboundUrl).toBe(url);
+    const { config } = await load(flags, machine);
+    expect([config.inboundUrl, config.isInboundUrlGuessed]).toEqual([url, url.includes('10.0.0.7')]);
   });
 
   it.each<readonly [Flags, string]>([

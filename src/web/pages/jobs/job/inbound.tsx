@@ -76,14 +76,15 @@ function Url({ job: { name, schedule, heartbeat }, isNew }: { readonly job: List
   const client = useQueryClient();
   const queryKey = ['job url', name, heartbeat !== undefined];
   const ask = async (replace: boolean) =>
-    (await request('POST /v1/jobs/{job}/url', { path: { job: name }, body: { replace } })).body.url;
-  const { data: url, error } = useQuery({ queryKey, queryFn: () => ask(false), gcTime: 0 });
+    (await request('POST /v1/jobs/{job}/url', { path: { job: name }, body: { replace } })).body;
+  const { data, error } = useQuery({ queryKey, queryFn: () => ask(false), gcTime: 0 });
   const replacing = useAttempt();
   const [isAsking, setAsking] = useState(false);
   const [place, setPlace] = useState<PingPlace>('Crontab');
   // The lines stay open when the first ping arrives.
   const [isOpen] = useState(isNew);
-  if (url === undefined) return <Problem error={error && `Couldn't load the URL: ${error.message}`} />;
+  if (data === undefined) return <Problem error={error && `Couldn't load the URL: ${error.message}`} />;
+  const { url, hint } = data;
   return (
     <>
       <div className="copied-text">
@@ -93,6 +94,7 @@ function Url({ job: { name, schedule, heartbeat }, isNew }: { readonly job: List
           Replace URL…
         </ActionButton>
       </div>
+      {hint !== undefined && <p className="quiet">{hint}</p>}
       <Problem error={replacing.error} />
       {heartbeat !== undefined && (
         <details open={isOpen}>

@@ -322,6 +322,15 @@ describe('the URL of a job', () => {
     expect([kind, world.post('').status, world.send('GET', new URL(url).pathname).status]).toEqual(['ping', 404, 200]);
   });
 
+  it('comes with a hint if other hosts may not reach it', () => {
+    const world = heartbeat();
+    expect(world.url().hint).toBeUndefined();
+    Object.assign(world.services.node, { inboundUrl: 'http://172.17.0.2:8080/', isInboundUrlGuessed: true });
+    expect(world.url().hint).toContain('set --inbound-url');
+    Object.assign(world.services.node, { inboundUrl: '', isInboundUrlGuessed: false });
+    expect(world.url().hint).toContain('set --inbound-addr');
+  });
+
   it('can keep the UUID of a check, unless another job has it', () => {
     const world = heartbeat();
     expect(world.url({ uuid: uuid(1).toUpperCase() }).url).toBe(`https://jobs.example.com/ping/${uuid(1)}`);

@@ -33,6 +33,12 @@ describe('registration tokens', () => {
     expect(textOf(post(harness, { name: 'web1' }))).toContain('Start it with --inbound-addr :8090');
   });
 
+  it('a server that has guessed its URL names the setting for containers', () => {
+    const harness = new ApiHarness();
+    Object.assign(harness.services.node, { inboundUrl: 'http://172.17.0.2:8080/', isInboundUrlGuessed: true });
+    expect(textOf(post(harness, { name: 'web1' }))).toContain('In a container or behind NAT, set --inbound-url');
+  });
+
   it('several servers need encrypted connections, and the command then has all their URLs', () => {
     const harness = new ApiHarness();
     harness.members = [testMember, secondServer({ carillon_inbound: 'http://[fd00::2]:8090/' })];
