@@ -31,12 +31,10 @@ services:
   agent1:
     <<: *node
     command: agent --node-name=agent1 --tag=kind=worker
-    healthcheck: { disable: true }
     volumes: [agent1:/data]
   agent2:
     <<: *node
     command: agent --node-name=agent2 --tag=kind=worker
-    healthcheck: { disable: true }
     volumes: [agent2:/data]
 
 volumes:

@@ -86,3 +86,47 @@ it.skipIf(!hasAnsible)(
     }
   },
 );
+
+it.skipIf(!hasAnsible)(
+  'the Ansible role fails if an agent exits, or if an outbound one does not connect',
+  { timeout: 120_000 },
+  async () => {
+    const folder = new TemporaryFolder();
+    try {
+      const programsOfHost = {
+        systemctl: '[ "$1" = show ] || [ "$STATE" = active ]',
+        journalctl: 'echo "$LOG"',
+        sleep: ':',
+      };
+      for (const [name, text] of Object.entries(programsOfHost)) {
+        folder.write(`bin/${name}`, `#!/bin/sh\n${text}\n`);
+        chmodSync(path.join(folder.path, 'bin', name), 0o755);
+      }
+      const hosts = {
+        connected: { carillon_is_outbound: true, state: 'active', log: 'connected to the server s1' },
+        refused: { carillon_is_outbound: true, state: 'failed', log: 'the token has expired' },
+        cut_off: { carillon_is_outbound: true, state: 'active', log: 'the port is closed' },
+        member: { carillon_is_outbound: false, state: 'active', log: '' },
+        exited: { carillon_is_outbound: false, state: 'failed', log: 'unknown key' },
+      };
+      folder.write('hosts.json', { all: { hosts } });
+      const play = {
+        hosts: 'all',
+        connection: 'local',
+        gather_facts: false,
+        vars_files: [path.join(role, 'defaults/main.yml')],
+        environment: { PATH: `${folder.path}/bin:${process.env.PATH}`, STATE: '{{ state }}', LOG: '{{ log }}' },
+        tasks: [{ import_tasks: path.join(role, 'tasks/started.yml') }],
+      };
+      folder.write('play.yml', JSON.stringify([play]));
+      const env = { HOME: folder.path, PATH: process.env.PATH, LC_ALL: 'C.UTF-8' };
+      const command = 'ansible-playbook -i hosts.json play.yml </dev/null >log 2>&1; cat log';
+      const { stdout } = await promisify(execFile)('sh', ['-c', command], { cwd: folder.path, env });
+      expect(stdout.match(/^\w+(?= +: ok=1 )/gm), stdout).toEqual(['connected', 'member']);
+      expect(stdout.match(/^\w+(?= +: ok=0 .*failed=1)/gm)).toEqual(['cut_off', 'exited', 'refused']);
+      expect(stdout).toContain('"stderr": "the token has expired"');
+    } finally {
+      folder.remove();
+    }
+  },
+);

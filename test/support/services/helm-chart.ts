@@ -24,6 +24,7 @@ server: &role
   replicaCount: 5
   log: { level: debug }
   service: { type: LoadBalancer, port: 8080 }
+  inbound: { url: "https://in.example.com", type: LoadBalancer, port: 80 }
   podAnnotations: { a: b }
   podSecurityContext: { fsGroup: 2000 }
   securityContext: { readOnlyRootFilesystem: true }

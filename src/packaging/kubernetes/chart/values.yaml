@@ -34,6 +34,12 @@ server:
   service:
     type: ClusterIP
     port: 80
+  # For outbound agents, pings and webhooks. With a `url`, a second service has their port, which serves nothing of the API.
+  inbound:
+    # The URL at which other hosts reach this service, for example through an Ingress.
+    url: ""
+    type: ClusterIP
+    port: 8090
   persistence:
     # Of a disk that one node has to itself, not of a network file system. Empty: the cluster's default.
     storageClass: ""

@@ -9,6 +9,7 @@ import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, describe, expect, it } from 'vitest';
 import { environmentNames } from '../../../../src/config/flag-table.ts';
+import { storeRole } from '../../../../src/store/data-directory.ts';
 import { newAuthority, serverPair } from '../../../support/cluster/certificates.ts';
 import { TemporaryFolder } from '../../../support/temporary-folder.ts';
 
@@ -93,7 +94,7 @@ describe('the container image', () => {
     expect(variables).toEqual([environmentNames('http-addr').at(-1)]);
   });
 
-  it("checks the node's health at the address that its variables configure", async () => {
+  it("checks a server's health at the address that its variables configure, and accepts an agent", async () => {
     const asked: (string | undefined)[] = [];
     const server = createServer(({ url }, answer) => {
       asked.push(url);
@@ -104,8 +105,14 @@ describe('the container image', () => {
     const [, check = '[]'] = /HEALTHCHECK.*\n +CMD (.*)/.exec(dockerfile) ?? [];
     const [, ...args] = JSON.parse(check) as string[];
     const exitCodeWith = async (env: NodeJS.ProcessEnv): Promise<unknown> =>
-      (await once(spawn(process.execPath, args, { env }), 'exit'))[0];
+      (await once(spawn(process.execPath, args, { env, cwd: folder?.path }), 'exit'))[0];
     const nowhere = '127.0.0.1:1';
+    folder = new TemporaryFolder();
+    const data = path.join(folder.path, 'carillon.data');
+    mkdirSync(data);
+    storeRole(data, 'agent');
+    expect(await exitCodeWith({ DKRON_HTTP_ADDR: nowhere })).toBe(0);
+    storeRole(data, 'server');
     expect(await exitCodeWith({ CARILLON_HTTP_ADDR: `:${port}`, DKRON_HTTP_ADDR: nowhere })).toBe(0);
     expect(await exitCodeWith({ DKRON_HTTP_ADDR: `${hasIpv6 ? '[::]' : '0.0.0.0'}:${port}` })).toBe(0);
     expect(await exitCodeWith({ CARILLON_HTTP_ADDR: nowhere, DKRON_HTTP_ADDR: `:${port}` })).toBe(1);

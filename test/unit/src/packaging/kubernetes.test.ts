@@ -75,6 +75,17 @@ describe('the Helm chart', needs('helm'), () => {
     ).toBeUndefined();
   });
 
+  it('has a separate service for the inbound port if its URL is set', () => {
+    const values = 'encrypt: a\nserver: { inbound: { url: "https://in.example.com" } }';
+    const all = parseAllDocuments(renderChart(values)).map((one) => one.toJS());
+    const { args, ports } = all.find((one) => one?.kind === 'StatefulSet').spec.template.spec.containers[0];
+    expect(args).toEqual(expect.arrayContaining(['--inbound-addr=:8090', '--inbound-url=https://in.example.com']));
+    expect(ports).toContainEqual({ name: 'inbound', containerPort: 8090 });
+    expect(all.find((one) => one?.metadata.name === 'carillon-inbound').spec.ports).toEqual([
+      { name: 'inbound', port: 8090, targetPort: 'inbound' },
+    ]);
+  });
+
   it('is documented with flags that exist in Helm', () => {
     const page = readFileSync('docs/operate/kubernetes.md', 'utf8');
     const commands = [...page.matchAll(/helm (install|upgrade)((?:[^`\n]|\\\n)*)/g)];

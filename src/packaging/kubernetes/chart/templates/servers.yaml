@@ -25,6 +25,23 @@ spec:
       port: 8080
       targetPort: http
     {{- end }}
+{{- if ($role.inbound).url }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-inbound
+  labels: &labels
+    {{- include "carillon.labels" . | nindent 4 }}
+    app.kubernetes.io/component: server
+spec:
+  type: {{ default "ClusterIP" $role.inbound.type }}
+  selector: *labels
+  ports:
+    - name: inbound
+      port: {{ default 8090 $role.inbound.port }}
+      targetPort: inbound
+{{- end }}
 ---
 # Nodes find the servers by this name, also those that wait for others before they are ready.
 apiVersion: v1
@@ -111,6 +128,10 @@ spec:
             - --bootstrap-expect={{ $role.replicaCount }}
             - --clock-change=once
             {{- include "carillon.args" $context | nindent 12 }}
+            {{- with ($role.inbound).url }}
+            - --inbound-addr=:8090
+            - {{ printf "--inbound-url=%s" . | quote }}
+            {{- end }}
             {{- with $role.etcd.endpoints }}
             - --log=etcd
             - --etcd-endpoints={{ join "," . }}
@@ -135,6 +156,10 @@ spec:
           ports:
             - name: http
               containerPort: 8080
+            {{- if ($role.inbound).url }}
+            - name: inbound
+              containerPort: 8090
+            {{- end }}
           # Opening a large state takes its time.
           startupProbe:
             httpGet: { path: /health, port: http }

@@ -12,6 +12,8 @@ carillon_renew_days: 60
 # An agent with one or more URLs is an outbound agent. It needs the token of `carillon members add` for its first start.
 carillon_connect: []
 carillon_register: ""
+# After a start, the role fails if such an agent hasn't connected within this number of seconds.
+carillon_connect_seconds: 60
 
 # User of the service, and of the jobs without a user. To run jobs as other users, set it to root.
 carillon_user: carillon

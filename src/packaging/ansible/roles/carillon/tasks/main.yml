@@ -52,6 +52,7 @@
         group: carillon
         mode: "0640"
       diff: false
+      register: carillon_file
       notify: &restart "{{ ['Restart Carillon', 'Wait until the server is ready'] if carillon_state.stdout == 'active' else [] }}"
 
     - name: Create the folder for settings of the service
@@ -74,3 +75,13 @@
         state: started
         enabled: true
         daemon_reload: "{{ carillon_unit is changed }}"
+      register: carillon_start
+
+    - name: Apply changed settings
+      ansible.builtin.meta: flush_handlers
+
+    - name: Check that the agent works
+      ansible.builtin.include_tasks: started.yml
+      when:
+        - not carillon_is_server and not ansible_check_mode
+        - carillon_start is changed or carillon_copy is changed or carillon_file is changed or carillon_unit is changed
