@@ -103,6 +103,7 @@ export const notInSample = [
     'output-events',
     'overload',
     'retention',
+    'script-recipes',
     'small-disk',
     'survivors',
     'thread-deaths',

@@ -14,6 +14,7 @@ export interface ShownJob {
 export interface ShownExecution {
   readonly id: string;
   readonly job_name: string;
+  readonly node_name: string;
   readonly started_at: string;
   readonly finished_at: string;
   readonly success: boolean;

@@ -74,6 +74,13 @@ export class Podman {
     }).trim();
   }
 
+  /** A script that can stand in for the command `docker`, and only knows the containers of this Podman. */
+  get dockerScript(): string {
+    const variables = Object.entries(this.#options.env).map(([name, value]) => `${name}=${value}`);
+    const words = ['env', ...variables, 'podman', ...this.#flags];
+    return `#!/bin/sh\nexec ${words.map((word) => `'${word}'`).join(' ')} "$@"\n`;
+  }
+
   /** Names of all containers, running or not. */
   containers(): readonly string[] {
     const names = this.run('ps', '--all', '--format', '{{.Names}}');

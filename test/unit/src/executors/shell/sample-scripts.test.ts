@@ -1,10 +1,17 @@
 import { afterAll, describe, expect, it } from 'vitest';
+import { jobsInText } from '../../../../../src/cli/jobs/apply/job-files.ts';
 import { needs } from '../../../../support/processes/programs.ts';
-import { modes, ShellJobs, scriptConfig } from '../../../../support/processes/shell-jobs.ts';
+import { type Config, modes, ShellJobs } from '../../../../support/processes/shell-jobs.ts';
 import { isSample } from '../../../../support/sample.ts';
 import { runAsFile, sampleScripts, withoutScriptPath } from '../../../../support/sample-scripts.ts';
 
-describe('a script has the same output and exit code as an executable file, with both launchers', () => {
+/** Pastes a script into a job file, and returns the settings that `apply` sends. */
+function configFromFile(name: string, script: string): Config {
+  const file = `name: ${name}\nschedule: "@manually"\nscript: |\n${script.replace(/^(?=.)/gm, '  ')}`;
+  return jobsInText(file, false)[0]?.executor_config as Config;
+}
+
+describe('a script from a job file has the same output and exit code as an executable file, with both launchers', () => {
   const launchers = modes.map((mode) => new ShellJobs({ mode }));
   afterAll(() => Promise.all(launchers.map((jobs) => jobs.close())));
 
@@ -15,7 +22,7 @@ describe('a script has the same output and exit code as an executable file, with
       expect(asFile.exitCode).toBe(exitCode);
       const reason = exitCode === 0 ? '' : `exit status ${exitCode}\n`;
       for (const jobs of launchers) {
-        const { success, output } = await jobs.record(scriptConfig(text));
+        const { success, output } = await jobs.record(configFromFile(name, text));
         expect([success, withoutScriptPath(output)]).toEqual([exitCode === 0, reason + asFile.output]);
       }
     });
