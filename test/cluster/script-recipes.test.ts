@@ -43,7 +43,11 @@ describe('the recipes of the guide to scripts', { timeout: 180_000 }, () => {
     // The jobs must never reach a Docker of this machine.
     writeProgram('bin/docker', typeof podman === 'string' ? '#!/bin/sh\nexit 1\n' : podman.dockerScript);
     const env = { HOME: home.path, PATH: `${home.path}/bin:${process.env.PATH}` };
-    server = await NodeProcess.start({ name: 's1', flags: [fewThreads, '--stop-grace=1s'], env });
+    server = await NodeProcess.start({
+      name: 's1',
+      flags: [fewThreads, '--stop-grace=1s', '--inbound-url=http://127.0.0.1'],
+      env,
+    });
     api = new DkronClient(server);
   }, 90_000);
 
