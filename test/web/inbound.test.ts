@@ -55,7 +55,8 @@ describe('jobs that run elsewhere, or that webhooks start', needsBrowser, () => 
           await panel.locator('pre', { hasText: url }).waitFor();
         }
         const command = ((await panel.locator('pre').textContent()) ?? '').split(' ').slice(5).join(' ');
-        await promisify(execFile)('sh', ['-c', command.replace('your-command', '(exit 3)')]);
+        const line = promisify(execFile)('sh', ['-c', command.replace('your-command', '(exit 3)')]);
+        await expect(line).rejects.toMatchObject({ code: 3 });
         await panel.getByText('Last ping: ').waitFor();
         await page
           .getByRole('region', { name: 'Current problem' })
