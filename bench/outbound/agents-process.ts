@@ -78,7 +78,12 @@ const observedExecutor = (agent: string): typeof executorActor => ({
 function uplinkPorts(name: string, cluster: string): UplinkPorts {
   const registration = { name, cluster, ...makePinnedPair(name), usedToken: '', serial: 0, instances: [] };
   const options = { cluster, openTls: innerTls('agent', registration), environment: {} };
-  return { registration, store: () => undefined, dial: (url, listener) => new WebSocketLine(url, options, listener) };
+  return {
+    registration,
+    store: () => undefined,
+    createKey: () => makePinnedPair(name),
+    dial: (url, listener) => new WebSocketLine(url, options, listener),
+  };
 }
 
 function startAgent(name: string, written: string, urls: readonly string[], connected: () => void): void {

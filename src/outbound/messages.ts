@@ -43,7 +43,8 @@ export type RefusalReason =
   | 'too_many_agents'
   | 'old_release'
   | 'not_encrypted'
-  | 'no_leader';
+  | 'no_leader'
+  | 'key_revoked';
 
 /** Sent by the server instead of the welcome, or later. `reason` may be one that only later releases know. */
 export const refusal = record({ reason: text() });

@@ -263,9 +263,13 @@ describe('a server with an outbound agent behind a proxy', { timeout: 180_000 },
     expect((await carillon('restore', 'saved')).code).toBe(0);
     expect(await findMember(server, 'web1'), 'an older backup does not bring it back').toBeUndefined();
     await agent.stop();
+    const storedKey = (): string =>
+      JSON.parse(readFileSync(path.join(agent.dataDir, 'data', 'registration.json'), 'utf8')).key;
+    const revokedKey = storedKey();
     flags.push(`--register=${await createToken(server, { name: 'web1' })}`);
     await agent.boot();
     expect(await resultsOf(server, await startJob(server, 'web1', 'echo back'))).toEqual([[true, 'back\n']]);
+    expect(storedKey()).not.toBe(revokedKey);
   });
 });
 

@@ -315,6 +315,29 @@ describe('a copy of the data directory', () => {
     expect(cluster.held().reduce((a, b) => a + b)).toBe(1);
   });
 
+  it('stays locked out when its host was removed and has registered again, which gives the host a new key', () => {
+    const cluster = new Cluster(24);
+    const { agent, simulation } = cluster;
+    const host = agent.host!;
+    const copied = host.registration;
+    cluster.call('DELETE', '/v1/members/o1');
+    simulation.runUntil(() => !agent.node.running);
+    // All simulated tokens have the same secret, so the agent is made to forget that it has used this one.
+    host.registration = { ...host.registration, usedToken: '' };
+    agent.node.start();
+    cluster.admitOutbound({ kind: 'web' });
+    expect(host.registration.key).not.toBe(copied.key);
+    agent.stop();
+    simulation.runUntil(() => !agent.node.running);
+
+    const clone = cluster.clone({ ...copied, serial: 1_000 });
+    simulation.runUntil(() => linesOf(clone, "can't connect") > 0);
+    agent.node.start();
+    simulation.runFor(10_000);
+    cluster.begin('one', 10);
+    expect([welcomes(clone), clone.machine.begun]).toEqual([0, []]);
+  });
+
   it('is not suspected if the host restarts before the server has noticed its failure', () => {
     const cluster = new Cluster(18);
     const { agent, simulation } = cluster;

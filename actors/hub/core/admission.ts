@@ -16,6 +16,8 @@ import {
 const limits = {
   /** Longer values in the report of an agent are cut off, because each server stores and lists them. */
   reportedCharacters: 512,
+  /** How many starts of an agent the servers may have forgotten, if they were restored from older data. */
+  forgottenStarts: 1_000_000,
 } as const;
 
 /** The tags that an agent may set. None of them lets a job select the agent. */
@@ -45,12 +47,20 @@ export function checkedReport({ epoch, address, isLeaving, tags }: AgentReport):
   };
 }
 
+/** The number of processes of the agent that have connected. Without a limit, an agent could make it overflow. */
+export function checkedSerial({ serial }: Hello, before: AgentSession | undefined): number {
+  const known = before?.serial ?? 0;
+  return Math.max(known, Math.min(serial, known + limits.forgottenStarts));
+}
+
 /** What the cluster knows about the name that an agent claims. */
 export interface Situation {
   readonly agent: OutboundAgent | undefined;
   readonly session: AgentSession | undefined;
   /** The token that the agent has sent. Undefined if it is unknown. */
   readonly token: RegistrationToken | undefined;
+  /** Whether the key belongs to an agent that was removed. */
+  readonly isKeyRevoked: boolean;
   /** Whether a node that gossips has this name. */
   readonly isNameOfMember: boolean;
   readonly isFull: boolean;
@@ -67,7 +77,7 @@ const refuse = (reason: RefusalReason): Verdict => ({ type: 'refuse', reason });
 
 /** Decides whether the agent may connect. `key` is the fingerprint of its certificate. */
 export function judge(hello: Hello, key: string, situation: Situation): Verdict {
-  const { agent, session, token, isNameOfMember, isFull, nowMs } = situation;
+  const { agent, session, token, isKeyRevoked, isNameOfMember, isFull, nowMs } = situation;
   if (agent?.key !== key) {
     if (hello.token === null) return refuse('unknown_agent');
     // The token is checked first, so that only its owners learn which names exist.
@@ -75,6 +85,8 @@ export function judge(hello: Hello, key: string, situation: Situation): Verdict 
     if (objection !== null) return refuse(objection);
     if (agent !== undefined) return refuse('name_taken');
     if (isFull) return refuse('too_many_agents');
+    // Copies of a key that was registered before may be in other hands. The servers don't remember all such keys.
+    if (isKeyRevoked || hello.serial > 0) return refuse('key_revoked');
   }
   if (isNameOfMember) return refuse('name_taken');
   if (hasOldRelease(hello.report.tags)) return refuse('old_release');

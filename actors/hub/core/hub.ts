@@ -4,12 +4,13 @@ import { type MonoMs, monoMs, type NodeName } from '../../../src/common/units.ts
 import type { Hello, RefusalReason } from '../../../src/outbound/messages.ts';
 import { type RelayedMessage, splitRelayed } from '../../../src/outbound/relayed.ts';
 import { TUNNEL_TICK_MS, Tunnel, type TunnelEvent } from '../../../src/outbound/tunnel.ts';
+import { isRevokedIn } from '../../../src/state/access/access.ts';
 import type { SessionChange } from '../../../src/state/nodes/apply-outbound.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import type { AgentSession, SessionEnd } from '../../../src/state/nodes/records.ts';
 import { lacksEncryption, returnSpreadMs } from '../../../src/state/nodes/registration.ts';
 import type { Member } from '../../membership/protocol.ts';
-import { checkedReport, judge, type Verdict } from './admission.ts';
+import { checkedReport, checkedSerial, judge, type Verdict } from './admission.ts';
 import type { Caller, Held, HubEffect, HubOptions, Times } from './types.ts';
 
 export const limits = {
@@ -345,6 +346,7 @@ export class Hub {
       agent: state.get('outboundAgents', hello.name),
       session,
       token: tokenHash === null ? undefined : state.get('registrationTokens', tokenHash),
+      isKeyRevoked: tokenHash !== null && isRevokedIn(state.single('revoked'), key),
       isNameOfMember: this.#members?.has(hello.name) === true,
       isFull: this.#registered.size >= nodeLimits.outboundAgents,
       nowMs: now.wallMs,
@@ -364,7 +366,7 @@ export class Hub {
   #openingOf({ hello, key, tokenHash, address, session: id }: Caller, before: AgentSession | undefined): SessionChange {
     const { name, instance, attempt, report } = hello;
     const isSame = before?.instance === instance;
-    const serial = Math.max(hello.serial, before?.serial ?? 0) + (isSame ? 0 : 1);
+    const serial = checkedSerial(hello, before) + (isSame ? 0 : 1);
     const { server } = this.#options;
     const session = {
       id,

@@ -2,7 +2,7 @@ import type { MonoMs, NodeName, WallMs } from '../../../src/common/units.ts';
 import type { Hello, RefusalReason } from '../../../src/outbound/messages.ts';
 import type { RelayedMessage } from '../../../src/outbound/relayed.ts';
 import type { Tunnel } from '../../../src/outbound/tunnel.ts';
-import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import type { SessionChange } from '../../../src/state/nodes/apply-outbound.ts';
 import type { AgentReport } from '../../../src/state/nodes/records.ts';
 
@@ -15,7 +15,7 @@ export interface HubOptions {
   readonly server: NodeName;
   /** Whether the connections between the servers are encrypted. */
   readonly isEncrypted: boolean;
-  readonly state: Pick<StateReads, 'get' | 'list'>;
+  readonly state: Pick<StateReader, 'get' | 'list' | 'single'>;
   /** Returns an ID that no other session has. */
   newSessionId(): string;
   hashOf(secret: string): string;

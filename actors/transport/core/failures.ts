@@ -91,6 +91,7 @@ const refusals: Readonly<Record<RefusalReason, { readonly isFinal: boolean; read
     isFinal: false,
     text: `the cluster does not know the key in ${REGISTRATION_FILE}, probably because an admin has removed this agent. ${registerAgain}`,
   },
+  key_revoked: { isFinal: false, text: 'its key belongs to a former registration, so it now creates a new one' },
   too_many_agents: {
     isFinal: false,
     text: 'the cluster has the maximum number of outbound agents: remove unused ones',

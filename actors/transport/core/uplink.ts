@@ -1,7 +1,7 @@
 import { type MonoMs, monoMs, type NodeName, type WallMs } from '../../../src/common/units.ts';
 import { secondOf } from '../../../src/encoding/json-time.ts';
 import type { Welcome } from '../../../src/outbound/messages.ts';
-import type { Registration } from '../../../src/outbound/registration.ts';
+import type { KeyPair, Registration } from '../../../src/outbound/registration.ts';
 import { Tunnel, type TunnelEvent } from '../../../src/outbound/tunnel.ts';
 import type { AgentReport } from '../../../src/state/nodes/records.ts';
 import type { Member } from '../../membership/protocol.ts';
@@ -55,6 +55,8 @@ export type UplinkEffect =
   | { readonly type: 'deliver'; readonly server: NodeName; readonly message: Uint8Array }
   /** `stored` must be called with the result. */
   | { readonly type: 'store'; readonly registration: Registration }
+  /** `keyCreated` must be called with a new key. */
+  | { readonly type: 'createKey' }
   | { readonly type: 'connected'; readonly url: string; readonly server: NodeName }
   | { readonly type: 'lost'; readonly url: string; readonly why: string }
   | { readonly type: 'failed'; readonly url: string; readonly why: string }
@@ -122,6 +124,11 @@ export class Uplink {
   stored(now: Times, isStored: boolean): void {
     this.#isStored ||= isStored;
     if (!this.#isStored) this.#phase = { type: 'waiting', untilMs: now.monoMs + limits.idleRetryMs };
+  }
+
+  keyCreated({ certificate, key }: KeyPair): void {
+    this.#registration = { ...this.#registration, certificate, key, serial: 0, instances: [this.#options.instance] };
+    this.#isStored = false;
   }
 
   /** Called when a step of connecting begins. */
@@ -238,6 +245,7 @@ export class Uplink {
 
   #refused(now: Times, reason: string, out: UplinkEffect[]): void {
     const { isFinal, text } = explainRefusal(reason, this.#options.name);
+    if (reason === 'key_revoked') out.push({ type: 'createKey' });
     if (!isFinal) {
       this.#retry(now, text, out);
       return;

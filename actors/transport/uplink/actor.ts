@@ -1,7 +1,7 @@
 import { assert, assertNever } from '../../../src/common/assert.ts';
 import { monoMs, type NodeName, nodeName } from '../../../src/common/units.ts';
 import { DecodeError } from '../../../src/encoding/msgpack.ts';
-import type { Registration } from '../../../src/outbound/registration.ts';
+import type { KeyPair, Registration } from '../../../src/outbound/registration.ts';
 import { hashOfSecret } from '../../../src/outbound/token-text.ts';
 import type { Carry } from '../../../src/runtime/envelope.ts';
 import { exitCodes } from '../../../src/runtime/exit-codes.ts';
@@ -48,6 +48,8 @@ export interface UplinkPorts {
   readonly registration: Registration;
   /** Writes and flushes the registration. Throws if that fails. */
   store(registration: Registration): void;
+  createKey(): KeyPair;
+  /** Connects with the key that was stored last. */
   dial(url: string, listener: LineListener): Line;
 }
 
@@ -169,6 +171,9 @@ class UplinkActor implements Actor<UplinkCommand> {
         return;
       case 'store':
         this.#store(effect.registration);
+        return;
+      case 'createKey':
+        this.#core.keyCreated(this.#ports.createKey());
         return;
       case 'connected':
         this.#warnings.ended(effect.url);

@@ -1,7 +1,12 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { innerTls } from '../../../src/outbound/inner-tls.ts';
-import { parseRegistration, REGISTRATION_FILE, type Registration } from '../../../src/outbound/registration.ts';
+import {
+  type KeyPair,
+  parseRegistration,
+  REGISTRATION_FILE,
+  type Registration,
+} from '../../../src/outbound/registration.ts';
 import { flushDirectorySync } from '../../../src/platform/flush-directory.ts';
 import { makePinnedPair } from '../../../src/security/certificates.ts';
 import type { UplinkConfig, UplinkPorts } from './actor.ts';
@@ -15,6 +20,8 @@ export interface UplinkPortsConfig extends UplinkConfig {
   readonly cluster: string;
 }
 
+const createKey = (): KeyPair => makePinnedPair('Carillon agent');
+
 export function openPorts({ dataDirectory, nodeName: name, cluster }: UplinkPortsConfig): UplinkPorts {
   const path = join(dataDirectory, REGISTRATION_FILE);
   const stored = read(path);
@@ -22,16 +29,18 @@ export function openPorts({ dataDirectory, nodeName: name, cluster }: UplinkPort
   const registration =
     stored?.name === name && stored.cluster === cluster
       ? stored
-      : { name, cluster, ...makePinnedPair('Carillon agent'), usedToken: '', serial: 0, instances: [] };
-  const options = { cluster, openTls: innerTls('agent', registration), environment: process.env };
+      : { name, cluster, ...createKey(), usedToken: '', serial: 0, instances: [] };
+  let openTls = innerTls('agent', registration);
   return {
     registration,
     store(changed) {
       writeFileSync(`${path}.part`, `${JSON.stringify(changed, null, 2)}\n`, { mode: 0o600, flush: true });
       renameSync(`${path}.part`, path);
       flushDirectorySync(dataDirectory);
+      openTls = innerTls('agent', changed);
     },
-    dial: (url, listener) => new WebSocketLine(url, options, listener),
+    createKey,
+    dial: (url, listener) => new WebSocketLine(url, { cluster, openTls, environment: process.env }, listener),
   };
 }
 

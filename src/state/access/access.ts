@@ -118,6 +118,10 @@ export const accessChangeFields: Shape<{ readonly change: AccessChange }> = {
 /** Returns the first 16 characters of a token hash, which are enough to identify the token. */
 const mark = (hash: string): string => hash.slice(0, 16);
 
+/** `revoked` is the record of that name. */
+export const isRevokedIn = (revoked: readonly string[] | undefined, hash: string): boolean =>
+  revoked?.includes(mark(hash)) === true;
+
 /** Stores the API tokens and the setting that determines where they are required. */
 export class AccessLedger {
   readonly #overlay: Overlay;
@@ -161,7 +165,7 @@ export class AccessLedger {
   }
 
   isRevoked(hash: string): boolean {
-    return this.#revoked.includes(mark(hash));
+    return isRevokedIn(this.#revoked, hash);
   }
 
   /** Truncated hashes of revoked tokens, oldest first. */

@@ -51,7 +51,7 @@ class Scene {
     this.#step((out) => this.hub.mayRead(this.#now, socket, length, out));
   }
 
-  greet(name: string, token: string | null, key = `key of ${name}`): number {
+  greet(name: string, token: string | null, key = `key of ${name}`, serial = 0): number {
     const [socket, tunnel] = [this.open(), new Tunnel('agent', this.#now.monoMs)];
     this.#tunnels.set(socket, tunnel);
     this.hub.secured(socket, key);
@@ -62,7 +62,7 @@ class Scene {
       instance: 'i',
       attempt: socket,
       formerInstances: [],
-      serial: 0,
+      serial,
       report,
     });
     this.send(socket, tunnel.takeOutput(this.#now.monoMs)!);
@@ -122,6 +122,33 @@ describe('a connection that is not authenticated', () => {
     scene.shakeHands(long, 1);
     scene.send(invalid, new Uint8Array(100));
     expect([...scene.closed]).toEqual([long, invalid]);
+  });
+});
+
+describe('the key of a removed agent', () => {
+  const remove = { type: 'removeAgent', name: nodeName('web1') } as const;
+
+  it('registers no host again, even with a valid token and another name', () => {
+    const scene = new Scene();
+    expect(scene.verdictOf('web1', 'valid', 'first key')).toBe('welcome');
+    scene.state.apply(remove);
+    expect(scene.verdictOf('web1', 'valid', 'first key')).toBe('key_revoked');
+    expect(scene.verdictOf('web2', 'valid', 'first key')).toBe('key_revoked');
+    expect(scene.verdictOf('web1', 'valid', 'second key')).toBe('welcome');
+    expect(scene.verdictOf('web1', null, 'first key', 1_000)).toBe('unknown_agent');
+  });
+
+  it('is also refused if only the agent remembers that it was registered', () => {
+    expect(new Scene().verdictOf('web1', 'valid', 'first key', 1)).toBe('key_revoked');
+  });
+});
+
+describe('an agent that claims the highest possible serial', () => {
+  it('gets a serial that can still increase', () => {
+    const scene = new Scene();
+    scene.verdictOf('web1', 'valid');
+    expect(scene.verdictOf('web1', null, 'key of web1', Number.MAX_SAFE_INTEGER)).toBe('welcome');
+    expect(scene.state.reader.get('agentSessions', 'web1')?.serial).toBeLessThan(2 ** 32);
   });
 });
 
