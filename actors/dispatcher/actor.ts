@@ -4,9 +4,13 @@ import {
   type JobName,
   type LogIndex,
   logIndex,
+  type MonoMs,
   type NodeName,
   type Now,
   type Term,
+  type WallMs,
+  wallMs,
+  wallNsOf,
 } from '../../src/common/units.ts';
 import { exitCodes } from '../../src/runtime/exit-codes.ts';
 import {
@@ -126,6 +130,9 @@ const refusalTexts: Readonly<Record<Exclude<AttachRefusal, 'undecided'>, string>
 const NOT_REPORTING =
   'A NODE RUNS NO JOBS FOR THIS CLUSTER: it is connected, but does not respond to the leader. Check the log of the node';
 
+const TERM_NOT_BELIEVED =
+  'A NODE RUNS NO JOBS FOR THIS CLUSTER: it claims to have followed a later leader, which no other node confirms. If the servers were restored from an older copy of their data, restart the leader. Otherwise, the node is defective or compromised: remove it';
+
 const TAKE_OVER_TIMER = 'take over';
 /** Unless a node is stopping, it only needs to know of a commit to forget the result. So this waits for its next start. */
 const ACKNOWLEDGE_ENDS_MS = 250;
@@ -168,12 +175,16 @@ class DispatcherActor implements Actor<DispatcherCommand> {
    * This actor knows all state changes up to this log index, either from events or because it has read the whole state.
    */
   #knownIndex: LogIndex = logIndex(0);
+  readonly #startedAtMs: MonoMs;
+  readonly #hadJobsAtStart: boolean;
 
   constructor(context: Context<DispatcherCommand>, config: DispatcherConfig, ports: DispatcherPorts) {
     this.#context = context;
     this.#config = config;
     this.#store = ports.store.open('state', 'read');
     this.#reader = new StateReader(this.#store);
+    this.#startedAtMs = context.monoNow();
+    this.#hadJobsAtStart = this.#reader.meta().jobCount > 0;
     this.#proposer = new Proposer(context, config.nodeName);
     this.#secrets = new SecretDelivery(config, ports.secretKeys ?? new SecretKeys(null), (name) =>
       this.#reader.get('secrets', name),
@@ -305,7 +316,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
 
   #beginTakeOver(clusterId: string, reply: ReplyToken, out: Effect[]): void {
     this.#takeOver?.tryFinish(this.#takeOver.deadlineMs);
-    const asked = this.#core.beginTakeOver(out);
+    const asked = this.#core.beginTakeOver(this.#now(), out);
     this.#takeOver = new TakeOver(clusterId, asked, this.#context.monoNow(), (report) =>
       this.#context.reply(reply, report),
     );
@@ -399,7 +410,17 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     const isOldCopy = this.#leadership?.isOldCopy === true;
     const cordoned = this.#reader.list('cordons').map(({ node }) => node);
     const untagged = this.#reader.untagged() ?? this.#leadership?.untagged ?? 'all';
-    this.#core.begin(this.#now(), term, { open, work, cordoned, untagged, lastStamp, rollback, isOldCopy }, out);
+    const history = { lastStamp, rollback, isOldCopy, gapUntilMs: this.#gapUntilMs() };
+    this.#core.begin(this.#now(), term, { open, work, cordoned, untagged, ...history }, out);
+  }
+
+  #gapUntilMs(): WallMs | null {
+    const { jobCount, lastStamp, rollback } = this.#reader.meta();
+    // The clock may have been corrected since the start.
+    const startedMs = wallMs(Math.round(this.#context.wallNow() - (this.#context.monoNow() - this.#startedAtMs)));
+    // A server that starts without a state gets the earlier jobs from the log.
+    const hasEarlierJobs = this.#hadJobsAtStart || (jobCount > 0 && lastStamp < wallNsOf(startedMs));
+    return hasEarlierJobs || rollback !== null ? startedMs : null;
   }
 
   #setWorkers(members: readonly Member[], out: Effect[]): void {
@@ -444,6 +465,9 @@ class DispatcherActor implements Actor<DispatcherCommand> {
         if (reason !== 'undecided') this.#context.log.warn(refusalTexts[reason], { node, nodeCluster, nodeTerm });
         return;
       }
+      case 'termNotBelieved':
+        this.#context.log.warn(TERM_NOT_BELIEVED, { node: effect.refusal.node, nodeTerm: effect.refusal.term });
+        return;
       case 'notReporting':
         this.#context.log.warn(NOT_REPORTING, { node: effect.node });
         return;

@@ -20,7 +20,7 @@ import { HANDSHAKE_RANDOM_BYTES } from '../../src/security/sealing.ts';
 import { CertificateWatch, type CertificateWatchOptions } from '../../src/security/tls-files.ts';
 import type { Member, MembershipCommand } from '../membership/protocol.ts';
 import type { Identity } from './connection.ts';
-import { isOfOwnWork } from './core/own-work.ts';
+import { hasValidNames, isOfOwnWork } from './core/own-work.ts';
 import type { ChannelName } from './frames.ts';
 import { transportLimits } from './limits.ts';
 import { Links } from './links.ts';
@@ -265,6 +265,7 @@ class TransportActor implements Actor<TransportCommand> {
     for (const message of messages) {
       try {
         const envelope = messageCodec.decode(message, node, this.#config.nodeName, isAgent);
+        if (!hasValidNames(envelope)) throw new ForbiddenAgentMessage('invalid names');
         if (isAgent && !isOfOwnWork(envelope, node)) throw new ForbiddenAgentMessage('messages about other nodes');
         this.#gateway.deliver({ ...envelope, wireBytes: message.length });
       } catch (error) {

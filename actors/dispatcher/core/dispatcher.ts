@@ -38,6 +38,7 @@ import type { ProposalOutcome } from '../../log/client.ts';
 import type { TakeOverNodes } from '../take-over.ts';
 import { Batcher, finishBytes, PendingProposals, reassignBytes, splitIntoChunks } from './batching.ts';
 import { calledHost } from './called-hosts.ts';
+import { checkedChunk, checkedProgress, checkedResult } from './checked-results.ts';
 import { annotationOf, createFinishItem, lossOf } from './finish-items.ts';
 import { Nodes } from './nodes.ts';
 import { giveUpTimeoutMs, judgeReport, Leases, OpenExecutions, rolledBack } from './open-executions.ts';
@@ -274,22 +275,24 @@ export class DispatcherCore {
   /** Called when a node refuses to follow this leader. `isOurs`: the node belongs to this cluster. */
   attachRefused(now: Now, refusal: RefusedAttach, isOurs: boolean, out: Effect[]): void {
     if (this.#term === null || (isOurs && refusal.term <= this.#term)) return;
-    if (this.#nodes.refused(refusal, isOurs)) out.push({ type: 'attachRefused', refusal });
-    if (!isOurs) {
-      this.#placement.nodesChanged(now.monoMs);
-      return;
-    }
-    this.#rollback.refused(now, refusal);
-    this.#raiseTerm(now, out);
+    const isNew = this.#nodes.refused(refusal, isOurs);
+    const isBelieved = isOurs && this.#rollback.refused(now, refusal);
+    // No election will bring this node back, so no work may be assigned to it.
+    const isLeftOut = isOurs && !isBelieved && refusal.reason === 'old_term';
+    if (isLeftOut) this.#nodes.of(refusal.node).status = 'refusing';
+    if (isNew) out.push({ type: isLeftOut ? 'termNotBelieved' : 'attachRefused', refusal });
+    if (isBelieved) this.#raiseTerm(now, out);
+    else this.#placement.nodesChanged(now.monoMs);
   }
 
   /**
    * Begins a take-over: nodes of the cluster from whose backup this one was restored may now join this cluster. Asks
    * all nodes that don't follow this leader to follow it.
    */
-  beginTakeOver(out: Effect[]): TakeOverNodes {
+  beginTakeOver(now: Now, out: Effect[]): TakeOverNodes {
     if (this.#term === null) return { asked: [], working: [] };
     this.#requests.isTakingOver = true;
+    this.#rollback.beginTakeOver(now);
     const online = this.#nodes.online().sort((a, b) => compareBytewise(a.name, b.name));
     const working = online.filter(({ status }) => status === 'reported').map(({ name }) => name);
     const asked = online.filter(({ status }) => status !== 'reported');
@@ -371,7 +374,7 @@ export class DispatcherCore {
       if (execution.phase === 'starting' && execution.sentAtMs !== null) this.#send(now, execution, out);
     const items = outside.flatMap(({ id, progress }) => {
       const start = this.#executions.get(id)?.start;
-      return start?.node === node ? changedProgress(this.#stored, start, progress) : [];
+      return start?.node === node ? changedProgress(this.#stored, start, checkedProgress(progress)) : [];
     });
     // The outcome is ignored, because nodes repeat the progress of their executions with each renewal of their lease.
     if (items.length > 0) this.#proposals.propose({ type: 'noteProgress', items }, out);
@@ -391,12 +394,13 @@ export class DispatcherCore {
 
   outputArrived(id: ExecutionId, chunk: Uint8Array): void {
     const execution = this.#executions.get(id);
-    if (execution !== undefined) execution.latestOutput = chunk;
+    if (execution !== undefined) execution.latestOutput = checkedChunk(chunk);
   }
 
   /** Called when a worker reports the end of an execution. The worker repeats its report until the end is committed. */
-  finished(now: Now, finished: FinishedWork, out: Effect[]): void {
+  finished(now: Now, reported: FinishedWork, out: Effect[]): void {
     if (this.#term === null) return;
+    const finished = checkedResult(reported);
     const execution = this.#executions.get(finished.id);
     if (execution === undefined) {
       this.#finishedLate(now, finished, out);
@@ -491,6 +495,7 @@ export class DispatcherCore {
   /** Does everything that is due. Must be called at `nextDeadline` and after each message. */
   tick(now: Now, out: Effect[]): void {
     if (this.#term === null) return;
+    this.#rollback.tick(now);
     if (this.#rollback.isOldCopy) this.#raiseTerm(now, out);
     this.#expireLeases(now, out);
     this.#requests.tick(now.monoMs, this.#term, out);

@@ -4,6 +4,7 @@ import {
   monoMs,
   type NodeName,
   type Now,
+  nodeOf,
   type Stamp,
   stamp,
   stampOf,
@@ -18,6 +19,7 @@ import type { Rollback } from '../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { Nodes } from './nodes.ts';
 import type { InitialState } from './types.ts';
+import { Witnesses } from './witnesses.ts';
 
 /**
  * A rollback record that is at most this old is reused instead of writing a new one. After a rollback, several
@@ -25,7 +27,7 @@ import type { InitialState } from './types.ts';
  */
 const NOTED_FOR_MS = 60_000;
 /**
- * How far a stamp from a node may lie in the future, because an earlier leader may have had a wrong clock. Higher
+ * How far a stamp that most agents report may lie in the future, because an earlier leader may have had a wrong clock. Higher
  * stamps are ignored.
  */
 export const STAMP_AHEAD_MS = 10 * 365 * 86_400_000;
@@ -50,9 +52,14 @@ function latest(...stamps: readonly bigint[]): Stamp {
  * 3. The leader starts an election with a term above all terms that nodes have followed, since they refuse lower ones.
  *
  * Nodes may also refuse because another leader of the same cluster is still alive. While they do, nothing is launched.
+ *
+ * `Witnesses` decides which nodes are believed.
  */
 export class RollbackCheck {
-  readonly #nodes: Nodes;
+  readonly #witnesses: Witnesses;
+  /** For each node that has seen something in this term that the state lacks, but isn't believed yet: its stamp. */
+  readonly #unconfirmed = new Map<NodeName, Stamp>();
+  #nowMs = monoMs(0);
   /**
    * Nodes whose report has already been compared with the state in this term. Later reports may contain stamps of this
    * leader, even if the node was away for so long that its record in `#nodes` was deleted.
@@ -76,18 +83,20 @@ export class RollbackCheck {
   #lastStamp = stamp(0n);
 
   constructor(nodes: Nodes) {
-    this.#nodes = nodes;
+    this.#witnesses = new Witnesses(nodes);
   }
 
   /**
    * Called when this node starts leading, and again in the same term if it has missed state changes. In the second
    * case, the reports of nodes that were already compared with the state are not compared again.
    */
-  begin(now: Now, ownTerm: Term, { lastStamp, rollback, isOldCopy }: InitialState): void {
+  begin(now: Now, ownTerm: Term, { lastStamp, rollback, isOldCopy, gapUntilMs }: InitialState): void {
     this.#noteAgainMs = null;
     this.#lastStamp = lastStamp;
     if (ownTerm !== this.#ownTerm) {
       this.#compared.clear();
+      this.#unconfirmed.clear();
+      this.#witnesses.begin(gapUntilMs);
       this.#isBehind = false;
       this.#seenStamp = stamp(0n);
       this.#copyTerm = null;
@@ -98,8 +107,20 @@ export class RollbackCheck {
     if (isOldCopy) this.#copyTerm = ownTerm;
   }
 
+  beginTakeOver(now: Now): void {
+    this.#witnesses.beginTakeOver(wallMsOf(now.wallNs));
+  }
+
+  tick(now: Now): void {
+    this.#nowMs = now.monoMs;
+  }
+
   get isInDoubt(): boolean {
-    return this.isOldCopy || this.#nodes.refusals().length > 0;
+    return this.isOldCopy || this.#refusals.length > 0;
+  }
+
+  get #refusals(): readonly RefusedAttach[] {
+    return this.#ownTerm === null ? [] : this.#witnesses.believedRefusals(this.#nowMs, this.#ownTerm);
   }
 
   /** True if the log, or a node that follows this leader, has shown that the state is an old copy. */
@@ -119,11 +140,12 @@ export class RollbackCheck {
    * reaches higher terms again.
    */
   compare(now: Now, node: NodeName, seen: SeenState | undefined, isOpen: (id: ExecutionId) => boolean): void {
+    if (this.#ownTerm !== null) this.#witnesses.followed(node, this.#ownTerm, seen);
     if (seen === undefined || this.#compared.has(node)) return;
     this.#compared.add(node);
     const { lastEnded } = seen;
-    const lacksEnd = lastEnded !== null && isOpen(lastEnded) && !this.isUnknown(stampOf(lastEnded));
-    if (this.#lacksStamp(now, seen) || lacksEnd) {
+    const lacksEnd = lastEnded !== null && isOpen(lastEnded) && this.#mayLackEnd(node, lastEnded);
+    if ((this.#lacksStamp(now, seen) || lacksEnd) && this.#confirm(now, node, seen)) {
       this.#isBehind = true;
       this.#copyTerm = this.#ownTerm;
     }
@@ -142,8 +164,13 @@ export class RollbackCheck {
     return this.#compared.has(node) && !this.isOldCopy ? this.#lastStamp : undefined;
   }
 
-  refused(now: Now, { seen }: RefusedAttach): void {
-    if (seen !== undefined && this.#lacksStamp(now, seen)) this.#isBehind = true;
+  /** Returns whether the node is believed. */
+  refused(now: Now, refusal: RefusedAttach): boolean {
+    const { node, seen } = refusal;
+    this.#nowMs = now.monoMs;
+    this.#witnesses.refused(now.monoMs, refusal);
+    if (seen !== undefined && this.#lacksStamp(now, seen) && this.#confirm(now, node, seen)) this.#isBehind = true;
+    return this.#refusals.includes(refusal);
   }
 
   /**
@@ -151,7 +178,7 @@ export class RollbackCheck {
    * leader or are undecided.
    */
   get termToExceed(): Term | null {
-    const refusals = this.#nodes.refusals();
+    const refusals = this.#refusals;
     const isAsked = refusals.length > 0 || this.isOldCopy;
     const isSettled = isAsked && refusals.every(({ reason }) => reason === 'old_term');
     return isSettled ? term(Math.max(this.#copyTerm ?? 0, ...refusals.map((refusal) => refusal.term))) : null;
@@ -177,11 +204,28 @@ export class RollbackCheck {
     };
   }
 
-  #lacksStamp({ wallNs }: Now, { lastStamp: seen }: SeenState): boolean {
-    // A defective node could report a stamp in the distant future. It is ignored, because otherwise all new stamps
-    // would have to be higher.
-    if (seen > wallNs + BigInt(STAMP_AHEAD_MS) * 1_000_000n) return false;
-    this.#seenStamp = latest(this.#seenStamp, seen);
-    return seen > this.#past.lastStamp && !this.isUnknown(seen);
+  #lacksStamp(now: Now, { lastStamp }: SeenState): boolean {
+    return !isDistant(now, lastStamp) && lastStamp > this.#past.lastStamp && !this.isUnknown(lastStamp);
+  }
+
+  /** Whether an earlier leader can have acknowledged the end of this execution to the node. */
+  #mayLackEnd(node: NodeName, id: ExecutionId): boolean {
+    return nodeOf(id) === node && stampOf(id) <= this.#past.lastStamp && !this.isUnknown(stampOf(id));
+  }
+
+  /** Called if a node has seen something that the state lacks. Returns whether that is believed. */
+  #confirm(now: Now, node: NodeName, seen: SeenState): boolean {
+    if (isDistant(now, seen.lastStamp)) return false;
+    if (this.#witnesses.believesSeen(node, seen)) {
+      this.#seenStamp = latest(this.#seenStamp, seen.lastStamp);
+      return true;
+    }
+    this.#unconfirmed.set(node, seen.lastStamp);
+    if (!this.#witnesses.isMajority(this.#unconfirmed.size)) return false;
+    this.#seenStamp = latest(this.#seenStamp, ...this.#unconfirmed.values());
+    return true;
   }
 }
+
+/** A stamp in the distant future is never believed, because all new stamps would have to be higher. */
+const isDistant = ({ wallNs }: Now, seen: Stamp): boolean => seen > wallNs + BigInt(STAMP_AHEAD_MS) * 1_000_000n;

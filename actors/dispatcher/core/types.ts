@@ -1,4 +1,4 @@
-import type { Epoch, ExecutionId, MonoMs, NodeName, Stamp, Term, WallNs } from '../../../src/common/units.ts';
+import type { Epoch, ExecutionId, MonoMs, NodeName, Stamp, Term, WallMs, WallNs } from '../../../src/common/units.ts';
 import type { Change, ExecutionStart, PlacementWish } from '../../../src/state/machine/changes.ts';
 import type { Origin } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
@@ -23,7 +23,7 @@ export type Effect =
   | ({ readonly type: 'propose'; readonly proposal: number; readonly canWait?: boolean } & Proposal)
   | { readonly type: 'attach'; readonly node: NodeName; readonly term: Term }
   /** A node refuses to follow this leader, for a reason that it hasn't given before. */
-  | { readonly type: 'attachRefused'; readonly refusal: RefusedAttach }
+  | { readonly type: 'attachRefused' | 'termNotBelieved'; readonly refusal: RefusedAttach }
   /** A node is connected but has not responded to repeated requests for its report. */
   | { readonly type: 'notReporting'; readonly node: NodeName }
   /** Nodes have followed a leader of this term, so this server must win an election with a higher one. */
@@ -71,6 +71,8 @@ export interface InitialState {
   readonly untagged: UntaggedRule;
   readonly lastStamp: Stamp;
   readonly rollback: Rollback | null;
+  /** When this server started. Null if the cluster had no jobs by then, so that it can't have lost any launches. */
+  readonly gapUntilMs: WallMs | null;
   /** True if the log was restored from an old copy. */
   readonly isOldCopy: boolean;
 }

@@ -1,11 +1,33 @@
 import { type ExecutionId, type NodeName, nodeOf } from '../../../src/common/units.ts';
 import type { Envelope } from '../../../src/runtime/envelope.ts';
-import type { LeaderRequest } from '../../../src/state/runs/node-messages.ts';
+import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
+import type { LeaderRequest, WorkerEvent } from '../../../src/state/runs/node-messages.ts';
 
 const limits = {
   /** How many unanswered requests, and executions of other nodes, are remembered for each outbound agent. */
   rememberedPerAgent: 1_024,
+  /** Longer than every ID of an execution, and short enough to be looked up in the store. */
+  idBytes: 900,
 } as const;
+
+const isExecutionId = (id: string): boolean => /^\d{1,19}-./.test(id) && Buffer.byteLength(id) <= limits.idBytes;
+
+/** The IDs of executions that the leader parses, even if they aren't open. */
+function idsIn(message: WorkerEvent): readonly string[] {
+  if (message.type === 'executionFinished') return [message.id];
+  if (message.type !== 'workerReport') return [];
+  const { running, finished, interrupted, seen } = message;
+  const ended = seen?.lastEnded ?? null;
+  return [...running, ...finished, ...interrupted.map(({ id }) => id), ...(ended === null ? [] : [ended])];
+}
+
+/** Whether the leader can parse and look up the names in a decoded message from an agent. */
+export function hasValidNames({ to, replyTo, body }: Envelope): boolean {
+  if (to !== 'dispatcher' || replyTo !== undefined) return true;
+  const message = body as WorkerEvent;
+  const job = message.type === 'executionFinished' ? message.job : null;
+  return idsIn(message).every(isExecutionId) && (job === null || isJobName(job));
+}
 
 /**
  * Whether a message from an agent is about this agent or its executions. The ID of an execution ends with the name of

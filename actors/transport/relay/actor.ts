@@ -18,7 +18,7 @@ import type { StorePort } from '../../../src/store/port.ts';
 import type { HubCommand } from '../../hub/protocol.ts';
 import type { MembershipCommand } from '../../membership/protocol.ts';
 import type { StateCommand, StateEvent } from '../../state/protocol.ts';
-import { Entrusted } from '../core/own-work.ts';
+import { Entrusted, hasValidNames } from '../core/own-work.ts';
 import { Roster } from '../core/roster.ts';
 import { ForbiddenAgentMessage } from '../message-codec.ts';
 import { messageCodec } from '../message-registry.ts';
@@ -194,6 +194,7 @@ class RelayActor implements Actor<RelayCommand> {
     if (this.#roster.sessionOf(agent)?.id !== session) return;
     try {
       const envelope = messageCodec.decode(message, agent, this.#server, true);
+      if (!hasValidNames(envelope)) throw new ForbiddenAgentMessage('invalid names');
       if (!this.#entrusted.mayReceive(agent, envelope)) throw new ForbiddenAgentMessage('messages about other nodes');
       this.#gateway.deliver({ ...envelope, wireBytes: message.length });
     } catch (error) {

@@ -53,12 +53,14 @@ export class Fleet {
   readonly agents: readonly OneNode[];
   readonly outbound: readonly OneNode[];
   readonly etcd: EtcdTwin | null;
+  readonly #adapt: (table: SimulationTable) => SimulationTable;
 
   constructor(
     seed: number,
     { servers, agents, outbound = 0, expects = [], localZones = [], isInEtcd = false, ...shape }: FleetShape,
   ) {
     const { keepsFewEntries = false, hasLogOnly = false, onEnded = () => undefined, adapt = (table) => table } = shape;
+    this.#adapt = adapt;
     this.simulation = new Simulation(seed, { networkCodec: (envelope, to) => carry(envelope, to, shape.levelOf) });
     this.etcd = isInEtcd ? new EtcdTwin(this.simulation, this.simulation.random.fork('etcd')) : null;
     const log = this.etcd === null ? {} : { etcd: this.etcd };
@@ -98,6 +100,7 @@ export class Fleet {
       expect: 0,
       nodes: [],
       outbound,
+      adapt: this.#adapt,
     });
   }
 

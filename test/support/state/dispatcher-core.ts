@@ -1,6 +1,6 @@
 import { DispatcherCore } from '../../../actors/dispatcher/core/dispatcher.ts';
 import type { InitialState } from '../../../actors/dispatcher/core/types.ts';
-import { stamp } from '../../../src/common/units.ts';
+import { stamp, wallMs } from '../../../src/common/units.ts';
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
 
 /** Creates the core of a dispatcher whose state has no records, and which never chooses at random. */
@@ -21,5 +21,6 @@ export const initialState = (fields: Partial<InitialState> = {}): InitialState =
   lastStamp: stamp(0n),
   rollback: null,
   isOldCopy: false,
+  gapUntilMs: wallMs(1_705_314_030_000),
   ...fields,
 });

@@ -5,6 +5,7 @@ import { limits as placementLimits } from '../../../../actors/dispatcher/core/re
 import { limits as reportRequestsLimits } from '../../../../actors/dispatcher/core/report-requests.ts';
 import { STAMP_AHEAD_MS } from '../../../../actors/dispatcher/core/rollback-check.ts';
 import type { Effect } from '../../../../actors/dispatcher/core/types.ts';
+import { limits as witnessLimits } from '../../../../actors/dispatcher/core/witnesses.ts';
 import {
   epoch,
   jobName,
@@ -70,6 +71,28 @@ describe('a leader of term 2 whose agents have followed a leader of term 7', () 
     expect(core.launchDemand.term).toBe(2);
   });
 
+  it('a leader only believes a launch from days after its own start if most agents report it', () => {
+    core.begin(at(200), term(3), initialState({ lastStamp: stamp(5n) }), out);
+    const seen = {
+      lastStamp: stamp(BigInt(WALL_MS + 2 * witnessLimits.clockDifferenceMs) * 1_000_000n),
+      lastEnded: null,
+    };
+    core.reported(at(300), { ...reportOf(agent), seen }, out);
+    expect(core.launchDemand.term).toBe(3);
+    core.reported(at(400), { ...reportOf(other), seen }, out);
+    expect(take('propose')).toMatchObject([{ command: { type: 'noteRollback', stamp: seen.lastStamp } }]);
+  });
+
+  it('a leader stays paused while most agents follow another leader, but not for a single one', () => {
+    refuse(300, 'has_leader');
+    expect(core.launchDemand.term).toBeNull();
+    core.tick(at(300 + witnessLimits.singleRefusalMs), out);
+    expect(core.launchDemand.term).toBe(2);
+    refuse(20_000, 'has_leader', other);
+    core.tick(at(3_600_000), out);
+    expect(core.launchDemand.term).toBeNull();
+  });
+
   it('a leader raises its term when it has recorded the rollback', () => {
     refuse(3_300, 'old_term');
     const [note] = take('propose');
@@ -121,7 +144,7 @@ describe('a leader of term 2 whose agents have followed a leader of term 7', () 
     const skipped = outcomeAt(400);
     expect(skipped).toMatchObject({ targets: [] });
     expect(skipped).not.toHaveProperty('awaitsNode');
-    expect(core.beginTakeOver(out)).toEqual({ asked: [agent], working: [own] });
+    expect(core.beginTakeOver(at(1_000), out)).toEqual({ asked: [agent], working: [own] });
     expect(outcomeAt(1_400)).toMatchObject({ targets: [] });
     core.reported(at(2_000), reportOf(agent), out);
     expect(outcomeAt(2_400)).toMatchObject({ targets: [{ node: agent }] });

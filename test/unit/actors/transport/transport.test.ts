@@ -237,7 +237,7 @@ describe('a link between nodes', () => {
       a.act('executor', (context) =>
         context.send(dispatcher('b'), {
           type: 'executionFinished',
-          id: String(id) as ExecutionId,
+          id: `${id}-a` as ExecutionId,
           job: null,
           startedAtNs: wallNs(1n),
           finishedAtNs: wallNs(2n),
@@ -263,7 +263,9 @@ describe('a link between nodes', () => {
     passage.release();
     send(sent + 1, 1);
     await b.until(() => b.received('dispatcher').length + dropped() >= sent + 2);
-    const ids = b.received('dispatcher').map(({ message }) => Number((message as { readonly id: string }).id));
+    const ids = b
+      .received('dispatcher')
+      .map(({ message }) => Number.parseInt((message as { readonly id: string }).id, 10));
     expect(ids).toEqual([...ids].sort((x, y) => x - y));
     expect(ids.length).toBeGreaterThan(backlogBytes / (1 << 20));
   });

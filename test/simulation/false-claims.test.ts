@@ -1,0 +1,149 @@
+import { describe, expect, it, vi } from 'vitest';
+import { executorActor } from '../../actors/executor/actor.ts';
+import { hosted } from '../../src/runtime/actor-host.ts';
+import { outputLimits } from '../../src/state/outputs/limits.ts';
+import { textOf } from '../support/api/api-harness.ts';
+import type { SimulationTable } from './host/table.ts';
+import { Fleet } from './support/fleet.ts';
+
+vi.setConfig({ testTimeout: 180_000 });
+
+type Message = Readonly<Record<string, unknown>>;
+/** Returns what a mock agent sends to the leader instead of a message. `count` increases with each message. */
+type Claim = (message: Message, count: number, nowNs: bigint) => Message;
+
+const YEAR_NS = 365n * 86_400n * 10n ** 9n;
+
+const inReports =
+  (claim: Claim): Claim =>
+  (message, ...others) =>
+    message.type === 'workerReport' ? claim(message, ...others) : message;
+
+const refusing = (reason: string, term: (count: number) => number): Claim =>
+  inReports(({ node }, count) => ({ type: 'attachRefused', node, reason, term: term(count), clusterId: null }));
+
+const seeing = (stamp: (nowNs: bigint, count: number) => bigint, lastEnded: string | null = null): Claim =>
+  inReports((report, count, nowNs) => ({ ...report, seen: { lastStamp: stamp(nowNs, count), lastEnded } }));
+
+const inResults =
+  (fields: Message): Claim =>
+  (message) =>
+    message.type === 'executionFinished' ? { ...message, ...fields } : message;
+
+/** One server, and one agent of the given kind whose messages are falsified. A job is due on the server each second. */
+class Scene {
+  readonly fleet: Fleet;
+  readonly name: string;
+  claim: Claim;
+  #count = 0;
+
+  constructor(kind: string, claim: Claim) {
+    const isOutbound = kind === 'outbound';
+    this.name = isOutbound ? 'o1' : 'a1';
+    this.claim = claim;
+    const agents = { agents: isOutbound ? 0 : 1, outbound: isOutbound ? 1 : 0 };
+    this.fleet = new Fleet(1, { servers: 1, ...agents, adapt: (table) => this.#withMock(table) });
+    if (isOutbound) this.fleet.admitOutbound({});
+    this.fleet.simulation.runFor(2_000);
+    this.addJob('steady', '@every 1s', 's1');
+  }
+
+  get term(): number | undefined {
+    return this.fleet.awaitLeader().node.metrics.readGauges().get('raft_term');
+  }
+
+  call<Body>(method: string, target: string, body?: object): Body {
+    const end = this.fleet.request(this.fleet.awaitLeader(), method, target, JSON.stringify(body) ?? '');
+    if (end.type !== 'answered' || end.answer.status >= 300) throw new Error(`${method} ${target} has failed`);
+    return JSON.parse(textOf(end.answer));
+  }
+
+  addJob(name: string, schedule: string, node: string): void {
+    const action = { executor: 'simulated', executor_config: { run_ms: '10' } };
+    this.call('POST', '/v1/jobs', { name, schedule, tags: { node }, ...action });
+  }
+
+  /** Returns how often the server's job starts in this time. */
+  startsWithin(durationMs: number): number {
+    const { machine } = this.fleet.node('s1');
+    const before = machine.begunOf('steady').length;
+    this.fleet.simulation.runFor(durationMs);
+    return machine.begunOf('steady').length - before;
+  }
+
+  /** Returns the term of the server before the agent has answered it. */
+  restartServer(): number | undefined {
+    const [server, { simulation }] = [this.fleet.node('s1'), this.fleet];
+    const before = this.term ?? 0;
+    server.stop();
+    simulation.runUntil(() => !server.node.running);
+    server.node.start();
+    return before + 1;
+  }
+
+  #withMock(table: SimulationTable): SimulationTable {
+    const start: typeof executorActor.start = (context, config, ports) => {
+      const falsify = (to: { readonly actor: string }, message: Message): Message =>
+        to.actor === 'dispatcher' ? this.claim(message, ++this.#count, context.wallNowNs()) : message;
+      const mock = new Proxy(context, {
+        get(_, key) {
+          const value = Reflect.get(context, key);
+          if (typeof value !== 'function') return value;
+          if (key === 'send') return (to: never, message: Message) => value.call(context, to, falsify(to, message));
+          if (key !== 'sendWithin') return value.bind(context);
+          return (delayMs: number, to: never, message: Message) =>
+            value.call(context, delayMs, to, falsify(to, message));
+        },
+      });
+      return executorActor.start(config.nodeName === this.name ? mock : context, config, ports);
+    };
+    const definition = hosted({ ...executorActor, start });
+    return { ...table, children: table.children.map((row) => (row.id === 'executor' ? { ...row, definition } : row)) };
+  }
+}
+
+/** `elections`: how many the claim may cause after a restart of the server, when it could be true. */
+const histories = [
+  { says: 'an ever higher term', claim: refusing('old_term', (count) => 1_000 * count), elections: 1 },
+  { says: 'an impossible term', claim: refusing('old_term', () => 2 ** 50), elections: 0 },
+  { says: 'another leader', claim: refusing('has_leader', () => 1_000), elections: 0 },
+  { says: 'that it is undecided', claim: refusing('undecided', () => 1_000), elections: 0 },
+  { says: 'a launch in the future', claim: seeing((nowNs) => nowNs + YEAR_NS), elections: 0 },
+  { says: 'an ever later launch', claim: seeing((nowNs) => nowNs + 10n ** 9n), elections: 1 },
+  { says: 'an invalid ID', claim: seeing(() => 0n, 'no stamp'), elections: 0 },
+];
+
+describe.each(['member', 'outbound'])('a mock agent (%s)', (kind) => {
+  it.each(histories)('that reports $says does not stop the jobs of other nodes', ({ claim, elections }) => {
+    const scene = new Scene(kind, claim);
+    expect(scene.startsWithin(15_000)).toBeGreaterThanOrEqual(14);
+    expect(scene.term).toBe(1);
+
+    const term = scene.restartServer() ?? 0;
+    scene.startsWithin(25_000);
+    const settled = scene.term;
+    expect(scene.startsWithin(15_000)).toBe(15);
+    expect(scene.term).toBe(settled);
+    if (elections === 0) expect(settled).toBe(term);
+    expect(scene.fleet.node('s1').read()?.meta().lastStamp).toBeLessThan(
+      BigInt(scene.fleet.node('s1').node.wallNow() + 60_000) * 1_000_000n,
+    );
+  });
+
+  const long = 'x'.repeat(9_000_000);
+  it.each([
+    { result: '9 MB of output', fields: { output: Buffer.from(long) } },
+    { result: 'a value of 9 MB', fields: { values: { long } } },
+    { result: 'the earliest and the latest time', fields: { startedAtNs: -(2n ** 63n), finishedAtNs: 2n ** 64n - 1n } },
+    { result: 'an end before the start', fields: { success: false, startedAtNs: 2n ** 64n - 1n, finishedAtNs: -1n } },
+  ])('that reports $result ends its own run, and disturbs no other', ({ fields }) => {
+    const scene = new Scene(kind, inResults(fields));
+    scene.addJob('own', '@manually', scene.name);
+    scene.call('POST', '/v1/jobs/own/run');
+    expect(scene.startsWithin(5_000)).toBe(5);
+    const runs = scene.call<{ job: string; status: string }[]>('GET', '/v1/runs');
+    expect(runs.find(({ job }) => job === 'own')?.status).toMatch(/succe|failed/);
+    const [execution] = scene.call<{ output?: string }[]>('GET', '/v1/jobs/own/executions');
+    expect(execution?.output?.length ?? 0).toBeLessThanOrEqual(outputLimits.outputLimitBytes);
+  });
+});
