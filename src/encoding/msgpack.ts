@@ -311,7 +311,7 @@ export class PlainCursor {
     for (let left = values; left > 0; left -= 1) {
       const type = this.#unsigned(1);
       if (type < 0x80 || type >= 0xe0 || type === NULL || type === FALSE || type === TRUE) continue;
-      const length = Math.max(this.#stringLength(type), numberLength(type));
+      const length = Math.max(this.#stringLength(type), numberLength(type), this.#otherLength(type));
       if (length >= 0) {
         this.#pass(length);
         continue;
@@ -320,6 +320,12 @@ export class PlainCursor {
       if (count < 0) this.#fail('known', type);
       left += count;
     }
+  }
+
+  /** Returns the length of a 64-bit integer or of a byte array, or -1 if the value is neither. */
+  #otherLength(type: number): number {
+    if (type === UINT_8 + 3 || type === INT_8 + 3) return 8;
+    return type >= BYTES_8 && type < BYTES_8 + 3 ? this.#unsigned(1 << (type - BYTES_8)) : -1;
   }
 
   /** Returns the length of a tuple, or -1 if the value isn't one. */
@@ -358,6 +364,7 @@ export class PlainCursor {
 const NULL = 0xc0;
 const FALSE = 0xc2;
 const TRUE = 0xc3;
+const BYTES_8 = 0xc4;
 const FLOAT = 0xcb;
 const UINT_8 = 0xcc;
 const INT_8 = 0xd0;

@@ -218,8 +218,18 @@ interface LmdbStoreOptions {
   readonly space: () => StoreSpace;
 }
 
+/** Returns the same database, whose ranges yield views of the library's shared buffers instead of copies. */
+const withoutCopies = (database: Database): Database =>
+  Object.assign(Object.create(database), {
+    readKey: (bytes: Uint8Array, start: number, end: number) =>
+      new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start),
+    decoder: { decode: (bytes: Uint8Array, length: number) => new Uint8Array(bytes.buffer, bytes.byteOffset, length) },
+    decoderCopies: true,
+  });
+
 class LmdbStore implements Store {
   readonly #database: Database;
+  readonly #borrowing: Database;
   readonly #readOnly: boolean;
   /** Creates checkpoints. Null if the store is read-only or written with `commit`. */
   readonly #checkpoint: Checkpoint | null;
@@ -230,6 +240,7 @@ class LmdbStore implements Store {
 
   constructor(database: Database, options: LmdbStoreOptions) {
     this.#database = database;
+    this.#borrowing = withoutCopies(database);
     this.#readOnly = options.readOnly;
     this.#checkpoint = options.checkpoint;
     this.#space = options.space;
@@ -277,7 +288,7 @@ class LmdbStore implements Store {
     visit: (key: Uint8Array, value: Uint8Array) => boolean | undefined,
     transaction?: Transaction,
   ): void {
-    const { offset = 0, limit, keysOnly = false } = options;
+    const { offset = 0, limit, keysOnly = false, isBorrowed = false } = options;
     if (limit !== undefined && limit <= 0) return;
     const query = {
       ...boundsOf(options),
@@ -288,6 +299,8 @@ class LmdbStore implements Store {
     // These loops close the cursor even if they are left early. An open cursor would prevent pages from being reused.
     if (keysOnly) {
       for (const key of this.#database.getKeys(query)) if (visit(new Uint8Array(key), NOTHING) === false) return;
+    } else if (isBorrowed) {
+      for (const { key, value } of this.#borrowing.getRange(query)) if (visit(key, value) === false) return;
     } else {
       for (const { key, value } of this.#database.getRange(query)) {
         if (visit(new Uint8Array(key), new Uint8Array(value)) === false) return;

@@ -85,6 +85,8 @@ export interface RangeOptions {
   readonly limit?: number;
   /** If set, values aren't read, and `visit` gets empty arrays. */
   readonly keysOnly?: boolean;
+  /** If set, keys and values may not be copied, which is much faster. They are then only valid until the next read. */
+  readonly isBorrowed?: boolean;
 }
 
 /** If `value` is null, the key is deleted. */

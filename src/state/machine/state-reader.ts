@@ -55,6 +55,7 @@ import {
   tableKey,
   tableRange,
 } from './keys.ts';
+import type { Visit } from './overlay.ts';
 import {
   type Backup,
   type BackupOrigin,
@@ -69,7 +70,7 @@ import {
 } from './reads.ts';
 import { EMPTY_META } from './state-meta.ts';
 import { StoredTables } from './stored-tables.ts';
-import type { Table } from './tables.ts';
+import type { RecordOf, Table } from './tables.ts';
 
 const limits = {
   /**
@@ -132,6 +133,11 @@ export class StateReader extends StoredTables {
   listedJob(name: JobName): ListedJob | undefined {
     const progress = this.get('progress', name);
     return progress && this.read('jobs', name, (bytes) => decodeListedJob(bytes, progress));
+  }
+
+  /** This reader keeps no keys or bytes, so the store needn't copy them. */
+  protected override scanRange<Name extends Table>(table: Name, range: RangeOptions, visit: Visit<RecordOf<Name>>) {
+    super.scanRange(table, { ...range, isBorrowed: true }, visit);
   }
 
   /** Returns the names of the jobs that come after `name` in key order. Use '' to start with the first job. */

@@ -35,6 +35,12 @@ export class StoredTables implements TableReader {
     this.scanRange(table, from == null ? range : { ...range, from: tableKey(table, from) }, visit);
   }
 
+  /** Like `scan`, for readers that only decode a part of each record. The bytes are valid until the next read. */
+  scanEncoded(table: Table, prefix: string, visit: (bytes: Uint8Array) => boolean, from = prefix): void {
+    const range = { from: tableKey(table, from), to: prefixRange(table, prefix).to, isBorrowed: true };
+    this.store.range(range, (_, bytes) => visit(bytes));
+  }
+
   single<Name extends Single>(name: Name): SingleOf<Name> | undefined {
     return this.store.read(singleKey(name), singleRowOf(name).decode);
   }
