@@ -49,6 +49,7 @@ import type { StoredOutput, StoredOutputQuery } from './outputs/output-finder.ts
 import { OpenProblems } from './problems/open-problems.ts';
 import { ProblemWatch } from './problems/problem-watch.ts';
 import type { ApiCommand } from './protocol.ts';
+import { PreparedOutcomes } from './runs/report/prepared-outcomes.ts';
 import { RunReports } from './runs/report/reports.ts';
 import { ActiveWork } from './runs/running.ts';
 import { ExecutionWaiters, RunWaiters } from './runs/waiting-requests.ts';
@@ -299,6 +300,7 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #ownToken: OwnToken;
   readonly #outputs: OutputSubscription;
   readonly #problems: OpenProblems;
+  readonly #outcomes: PreparedOutcomes;
   readonly #stateSubscription: StateSubscription;
   readonly #events: EventHub;
   readonly #server: HttpServer;
@@ -337,6 +339,12 @@ class ApiActor implements Actor<ApiCommand> {
       () => this.#cluster.defaultUntagged(),
       (delayMs, turn) => this.#timers.after(delayMs, turn),
     );
+    this.#outcomes = new PreparedOutcomes({
+      state: this.#state,
+      jobs: { index: (done) => this.#listing.index(done) },
+      nowMs: () => context.wallNow(),
+      after: (delayMs, turn) => this.#timers.after(delayMs, turn),
+    });
     this.#problems = new OpenProblems({
       state: this.#state,
       jobOwner: (name) => this.#listing.ownerOf(name),
@@ -360,6 +368,7 @@ class ApiActor implements Actor<ApiCommand> {
       jobLoads: this.#jobLoads,
       jobTexts: this.#jobTexts,
       problems: this.#problems,
+      outcomes: this.#outcomes,
       launches: this.#waits,
       executions: this.#executionWaits,
       follows: this.#outputs.follows,
@@ -656,7 +665,13 @@ class ApiActor implements Actor<ApiCommand> {
       jobPage: (query, done) => this.#listing.page(query, done),
       jobIndex: (done) => this.#listing.index(done),
       jobOwner: (name) => this.#listing.ownerOf(name),
-      runReports: new RunReports({ ...clock, state: this.#state, rules, jobs: this.#listing }),
+      runReports: new RunReports({
+        ...clock,
+        state: this.#state,
+        rules,
+        jobs: this.#listing,
+        outcomes: this.#outcomes.cache,
+      }),
       problems: this.#problems,
       jobLoads: this.#jobLoads,
       forecast: new DueForecast({ ...clock, rules, jobs: this.#listing }),

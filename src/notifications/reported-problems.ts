@@ -2,7 +2,14 @@ import type { TimeSliced } from '../common/time-slices.ts';
 import { type ExecutionId, executionId, type JobName, type WallMs, wallMs, wallMsOf } from '../common/units.ts';
 import type { StateReads } from '../state/machine/state-reader.ts';
 import { causeOfFailure, groupOf } from '../state/problems/causes.ts';
-import { jobSlices, openProblems, partKey, resolvedProblems, seenWith } from '../state/problems/problem-reads.ts';
+import {
+  jobSlices,
+  openProblems,
+  partKey,
+  RECORDS_PER_SLICE,
+  resolvedProblems,
+  seenWith,
+} from '../state/problems/problem-reads.ts';
 import type { AffectedJob, Problem } from '../state/problems/records.ts';
 import { readFailure } from '../state/problems/stored-failure.ts';
 import { plainEnding } from '../state/runs/endings.ts';
@@ -74,7 +81,9 @@ function* findProblemsOf(state: Sources, jobs: readonly TroubledJob[]): TimeSlic
   for (const one of jobs) byName.set(one.job, [...(byName.get(one.job) ?? []), one]);
   const sinceMs = wallMs(Math.min(...jobs.map(({ lastMs }) => lastMs)));
   for (const problem of [...resolvedProblems(state, sinceMs), ...openProblems(state)]) {
-    for (const slice of jobSlices(state, problem.id)) {
+    const slices =
+      problem.jobs > byName.size ? namedJobs(state, problem, [...byName.keys()]) : jobSlices(state, problem.id);
+    for (const slice of slices) {
       for (const affected of slice)
         for (const job of byName.get(affected.job) ?? [])
           if (hasRun(problem, affected, job)) found.set(job, seenWith(problem, [affected]));
@@ -82,6 +91,12 @@ function* findProblemsOf(state: Sources, jobs: readonly TroubledJob[]): TimeSlic
     }
   }
   return found;
+}
+
+/** Like `jobSlices`, but only for these jobs. */
+function* namedJobs(state: Sources, { id }: Problem, names: readonly JobName[]): Generator<readonly AffectedJob[]> {
+  for (let at = 0; at < names.length; at += RECORDS_PER_SLICE)
+    yield names.slice(at, at + RECORDS_PER_SLICE).flatMap((name) => state.get('affectedJobs', partKey(id, name)) ?? []);
 }
 
 type TroubledRun = Pick<TroubledJob, 'job' | 'status' | 'lastMs'>;

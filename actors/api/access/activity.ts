@@ -269,7 +269,7 @@ function* rerunEntries(
   for (const stored of state.list('reruns').toReversed()) {
     const visible = visibleTo(caller, question, stored);
     if (visible === null) continue;
-    const rerun = summaryJson(visible.rerun, visible.steps?.[0] ?? firstStepOf(state, stored));
+    const rerun = summaryJson(visible.rerun, visible.steps?.[0] ?? firstStepOf(state, stored), stored.startedAtMs);
     const jobs = (): readonly string[] => (visible.steps ?? stepsOf(state, stored)).map(({ planned }) => planned.job);
     const words = `rerun ${stored.who} ${titleOf(rerun)}`;
     if (isWanted(rerun, jobs) && (matches(words) || matches(`${words} ${jobs().join(' ')}`)))

@@ -34,7 +34,7 @@ export function* readJobs(
 ): TimeSliced<readonly OwnedJob[]> {
   const jobs: OwnedJob[] = [];
   for (const slice of jobSlices(sources.state, id)) {
-    for (const one of slice.filter(isWanted)) jobs.push({ ...one, owner: ownerOf(sources, one) });
+    for (const one of slice.filter(isWanted)) jobs.push({ owner: ownerOf(sources, one), ...one });
     if (slice.length === RECORDS_PER_SLICE) yield;
   }
   return jobs.sort((a, b) => lastMsOf(b) - lastMsOf(a));

@@ -7,6 +7,7 @@ import {
   findProblem,
   lastFailureOf,
   openDurationMs,
+  RECORDS_PER_SLICE,
   resolvedProblems,
   seenWith,
   validAcknowledgement,
@@ -14,6 +15,7 @@ import {
 import type { Problem, ProblemEvent } from '../../../src/state/problems/records.ts';
 import { unrepeatedInProblem } from '../../../src/state/problems/unrepeated-work.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
+import { unrepeatedByJob } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { visibleJobs } from '../access/authentication.ts';
 import { actionsOnJob } from '../jobs/job-actions.ts';
@@ -148,6 +150,16 @@ function lostRunsOf(affected: OwnedJob, times: LocalTimes): readonly Action[] {
     }));
 }
 
+/** For a problem with many jobs, reading the runs of all jobs in one go is faster. */
+function* readUnrepeated(state: Situation['state']): TimeSliced<ReadonlyMap<JobName, readonly UnrepeatedRun[]>> {
+  const byJob = new Map<JobName, readonly UnrepeatedRun[]>();
+  for (const runs of unrepeatedByJob(state)) {
+    if (runs[0] !== undefined) byJob.set(runs[0].job, runs);
+    if (byJob.size % RECORDS_PER_SLICE === 0) yield;
+  }
+  return byJob;
+}
+
 function* readAccount(
   sources: DateSources & JobSources,
   problem: Problem,
@@ -199,11 +211,12 @@ function* readAccount(
   }
   const unrepeated: UnrepeatedRun[] = [];
   const counts = { total: 0, jobs: 0 };
-  for (const one of jobs) {
-    const runs = unrepeatedInProblem(state, problem, one);
+  const byJob = jobs.length > RECORDS_PER_SLICE ? yield* readUnrepeated(state) : null;
+  for (const [at, one] of jobs.entries()) {
+    const runs = unrepeatedInProblem(state, problem, one, byJob === null ? undefined : (byJob.get(one.job) ?? []));
     [counts.total, counts.jobs] = [counts.total + runs.length, counts.jobs + Number(runs.length > 0)];
     unrepeated.push(...runs.slice(0, limits.entriesOfProblem - unrepeated.length));
-    if (runs.length > 0) yield;
+    if (byJob === null ? runs.length > 0 : at % RECORDS_PER_SLICE === 0) yield;
   }
   const cause = causeJson({ problem, jobs: open }, acknowledged, situation, true);
   return {

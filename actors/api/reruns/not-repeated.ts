@@ -16,6 +16,7 @@ import {
   time,
 } from '../../../src/encoding/json-schema.ts';
 import { prefixesFor } from '../../../src/state/access/sessions.ts';
+import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { JobSelector } from '../../../src/state/jobs/job-selector.ts';
 import { everyJob, selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
@@ -26,7 +27,12 @@ import { runLimits } from '../../../src/state/runs/limits.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { unrepeatedStates } from '../../../src/state/runs/unrepeated/records.ts';
-import { countUnrepeated, expiryOf, unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import {
+  countUnrepeated,
+  expiryOf,
+  unrepeatedByJob,
+  unrepeatedRuns,
+} from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { local } from '../access/authentication.ts';
 import { timeOf } from '../server/answers.ts';
 import { refuse } from '../server/refusals.ts';
@@ -43,17 +49,24 @@ interface Selection {
   readonly isLatestOnly: boolean;
 }
 
-type Reads = Pick<StateReads, 'get' | 'scan' | 'job' | 'jobsWith'>;
+type Reads = Pick<StateReads, 'get' | 'scan' | 'job' | 'listedJob'>;
 
-const NAMES_PER_READ = 250;
+/** Number of jobs whose runs are counted in one slice, which takes a few milliseconds. */
+const JOBS_PER_SLICE = 100;
 
-function* jobsWithUnrepeated(state: Reads): Generator<JobName> {
-  for (
-    let names = state.jobsWith('unrepeated', '', NAMES_PER_READ);
-    names.length > 0;
-    names = state.jobsWith('unrepeated', names.at(-1) ?? '', NAMES_PER_READ)
+/** Decoding a job takes longer than reading its runs, so only as much of it is read as the selector needs. */
+function isSelected(state: Reads, selector: JobSelector, name: JobName): boolean {
+  if (
+    !selectsJob(
+      { ...everyJob, jobs: selector.jobs, names: selector.names },
+      { name, owner: '', tags: {}, metadata: {} },
+    )
   )
-    yield* names;
+    return false;
+  if (Object.keys({ ...selector.tags, ...selector.metadata }).length === 0)
+    return selector.owner === '' || state.listedJob(name)?.owner === selector.owner;
+  const job = state.job(name);
+  return job !== undefined && selectsJob(selector, job);
 }
 
 /** Returns the selected runs, job by job. They are only read while the result is iterated. */
@@ -62,17 +75,20 @@ export function selectUnrepeated(
   { prefixes, selector, problem: id, isLatestOnly }: Selection,
 ): Iterable<readonly UnrepeatedRun[]> {
   const problem = id === undefined ? undefined : (findProblem(state, id) ?? refuse('problem_not_found'));
+  const select = (all: readonly UnrepeatedRun[]): readonly UnrepeatedRun[] => {
+    const name = all[0]?.job;
+    if (name === undefined || !prefixes.some((prefix) => name.startsWith(prefix))) return [];
+    if (!isSelected(state, selector, name)) return [];
+    if (problem === undefined) return all;
+    const affected = state.get('affectedJobs', partKey(problem.id, name));
+    return affected === undefined ? [] : unrepeatedInProblem(state, problem, affected, all);
+  };
+  function* ofNamedJobs(): Generator<readonly UnrepeatedRun[]> {
+    for (const name of selector.names.filter(isJobName)) yield unrepeatedRuns(state, name);
+  }
   function* read(): Generator<readonly UnrepeatedRun[]> {
-    for (const name of jobsWithUnrepeated(state)) {
-      const job = prefixes.some((prefix) => name.startsWith(prefix)) ? state.job(name) : undefined;
-      const affected = problem && state.get('affectedJobs', partKey(problem.id, name));
-      if (job === undefined || !selectsJob(selector, job) || (problem !== undefined && affected === undefined))
-        yield [];
-      else {
-        const runs = problem && affected ? unrepeatedInProblem(state, problem, affected) : unrepeatedRuns(state, name);
-        yield isLatestOnly ? runs.slice(-1) : runs;
-      }
-    }
+    for (const all of selector.names.length > 0 ? ofNamedJobs() : unrepeatedByJob(state))
+      yield isLatestOnly ? select(all).slice(-1) : select(all);
   }
   return read();
 }
@@ -158,13 +174,15 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
       let latest: UnrepeatedRun[] = [];
       const counts = { total: 0, jobs: 0, older: 0 };
       const cut = (): UnrepeatedRun[] => latest.sort((a, b) => b.atMs - a.atMs).slice(0, limit);
+      let read = 0;
       for (const runs of selected) {
-        const own = runs[0] && problem === undefined ? state.job(runs[0].job) : undefined;
+        const own = runs[0] && problem === undefined ? state.get('progress', runs[0].job) : undefined;
         counts.total += runs.length;
         counts.jobs += Number(runs.length > 0);
         counts.older += own === undefined ? 0 : countUnrepeated(own) - runs.length;
         if (latest.push(...runs) > 2 * limit) latest = cut();
-        if (runs.length > 0) yield;
+        read += 1;
+        if (read % JOBS_PER_SLICE === 0) yield;
       }
       return { runs: cut().map((run) => unrepeatedJson(services, run)), ...counts };
     }

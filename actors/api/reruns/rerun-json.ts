@@ -1,3 +1,4 @@
+import type { WallMs } from '../../../src/common/units.ts';
 import {
   count,
   flag,
@@ -32,12 +33,15 @@ import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { withVisibleNames } from '../jobs/job-selection.ts';
 import { explainedJson, perhapsExplained } from '../runs/launch-schemas.ts';
 import { timeOf, timeOrNull } from '../server/answers.ts';
+import type { Clock } from '../server/clock.ts';
 import type { DateSources } from './repeated-params.ts';
 import { repeatedParams } from './repeated-params.ts';
 
 const limits = {
   /** Maximum number of concurrent steps of a rerun. */
   maxConcurrentRerunSteps: 50,
+  /** Maximum number of steps in a response with `steps=notable`. */
+  notableSteps: 100,
 } as const;
 
 const outcome = { ...oneOf(rerunCauses), description: 'What happened to the original run.' };
@@ -129,6 +133,10 @@ const progress = {
   succeeded: count,
   failed: count,
   cancelled: count,
+  remaining_ms: optional({
+    ...count,
+    description: 'Roughly how long the rerun still takes at its rate so far. Omitted before the first step has ended.',
+  }),
 };
 
 const steps = listOf(
@@ -164,6 +172,28 @@ export const startedRerun = objectOf({
 
 export const stepsOf = (state: Pick<StateReads, 'list'>, rerun: Rerun): readonly RerunStep[] =>
   state.list('rerunSteps', stepsPrefix(rerun));
+
+export const stepChoice = {
+  ...oneOf(['all', 'notable', 'none']),
+  default: 'all',
+  description: `Which steps to list. \`notable\`: the first ${limits.notableSteps} that are running, have failed or were cancelled.`,
+} as const;
+
+/** Returns the steps that a client has asked for. `visible`: all that it may see, if some are hidden from it. */
+export function chosenSteps(
+  state: Pick<StateReads, 'list' | 'scan'>,
+  rerun: Rerun,
+  choice: ValueOf<typeof stepChoice>,
+  visible?: readonly RerunStep[],
+): readonly RerunStep[] {
+  if (choice !== 'notable') return choice === 'none' ? [] : (visible ?? stepsOf(state, rerun));
+  const isNotable = (one: RerunStep): boolean => one.state !== 'waiting' && one.state !== 'succeeded';
+  const wanted = Math.min(limits.notableSteps, rerun.running + rerun.failed + rerun.cancelled);
+  if (visible !== undefined) return visible.filter(isNotable).slice(0, wanted);
+  const found: RerunStep[] = [];
+  if (wanted > 0) state.scan('rerunSteps', stepsPrefix(rerun), (_, one) => !isNotable(one) || found.push(one) < wanted);
+  return found;
+}
 
 export const firstStepOf = (state: Pick<StateReads, 'get'>, rerun: Rerun): RerunStep | undefined =>
   state.get('rerunSteps', stepKey(rerun, 0));
@@ -215,9 +245,10 @@ function stateOf({ stoppedAtMs, endedAtMs }: Rerun) {
 }
 
 /** Formats a rerun with its progress. If the rerun was stopped, steps that had not started count as cancelled. */
-export function summaryJson(rerun: Rerun, first: RerunStep | undefined): ValueOf<typeof rerunSummary> {
+export function summaryJson(rerun: Rerun, first: RerunStep | undefined, nowMs: WallMs): ValueOf<typeof rerunSummary> {
   const { id, kind, plan, who, request, atOnce, total, running, succeeded, failed, startedAtMs, endedAtMs } = rerun;
   const left = total - running - succeeded - failed - rerun.cancelled;
+  const ended = succeeded + failed;
   const isActive = isRerunActive(rerun);
   return {
     id,
@@ -236,6 +267,8 @@ export function summaryJson(rerun: Rerun, first: RerunStep | undefined): ValueOf
     succeeded,
     failed,
     cancelled: rerun.cancelled + (isActive ? 0 : left),
+    remaining_ms:
+      isActive && ended > 0 ? Math.round((Math.max(0, nowMs - startedAtMs) * (left + running)) / ended) : undefined,
   };
 }
 
@@ -247,14 +280,15 @@ function nodesOf(reads: Pick<StateReads, 'get'>, { planned, state, runStamp }: R
 
 /** `leftOut`: requested runs that the rerun doesn't repeat. */
 export function rerunJson(
-  sources: DateSources,
+  sources: DateSources & Pick<Clock, 'nowMs'>,
   rerun: Rerun,
   steps: readonly RerunStep[],
   leftOut?: readonly LeftOutRuns[],
+  first = steps[0],
 ): ValueOf<typeof startedRerun> {
   const isActive = isRerunActive(rerun);
   return {
-    ...summaryJson(rerun, steps[0]),
+    ...summaryJson(rerun, first, sources.nowMs()),
     steps: steps.map((step) => {
       const { planned, state, runStamp, endedAtMs } = step;
       const wasStopped = state === 'waiting' && !isActive;

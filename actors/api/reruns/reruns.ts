@@ -43,6 +43,7 @@ import { plannedJobs } from './planned-jobs.ts';
 import type { DateSources } from './repeated-params.ts';
 import {
   atOnce,
+  chosenSteps,
   firstStepOf,
   limitRerun,
   planJson,
@@ -52,6 +53,7 @@ import {
   rerunSummary,
   selection,
   startedRerun,
+  stepChoice,
   stepsOf,
   summaryJson,
 } from './rerun-json.ts';
@@ -115,7 +117,7 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
   invalid: 'rerun_invalid',
   answers: { 200: ['The plan.', planSchema] },
   errors: ['problem_not_found'],
-  handle({ body, caller }, services: Planning) {
+  handle({ body, caller }, services: Planning & Pick<Services, 'jobOwner'>) {
     const request = requestIn(body, services);
     const isVisible = (job: string): boolean => mayAccessJob(caller, job);
     const fresh = (body.new_runs ?? []).filter((job) => isJobName(job) && isVisible(job)).map(jobName);
@@ -137,15 +139,24 @@ const startRerun = route('POST /v1/reruns', {
   id: 'startRerun',
   summary: 'Start a rerun, which repeats past runs of several jobs.',
   access: 'runner of their jobs',
+  query: { steps: stepChoice },
   body: wish,
   invalid: 'rerun_invalid',
   answers: {
     200: ['The rerun was already started by an earlier request.', startedRerun],
     201: ['The rerun has started.', startedRerun],
   },
-  errors: ['plan_changed', 'problem_not_found', 'rerun_overlaps', 'limit_reached', 'servers_too_old', ...writeCodes],
+  errors: [
+    'query_invalid',
+    'plan_changed',
+    'problem_not_found',
+    'rerun_overlaps',
+    'limit_reached',
+    'servers_too_old',
+    ...writeCodes,
+  ],
   /** The body contains the ID of the plan that the user has seen, or exactly the runs to repeat. */
-  handle({ body, caller }, services: Planning & Pick<Services, 'writes'>) {
+  handle({ body, query, caller }, services: Planning & Pick<Services, 'writes'>) {
     const { state, nowMs, writes } = services;
     const request = requestIn(body, services);
     if (body.plan === undefined && body.runs === undefined)
@@ -156,7 +167,7 @@ const startRerun = route('POST /v1/reruns', {
       // has started.
       const known = rerunsOf(state, 'rerun').find((rerun) => rerun.plan === shown && isRerunActive(rerun));
       if (known !== undefined && mayAccessAll(caller, services, known))
-        return rerunJson(services, known, stepsOf(state, known));
+        return shownRerun(services, { rerun: known }, query.steps);
       if (plan !== shown) refuse('plan_changed');
       if (steps.length === 0) {
         const [left] = leftOut;
@@ -169,7 +180,7 @@ const startRerun = route('POST /v1/reruns', {
         // Two active reruns never have the same plan, because they can't have jobs in common. So the rerun with this
         // plan is the new one.
         const started = rerunsOf(state, 'rerun').findLast((rerun) => rerun.plan === plan) ?? refuse('rerun_not_found');
-        return ({ answer }) => answer(rerunJson(services, started, stepsOf(state, started), leftOut), { status: 201 });
+        return ({ answer }) => answer(shownRerun(services, { rerun: started }, query.steps, leftOut), { status: 201 });
       });
     });
   },
@@ -240,14 +251,16 @@ const listReruns = route('GET /v1/reruns', {
   },
   answers: { 200: ['The reruns, newest first.', listOf(rerunSummary)] },
   handle:
-    ({ caller, query: { kind } }, services: Pick<Services, 'state' | 'after'>) =>
+    ({ caller, query: { kind } }, services: Pick<Services, 'state' | 'after' | 'nowMs'>) =>
     ({ answer }) => {
       const list = function* (): TimeSliced<readonly ValueOf<typeof rerunSummary>[]> {
         const shown: ValueOf<typeof rerunSummary>[] = [];
         for (const rerun of rerunsOf(services.state, kind).toReversed()) {
           const visible = visibleTo(caller, services, rerun);
           if (visible !== null)
-            shown.push(summaryJson(visible.rerun, visible.steps?.[0] ?? firstStepOf(services.state, rerun)));
+            shown.push(
+              summaryJson(visible.rerun, visible.steps?.[0] ?? firstStepOf(services.state, rerun), services.nowMs()),
+            );
           yield;
         }
         return shown;
@@ -260,13 +273,22 @@ const getRerun = route('GET /v1/reruns/:rerun', {
   id: 'getRerun',
   summary: 'Get the progress of a rerun, and the result of each step.',
   access: 'viewer of their jobs',
+  query: { steps: stepChoice },
   answers: { 200: ['The rerun.', rerunSchema] },
-  errors: ['rerun_not_found'],
-  handle({ path, caller }, services: DateSources) {
-    const { rerun, steps } = findRerun(caller, services, path.rerun);
-    return rerunJson(services, rerun, steps ?? stepsOf(services.state, rerun));
-  },
+  errors: ['query_invalid', 'rerun_not_found'],
+  handle: ({ path, query, caller }, services: DateSources & Pick<Services, 'state' | 'nowMs'>) =>
+    shownRerun(services, findRerun(caller, services, path.rerun), query.steps),
 });
+
+function shownRerun(
+  services: DateSources & Pick<Services, 'state' | 'nowMs'>,
+  { rerun, steps }: VisibleRerun,
+  choice: ValueOf<typeof stepChoice>,
+  leftOut?: RerunPlan['leftOut'],
+): ValueOf<typeof startedRerun> {
+  const first = steps?.[0] ?? firstStepOf(services.state, rerun);
+  return rerunJson(services, rerun, chosenSteps(services.state, rerun, choice, steps), leftOut, first);
+}
 
 const stopRerun = route('DELETE /v1/reruns/:rerun', {
   id: 'stopRerun',
@@ -284,7 +306,11 @@ const stopRerun = route('DELETE /v1/reruns/:rerun', {
       );
     const { id } = rerun;
     return propose(services.writes, { type: 'stopRerun', nowNs: wallNsOf(services.nowMs()), id }, () =>
-      summaryJson(services.state.get('reruns', rerunKey(id)) ?? rerun, firstStepOf(services.state, rerun)),
+      summaryJson(
+        services.state.get('reruns', rerunKey(id)) ?? rerun,
+        firstStepOf(services.state, rerun),
+        services.nowMs(),
+      ),
     );
   },
 });

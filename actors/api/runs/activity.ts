@@ -1,9 +1,5 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import type { JobName } from '../../../src/common/units.ts';
-import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import { isRerunActive } from '../../../src/state/reruns/reruns.ts';
-import { stepsPrefix } from '../../../src/state/reruns/step-keys.ts';
-import { openRunsInSlices } from '../../../src/state/runs/active-runs.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import type { Services } from '../server/services.ts';
 
@@ -28,31 +24,23 @@ const JOBS_PER_SLICE = 500;
  * `isCounted` decides which jobs are counted.
  */
 export function readActivity(
-  { state, activeWork, after }: Pick<Services, 'state' | 'activeWork' | 'after'>,
+  { activeWork, after }: Pick<Services, 'activeWork' | 'after'>,
   isCounted: (job: JobName) => boolean,
   done: (activity: Activity) => void,
 ): void {
   activeWork.running(({ executions: running }) =>
-    activeWork.waiting(null, (waiting) => runInSlices(activityOf(state, running, waiting, isCounted), after, done)),
+    activeWork.waiting(null, (waiting) =>
+      activeWork.busyJobs((jobs) => runInSlices(activityOf(jobs, running, waiting, isCounted), after, done)),
+    ),
   );
 }
 
 function* activityOf(
-  state: Pick<StateReads, 'latestEntries' | 'list'>,
+  jobs: ReadonlySet<JobName>,
   running: readonly ExecutionRecord[],
   waiting: readonly UnplacedWork[],
   isCounted: (job: JobName) => boolean,
 ): TimeSliced<Activity> {
-  const jobs = new Set<JobName>();
-  for (const runs of openRunsInSlices(state)) {
-    if (runs === null) yield;
-    else for (const { job } of runs) jobs.add(job);
-  }
-  for (const rerun of state.list('reruns').filter(isRerunActive)) {
-    for (const step of state.list('rerunSteps', stepsPrefix(rerun)))
-      if (step.state === 'waiting') jobs.add(step.planned.job);
-    yield;
-  }
   const counts = { running: 0, slot: 0, retry: 0, previous: 0 };
   for (const [index, work] of [...running, ...waiting].entries()) {
     const kind = 'waits' in work ? awaitedBy(work) : 'running';

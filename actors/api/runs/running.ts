@@ -2,7 +2,14 @@ import { runToCompletion } from '../../../src/common/time-slices.ts';
 import { compareInstants, type JobName, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import { inOrder, latestFirst, type Running, readRunning, readWaiting } from '../../../src/state/runs/active-runs.ts';
+import {
+  inOrder,
+  latestFirst,
+  type Running,
+  readBusyJobs,
+  readRunning,
+  readWaiting,
+} from '../../../src/state/runs/active-runs.ts';
 import { type HeldRun, readHeldRuns, unstartedRuns } from '../../../src/state/runs/held-runs.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { lateLaunches } from '../../../src/state/schedules/catchup.ts';
@@ -28,6 +35,7 @@ export class ActiveWork {
   readonly #running: CoalescedRead<Running>;
   readonly #waiting: CoalescedRead<readonly UnplacedWork[]>;
   readonly #held: CoalescedRead<readonly HeldRun[]>;
+  readonly #busyJobs: CoalescedRead<ReadonlySet<JobName>>;
   readonly #sources: Sources;
 
   constructor(sources: Sources) {
@@ -35,6 +43,7 @@ export class ActiveWork {
     this.#sources = sources;
     this.#running = new CoalescedRead(() => readRunning(state), sources, MAX_CACHE_MS);
     this.#waiting = new CoalescedRead(() => readWaiting(state), sources, MAX_CACHE_MS);
+    this.#busyJobs = new CoalescedRead(() => readBusyJobs(state), sources, MAX_CACHE_MS);
     this.#held = new CoalescedRead(() => readHeldRuns(sources, null), sources);
   }
 
@@ -46,6 +55,11 @@ export class ActiveWork {
     this.#running.get(done);
   }
 
+  /** The jobs that have an open run, or will be started by a rerun. */
+  busyJobs(done: (jobs: ReadonlySet<JobName>) => void): void {
+    this.#busyJobs.get(done);
+  }
+
   /** The running executions of one job, or of all jobs. */
   executions(job: JobName | null, done: (executions: readonly ExecutionRecord[]) => void): void {
     if (job === null) this.#running.get(({ executions }) => done(executions));
@@ -54,7 +68,7 @@ export class ActiveWork {
 
   /**
    * The executions that wait for a node or for capacity, ordered by due time. If `job` is null, includes those of all
-   * jobs, but at most `runLimits.listedLaunches`.
+   * jobs.
    */
   waiting(job: JobName | null, done: (work: readonly UnplacedWork[]) => void): void {
     if (job === null) this.#waiting.get(done);

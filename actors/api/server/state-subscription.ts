@@ -6,6 +6,7 @@ import type { JobListing } from '../jobs/job-index/listing.ts';
 import type { JobJsonCache } from '../jobs/job-json-cache.ts';
 import type { OutputFollowers } from '../outputs/followers.ts';
 import type { OpenProblems } from '../problems/open-problems.ts';
+import type { PreparedOutcomes } from '../runs/report/prepared-outcomes.ts';
 import type { ExecutionWaiters, RunWaiters } from '../runs/waiting-requests.ts';
 import type { JobLoads } from '../schedules/job-loads.ts';
 
@@ -14,6 +15,7 @@ interface StateSubscribers {
   readonly jobLoads: JobLoads;
   readonly jobTexts: JobJsonCache;
   readonly problems: OpenProblems;
+  readonly outcomes: PreparedOutcomes;
   readonly launches: RunWaiters;
   readonly executions: ExecutionWaiters;
   readonly follows: OutputFollowers;
@@ -40,6 +42,7 @@ export class StateSubscription {
     }
     const names = JSON.parse(jobs) as readonly JobName[];
     listing.changed(names);
+    this.#subscribers.outcomes.changed(names);
     jobLoads.changed(names);
     jobTexts.invalidate(names);
     problems.changed(ids);
@@ -52,6 +55,7 @@ export class StateSubscription {
   changesMissed(): void {
     const { listing, jobLoads, jobTexts, problems, launches, executions, follows } = this.#subscribers;
     listing.changesMissed();
+    this.#subscribers.outcomes.changesMissed(this.#state.jobCount());
     jobLoads.changesMissed();
     jobTexts.clear();
     problems.changesMissed();

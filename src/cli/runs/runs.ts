@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { runLimits } from '../../state/runs/limits.ts';
 import type { Answer, Listed } from '../client/answer-types.ts';
 import { objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
@@ -72,9 +73,14 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
     ...(reason && { reason }),
   };
   await withApi(api, host, async (client) => {
+    const summary = json
+      ? null
+      : objectIn(await client.ask({ method: 'GET', path: `v1/runs/summary?${period}`, about: 'the runs' }));
+    // With exactly the same period, the server takes the list from the report that it has just created.
+    if (summary !== null) for (const end of ['from', 'to'] as const) period.set(end, textOf(summary, end));
     const runs: Listed<'GET /v1/runs'>[] = [];
     let total = 0;
-    for (let start = 0; start < count; start += pageLength) {
+    for (let start = 0; start < Math.min(count, runLimits.listedLaunches); start += pageLength) {
       const page = { _start: String(start), _end: String(Math.min(count, start + pageLength)) };
       const query = new URLSearchParams([...period, ...Object.entries({ ...filter, ...page })]);
       const answer = await client.ask({ method: 'GET', path: `v1/runs?${query}`, about: 'the runs' });
@@ -82,18 +88,19 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
       total = answer.total;
       if (runs.length >= total) break;
     }
-    if (json) {
+    if (summary === null) {
       host.output.out(`${JSON.stringify(runs)}\n`);
       return;
     }
-    const summary = objectIn(await client.ask({ method: 'GET', path: `v1/runs/summary?${period}`, about: 'the runs' }));
     const counts = summary.statuses;
     host.output.out(`${isJsonObject(counts) ? summaryOf(counts) : ''}\n`);
     const time = await timeFormatFor(client, job);
     const rows = runs.map((run) => rowOf(run, time));
     if (rows.length > 0) host.output.out(`\n${renderTable(columns, rows, painter(host))}`);
     host.output.out(await readUnrepeatedText(client, { job, owner }, time, host));
-    if (total > runs.length) host.output.error(`${total - runs.length} more; use --count to show them\n`);
+    const advice =
+      total > runLimits.listedLaunches ? 'use --count, or choose a shorter period' : 'use --count to show them';
+    if (total > runs.length) host.output.error(`${total - runs.length} more; ${advice}\n`);
   });
 }
 

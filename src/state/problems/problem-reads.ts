@@ -1,5 +1,6 @@
 import type { JobName, WallMs } from '../../common/units.ts';
 import type { TableReader } from '../machine/overlay.ts';
+import { scanInSlices } from '../machine/table-slices.ts';
 import { causeOf, groupOf, kindOf } from './causes.ts';
 import type { Acknowledgement, AffectedJob, JobAlarm, Problem, ProblemCause, RunEvidence } from './records.ts';
 
@@ -52,18 +53,8 @@ export function jobsOf(reads: ProblemReads, id: string, limit = Number.POSITIVE_
 export const RECORDS_PER_SLICE = 200;
 
 /** Like `jobsOf`, for readers that must not block their actor. */
-export function* jobSlices(reads: ProblemReads, id: string): Generator<readonly AffectedJob[], void> {
-  for (let from: string | null = partKey(id); from !== null; ) {
-    const [slice, first]: [AffectedJob[], string] = [[], from];
-    from = null;
-    const add = (key: string, job: AffectedJob): boolean => {
-      if (slice.length === RECORDS_PER_SLICE) from = key;
-      return from === null && slice.push(job) > 0;
-    };
-    reads.scan('affectedJobs', partKey(id), add, first);
-    yield slice;
-  }
-}
+export const jobSlices = (reads: ProblemReads, id: string): Generator<readonly AffectedJob[], void> =>
+  scanInSlices(reads, 'affectedJobs', partKey(id), RECORDS_PER_SLICE);
 
 /** Whether the problem is open even if it affects no job. */
 export const lastsWithoutJobs = ({ downTags, isReported }: Problem): boolean => downTags !== null || isReported;

@@ -2,7 +2,9 @@ import type { TimeSliced } from '../../common/time-slices.ts';
 import type { JobName, NodeName } from '../../common/units.ts';
 import type { RunEntry } from '../machine/reads.ts';
 import type { StateReads } from '../machine/state-reader.ts';
-import { runLimits } from './limits.ts';
+import { scanInSlices } from '../machine/table-slices.ts';
+import type { RerunStep } from '../reruns/records.ts';
+import { isRerunActive, stepsPrefix } from '../reruns/reruns.ts';
 import type { ExecutionRecord, RunRef, UnplacedWork } from './records.ts';
 
 /** Number of jobs whose running and waiting executions are read in one slice, which takes a few milliseconds. */
@@ -17,9 +19,9 @@ interface NodeLoad {
 }
 
 export interface Running {
-  /** The running executions, most recent first. The list has at most `runLimits.listedLaunches` entries. */
+  /** The running executions, most recent first. */
   readonly executions: readonly ExecutionRecord[];
-  /** The load of each node, including executions that are not in the list. */
+  /** The load of each node. */
   readonly loads: ReadonlyMap<NodeName, NodeLoad>;
 }
 
@@ -33,7 +35,7 @@ export function* readRunning(state: StateReads): TimeSliced<Running> {
     }
     for (const record of runs.flatMap((run) => state.run(run)?.executions ?? [])) {
       if (record.outcome !== 'running') continue;
-      if (executions.length < runLimits.listedLaunches) executions.push(record);
+      executions.push(record);
       if (record.awaitsUntilMs !== undefined) continue;
       const load = loads.get(record.node) ?? { running: 0, jobs: [] };
       loads.set(record.node, load);
@@ -46,34 +48,52 @@ export function* readRunning(state: StateReads): TimeSliced<Running> {
 }
 
 /** Yields the unfinished runs page by page, latest first. Between two pages, yields null, so that the caller can pause. */
-export function* openRunsInSlices(state: Pick<StateReads, 'latestEntries'>): Generator<readonly RunRef[] | null, void> {
+export function* openRunsInSlices(
+  state: Pick<StateReads, 'latestEntries'>,
+  limit = JOBS_PER_SLICE,
+): Generator<readonly RunRef[] | null, void> {
   for (let before: RunEntry | undefined; ; yield null) {
-    const entries = state.latestEntries('open', { before, limit: JOBS_PER_SLICE });
+    const entries = state.latestEntries('open', { before, limit });
     yield entries;
-    if (entries.length < JOBS_PER_SLICE) return;
+    if (entries.length < limit) return;
     before = entries.at(-1);
   }
 }
 
-export function* readWaiting(state: StateReads): TimeSliced<readonly UnplacedWork[]> {
+/** Number of waiting executions that are read in one slice. */
+const WORK_PER_SLICE = 500;
+
+export function* readWaiting(state: Pick<StateReads, 'scan'>): TimeSliced<readonly UnplacedWork[]> {
   const work: UnplacedWork[] = [];
-  for (const jobs of slicesOf((after) => state.jobsWith('work', after, JOBS_PER_SLICE))) {
-    if (jobs === null) yield;
-    else work.push(...jobs.flatMap((job) => state.waitingWork(job)));
-    if (work.length >= runLimits.listedLaunches) break;
+  for (const slice of scanInSlices(state, 'work', '', WORK_PER_SLICE)) {
+    work.push(...slice);
+    if (slice.length === WORK_PER_SLICE) yield;
   }
-  return inOrder(work).slice(0, runLimits.listedLaunches);
+  return inOrder(work);
 }
 
-/** Yields the names of jobs page by page. Between two pages, yields null, so that the caller can pause there. */
-function* slicesOf(next: (after: string) => readonly JobName[]): Generator<readonly JobName[] | null, void> {
-  let names = next('');
-  for (;;) {
-    yield names;
-    if (names.length < JOBS_PER_SLICE) return;
-    yield null;
-    names = next(names.at(-1) ?? '');
+/** Returns the jobs for which active reruns have steps in one of these states. */
+export function* readJobsOfReruns(
+  state: Pick<StateReads, 'list' | 'scan'>,
+  states: readonly RerunStep['state'][],
+): TimeSliced<Set<JobName>> {
+  const jobs = new Set<JobName>();
+  for (const rerun of state.list('reruns').filter(isRerunActive))
+    for (const steps of scanInSlices(state, 'rerunSteps', stepsPrefix(rerun), WORK_PER_SLICE)) {
+      for (const step of steps) if (states.includes(step.state)) jobs.add(step.planned.job);
+      yield;
+    }
+  return jobs;
+}
+
+/** Returns the jobs that have an open run, or will be started by a rerun. */
+export function* readBusyJobs(state: StateReads): TimeSliced<ReadonlySet<JobName>> {
+  const jobs = yield* readJobsOfReruns(state, ['waiting']);
+  for (const runs of openRunsInSlices(state, WORK_PER_SLICE)) {
+    if (runs === null) yield;
+    else for (const { job } of runs) jobs.add(job);
   }
+  return jobs;
 }
 
 export const latestFirst = (records: readonly ExecutionRecord[]): readonly ExecutionRecord[] =>

@@ -46,8 +46,7 @@ export interface OverdueSources {
 }
 
 /**
- * Returns the runs that should have begun, ordered by due time. If `only` is null, includes those of all jobs, but at
- * most `runLimits.listedLaunches`.
+ * Returns the runs that should have begun, ordered by due time. If `only` is null, includes those of all jobs.
  */
 export function* readOverdueRuns<Run extends Pick<HeldRun, 'dueAtMs'>>(
   { state, rules, nowMs }: OverdueSources,
@@ -56,7 +55,7 @@ export function* readOverdueRuns<Run extends Pick<HeldRun, 'dueAtMs'>>(
 ): TimeSliced<readonly Run[]> {
   // Launches that were due after `beforeMs` don't count as late yet.
   const beforeMs = wallMs(nowMs() - runLimits.lateStartThresholdMs);
-  const names = only === null ? yield* state.namesDueBefore(beforeMs, runLimits.listedLaunches) : [only];
+  const names = only === null ? yield* state.namesDueBefore(beforeMs, Number.POSITIVE_INFINITY) : [only];
   const runs: Run[] = [];
   for (const [index, name] of names.entries()) {
     const job = state.job(name);

@@ -1,12 +1,13 @@
 import type { WallMs } from '../../common/units.ts';
 import { epoch, type JobName, jobName, nodeName, stamp, wallMs, wallNs } from '../../common/units.ts';
-import type { FieldReader, Plain } from '../../encoding/msgpack.ts';
+import { decodePlain, type FieldReader, type Plain, PlainCursor } from '../../encoding/msgpack.ts';
 import { amount, bytes, count, flag, later, oneOf, record, text, wrong } from '../../encoding/shapes.ts';
 import { encodeFields, fields, openFields, type RecordCodec } from '../machine/table-row.ts';
 import { resultDetails } from './execution-result.ts';
 import { outsideProgress } from './outside-progress.ts';
 import {
   causes,
+  type DueOutcome,
   dueOutcomes,
   type ExecutionRecord,
   execution,
@@ -101,6 +102,36 @@ export function decodeRun(bytes: Uint8Array): Run {
   };
   reader.list((field) => attempts.push(readAttempt(field.tuple('attempt'), run)));
   return run;
+}
+
+/** The result of a scheduled run that has started and ended, and what it had to wait for. */
+export type ScheduledResult = Pick<Run, 'scheduledAtMs' | 'waitedFor'> & { readonly result: DueOutcome };
+
+/** The fields in the tail of a run that say nothing about its outcome, apart from what it has waited for. */
+const plainTailFields: ReadonlySet<string> = new Set<keyof Run>(['waitedFor', 'ownFailures', 'more', 'purpose']);
+
+/**
+ * Reads only the result of an ordinary scheduled run, which takes a fraction of the time of `decodeRun`. Null for all
+ * other runs.
+ */
+export function peekScheduledResult(bytes: Uint8Array): ScheduledResult | null {
+  const cursor = new PlainCursor(bytes);
+  cursor.tuple();
+  // The version, the job and the stamp.
+  cursor.skip(3);
+  const scheduledAtMs = wallMs(cursor.number());
+  if (causes[cursor.number()] !== 'schedule' || cursor.isNull()) return null;
+  const result = dueOutcomes[cursor.number()];
+  if (result === undefined) return null;
+  // The end and the four counters.
+  cursor.skip(5);
+  const encodedTail = cursor.encoded();
+  if (encodedTail.length === 1) return { scheduledAtMs, result };
+  const tail = runTail.read(decodePlain(encodedTail), '');
+  if (!Object.keys(tail).every((name) => plainTailFields.has(name))) return null;
+  return tail.waitedFor === undefined
+    ? { scheduledAtMs, result }
+    : { scheduledAtMs, result, waitedFor: tail.waitedFor };
 }
 
 const readAttempt = (

@@ -406,6 +406,12 @@ export class JobIndex {
     return this.#names([...this.#slots.values()].filter((slot) => owners.get(slot) === owner));
   }
 
+  /** The jobs that have run at least this often, in no particular order. */
+  withRuns(runs: number): readonly JobName[] {
+    const { successCounts, errorCounts } = this.#columns;
+    return this.#names([...this.#slots.values()].filter((at) => successCounts.get(at) + errorCounts.get(at) >= runs));
+  }
+
   /** The schedules of all jobs that start at their due times. */
   timedJobs(): readonly TimedJobs[] {
     const { timings, names } = this.#columns;

@@ -2,8 +2,7 @@ import type { TimeSliced } from '../../../../src/common/time-slices.ts';
 import type { JobName } from '../../../../src/common/units.ts';
 import type { JobGroup } from '../../../../src/notifications/reported-problems.ts';
 import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
-import { isRerunActive } from '../../../../src/state/reruns/reruns.ts';
-import { stepsPrefix } from '../../../../src/state/reruns/step-keys.ts';
+import { readJobsOfReruns } from '../../../../src/state/runs/active-runs.ts';
 
 /** The current states of jobs in groups. */
 export interface JobStates {
@@ -20,16 +19,11 @@ const STATES_PER_SLICE = 100;
  * must see at once which jobs they have started.
  */
 export function* readJobStates(
-  state: Pick<StateReads, 'list' | 'job'>,
+  state: Pick<StateReads, 'list' | 'scan' | 'job'>,
   groups: readonly JobGroup[],
 ): TimeSliced<JobStates> {
-  const running = new Set<JobName>();
+  const running = yield* readJobsOfReruns(state, ['waiting', 'running']);
   const disabled = new Set<JobName>();
-  for (const rerun of state.list('reruns').filter(isRerunActive)) {
-    for (const { planned, state: step } of state.list('rerunSteps', stepsPrefix(rerun)))
-      if (step === 'waiting' || step === 'running') running.add(planned.job);
-    yield;
-  }
   const names = groups.flatMap(({ jobs }) => jobs).map(({ job }) => job);
   for (const [index, name] of names.entries()) {
     if (index > 0 && index % STATES_PER_SLICE === 0) yield;

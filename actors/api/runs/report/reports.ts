@@ -4,7 +4,7 @@ import type { WallMs } from '../../../../src/common/units.ts';
 import { groupByProblem, type JobGroup } from '../../../../src/notifications/reported-problems.ts';
 import type { JobRules } from '../../../../src/state/jobs/definition/job-rules.ts';
 import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
-import { OutcomeCache } from '../../../../src/state/runs/history/outcome-cache.ts';
+import type { OutcomeCache } from '../../../../src/state/runs/history/outcome-cache.ts';
 import { type ReportQuery, type RunReport, reportRuns } from '../../../../src/state/runs/report/report.ts';
 import type { JobIndex } from '../../jobs/job-index/job-index.ts';
 import type { JobListing } from '../../jobs/job-index/listing.ts';
@@ -20,6 +20,7 @@ interface Sources extends Clock {
   readonly state: StateReads;
   readonly rules: Pick<JobRules, 'dueTimes'>;
   readonly jobs: Pick<JobListing, 'index'>;
+  readonly outcomes?: OutcomeCache;
 }
 
 /** A report with the causes of the problems. */
@@ -37,13 +38,13 @@ function* makeReport(sources: Sources, index: JobIndex, query: ReportQuery): Tim
 
 /** Creates reports about runs. A report is cached for a short time, so that several requests can share it. */
 export class RunReports {
-  readonly #sources: Sources & { readonly outcomes: OutcomeCache };
+  readonly #sources: Sources;
   /** The most recently used report comes last. */
   readonly #reports = new Map<string, CoalescedRead<GroupedReport>>();
   #index: JobIndex | null = null;
 
   constructor(sources: Sources) {
-    this.#sources = { ...sources, outcomes: new OutcomeCache() };
+    this.#sources = sources;
   }
 
   /** Passes the report to `done`, immediately or later. */

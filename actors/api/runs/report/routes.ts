@@ -181,7 +181,12 @@ const listRuns = route('GET /v1/runs', {
     },
     ...pageWithin(runLimits.listedLaunches),
   },
-  answers: { 200: ['The page, with up to 100 of the latest 10,000 runs.', listOf(reportedRun)] },
+  answers: {
+    200: [
+      'The page, with up to 100 of the latest 10,000 runs. Without `reason`, the total also counts the earlier ones.',
+      listOf(reportedRun),
+    ],
+  },
   errors: ['query_invalid', 'job_not_found'],
   handle({ query, caller }, services: Pick<Services, 'runReports' | 'rules' | 'state' | 'after' | 'nowMs'>) {
     const { status = [], _sort: sort, _start: start = 0 } = query;
@@ -192,15 +197,19 @@ const listRuns = route('GET /v1/runs', {
     const end = Math.min(query._end ?? Number.MAX_SAFE_INTEGER, start + runListLimits.executionsPerPage);
     const isWanted = (run: ReportedRun): boolean => reason === '' || run.reason.toLowerCase().includes(reason);
     return ({ answer }) =>
-      services.runReports.read(asked, ({ runs }) => {
-        const found = (status.length === 0 ? runStatuses : status)
+      services.runReports.read(asked, ({ runs, statuses: counts }) => {
+        const wanted = status.length === 0 ? runStatuses : status;
+        const found = wanted
           .flatMap((each) => runs.get(each) ?? [])
           .filter(isWanted)
           .sort((a, b) => b.atMs - a.atMs)
           .slice(0, runLimits.listedLaunches);
         // The sort is stable, so runs with the same value remain in the order of their times.
         const shown = found.toSorted(isDescending ? (a, b) => order(b, a) : order).slice(start, end);
-        runInSlices(runsJson(services, shown), services.after, (page) => answer(page, { total: found.length }));
+        const countOf = (each: RunStatus): number => counts[each] + (each === 'missed' ? counts.blocked : 0);
+        const isCut = reason === '' && found.length === runLimits.listedLaunches;
+        const total = isCut ? wanted.reduce((sum, each) => sum + countOf(each), 0) : found.length;
+        runInSlices(runsJson(services, shown), services.after, (page) => answer(page, { total }));
       });
   },
 });

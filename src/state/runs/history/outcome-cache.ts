@@ -1,41 +1,75 @@
 import type { JobName } from '../../../common/units.ts';
+import type { Progress } from '../../jobs/records.ts';
+import type { UnrepeatedRun } from '../unrepeated/records.ts';
+import { unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
+import type { OutcomeRange } from './history-records.ts';
 import { type OutcomeReads, readOutcomes } from './stored-outcomes.ts';
 
-type Outcomes = ReturnType<typeof readOutcomes>;
+const limits = {
+  /** Maximum number of ranges of results and of unrepeated runs in the cache. Each takes about 200 bytes. */
+  cachedOutcomes: 400_000,
+} as const;
 
-interface Entry {
-  readonly progress: string;
+/** All that a report needs to know about a job: its results, whether it works, and which of its work wasn't done. */
+export interface JobOutcomes extends Pick<Progress, 'failure' | 'lastDone'> {
+  /** Runs that were due before this time may be missing. */
   readonly sinceMs: number;
-  readonly outcomes: Outcomes;
+  readonly ranges: readonly OutcomeRange[];
+  readonly isCut: boolean;
+  readonly unrepeated: readonly UnrepeatedRun[];
+  readonly isDeleted: boolean;
 }
 
-/** With fewer stored runs, reading them costs about as much as checking the cache. */
-const FEW_RUNS = 3;
+export function readJobOutcomes(state: OutcomeReads, job: JobName, sinceMs: number): JobOutcomes {
+  const progress = state.get('progress', job);
+  const { ranges, isCut } = readOutcomes(state, job, sinceMs, progress);
+  const { failure = null, lastDone = null } = progress ?? {};
+  const unrepeated = progress?.unrepeated == null ? [] : unrepeatedRuns(state, job);
+  return { sinceMs, ranges, isCut, failure, lastDone, unrepeated, isDeleted: progress === undefined };
+}
 
-/**
- * Remembers the results of jobs that haven't run since the last report. Reading a million runs takes more than ten
- * seconds, and the Runs page requests a new report whenever its period moves.
- */
+const sizeOf = (outcomes: JobOutcomes | undefined): number =>
+  outcomes === undefined ? 0 : 1 + outcomes.ranges.length + outcomes.unrepeated.length;
+
+/** Remembers the results of jobs until they run again, because reading a million runs takes seconds. */
 export class OutcomeCache {
-  #entries = new Map<JobName, Entry>();
-  #older = new Map<JobName, Entry>();
+  readonly #jobs = new Map<JobName, JobOutcomes>();
+  #size = 0;
 
-  /** Forgets the jobs that no report has read since the previous call, such as deleted ones. */
-  age(): void {
-    [this.#older, this.#entries] = [this.#entries, new Map()];
+  /** Must be called when these jobs have changed, including their progress. */
+  changed(names: readonly JobName[]): void {
+    if (this.#size === 0) return;
+    for (const name of names) this.#forget(name);
   }
 
-  read(state: OutcomeReads, job: JobName, sinceMs: number): Outcomes {
-    const stored = state.get('progress', job);
-    if (stored === undefined || stored.openRuns > 0 || stored.executionsKept + stored.notesKept < FEW_RUNS)
-      return readOutcomes(state, job, sinceMs);
-    // Each due time, each result and each deletion of runs changes one of these.
-    const { highWaterMs, successCount, errorCount, executionsKept, notesKept, lastSuccess, lastError } = stored;
-    const progress = [highWaterMs, successCount, errorCount, executionsKept, notesKept, lastSuccess, lastError].join();
-    const known = this.#entries.get(job) ?? this.#older.get(job);
-    const isCurrent = known?.progress === progress && known.sinceMs <= sinceMs;
-    const entry = isCurrent ? known : { progress, sinceMs, outcomes: readOutcomes(state, job, sinceMs) };
-    this.#entries.set(job, entry);
-    return entry.outcomes;
+  /** Must be called if changes may have been missed. */
+  clear(): void {
+    this.#jobs.clear();
+    this.#size = 0;
+  }
+
+  has(job: JobName, sinceMs: number): boolean {
+    return (this.#jobs.get(job)?.sinceMs ?? Number.POSITIVE_INFINITY) <= sinceMs;
+  }
+
+  get isFull(): boolean {
+    return this.#size >= limits.cachedOutcomes;
+  }
+
+  read(state: OutcomeReads, job: JobName, sinceMs: number): JobOutcomes {
+    const known = this.#jobs.get(job);
+    if (known !== undefined && known.sinceMs <= sinceMs) return known;
+    const outcomes = readJobOutcomes(state, job, sinceMs);
+    this.#forget(job);
+    // No change is reported when the history of a deleted job expires.
+    if (outcomes.isDeleted || this.isFull) return outcomes;
+    this.#jobs.set(job, outcomes);
+    this.#size += sizeOf(outcomes);
+    return outcomes;
+  }
+
+  #forget(job: JobName): void {
+    this.#size -= sizeOf(this.#jobs.get(job));
+    this.#jobs.delete(job);
   }
 }

@@ -3,6 +3,7 @@ import type { PastSchedule } from '../../schedules/past-schedules.ts';
 import type { TimeRange } from '../../schedules/time-range.ts';
 import { isSameReason } from '../reasons.ts';
 import type { DueOutcome, Run } from '../records.ts';
+import type { ScheduledResult } from '../run-codec.ts';
 import { hadNothingToDo, isFailedResult } from '../run-results.ts';
 import { isRepetition, isRequestedRun, isTrialRun } from '../runs.ts';
 import type { OutcomeKind, OutcomeRange } from './history-records.ts';
@@ -46,13 +47,9 @@ export function includesTime(range: OutcomeRange, atMs: WallMs): boolean {
   return !isEven || atMs === firstMs || (atMs - firstMs) % stepOf(range) === 0;
 }
 
-const single = (outcome: Outcome, atMs: WallMs): OutcomeRange => ({
-  ...outcome,
-  firstMs: atMs,
-  lastMs: atMs,
-  count: 1,
-  isEven: true,
-});
+/** `Object.assign` is used because V8 is very slow at adding properties after a spread. */
+const single = (outcome: Outcome, atMs: WallMs): OutcomeRange =>
+  Object.assign({}, outcome, { firstMs: atMs, lastMs: atMs, count: 1, isEven: true });
 
 /** Number of the last ranges that a new due time may continue. Few outcomes alternate, such as successes and skips. */
 const CONTINUED_RANGES = 8;
@@ -183,6 +180,15 @@ export function addRun(ranges: OutcomeRange[], run: Run, isStored: boolean): voi
   // A rerun must be able to tell requested runs apart, even after they were deleted.
   const isNamed = isStored ? run.cause !== 'schedule' : kind !== 'succeeded' && isRequestedRun(run);
   addOutcome(ranges, isNamed ? { ...outcome, runStamp } : outcome, scheduledAtMs);
+}
+
+/** Like `addRun`, for an ordinary scheduled run. */
+export function addScheduledResult(
+  ranges: OutcomeRange[],
+  { scheduledAtMs, result, waitedFor }: ScheduledResult,
+): void {
+  if (waitedFor !== undefined) addOutcome(ranges, { kind: 'waited', waitedFor }, scheduledAtMs);
+  addOutcome(ranges, { kind: result }, scheduledAtMs);
 }
 
 /**

@@ -11,15 +11,16 @@ import {
   type Run,
   startedRuns,
 } from '../records.ts';
+import { decodeRun, peekScheduledResult } from '../run-codec.ts';
 import { hasSucceeded } from '../run-results.ts';
 import { isRequestedRun } from '../runs.ts';
 import type { OutcomeRange } from './history-records.ts';
-import { addRun, findRange, includesTime, isDueOutcome } from './outcome-ranges.ts';
+import { addRun, addScheduledResult, findRange, includesTime, isDueOutcome } from './outcome-ranges.ts';
 
 /** Several due times with the same result. */
 export type DueRange = OutcomeRange & { readonly kind: DueOutcome };
 
-export type OutcomeReads = Pick<StateReads, 'list' | 'scan' | 'get'>;
+export type OutcomeReads = Pick<StateReads, 'list' | 'scan' | 'get'> & Partial<Pick<StateReads, 'scanEncoded'>>;
 
 /** If a clock was behind, the time in the stamp of a run can be earlier than its due time. */
 const EARLY_MS = 1_000;
@@ -33,16 +34,26 @@ export const keyOfRunsSince = (job: JobName, dueMs: number): string =>
  * records of the stored ones. Runs that were due before `sinceMs` may be missing. `isCut`: whether the job has run so
  * often that its history was overwritten.
  */
-export function readOutcomes(state: OutcomeReads, job: JobName, sinceMs = 0) {
+export function readOutcomes(state: OutcomeReads, job: JobName, sinceMs = 0, progress = state.get('progress', job)) {
   const records = state.list('history', `${job}\0`).toSorted((a, b) => a.ordinal - b.ordinal);
   const ranges = records.flatMap((record) => record.ranges);
   const add = (_: string, run: Run): boolean => {
     addRun(ranges, run, true);
     return true;
   };
-  const progress = state.get('progress', job);
+  const addEncoded = (bytes: Uint8Array): boolean => {
+    const scheduled = peekScheduledResult(bytes);
+    if (scheduled === null) addRun(ranges, decodeRun(bytes), true);
+    else addScheduledResult(ranges, scheduled);
+    return true;
+  };
   if (progress?.notesKept !== 0) state.scan('runs', absentRuns(job), add);
-  if (progress?.executionsKept !== 0) state.scan('runs', startedRuns(job), add, keyOfRunsSince(job, sinceMs));
+  const [prefix, from] = [startedRuns(job), keyOfRunsSince(job, sinceMs)];
+  if (progress?.executionsKept !== 0) {
+    // The state machine reads records that aren't encoded yet.
+    if (state.scanEncoded === undefined) state.scan('runs', prefix, add, from);
+    else state.scanEncoded('runs', prefix, addEncoded, from);
+  }
   return { ranges, isCut: records.some(({ ordinal }) => ordinal > runLimits.outcomeRecordsPerJob) };
 }
 

@@ -1,19 +1,17 @@
 import type { TimeSliced } from '../../../common/time-slices.ts';
 import { type JobName, jobName, type Stamp, type WallMs, wallMs } from '../../../common/units.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
-import type { Progress } from '../../jobs/records.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
 import { exactRanges } from '../../schedules/exact-ranges.ts';
 import type { OutcomeRange } from '../history/history-records.ts';
-import type { OutcomeCache } from '../history/outcome-cache.ts';
+import { type JobOutcomes, type OutcomeCache, readJobOutcomes } from '../history/outcome-cache.ts';
 import { includesTime } from '../history/outcome-ranges.ts';
-import { type OutcomeReads, readOutcomes } from '../history/stored-outcomes.ts';
+import type { OutcomeReads } from '../history/stored-outcomes.ts';
 import { runLimits } from '../limits.ts';
 import type { Reason } from '../reasons.ts';
 import { isBlocked } from '../reasons.ts';
 import { isFailedResult } from '../run-results.ts';
 import type { UnrepeatedRun } from '../unrepeated/records.ts';
-import { unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 import {
   countIn,
   firstAfter,
@@ -77,16 +75,6 @@ export interface TroubledJob {
   readonly recoveredMs: WallMs | null;
 }
 
-/** Whether a job works, and which of its work wasn't done. */
-interface Answers extends Partial<Pick<Progress, 'failure' | 'lastDone'>> {
-  readonly unrepeated: readonly UnrepeatedRun[];
-}
-
-function readAnswers(state: OutcomeReads, job: JobName): Answers {
-  const progress = state.get('progress', job);
-  return { ...progress, unrepeated: progress?.unrepeated == null ? [] : unrepeatedRuns(state, job) };
-}
-
 /** Number of runs of a team, and number of its jobs with each status. */
 export interface TeamTotals {
   runs: number;
@@ -137,7 +125,8 @@ export interface StepTotals {
 const RECORDS_PER_SLICE = 1_000;
 
 const MINUTE_MS = 60_000;
-const WEEK_MS = 7 * 86_400_000;
+/** A report compares its period with this time before it. */
+export const WEEK_MS = 7 * 86_400_000;
 const stepMinutes = [1, 2, 5, 10, 15, 30, 60, 120, 180, 360, 720, 1_440];
 const MOST_STEPS = 48;
 
@@ -158,14 +147,14 @@ export function* reportRuns(sources: Sources, index: JobOwners, query: ReportQue
   const { state, rules, outcomes } = sources;
   const builder = new ReportBuilder(query);
   const { owner, prefix, isWholeName } = query;
-  if (owner === '' && prefix === '') outcomes?.age();
   let read = 0;
   for (const name of isWholeName ? [jobName(prefix)] : owner === '' ? namesWith(state, prefix) : index.ownedBy(owner)) {
     const job = index.find(name);
     if (!name.startsWith(prefix) || (owner !== '' && job?.owner !== owner)) continue;
     const sinceMs = query.fromMs - WEEK_MS;
-    const { ranges, isCut } = outcomes?.read(state, name, sinceMs) ?? readOutcomes(state, name, sinceMs);
-    if (ranges.length > 0) builder.add(name, job, exactRanges(rules, name, ranges, query), readAnswers(state, name));
+    const found = outcomes?.read(state, name, sinceMs) ?? readJobOutcomes(state, name, sinceMs);
+    const { ranges, isCut } = found;
+    if (ranges.length > 0) builder.add(name, job, exactRanges(rules, name, ranges, query), found);
     if (isCut && !ranges.some(({ firstMs }) => firstMs <= query.fromMs)) builder.incompleteJobs += 1;
     read += ranges.reduce((sum, { count }) => sum + Math.min(count, runLimits.executionsPerJob), 4);
     // Computing the due times of a long outage can take a few milliseconds.
@@ -192,6 +181,8 @@ function* namesWith(state: State, prefix: string): Generator<JobName, void> {
 const NAMES_PER_READ = 250;
 /** Number of jobs with unrepeated runs that a report names. */
 const NAMED_JOBS = 50;
+
+const noTimes: ReadonlySet<WallMs> = new Set();
 
 const noRuns: Readonly<StepTotals> = { succeeded: 0, failed: 0, lost: 0, stopped: 0, missed: 0, skipped: 0 };
 
@@ -233,7 +224,7 @@ class ReportBuilder {
   }
 
   /** `job` is undefined if the job was deleted. Its runs are listed, but nobody has to solve its problems any more. */
-  add(name: JobName, job: OwnedJob | undefined, ranges: readonly OutcomeRange[], answers: Answers): void {
+  add(name: JobName, job: OwnedJob | undefined, ranges: readonly OutcomeRange[], answers: JobOutcomes): void {
     const owner = job?.owner ?? '';
     const successes = ranges.filter((range) => range.kind === 'succeeded' && range.isTrial !== true);
     const repetitions = ranges.filter(({ kind }) => kind === 'repeated');
@@ -278,7 +269,8 @@ class ReportBuilder {
     if (!isActive) return;
     this.#teams.set(owner, team);
     for (const [kind, trouble] of Object.entries(troubles)) {
-      const { last, ...found } = trouble.summary;
+      const found = trouble.summary;
+      const { last, firstMs, lastMs, runs } = found;
       if (last === null) continue;
       const later = successes.map((range) => firstAfter(range, found.lastMs)).filter((atMs) => atMs !== null);
       const isRepeated = repetitions.some((range) => includesTime(range, found.lastMs));
@@ -294,7 +286,7 @@ class ReportBuilder {
       const status = hasRecovered ? 'recovered' : kind === 'missed' ? 'missed' : 'failed';
       const recoveredMs = hasRecovered ? wallMs(Math.min(...recoveries)) : null;
       team[status] += 1;
-      this.#jobs.push({ job: name, owner, status, ...last, ...found, recoveredMs });
+      this.#jobs.push({ job: name, owner, status, firstMs, lastMs, runs, recoveredMs, ...last });
     }
   }
 
@@ -305,7 +297,8 @@ class ReportBuilder {
     unrepeated: readonly UnrepeatedRun[],
   ): ReadonlySet<WallMs> {
     const result = reportedOutcomeOf(range);
-    if (!(isFailedResult(result) || result === 'missed') || range.isTrial === true) return new Set();
+    const isUndone = isFailedResult(result) || result === 'missed';
+    if (!isUndone || range.isTrial === true || repetitions.length === 0) return noTimes;
     const isOwn = ({ runStamp }: { readonly runStamp?: Stamp }): boolean =>
       range.runStamp === undefined || (runStamp ?? range.runStamp) === range.runStamp;
     const { fromMs, toMs } = this.#query;
@@ -323,7 +316,7 @@ class ReportBuilder {
     const add = (status: RunStatus, times: OutcomeRange, isLeftOut?: ReadonlySet<WallMs>): void => {
       const runs = this.#runs.get(status) ?? new LatestRuns();
       this.#runs.set(status, runs);
-      runs.add(times, this.#query, (atMs) => (isLeftOut?.has(atMs) ? null : { ...run, atMs, status }));
+      runs.add(times, this.#query, (atMs) => (isLeftOut?.has(atMs) ? null : { atMs, status, ...run }));
     };
     const status = isFailedResult(run.result) ? 'failed' : run.result;
     const isBlockedRun = status === 'missed' && isBlocked(range.reason);

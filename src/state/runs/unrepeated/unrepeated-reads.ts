@@ -2,6 +2,7 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { wallMs } from '../../../common/units.ts';
 import type { JobRecord, Progress } from '../../jobs/records.ts';
 import type { TableReader } from '../../machine/overlay.ts';
+import { scanInSlices } from '../../machine/table-slices.ts';
 import { runLimits } from '../limits.ts';
 import { timeKey } from '../plan-ledger.ts';
 import { eachPurposeOf, isSameWork } from '../purposes.ts';
@@ -17,7 +18,9 @@ export const expiryOf = ({ recordedMs }: Pick<UnrepeatedRun, 'recordedMs'>): Wal
   wallMs(recordedMs + runLimits.outcomeDays * 86_400_000);
 
 /** Returns a separate record for each due time of a record. */
-export function eachRunOf({ laterMs = [], ...first }: UnrepeatedRun): readonly UnrepeatedRun[] {
+export function eachRunOf(record: UnrepeatedRun): readonly UnrepeatedRun[] {
+  if (record.laterMs === undefined) return [record];
+  const { laterMs, ...first } = record;
   if (laterMs.length === 0) return [first];
   return eachPurposeOf(first.purpose, laterMs).map((purpose) => ({
     ...first,
@@ -54,6 +57,24 @@ export function unrepeatedRuns(reads: Reads, job: JobName): readonly UnrepeatedR
   const runs: UnrepeatedRun[] = [];
   reads.scan('unrepeated', `${job}\0`, (_, one) => runs.push(...eachRunOf(one)) > 0);
   return runs.sort((a, b) => a.atMs - b.atMs);
+}
+
+/** Number of records that `unrepeatedByJob` reads at a time, which takes about a millisecond. */
+const RECORDS_PER_READ = 200;
+
+/** Yields `unrepeatedRuns` for all jobs that have any, in the order of their names. This is faster than a read for each job. */
+export function* unrepeatedByJob(reads: Reads): Generator<readonly UnrepeatedRun[], void> {
+  let runs: UnrepeatedRun[] = [];
+  const sorted = (): readonly UnrepeatedRun[] => runs.sort((a, b) => a.atMs - b.atMs);
+  for (const slice of scanInSlices(reads, 'unrepeated', '', RECORDS_PER_READ))
+    for (const record of slice) {
+      if (runs.length > 0 && runs[0]?.job !== record.job) {
+        yield sorted();
+        runs = [];
+      }
+      runs.push(...eachRunOf(record));
+    }
+  if (runs.length > 0) yield sorted();
 }
 
 /** Whether runs for this time may be among those that are only counted. */
