@@ -54,6 +54,7 @@ import { runReportRoutes } from './runs/report/routes.ts';
 import { runDetailRoutes } from './runs/run-details.ts';
 import { runRoutes } from './runs/runs.ts';
 import { statsRoutes } from './runs/stats.ts';
+import { queueRoutes } from './runs/wait-queues.ts';
 import { whyRoutes } from './runs/why/routes.ts';
 import { agendaRoutes } from './schedules/agenda-routes.ts';
 import { forecastRoutes } from './schedules/forecast-routes.ts';
@@ -135,6 +136,7 @@ export const routes: readonly Route[] = [
   ...chainRoutes,
   ...statsRoutes,
   ...launchRoutes,
+  ...queueRoutes,
   ...problemRoutes,
   ...problemAccountRoutes,
   ...acknowledgementRoutes,

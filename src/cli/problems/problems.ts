@@ -8,9 +8,10 @@ import { type ApiOptions, addApiOptions, settingsDifferencesIn } from '../progra
 import type { CliHost } from '../program/types.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
+import { quantity } from '../show/words.ts';
 import { showProblem } from './show-problem.ts';
 
-const causeColumns: readonly Column[] = [
+export const causeColumns: readonly Column[] = [
   'CAUSE',
   'SINCE',
   { title: 'JOBS', align: 'right' },
@@ -27,9 +28,9 @@ interface AcknowledgeOptions extends ApiOptions {
 
 export function addProblemsCommand(program: Command, host: CliHost): void {
   const problems = program.command('problems').description('List, show and acknowledge problems, grouped by cause');
-  addApiOptions(problems.command('list').description('List the causes of current problems').usage('[options]')).action(
-    (options: ApiOptions) => listCauses(options, host),
-  );
+  addApiOptions(
+    problems.command('list', { isDefault: true }).description('List the causes of current problems').usage('[options]'),
+  ).action((options: ApiOptions) => listCauses(options, host));
   addApiOptions(
     problems
       .command('show <cause>')
@@ -67,13 +68,9 @@ async function listCauses({ api, json }: ApiOptions, host: CliHost): Promise<voi
       const time = await timeFormatFor(client);
       if (leaderless !== '') host.output.out(`There has been no leader since ${time(leaderless)}, so no jobs start.\n`);
       if (rows.length + nodes.length > 0)
-        host.output.out(
-          renderTable(
-            causeColumns,
-            [...rows.map((cause) => causeRow(cause, time)), ...nodes.map((node) => nodeRow(node, time))],
-            painter(host),
-          ),
-        );
+        host.output.out(renderTable(causeColumns, causeRows(objectIn(answer), time), painter(host)));
+      const unlisted = (objectIn(answer).open?.causes ?? 0) - rows.filter(({ acknowledged }) => !acknowledged).length;
+      if (unlisted > 0) host.output.out(`and ${quantity(unlisted, 'more problem')}\n`);
       host.output.out(rows.length > 0 && differences !== '' ? `\n${differences}` : differences);
       if (rows.some(isAboutCrontab))
         host.output.out('\nTo see the crontab lines and what is wrong: carillon fleet status\n');
@@ -83,6 +80,11 @@ async function listCauses({ api, json }: ApiOptions, host: CliHost): Promise<voi
 
 const isAboutCrontab = (cause: JsonObject): boolean =>
   textOf(cause, 'state') === 'runs_twice' || textOf(cause, 'kind') === 'crontab';
+
+export const causeRows = (problems: Answer<'GET /v1/problems'>, time: TimeFormat): readonly (readonly string[])[] => [
+  ...objectsOf(problems, 'causes').map((cause) => causeRow(cause, time)),
+  ...objectsOf(problems, 'nodes').map((node) => nodeRow(node, time)),
+];
 
 function causeRow(cause: Answer<'GET /v1/problems'>['causes'][number], time: TimeFormat) {
   const jobs = listOf(cause, 'jobs');

@@ -3,7 +3,7 @@ import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { rerunLimits } from '../../state/reruns/limits.ts';
 import type { Answer, Listed } from '../client/answer-types.ts';
-import { type ApiClient, listOf, objectIn, objectsIn, objectsOf, withApi } from '../client/api-client.ts';
+import { type ApiClient, objectIn, objectsIn, objectsOf, withApi } from '../client/api-client.ts';
 import {
   type ApiOptions,
   addApiOptions,
@@ -13,8 +13,10 @@ import {
 } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { shownReason } from '../runs/execution-requests.ts';
-import { shownParams } from '../runs/params.ts';
+import { singleRows } from '../show/groups.ts';
 import { type Column, Progress, painter, renderTable, shownTime } from '../show/table.ts';
+import { remainingText } from '../show/words.ts';
+import { showPlan } from './show-plan.ts';
 
 interface RerunOptions extends ApiOptions, SelectorOptions {
   readonly from?: string;
@@ -82,31 +84,15 @@ async function runRerun(id: string | undefined, options: RerunOptions, host: Cli
 
 const path = (id: string) => `v1/reruns/${encodeURIComponent(id)}` as const;
 
-const readRerun = (client: ApiClient, id: string) =>
-  client.ask({ method: 'GET', path: path(id), about: `rerun ${visible(id)}` });
+const readRerun = (client: ApiClient, id: string, steps: 'all' | 'notable' | 'none' = 'all') =>
+  client.ask({
+    method: 'GET',
+    path: steps === 'all' ? path(id) : `${path(id)}?steps=${steps}`,
+    about: `rerun ${visible(id)}`,
+  });
 
-type Plan = Answer<'POST /v1/reruns/plan'>;
 type Rerun = Listed<'GET /v1/reruns'>;
 type Step = Answer<'GET /v1/reruns/{rerun}'>['steps'][number];
-
-/** Columns of the table of runs that a rerun would repeat. The last columns are omitted if they would be empty. */
-const stepColumns: readonly Column[] = ['SCHEDULED', 'JOB', 'OUTCOME', 'PARAMETERS', 'TRIGGERS'];
-const leftOutColumns: readonly Column[] = ['LEFT OUT', { title: 'RUNS', align: 'right' }, 'FIRST', 'REASON'];
-
-const stepRow = (step: Plan['steps'][number] | Step) => [
-  shownTime(textOf(step, 'scheduled_at')),
-  textOf(step, 'job'),
-  textOf(step, 'outcome'),
-  shownParams(step.params),
-  listOf(step, 'triggers').join(' '),
-];
-
-const leftOutRow = (runs: Plan['left_out'][number]) => [
-  textOf(runs, 'job'),
-  String(numberOf(runs, 'runs')),
-  shownTime(textOf(runs, 'from')),
-  textOf(runs, 'reason'),
-];
 
 async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost): Promise<void> {
   const { from, to, state, skipRecovered, run, atOnce, json, wait } = options;
@@ -140,32 +126,17 @@ async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost
     // another day.
     const times = from === undefined ? {} : { from: textOf(plan, 'from'), to: textOf(plan, 'to') };
     const body = JSON.stringify({ ...wish, ...times, plan: id });
-    const started = await client.ask({ method: 'POST', path: 'v1/reruns', about, body });
+    const started = await client.ask({
+      method: 'POST',
+      path: json && !wait ? 'v1/reruns' : 'v1/reruns?steps=none',
+      about,
+      body,
+    });
     const number = numberOf(objectIn(started), 'id');
     if (!json) host.output.error(`Started rerun ${number}. To see its progress: carillon jobs rerun ${number}\n`);
     if (wait) await awaitRerun(client, String(number), json, host);
     else if (json) host.output.out(`${started.text}\n`);
   }
-}
-
-function showPlan(plan: Plan, host: CliHost): void {
-  const paint = painter(host);
-  const steps = objectsOf(plan, 'steps').map(stepRow);
-  const isShown = stepColumns.map((_, at) => at < 3 || steps.some((row) => row[at] !== ''));
-  const leftOut = objectsOf(plan, 'left_out').map(leftOutRow);
-  const tables = [
-    {
-      columns: stepColumns.filter((_, at) => isShown[at]),
-      rows: steps.map((row) => row.filter((_, at) => isShown[at])),
-    },
-    { columns: leftOutColumns, rows: leftOut },
-  ];
-  const shown = tables
-    .filter(({ rows }) => rows.length > 0)
-    .map(({ columns, rows }) => renderTable(columns, rows, paint));
-  host.output.out(shown.join('\n'));
-  for (const note of objectsOf(plan, 'notes'))
-    host.output.error(`${visible(textOf(note, 'job'))}: ${visible(textOf(note, 'message'))}\n`);
 }
 
 const rerunColumns: readonly Column[] = [
@@ -209,19 +180,20 @@ const ends = ['succeeded', 'failed', 'cancelled'] as const;
 /** Shows the progress until the rerun has ended. Ctrl-C ends only this command, and the rerun continues. */
 async function awaitRerun(client: ApiClient, id: string, json: true | undefined, host: CliHost): Promise<void> {
   const doneIn = (rerun: Rerun): number => ends.reduce((sum, key) => sum + numberOf(rerun, key), 0);
-  let answer = await readRerun(client, id);
+  let answer = await readRerun(client, id, 'none');
   const progress = new Progress(host, 'Repeating runs', numberOf(objectIn(answer), 'total'));
   try {
     while (textOf(objectIn(answer), 'ended_at') === '') {
       while (progress.done < doneIn(objectIn(answer))) progress.advance();
+      progress.estimate(remainingText(objectIn(answer).remaining_ms));
       await host.clock.pause(pollMs, new AbortController().signal);
-      answer = await readRerun(client, id);
+      answer = await readRerun(client, id, 'none');
     }
   } finally {
     progress.end();
   }
   const rerun = objectIn(answer);
-  if (json) host.output.out(`${answer.text}\n`);
+  if (json) host.output.out(`${(await readRerun(client, id)).text}\n`);
   const result = `rerun ${visible(id)}: ${ends.map((key) => `${numberOf(rerun, key)} ${key}`).join(', ')}`;
   if (doneIn(rerun) > numberOf(rerun, 'succeeded'))
     throw new CliError(`${result}; to see the results: carillon jobs rerun ${visible(id)}`, exitCodes.jobFailed);
@@ -239,20 +211,22 @@ function stepState(step: Step): string {
 }
 
 async function showRerun(client: ApiClient, id: string, { json }: RerunOptions, host: CliHost): Promise<void> {
-  const answer = await readRerun(client, id);
-  const rerun = objectIn(answer);
   if (json) {
-    host.output.out(`${answer.text}\n`);
+    host.output.out(`${(await readRerun(client, id)).text}\n`);
     return;
   }
+  const notable = objectIn(await readRerun(client, id, 'notable'));
+  const isLong = numberOf(notable, 'total') > singleRows;
+  const rerun = isLong ? notable : objectIn(await readRerun(client, id));
   const paint = painter(host);
-  const rows = objectsOf(rerun, 'steps').map((step) => [
-    ...stepRow(step).slice(0, 2),
-    stepState(step),
-    shownReason(step),
-  ]);
-  const columns = ['SCHEDULED', 'JOB', 'STATE', 'REASON'];
-  host.output.out(`${renderTable(rerunColumns, [rerunRow(rerun)], paint)}\n${renderTable(columns, rows, paint)}`);
+  const rows = objectsOf(rerun, 'steps')
+    .slice(0, singleRows)
+    .map((step) => [shownTime(textOf(step, 'scheduled_at')), textOf(step, 'job'), stepState(step), shownReason(step)]);
+  const remaining = remainingText(rerun.remaining_ms);
+  host.output.out(renderTable(rerunColumns, [rerunRow(rerun)], paint));
+  if (remaining !== '') host.output.out(`At this rate: ${remaining}\n`);
+  if (rows.length > 0) host.output.out(`\n${renderTable(['SCHEDULED', 'JOB', 'STATE', 'REASON'], rows, paint)}`);
+  if (isLong) host.output.error('To list each run, add --json\n');
 }
 
 async function stopRerun(

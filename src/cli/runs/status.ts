@@ -17,7 +17,7 @@ import { healthText, readUnrepeatedText } from './unrepeated.ts';
 export function addStatusCommand(program: Command, host: CliHost): void {
   const status = program
     .command('status [job]')
-    .description("Show how a job is doing. Without a job, show the cluster's running, waiting and failed jobs")
+    .description('Show how a job is doing. Without a job, show the problems of the cluster, and what runs and waits')
     .usage('[job] [options]');
   addApiOptions(status).action((job: string | undefined, options: ApiOptions) =>
     job === undefined ? showCluster(options, host) : showJob(job, options, host),
@@ -25,13 +25,18 @@ export function addStatusCommand(program: Command, host: CliHost): void {
 }
 
 async function showCluster(options: ApiOptions, host: CliHost): Promise<void> {
-  await showTop({ ...options, once: true }, host);
-  if (options.json) return;
-  await withApi(options.api, host, async (client) =>
-    host.output.out(await readUnrepeatedText(client, {}, await timeFormatFor(client), host)),
-  );
+  if (options.json) return showTop({ ...options, once: true }, host);
+  // The server reads both at the same time.
+  const [unrepeated] = await Promise.all([
+    withApi(options.api, host, async (client) =>
+      readUnrepeatedText(client, { limit: briefUnrepeated }, await timeFormatFor(client), host),
+    ),
+    showTop({ ...options, once: true }, host, true),
+  ]);
+  host.output.out(unrepeated);
 }
 
+const briefUnrepeated = 3;
 const listedExecutions = 5;
 
 async function showJob(name: string, options: ApiOptions, host: CliHost): Promise<void> {

@@ -3,7 +3,7 @@ import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { toPlainText } from '../../encoding/plain-text.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { problemLimits } from '../../state/problems/limits.ts';
-import type { AnyExecution, Listed } from '../client/answer-types.ts';
+import type { Answer, AnyExecution, Listed } from '../client/answer-types.ts';
 import {
   type ApiClient,
   type ApiRequest,
@@ -16,11 +16,12 @@ import {
 } from '../client/api-client.ts';
 import { streamEvents } from '../client/event-stream.ts';
 import { clusterTimezone } from '../client/time-zones.ts';
+import { causeColumns, causeRows } from '../problems/problems.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, type Screen, type ScreenSize } from '../program/types.ts';
 import { type Column, type Paint, painter, renderTable, type StyleName, shownDuration } from '../show/table.ts';
 import { timesIn } from '../show/time-zone.ts';
-import { quantity } from '../show/words.ts';
+import { quantity, remainingText } from '../show/words.ts';
 import { eventText } from './events.ts';
 
 const introducer = '\u001b';
@@ -64,10 +65,14 @@ export interface Frame {
   readonly problem: string | null;
   /** Lines about recent events, newest first. Null if the server doesn't support events, or hasn't sent any yet. */
   readonly recent: readonly string[] | null;
+  /** True for `carillon status`, which must fit on one screen. */
+  readonly isBrief?: boolean;
 }
 
 /** Maximum number of rows that are requested and shown per section. Further rows are only counted. */
 const maxRows = 500;
+const briefRows = 3;
+const briefCauses = 6;
 const headLines = 3;
 const keys = 'q quit   s sort   r reverse   ↑ ↓ PgUp PgDn scroll';
 
@@ -80,6 +85,7 @@ const runningColumns: readonly Column[] = [
   'WRITES',
 ];
 const waitingColumns: readonly Column[] = ['JOB', 'DUE', 'REASON'];
+const queueColumns: readonly Column[] = [{ title: 'RUNS', align: 'right' }, 'WAIT FOR', 'ESTIMATE'];
 const failingColumns: readonly Column[] = ['JOB', 'STATUS', 'LAST ERROR', { title: 'ERRORS', align: 'right' }];
 
 /** Returns how many lines the screen has between the header and the line with the keys. */
@@ -107,8 +113,8 @@ export const plainLines = (frame: Frame, view: View, paint: Paint): readonly str
   ...bodyLines(frame, view, paint),
 ];
 
-function headOf({ api, nowMs, snapshot, problem }: Frame, paint: Paint): readonly string[] {
-  const { leader, jobs, running, waiting, failing } = snapshot;
+function headOf({ api, nowMs, snapshot, problem, isBrief }: Frame, paint: Paint): readonly string[] {
+  const { leader, jobs, waiting, totals } = snapshot;
   const time = timesIn(snapshot.timezone);
   const since = snapshot.leaderlessSince === '' ? '' : ` since ${time(snapshot.leaderlessSince)}`;
   const leads = leader === null ? paint('red', `no leader${since}`) : `leader ${visible(leader)}`;
@@ -116,20 +122,20 @@ function headOf({ api, nowMs, snapshot, problem }: Frame, paint: Paint): readonl
     number > 0 ? paint(style, `${number} ${what}`) : `${number} ${what}`;
   const counts = [
     quantity(jobs, 'job'),
-    count(running.length, 'running', 'cyan'),
-    ...(waiting === null ? [] : [count(waiting.length, 'waiting', 'yellow')]),
-    count(failing.length, 'failing', 'red'),
+    count(totals.running, 'running', 'cyan'),
+    ...(waiting === null ? [] : [count(totals.waiting, 'waiting', 'yellow')]),
+    count(totals.failing, 'failing', 'red'),
   ];
   return [
-    `${paint('bold', 'carillon top')}   ${api}   ${leads}   ${time(new Date(nowMs).toISOString())}`,
+    `${paint('bold', isBrief ? 'carillon status' : 'carillon top')}   ${api}   ${leads}   ${time(new Date(nowMs).toISOString())}`,
     problem === null ? counts.join('   ') : paint('red', visible(problem)),
     '',
   ];
 }
 
 /** Returns everything below the header. */
-export function bodyLines({ nowMs, snapshot, recent }: Frame, view: View, paint: Paint): readonly string[] {
-  const { running, waiting, failing } = snapshot;
+export function bodyLines({ nowMs, snapshot, recent, isBrief }: Frame, view: View, paint: Paint): readonly string[] {
+  const { running, waiting, failing, totals, problems, queues } = snapshot;
   const time = timesIn(snapshot.timezone);
   const now = new Date(nowMs).toISOString();
   const runningRows = sorted(running, view).map(({ job, started_at: startedAt, node, attempt, execution, output }) => [
@@ -152,28 +158,43 @@ export function bodyLines({ nowMs, snapshot, recent }: Frame, view: View, paint:
     String(errors),
   ]);
   const order = `sorted by ${view.sort}${view.isReversed ? ', reversed' : ''}`;
+  const causes = problems === null ? [] : causeRows(problems, time);
+  const unlisted = problems === null ? 0 : (problems.open?.causes ?? 0) - objectsOf(problems, 'causes').length;
+  const listed = (title: string, columns: readonly Column[], rows: Rows, total: number, brief = briefRows) =>
+    isBrief && total === 0 ? [] : section(title, columns, rows.slice(0, isBrief ? brief : maxRows), total, paint);
+  const queueRows = queues.map(({ runs, text, remaining_ms: ms }) => [String(runs), text, remainingText(ms)]);
+  // A few waiting runs are clearer one by one.
+  const hasQueues = queues.length > 0 && totals.waiting > briefRows;
+  const showsRuns = waiting !== null && !(isBrief && hasQueues);
   return [
-    ...section(`Running, ${order}`, runningColumns, runningRows, paint),
-    ...(waiting === null ? [] : section('Waiting', waitingColumns, waitingRows, paint)),
-    ...section('Failing', failingColumns, failingRows, paint),
+    ...(causes.length === 0
+      ? []
+      : listed('Problems', causeColumns, causes, causes.length + Math.max(0, unlisted), briefCauses)),
+    ...(hasQueues ? listed('Queues', queueColumns, queueRows, queues.length) : []),
+    ...listed(`Running, ${order}`, runningColumns, runningRows, totals.running),
+    ...(showsRuns ? listed('Waiting', waitingColumns, waitingRows, totals.waiting) : []),
+    ...listed('Failing', failingColumns, failingRows, totals.failing),
     ...(recent === null ? [] : [paint('bold', 'Recent events'), ...(recent.length === 0 ? [nothing] : recent), '']),
   ];
 }
 
 const nothing = '  nothing';
 
+type Rows = Parameters<typeof renderTable>[1];
+
 function section(
   title: string,
   columns: readonly Column[],
-  rows: Parameters<typeof renderTable>[1],
+  rows: Rows,
+  total: number,
   paint: Paint,
 ): readonly string[] {
-  if (rows.length === 0) return [paint('bold', title), nothing, ''];
-  const table = renderTable(columns, rows.slice(0, maxRows), (style, text) =>
+  if (total === 0) return [paint('bold', title), nothing, ''];
+  const table = renderTable(columns, rows, (style, text) =>
     // Column titles are dimmed instead of bold, so that section titles are more prominent.
     paint(style === 'bold' ? 'dim' : style, text),
   );
-  const more = rows.length > maxRows ? [`  and ${rows.length - maxRows} more`] : [];
+  const more = total > rows.length ? [`  and ${total - rows.length} more`] : [];
   return [
     paint('bold', title),
     ...table
@@ -209,50 +230,69 @@ async function readSnapshot(client: ApiClient, timeoutMs?: number): Promise<Snap
   } as const;
   const page = `_start=0&_end=${maxRows}`;
   const failing = `_sort=last_error&_order=DESC&${page}`;
-  const [leader, busy, queued, later, unwell, failed, partly, jobs, timezone] = await Promise.all([
-    client.send({ ...request, path: 'v1/leader' }),
-    readRunning(client, request),
-    client.send({ ...request, path: `v1/launches?state=queued&${page}` }),
-    client.send({ ...request, path: `v1/executions?state=waiting&${page}` }),
-    readUnwellJobs(client, request),
-    client.ask({ ...request, path: `v1/jobs?status=failed&${failing}` }),
-    client.ask({ ...request, path: `v1/jobs?status=partially_failed&${failing}` }),
-    client.ask({ ...request, path: 'v1/jobs?_start=0&_end=0' }),
-    clusterTimezone(client, request),
-  ]);
+  const [leader, busy, queued, later, queues, { problems, unwell }, failed, partly, jobs, timezone] = await Promise.all(
+    [
+      client.send({ ...request, path: 'v1/leader' }),
+      readRunning(client, request),
+      client.send({ ...request, path: `v1/launches?state=queued&${page}` }),
+      client.send({ ...request, path: `v1/executions?state=waiting&${page}` }),
+      client.send({ ...request, path: 'v1/queues' }),
+      readProblems(client, request),
+      client.ask({ ...request, path: `v1/jobs?status=failed&${failing}` }),
+      client.ask({ ...request, path: `v1/jobs?status=partially_failed&${failing}` }),
+      client.ask({ ...request, path: 'v1/jobs?_start=0&_end=0' }),
+      clusterTimezone(client, request),
+    ],
+  );
   // The other waiting executions are in the list of launches.
   const retries = later.status === 200 ? objectsIn(later).filter((one) => 'attempts' in one) : [];
+  const waiting = queued.status === 200 ? [...objectsIn(queued), ...retries].map(waitingRow) : null;
+  const failingRows = [...objectsIn(failed), ...objectsIn(partly)]
+    .map(failingRow)
+    .filter(({ job }) => unwell === null || unwell.has(job));
+  const { counts } = problems ?? {};
+  const allFailing = counts ? counts.failed + counts.partially_failed + counts.lost : failed.total + partly.total;
+  const summary = queues.status === 200 ? objectIn(queues) : { total: queued.total + retries.length, queues: [] };
+  const isCut = Math.max(queued.total, later.total) > maxRows;
   return {
     timezone,
     leader: (leader.status === 200 && textOf(objectIn(leader), 'Name')) || null,
     leaderlessSince: leader.leaderlessSince,
     jobs: jobs.total,
     running: busy.map(runningRow),
-    waiting: queued.status === 200 ? [...objectsIn(queued), ...retries].map(waitingRow) : null,
-    failing: [...objectsIn(failed), ...objectsIn(partly)]
-      .map(failingRow)
-      .filter(({ job }) => unwell === null || unwell.has(job)),
+    waiting,
+    failing: failingRows,
+    totals: {
+      running: busy.length,
+      waiting: isCut ? summary.total : (waiting?.length ?? 0),
+      failing: unwell === null || failed.total + partly.total > maxRows ? allFailing : failingRows.length,
+    },
+    problems,
+    queues: objectsOf(summary, 'queues'),
   };
 }
 
 /**
- * Returns the names of all jobs that have a problem, or null if the server doesn't list problems. The `status` of a job
- * can't be used, because it is also `failed` after a user has stopped a run.
+ * Returns the problems, and the names of all jobs that have one. The `status` of a job can't be used instead, because it
+ * is also `failed` after a user has stopped a run. Both are null if the server doesn't list problems, and the names also
+ * if there are too many.
  */
-async function readUnwellJobs(
+async function readProblems(
   client: ApiClient,
   request: Omit<ApiRequest<'GET'>, 'path'>,
-): Promise<ReadonlySet<string> | null> {
-  const names = new Set<string>();
-  for (let start = 0; start < maxRows; start += problemLimits.listedProblems) {
-    const answer = await client.send({ ...request, path: `v1/problems?_start=${start}` });
-    if (answer.status !== 200) return null;
-    const problems = objectsOf(objectIn(answer), 'problems');
-    for (const problem of problems) names.add(textOf(problem, 'job'));
-    // A page contains this number of jobs for each kind of problem.
-    if (problems.length < problemLimits.listedProblems) break;
+): Promise<{ readonly problems: Snapshot['problems']; readonly unwell: ReadonlySet<string> | null }> {
+  const first = await client.send({ ...request, path: 'v1/problems?_start=0' });
+  if (first.status !== 200) return { problems: null, unwell: null };
+  const problems = objectIn(first);
+  const most = Math.max(0, ...Object.values(problems.counts ?? {}));
+  if (most > maxRows) return { problems, unwell: null };
+  const listed = [...objectsOf(problems, 'problems')];
+  // A page contains this number of jobs for each kind of problem.
+  for (let start = problemLimits.listedProblems; start < most; start += problemLimits.listedProblems) {
+    const page = await client.ask({ ...request, path: `v1/problems?_start=${start}` });
+    listed.push(...objectsOf(objectIn(page), 'problems'));
   }
-  return names;
+  return { problems, unwell: new Set(listed.map((problem) => textOf(problem, 'job'))) };
 }
 
 /**
@@ -299,8 +339,8 @@ const failingRow = (job: Listed<'GET /v1/jobs'>) => ({
 });
 
 /** The data as JSON (docs/reference/command-line.md). Rows are printed as they are, so their keys must not change. */
-export const snapshotJson = ({ leader, jobs, running, waiting, failing }: Snapshot): string =>
-  JSON.stringify({ leader, jobs, running, waiting, failing });
+export const snapshotJson = ({ leader, jobs, running, waiting, failing, totals, queues }: Snapshot): string =>
+  JSON.stringify({ leader, jobs, running, waiting, failing, totals, queues });
 
 /** The state of the cluster, as reported by one server. */
 interface Snapshot {
@@ -316,6 +356,11 @@ interface Snapshot {
   readonly waiting: readonly ReturnType<typeof waitingRow>[] | null;
   /** The jobs whose last run failed, apart from runs that a user has stopped. */
   readonly failing: readonly ReturnType<typeof failingRow>[];
+  /** The lists above have at most `maxRows` rows of each kind. */
+  readonly totals: Readonly<Record<'running' | 'waiting' | 'failing', number>>;
+  /** Null if the server doesn't list problems. */
+  readonly problems: Answer<'GET /v1/problems'> | null;
+  readonly queues: Readonly<Answer<'GET /v1/queues'>['queues']>;
 }
 
 const sorts = ['duration', 'job', 'node'] as const;
@@ -396,13 +441,13 @@ export function addTopCommand(program: Command, host: CliHost): void {
   addApiOptions(top).action((options: TopOptions) => showTop(options, host));
 }
 
-export async function showTop({ api, json, once }: TopOptions, host: CliHost): Promise<void> {
+export async function showTop({ api, json, once }: TopOptions, host: CliHost, isBrief = false): Promise<void> {
   const { openScreen } = host.terminal;
   await withApi(api, host, async (client) => {
     const snapshot = await readSnapshot(client);
     if (json) host.output.out(`${snapshotJson(snapshot)}\n`);
     else if (once || openScreen === null) {
-      const frame = { api: client.url.href, nowMs: host.clock.nowMs(), snapshot, problem: null, recent: null };
+      const frame = { api: client.url.href, nowMs: host.clock.nowMs(), snapshot, problem: null, recent: null, isBrief };
       host.output.out(`${plainLines(frame, firstView, painter(host)).join('\n').trimEnd()}\n`);
     } else await new Top(client, host, snapshot).run(openScreen());
   });

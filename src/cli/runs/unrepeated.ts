@@ -44,11 +44,15 @@ export function unrepeatedText(
 /** The same for a job, an owner or the whole cluster. Empty if the server doesn't list such runs, like Dkron. */
 export async function readUnrepeatedText(
   client: ApiClient,
-  { job, owner }: { readonly job?: string | undefined; readonly owner?: string | undefined },
+  {
+    job,
+    owner,
+    limit = listedUnrepeated,
+  }: { readonly job?: string | undefined; readonly owner?: string | undefined; readonly limit?: number },
   time: TimeFormat,
   host: CliHost,
 ): Promise<string> {
-  const query = new URLSearchParams({ limit: String(listedUnrepeated), ...(job && { job }), ...(owner && { owner }) });
+  const query = new URLSearchParams({ limit: String(limit), ...(job && { job }), ...(owner && { owner }) });
   const answer = await client.send({ method: 'GET', path: `v1/not-repeated-runs?${query}`, about: 'the runs' });
   const selection = ['--not-repeated', job && `--job ${job}`, owner && `--owner ${wordOf(owner)}`];
   return answer.status === 200

@@ -81,6 +81,7 @@ export class Progress {
   readonly #total: number;
   #done = 0;
   #shownPercent = -1;
+  #estimate = '';
 
   constructor({ output, terminal }: Pick<CliHost, 'output' | 'terminal'>, label: string, total: number) {
     this.#write = terminal.isErrorTty ? (text) => output.error(text) : null;
@@ -102,6 +103,14 @@ export class Progress {
     this.#draw();
   }
 
+  /** Shows this text after the bar. */
+  estimate(text: string): void {
+    if (text === this.#estimate) return;
+    this.#estimate = text;
+    this.#shownPercent = -1;
+    this.#draw();
+  }
+
   /** Removes the progress bar. */
   end(): void {
     this.#write?.('\r\u001b[K');
@@ -113,7 +122,8 @@ export class Progress {
     if (percent === this.#shownPercent) return;
     this.#shownPercent = percent;
     const filled = Math.floor((percent / 100) * barWidth);
+    const estimate = this.#estimate === '' ? '' : `, ${this.#estimate}\u001b[K`;
     const bar = '#'.repeat(filled).padEnd(barWidth, '.');
-    this.#write?.(`\r${this.#label} [${bar}] ${percent}% ${this.#done}/${this.#total}`);
+    this.#write?.(`\r${this.#label} [${bar}] ${percent}% ${this.#done}/${this.#total}${estimate}`);
   }
 }

@@ -1,4 +1,13 @@
+import { formatDuration } from '../../state/schedules/local-time.ts';
+
 /** The status of a job or an event contains Dkron's `success`. The command line always says `succeeded`. */
 export const statusWord = (status: string): string => (status === 'success' ? 'succeeded' : status);
 
 export const quantity = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
+
+/** Formats an estimate, such as `about 3 min left`. Empty if there is none. */
+export function remainingText(remainingMs: number | undefined): string {
+  if (remainingMs === undefined) return '';
+  const unitMs = remainingMs < 120_000 ? 1_000 : 60_000;
+  return `about ${formatDuration(Math.max(1, Math.round(remainingMs / unitMs)) * unitMs)} left`;
+}

@@ -9,6 +9,7 @@ export const executionsPerJob = 100;
 export const leaseMs = 20_000;
 export const leaseGraceMs = 10_000;
 export const listedLaunches = 10_000;
+export const listedProblemJobs = 1_000;
 export const maxCountedHeldDueTimes = 100;
 export const maxRetentionCount = 10_000;
 export const pauseReasonCharacters = 200;

@@ -59,3 +59,7 @@ function two(small: number, per: number, largeUnit: string, smallUnit: string): 
   const large = `${number(Math.floor(small / per))} ${largeUnit}`;
   return rest === 0 ? large : `${large} ${rest} ${smallUnit}`;
 }
+
+/** Formats an estimate, such as `about 3 min left`. */
+export const remainingWords = (ms: number): string =>
+  `about ${roughly(Math.max(1, Math.round(ms / 1_000)) * 1_000)} left`;

@@ -10,6 +10,7 @@ import { useTitle } from '../../components/use-title.ts';
 import { countText, locale } from '../../format/formats.ts';
 import { PauseButton } from '../pauses/pauses.tsx';
 import { NotRepeated } from '../reruns/not-repeated.tsx';
+import { Queues } from '../runs/list/queues.tsx';
 import { Acknowledged } from './acknowledge.tsx';
 import { ActiveRuns } from './active-runs.tsx';
 import { countOf, useProblems, useRenewProblems } from './count.tsx';
@@ -69,6 +70,7 @@ function ProblemsView() {
       {body.settings.length > 0 && (
         <Notice title="The servers have different settings.">{body.settings.map(({ text }) => text).join('; ')}</Notice>
       )}
+      <Queues team={team} />
       <div className="columns">
         <div className="stack">
           <NodeProblems nodes={body.nodes} />

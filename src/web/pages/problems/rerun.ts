@@ -1,6 +1,6 @@
 import { jobActions } from '../../api/actions.ts';
 import { request } from '../../api/client.ts';
-import { rerunSteps } from '../../api/server-limits.ts';
+import { listedProblemJobs, rerunSteps } from '../../api/server-limits.ts';
 import type { Problem } from '../../format/problem.ts';
 import { type Asked, rerunOrAsk } from '../reruns/start.ts';
 import type { Cause } from './words.ts';
@@ -21,15 +21,14 @@ export async function rerunJobs(cause: Cause, owner: string, all: Asked): Promis
 }
 
 /**
- * Loads the jobs with this problem that aren't running, up to `rerunSteps` jobs. A single response of the API contains
- * at most the same number of jobs.
+ * Loads the jobs with this problem that aren't running, as many as one response of the API can contain.
  */
 async function loadIdleJobs({ id, job_count: count }: Cause, owner: string): Promise<readonly Problem[]> {
   const idle: Problem[] = [];
-  for (let start = 0; start < count && idle.length < rerunSteps; start += rerunSteps) {
-    const query = { cause: id, owner, _start: start, _end: start + rerunSteps };
+  for (let start = 0; start < count && idle.length < listedProblemJobs; start += listedProblemJobs) {
+    const query = { cause: id, owner, _start: start, _end: start + listedProblemJobs };
     const { body } = await request('GET /v1/problems', { query });
     idle.push(...body.problems.filter(({ running }) => running !== true));
   }
-  return idle.slice(0, rerunSteps);
+  return idle.slice(0, listedProblemJobs);
 }

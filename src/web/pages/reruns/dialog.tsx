@@ -10,7 +10,7 @@ import { toggled } from '../../components/toggled.ts';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { countText } from '../../format/formats.ts';
 import { withLocalTimes } from '../../format/time-of-day.ts';
-import { detailsOf, limitedTo, rowsOf } from './plan-rows.ts';
+import { detailsOf, limitedTo, rowsOf, summaryOf } from './plan-rows.ts';
 import { RerunProgress, StopRerun, useRerun } from './progress.tsx';
 import { type Asked, dialog, loadPlan, newRunsOf, type Plan, start, started } from './start.ts';
 
@@ -25,6 +25,10 @@ export function RerunDialog() {
     </>
   );
 }
+
+/** A plan with more jobs is summarized. With many more, nobody would choose among them, so they aren't listed. */
+const summarizedJobs = 20;
+const listedJobs = 1_000;
 
 const close = (): void => dialog.ask(null);
 
@@ -52,7 +56,9 @@ function Choice({ asked }: { readonly asked: Asked }) {
   const current = usePlan(wanted, !isEmpty);
   const plan = isEmpty ? undefined : current.data;
   const count = plan === undefined ? checked.size : plan.steps.length + newRunsOf(wanted).length;
-  const details = all === undefined ? undefined : detailsOf(asked, all);
+  const isListed = own.length + followers.length <= listedJobs;
+  const isSummarized = own.length > summarizedJobs || !isListed;
+  const details = all === undefined || !isListed ? undefined : detailsOf(asked, all);
   const starting = new Set(plan?.steps.map(({ job }) => job));
   const following = new Set(plan?.jobs.filter(({ follows }) => follows).map(({ job }) => job));
   const submit = async (shown: Plan): Promise<void> => {
@@ -76,8 +82,15 @@ function Choice({ asked }: { readonly asked: Asked }) {
       {!('runs' in asked) && (whole.data !== undefined || whole.isError || latest) && (
         <Extent whole={whole.data} latest={latest} setLatest={setLatest} />
       )}
-      <ul className="jobs-to-start" aria-label="Jobs to start">
-        {own.map(({ job, owner }) => (
+      {isSummarized && plan !== undefined && (
+        <ul aria-label="Summary">
+          {summaryOf(plan).map((line) => (
+            <li key={line}>{withLocalTimes(line)}</li>
+          ))}
+        </ul>
+      )}
+      <ul className="jobs-to-start" aria-label="Jobs to start" hidden={!isListed}>
+        {(isListed ? own : []).map(({ job, owner }) => (
           <li key={job}>
             <label>
               <input
@@ -97,9 +110,11 @@ function Choice({ asked }: { readonly asked: Asked }) {
           </li>
         ))}
       </ul>
-      {followers.length > 0 && <h2>Jobs that follow</h2>}
-      <ul className="jobs-to-start" aria-label="Jobs that follow" hidden={followers.length === 0}>
-        {followers.map(({ job, owner }) => (
+      {followers.length > 0 && (
+        <h2>{isListed ? 'Jobs that follow' : `Followed by ${countText(followers.length, 'job')}`}</h2>
+      )}
+      <ul className="jobs-to-start" aria-label="Jobs that follow" hidden={followers.length === 0 || !isListed}>
+        {(isListed ? followers : []).map(({ job, owner }) => (
           <li key={job}>
             <span>{job}</span>
             <span className="quiet">{owner}</span>
@@ -107,7 +122,7 @@ function Choice({ asked }: { readonly asked: Asked }) {
           </li>
         ))}
       </ul>
-      <Notes notes={plan?.notes ?? []} />
+      <Notes notes={isSummarized ? [] : (plan?.notes ?? [])} />
       <Problem error={error ?? current.error?.message ?? null} />
       <div className="dialog-buttons">
         <DialogDismiss className="button">Cancel</DialogDismiss>

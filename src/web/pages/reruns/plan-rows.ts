@@ -54,3 +54,27 @@ export function detailsOf(asked: Asked, { steps, left_out: leftOut }: Plan): Rea
   }
   return details;
 }
+
+const listedGroups = 10;
+
+/** Adds up counts with the same key, and returns the largest sums. */
+function largest(counts: readonly (readonly [key: string, count: number])[]): readonly (readonly [string, number])[] {
+  const sums = new Map<string, number>();
+  for (const [key, count] of counts) sums.set(key, (sums.get(key) ?? 0) + count);
+  return [...sums].sort(([, a], [, b]) => b - a).slice(0, listedGroups);
+}
+
+/** Describes a long plan in a few lines, one for each reason why runs are repeated or left out, and for each note. */
+export function summaryOf({ steps, left_out: leftOut, notes }: Plan): readonly string[] {
+  return [
+    ...largest(steps.map(({ outcome = '' }) => [outcome, 1])).map(
+      ([outcome, runs]) => `Repeats ${countText(runs, `${outcome} run`.trim())}`,
+    ),
+    ...largest(leftOut.map(({ reason, runs }) => [reason, runs])).map(
+      ([reason, runs]) => `Leaves out ${countText(runs, 'run')}: ${runs === 1 ? 'it' : 'each'} ${reason}`,
+    ),
+    ...largest(notes.map(({ message }) => [message, 1])).map(
+      ([message, jobs]) => `${countText(jobs, 'job')}: ${message}`,
+    ),
+  ];
+}

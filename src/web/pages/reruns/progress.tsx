@@ -9,6 +9,7 @@ import { Problem } from '../../components/dialog-parts.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { State } from '../../components/state.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
+import { remainingWords } from '../../format/duration.ts';
 import { countText, locale } from '../../format/formats.ts';
 import { jobPath, whyPath } from '../../format/job-state.ts';
 import { shownRunStates } from '../../format/states.ts';
@@ -18,10 +19,10 @@ import { timeOfDay } from '../../format/time-of-day.ts';
 type Rerun = Operations['GET /v1/reruns']['answer'][number];
 type Step = Operations['GET /v1/reruns/{rerun}']['answer']['steps'][number];
 
-export const useRerun = (id: number) =>
+export const useRerun = (id: number, steps: 'notable' | 'none' = 'none') =>
   useLiveQuery(
     'GET /v1/reruns/{rerun}',
-    {},
+    { steps },
     { path: { rerun: String(id) }, concerns: ({ topic }) => topic === 'execution' || topic === 'launch' },
   );
 
@@ -42,6 +43,7 @@ export function RerunProgress({ rerun }: Pick<Props, 'rerun'>) {
       : countText(total, 'run'),
     ...(failed === 0 ? [] : [`${failed.toLocaleString(locale)} failed`]),
     ...(cancelled === 0 ? [] : [`${cancelled.toLocaleString(locale)} cancelled`]),
+    ...(rerun.remaining_ms === undefined ? [] : [remainingWords(rerun.remaining_ms)]),
   ].join(', ');
   if (total === waiting + succeeded) return <p className="quiet">{facts}</p>;
   return (
@@ -77,14 +79,16 @@ export function StopRerun({ rerun: { id, state }, title, renew }: Props) {
 }
 
 function Steps({ id }: { readonly id: number }) {
-  const { answer, error } = useRerun(id);
-  const steps = (answer?.body.steps ?? []).filter(({ state }) => state !== 'waiting' && state !== 'succeeded');
+  const { answer, error } = useRerun(id, 'notable');
+  const { steps = [], running = 0, failed = 0, cancelled = 0 } = answer?.body ?? {};
+  const more = running + failed + cancelled - steps.length;
   if (answer === undefined && error !== null) return <p role="alert">{error.message}</p>;
   return (
     <ul className="problem-jobs">
       {steps.map((step) => (
         <StepItem key={`${step.job} ${step.scheduled_at}`} step={step} />
       ))}
+      {more > 0 && <li className="quiet">and {more.toLocaleString(locale)} more</li>}
     </ul>
   );
 }

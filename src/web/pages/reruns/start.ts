@@ -62,7 +62,9 @@ export async function start(asked: Asked, plan: Plan): Promise<number | null> {
   const jobs = newRunsOf(asked);
   // If nothing can start, the server's error says why.
   const isRerun = plan.steps.length > 0 || jobs.length === 0;
-  const rerun = isRerun ? await request('POST /v1/reruns', { body: { ...wishOf(asked), plan: plan.id } }) : null;
+  const rerun = isRerun
+    ? await request('POST /v1/reruns', { query: { steps: 'none' }, body: { ...wishOf(asked), plan: plan.id } })
+    : null;
   if ('runs' in asked && jobs.length > 0) await (asked.startNew ?? runNow)(jobs);
   return rerun?.body.id ?? null;
 }

@@ -14,6 +14,7 @@ import { ActiveRuns } from './active-runs.tsx';
 import { CopyLink } from './copy-link.tsx';
 import { Filters } from './filters.tsx';
 import { FoundOutputs } from './output-search.tsx';
+import { Queues } from './queues.tsx';
 import { RunChart } from './run-chart.tsx';
 import { RunList } from './run-list.tsx';
 import type { RunSummary } from './summary.ts';
@@ -58,6 +59,7 @@ export default function RunsPage() {
         <CopyLink view={view} />
       </div>
       <Filters view={view} change={change} />
+      <Queues team={team} />
       {isSearch ? (
         <FoundOutputs
           key={JSON.stringify([view.find, view.selected ?? period, team])}

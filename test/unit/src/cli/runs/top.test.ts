@@ -40,6 +40,9 @@ const picture: Frame = {
     running: [row('b', '29:50', 'n2'), row('a', '29:00', 'n1'), row('c', '29:59', 'n0')],
     waiting: [{ job: 'w', scheduled_at: '2026-11-21T12:29:00Z', reason: 'queue' }],
     failing: [{ job: 'f', status: 'failed', last_error: '2026-11-21T12:00:00Z', error_count: 7 }],
+    totals: { running: 3, waiting: 1, failing: 1 },
+    problems: null,
+    queues: [],
   },
 };
 const bare = (_style: string, text: string): string => text;
@@ -79,7 +82,10 @@ describe('the screen of carillon top', () => {
 
   it('the screen fits any terminal size', () => {
     const running = Array.from({ length: 600 }, (_, index) => row(`job-${index}`, '29:50'));
-    const full = { ...picture, snapshot: { ...picture.snapshot, running } };
+    const full = {
+      ...picture,
+      snapshot: { ...picture.snapshot, running, totals: { running: 600, waiting: 1, failing: 1 } },
+    };
     for (const size of [
       { columns: 1, rows: 1 },
       { columns: 20, rows: 5 },
@@ -102,6 +108,7 @@ describe('the screen of carillon top', () => {
       waiting: null,
       running: [],
       failing: [],
+      totals: { running: 0, waiting: 0, failing: 0 },
     };
     const text = plainLines({ ...picture, snapshot, problem: 'no answer', recent: null }, firstView, bare).join('\n');
     expect(text).toContain('no leader since 2026-11-21T07:05:00Z');
@@ -210,6 +217,8 @@ describe('carillon top', () => {
     const [running] = JSON.parse(api.harness.send('GET', '/v1/busy').body as string);
     expect(JSON.parse(out)).toEqual({
       leader: expect.any(String),
+      totals: { running: 1, waiting: 0, failing: 1 },
+      queues: [],
       jobs: 2,
       running: [
         {

@@ -1,0 +1,75 @@
+import { numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
+import type { Answer } from '../client/answer-types.ts';
+import { listOf, objectsOf } from '../client/api-client.ts';
+import type { CliHost } from '../program/types.ts';
+import { shownParams } from '../runs/params.ts';
+import { largestGroups, singleRows, someJobs } from '../show/groups.ts';
+import { type Column, type Paint, painter, renderTable, shownTime } from '../show/table.ts';
+import { quantity } from '../show/words.ts';
+
+type Plan = Answer<'POST /v1/reruns/plan'>;
+
+const runs: Column = { title: 'RUNS', align: 'right' };
+
+/** Prints which runs a rerun would repeat, and which it leaves out. Long lists are grouped by reason. */
+export function showPlan(plan: Plan, host: CliHost): void {
+  const paint = painter(host);
+  const [steps, leftOut, notes] = [objectsOf(plan, 'steps'), objectsOf(plan, 'left_out'), objectsOf(plan, 'notes')];
+  const tables = [stepsText(steps, paint), leftOutText(leftOut, paint)];
+  host.output.out(tables.filter((table) => table !== '').join('\n'));
+  host.output.error(notesText(notes));
+  if (Math.max(steps.length, leftOut.length, notes.length) > singleRows)
+    host.output.error('To list each run, add --json\n');
+}
+
+/** The last columns are omitted if they would be empty. */
+const stepColumns: readonly Column[] = ['SCHEDULED', 'JOB', 'OUTCOME', 'PARAMETERS', 'TRIGGERS'];
+
+function stepsText(steps: Readonly<Plan['steps']>, paint: Paint): string {
+  if (steps.length === 0) return '';
+  if (steps.length > singleRows) {
+    const rows = largestGroups(steps, (step) => textOf(step, 'outcome')).groups.map(({ key, items }) => {
+      const times = items.map((step) => shownTime(textOf(step, 'scheduled_at'))).sort();
+      return [key, String(items.length), times[0] ?? '', times.at(-1) ?? '', someJobs(items)];
+    });
+    return renderTable(['OUTCOME', runs, 'FIRST', 'LAST', 'JOBS'], rows, paint);
+  }
+  const rows = steps.map((step) => [
+    shownTime(textOf(step, 'scheduled_at')),
+    textOf(step, 'job'),
+    textOf(step, 'outcome'),
+    shownParams(step.params),
+    listOf(step, 'triggers').join(' '),
+  ]);
+  const isShown = stepColumns.map((_, at) => at < 3 || rows.some((row) => row[at] !== ''));
+  return renderTable(
+    stepColumns.filter((_, at) => isShown[at]),
+    rows.map((row) => row.filter((_, at) => isShown[at])),
+    paint,
+  );
+}
+
+function leftOutText(leftOut: Readonly<Plan['left_out']>, paint: Paint): string {
+  if (leftOut.length === 0) return '';
+  const { groups, more } =
+    leftOut.length > singleRows
+      ? largestGroups(leftOut, (one) => textOf(one, 'reason'))
+      : { groups: leftOut.map((one) => ({ key: textOf(one, 'reason'), items: [one] })), more: 0 };
+  const rows = groups.map(({ key, items }) => [
+    someJobs(items),
+    String(items.reduce((sum, one) => sum + numberOf(one, 'runs'), 0)),
+    items.map((one) => shownTime(textOf(one, 'from'))).sort()[0] ?? '',
+    key,
+  ]);
+  const rest = more === 0 ? '' : `and ${quantity(more, 'more reason')}\n`;
+  return `${renderTable(['LEFT OUT', runs, 'FIRST', 'REASON'], rows, paint)}${rest}`;
+}
+
+function notesText(notes: Readonly<Plan['notes']>): string {
+  if (notes.length <= singleRows)
+    return notes.map(({ job, message }) => `${visible(job)}: ${visible(message)}\n`).join('');
+  const { groups, more } = largestGroups(notes, ({ message }) => message);
+  const lines = groups.map(({ key, items }) => `${visible(someJobs(items))}: ${visible(key)}\n`);
+  return `${lines.join('')}${more === 0 ? '' : `and ${quantity(more, 'more note')}\n`}`;
+}

@@ -1,0 +1,32 @@
+/** Up to this number of rows, a list shows each of them. Longer ones are shown as groups. */
+export const singleRows = 20;
+const listedGroups = 10;
+const namedJobs = 3;
+
+/** Items with the same key. */
+export interface Group<Item> {
+  readonly key: string;
+  readonly items: readonly Item[];
+}
+
+/** Returns the largest groups, and the number of the others. */
+export function largestGroups<Item>(
+  items: readonly Item[],
+  keyOf: (item: Item) => string,
+): { readonly groups: readonly Group<Item>[]; readonly more: number } {
+  const byKey = new Map<string, Item[]>();
+  for (const item of items) {
+    const group = byKey.get(keyOf(item)) ?? [];
+    byKey.set(keyOf(item), group);
+    group.push(item);
+  }
+  const all = [...byKey].map(([key, own]) => ({ key, items: own })).sort((a, b) => b.items.length - a.items.length);
+  return { groups: all.slice(0, listedGroups), more: Math.max(0, all.length - listedGroups) };
+}
+
+/** Names some jobs, such as `a, b, c and 17 more`. */
+export function someJobs(items: readonly { readonly job: string }[]): string {
+  const names = [...new Set(items.map(({ job }) => job))];
+  const more = names.length - namedJobs;
+  return `${names.slice(0, namedJobs).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+}

@@ -1,0 +1,82 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { wallMs } from '../../../../../src/common/units.ts';
+import { HttpApi } from '../../../../support/api/http-api.ts';
+
+const namesOf = (count: number): readonly string[] =>
+  Array.from({ length: count }, (_, at) => `customer-${String(at).padStart(3, '0')}`);
+const linesOf = (text: string): readonly string[] => text.trimEnd().split('\n');
+
+describe('after more jobs have failed for the same reason than a list shows', () => {
+  const names = namesOf(520);
+  let api: HttpApi;
+  beforeAll(async () => {
+    api = await HttpApi.start();
+    const { state } = api.harness;
+    for (const name of names) {
+      state.setJob(name);
+      state.launch(name, 1);
+      for (const execution of state.running(name))
+        state.finish(execution, 'failed', 'exit status 1\nERROR no database');
+    }
+    state.nowMs = wallMs(state.nowMs + 1_000);
+  });
+  afterAll(() => api.close());
+
+  it('status fits on one screen, begins with the cause, and has the true totals', async () => {
+    const { out } = await api.cli(['status']);
+    expect(linesOf(out).length).toBeLessThanOrEqual(24);
+    expect(out).toMatch(/^carillon status .*\n520 jobs .* 520 failing\n\nProblems\n.*\n.* 520 +failed .*no database/);
+    expect(out).toContain('  and 517 more\n');
+    expect(out).toContain('To repeat all 520 runs');
+  });
+
+  it('problems lists the cause without a subcommand', async () => {
+    const { out } = await api.cli(['problems']);
+    expect(linesOf(out)).toEqual([expect.stringMatching(/^CAUSE/), expect.stringMatching(/ 520 +failed /)]);
+  });
+
+  it('a rerun has a short plan, shows its progress with an estimate, and its runs are left out by reason', async () => {
+    const { state } = api.harness;
+    const rerun = (...more: string[]) => api.cli(['jobs', 'rerun', ...more]);
+    expect(linesOf((await rerun('--not-repeated', '--run', '--at-once', '10')).out)).toEqual([
+      expect.stringMatching(/^OUTCOME/),
+      expect.stringMatching(/^failed +520 .* customer-000, customer-001, customer-002 and 517 more$/),
+    ]);
+    state.assignAll();
+    state.nowMs = wallMs(state.nowMs + 20_000);
+    for (const execution of names.flatMap((name) => state.running(name))) state.finish(execution, 'success');
+    const { out } = await rerun('1');
+    expect(out).toContain('\nAt this rate: about 17 min left\n');
+    expect(linesOf(out).length).toBeLessThanOrEqual(24);
+    expect(linesOf((await rerun('--not-repeated')).out)).toEqual([
+      expect.stringMatching(/^LEFT OUT/),
+      expect.stringMatching(/ and 497 more +500 .* is part of rerun 1$/),
+      expect.stringMatching(/ and 7 more +10 .* is running now$/),
+    ]);
+  });
+});
+
+it('during a burst, status says how many runs wait for each pool, and for how long at the recent rate', async () => {
+  const api = await HttpApi.start();
+  try {
+    const { harness } = api;
+    const { state } = harness;
+    for (const pool of ['db', 'mail']) state.apply({ type: 'setPool', name: pool, size: 2 });
+    const names = namesOf(30);
+    for (const [at, name] of names.entries()) {
+      state.setJob(name, at < 22 ? { pool: 'db' } : { pool: 'mail', owner: 'sales' });
+      state.run(name);
+    }
+    for (const execution of names.slice(0, 2).flatMap((name) => state.running(name)))
+      state.finish(execution, 'success');
+    state.nowMs = wallMs(state.nowMs + 4_000);
+    const { out } = await api.cli(['status']);
+    expect(out).toMatch(/\nQueues\n.*\n +20 +the pool db +about 40 s left\n +6 +the pool mail +-\n/);
+    expect(JSON.parse(String(harness.send('GET', '/v1/queues?owner=sales').body))).toMatchObject({
+      total: 6,
+      queues: [{ waits_for: 'pool', name: 'mail', runs: 6 }],
+    });
+  } finally {
+    await api.close();
+  }
+});
