@@ -8,6 +8,7 @@ import { listsSuite } from './lists.ts';
 import { logSuite } from './log.ts';
 import { mailboxSuite } from './mailbox.ts';
 import { memorySuite } from './memory.ts';
+import { morningSuite } from './morning.ts';
 import { nextSuite } from './next.ts';
 import { outageSuite } from './outage.ts';
 import { outboundSuite } from './outbound.ts';
@@ -29,6 +30,7 @@ export const suites: readonly Suite[] = [
   apiSuite,
   threadsSuite,
   listsSuite,
+  morningSuite,
   launchesSuite,
   plannedSuite,
   outageSuite,

@@ -69,6 +69,7 @@ const names = [
   'api',
   'threads',
   'lists',
+  'morning',
   'launches',
   'planned',
   'outage',
