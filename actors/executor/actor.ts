@@ -146,6 +146,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
       this.#isWindingDown = true;
       this.#announceStop();
       this.#step({ type: 'stop', ...(message.hurries ? { drainMs: 0 } : {}) });
+      if (message.isLogged === true) this.#logWait(this.#worker);
     } else if (message.type === 'watchOutput')
       this.#step({ ...message, written: this.#handles.get(message.id)?.written?.() ?? null });
     else this.#step(message);

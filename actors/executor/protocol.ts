@@ -21,7 +21,7 @@ export type ExecutorCommand =
    * The node will shut down soon, so the leader must send it no new executions. Running executions may finish, unless
    * `hurries` is true: then they are stopped immediately. The actor itself continues until the supervisor stops it.
    */
-  | { readonly type: 'windDown'; readonly hurries: boolean }
+  | { readonly type: 'windDown'; readonly hurries: boolean; readonly isLogged?: boolean }
   /**
    * Requests the number of running executions. This node's `membership` actor sends this while the node leaves the
    * cluster, and stops the node when no execution is running.

@@ -33,6 +33,7 @@ import type { RewindItem } from '../../src/state/schedules/command-fields.ts';
 import { type PlannerEffect, type PlannerInput, plannerInput } from '../../src/state/schedules/schedule-changes.ts';
 import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
 import type { StorePort } from '../../src/store/port.ts';
+import type { ShutdownWait } from '../../src/store/shutdown-wait.ts';
 import type { DispatcherCommand } from '../dispatcher/protocol.ts';
 import { Proposer } from '../log/client.ts';
 import type { LeadershipEvent, LogCommand } from '../log/protocol.ts';
@@ -89,6 +90,7 @@ export interface SchedulerPorts {
   /** The time zone of this server, which `zones` uses by default. */
   readonly localZone: string;
   readonly extensions: DayExtensions;
+  readonly shutdownWait?: ShutdownWait | null;
 }
 
 /** Minimum interval between batches of due times. Each batch wakes about six threads and causes three disk flushes. */
@@ -151,6 +153,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     this.#bulkChanges = new BulkChanges(this.#reader, new ScheduleRules(zones, ports.extensions, calendars));
     const isSkipped = (name: JobName, atMs: WallMs): boolean => this.#pauseEnds.skips(this.#reader.job(name), atMs);
     this.#planner = new Planner(this.#schedules, context.wallNow(), isSkipped);
+    this.#planner.shutdownWait = ports.shutdownWait ?? undefined;
     this.#clocks = new ClockWatch(context);
     this.#rewinds = new ClockRewinds(context.monoNow());
     this.#clockTrust = new ClockTrust(context.monoNow());

@@ -1,6 +1,7 @@
 import { cronExtensions } from '../../src/schedule/cron-extensions.ts';
 import { IntlZones } from '../../src/schedule/time-zones.ts';
 import { lmdbStores } from '../../src/store/lmdb-store.ts';
+import { readShutdownWait } from '../../src/store/shutdown-wait.ts';
 import type { SchedulerConfig, SchedulerPorts } from './actor.ts';
 
 export { definition } from './actor.ts';
@@ -16,4 +17,5 @@ export const openPorts = (config: SchedulerPortsConfig): SchedulerPorts => ({
   zones: new IntlZones(config.localZone),
   localZone: config.localZone,
   extensions: cronExtensions,
+  shutdownWait: readShutdownWait(config.dataDirectory),
 });

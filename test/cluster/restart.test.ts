@@ -2,6 +2,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { readShutdownWait } from '../../src/store/shutdown-wait.ts';
 import { fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { onlyInFull } from '../support/sample.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -110,6 +111,37 @@ describe('a restarted node', () => {
       });
     },
   );
+
+  it('answers while it waits for a job after TERM, says what it waits for, and remembers the wait', {
+    ...onlyInFull,
+    timeout: 90_000,
+  }, async () => {
+    await withNode({ flags: [fewThreads] }, async (node) => {
+      const dkron = new DkronClient(node);
+      const go = path.join(node.dataDir, 'go');
+      const command = `until [ -e '${go}' ]; do sleep 0.05; done`;
+      await dkron.create({ name: 'long', executor_config: { command, shell: 'true' } });
+      await dkron.run('long');
+      await waitUntil(
+        async () => /^carillon_executions_running 1$/m.test((await node.request({ path: '/metrics' })).text),
+        {
+          what: 'the job runs',
+        },
+      );
+      const stopped = node.stop();
+      const readStopping = async () =>
+        JSON.parse((await node.request({ path: '/v1/problems' })).text).stopping ?? false;
+      expect(await waitUntil(readStopping, { what: 'the API shows the shutdown' })).toMatchObject([
+        { text: expect.stringMatching(/is shutting down.*: long$/) },
+      ]);
+      expect((await node.request({ path: '/health/ready' })).status).toBe(503);
+      writeFileSync(go, '');
+      expect(await stopped).toEqual({ code: 0, signal: null });
+      expect(readShutdownWait(path.join(node.dataDir, 'data'))).not.toBeNull();
+      await node.boot();
+      expect(await dkron.untilEnded('long', 1)).toMatchObject([{ success: true }]);
+    });
+  });
 
   it("starts the runs that it missed, as far as the job's catchup policy allows", {
     ...onlyInFull,

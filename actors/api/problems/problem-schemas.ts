@@ -145,6 +145,10 @@ export const problemsSchema = named(
       ...listOf(objectOf({ setting: text, text })),
       description: 'Settings that must be the same on all servers, but are different.',
     },
+    stopping: optional({
+      ...listOf(objectOf({ node: text, text })),
+      description: 'The servers that are shutting down, and what they wait for. Omitted if there are none.',
+    }),
     counts: objectOf(Object.fromEntries(problemStates.map((state) => [state, count]))),
     problems: listOf(problem),
     causes: {

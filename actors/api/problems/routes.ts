@@ -14,6 +14,7 @@ import { readCurrentOutage } from './leaderless.ts';
 import { problemListLimits } from './limits.ts';
 import { problemsSchema, timezoneOfTexts } from './problem-schemas.ts';
 import { problemsJson } from './problems-json.ts';
+import { stoppingServers } from './stopping-servers.ts';
 
 const limits = {
   /** Highest position of a job that can be requested in the list of problems. */
@@ -50,7 +51,11 @@ const listProblems = route('GET /v1/problems', {
       services.problems.read((open) =>
         readCurrentOutage(services, (outage) =>
           readActivity(services, isCounted, (activity) => {
+            const stopping = stoppingServers(cluster.regionMembers(), activity.running, (name) =>
+              isListed(caller, name),
+            );
             answer({
+              stopping: stopping.length === 0 ? undefined : stopping,
               no_leader_since: timeOrNull(cluster.leaderlessSince()),
               settings: settingsDifferences(cluster.regionMembers()),
               ...problemsJson([...outage, ...open], view, {

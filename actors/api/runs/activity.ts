@@ -7,6 +7,7 @@ import type { Services } from '../server/services.ts';
 export interface Activity {
   /** Jobs that have an open run, or will be started by a rerun. */
   readonly jobs: ReadonlySet<JobName>;
+  readonly running: readonly ExecutionRecord[];
   /** Jobs that have an execution on a node. */
   readonly executing: ReadonlySet<JobName>;
   /**
@@ -47,7 +48,7 @@ function* activityOf(
     if (kind !== null && isCounted(work.job)) counts[kind] += 1;
     if (index % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
   }
-  return { jobs, executing: new Set(running.map(({ job }) => job)), counts };
+  return { jobs, running, executing: new Set(running.map(({ job }) => job)), counts };
 }
 
 /** Returns what the waiting execution needs before it can start. Null if it only waits until a node has been chosen. */

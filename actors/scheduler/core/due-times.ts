@@ -234,6 +234,8 @@ export interface DueBounds {
    * then.
    */
   readonly unknownUntilMs?: WallMs;
+  /** This server has waited for its jobs before it last stopped. That time doesn't count against the default window. */
+  readonly shutdownWait?: { readonly fromMs: WallMs; readonly untilMs: WallMs } | undefined;
   /** Due times from this time on are ignored. */
   readonly beforeMs?: WallMs;
   /**
@@ -275,7 +277,9 @@ export function planDue(
   const [fromMs] = first;
   if (fromMs === undefined) return { missed: null, launches: [] };
   const { windowMs, cap } = lateLaunches(catchup);
-  const sinceMs = wallMs(Math.max(afterMs, nowMs - windowMs - 1, bounds.unknownUntilMs ?? 0));
+  const wait = catchup === null ? bounds.shutdownWait : undefined;
+  const excusedMs = wait !== undefined && wait.untilMs >= nowMs - windowMs ? wait.untilMs - wait.fromMs : 0;
+  const sinceMs = wallMs(Math.max(afterMs, nowMs - windowMs - excusedMs - 1, bounds.unknownUntilMs ?? 0));
   const lastMs = first.length > cap ? lastRunMs(of, bounds, sinceMs, untilMs) : untilMs;
   const isComplete = first.length < limits.walkedDueTimes;
   const launches = isComplete

@@ -117,6 +117,7 @@ export class Planner {
   #activeSinceMs = wallMs(0);
   #isScanning = false;
   #unknownUntilMs = wallMs(0);
+  shutdownWait: DueBounds['shutdownWait'];
   #leads = false;
   #scan = 1;
   /** Increases when the default time zone changes, so that schedules are compiled again. */
@@ -431,6 +432,7 @@ export class Planner {
     const bounds = {
       ...boundsOf(entry, schedule),
       unknownUntilMs: this.#unknownUntilMs,
+      shutdownWait: this.shutdownWait,
       pauseLimitsMs: this.#pauseLimitsMs,
       isSkipped: (atMs: WallMs) => this.#isSkipped(name, atMs),
     };

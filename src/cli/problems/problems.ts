@@ -61,6 +61,7 @@ async function listCauses({ api, json }: ApiOptions, host: CliHost): Promise<voi
     const nodes = objectsOf(objectIn(answer), 'nodes');
     const leaderless = textOf(objectIn(answer), 'no_leader_since');
     const differences = settingsDifferencesIn(objectIn(answer));
+    if (!json) for (const { text } of objectIn(answer).stopping ?? []) host.output.out(`${visible(text)}\n`);
     if (json) host.output.out(`${answer.text}\n`);
     else if (rows.length + nodes.length === 0 && differences === '' && leaderless === '')
       host.output.error('No problems\n');

@@ -167,6 +167,7 @@ export function bodyLines({ nowMs, snapshot, recent, isBrief }: Frame, view: Vie
   const hasQueues = queues.length > 0 && totals.waiting > briefRows;
   const showsRuns = waiting !== null && !(isBrief && hasQueues);
   return [
+    ...(problems?.stopping ?? []).flatMap(({ text }) => [paint('yellow', visible(text)), '']),
     ...(causes.length === 0
       ? []
       : listed('Problems', causeColumns, causes, causes.length + Math.max(0, unlisted), briefCauses)),

@@ -70,6 +70,9 @@ function ProblemsView() {
       {body.settings.length > 0 && (
         <Notice title="The servers have different settings.">{body.settings.map(({ text }) => text).join('; ')}</Notice>
       )}
+      {body.stopping?.map(({ node, text }) => (
+        <Notice key={node}>{text}</Notice>
+      ))}
       <Queues team={team} />
       <div className="columns">
         <div className="stack">

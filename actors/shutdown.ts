@@ -1,0 +1,59 @@
+import { wallMs } from '../src/common/units.ts';
+import type { AgentConfig } from '../src/config/agent-config.ts';
+import type { RunningNode } from '../src/runtime/threads/node.ts';
+import { localRef } from '../src/runtime/types.ts';
+import { storeShutdownWait } from '../src/store/shutdown-wait.ts';
+import type { ExecutorCommand } from './executor/protocol.ts';
+import type { LogCommand } from './log/protocol.ts';
+
+const LOOK_MS = 100;
+
+type Config = Pick<AgentConfig, 'server' | 'dataDirectory' | 'drainTimeoutMs' | 'stopGraceMs'>;
+
+/** Stops a node. Its actors only stop when its jobs have ended, so that the API answers until then. */
+export class Shutdown {
+  readonly #node: RunningNode;
+  readonly #config: Config;
+  #hasBegun = false;
+
+  constructor(node: RunningNode, config: Config) {
+    this.#node = node;
+    this.#config = config;
+  }
+
+  get running(): number {
+    return this.#node.metrics.readGauges().get('executions_running') ?? 0;
+  }
+
+  /** `isAnnounced`: whether the caller tells the user which jobs the node waits for. */
+  begin({ isAnnounced = false } = {}): void {
+    if (this.#hasBegun) return;
+    this.#hasBegun = true;
+    const { server, dataDirectory, drainTimeoutMs, stopGraceMs } = this.#config;
+    if (server) this.#node.send(localRef<LogCommand>('log'), { type: 'handOver' });
+    if (this.running === 0 || !(server || isAnnounced)) {
+      this.#node.stop(0);
+      return;
+    }
+    const fromMs = wallMs(Date.now());
+    // The executor ends the jobs by then, unless it has been restarted, and no longer knows of the shutdown.
+    const latestMs = performance.now() + drainTimeoutMs + stopGraceMs;
+    this.#node.send(localRef<ExecutorCommand>('executor'), {
+      type: 'windDown',
+      hurries: false,
+      isLogged: !isAnnounced,
+    });
+    const timer = setInterval(() => {
+      if (this.running > 0 && performance.now() < latestMs) return;
+      clearInterval(timer);
+      if (server) storeShutdownWait(dataDirectory, { fromMs, untilMs: wallMs(Date.now()) });
+      this.#node.stop(0);
+    }, LOOK_MS);
+    timer.unref();
+  }
+
+  /** Stops the running jobs. */
+  hurry(): void {
+    this.#node.send(localRef<ExecutorCommand>('executor'), { type: 'windDown', hurries: true });
+  }
+}
