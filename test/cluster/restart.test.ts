@@ -123,18 +123,19 @@ describe('a restarted node', () => {
       await dkron.create({ name: 'long', executor_config: { command, shell: 'true' } });
       await dkron.run('long');
       await waitUntil(
-        async () => /^carillon_executions_running 1$/m.test((await node.request({ path: '/metrics' })).text),
+        async () =>
+          /^carillon_executions_running 1$/m.test((await node.request({ method: 'GET', path: '/metrics' })).text),
         {
           what: 'the job runs',
         },
       );
       const stopped = node.stop();
       const readStopping = async () =>
-        JSON.parse((await node.request({ path: '/v1/problems' })).text).stopping ?? false;
+        JSON.parse((await node.request({ method: 'GET', path: '/v1/problems' })).text).stopping ?? false;
       expect(await waitUntil(readStopping, { what: 'the API shows the shutdown' })).toMatchObject([
         { text: expect.stringMatching(/is shutting down.*: long$/) },
       ]);
-      expect((await node.request({ path: '/health/ready' })).status).toBe(503);
+      expect((await node.request({ method: 'GET', path: '/health/ready' })).status).toBe(503);
       writeFileSync(go, '');
       expect(await stopped).toEqual({ code: 0, signal: null });
       expect(readShutdownWait(path.join(node.dataDir, 'data'))).not.toBeNull();

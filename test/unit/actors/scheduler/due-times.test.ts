@@ -301,10 +301,10 @@ describe('due times during the 100 s for which a server has waited for its jobs 
     return planDue(anchored('@every 10s'), bounds, policy, later(lateMs)).launches.length;
   };
 
-  it('are all launched if it returns within the default window', () => expect(launchesAt(155_000)).toBe(15));
+  test('are all launched if it returns within the default window', () => expect(launchesAt(155_000)).toBe(15));
 
-  it('are missed if it is down for longer afterwards', () => expect(launchesAt(165_000)).toBe(6));
+  test('are missed if it is down for longer afterwards', () => expect(launchesAt(165_000)).toBe(6));
 
-  it('count against a window that the job has set', () =>
+  test('count against a window that the job has set', () =>
     expect(launchesAt(155_000, { policy: 'all', window: '30s', cap: 100 })).toBe(3));
 });
