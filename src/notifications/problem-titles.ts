@@ -10,7 +10,7 @@ import { describeEnding } from './ending-texts.ts';
 export const capital = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1);
 
 export function titleOfCause({ code, values }: ProblemCause): string {
-  const [first = '', second, third] = values;
+  const [first = '', second, third, fourth = ''] = values;
   switch (code) {
     case 'error':
       return first;
@@ -82,6 +82,8 @@ export function titleOfCause({ code, values }: ProblemCause): string {
       return `${first} was not done by ${second}`;
     case 'uploads_refused':
       return `${third === '1' ? `Node ${second}` : `${third} nodes`} can't store outputs in S3: ${first}`;
+    case 'disk_filling':
+      return `The disk of ${second} has only ${first} free. Outputs take about ${third}${fourth === '' ? '' : `: ${fourth}`}. Lower the retention of these jobs or --output-limit, or add space`;
     default:
       return assertNever(code);
   }

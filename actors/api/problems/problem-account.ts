@@ -9,6 +9,7 @@ import {
   openDurationMs,
   RECORDS_PER_SLICE,
   resolvedProblems,
+  seenBy,
   seenWith,
   validAcknowledgement,
 } from '../../../src/state/problems/problem-reads.ts';
@@ -89,7 +90,7 @@ const listResolved = route('GET /v1/resolved-problems', {
         const visible = yield* readJobs({ state, jobOwner }, problem.id, ({ job }) => job.startsWith(prefix));
         const jobs = visible.filter(({ owner }) => query.owner === '' || owner === query.owner);
         if (jobs.length > 0 || (query.owner === '' && isOfNode(problem)))
-          heads.push(headJson({ problem, jobs }, times));
+          heads.push(headJson({ problem: seenBy(problem, prefix), jobs }, times));
         yield;
       }
       return heads;
@@ -220,7 +221,7 @@ function* readAccount(
   }
   const cause = causeJson({ problem, jobs: open }, acknowledged, situation, true);
   return {
-    ...headJson({ problem, jobs }, times),
+    ...headJson({ problem: seenBy(problem, prefix), jobs }, times),
     timezone: times.zone.name,
     node: nodeOfCause(problem.cause),
     acknowledged: acknowledgementJson(acknowledged),

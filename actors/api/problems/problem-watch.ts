@@ -1,14 +1,23 @@
+import { runInSlices } from '../../../src/common/time-slices.ts';
 import { type JobName, type NodeName, wallMs } from '../../../src/common/units.ts';
+import { release09Level } from '../../../src/state/machine/command-levels.ts';
 import { tagsWithName, uploadErrorTag } from '../../../src/state/nodes/targets.ts';
 import { hasExpired, waitsForNode } from '../../../src/state/problems/apply-findings.ts';
 import { causeOf, groupOf, kindOf } from '../../../src/state/problems/causes.ts';
 import { raisedAlarms } from '../../../src/state/problems/problem-reads.ts';
-import type { JobFinding, NodeFinding, Problem, ReportFinding } from '../../../src/state/problems/records.ts';
+import type {
+  JobFinding,
+  NodeFinding,
+  Problem,
+  ProblemCause,
+  ReportFinding,
+} from '../../../src/state/problems/records.ts';
 import { formatDuration } from '../../../src/state/schedules/local-time.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
 import type { Writes } from '../server/writes.ts';
 import { type ConditionSources, type Conditions, findConditions } from './conditions.ts';
+import { DiskWatch } from './disk-watch.ts';
 import type { OpenProblems, ProblemWithJobs } from './open-problems.ts';
 
 export const limits = {
@@ -39,6 +48,7 @@ interface Findings {
 
 type Sources = ConditionSources & {
   readonly problems: Pick<OpenProblems, 'read'>;
+  readonly node: { readonly name: NodeName };
   readonly writes: Pick<Writes, 'propose'>;
 };
 
@@ -48,6 +58,7 @@ type Sources = ConditionSources & {
  */
 export class ProblemWatch {
   readonly #sources: Sources;
+  readonly #disk: DiskWatch;
   #isSearching = false;
   #secondsAsLeader = 0;
   #endedMs = 0;
@@ -55,6 +66,7 @@ export class ProblemWatch {
 
   constructor(sources: Sources) {
     this.#sources = sources;
+    this.#disk = new DiskWatch(sources.state);
   }
 
   /** Must be called every second. */
@@ -82,17 +94,31 @@ export class ProblemWatch {
         );
         const ids = expired.slice(0, limits.findingsPerEntry).map(({ problem }) => problem.id);
         this.#raiseHangs(conditions);
-        sources.jobIndex((index) =>
-          this.#propose({
-            nodes: changedNodes(stored, members),
-            reports: changedReports(stored, members),
-            jobs: changedJobs(stored, conditions),
-            expired: ids,
-            expiredRuns: index.withExpiredRuns(sources.nowMs()).slice(0, limits.expiringJobsPerEntry),
-          }),
+        this.#checkDisk(stored, (disk) =>
+          sources.jobIndex((index) =>
+            this.#propose({
+              nodes: changedNodes(stored, members),
+              reports: [...changedReports(stored, members), ...disk],
+              jobs: changedJobs(stored, conditions),
+              expired: ids,
+              expiredRuns: index.withExpiredRuns(sources.nowMs()).slice(0, limits.expiringJobsPerEntry),
+            }),
+          ),
         );
       }),
     );
+  }
+
+  /** All servers store the same data, so the leader only looks at its own disk. */
+  #checkDisk(stored: readonly ProblemWithJobs[], done: (findings: readonly ReportFinding[]) => void): void {
+    const { state, node, nowMs, after } = this.#sources;
+    const known = reportedCause(stored, 'disk_filling');
+    // Servers of the previous release can't read this cause.
+    if ((state.single('ruleLevel') ?? 0) < release09Level) done([]);
+    else
+      runInSlices(this.#disk.findCause(node.name, nowMs(), known !== undefined), after, (cause) =>
+        done(changedReport(known, cause)),
+      );
   }
 
   /** A run that hangs never fails, so people who only want to hear of failures would never hear of it. */
@@ -155,11 +181,20 @@ function changedReports(
   stored: readonly ProblemWithJobs[],
   members: readonly ClusterMember[],
 ): readonly ReportFinding[] {
-  const known = stored.find(({ problem }) => problem.isReported)?.problem.cause;
+  const known = reportedCause(stored, 'uploads_refused');
   const refused = members.filter(({ status, tags }) => status === 'alive' && tags[uploadErrorTag] !== undefined);
   const [first] = refused.toSorted((a, b) => (a.name < b.name ? -1 : 1));
-  if (first === undefined) return known === undefined ? [] : [{ cause: known, isReported: false }];
+  if (first === undefined) return changedReport(known, null);
   const cause = causeOf('uploads_refused', [first.tags[uploadErrorTag] ?? '', first.name, String(refused.length)], '');
+  return changedReport(known, cause);
+}
+
+const reportedCause = (stored: readonly ProblemWithJobs[], code: ProblemCause['code']): ProblemCause | undefined =>
+  stored.find(({ problem }) => problem.isReported && problem.cause.code === code)?.problem.cause;
+
+/** `cause` is null if there is no such problem now. */
+function changedReport(known: ProblemCause | undefined, cause: ProblemCause | null): readonly ReportFinding[] {
+  if (cause === null) return known === undefined ? [] : [{ cause: known, isReported: false }];
   return cause.values.join('\n') === known?.values.join('\n') ? [] : [{ cause, isReported: true }];
 }
 

@@ -2,7 +2,12 @@ import type { JobName } from '../../../src/common/units.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
 import { hadId, kindOf, nodeOfCause } from '../../../src/state/problems/causes.ts';
-import { lastsWithoutJobs, openSince, validAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
+import {
+  lastsWithoutJobs,
+  openSince,
+  seenBy,
+  validAcknowledgement,
+} from '../../../src/state/problems/problem-reads.ts';
 import type { Problem } from '../../../src/state/problems/records.ts';
 import { timeOf } from '../server/answers.ts';
 import { problemListLimits } from './limits.ts';
@@ -97,7 +102,7 @@ export function problemsJson(
       id: problem.id,
       kind: kindOf(problem.cause),
       node: nodeOfCause(problem.cause) ?? '',
-      title: titleOfProblem(problem, null),
+      title: titleOfProblem(seenBy(problem, prefix), null),
       since: timeOf(openSince(problem)),
       acknowledged: acknowledgementJson(acknowledged),
     })),

@@ -13,7 +13,7 @@ import {
   wallNsOf,
 } from '../../common/units.ts';
 import { compareBytewise } from '../../encoding/bytes.ts';
-import type { RangeOptions, Store } from '../../store/port.ts';
+import type { RangeOptions, Store, StoreSpace } from '../../store/port.ts';
 import { type AccessReads, type AuditReads, auditKey } from '../access/access.ts';
 import type { AccessToken, TokenRule } from '../access/records.ts';
 import { exportState } from '../backups/backup.ts';
@@ -123,6 +123,12 @@ export class StateReader extends StoredTables {
 
   jobsAfter(name: string, limit: number): readonly JobRecord[] {
     return this.jobNamesAfter(name, limit).flatMap((each) => this.job(each) ?? []);
+  }
+
+  /** The space on the disk, including what is free within the files of the state. Null if there is no limit. */
+  space(): StoreSpace | null {
+    const space = this.store.space();
+    return space && { ...space, freeBytes: space.freeBytes + this.store.reusableBytes() };
   }
 
   jobCount(): number {

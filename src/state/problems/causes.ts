@@ -20,6 +20,7 @@ export const problemKinds = [
   'overdue',
   'crontab',
   'upload',
+  'disk',
 ] as const;
 export type ProblemKind = (typeof problemKinds)[number];
 
@@ -54,13 +55,20 @@ const kinds: Readonly<Record<CauseCode, ProblemKind>> = {
   overdue: 'overdue',
   deadline: 'overdue',
   uploads_refused: 'upload',
+  disk_filling: 'disk',
 };
 
 export const kindOf = ({ code }: ProblemCause): ProblemKind => kinds[code];
 
 /** Returns the node that a problem is about. Everybody who may see the nodes may see such a problem. */
 export const nodeOfCause = (cause: ProblemCause): string | undefined =>
-  kindOf(cause) === 'node' ? cause.key : cause.code === 'uploads_refused' ? cause.values[1] : undefined;
+  kindOf(cause) === 'node' ? cause.key : isOfOneNode(cause) ? cause.values[1] : undefined;
+
+const isOfOneNode = ({ code }: ProblemCause): boolean => code === 'uploads_refused' || code === 'disk_filling';
+
+/** Returns the cause for readers who may not know all jobs. */
+export const withoutJobNames = (cause: ProblemCause): ProblemCause =>
+  cause.code === 'disk_filling' ? { ...cause, values: cause.values.slice(0, 3) } : cause;
 
 /** Cuts a text off without leaving half of a character. */
 export const shorten = (text: string, characters = CAUSE_CHARACTERS): string =>

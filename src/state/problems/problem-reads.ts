@@ -1,7 +1,7 @@
 import type { JobName, WallMs } from '../../common/units.ts';
 import type { TableReader } from '../machine/overlay.ts';
 import { scanInSlices } from '../machine/table-slices.ts';
-import { causeOf, groupOf, kindOf } from './causes.ts';
+import { causeOf, groupOf, kindOf, withoutJobNames } from './causes.ts';
 import type { Acknowledgement, AffectedJob, JobAlarm, Problem, ProblemCause, RunEvidence } from './records.ts';
 
 export type ProblemReads = Pick<TableReader, 'get' | 'scan'>;
@@ -103,6 +103,10 @@ export function seenWith(problem: Problem, jobs: readonly AffectedJob[]): Proble
   const cause = latest?.cause ?? (text ? { ...problem.cause, values: [text] } : causeOf('unknown_error'));
   return kindOf(cause) === 'failure' ? { ...problem, cause } : { ...problem, cause: causeOf('unknown_error') };
 }
+
+/** Returns the problem for a reader who may only see the jobs whose names begin with `prefix`. */
+export const seenBy = (problem: Problem, prefix: string): Problem =>
+  prefix === '' ? problem : { ...problem, cause: withoutJobNames(problem.cause) };
 
 export const isAffected = ({ awaits, condition, alarms }: AffectedJob): boolean =>
   awaits !== null || condition !== null || alarms.some(({ isOver }) => !isOver);

@@ -91,6 +91,8 @@ export const causeCodes = [
   /** The host to which all connections were in use. */
   'busy_host',
   'burst',
+  /** The free space, the server, the size of the stored outputs, and the jobs that have most of them. */
+  'disk_filling',
 ] as const;
 export type CauseCode = (typeof causeCodes)[number];
 

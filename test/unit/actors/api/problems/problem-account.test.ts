@@ -356,6 +356,27 @@ it('nodes whose uploads to S3 are refused are one problem, until all can upload 
   expect(get('/v1/resolved-problems')).toMatchObject([{ id, title }]);
 });
 
+it('a problem opens well before outputs fill the disk, names the largest jobs and the setting, and ends with more space', () => {
+  const { store } = api.state;
+  for (const [name, bytes] of Object.entries({ small: 1_000, large: 250_000, quiet: 0 })) {
+    api.state.setJob(name, { retention: { count: 10_000, age: null } });
+    run(name, 'success', 'x'.repeat(bytes));
+  }
+  const titlesWith = (freeBytes: number, totalBytes: number): unknown => {
+    store.room = { freeBytes, totalBytes };
+    return get('/v1/problems').nodes.map(({ title }: { title: string }) => title);
+  };
+  expect(titlesWith(2e9, 4e9), 'half of the disk is free').toEqual([]);
+  expect(titlesWith(100e9, 1_000e9), 'other programs have filled the disk, and the outputs still fit').toEqual([]);
+  expect(titlesWith(2e9, 10e9)).toEqual([
+    'The disk of n0 has only 2 GB free. Outputs take about 250 kB: large (250 kB), small (1 kB). Lower the retention of these jobs or --output-limit, or add space',
+  ]);
+  const index = api.state.reader.appliedIndex();
+  titlesWith(1.9e9, 10e9);
+  expect(api.state.reader.appliedIndex(), 'small changes are not written to the log').toBe(index);
+  expect(titlesWith(5e9, 10e9)).toEqual([]);
+});
+
 it.each(['open', 'resolved'])('deleting the executions of a job removes their lines from its %s problem', (when) => {
   api.state.setJob('a');
   run('a', 'failed', 'ERROR wrong password hunter2');
