@@ -218,7 +218,9 @@ class ConditionSearch {
     for (const [read, { name, lacks }] of stuck.entries()) {
       if (read % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
       const job = state.job(name);
-      if (job === undefined || (lacks === 'dueTime' && open.has(name))) continue;
+      if (job === undefined) continue;
+      // In a burst, the job may have started or ended since the lists were read.
+      if (lacks === 'dueTime' && (open.has(name) || job.openRuns > 0 || job.status !== '')) continue;
       const reason = lacks === 'node' ? explainMissingNode(job, this.#live) : null;
       const hasExpired = job.expiresAt !== null && wallMsOfInstant(job.expiresAt) < nowMs();
       const noTime = hasExpired ? 'it expired before its first run' : 'its schedule has no future due times';
