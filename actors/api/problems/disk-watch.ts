@@ -98,5 +98,5 @@ function jobsText({ jobs, largest }: Outputs): string {
 
 function sizeText(bytes: number): string {
   const [unit, unitBytes] = bytes >= 1e9 ? ['GB', 1e9] : bytes >= 1e6 ? ['MB', 1e6] : ['kB', 1e3];
-  return `${Number((bytes / unitBytes).toPrecision(2))} ${unit}`;
+  return `${Math.max(1, Number((bytes / unitBytes).toPrecision(2)))} ${unit}`;
 }

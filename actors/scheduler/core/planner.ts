@@ -432,8 +432,8 @@ export class Planner {
     const bounds = {
       ...boundsOf(entry, schedule),
       unknownUntilMs: this.#unknownUntilMs,
-      shutdownWait: this.shutdownWait,
       pauseLimitsMs: this.#pauseLimitsMs,
+      shutdownWait: this.shutdownWait,
       isSkipped: (atMs: WallMs) => this.#isSkipped(name, atMs),
     };
     const plan = isDueAfterEnd(job.schedule) ? planDueAfterEnd : planDue;

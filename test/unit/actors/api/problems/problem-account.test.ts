@@ -358,7 +358,7 @@ it('nodes whose uploads to S3 are refused are one problem, until all can upload 
 
 it('a problem opens well before outputs fill the disk, names the largest jobs and the setting, and ends with more space', () => {
   const { store } = api.state;
-  for (const [name, bytes] of Object.entries({ small: 1_000, large: 250_000, quiet: 0 })) {
+  for (const [name, bytes] of Object.entries({ small: 1_000, large: 250_000 })) {
     api.state.setJob(name, { retention: { count: 10_000, age: null } });
     run(name, 'success', 'x'.repeat(bytes));
   }
