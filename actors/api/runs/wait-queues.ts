@@ -16,6 +16,7 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { RunEntry } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { HeldRun } from '../../../src/state/runs/held-runs.ts';
+import { hasHostPlaceholder, hostOf } from '../../../src/state/runs/hosts.ts';
 import type { UnplacedWork } from '../../../src/state/runs/records.ts';
 import { isListed } from '../access/authentication.ts';
 import { timeOf } from '../server/answers.ts';
@@ -50,6 +51,7 @@ const awaited: Readonly<Record<WaitCode, (name: string) => string>> = {
   job: () => 'capacity of the job (max_executions)',
   pool: (name) => `the pool ${name}`,
   node: (name) => `capacity ${name === '' ? 'on a node' : `on ${name}`} (--max-executions)`,
+  connection: (name) => `a connection to ${name} (--http-connections-per-host)`,
   retry: () => 'a retry',
   rerun: () => 'a node',
   child: () => 'a node',
@@ -59,10 +61,17 @@ const awaited: Readonly<Record<WaitCode, (name: string) => string>> = {
   launch: () => 'the leader to launch them',
 };
 
+/** The values of placeholders in the URL of an ended run aren't known here, so such a job may have called any host. */
+function callsHost(job: JobRecord | null, name: string): boolean {
+  const host = job === null ? undefined : hostOf(job);
+  return host !== undefined && (host === name || hasHostPlaceholder(host));
+}
+
 /** Whether the end of an execution lets a queue advance. Queues that aren't listed here have no common rate. */
 const advances: Partial<Record<WaitCode, (name: string, job: () => JobRecord | null, end: RunEntry) => boolean>> = {
   pool: (name, job) => job()?.pool === name,
   node: (name, _, { execution }) => name === '' || (execution !== null && nodeOf(execution) === name),
+  connection: (name, job) => callsHost(job(), name),
   launch: () => true,
 };
 
@@ -70,7 +79,7 @@ const queueSchema = named(
   'WaitQueue',
   objectOf({
     waits_for: oneOf(waitCodes),
-    name: optional({ ...text, description: 'The pool, the node, or the host with its port.' }),
+    name: optional({ ...text, description: 'The pool, the node, or the host.' }),
     text: { ...text, description: 'What the runs wait for, in words for people. They may change.' },
     runs: count,
     since: { ...time, description: 'When the first of the runs began to wait.' },
@@ -156,6 +165,7 @@ function namesIn(state: StateReads): (work: UnplacedWork) => string {
     (job: JobName) => (fullPools.length === 1 ? fullPools[0]?.name : state.job(job)?.pool) ?? '',
   );
   return ({ job, node, waits }) => {
+    if (waits?.name !== undefined) return waits.name;
     if (waits?.for === 'pool') return poolOf(job);
     return waits?.for === 'node' ? (node ?? '') : '';
   };

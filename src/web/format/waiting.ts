@@ -21,6 +21,8 @@ export function waitingSentence(execution: WaitingExecution): string {
       return 'Waiting for a free slot in the pool';
     case 'node':
       return node === undefined ? 'Waiting for a free slot on a node' : `Waiting for a free slot on ${node}`;
+    case 'connection':
+      return 'Waiting for a free connection to its host';
     case 'leader':
       return 'Due: starts when a leader is elected';
     default:

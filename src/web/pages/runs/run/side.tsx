@@ -8,7 +8,7 @@ import { useNow } from '../../../components/use-now.ts';
 import { bytes, memory } from '../../../format/bytes.ts';
 import { duration, tookMs } from '../../../format/duration.ts';
 import { placeWords } from '../../../format/elsewhere.ts';
-import { locale, pairTexts, percent } from '../../../format/formats.ts';
+import { capital, locale, pairTexts, percent } from '../../../format/formats.ts';
 import { statusWords } from '../../../format/http-status.ts';
 import { activityPath, jobChainPath, jobPath, runPath, runState, whyPath } from '../../../format/job-state.ts';
 import { minuteWords, timeOfDay, whenWords } from '../../../format/time-of-day.ts';
@@ -138,6 +138,8 @@ function Details({ run, job, changes }: DetailsProps) {
   const url = settingAtStart('executor_config.url', config.url);
   const secrets = job === undefined ? [] : secretsOf(job);
   const onTime = lateMs === undefined ? 'on time' : `${duration(lateMs)} late`;
+  const concerns = (event: { readonly job?: string }): boolean => event.job === run.job_name;
+  const waited = useLiveQuery('GET /v1/runs/{run}', {}, { path: { run: run.run }, concerns }).answer?.body.waited;
   const facts: readonly Fact[] = [
     [
       'Node',
@@ -155,6 +157,7 @@ function Details({ run, job, changes }: DetailsProps) {
         {run.cause === 'schedule' && `, ${onTime}`}
       </Link>,
     ],
+    ['Delay', waited !== undefined && capital(waited)],
     ['Command', command && <code className="command">{command}</code>],
     ['Request', job?.executor === 'http' && <code className="command">{`${method} ${url}`}</code>],
     ['CPU time', run.cpu_ms !== undefined && duration(run.cpu_ms)],
