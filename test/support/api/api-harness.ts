@@ -118,6 +118,7 @@ export class ApiHarness {
   readonly #fleet: Fleet;
   readonly #turns: (() => void)[] = [];
   readonly #problems: OpenProblems;
+  #problemWatch: ProblemWatch | undefined;
   #problemReads = 0;
   readonly #jobTexts = new JobJsonCache();
   readonly #listing = new JobListing(this.state.reader, () => {
@@ -432,7 +433,8 @@ export class ApiHarness {
 
   /** Does what the leader does every few seconds. */
   watchProblems(): void {
-    new ProblemWatch(this.services).search();
+    this.#problemWatch ??= new ProblemWatch(this.services);
+    this.#problemWatch.search();
   }
 
   /** Does what the actor `fleet` does every second. */
