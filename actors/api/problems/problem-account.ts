@@ -52,15 +52,19 @@ const getProblem = route('GET /v1/problems/:problem', {
     const times = new LocalTimes(zoneOfTexts(rules, query.timezone, undefined), nowMs(), 'minute');
     const problem = findProblem(state, path.problem) ?? refuse('problem_not_found');
     return ({ reply }) =>
-      readActivity(
-        services,
-        () => false,
-        (activity) => {
-          const situation = { state, nowMs: nowMs(), prefix, times, activity };
-          runInSlices(readAccount(services, problem, situation), after, (account) =>
-            reply(() => account ?? refuse('problem_not_found')),
-          );
-        },
+      services.problems.read((open) =>
+        readActivity(
+          services,
+          () => false,
+          (activity) => {
+            const situation = { state, nowMs: nowMs(), prefix, times, activity };
+            // If none of its jobs has recovered, the list of open problems already has them all.
+            const known = open.find((one) => one.problem.id === problem.id && one.jobs.length === problem.jobs)?.jobs;
+            runInSlices(readAccount(services, problem, situation, known), after, (account) =>
+              reply(() => account ?? refuse('problem_not_found')),
+            );
+          },
+        ),
       );
   },
 });
@@ -165,9 +169,11 @@ function* readAccount(
   sources: DateSources & JobSources,
   problem: Problem,
   situation: Situation,
+  known: readonly OwnedJob[] | undefined,
 ): TimeSliced<ValueOf<typeof accountSchema> | null> {
   const { state, nowMs, prefix, times } = situation;
-  const jobs = yield* readJobs(sources, problem.id, ({ job }) => job.startsWith(prefix));
+  const isVisible = ({ job }: { readonly job: JobName }): boolean => job.startsWith(prefix);
+  const jobs = known?.filter(isVisible) ?? (yield* readJobs(sources, problem.id, isVisible));
   if (jobs.length === 0 && !isOfNode(problem)) return null;
   const open = jobs.filter(({ end }) => end === null);
   const listed = [...open, ...jobs.filter(({ end }) => end !== null)].slice(0, limits.entriesOfProblem);
