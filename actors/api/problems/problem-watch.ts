@@ -19,6 +19,7 @@ import type { Writes } from '../server/writes.ts';
 import { type ConditionSources, type Conditions, findConditions } from './conditions.ts';
 import { DiskWatch } from './disk-watch.ts';
 import type { OpenProblems, ProblemWithJobs } from './open-problems.ts';
+import { isStopping } from './stopping-servers.ts';
 
 export const limits = {
   /** Minimum time between two searches of the leader for nodes that are down and jobs that can't run. */
@@ -71,7 +72,9 @@ export class ProblemWatch {
 
   /** Must be called every second. */
   check(): void {
-    const { cluster, nowMs } = this.#sources;
+    const { cluster, node, nowMs } = this.#sources;
+    // That jobs don't start during a shutdown is expected, and they catch up afterwards.
+    if (isStopping(cluster, node.name)) return;
     this.#secondsAsLeader = cluster.isLeader() && cluster.isReady() ? this.#secondsAsLeader + 1 : 0;
     // The clock may have been set back.
     if (this.#isSearching || Math.abs(nowMs() - this.#endedMs) < this.#restMs) return;

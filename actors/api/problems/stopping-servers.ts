@@ -1,11 +1,14 @@
 import type { JobName, NodeName } from '../../../src/common/units.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
-import type { ClusterMember } from '../nodes/cluster-view.ts';
+import type { ClusterMember, ClusterView } from '../nodes/cluster-view.ts';
 
 const NAMED_JOBS = 5;
 
-export const isStoppingServer = ({ status, tags }: ClusterMember): boolean =>
+const isStoppingServer = ({ status, tags }: ClusterMember): boolean =>
   status === 'leaving' && tags.server === 'true' && tags.carillon_stopping === 'true';
+
+export const isStopping = (cluster: Pick<ClusterView, 'members'>, server: NodeName): boolean =>
+  cluster.members().some((member) => isStoppingServer(member) && member.name === server);
 
 /** Describes the servers that shut down, and the jobs that they wait for. `isVisible`: whether a job may be named. */
 export const stoppingServers = (

@@ -1,7 +1,7 @@
 import { extname } from 'node:path';
 import { flag, named, objectOf, oneOf, optional } from '../../../src/encoding/json-schema.ts';
 import { findImpairment } from '../problems/impairment.ts';
-import { isStoppingServer } from '../problems/stopping-servers.ts';
+import { isStopping } from '../problems/stopping-servers.ts';
 import { emptyError, htmlAnswer, pageNotFound, redirect } from './answers.ts';
 import type { Call } from './call.ts';
 import { answered, failures, htmlContent, location } from './documentation.ts';
@@ -71,7 +71,7 @@ const getReadiness = route('GET /health/ready', {
   answers: { 200: ['The node is ready.', health] },
   errors: ['not_ready'],
   handle(_, { cluster, metrics, node }: Pick<Services, 'cluster' | 'metrics' | 'node'>) {
-    if (cluster.members().some((member) => member.name === node.name && isStoppingServer(member)))
+    if (isStopping(cluster, node.name))
       refuse('not_ready', 'This server is shutting down, and waits for its running jobs.');
     const impairment = findImpairment(metrics);
     if (!cluster.isReady() || impairment !== null) refuse('not_ready', impairment ?? '');
