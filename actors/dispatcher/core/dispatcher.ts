@@ -451,7 +451,8 @@ export class DispatcherCore {
     this.#ends.add(now.monoMs, readableBy(this.#level, item), isUrgent);
     execution.ended = null;
     // The slot of a limited node is only free when the result is recorded, so the next run would have to wait again.
-    if (stored !== undefined && isUrgent && worker?.maxExecutions === undefined) this.#placement.resultCollected(now, stored);
+    if (stored !== undefined && isUrgent && worker?.maxExecutions === undefined)
+      this.#placement.resultCollected(now, stored);
   }
 
   isNodeStopping(node: NodeName): boolean {

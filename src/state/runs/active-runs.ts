@@ -4,7 +4,8 @@ import type { RunEntry } from '../machine/reads.ts';
 import type { StateReads } from '../machine/state-reader.ts';
 import { scanInSlices } from '../machine/table-slices.ts';
 import type { RerunStep } from '../reruns/records.ts';
-import { isRerunActive, stepsPrefix } from '../reruns/reruns.ts';
+import { isRerunActive } from '../reruns/reruns.ts';
+import { stepsPrefix } from '../reruns/step-keys.ts';
 import type { ExecutionRecord, RunRef, UnplacedWork } from './records.ts';
 
 /** Number of jobs whose running and waiting executions are read in one slice, which takes a few milliseconds. */
