@@ -8,6 +8,7 @@ import {
   type WallMs,
   wallMsOf,
   wallMsOfInstant,
+  wallNs,
 } from '../../../src/common/units.ts';
 import type { KnownLine } from '../../../src/importers/crontab/reported-lines.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
@@ -35,6 +36,9 @@ import type { ProblemWithJobs } from './open-problems.ts';
 /** A run counts as slow if it takes at least this many times as long as usual, and at least this much longer. */
 const SLOW_FACTOR = 2;
 const SLOW_MS = 60_000;
+/** If at least this many jobs are overdue and the leader has begun to launch them, it may take this long to do so. */
+const BURST_JOBS = 100;
+const BURST_MS = 300_000;
 /** Number of jobs whose records are read in one slice. */
 const JOBS_PER_SLICE = 50;
 
@@ -98,11 +102,14 @@ class ConditionSearch {
   /** Adds jobs that are due but haven't started. */
   *addUnstarted(launches: readonly HeldRun[]): TimeSliced<void> {
     const { state, nowMs } = this.#services;
+    const launchedUntilMs = launches.length >= BURST_JOBS ? wallMsOf(wallNs(state.meta().lastStamp)) : 0;
     for (const [index, { job: name, dueAtMs, reason, awaitsNode }] of launches.entries()) {
       if (index % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
-      const job = state.job(name);
-      if (job === undefined || nowMs() - dueAtMs <= changeLimits.lateNotificationThresholdMs) continue;
+      const job = nowMs() - dueAtMs > changeLimits.lateNotificationThresholdMs ? state.job(name) : undefined;
+      if (job === undefined) continue;
       const noNode = explainMissingNode(job, this.#live);
+      const awaitsItsTurn = awaitsNode !== true && dueAtMs <= launchedUntilMs && nowMs() - dueAtMs < BURST_MS;
+      if (noNode === null && awaitsItsTurn) continue;
       const cause = noNode === null ? causeOf('not_started', [reason], '') : causeOfMissingNode(job, noNode.title);
       this.#add(job, cause, {
         state: 'late',

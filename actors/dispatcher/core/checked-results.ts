@@ -16,8 +16,9 @@ function sizeOf(value: unknown): number {
   if (typeof value === 'string') return 1 + Buffer.byteLength(value);
   if (value instanceof Uint8Array) return value.length;
   if (typeof value !== 'object' || value === null) return 9;
-  const parts: readonly unknown[] = Array.isArray(value) ? value : Object.entries(value).flat();
-  return parts.reduce<number>((bytes, part) => bytes + sizeOf(part), 1);
+  let bytes = 1;
+  for (const [key, part] of Object.entries(value)) bytes += (Array.isArray(value) ? 0 : sizeOf(key)) + sizeOf(part);
+  return bytes;
 }
 
 export const checkedProgress = (progress: OutsideProgress): OutsideProgress => ({

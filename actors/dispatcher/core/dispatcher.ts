@@ -441,9 +441,7 @@ export class DispatcherCore {
     const item = createFinishItem(execution, execution.ended, output, now, this.#chooser, this.#storedBytes);
     const { job, node } = execution.start;
     const { worker, isStopping } = this.#nodes.of(node);
-    const stored = this.#stored.job(job);
     const isUrgent = isUrgentResult(execution.start, item, {
-      job: stored,
       hasQueuedWork: this.#placement.hasQueuedWork(job),
       isNodeWaiting: isStopping || worker?.maxExecutions !== undefined,
       isFollowed: this.#isFollowed(id),
@@ -451,8 +449,8 @@ export class DispatcherCore {
     this.#ends.add(now.monoMs, readableBy(this.#level, item), isUrgent);
     execution.ended = null;
     // The slot of a limited node is only free when the result is recorded, so the next run would have to wait again.
-    if (stored !== undefined && isUrgent && worker?.maxExecutions === undefined)
-      this.#placement.resultCollected(now, stored);
+    if (execution.start.limited === true && worker?.maxExecutions === undefined)
+      this.#placement.resultCollected(now, job);
   }
 
   isNodeStopping(node: NodeName): boolean {

@@ -12,7 +12,6 @@ import {
   wallMs,
   wallMsOf,
 } from '../../../src/common/units.ts';
-import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { hasRun } from '../../../src/state/machine/reads.ts';
@@ -206,7 +205,8 @@ export class Placement {
    * so that the place isn't empty for another round trip. A child of the job may have a better claim to the place, but
    * it only joins the queue when the result is applied.
    */
-  resultCollected(now: Now, { pool, dependentJobs }: JobRecord): void {
+  resultCollected(now: Now, job: JobName): void {
+    const { pool = null, dependentJobs } = this.#stored.job(job) ?? {};
     if (pool !== null && dependentJobs === null) this.#wakeOfPool(now, pool, 1);
   }
 

@@ -1,10 +1,7 @@
-import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
 
 export interface ResultCircumstances {
-  /** Undefined if the job was deleted. */
-  readonly job: Pick<JobRecord, 'dependentJobs'> | undefined;
   /** Whether other attempts of the job wait in a queue, for example during a rollout. */
   readonly hasQueuedWork: boolean;
   /** Whether the node has `--max-executions`, or is stopping. */
@@ -18,12 +15,12 @@ export interface ResultCircumstances {
  * run that holds up nothing else can wait.
  */
 export function isUrgentResult(
-  { cause, stop, exclusive, limited }: ExecutionStart,
+  { cause, stop, exclusive, limited, hasChildren }: ExecutionStart,
   { outcome }: FinishItem,
-  { job, hasQueuedWork, isNodeWaiting, isFollowed }: ResultCircumstances,
+  { hasQueuedWork, isNodeWaiting, isFollowed }: ResultCircumstances,
 ): boolean {
   const hasClient = cause !== 'schedule' || stop !== null || isFollowed;
   const holdsCapacity = exclusive || limited === true || hasQueuedWork || isNodeWaiting;
-  const mayStartRuns = outcome !== 'success' || (job?.dependentJobs ?? []).length > 0;
+  const mayStartRuns = outcome !== 'success' || hasChildren === true;
   return hasClient || holdsCapacity || mayStartRuns;
 }

@@ -177,6 +177,8 @@ export interface ExecutionStart extends Static<typeof startFields> {
   readonly startedAs?: JobName;
   /** See `RunInput.delivery`. It isn't sent either. */
   readonly delivery?: string;
+  /** Whether other jobs wait for the result. It isn't sent either. */
+  readonly hasChildren?: true;
 }
 
 /** The end of an execution whose job was deleted while it was running. */

@@ -80,12 +80,11 @@ function recordEnd(
   const { problems, runs } = ledger;
   const { job: name, runStamp, result, isCorrection, endedFailures } = change;
   if (result === null) return undefined;
-  // Release 0.7 deletes a run when it ends if retention has already deleted all its attempts.
+  // Retention may already have deleted the run.
   const run = runs.get(change) ?? { ...newRun(name, runStamp, nowMs, 'manual', 0), result, endedAtMs: nowMs };
   // A node may start a run much later than the leader has assigned it.
-  const isLate = findLateStart(runs, run) !== undefined;
-  if (isLate && !isCorrection) recordLateStart(ledger, run, nowMs);
-  const recoveries = runEnded(ledger, run, isLate, nowMs);
+  if (!isCorrection) recordLateStart(ledger, run, nowMs);
+  const recoveries = runEnded(ledger, run, nowMs);
   for (const { failures, ...recovery } of recoveries) {
     const count = failures.count === 0 ? 0 : Math.max(failures.count, endedFailures ?? 0);
     problems.report({ ...recovery, failures: { ...failures, count } });
@@ -111,9 +110,10 @@ function recordEnd(
 }
 
 function recordLateStart(ledger: Ledger, run: Run | undefined, nowMs: WallMs): void {
-  const [job, first] = [run && ledger.job(run.job), run && findLateStart(ledger.runs, run)];
-  if (run === undefined || job?.disabled !== false || first === undefined) return;
-  if (isWorkedOff(ledger, job, run) || hasLateStart(ledger.problems, job.name, run)) return;
+  const job = run && ledger.job(run.job);
+  if (run === undefined || job?.disabled !== false || isWorkedOff(ledger, job, run)) return;
+  const first = findLateStart(ledger.runs, run);
+  if (first === undefined || hasLateStart(ledger.problems, job.name, run)) return;
   const trouble = troubleOfLateStart(job, run, first);
   // The end of the run can be much later than the end of the outage that has delayed it.
   recordTrouble(ledger.problems, job, trouble, run.result === null ? nowMs : trouble.evidence.run.atMs);
@@ -131,17 +131,18 @@ const endAlarms = ({ alarms }: AffectedJob, ends: (alarm: JobAlarm) => boolean):
     : alarms;
 
 /** Ends the trouble that this run shows to be over. Returns the recovery in each problem. */
-function runEnded(ledger: Ledger, run: Run, isLate: boolean, nowMs: WallMs): readonly Recovery[] {
+function runEnded(ledger: Ledger, run: Run, nowMs: WallMs): readonly Recovery[] {
   const { problems, runs } = ledger;
   const job = ledger.job(run.job);
   const hasSucceeded = run.result === 'succeeded' && !isTrialRun(run);
   const isOfRun = ({ execution }: { readonly execution: string }): boolean =>
     runs.executionsOf(run).some(({ stamp, node }) => execution === executionId(stamp, node));
+  const wasPunctual = (): boolean => run.cause === 'schedule' && findLateStart(runs, run) === undefined;
   const recoveries: Recovery[] = [];
   let order: number | undefined;
   for (const { problem, affected } of problems.ofJob(run.job)) {
     const hasRecovered = hasSucceeded && isCaughtUp(job, affected, run, nowMs);
-    const isOver = affected.awaits === 'success' ? hasRecovered : run.cause === 'schedule' && !isLate;
+    const isOver = affected.awaits === 'success' ? hasRecovered : wasPunctual();
     const awaits = isOver ? null : affected.awaits;
     const alarms = endAlarms(affected, (alarm) =>
       alarm.event === 'slow' ? isOfRun(alarm) : hasSucceeded && endsAlarm(job, alarm, run, nowMs),

@@ -277,7 +277,7 @@ type StartedJob = Parameters<typeof isExclusive>[0] &
   Parameters<typeof isLimited>[0] &
   Pick<
     JobRecord,
-    'executor' | 'executorConfig' | 'envSecrets' | 'processors' | 'retries' | 'retry' | 'runTimeout' | 'priority'
+    'executor' | 'executorConfig' | 'envSecrets' | 'processors' | 'retries' | 'retry' | 'runTimeout' | 'priority' | 'dependentJobs'
   >;
 
 /**
@@ -295,6 +295,7 @@ export const deletedJob: StartedJob = {
   retry: null,
   runTimeout: null,
   priority: null,
+  dependentJobs: null,
 };
 
 /** `pool`: the pool of the job, if it has one. */
@@ -326,6 +327,7 @@ export function executionStart(
     ...(job.envSecrets === null ? {} : { envSecrets: job.envSecrets }),
     ...(isLimited(job, pool) ? { limited: true } : {}),
     ...(job.priority === null ? {} : { priority: job.priority }),
+    ...((job.dependentJobs?.length ?? 0) > 0 ? { hasChildren: true } : {}),
   };
   return record.input === undefined ? start : withInput(start, record.input);
 }

@@ -631,6 +631,18 @@ describe('job problems', () => {
     expect(api.send('POST', '/v1/jobs', { body: JSON.stringify(job) }).status).toBe(201);
   };
 
+  it('jobs of a burst that the leader is launching are only a problem after five minutes', () => {
+    const names = Array.from({ length: 120 }, (_, index) => `customer-${index}`);
+    for (const name of names) create({ name, schedule: '@every 1h' });
+    api.state.setJob('first');
+    pass(3_600_000);
+    run('first', 'success');
+    pass(30_000);
+    expect(titles()).toEqual([]);
+    pass(300_000);
+    expect(get('/v1/problems').counts).toMatchObject({ late: 120 });
+  });
+
   it('problems include runs that are due but have not started, whatever the reason is', () => {
     create({ name: 'a', schedule: '@every 1m' });
     create({ name: 'b', schedule: '@every 1m' });
