@@ -129,6 +129,7 @@ export const notInSample = [
     'rollout',
     'run-with',
     'runs',
+    'sample-scripts',
     'schedule',
     'script-form',
     'settings',
