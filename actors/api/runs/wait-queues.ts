@@ -97,7 +97,6 @@ const listQueues = route('GET /v1/queues', {
   tag: 'executions',
   summary: 'Count the waiting runs by what they wait for, and estimate for how long.',
   access: 'viewer of their jobs',
-  isQueryStrict: true,
   query: { owner: { ...text, description: 'Only count runs of jobs of this owner.' } },
   answers: {
     200: [
@@ -105,7 +104,6 @@ const listQueues = route('GET /v1/queues', {
       objectOf({ total: count, queues: listOf(queueSchema) }),
     ],
   },
-  errors: ['query_invalid'],
   handle({ query: { owner = '' }, caller }, services: Sources) {
     const { activeWork, jobOwner, after } = services;
     const isCounted = (job: JobName): boolean => isListed(caller, job) && (owner === '' || jobOwner(job) === owner);

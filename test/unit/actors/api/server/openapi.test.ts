@@ -821,7 +821,6 @@ const rerunCases: Case[] = [
   { ask: 'GET /v1/reruns/1?steps=some', code: 'query_invalid' },
   { ask: 'POST /v1/reruns?steps=some', body: '{}', code: 'query_invalid' },
   { ask: 'GET /v1/queues' },
-  { ask: 'GET /v1/queues?job=a', code: 'query_invalid' },
   { ask: 'DELETE /v1/reruns/1', given: repeated },
   { ask: 'DELETE /v1/reruns/1', code: 'rerun_not_found' },
   ...failing('DELETE /v1/reruns/1', writes).map(withGiven(repeated)),
