@@ -86,6 +86,7 @@ export const notInSample = [
     'endurance',
     'etcd',
     'events',
+    'failed-burst',
     'few-files',
     'fleet-switch',
     'follow-and-stop',
@@ -110,7 +111,7 @@ export const notInSample = [
     'top',
     'unwritable-log',
   ]),
-  ...filesIn('test/simulation', ['boundaries', 'campaigns', 'fleet-storm', 'mutants', 'outbound']),
+  ...filesIn('test/simulation', ['boundaries', 'bursts', 'campaigns', 'fleet-storm', 'mutants', 'outbound']),
   ...filesIn('test/web', [
     'accessibility',
     'demo',
