@@ -187,8 +187,11 @@ export function chosenSteps(
   visible?: readonly RerunStep[],
 ): readonly RerunStep[] {
   if (choice !== 'notable') return choice === 'none' ? [] : (visible ?? stepsOf(state, rerun));
-  const isNotable = (one: RerunStep): boolean => one.state !== 'waiting' && one.state !== 'succeeded';
-  const wanted = Math.min(limits.notableSteps, rerun.running + rerun.failed + rerun.cancelled);
+  // When a rerun is stopped, its waiting steps count as cancelled.
+  const isActive = isRerunActive(rerun);
+  const isNotable = (one: RerunStep): boolean => one.state !== 'succeeded' && !(isActive && one.state === 'waiting');
+  const notable = isActive ? rerun.running + rerun.failed + rerun.cancelled : rerun.total - rerun.succeeded;
+  const wanted = Math.min(limits.notableSteps, notable);
   if (visible !== undefined) return visible.filter(isNotable).slice(0, wanted);
   const found: RerunStep[] = [];
   if (wanted > 0) state.scan('rerunSteps', stepsPrefix(rerun), (_, one) => !isNotable(one) || found.push(one) < wanted);
