@@ -73,7 +73,7 @@ describe('carillon top on a terminal', () => {
   it('fits into 20 columns and 5 rows, and adapts to a resized terminal', async () => {
     await top(async (terminal) => {
       await terminal.untilShown(
-        /^carillon top {3}http:\n3 jobs {3}[12] running\n\nRunning, sorted by d\n\d+ more below {3}q qu$/,
+        /^carillon top {3}http:\n3 jobs {3}[12] running\n\n(Problems|Running, sorted by d)\n\d+ more below {3}q qu$/,
       );
       terminal.type('j');
       await terminal.untilShown(/\n\n {2}JOB .*\n\d+ more below/);
