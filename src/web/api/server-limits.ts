@@ -13,4 +13,4 @@ export const listedProblemJobs = 1_000;
 export const maxCountedHeldDueTimes = 100;
 export const maxRetentionCount = 10_000;
 export const pauseReasonCharacters = 200;
-export const rerunSteps = 1_000;
+export const rerunSteps = 100_000;
