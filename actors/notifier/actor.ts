@@ -42,6 +42,7 @@ import { channelsIn, Deliveries } from './deliveries.ts';
 import { FailureLog } from './failure-log.ts';
 import { OtherServers } from './other-servers.ts';
 import type { NotifierCommand, SummaryReport, TestReport } from './protocol.ts';
+import { RunReads } from './run-reads.ts';
 import { readSummary } from './summaries.ts';
 
 export interface NotifierConfig {
@@ -89,6 +90,7 @@ const MAX_UNCONFIRMED = 65_536;
 class NotifierActor implements Actor<NotifierCommand> {
   readonly #context: Context<NotifierCommand>;
   readonly #reader: StateReader;
+  readonly #runReads: RunReads;
   readonly #core: NotifierCore;
   readonly #deliveries: Deliveries;
   readonly #alarms: Alarms;
@@ -137,11 +139,12 @@ class NotifierActor implements Actor<NotifierCommand> {
     this.#timers = new CallbackTimers(context);
     this.#cluster = new KnownCluster(nodeName, () => this.#reader.list('cordons'), context.wallNow());
     this.#summaries = new SummarySchedule(rules);
+    this.#runReads = new RunReads(this.#reader);
     const reads = {
       tables: this.#reader,
-      job: (name: JobName) => this.#reader.job(name),
+      job: (name: JobName) => this.#runReads.job(name),
       deletedJob: (name: JobName) => this.#deletedJob(name),
-      executions: (job: JobName, runStamp: Stamp) => this.#reader.executionsOfRun({ job, runStamp }),
+      executions: (job: JobName, runStamp: Stamp) => this.#runReads.executions(job, runStamp),
       openExecutions: (job: JobName) => this.#reader.openExecutions(job),
       output: (record: ExecutionRecord) => this.#reader.output(record),
       untagged: () => this.#reader.untagged() ?? this.#defaultUntagged,
@@ -243,7 +246,9 @@ class NotifierActor implements Actor<NotifierCommand> {
         // leaders, which is better than by none.
         if (this.#isLeader || this.#context.monoNow() - this.#ledUntilMs <= LAST_CHANGES_MS) {
           this.#reader.refresh();
-          for (const change of message.changes) this.#changed(change);
+          this.#runReads.whileUnchanged(() => {
+            for (const change of message.changes) this.#changed(change);
+          });
         }
         return;
       case 'proposalApplied':

@@ -505,11 +505,16 @@ const hasChannel = (settings: NotificationSettings, channel: GeneralChannel): bo
   (settings[generalChannels[channel]] || null) !== null;
 
 const RECENT_ENTRIES = 8_192;
+const FORGOTTEN_AT_ONCE = 256;
 
-/** Deletes the oldest entry if there are too many. */
+/** Deletes the oldest entries if there are too many. */
 function forgetOldest(recent: Set<string> | Map<string, unknown>): void {
-  const [oldest] = recent.keys();
-  if (recent.size > RECENT_ENTRIES && oldest !== undefined) recent.delete(oldest);
+  if (recent.size <= RECENT_ENTRIES) return;
+  // V8 has to skip all deleted entries to find the first one, so several are deleted at once.
+  for (const oldest of recent.keys()) {
+    if (recent.size <= RECENT_ENTRIES - FORGOTTEN_AT_ONCE) return;
+    recent.delete(oldest);
+  }
 }
 
 /** Returns the execution that explains the result of a run. Undefined if it is no longer stored. */

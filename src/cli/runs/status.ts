@@ -6,6 +6,7 @@ import { timeFormatFor } from '../client/time-zones.ts';
 import { incidentText } from '../problems/incident.ts';
 import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
+import { readActiveRerunsText } from '../reruns/rerun.ts';
 import { nextText } from '../schedules/next.ts';
 import { painter, renderTable } from '../show/table.ts';
 import { timesIn } from '../show/time-zone.ts';
@@ -27,13 +28,19 @@ export function addStatusCommand(program: Command, host: CliHost): void {
 async function showCluster(options: ApiOptions, host: CliHost): Promise<void> {
   if (options.json) return showTop({ ...options, once: true }, host);
   // The server reads both at the same time.
-  const [unrepeated] = await Promise.all([
-    withApi(options.api, host, async (client) =>
-      readUnrepeatedText(client, { limit: briefUnrepeated }, await timeFormatFor(client), host),
-    ),
+  const [repetitions] = await Promise.all([
+    withApi(options.api, host, async (client) => {
+      const unrepeated = await readUnrepeatedText(
+        client,
+        { limit: briefUnrepeated },
+        await timeFormatFor(client),
+        host,
+      );
+      return unrepeated + (await readActiveRerunsText(client));
+    }),
     showTop({ ...options, once: true }, host, true),
   ]);
-  host.output.out(unrepeated);
+  host.output.out(repetitions);
 }
 
 const briefUnrepeated = 3;

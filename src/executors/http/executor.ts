@@ -230,8 +230,9 @@ class HttpRun {
       this.#body = body;
       const resultWithinMs = this.#resultWithinMs(this.#response);
       if (resultWithinMs !== null) return { ...this.#resultOf('', false, outputLimitBytes), resultWithinMs };
-      this.#judge(this.#response);
-      return this.#resultOf('', false, outputLimitBytes);
+      const objection = this.#findObjection(this.#response);
+      const result = this.#resultOf(objection ?? '', false, outputLimitBytes);
+      return objection === null ? result : { ...result, way: this.#wayOf(null) };
     } catch (thrown) {
       const error = thrown instanceof BodyBroken ? this.#describeBroken(thrown) : thrown;
       const text = error instanceof Error ? error.message : String(error);
@@ -354,24 +355,22 @@ class HttpRun {
     });
   }
 
-  #judge({ status, location }: ResponseHead): void {
+  /** Returns why the response counts as a failure, or null. Throwing would be slow if thousands of calls fail. */
+  #findObjection({ status, location }: ResponseHead): string | null {
     if (this.#signed !== null && status >= 300) {
       const target = hidden(location, 'addresses');
-      throw new RunFailed(
-        status < 400 && target !== ''
-          ? `the server redirected the call to ${target}, but signed calls follow no redirects`
-          : `the server responded with ${status}, but signed calls need 2xx`,
-      );
+      return status < 400 && target !== ''
+        ? `the server redirected the call to ${target}, but signed calls follow no redirects`
+        : `the server responded with ${status}, but signed calls need 2xx`;
     }
     const { expectCode = '', expectBody = '' } = this.#config;
     if (isRedirect({ status, location }) && !isExpected(expectCode, status))
       throw redirectFailure(redirectModeOf(this.#config), status, hidden(location, 'addresses'));
-    if (expectCode !== '' && !isExpected(expectCode, status)) {
-      throw new RunFailed('received response code does not match the expected code');
-    }
-    if (expectBody !== '' && !matchesAnywhere(expectBody, this.#body?.bytes() ?? new Uint8Array(0))) {
-      throw new RunFailed('received response body did not match the expected body');
-    }
+    if (expectCode !== '' && !isExpected(expectCode, status))
+      return 'received response code does not match the expected code';
+    if (expectBody !== '' && !matchesAnywhere(expectBody, this.#body?.bytes() ?? new Uint8Array(0)))
+      return 'received response body did not match the expected body';
+    return null;
   }
 
   #end(by: 'timeout' | 'stop'): void {

@@ -219,7 +219,7 @@ export const launchErrorText = ({ plan, interpreter }: ShellJob, code: string): 
   interpreter !== null && code === 'ENOENT' ? missingInterpreterText(plan.program) : startErrorText(plan.program, code);
 
 const missingInterpreterText = (program: string): string =>
-  `the interpreter ${program} was not found on this node: install it, or change the #! line of the script`;
+  `the interpreter ${program} was not found on this node (install it, or change the #! line)`;
 
 function notFound(name: string, interpreter: string | null): BadJob {
   const ofDkron = `exec: ${quoteAsGo(name)}: executable file not found in $PATH`;

@@ -42,7 +42,9 @@ function withoutDigits(word: string): string {
  */
 export function errorGroupKey(line: string, job = ''): string {
   const text = errorText(line);
-  const shared = job === '' ? text : text.replaceAll(new RegExp(`(?<![\\w-])${job}(?![\\w-])`, 'g'), '');
+  // Compiling an expression for each job would take longer than everything else.
+  const namesJob = job !== '' && text.includes(job);
+  const shared = namesJob ? text.replaceAll(new RegExp(`(?<![\\w-])${job}(?![\\w-])`, 'g'), '') : text;
   // An expired token and an overloaded server are different problems.
   const [, status] = /\b(?:HTTP(?:\/[\d.]+)?|status(?: code)?|returned error)[ :=]+([45]\d\d)\b/i.exec(shared) ?? [];
   const key = shared

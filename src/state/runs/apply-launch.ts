@@ -197,7 +197,9 @@ export function openRun(
   if (job === undefined) return runStamp;
   beginRun(ledger, job, planned, runStamp, targets.length + absent.length, out);
   const opening: Opening = { stamp: runStamp, runStamp, job: name, attempt: 1, scheduledAtMs, cause };
-  for (const target of targets) openOrQueue(ledger, opening, target, nowNs, out);
+  // An attempt with the stamp of its run is stored in the record of the run, which is much cheaper to write and to read.
+  const keepsStamp = targets.length === 1 && ledger.hasRules(release09Level);
+  for (const target of targets) openOrQueue(ledger, opening, target, nowNs, out, keepsStamp);
   for (const node of absent) {
     const work = { ...opening, stamp: ledger.allotStamp(nowNs), reason: 'start', dueAtMs: wallMsOf(nowNs) } as const;
     openUnplacedWork(ledger, { ...work, node, waits: null }, job, out);
@@ -207,8 +209,15 @@ export function openRun(
 
 type Opening = Pick<ExecutionRecord, 'stamp' | 'runStamp' | 'job' | 'attempt' | 'scheduledAtMs' | 'cause' | 'repeats'>;
 
-/** Starts the first attempt on one node, or queues it. */
-function openOrQueue(ledger: Ledger, opening: Opening, target: Target, nowNs: WallNs, out: Change[]): void {
+/** Starts the first attempt on one node, or queues it. Waiting attempts of a run need different stamps. */
+function openOrQueue(
+  ledger: Ledger,
+  opening: Opening,
+  target: Target,
+  nowNs: WallNs,
+  out: Change[],
+  keepsStamp = false,
+): void {
   const job = ledger.job(opening.job);
   const waitsFor = job === undefined ? null : waitOf(ledger, job, target, { reason: 'start', waits: null });
   if (job === undefined || waitsFor === null) {
@@ -216,7 +225,7 @@ function openOrQueue(ledger: Ledger, opening: Opening, target: Target, nowNs: Wa
     return;
   }
   const sinceMs = wallMsOf(nowNs);
-  const stamp = ledger.allotStamp(nowNs);
+  const stamp = keepsStamp ? opening.stamp : ledger.allotStamp(nowNs);
   const waits: WorkWait = { ...waitsFor, sinceMs };
   openUnplacedWork(
     ledger,
@@ -277,7 +286,15 @@ type StartedJob = Parameters<typeof isExclusive>[0] &
   Parameters<typeof isLimited>[0] &
   Pick<
     JobRecord,
-    'executor' | 'executorConfig' | 'envSecrets' | 'processors' | 'retries' | 'retry' | 'runTimeout' | 'priority' | 'dependentJobs'
+    | 'executor'
+    | 'executorConfig'
+    | 'envSecrets'
+    | 'processors'
+    | 'retries'
+    | 'retry'
+    | 'runTimeout'
+    | 'priority'
+    | 'dependentJobs'
   >;
 
 /**

@@ -28,7 +28,7 @@ export function scriptNotes(job: JsonObject, place: Place): readonly JobNote[] {
   const isImported = Object.keys(textsIn(job.metadata)).some((key) => importKeys.has(key));
   const aboutCommand = [
     ignoredLineNote(job, place),
-    isWindows || isImported ? null : errorNote(config),
+    isWindows || isImported ? null : (misplacedLineNote(config) ?? errorNote(config)),
     remoteNote(job, config),
   ];
   return [
@@ -60,6 +60,11 @@ export function ignoredLineNote(job: JsonObject, place: Place): string | null {
   return `${ignored} in executor_config. To use it, write the script under the key "script", without "shell" and "interpreter"`;
 }
 
+const misplacedLineNote = ({ command = '' }: StringMap): string | null =>
+  /^\uFEFF?[ \t\r\n]+#!/.test(command)
+    ? 'the #! line is ignored, because the script does not begin with it. Remove the empty lines and spaces before it'
+    : null;
+
 const stopsAtErrors = /\bset\s+(?:-[a-z]+\s+)*(?:-[a-z]*e|-o\s+errexit)/;
 
 function errorNote(config: StringMap): string | null {
@@ -70,8 +75,10 @@ function errorNote(config: StringMap): string | null {
   const lines = code.split('\n').map((line) => line.trim());
   const commands = lines.filter((line) => line !== '' && !/(?:&&|\|)$/.test(line));
   if (commands.length < 2) return null;
-  const firstLine = shell === '' || shell === 'true' ? '#!/bin/sh -e' : 'set -e';
-  return `the script continues after a command fails, and only the last one decides its result. To stop at the first error, begin it with the line ${firstLine}`;
+  const isDefaultShell = shell === '' || shell === 'true';
+  const firstLine = isDefaultShell ? '#!/bin/sh -e' : 'set -e';
+  const otherLanguage = isDefaultShell ? " (if it isn't a shell script, with the #! line of its interpreter)" : '';
+  return `the script continues after a command fails, and only the last one decides its result. To stop at the first error, begin it with the line ${firstLine}${otherLanguage}`;
 }
 
 /** Programs that only wait for a command that runs elsewhere. If they are killed, the command continues. */

@@ -617,7 +617,8 @@ describe('job problems', () => {
 
   it('a run that had to wait for its pool is a problem of the pool, not of its node', () => {
     api.state.apply({ type: 'setPool', name: 'disk', size: 1 });
-    for (const name of ['a', 'b']) api.state.setJob(name, { pool: 'disk' });
+    for (const name of ['a', 'b'])
+      create({ name, schedule: '@daily', pool: 'disk', notify: { on: ['late'], to: ['webhook:http://127.0.0.1/'] } });
     pass(10_000);
     for (const name of ['a', 'b']) api.state.launch(name, 0);
     pass(30_000);

@@ -326,7 +326,15 @@ describe('with a server', () => {
   it('prints notes, which do not fail --strict', async () => {
     const { out, error } = await apply('{name: a, schedule: "@manually", script: "false\\ndate"}');
     expect(out).toContain('Applied');
-    expect(error).toMatch(/^Note: a.yaml: job "a": the script continues after a command fails.* #!\/bin\/sh -e\n$/);
+    expect(error).toMatch(/^Note: a.yaml: job "a": the script continues after a command fails.* #!\/bin\/sh -e .*\n$/);
+  });
+
+  it('notes a #! line that follows an empty line, instead of recommending a shell', async () => {
+    const { error } = await apply(
+      '{name: a, schedule: "@manually", script: "\\n#!/usr/bin/env python3\\nimport os\\nprint(1)"}',
+    );
+    expect(error).toMatch(/^Note: a.yaml: job "a": the #! line is ignored, because the script does not begin with it/);
+    expect(error).not.toContain('/bin/sh');
   });
 
   it('notes that a child may run on another node than its stored parent', async () => {

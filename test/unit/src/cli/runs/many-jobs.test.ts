@@ -48,6 +48,9 @@ describe('after more jobs have failed for the same reason than a list shows', ()
     const { out } = await rerun('1');
     expect(out).toContain('\nAt this rate: about 17 min left\n');
     expect(linesOf(out).length).toBeLessThanOrEqual(24);
+    expect((await api.cli(['status'])).out).toContain(
+      'Rerun 1 is in progress: 10 of 520 runs have ended, about 17 min',
+    );
     expect(linesOf((await rerun('--not-repeated')).out)).toEqual([
       expect.stringMatching(/^LEFT OUT/),
       expect.stringMatching(/ and 497 more +500 .* is part of rerun 1$/),

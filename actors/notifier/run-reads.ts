@@ -1,0 +1,43 @@
+import type { JobName, Stamp } from '../../src/common/units.ts';
+import type { JobRecord } from '../../src/state/jobs/records.ts';
+import type { StateReader } from '../../src/state/machine/state-reader.ts';
+import type { ExecutionRecord } from '../../src/state/runs/records.ts';
+
+interface Known {
+  readonly jobs: Map<JobName, JobRecord | undefined>;
+  readonly executions: Map<Stamp, readonly ExecutionRecord[]>;
+}
+
+/** Reads jobs and executions. The end of a run causes several changes, which all need the same records. */
+export class RunReads {
+  readonly #reader: Pick<StateReader, 'job' | 'executionsOfRun'>;
+  #known: Known | null = null;
+
+  constructor(reader: Pick<StateReader, 'job' | 'executionsOfRun'>) {
+    this.#reader = reader;
+  }
+
+  /** Each record is only read once during the work. */
+  whileUnchanged(work: () => void): void {
+    this.#known = { jobs: new Map(), executions: new Map() };
+    try {
+      work();
+    } finally {
+      this.#known = null;
+    }
+  }
+
+  job(name: JobName): JobRecord | undefined {
+    const job = this.#known?.jobs.get(name) ?? this.#reader.job(name);
+    this.#known?.jobs.set(name, job);
+    return job;
+  }
+
+  executions(job: JobName, runStamp: Stamp): readonly ExecutionRecord[] {
+    const known = this.#known?.executions.get(runStamp);
+    if (known !== undefined && known[0]?.job === job) return known;
+    const executions = this.#reader.executionsOfRun({ job, runStamp });
+    this.#known?.executions.set(runStamp, executions);
+    return executions;
+  }
+}
