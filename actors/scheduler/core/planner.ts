@@ -21,7 +21,7 @@ export const limits = {
    * Maximum number of runs that the scheduler has sent to the dispatcher and that aren't committed yet. Further ones
    * wait. A job that becomes due during a burst only has to wait for these.
    */
-  maxPendingLaunches: 512,
+  maxPendingLaunches: 128,
 } as const;
 
 /**

@@ -18,8 +18,9 @@ vm.Script = class extends vm.Script {
 process.on('message', () => process.emit('SIGINT'));
 
 process.on('exit', () => {
-  // V8 only accepts the code with the flags that are set now. So this undoes `limitHeapGrowth`.
+  // V8 only accepts the code with the flags that are set now. So this undoes `tuneGarbageCollection`.
   setFlagsFromString('--heap-growing-percent=0');
+  setFlagsFromString('--parallel-scavenge');
   const { cachePath } = require(join(dirname(process.argv[1]), '..', 'src', 'platform', 'code-cache.js'));
   for (const [filename, script] of scripts) {
     const path = cachePath(filename);

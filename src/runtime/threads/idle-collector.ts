@@ -132,8 +132,10 @@ export class IdleCollector {
  * Makes all threads collect their garbage when their heap has grown by a quarter. On a host with much memory, V8 would
  * let it grow to four times its size. Call this when the code is loaded: afterwards, V8 rejects the code cache.
  */
-export function limitHeapGrowth(): void {
+export function tuneGarbageCollection(): void {
   setFlagsFromString('--heap-growing-percent=25');
+  // The helper threads would mostly wait for each other, which takes a tenth of the CPU time of a burst.
+  setFlagsFromString('--no-parallel-scavenge');
 }
 
 /** Starts to monitor the heap of this thread. Returns a function that stops it. */
