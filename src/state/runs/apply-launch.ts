@@ -225,7 +225,7 @@ function openOrQueue(
     return;
   }
   const sinceMs = wallMsOf(nowNs);
-  const stamp = keepsStamp ? opening.stamp : ledger.allotStamp(nowNs);
+  const stamp = keepsStamp && waitsFor.for !== 'job' ? opening.stamp : ledger.allotStamp(nowNs);
   const waits: WorkWait = { ...waitsFor, sinceMs };
   openUnplacedWork(
     ledger,

@@ -215,7 +215,8 @@ class ProblemJudge {
           'missed run in one problem',
           (run) => run.state === 'missed' && run.dueMs === fromMs && run.atMs === toMs,
         );
-      else
+      // If a run has missed one of its nodes and succeeded on the others, this success ends the problem at once.
+      else if (!all.some((one) => one.type === 'launchEnded' && one.job === job && one.result === 'succeeded'))
         this.#expect(
           isBlocked(reason) || problemsOfJob(this.#reader, job).length > 0,
           `a missed run of ${job} belongs to no problem`,

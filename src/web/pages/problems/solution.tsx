@@ -2,7 +2,7 @@ import { type MouseEvent, type ReactElement, useState } from 'react';
 import { Link } from 'wouter';
 import { messageOf } from '../../api/client.ts';
 import { useIsHeartbeat } from '../../api/heartbeats.ts';
-import { rerunSteps } from '../../api/server-limits.ts';
+import { listedProblemJobs, rerunSteps } from '../../api/server-limits.ts';
 import { ActionButton } from '../../components/action-button.tsx';
 import { CrontabsLink } from '../../components/crontabs-link.tsx';
 import { FormLink } from '../../components/form-link.tsx';
@@ -92,7 +92,8 @@ function Rerun({ cause, owner, renew, onRefusal }: Props) {
   const { state, job_count: count, running, latest } = cause;
   const [isBusy, setBusy] = useState(false);
   const all = useAskedFor({ problem: cause.id, owner });
-  const idle = Math.min(count - running, rerunSteps);
+  // Without a stored run, as after an import, the page starts the jobs itself.
+  const idle = Math.min(count - running, latest.execution ? rerunSteps : listedProblemJobs);
   // Only heartbeats can miss a ping, so no job of such a problem can be repeated.
   if (useIsHeartbeat(count === 1 ? latest.job : undefined) || latest.ending?.code === 'no_ping')
     return (
