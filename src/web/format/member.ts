@@ -7,6 +7,7 @@ import type { Member } from '../../../dist/api-types.d.ts';
 export const ownTags: ReadonlySet<string> = new Set([
   'carillon_copy',
   'carillon_crontabs',
+  'carillon_http_connections',
   'carillon_inbound',
   'carillon_kubernetes',
   'carillon_only',

@@ -52,7 +52,13 @@ describe('membership of one node', () => {
   });
 
   it('a node sets exactly the tags in `ownTags` that are not for outbound agents, and `role`', () => {
-    boot({ maxExecutions: 4, kubernetes: 'only', managesCrontabs: true, inboundUrl: 'http://a/' });
+    boot({
+      maxExecutions: 4,
+      httpConnectionsPerHost: 50,
+      kubernetes: 'only',
+      managesCrontabs: true,
+      inboundUrl: 'http://a/',
+    });
     membership.deliver({ type: 'announceCertificate', until: '2030-01-31' });
     membership.deliver({ type: 'announceSecretKeys', ids: ['a', 'b'] });
     membership.deliver({ type: 'announceUploadError', reason: 'refused' });

@@ -175,7 +175,7 @@ const states: readonly (readonly [state: string, outcome: string, answer: string
   [
     'waiting for capacity of its node',
     'waiting',
-    'Not started yet: its node has reached its limit of concurrent executions',
+    'Not started yet: its node is busy starting other runs, or has reached its limit of concurrent executions',
     () => launch({ waits: true }),
   ],
   [
@@ -301,8 +301,11 @@ const states: readonly (readonly [state: string, outcome: string, answer: string
   [
     'skipped because too many executions were waiting',
     'missed',
-    'Missed: more than 1000 executions of the job would have been waiting',
-    () => launch({ waits: true, nodes: Array.from({ length: 1_001 }, (__, at) => `n${at}`) }),
+    'Missed: too many runs were waiting for their node: add nodes, or raise --max-executions if it is set',
+    () => {
+      world.launch('report', '2027-03-22T11:00:00+01:00', { waits: true });
+      launch({ waits: true, nodes: Array.from({ length: 1_000 }, (__, at) => `n${at}`) });
+    },
   ],
   ['missed', 'missed', 'Missed: no server at 12:00', () => world.missed('report', NOON, NOON, 1)],
 ];
@@ -336,7 +339,7 @@ const lateStarts: readonly (readonly [cause: string, reason: string, prepare: Pr
   ],
   [
     'the capacity of its node',
-    'its node had reached its limit of concurrent executions',
+    'its node was busy starting other runs, or had reached its limit of concurrent executions',
     () => launch({ waits: true }),
   ],
   [

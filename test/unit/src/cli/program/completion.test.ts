@@ -37,7 +37,7 @@ describe('bash completion', () => {
     ],
     [
       ['carillon', 'agent', '--http'],
-      ['--http-addr', '--http-name', '--http-server'],
+      ['--http-addr', '--http-name', '--http-server', '--http-connections-per-host'],
     ],
     [['carillon', 'agent', '--server', '--ui', '--enable'], ['--enable-prometheus']],
     [['carillon', 'agent', '--node-name', 'x', '--profile', 'w'], ['wan']],

@@ -349,6 +349,7 @@ describe('log entries', () => {
       identifyJobs: 48,
       beginCrontabSwitch: 49,
       endCrontabSwitch: 50,
+      draftRerun: 51,
       renameJob: 60,
       releaseName: 61,
       resumeJob: 62,
