@@ -58,6 +58,8 @@ describe('outbound agents whose firewalls drop all incoming traffic', options, (
     const folders = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((use) => `${use}_temp_path ${file(use)};`);
     const location = `location = /connect { proxy_pass http://carillon; proxy_http_version 1.1;
       proxy_set_header Upgrade $http_upgrade; proxy_set_header Connection $http_connection; }`;
+    // With only this header, uWebSockets.js would still accept the upgrade, and nginx would pass it on.
+    const withoutKey = 'proxy_set_header Sec-WebSocket-Key "";';
     writeFileSync(
       file('nginx.conf'),
       `daemon off; master_process off; pid ${file('nginx.pid')}; events {}
@@ -65,7 +67,7 @@ describe('outbound agents whose firewalls drop all incoming traffic', options, (
         upstream carillon { ${inbound.map((address) => `server ${address};`).join(' ')} }
         server { listen ${HTTPS} ssl; ${pairFor('now.pem', validFor(30))} ${location} }
         server { listen ${FUTURE} ssl; ${pairFor('future.pem', nextYear)} ${location} }
-        server { listen ${NO_UPGRADE}; location / { proxy_pass http://carillon; proxy_http_version 1.1; } } }`,
+        server { listen ${NO_UPGRADE}; location / { proxy_pass http://carillon; proxy_http_version 1.1; ${withoutKey} } } }`,
     );
     const allowed = [HTTPS, inbound[0]?.split(':')[1]].map((port) => `ConnectPort ${port}\n`).join('');
     writeFileSync(file('tinyproxy.conf'), `Port ${TINYPROXY}\nTimeout 60\nBasicAuth ann secret\n${allowed}`);

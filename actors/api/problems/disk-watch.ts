@@ -70,7 +70,9 @@ const isLow = ({ freeBytes, totalBytes }: StoreSpace, isOpen: boolean): boolean 
   freeBytes < totalBytes * (isOpen ? limits.recoveredDiskShare : limits.lowDiskShare);
 
 function* measure(state: StateReads): TimeSliced<Outputs> {
-  let [bytes, growthBytes, jobs] = [0, 0, 0];
+  let bytes = 0;
+  let growthBytes = 0;
+  let jobs = 0;
   let largest: readonly JobSize[] = [];
   for (let slice = state.jobsAfter('', JOBS_PER_SLICE); slice.length > 0; ) {
     for (const { name: job, executionsKept, retention } of slice) {

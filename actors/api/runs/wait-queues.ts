@@ -122,7 +122,8 @@ function* summarize(
   work: readonly UnplacedWork[],
   isCounted: (job: JobName) => boolean,
 ): TimeSliced<{ readonly total: number; readonly queues: readonly ValueOf<typeof queueSchema>[] }> {
-  const [atMs, nameOf] = [nowMs(), namesIn(state)];
+  const atMs = nowMs();
+  const nameOf = namesIn(state);
   const queues = new Map<string, Queue & { counted: number }>();
   // Runs that the caller doesn't see or want still take their time.
   const add = (job: JobName, code: WaitCode, name: string, sinceMs: WallMs): void => {

@@ -26,7 +26,8 @@ export function withRespacedLines(files: JobFiles, stored: readonly JsonObject[]
   const switched = new Set(files.scopes.flatMap(({ switchedLines }) => [...switchedLines]));
   const formerLines = new Map<string, string[]>();
   for (const job of stored) {
-    const [origin, line] = [originOf(job), metadataOf(job, lineKey)];
+    const origin = originOf(job);
+    const line = metadataOf(job, lineKey);
     if (origin === null || line === '' || filedLines.has(origin) || switched.has(line)) continue;
     formerLines.set(keyOf(job), [...(formerLines.get(keyOf(job)) ?? []), origin]);
   }

@@ -15,7 +15,9 @@ const runs: Column = { title: 'RUNS', align: 'right' };
 /** Prints which runs a rerun would repeat, and which it leaves out. Long lists are grouped by reason. */
 export function showPlan(plan: Plan, host: CliHost): void {
   const paint = painter(host);
-  const [steps, leftOut, notes] = [objectsOf(plan, 'steps'), objectsOf(plan, 'left_out'), objectsOf(plan, 'notes')];
+  const steps = objectsOf(plan, 'steps');
+  const leftOut = objectsOf(plan, 'left_out');
+  const notes = objectsOf(plan, 'notes');
   const tables = [stepsText(steps, paint), leftOutText(leftOut, paint)];
   host.output.out(tables.filter((table) => table !== '').join('\n'));
   host.output.error(notesText(notes));

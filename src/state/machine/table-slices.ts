@@ -9,11 +9,13 @@ export function* scanInSlices<Name extends Table>(
   length: number,
 ): Generator<readonly RecordOf<Name>[], void> {
   for (let from: string | null = prefix; from !== null; ) {
-    const [slice, first]: [RecordOf<Name>[], string] = [[], from];
+    const slice: RecordOf<Name>[] = [];
+    const first: string = from;
     from = null;
     const add = (key: string, record: RecordOf<Name>): boolean => {
       if (slice.length === length) from = key;
-      return from === null && slice.push(record) > 0;
+      else slice.push(record);
+      return from === null;
     };
     reads.scan(table, prefix, add, first);
     yield slice;

@@ -28,7 +28,8 @@ const hasLocalFiles = ({ executor }: PlacedJob): boolean => executor === 'shell'
 export function mayMissParentsNode(child: PlacedJob, parent: PlacedJob, cluster: Cluster): boolean {
   if (!hasLocalFiles(child) || !hasLocalFiles(parent) || child.placement === 'parent') return false;
   if (child.tags?.[nodeTag] !== undefined && parent.tags?.[nodeTag] !== undefined) return false;
-  const [own, parents] = [targetsOf(child, cluster), targetsOf(parent, cluster)];
+  const own = targetsOf(child, cluster);
+  const parents = targetsOf(parent, cluster);
   const ofParent = new Set(parents.matching);
   const shared = own.matching.filter((node) => ofParent.has(node));
   const isUntagged = Object.keys(child.tags ?? {}).length === 0;

@@ -48,7 +48,8 @@ export function readOutcomes(state: OutcomeReads, job: JobName, sinceMs = 0, pro
     return true;
   };
   if (progress?.notesKept !== 0) state.scan('runs', absentRuns(job), add);
-  const [prefix, from] = [startedRuns(job), keyOfRunsSince(job, sinceMs)];
+  const prefix = startedRuns(job);
+  const from = keyOfRunsSince(job, sinceMs);
   if (progress?.executionsKept !== 0) {
     // The state machine reads records that aren't encoded yet.
     if (state.scanEncoded === undefined) state.scan('runs', prefix, add, from);
