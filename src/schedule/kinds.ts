@@ -12,12 +12,6 @@ export interface Wording {
   times(expression: string): string | null;
 }
 
-/** The due times of a job, with its calendars and the period in which it is valid. */
-export interface DueTimes {
-  readonly anchorMs: WallMs;
-  firstAfter(afterMs: WallMs, anchorMs: WallMs): WallMs | null;
-}
-
 export interface ScheduleKind<Compiled = never> {
   /** Matches the schedules of this kind, unless an earlier kind does. Its group is the value that `words` gets. */
   readonly pattern: RegExp;
@@ -25,11 +19,7 @@ export interface ScheduleKind<Compiled = never> {
   readonly dueTimes: 'none' | 'fixed' | 'after_end';
   next(schedule: Compiled, afterMs: WallMs, anchorMs: WallMs): WallMs | null;
   words(value: string, wording: Wording): string | null;
-  /** Returns the first time after `afterMs` at which a success is expected, if the last one was at `doneMs`. */
-  expectedSince(due: DueTimes, afterMs: WallMs, doneMs: WallMs): WallMs | null;
 }
-
-const atNextDueTime: ScheduleKind['expectedSince'] = (due, afterMs) => due.firstAfter(afterMs, due.anchorMs);
 
 function nextInterval(
   { periodSeconds }: { readonly periodSeconds: number },
@@ -52,7 +42,6 @@ export const scheduleKinds: {
     dueTimes: 'none',
     next: () => null,
     words: () => 'Manually',
-    expectedSince: (_, afterMs) => afterMs,
   },
   at: {
     pattern: /^@(?:at|after)\s+([^\s;]+)(?:\s+<P\S*)?$/i,
@@ -65,14 +54,12 @@ export const scheduleKinds: {
       return atMs > afterMs ? atMs : null;
     },
     words: (at, wording) => `Once, on ${wording.instant(at)}`,
-    expectedSince: atNextDueTime,
   },
   every: {
     pattern: /^@every\s+([^\s;]+)$/i,
     dueTimes: 'fixed',
     next: nextInterval,
     words: (interval, wording) => `Every ${wording.interval(interval)}`,
-    expectedSince: atNextDueTime,
   },
   afterEnd: {
     pattern: /^@every (\S+) after the last run$/,
@@ -81,8 +68,6 @@ export const scheduleKinds: {
     next: (schedule, afterMs, anchorMs) =>
       anchorMs >= openAnchorMs ? null : nextInterval(schedule, wallMs(Math.max(afterMs, anchorMs)), anchorMs),
     words: (interval, wording) => `Every ${wording.interval(interval)} after the last run has ended`,
-    // Runs that hang or fail move the job's anchor, so its own due times are always in the future.
-    expectedSince: (due, afterMs, doneMs) => due.firstAfter(afterMs, doneMs),
   },
   cron: {
     pattern: /^(.+)$/s,
@@ -92,7 +77,6 @@ export const scheduleKinds: {
       return second === -1 ? null : wallMs(second * 1000);
     },
     words: (expression, wording) => wording.times(expression),
-    expectedSince: atNextDueTime,
   },
 };
 

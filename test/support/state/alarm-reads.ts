@@ -9,6 +9,7 @@ import type { StateHarness } from './state-harness.ts';
 /** The parts of the state that `Alarms` reads. */
 export const alarmReads = (reader: StateReader) => ({
   rules: testRules,
+  state: reader,
   job: reader.job.bind(reader),
   jobsAfter: reader.jobsAfter.bind(reader),
   raisedAlarms: (name: JobName) => raisedAlarms(reader, name),

@@ -1,10 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Alarms } from '../../../../../actors/notifier/core/alarms.ts';
-import { instantOfMs, jobName, type WallMs, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { epoch, instantOfMs, jobName, type WallMs, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { alarmNotification } from '../../../../../src/notifications/notifications.ts';
+import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import type { SchedulePause } from '../../../../../src/state/pauses/records.ts';
 import { alarmReads, raiseAlarms } from '../../../../support/state/alarm-reads.ts';
-import { finishItem, StateHarness } from '../../../../support/state/state-harness.ts';
+import { finishItem, NODE, StateHarness } from '../../../../support/state/state-harness.ts';
 
 let state: StateHarness;
 let alarms: Alarms;
@@ -63,8 +64,7 @@ describe('alarms of jobs whose schedules were paused', () => {
     (['run-once', 'skip'] as const).flatMap((onResume) =>
       (['same', 'new'] as const).flatMap((leader) =>
         (['alone', 'chain'] as const).map((kind) => {
-          // A new leader doesn't know whether the job runs once after the pause.
-          const isReported = due !== 'during' || (onResume === 'run-once' && leader === 'same');
+          const isReported = due !== 'during' || onResume === 'run-once';
           return [isReported ? 'reports' : 'ignores', kind, due, onResume, leader] as const;
         }),
       ),
@@ -206,6 +206,122 @@ describe('deadlines', () => {
     disable('a', true, -20);
     expect(eventsAt(7.1)).toEqual([...expected, ...expected]);
   });
+});
+
+describe('the deadline of a join', () => {
+  const day = (name: string, hours: number, outcome: 'success' | 'failed' = 'success'): void => {
+    const { scheduleRevision } = state.job(name);
+    state.nowMs = atHour(hours);
+    const targets = [{ node: NODE, epoch: epoch(1) }];
+    const item = {
+      name: jobName(name),
+      scheduleRevision,
+      scheduledAtMs: state.nowMs,
+      targets,
+      next: instantOfMs(atHour(hours + 24)),
+    };
+    state.apply({ type: 'launch', nowNs: wallNsOf(state.nowMs), items: [item] });
+    finish(name, outcome, hours + 0.25);
+  };
+  const situations = {
+    'is met if both parents have run': [[], { schedule: '0 0 5 * * *' }, () => day('b', 5)],
+    'is missed if the later parent has failed': [
+      ['deadline'],
+      { schedule: '0 0 5 * * *' },
+      () => day('b', 5, 'failed'),
+    ],
+    'is missed if a webhook never starts one parent': [['deadline'], { schedule: '' }, () => undefined],
+    'does not apply if one parent has a day off': [[], { schedule: '0 0 5 1 * *' }, () => undefined],
+  } as const;
+
+  describe.each(['a b', 'b a'])('with the parents %s', (order) => {
+    it.each(Object.entries(situations))('%s', (_, [expected, second, happen]) => {
+      const jobs = order.split(' ');
+      state.setJob('a', nightly);
+      state.setJob('b', { ...nightly, ...second });
+      const after = { jobs, when: 'all', on: 'success', within: '24h' } as const;
+      state.setJob('report', { schedule: '', parentJob: jobs[0] ?? '', after, notify });
+      day('a', 2);
+      happen();
+      finish('report', 'success', 6);
+      expect(eventsAt(7.1)).toEqual(expected);
+    });
+  });
+});
+
+describe('both deadlines of a chain', () => {
+  const both = { ...notify, overdueAfter: '26h' };
+  const toggle = (name: string, disabled: boolean): void =>
+    void state.apply({ type: 'setDisabled', nowMs: state.nowMs, name: jobName(name), disabled, next: null });
+  const pauseFor = (fromHour: number, hours: number): void => {
+    const times = { fromMs: atHour(fromHour), untilMs: atHour(fromHour + hours) };
+    const selector = { ...everyJob, names: [jobName('export')] };
+    state.apply({
+      type: 'pauseSchedules',
+      pause: { id: 'p', selector, reason: '', onResume: 'skip', by: '', ...times, isEnded: false },
+    });
+  };
+
+  beforeEach(() => {
+    state.setJob('export', { ...nightly, notify: both });
+    state.setJob('report', { schedule: '', parentJob: 'export', notify: both });
+    run('export', -22, 'success');
+    finish('report', 'success', -21.5);
+  });
+
+  it.each([
+    ['its schedule is edited', () => state.setJob('export', { ...nightly, schedule: '0 0 3 * * *', notify: both })],
+    ['its child is disabled and enabled', () => [toggle('report', true), toggle('report', false)]],
+    ['it is paused for 3 seconds', () => [pauseFor(4, 3 / 3_600), eventsAt(4)]],
+  ])('are missed if the night hangs, even if %s', (_, happen) => {
+    launch('export', 2);
+    state.nowMs = atHour(4);
+    happen();
+    expect([eventsAt(5), eventsAt(7.1)]).toEqual([
+      ['overdue', 'overdue'],
+      ['deadline', 'deadline'],
+    ]);
+  });
+
+  it.each([
+    ['skipped the run', () => state.apply({ type: 'skipNextRun', name: jobName('export'), isSkipped: true })],
+    ['paused the parent', () => pauseFor(1, 2)],
+  ])('are excused if somebody has %s, but only for that night', (_, choose) => {
+    choose();
+    launch('export', 2);
+    alarms.begin();
+    expect([eventsAt(5), eventsAt(7.1), eventsAt(25)]).toEqual([[], [], []]);
+    launch('export', 26);
+    expect(eventsAt(31.1)).toEqual(['deadline', 'deadline']);
+  });
+
+  it('are missed if a backfill keeps the child from running tonight', () => {
+    state.setJob('report', { schedule: '', parentJob: 'export', concurrency: 'forbid', notify });
+    state.nowMs = atHour(1);
+    state.apply({
+      type: 'backfill',
+      nowNs: wallNsOf(state.nowMs),
+      name: jobName('report'),
+      dueTimes: [atHour(-70)],
+      atOnce: 1,
+    });
+    run('export', 2, 'success');
+    finish('report', 'success', 3);
+    expect(eventsAt(7.1)).toEqual(['deadline']);
+  });
+});
+
+it('a paused heartbeat misses no deadline', () => {
+  state.setJob('nas', {
+    ...nightly,
+    heartbeat: { grace: '10m', timeout: '1h' },
+    notify: { ...notify, overdueAfter: '26h' },
+  });
+  const pause = { id: 'p', selector: everyJob, reason: '', onResume: 'run-once', by: '', isEnded: false } as const;
+  state.apply({ type: 'pauseSchedules', pause: { ...pause, fromMs: atHour(1), untilMs: atHour(3) } });
+  launch('nas', 2);
+  state.apply({ type: 'resumeSchedules', id: 'p', nowNs: wallNsOf(atHour(3)), jobs: 9 });
+  expect(eventsAt(7.1)).toEqual([]);
 });
 
 describe('a job that is due after its last run', () => {

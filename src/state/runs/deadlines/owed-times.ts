@@ -1,0 +1,98 @@
+import { jobName, stampOfText, type WallMs, wallMs, wallMsOf, wallMsOfInstant, wallNs } from '../../../common/units.ts';
+import type { JobRules } from '../../jobs/definition/job-rules.ts';
+import { selectsJob } from '../../jobs/job-selector.ts';
+import type { JobRecord } from '../../jobs/records.ts';
+import type { StateReads } from '../../machine/state-reader.ts';
+import { parentsOf } from '../chains/after.ts';
+import type { OutcomeRange } from '../history/history-records.ts';
+import { keyOfRunsSince, type OutcomeReads, StoredOutcomes } from '../history/stored-outcomes.ts';
+import { findPeriodReason } from '../launch-rules.ts';
+import { isExcuse } from '../reason-rows.ts';
+import { type Run, type RunNote, startedRuns } from '../records.ts';
+import type { Period } from '../report/due-times.ts';
+
+/*
+ * What the recorded fates of a job say about its due times. Nothing here computes a due time, so an edit of the schedule
+ * changes nothing that was already owed.
+ */
+
+export interface FateReads {
+  readonly state: OutcomeReads & Pick<StateReads, 'job' | 'notes' | 'openRuns'>;
+  readonly rules: Pick<JobRules, 'dueTimes'>;
+}
+
+export type Times = Pick<OutcomeRange, 'firstMs' | 'lastMs' | 'count'>;
+
+export interface DueFates {
+  /** The due times whose work was expected, whatever has become of it. */
+  readonly owed: readonly Times[];
+  /** Those that a person has excused. */
+  readonly excused: readonly Times[];
+}
+
+const single = (atMs: WallMs): Times => ({ firstMs: atMs, lastMs: atMs, count: 1 });
+
+/** Returns the due times of a job that has a schedule. Ranges may reach beyond the period. */
+export function dueFatesOf({ state, rules }: FateReads, job: JobRecord, { fromMs, toMs }: Period): DueFates {
+  const ranges = new StoredOutcomes(state, job.name, rules, fromMs).between(fromMs, toMs).filter(isOfDueTimes);
+  const open = job.openRuns === 0 ? [] : state.openRuns(job.name).filter(({ cause }) => cause === 'schedule');
+  const awaitedPings = job.heartbeat === null ? [] : (state.get('pings', job.name)?.waiting ?? []);
+  const unfinished = [
+    ...open.map(({ scheduledAtMs }) => scheduledAtMs),
+    ...awaitedPings.map(({ dueMs }) => dueMs),
+    ...unlaunchedTime(state, job),
+  ];
+  const pending = unfinished.filter((atMs) => fromMs <= atMs && atMs < toMs).map(single);
+  return {
+    owed: [...ranges.filter(({ reason }) => !isExcuse(reason)), ...pending],
+    excused: ranges.filter(({ reason }) => isExcuse(reason)),
+  };
+}
+
+const isOfDueTimes = ({ runStamp, isTrial, isRequest, reason }: OutcomeRange): boolean =>
+  (runStamp ?? isTrial ?? isRequest ?? reason?.request) === undefined;
+
+/** If the leader has stopped launching, the next due time never gets a record. */
+function unlaunchedTime(state: FateReads['state'], job: JobRecord): readonly WallMs[] {
+  const nextMs = nextDueMsOf(job);
+  if (nextMs === null || job.skipsNext) return [];
+  const isPaused = state
+    .list('schedulePauses')
+    .some(({ fromMs, untilMs, selector }) => fromMs <= nextMs && nextMs < untilMs && selectsJob(selector, job));
+  return isPaused ? [] : [nextMs];
+}
+
+/** Returns the due time that the scheduler has recorded as the next one. Null if the job isn't due again. */
+export function nextDueMsOf(job: JobRecord): WallMs | null {
+  const nextMs = wallMsOfInstant(job.next);
+  const isPending = !job.disabled && nextMs > Math.max(job.highWaterMs, job.effectiveFromMs, job.movedUntilMs);
+  return isPending && findPeriodReason(job, nextMs) === null ? nextMs : null;
+}
+
+/** A run that makes up for a pause is owed when it begins. Returns the due times of those that began in the period. */
+export function timesAfterPauses({ state }: FateReads, job: JobRecord, { fromMs, toMs }: Period): readonly WallMs[] {
+  const times: WallMs[] = [];
+  const visit = (_: string, run: Run): boolean => {
+    const beganMs = wallMsOf(wallNs(run.runStamp));
+    const isAfterPause = run.startedBy?.how === 'pause' || (run.cause === 'parent' && run.rerun !== undefined);
+    if (isAfterPause && beganMs >= fromMs && beganMs < toMs) times.push(run.purpose?.forMs ?? run.scheduledAtMs);
+    return beganMs < toMs;
+  };
+  if (job.notesKept > 0) state.scan('runs', startedRuns(job.name), visit, keyOfRunsSince(job.name, fromMs));
+  return times;
+}
+
+/** Returns the cycles in which a child didn't start because of a person's choice, oldest first. */
+export function excusedCycles({ state }: FateReads, child: JobRecord): readonly RunNote[] {
+  const notes = child.notesKept === 0 ? [] : state.notes(child.name);
+  return notes.filter(({ reason }) => isExcuse(reason) && reason.request === undefined).sort((a, b) => a.toMs - b.toMs);
+}
+
+/** Nothing was owed before the job existed. Its permanent ID contains that time. */
+export function createdMsOf({ state }: FateReads, job: JobRecord): WallMs {
+  const created = stampOfText(state.get('jobIds', job.name) ?? '');
+  return wallMs(Math.min(job.effectiveFromMs, created === null ? Number.POSITIVE_INFINITY : wallMsOf(wallNs(created))));
+}
+
+export const parentJobsOf = ({ state }: FateReads, job: JobRecord): readonly JobRecord[] =>
+  parentsOf(job).flatMap((name) => state.job(jobName(name)) ?? []);
