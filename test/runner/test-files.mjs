@@ -98,6 +98,7 @@ export const notInSample = [
     'migration',
     'migration-page',
     'not-started',
+    'payments',
     'open-files',
     'outbound',
     'outbound-networks',

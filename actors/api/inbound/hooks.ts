@@ -1,7 +1,7 @@
 import { wallNsOf } from '../../../src/common/units.ts';
 import { objectOf, oneOf, optional, text } from '../../../src/encoding/json-schema.ts';
-import { findDelivery } from '../../../src/state/inbound/deliveries.ts';
 import { findJobOfUrl } from '../../../src/state/inbound/job-urls.ts';
+import { findDuplicate } from '../../../src/state/inbound/repeated-deliveries.ts';
 import { type InboundRequest, requestOutcomes } from '../../../src/state/inbound/requests.ts';
 import { isWithinInputLimit } from '../../../src/state/jobs/params.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
@@ -58,8 +58,8 @@ function deliver(services: InboundServices, url: string, delivery: Delivery, tar
   const mismatch = delivery.mismatch(trigger.when ?? {});
   if (mismatch !== null) return end('ignored', mismatch);
   const keys = deliveryKeys(sender, delivery);
-  const earlier = findDelivery(services.state, job.name, keys);
-  if (earlier !== undefined) return end('duplicate', 'the same delivery has already started a run', earlier.runStamp);
+  const duplicate = findDuplicate(services.state, job, keys);
+  if (duplicate !== undefined) return end('duplicate', duplicate.why, duplicate.runStamp || null);
   const params = delivery.params(trigger.params ?? {});
   if (!isWithinInputLimit({ params }))
     return done(failure('run_invalid', 'the values for the parameters are too long'));
@@ -68,7 +68,9 @@ function deliver(services: InboundServices, url: string, delivery: Delivery, tar
   if (!requests.tryTake(1, nowMs)) return done(failure('too_many_requests', TOO_MANY_REQUESTS));
   if (!bytes.tryTake(body.length, nowMs)) return done(failure('too_many_requests', TOO_MANY_BYTES));
   services.writes.submit({ type: 'deliver', nowNs: wallNsOf(nowMs), secret: url, params, keys, body }, (result) => {
-    if (result.ok) end('started', '', result.value.type === 'launched' ? result.value.runStamp : null);
+    if (result.ok && result.value.type === 'delivered')
+      end(result.value.outcome, result.value.message, result.value.runStamp || null);
+    else if (result.ok) end('started', '', result.value.type === 'launched' ? result.value.runStamp : null);
     // After an error, the sender would repeat the delivery, or disable the webhook.
     else if (result.failure.code === 'run_skipped') end('skipped', result.failure.message);
     else done(result);
@@ -78,7 +80,8 @@ function deliver(services: InboundServices, url: string, delivery: Delivery, tar
 export const requestProperties = {
   outcome: {
     ...oneOf(requestOutcomes),
-    description: "`ignored`: it didn't match `when`. `skipped`: the job was paused, disabled or still running.",
+    description:
+      "`ignored`: it didn't match `when`. `waiting`: it runs later. `not_done`: it got no run, and is listed for a rerun. `skipped`: the job is disabled or has expired.",
   },
   reason: { ...text, description: 'Why no run was started. Otherwise empty.' },
   run: optional({ ...text, description: 'The ID of its run.' }),

@@ -5,27 +5,22 @@ import type { CommandResult } from '../machine/command-results.ts';
 import { DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { encodeText } from '../outputs/outputs.ts';
-import { skipIfPaused } from '../pauses/pause-rules.ts';
-import { recordAbsence, skippedAt } from '../runs/absences.ts';
-import { concludeAbsence } from '../runs/conclude-run.ts';
+import { expireCycles } from '../runs/chains/apply-after.ts';
 import { plainEnding } from '../runs/endings.ts';
 import { forDueTime } from '../runs/purposes.ts';
-import { because } from '../runs/reasons.ts';
 import type { ExecutionRecord } from '../runs/records.ts';
 import { beginElsewhere } from './apply-ping.ts';
 import { endElsewhere } from './apply-result.ts';
 import type { Expire } from './command-fields.ts';
 import { deadlineOfKey } from './deadlines.ts';
-import { changePings, pingsOf, skipDueTimes } from './due-pings.ts';
+import { changePings, pingsOf } from './due-pings.ts';
+import { mayBeUnheard } from './outages.ts';
 import type { AwaitedEnd } from './records.ts';
 
 export const limits = {
   /** Number of deadlines that one command handles, so that it takes only some milliseconds. */
   deadlinesPerCommand: 200,
 } as const;
-
-/** A client whose clock is a little ahead sends its ping before the due time. */
-const EARLY_PING_MS = 10_000;
 
 export function applyExpire(ledger: Ledger, { nowNs, reachedMs, outageEndMs }: Expire, out: Change[]): CommandResult {
   const { overlay } = ledger;
@@ -34,16 +29,14 @@ export function applyExpire(ledger: Ledger, { nowNs, reachedMs, outageEndMs }: E
   overlay
     .table('awaited')
     .visit('', (key, one) => deadlineOfKey(key) <= reachedMs && passed.push([key, one]) < limits.deadlinesPerCommand);
-  for (const [key, { job, dueMs, execution }] of passed) {
+  for (const [key, { job, dueMs, execution, isJoin }] of passed) {
     overlay.table('awaited').delete(key);
-    if (execution === undefined) expireDueTime(ledger, job, dueMs, nowNs, out);
+    if (isJoin === true) expireCycles(ledger, ledger.currentName(job), dueMs, out);
+    else if (execution === undefined) expireDueTime(ledger, job, dueMs, nowNs, out);
     else expireAttempt(ledger, ledger.runs.execution(job, stampOf(execution), nodeOf(execution)), nowNs, out);
   }
   return DONE;
 }
-
-/** Whether a ping or a result may have been sent since this time, and found no server. */
-const mayBeUnheard = ({ overlay }: Ledger, sinceMs: number): boolean => (overlay.single('outageEndMs') ?? 0) > sinceMs;
 
 function expireAttempt(ledger: Ledger, record: ExecutionRecord | undefined, nowNs: WallNs, out: Change[]): void {
   if (record?.awaitsUntilMs === undefined) return;
@@ -66,27 +59,14 @@ function expireAttempt(ledger: Ledger, record: ExecutionRecord | undefined, nowN
 
 /** A due time without a ping is a failed run, unless the job wasn't expected to run any more, or Carillon wasn't there. */
 function expireDueTime(ledger: Ledger, name: JobName, dueMs: WallMs, nowNs: WallNs, out: Change[]): void {
-  const [job, nowMs] = [ledger.job(name), wallMsOf(nowNs)];
   const { waiting, offsetMs, lastPingMs } = pingsOf(ledger, name);
   const due = waiting.find((one) => one.dueMs === dueMs);
-  if (job === undefined || due === undefined) return;
+  if (due === undefined) return;
   changePings(ledger, name, { waiting: waiting.filter((one) => one !== due) });
-  if (job.disabled || job.heartbeat === null || dueMs <= job.effectiveFromMs) {
-    skipDueTimes(ledger, name, [due], job.disabled ? 'disabled' : 'no_longer_expected', out);
-    return;
-  }
   const purpose = forDueTime(dueMs, dueMs + due.gapMs);
-  if (skipIfPaused(ledger, job, { fromMs: dueMs, toMs: dueMs, count: 1, purpose }, out, nowMs)) return;
-  if (mayBeUnheard(ledger, Math.max(dueMs - EARLY_PING_MS, job.effectiveFromMs))) {
-    const reason = because('unheard', ledger.overlay.single('outageEndMs') ?? 0);
-    recordAbsence(ledger, { ...skippedAt(name, dueMs, reason), kind: 'missed' }, out);
-    concludeAbsence(ledger, { job: name, purpose, atMs: dueMs, recordedMs: nowMs, reason }, out);
-    return;
-  }
-  const begun: Change[] = [];
-  const record = beginElsewhere(ledger, job, { cause: 'schedule', scheduledAtMs: dueMs, purpose }, nowNs, begun);
-  // Nothing has started, so nobody is told of a start.
-  out.push(...begun.filter(({ type }) => type !== 'executionOpened'));
+  const run = { job: name, cause: 'schedule', scheduledAtMs: dueMs, purpose, nowNs } as const;
+  const record = beginElsewhere(ledger, 'silence', run, out);
+  if (record === undefined) return;
   const isOffsetCurrent = offsetMs !== 0 && dueMs - lastPingMs < 2 * Math.max(due.gapMs, Math.abs(offsetMs));
   const ending = plainEnding(
     { code: 'no_ping', value: isOffsetCurrent ? String(offsetMs) : '' },

@@ -1,6 +1,5 @@
 import { assert } from '../../common/assert.ts';
-import type { WallNs } from '../../common/units.ts';
-import { epoch, wallMs, wallMsOf } from '../../common/units.ts';
+import { wallMs, wallMsOf } from '../../common/units.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
 import { goDurationMs } from '../../encoding/go-text.ts';
 import type { JobRecord } from '../jobs/records.ts';
@@ -8,8 +7,8 @@ import type { Change } from '../machine/changes.ts';
 import type { CommandResult } from '../machine/command-results.ts';
 import { DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { openRun } from '../runs/apply-launch.ts';
-import type { NewRun } from '../runs/begin-launch.ts';
+import { enterRun } from '../runs/entrance/enter-run.ts';
+import type { NewRun } from '../runs/entrance/requests.ts';
 import type { ExecutionRecord } from '../runs/records.ts';
 import { awaitsReport, endElsewhere } from './apply-result.ts';
 import type { Ping } from './command-fields.ts';
@@ -52,7 +51,8 @@ export function applyPing(ledger: Ledger, ping: Ping, out: Change[]): CommandRes
 
   const record =
     (match === 'new' ? undefined : attempt) ??
-    beginElsewhere(ledger, job, takeDueTime(ledger, job, nowMs, out), nowNs, out);
+    beginElsewhere(ledger, 'ping', { ...takeDueTime(ledger, job, nowMs, out), job: job.name, nowNs }, out);
+  if (record === undefined) return DONE;
   const { runStamp } = record;
   if (signal === 'end') endElsewhere(ledger, record, report, nowNs, out);
   else {
@@ -91,21 +91,16 @@ function matchOf(
   return isRecent && last.isSame ? 'repeated' : 'new';
 }
 
-/** Begins a run of a heartbeat, and returns its only attempt. */
+/** Leads a run of a heartbeat to the entrance, and returns its only attempt. Undefined if it gets no run. */
 export function beginElsewhere(
   ledger: Ledger,
-  { name }: JobRecord,
-  meaning: Pick<NewRun, 'cause' | 'scheduledAtMs' | 'purpose' | 'startedBy'>,
-  nowNs: WallNs,
+  origin: 'ping' | 'silence',
+  run: NewRun,
   out: Change[],
-): ExecutionRecord {
-  const changes: Change[] = [];
-  const run = { ...meaning, job: name, stampAtNs: nowNs, nowNs, ignoresPauses: false };
-  const runStamp = openRun(ledger, run, [{ node: noNode, epoch: epoch(0) }], changes);
-  out.push(
-    ...changes.map((change) => (change.type === 'launchBegan' ? { ...change, isPinged: true as const } : change)),
-  );
-  const record = ledger.runs.execution(name, runStamp, noNode);
+): ExecutionRecord | undefined {
+  const fate = enterRun(ledger, { origin: { type: origin }, run: { ...run, ignoresPauses: false } }, out);
+  if (fate.type !== 'starts') return undefined;
+  const record = ledger.runs.execution(run.job, fate.runStamp, noNode);
   assert(record !== undefined, 'the attempt of a heartbeat must not wait for capacity');
   return record;
 }

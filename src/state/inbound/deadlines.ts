@@ -40,6 +40,17 @@ export function dropPingDeadline(ledger: Ledger, job: JobName, due: WaitingDueTi
   ledger.overlay.table('awaited').delete(dueTimeKey(ledger.idOf(job), due));
 }
 
+const joinKey = (jobId: string, atMs: WallMs): string => `${timeKey(atMs)}${jobId} parents`;
+
+/** Stores when a result expires with which a job waits for its other parents. */
+export function awaitParents(ledger: Ledger, job: JobName, atMs: WallMs): void {
+  ledger.overlay.table('awaited').put(joinKey(ledger.idOf(job), atMs), { job, dueMs: atMs, isJoin: true });
+}
+
+export function dropJoinDeadline(ledger: Ledger, job: JobName, atMs: WallMs): void {
+  ledger.overlay.table('awaited').delete(joinKey(ledger.idOf(job), atMs));
+}
+
 /** Returns an attempt that runs elsewhere with more output. Only the end of a long output is kept. */
 export function withMoreOutput(ledger: Ledger, record: ExecutionRecord, more: Uint8Array): ExecutionRecord {
   const { output, droppedBytes } = outputWith(ledger, record, more);

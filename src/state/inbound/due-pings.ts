@@ -11,7 +11,7 @@ import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { recordSkippedRun } from '../runs/absences.ts';
-import type { NewRun } from '../runs/begin-launch.ts';
+import type { NewRun } from '../runs/entrance/requests.ts';
 import type { DueTimes } from '../runs/history/outcome-ranges.ts';
 import { forDueTime, repeating } from '../runs/purposes.ts';
 import type { ReasonCode } from '../runs/reasons.ts';

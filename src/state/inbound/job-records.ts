@@ -2,6 +2,7 @@ import type { JobName } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { awaitPing, awaitResult, dropPingDeadline } from './deadlines.ts';
+import { forgetDeliveries } from './deliveries.ts';
 import { putUrl, takeUrl } from './job-urls.ts';
 
 /** Called when a job has got a new name, while the old one still has its records. Its URL stays the same. */
@@ -17,9 +18,8 @@ export function moveInbound(ledger: Ledger, job: JobRecord, from: JobName): void
 /** Called before a job is deleted. Deadlines of attempts that no longer exist are dropped when they pass. */
 export function forgetInbound(ledger: Ledger, job: JobName): void {
   const { overlay } = ledger;
+  forgetDeliveries(ledger, job);
   if (takeUrl(overlay, job) === undefined && overlay.table('pings').get(job) === undefined) return;
   for (const due of overlay.table('pings').get(job)?.waiting ?? []) dropPingDeadline(ledger, job, due);
-  for (const { id } of overlay.table('deliveries').get(job) ?? []) overlay.table('deliveryBodies').delete(id);
   overlay.table('pings').delete(job);
-  overlay.table('deliveries').delete(job);
 }

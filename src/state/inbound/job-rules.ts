@@ -34,6 +34,11 @@ type KeyError = readonly [field: string, message: string] | null;
 
 function heartbeatError(job: JobDraft): KeyError {
   if (job.heartbeat === null) return null;
+  if (job.latestOnly === false)
+    return [
+      'latest_only',
+      "Carillon can't repeat the runs of a heartbeat, so only the latest one counts: remove latest_only",
+    ];
   const isLimited = job.concurrency !== '' && job.concurrency !== 'allow';
   const property = notForHeartbeats.find((one) => isSet(job[one])) ?? (isLimited ? 'concurrency' : undefined);
   if (property === undefined) return null;

@@ -1,8 +1,21 @@
 import type { ExecutionId } from '../../common/units.ts';
 import { type JobName, nodeName, type Stamp, type WallMs, wallMs } from '../../common/units.ts';
 import type { Static } from '../../encoding/shapes.ts';
-import { amount, bytes, count, later, listOf, long, oneOf, record, text } from '../../encoding/shapes.ts';
+import {
+  amount,
+  bytes,
+  count,
+  flag,
+  later,
+  listOf,
+  long,
+  oneOf,
+  record,
+  sortedStringMap,
+  text,
+} from '../../encoding/shapes.ts';
 import { ending } from '../runs/endings.ts';
+import { workRef } from '../runs/records.ts';
 
 /** The node of a heartbeat's attempts, which run elsewhere. */
 export const noNode = nodeName('');
@@ -38,18 +51,56 @@ export type Pings = Static<typeof pings>;
 
 export const noPings: Pings = { waiting: [], earlyDueMs: wallMs(0), recent: [], lastPingMs: wallMs(0), offsetMs: 0 };
 
-/** What has to end at a deadline: the attempt with this ID or, without one, the due time of a heartbeat. */
-export const awaited = record({ job: text<JobName>(), dueMs: amount<WallMs>(), execution: later(text<ExecutionId>()) });
+/** What has to end at a deadline. By default, it is the due time of a heartbeat. */
+export const awaited = record({
+  job: text<JobName>(),
+  dueMs: amount<WallMs>(),
+  /** The attempt with this ID. */
+  execution: later(text<ExecutionId>()),
+  /** The wait of a job for its other parents. */
+  isJoin: later(flag),
+});
 export type AwaitedEnd = Static<typeof awaited>;
 
-/** A webhook delivery that has started a run, or is owed one after a pause. */
+/**
+ * `held`: it has no run yet, because its job is paused. `open`: its run waits or runs. `not_done`: its work is listed.
+ * `settled`: it has succeeded, or nobody needs it any more.
+ */
+export const deliveryStates = ['held', 'open', 'not_done', 'settled'] as const;
+
+/** A webhook delivery that was accepted. */
 export const delivery = record({
-  /** The key of its body in `deliveryBodies`. */
+  /** The key of its body in `deliveryBodies`. Later deliveries have greater IDs. */
   id: text(),
-  /** Hashes by which it is recognised. */
+  /** Hashes by which it is recognised if it arrives again. */
   keys: listOf(text()),
+  work: workRef,
+  state: oneOf(...deliveryStates),
+  /** Its latest run. 0 if it has had none. */
   runStamp: long<Stamp>(),
-  /** The size of its stored body. 0 if it was deleted. */
+  /** The size of its stored body. 0 if that was deleted. */
   bodyBytes: count(),
+  /** Only while it is held: the values of its parameters, and whether its work was listed as not done before. */
+  held: later(record({ params: sortedStringMap, isRepair: flag })),
 });
 export type Delivery = Static<typeof delivery>;
+
+/** The stored deliveries of a job. */
+export const deliveryTotals = record({
+  settled: count(),
+  settledBytes: count(),
+  unsettled: count(),
+  unsettledBytes: count(),
+  /** The run of the last held delivery. The next one waits for it. */
+  releasedRun: long<Stamp>(),
+});
+export type DeliveryTotals = Static<typeof deliveryTotals>;
+
+/** A delivery as release 0.8 has stored it. `runStamp` is 0 if it arrived during a pause. */
+export const previousDelivery = record({
+  id: text(),
+  keys: listOf(text()),
+  runStamp: long<Stamp>(),
+  bodyBytes: count(),
+});
+export type PreviousDelivery = Static<typeof previousDelivery>;

@@ -1,7 +1,8 @@
 import type { Stamp, WallMs } from '../../common/units.ts';
 import { amount, count, long, nullable, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
 
-export const requestOutcomes = ['started', 'duplicate', 'ignored', 'skipped', 'refused'] as const;
+export const deliveryOutcomes = ['started', 'waiting', 'not_done', 'duplicate', 'skipped'] as const;
+export const requestOutcomes = [...deliveryOutcomes, 'ignored', 'refused'] as const;
 
 /** A delivery of a webhook, or a refused ping. Servers only keep these in memory. */
 export const inboundRequest = record({

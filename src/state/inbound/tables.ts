@@ -6,12 +6,11 @@ import {
   field,
   fields,
   inBackups,
-  pastActivity,
   single,
   table,
   unfinishedWork,
 } from '../machine/table-row.ts';
-import { awaited, delivery, pings } from './records.ts';
+import { awaited, delivery, deliveryTotals, pings, previousDelivery } from './records.ts';
 
 export const inboundTables = {
   /** The secret in the URL of a heartbeat, or of a job that webhooks start. Keys: the job. */
@@ -22,9 +21,15 @@ export const inboundTables = {
   pings: table(142, fields(pings), unfinishedWork),
   /** Keys: see deadlines.ts. */
   awaited: table(143, fields(awaited), unfinishedWork),
-  /** The latest deliveries of a job, oldest first. Keys: the job. */
-  deliveries: table(144, field(listOf(delivery)), pastActivity),
-  deliveryBodies: table(145, field(bytes), pastActivity),
+  /** Keys: the permanent ID of the job, and the ID of the delivery. */
+  deliveries: table(160, fields(delivery), inBackups),
+  /** Lists of the IDs of deliveries. Keys: see deliveries.ts. */
+  deliveryIndex: table(161, field(text()), derivedData),
+  /** Keys: the permanent ID of the job. */
+  deliveryTotals: table(162, fields(deliveryTotals), derivedData),
+  deliveryBodies: table(145, field(bytes), inBackups),
+  /** The latest deliveries of a job, until it gets one under the rules of this release. Keys: the job. */
+  previousDeliveries: table(144, field(listOf(previousDelivery)), inBackups),
 } as const;
 
 export const inboundSingles = {

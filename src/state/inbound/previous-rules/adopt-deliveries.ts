@@ -1,0 +1,31 @@
+import { type JobName, stamp, wallMsOf, wallNs } from '../../../common/units.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import type { TableReader } from '../../machine/overlay.ts';
+import { forRequest } from '../../runs/purposes.ts';
+import { keyOfRun } from '../../runs/records.ts';
+import { unrepeatedRuns } from '../../runs/unrepeated/unrepeated-reads.ts';
+import { stateOfWork, writeDelivery } from '../deliveries.ts';
+import type { Delivery } from '../records.ts';
+
+/** Returns the deliveries that release 0.8 has stored for a job, without their states. */
+export function previousDeliveriesOf(
+  reads: Pick<TableReader, 'get' | 'scan'>,
+  job: JobName,
+): readonly Omit<Delivery, 'state'>[] {
+  const previous = reads.get('previousDeliveries', job);
+  if (previous === undefined) return [];
+  const listed = new Map(unrepeatedRuns(reads, job).map(({ input, purpose }) => [input?.delivery, purpose]));
+  return previous.map((one) => {
+    const ownStamp = stamp(BigInt(one.id));
+    const stored = listed.get(one.id) ?? reads.get('runs', keyOfRun(job, one.runStamp))?.purpose;
+    const { forMs, id } = stored ?? forRequest(wallMsOf(wallNs(ownStamp)), ownStamp);
+    return { ...one, work: { forMs, id } };
+  });
+}
+
+/** Moves these deliveries to the tables of this release. Each job does this when it first needs them. */
+export function adoptDeliveries(ledger: Ledger, job: JobName): void {
+  const previous = previousDeliveriesOf(ledger.runs.reads, job);
+  for (const one of previous) writeDelivery(ledger, job, undefined, { ...one, state: stateOfWork(ledger, job, one) });
+  if (previous.length > 0) ledger.overlay.table('previousDeliveries').delete(job);
+}

@@ -1,0 +1,62 @@
+import { assert } from '../../common/assert.ts';
+import type { JobName, WallNs } from '../../common/units.ts';
+import type { Change } from '../machine/changes.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import { enterRun } from '../runs/entrance/enter-run.ts';
+import { type Fate, type NewRun, startedByWebhook } from '../runs/entrance/requests.ts';
+import { deliveryOf, endHold, noteReleasedRun, oldestDeliveries, totalsOf } from './deliveries.ts';
+import { dropSupersededDeliveries } from './held-deliveries.ts';
+import type { Delivery } from './records.ts';
+
+/* Held deliveries run one after the other, in the order in which they arrived. */
+
+/** Called after each command. The end of a run, or a change of the job, may let the next held delivery start. */
+export function continueDeliveries(ledger: Ledger, out: Change[], first: number, nowNs: WallNs): void {
+  // The list grows while it is iterated.
+  for (let at = first; at < out.length; at += 1) {
+    const change = out[at];
+    if (change?.type === 'launchEnded') releaseDeliveries(ledger, change.job, nowNs, out);
+    else if (change?.type === 'jobSet') releaseDeliveries(ledger, change.schedule.name, nowNs, out);
+  }
+}
+
+/** Starts the oldest held delivery of a job, unless the one before it is still running. */
+export function releaseDeliveries(ledger: Ledger, job: JobName, nowNs: WallNs, out: Change[]): void {
+  while ((ledger.job(job)?.heldDeliveries ?? 0) > 0) {
+    if (ledger.runs.open({ job, runStamp: totalsOf(ledger, job).releasedRun }) !== undefined) return;
+    const fate = releaseOldest(ledger, job, nowNs, out);
+    if (fate.type === 'waits') return;
+    if (fate.type === 'starts') noteReleasedRun(ledger, job, fate.runStamp);
+  }
+}
+
+export function releaseOldest(ledger: Ledger, job: JobName, nowNs: WallNs, out: Change[]): Fate {
+  dropSupersededDeliveries(ledger, job, out);
+  const [oldest] = oldestDeliveries(ledger.runs.reads, job, 'held', 1);
+  assert(oldest?.held !== undefined, 'the held deliveries that a job counts must be stored');
+  const run = runOfDelivery(job, oldest, oldest.held, nowNs);
+  const fate = enterRun(ledger, { origin: { type: 'held_delivery' }, run }, out);
+  assert(fate.type !== 'queued', 'a held delivery waits for its turn without a run');
+  const left = deliveryOf(ledger, job, run.input);
+  if (fate.type !== 'waits' && left?.state === 'held') endHold(ledger, job, left);
+  return fate;
+}
+
+/** Unlike a manual run, that of a delivery obeys pauses, and so do its children. */
+export function runOfDelivery(
+  job: JobName,
+  { id, work }: Pick<Delivery, 'id' | 'work'>,
+  { params, isRepair }: NonNullable<Delivery['held']>,
+  nowNs: WallNs,
+): NewRun {
+  return {
+    job,
+    cause: 'manual',
+    scheduledAtMs: work.forMs,
+    nowNs,
+    input: { params, delivery: id },
+    purpose: { type: isRepair ? 'repair' : 'first', ...work, gapMs: 0 },
+    startedBy: startedByWebhook,
+    ignoresPauses: false,
+  };
+}

@@ -1,0 +1,82 @@
+import { assertNever } from '../../common/assert.ts';
+import type { Stamp } from '../../common/units.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import { release09Level } from '../machine/command-levels.ts';
+import type { TableReader } from '../machine/overlay.ts';
+import { isEarlierWork, purposeOf } from '../runs/purposes.ts';
+import { keyOfRun, type Run, startedRuns, type WorkRef } from '../runs/records.ts';
+import { findOutdatedReason } from '../runs/unrepeated/latest-only.ts';
+import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
+import { findUnrepeated } from '../runs/unrepeated/unrepeated-reads.ts';
+import { findDelivery } from './deliveries.ts';
+import { findPreviousDelivery } from './previous-rules/deliveries.ts';
+import type { Delivery } from './records.ts';
+
+type Reads = Pick<TableReader, 'get' | 'scan'>;
+
+/** What it means that a known delivery arrives again. `why` is for its sender. */
+export type Repetition =
+  | { readonly type: 'duplicate'; readonly why: string }
+  /** Its work never started, and is still needed. */
+  | { readonly type: 'second_chance'; readonly listed: UnrepeatedRun };
+
+const alreadyStarted = 'the same delivery has already started a run';
+
+const duplicate = (why: string): Repetition => ({ type: 'duplicate', why });
+
+/** Recognises a duplicate without changing the state, so that it needs no entry in the log. */
+export function findDuplicate(
+  reads: Reads & Pick<TableReader, 'single'>,
+  job: JobRecord,
+  keys: readonly string[],
+): { readonly why: string; readonly runStamp: Stamp } | undefined {
+  if ((reads.single('ruleLevel') ?? 0) < release09Level) {
+    const previous = findPreviousDelivery(reads, job.name, keys);
+    return previous && { why: alreadyStarted, runStamp: previous.runStamp };
+  }
+  const known = findDelivery(reads, job.name, keys);
+  if (known === undefined) return undefined;
+  const repetition = judgeRepetition(reads, job, known);
+  return repetition.type === 'duplicate' ? { why: repetition.why, runStamp: known.runStamp } : undefined;
+}
+
+export function judgeRepetition(reads: Reads, job: JobRecord, { state, work, runStamp }: Delivery): Repetition {
+  switch (state) {
+    case 'held':
+      return duplicate('the same delivery is already waiting');
+    case 'open':
+      return duplicate(alreadyStarted);
+    case 'settled':
+      return duplicate(runStamp === 0n ? 'the same delivery is no longer needed' : alreadyStarted);
+    case 'not_done':
+      return judgeListed(reads, job, findUnrepeated(reads, job, work));
+    default:
+      return assertNever(state);
+  }
+}
+
+function judgeListed(reads: Reads, job: JobRecord, listed: UnrepeatedRun | undefined): Repetition {
+  // A run that has begun may have done a part of its work, so only a person can decide to repeat it.
+  if (listed?.state !== 'missed')
+    return duplicate(
+      `the run of the same delivery has failed; to repeat it: carillon jobs rerun --not-done --job ${job.name}`,
+    );
+  const isOvertaken = job.latestOnly !== false && hasLaterOpenRun(reads, job, listed.purpose);
+  if (!isOvertaken && findOutdatedReason(job, listed) === null) return { type: 'second_chance', listed };
+  const advice = job.latestOnly === null ? '; to run earlier deliveries anyway, set latest_only: false in the job' : '';
+  return duplicate(`the same delivery never started, but a later one has${advice}`);
+}
+
+function hasLaterOpenRun(reads: Reads, job: JobRecord, work: WorkRef): boolean {
+  let left = job.openRuns;
+  let isFound = false;
+  const visit = (_: string, run: Run): boolean => {
+    if (run.result !== null) return true;
+    const purpose = purposeOf(run);
+    isFound = purpose !== null && isEarlierWork(work, purpose);
+    left -= 1;
+    return !isFound && left > 0;
+  };
+  if (left > 0) reads.scan('runs', startedRuns(job.name), visit, keyOfRun(job.name, job.oldestOpenRun));
+  return isFound;
+}
