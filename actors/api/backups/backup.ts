@@ -27,6 +27,7 @@ import type { CalendarRecord } from '../../../src/state/calendars/records.ts';
 import { draftOfStored } from '../../../src/state/jobs/definition/job-json.ts';
 import { validateJob } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
+import { release09Level } from '../../../src/state/machine/command-levels.ts';
 import type { ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import { stateMachineLimits } from '../../../src/state/machine/limits.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
@@ -44,6 +45,7 @@ import type { Writes } from '../server/writes.ts';
 import { importBatches } from './import-batches.ts';
 import { type ListServices, restoreJobList } from './job-list.ts';
 import { restoreLimits } from './limits.ts';
+import { RestoreGaps } from './restore-gaps.ts';
 import { restoredSchema } from './restored-schema.ts';
 
 export const limits = {
@@ -170,6 +172,8 @@ interface RestoredBackup {
   readonly failed: readonly FailedJob[];
   /** IDs of the keys that the backup's secrets need, and that this server lacks. Absent if there are none. */
   readonly missing_keys?: readonly string[];
+  /** Absent if nothing may have run since the backup. */
+  readonly gap?: { readonly from: string; readonly to: string; readonly runs: number };
 }
 
 export interface FailedJob {
@@ -180,10 +184,12 @@ export interface FailedJob {
 
 /** The services that are needed to restore a backup. */
 type RestoreServices = Pick<Services, 'rules' | 'nowMs' | 'after'> & {
-  readonly state: Pick<Services['state'], 'get' | 'job' | 'jobsNaming' | 'access'>;
+  readonly state: Pick<Services['state'], 'get' | 'single' | 'job' | 'jobsNaming' | 'access'>;
   readonly writes: Pick<Writes, 'importRecords' | 'propose'>;
   readonly secretKeys: Pick<Services['secretKeys'], 'ids' | 'look'>;
 };
+
+const GAPS_PER_COMMAND = 100;
 
 const lostOutput = new TextEncoder().encode(
   'carillon: this execution was running when the backup was made, so its result is unknown\n',
@@ -197,6 +203,7 @@ export class BackupRestore {
   readonly #failed: FailedJob[] = [];
   readonly #counts = { jobs: 0, executions: 0, notes: 0 };
   readonly #neededKeys = new Set<string>();
+  readonly #gaps = new RestoreGaps();
   #isStopped = false;
 
   /** `done` is called once, unless `stop` is called before. */
@@ -275,10 +282,16 @@ export class BackupRestore {
       isStopped: () => this.#isStopped,
       imported: (items, refusals) => this.#count(items, refusals),
       done: (failure) => {
-        if (failure === null) this.#end({ ...this.#counts, failed: this.#failed, ...this.#missingKeys() });
+        if (failure === null)
+          this.#end({ ...this.#counts, failed: this.#failed, ...this.#missingKeys(), ...this.#gap(header) });
         else this.#fail(failure);
       },
     });
+  }
+
+  #gap({ createdAtMs }: BackupHeader): Pick<RestoredBackup, 'gap'> {
+    const { runs } = this.#gaps;
+    return runs === 0 ? {} : { gap: { from: timeOf(createdAtMs), to: timeOf(this.#services.nowMs()), runs } };
   }
 
   #missingKeys(): Pick<RestoredBackup, 'missing_keys'> {
@@ -320,6 +333,9 @@ export class BackupRestore {
       bytes = 0;
     }
     if (items.length > 0) yield items;
+    // One gap can block many children, so each batch has fewer of them.
+    const gaps = [...this.#gaps.items()];
+    for (let at = 0; at < gaps.length; at += GAPS_PER_COMMAND) yield gaps.slice(at, at + GAPS_PER_COMMAND);
   }
 
   /** Converts a record of the backup for the import. Returns null if there is nothing to import. */
@@ -331,6 +347,10 @@ export class BackupRestore {
         return this.#jobItem(record);
       case 'execution':
         return record.record.outcome === 'running' ? lost(record.record, header) : record;
+      case 'work':
+        return this.#hasCurrentRules() ? this.#gaps.addWork(record) : null;
+      case 'delivery':
+        return this.#hasCurrentRules() ? record : null;
       case 'note':
       case 'run':
       case 'pool':
@@ -341,6 +361,10 @@ export class BackupRestore {
       default:
         return assertNever(record);
     }
+  }
+
+  #hasCurrentRules(): boolean {
+    return (this.#services.state.single('ruleLevel') ?? 0) >= release09Level;
   }
 
   /** Omits tokens whose names are already in use in this cluster. */
@@ -359,6 +383,9 @@ export class BackupRestore {
       this.#failed.push({ job: job.name, code: 'job_invalid', message });
       return null;
     }
+    const { state, rules, nowMs } = this.#services;
+    if (state.job(job.name) !== undefined) this.#gaps.keepJob(job.name);
+    else if (this.#hasCurrentRules()) this.#gaps.addJob(rules, job, nowMs());
     const { effectiveFromMs, anchorMs, highWaterMs, quarantine, failuresInRow, skipsNext } = job;
     const submitted: SubmittedJob = { ...job, id: '', next: this.#nextOf(job) };
     const failures = { ...(failuresInRow === 0 ? {} : { failuresInRow }), ...(skipsNext && { skipsNext }) };

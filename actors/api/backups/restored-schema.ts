@@ -1,4 +1,4 @@
-import { count, listOf, named, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
+import { count, listOf, named, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
 
 export const restoredSchema = named(
   'Restored',
@@ -8,5 +8,10 @@ export const restoredSchema = named(
     notes: count,
     failed: listOf(objectOf({ job: text, code: text, message: text })),
     missing_keys: optional(listOf(text)),
+    gap: optional({
+      ...objectOf({ from: time, to: time, runs: count }),
+      description:
+        'The runs that were unfinished in the backup, or were due since. They may have run, so they are listed as not done.',
+    }),
   }),
 );

@@ -5,6 +5,8 @@ import { type ApiClient, objectIn, withApi } from '../client/api-client.ts';
 import { standardInput } from '../jobs/apply/job-files.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import { shownTime } from '../show/table.ts';
+import { quantity } from '../show/words.ts';
 import { takeOverAgents } from './take-over.ts';
 import { downloadBackup, type Restored, uploadBackup, withSeekableFile } from './transfer.ts';
 
@@ -86,6 +88,10 @@ async function restoreFile(file: string, options: RestoreOptions, host: CliHost)
     else
       host.output.out(
         `Restored ${jobs} jobs, ${executions} executions, and ${notes} records of missed or skipped runs\n`,
+      );
+    if (restored.gap !== undefined)
+      host.output.error(
+        `The backup is from ${shownTime(restored.gap.from)}. ${quantity(restored.gap.runs, 'run')} that it shows as unfinished, or that became due since then, may have taken place in the original cluster. None of them starts by itself. To see them, and to run them: carillon jobs rerun --not-done\n`,
       );
     if (restored.missing_keys !== undefined)
       host.output.error(

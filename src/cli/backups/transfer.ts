@@ -356,6 +356,8 @@ export interface Restored {
   readonly failed: readonly FailedJob[];
   /** IDs of the keys that the secrets need, and that the server lacks. Undefined if there are none. */
   readonly missing_keys?: readonly string[];
+  /** The runs that may have taken place since the backup. Undefined if there are none. */
+  readonly gap?: { readonly from: string; readonly to: string; readonly runs: number };
   /** The cluster from which the backup was created. Undefined if the file doesn't contain it. */
   readonly cluster?: string;
   /** The agents of that cluster when the backup was created. Undefined if the file doesn't contain them. */
@@ -467,7 +469,12 @@ function withAdvice(error: unknown, advice: string, exitCode?: ExitCode): unknow
 function sum(before: Restored, answer: ReturnType<typeof objectIn>): Restored {
   const failed = Array.isArray(answer.failed) ? answer.failed.filter(isJsonObject) : [];
   const missingKeys = [...new Set([...(before.missing_keys ?? []), ...listOf(answer, 'missing_keys')])];
+  const added = isJsonObject(answer.gap) ? answer.gap : undefined;
+  const gapRuns = (before.gap?.runs ?? 0) + (added === undefined ? 0 : numberOf(added, 'runs'));
+  const gap =
+    added === undefined ? before.gap : { from: textOf(added, 'from'), to: textOf(added, 'to'), runs: gapRuns };
   return {
+    ...(gap && { gap }),
     ...(missingKeys.length === 0 ? {} : { missing_keys: missingKeys }),
     jobs: before.jobs + numberOf(answer, 'jobs'),
     executions: before.executions + numberOf(answer, 'executions'),

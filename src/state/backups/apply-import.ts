@@ -24,6 +24,7 @@ import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
 import { restartInterval } from '../schedules/interval-after-end.ts';
 import { changeTimezone, setClockChange, setUntagged } from '../settings/apply-settings.ts';
 import type { Import, ImportItem } from './command-fields.ts';
+import { importDelivery, importGap, importWork } from './import-work.ts';
 
 type Item<Type extends ImportItem['type']> = Extract<ImportItem, { type: Type }>;
 
@@ -72,6 +73,11 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
         importHolds(ledger, command.nowMs, item, out);
         importNamed(ledger, item);
         break;
+      case 'work':
+      case 'delivery':
+      case 'gap':
+        // These come after the work that the restored runs imply.
+        break;
       default:
         assertNever(item);
     }
@@ -80,6 +86,11 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
     deriveFromPastRuns(ledger, name, command.nowMs);
     const job = ledger.job(name);
     if (job !== undefined) recordPastTroubles(ledger, job, command.nowMs, []);
+  }
+  for (const item of command.items) {
+    if (item.type === 'work') importWork(ledger, item, command.nowMs);
+    else if (item.type === 'delivery') importDelivery(ledger, item);
+    else if (item.type === 'gap') importGap(ledger, item, command.nowMs, out);
   }
   // Makes the scheduler check the retention of these jobs again, since their history has grown.
   for (const name of longer) {

@@ -33,8 +33,17 @@ import { decodeRun, encodeRun, executionCodec } from '../runs/run-codec.ts';
 import { isRunKey } from '../runs/run-keys.ts';
 import { isEarlier } from '../runs/run-ledger.ts';
 import { type SecretRecord, secretRecord } from '../secrets/records.ts';
+import { deliveriesOf, workOf } from './export-work.ts';
 import { jobForPreviousRelease, runForPreviousRelease } from './previous-format.ts';
-import { type BackedUpSettings, backedUpSettings, jobAttachments } from './records.ts';
+import {
+  type BackedUpDelivery,
+  type BackedUpSettings,
+  type BackedUpWork,
+  backedUpDelivery,
+  backedUpSettings,
+  backedUpWork,
+  jobAttachments,
+} from './records.ts';
 
 const limits = {
   /** Maximum size of one frame in a backup file, in bytes. A frame that claims to be longer is corrupt. */
@@ -62,6 +71,8 @@ export const frameKinds = {
   secret: 7,
   run: 8,
   outbound: 9,
+  work: 10,
+  delivery: 11,
   end: 255,
 } as const;
 
@@ -229,6 +240,8 @@ export type BackupRecord =
   | { readonly type: 'note'; readonly stamp: Stamp; readonly note: PreviousNote }
   | { readonly type: 'run'; readonly run: Run }
   | { readonly type: 'outbound'; readonly record: OutboundRecord }
+  | ({ readonly type: 'work' } & BackedUpWork)
+  | ({ readonly type: 'delivery' } & BackedUpDelivery)
   | { readonly type: 'pool'; readonly name: string; readonly size: number }
   | ({ readonly type: 'calendar' } & CalendarRecord)
   /** The secret is encrypted, as in the state. */
@@ -281,6 +294,10 @@ function read(frame: Frame): BackupRecord {
       return { type: 'secret', ...secretRecord.read(reader.rest(), '') };
     case frameKinds.outbound:
       return { type: 'outbound', record: withPossibleKey(outboundRecord.read(reader.rest(), '')) };
+    case frameKinds.work:
+      return { type: 'work', ...withPossibleWork(backedUpWork.read(reader.rest(), '')) };
+    case frameKinds.delivery:
+      return { type: 'delivery', ...withPossibleIds(backedUpDelivery.read(reader.rest(), '')) };
     default:
       throw new BackupInvalid(`the backup contains frames of kind ${frame.kind}, so it was created by a newer version`);
   }
@@ -301,6 +318,22 @@ function withPossiblePlan(run: Run): Run {
   return run;
 }
 
+/** These texts become parts of keys too. */
+const isKeyPart = (part: string): boolean => Buffer.byteLength(part) <= KEY_PART_BYTES && !part.includes('\0');
+const KEY_PART_BYTES = 300;
+
+function withPossibleWork(work: BackedUpWork): BackedUpWork {
+  const isValid = work.runs.every(({ purpose }) => purpose.type !== 'part' && isKeyPart(purpose.id));
+  if (!isValid) throw new BackupInvalid('the backup contains an invalid record of work that is not done');
+  return work;
+}
+
+function withPossibleIds(given: BackedUpDelivery): BackedUpDelivery {
+  const { id, keys, work } = given.delivery;
+  if (![id, work.id, ...keys].every(isKeyPart)) throw new BackupInvalid('the backup contains an invalid delivery');
+  return { ...given, body: given.body.slice() };
+}
+
 function withPossibleKey(given: OutboundRecord): OutboundRecord {
   const key =
     given.type === 'agent' ? given.agent.name : given.type === 'token' ? given.token.hash : given.identity.fingerprint;
@@ -314,8 +347,8 @@ const JOBS_PER_READ = 128;
 const PIECE_BYTES = 64 << 10;
 
 /**
- * Exports a snapshot of the state as a backup file. Running and waiting work isn't included, because it continues in
- * the original cluster.
+ * Exports a snapshot of the state as a backup file. Running and waiting work continues in the original cluster, so the
+ * backup only lists it.
  */
 export function exportState(snapshot: StoreSnapshot, origin: BackupOrigin): Backup {
   const pieces = joinFrames(framesOf(new StoredTables(snapshot), origin));
@@ -378,6 +411,11 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
     yield* historyFrames(snapshot, writer, stored, isPrevious);
     for (const run of plansOf(snapshot, stored.name))
       yield runFrame(writer, isPrevious ? runForPreviousRelease(run) : run);
+    if (isPrevious) continue;
+    for (const work of workOf(snapshot, stored, origin.createdAtMs))
+      yield writer.frame(frameKinds.work, backedUpWork.write(work, '') as readonly Plain[]);
+    for (const delivery of deliveriesOf(snapshot, stored.name))
+      yield writer.frame(frameKinds.delivery, backedUpDelivery.write(delivery, '') as readonly Plain[]);
   }
   yield writer.end();
 }

@@ -18,12 +18,12 @@ import { type PreviousExecution, previousNote } from '../conversion/previous-rec
 import { jobLevel } from '../jobs/command-fields.ts';
 import { submittedJob } from '../jobs/job-codec.ts';
 import { wallMs } from '../machine/command-fields.ts';
-import { oldestLevel } from '../machine/command-levels.ts';
+import { oldestLevel, release09Level } from '../machine/command-levels.ts';
 import type { RecordCodec } from '../machine/table-row.ts';
 import { tables } from '../machine/tables.ts';
 import { outboundRecord } from '../nodes/records.ts';
 import { secretRecord } from '../secrets/records.ts';
-import { backedUpSettings, jobAttachments } from './records.ts';
+import { backedUpDelivery, backedUpSettings, backedUpWork, jobAttachments, restoreGap } from './records.ts';
 
 const stored = <Value>({ encode, decode }: RecordCodec<Value>): Shape<Value> => ({
   write: encode,
@@ -62,6 +62,9 @@ export const importItem = tagged({
   /** A run without its attempts, which come before it. */
   run: [8, record({ run: stored(tables.runs) })],
   outbound: [9, record({ record: outboundRecord })],
+  work: [10, backedUpWork],
+  delivery: [11, backedUpDelivery],
+  gap: [12, restoreGap],
 });
 export type ImportItem = Static<typeof importItem>;
 
@@ -74,4 +77,7 @@ export const importFields = record({
 });
 export type Import = Static<typeof importFields>;
 
-export const importLevel = (item: ImportItem): number => (item.type === 'job' ? jobLevel(item.job) : oldestLevel);
+export function importLevel(item: ImportItem): number {
+  if (item.type === 'job') return jobLevel(item.job);
+  return item.type === 'work' || item.type === 'delivery' || item.type === 'gap' ? release09Level : oldestLevel;
+}

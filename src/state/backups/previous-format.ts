@@ -7,8 +7,11 @@ import type { Run } from '../runs/records.ts';
 
 const newerReasons: ReadonlySet<string> = new Set(reasonCodes.slice(reasonCodes.indexOf('later_delivery') + 1));
 
-export const jobForPreviousRelease = (job: JobRecord): JobRecord =>
-  job.placement === 'parent' ? { ...job, placement: null } : job;
+export const jobForPreviousRelease = (job: JobRecord): JobRecord => ({
+  ...job,
+  placement: job.placement === 'parent' ? null : job.placement,
+  latestOnly: null,
+});
 
 export function runForPreviousRelease(run: Run): Run {
   const { reason, waitedFor } = run;

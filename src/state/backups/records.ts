@@ -1,12 +1,27 @@
-import type { JobName } from '../../common/units.ts';
-import { later, listOf, nullable, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
+import type { JobName, WallMs } from '../../common/units.ts';
+import {
+  amount,
+  bytes,
+  count,
+  flag,
+  later,
+  listOf,
+  nullable,
+  oneOf,
+  record,
+  type Static,
+  text,
+} from '../../encoding/shapes.ts';
 import { accessToken, loginGroup, tokenRules } from '../access/records.ts';
+import { delivery } from '../inbound/records.ts';
 import { formerName } from '../jobs/history-records.ts';
 import { cordon } from '../nodes/records.ts';
 import { namedWebhook, runSummary } from '../notifications/records.ts';
 import { pausedJob, schedulePause } from '../pauses/records.ts';
 import { acknowledgement } from '../problems/records.ts';
-import { plannedRun } from '../runs/records.ts';
+import { waitingCycle } from '../runs/chains/records.ts';
+import { plannedRun, workRef } from '../runs/records.ts';
+import { unrepeatedRun } from '../runs/unrepeated/records.ts';
 import { untaggedRules } from '../settings/records.ts';
 import { variableRecord } from '../variables/records.ts';
 
@@ -49,3 +64,33 @@ export const jobAttachments = {
   /** See the table `jobUrls`. */
   urlSecret: later(text()),
 };
+
+/** The work of a job that is not done. `isFirst`: these records replace the list that its restored runs have implied. */
+export const backedUpWork = record({
+  job: text<JobName>(),
+  isFirst: flag,
+  runs: listOf(unrepeatedRun),
+  cycles: listOf(waitingCycle),
+});
+export type BackedUpWork = Static<typeof backedUpWork>;
+
+export const backedUpDelivery = record({ job: text<JobName>(), delivery, body: bytes });
+export type BackedUpDelivery = Static<typeof backedUpDelivery>;
+
+/** What may have happened to a job between a backup and its restore. */
+export const restoreGap = record({
+  job: text<JobName>(),
+  /** The work that was unfinished in the backup. */
+  open: listOf(workRef),
+  /** Its due times since then, and the one after them. */
+  due: nullable(
+    record({
+      fromMs: amount<WallMs>(),
+      toMs: amount<WallMs>(),
+      count: count(),
+      gapsMs: later(listOf(count())),
+      nextMs: amount(),
+    }),
+  ),
+});
+export type RestoreGap = Static<typeof restoreGap>;

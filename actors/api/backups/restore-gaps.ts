@@ -1,0 +1,82 @@
+import { type JobName, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
+import type { ImportItem } from '../../../src/state/backups/command-fields.ts';
+import type { BackedUpWork, RestoreGap } from '../../../src/state/backups/records.ts';
+import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import type { WorkRef } from '../../../src/state/runs/records.ts';
+import { limits } from '../../../src/state/runs/unrepeated/unrepeated-ledger.ts';
+
+type Rules = Pick<JobRules, 'dueTimes'>;
+
+/** Finds the work that may have run between a backup and its restore. Only jobs that the restore creates have any. */
+export class RestoreGaps {
+  /** Number of runs that are listed because they may have run, without those of blocked children. */
+  runs = 0;
+  readonly #gaps = new Map<JobName, { readonly open: WorkRef[]; readonly due: RestoreGap['due'] }>();
+  readonly #kept = new Set<JobName>();
+
+  addJob(rules: Rules, job: JobRecord, nowMs: WallMs): void {
+    const due = dueTimesSince(rules, job, nowMs);
+    this.#gaps.set(job.name, { open: [], due });
+    this.runs += due?.count ?? 0;
+  }
+
+  /** Called for a job that this cluster already has. Its own list remains as it is. */
+  keepJob(name: JobName): void {
+    this.#kept.add(name);
+  }
+
+  /** Returns the item that restores work, or null if its job keeps its own list. */
+  addWork(work: BackedUpWork): ImportItem | null {
+    const { job, runs, isFirst } = work;
+    if (this.#kept.has(job)) return null;
+    // A large backup arrives in several requests. If an earlier one had the job, it may not be new, so nothing is replaced.
+    const isNew = this.#gaps.has(job);
+    const gap = this.#gaps.get(job) ?? { open: [], due: null };
+    const open = runs.filter(({ reason }) => reason?.code === 'open_in_backup');
+    gap.open.push(...open.map(({ purpose: { forMs, id } }) => ({ forMs, id })));
+    this.#gaps.set(job, gap);
+    this.runs += open.length;
+    return { type: 'work', ...work, isFirst: isFirst && isNew };
+  }
+
+  *items(): Generator<ImportItem> {
+    for (const [job, { open, due }] of this.#gaps)
+      if (open.length > 0 || due !== null) yield { type: 'gap', job, open, due };
+  }
+}
+
+function dueTimesSince(rules: Rules, job: JobRecord, nowMs: WallMs): RestoreGap['due'] {
+  if (job.disabled || job.parentJob !== '' || job.schedule === '') return null;
+  const { startsAt, expiresAt } = job;
+  const startsMs = startsAt === null ? 0 : wallMsOfInstant(startsAt) - 1;
+  const afterMs = wallMs(Math.max(job.highWaterMs, job.effectiveFromMs, job.movedUntilMs, startsMs));
+  const untilMs = Math.min(nowMs, expiresAt === null ? nowMs : wallMsOfInstant(expiresAt));
+  const first = readTimes(rules, job, afterMs, untilMs);
+  const [fromMs] = first.times;
+  const lastMs = first.times.at(-1);
+  if (fromMs === undefined || lastMs === undefined) return null;
+  const gapsMs = first.times.slice(1).map((atMs, at) => atMs - (first.times[at] ?? atMs));
+  if (first.nextMs === 0 || first.nextMs > untilMs)
+    return { fromMs, toMs: lastMs, count: first.times.length, gapsMs, nextMs: first.nextMs };
+  // There are more than can be listed, so their number is estimated from the first ones.
+  const stepMs = (lastMs - fromMs) / gapsMs.length;
+  const last = readTimes(
+    rules,
+    job,
+    wallMs(Math.max(lastMs, untilMs - (stepMs * limits.unrepeatedDueTimes) / 2)),
+    untilMs,
+  );
+  const toMs = last.times.at(-1) ?? first.nextMs;
+  return { fromMs, toMs: wallMs(toMs), count: Math.round((toMs - fromMs) / stepMs) + 1, nextMs: last.nextMs };
+}
+
+/** Returns as many due times as can be listed, and the one after them. That is 0 if there is none. */
+function readTimes(rules: Rules, job: JobRecord, afterMs: WallMs, untilMs: number) {
+  const times: WallMs[] = [];
+  for (const atMs of rules.dueTimes(job, job.anchorMs, afterMs)) {
+    if (atMs > untilMs || times.length === limits.unrepeatedDueTimes) return { times, nextMs: atMs };
+    times.push(atMs);
+  }
+  return { times, nextMs: 0 };
+}
