@@ -171,6 +171,7 @@ class NotifierActor implements Actor<NotifierCommand> {
     this.#deliveries = new Deliveries({ nodeName, reads, webhooks, labelOf, ...sending, ...shell }, settings);
     this.#alarms = new Alarms({
       rules,
+      state: this.#reader,
       job: reads.job,
       jobsAfter: (name, limit) => this.#reader.jobsAfter(name, limit),
       raisedAlarms: (name) => raisedAlarms(this.#reader, name),

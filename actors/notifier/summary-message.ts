@@ -70,7 +70,7 @@ export function writeSummary(facts: SummaryFacts): RunSummaryMessage {
     ...(open.length === 0 ? [] : [counted(open.length, 'open problem')]),
     ...(failed === 0 ? [] : [`${counted(failed, 'job')} failed`]),
     ...(missed === 0 ? [] : [`${counted(missed, 'job')} did not run`]),
-    ...(unrepeated.total === 0 ? [] : [`${counted(unrepeated.total, 'run')} not repeated`]),
+    ...(unrepeated.total === 0 ? [] : [`${counted(unrepeated.total, 'run')} not done`]),
     ...(held.length === 0 ? [] : [`${counted(held.length, 'run')} late`]),
     ...(running.length === 0 ? [] : [`${counted(running.length, 'run')} still running`]),
   ];
@@ -108,7 +108,7 @@ export function writeSummary(facts: SummaryFacts): RunSummaryMessage {
     part('Failed', jobsWith('failed'), failed),
     part('Did not run', jobsWith('missed'), missed),
     part(
-      'Not repeated',
+      'Not done',
       unrepeated.named.map(({ job, runs, latestMs }) => ({
         text: `- ${job} (${runs === 1 ? '' : `${counted(runs, 'run')}, last `}due at ${times.at(latestMs)})`,
         page: pageOf(job, null),

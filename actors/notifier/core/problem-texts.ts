@@ -280,7 +280,7 @@ function errorsOf(items: readonly NewsItem[]): readonly string[] {
 function describeUnrepeated(sources: TextSources, jobs: readonly AffectedJob[]): readonly string[] {
   const runs = jobs.reduce((sum, { job }) => sum + countUnrepeated(sources.job(job) ?? { unrepeated: null }), 0);
   if (runs === 0) return [];
-  return [`${runs === 1 ? '1 failed or missed run was' : `${runs} failed or missed runs were`} not repeated.`];
+  return [`${runs === 1 ? '1 failed or missed run was' : `${runs} failed or missed runs were`} not done.`];
 }
 
 /** The verb already says that the jobs started late. */

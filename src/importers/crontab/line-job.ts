@@ -132,6 +132,8 @@ export function jobOf(
     schedule,
     timezone,
     clock_change: 'once',
+    // Cron never repeats a run either.
+    latest_only: true,
     ...(owner === '' ? {} : { owner: readable(owner) }),
     ...(origin.isDisabled ? { disabled: true } : {}),
     tags: { [nodeTag]: host },

@@ -24,7 +24,7 @@ import {
   outcomeKinds,
 } from '../runs/history/history-records.ts';
 import { type MinuteStats, minuteStats } from '../runs/history/stats-records.ts';
-import { isObstacle } from '../runs/reasons.ts';
+import { isNotDone } from '../runs/reason-rows.ts';
 import {
   causes,
   type ExecutionRecord,
@@ -137,7 +137,7 @@ function outcomeOf(kind: OutcomeKind, text: string): Pick<OutcomeRange, 'kind' |
   if (kind === 'waited') return { kind, waitedFor: lateStartCauses.find((cause) => cause === text) ?? 'launch' };
   if (kind !== 'skipped' && kind !== 'missed') return text === 'trial' ? { kind, isTrial: true } : { kind };
   const reason = reasonOfText(text, kind);
-  return { kind: isObstacle(reason) ? 'missed' : 'skipped', reason };
+  return { kind: isNotDone(reason) ? 'missed' : 'skipped', reason };
 }
 
 function decodeJobMinute(bytes: Uint8Array): MinuteStats {

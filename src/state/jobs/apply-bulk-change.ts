@@ -3,7 +3,7 @@ import { storedTextOf } from '../conversion/previous-reasons.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { startRequestedRun } from '../runs/requested-runs.ts';
+import { enterRun } from '../runs/entrance/enter-run.ts';
 import { keepRuns } from '../schedules/moves.ts';
 import { applyDeleteJob, applySetDisabled, applySetJob } from './apply-job.ts';
 import { type BulkChange, needsBulkChange } from './bulk-changes.ts';
@@ -98,11 +98,11 @@ function changeJob(
   if (change.action === 'run') {
     const nowNs = wallNs(BigInt(nowMs) * 1_000_000n);
     const startedBy = { how: 'request', who: ledger.requester } as const;
-    const run = { job: name, scheduledAtMs: nowMs, input: undefined, startedBy, waitsForOthers: false };
-    const begun = startRequestedRun(ledger, run, nowNs, out);
-    if (begun.type !== 'refused') return 'changed';
-    const advice = job.disabled && begun.reason.code !== 'rolled_back' ? ': enable it first' : '';
-    return { problem: storedTextOf(begun.reason) + advice };
+    const run = { job: name, cause: 'manual', scheduledAtMs: nowMs, nowNs, startedBy } as const;
+    const fate = enterRun(ledger, { origin: { type: 'bulk_change' }, run }, out);
+    if (fate.type !== 'refused') return 'changed';
+    const advice = fate.reason.code === 'job_disabled' ? ': enable it first' : '';
+    return { problem: storedTextOf(fate.reason) + advice };
   }
   if (change.action === 'delete') {
     const id = ledger.idOf(name);

@@ -32,6 +32,7 @@ import type { ExecutionRecord, StopReason, UnplacedWork } from '../runs/records.
 import { forgetRunKeys } from '../runs/run-keys.ts';
 import { lastAttempts } from '../runs/run-results.ts';
 import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
+import { settleWorkBeforeSuccess } from '../runs/unrepeated/settle-work.ts';
 import { forgetUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
 import type { SetDisabled, SetJob } from './command-fields.ts';
 import { formerNameInUse, releaseFormerName } from './former-names.ts';
@@ -56,7 +57,16 @@ const countersOf = (stored: Progress | undefined) => ({
   oldestOpenRun: stored?.oldestOpenRun ?? derivedProgress.oldestOpenRun,
   lastDone: stored?.lastDone ?? null,
   unrepeated: stored?.unrepeated ?? null,
+  heldDeliveries: stored?.heldDeliveries ?? 0,
+  replacedInRow: stored?.replacedInRow ?? 0,
 });
+
+/** The time for which a job was disabled doesn't count for `notify.overdue_after`. */
+function disabledPeriod(stored: JobRecord | undefined, disabled: boolean, nowMs: WallMs): Progress['lastDisabled'] {
+  const before = stored?.lastDisabled ?? null;
+  if (disabled === (stored?.disabled ?? false)) return before;
+  return disabled ? { fromMs: nowMs, untilMs: wallMs(0) } : { fromMs: before?.fromMs ?? wallMs(0), untilMs: nowMs };
+}
 
 /** Creates or replaces a job. Computed fields are merged as in Dkron. */
 export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], index: LogIndex): CommandResult {
@@ -84,6 +94,7 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
     parentEnds: keepsParents ? stored.parentEnds : [],
     waitsFor: keepsParents ? stored.waitsFor : null,
     blocked: keepsParents ? stored.blocked : null,
+    lastDisabled: disabledPeriod(stored, submitted.disabled, command.nowMs),
     quarantine: null,
   });
   const job = jobRecordOf(submitted, computed, computed);
@@ -96,6 +107,7 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   const [oldParents, parents] = [stored === undefined ? [] : parentsOf(stored), parentsOf(job)];
   for (const parent of oldParents) if (!parents.includes(parent)) removeChild(ledger, parent, job.name);
   for (const parent of parents) if (!oldParents.includes(parent)) addChild(ledger, parent, job.name);
+  if (job.latestOnly === true && stored?.latestOnly !== true) settleWorkBeforeSuccess(ledger, job.name);
   if (stored !== undefined && isExclusive(stored) && !isExclusive(job))
     ledger.reruns.jobChanged(job.name, wallNsOf(command.nowMs));
   return DONE;
@@ -361,6 +373,7 @@ export function applySetDisabled(ledger: Ledger, command: SetDisabled, out: Chan
   const job: JobRecord = {
     ...stored,
     disabled: command.disabled,
+    lastDisabled: disabledPeriod(stored, command.disabled, command.nowMs),
     quarantine: enabled ? null : stored.quarantine,
     ...(enabled && withNewRow(stored)),
     // Launches that were planned earlier are ignored, even if the clock was set back in between.

@@ -105,7 +105,7 @@ class Renaming {
     this.#moveOne(overlay.table('jobStats'));
     this.#moveOne(overlay.table('parentCycles'));
     this.#moveOne(overlay.table('pings'));
-    this.#moveOne(overlay.table('deliveries'));
+    this.#moveOne(overlay.table('previousDeliveries'));
     const firstNames = overlay.table('firstNames');
     firstNames.put(to, firstNames.get(from) ?? from);
     firstNames.delete(from);

@@ -60,8 +60,8 @@ export type ContinueBulkChange = Static<typeof continueBulkChangeFields>;
  * Returns the command level that servers need to read this job. If a later release adds keys to jobs, add a condition
  * for them here.
  */
-export function jobLevel({ placement }: SubmittedJob): number {
-  return placement === 'parent' ? release09Level : oldestLevel;
+export function jobLevel({ placement, latestOnly }: SubmittedJob): number {
+  return placement === 'parent' || latestOnly !== null ? release09Level : oldestLevel;
 }
 
 export const bulkChangeItemLevel = ({ definition }: BulkChangeItem): number =>

@@ -132,7 +132,9 @@ const neverNull: ReadonlySet<string> = new Set(['text', 'flag', 'integer']);
 const codecs = definitionFields.map(({ property, type, unset }) => {
   const { plain, read } = codecOf(type);
   const isOwn = unset !== undefined;
-  return { property, isOwn, isNullable: isOwn || !neverNull.has(type.kind), plain, read };
+  // For a flag that only Carillon has, `false` isn't the same as no value.
+  const write = isOwn && type.kind === 'flag' ? asItIs : plain;
+  return { property, isOwn, isNullable: isOwn || !neverNull.has(type.kind), plain: write, read };
 });
 
 function plainDefinition(job: JobDefinition): Plain {

@@ -589,6 +589,12 @@ export const jobFields: Fields = {
     unset: '',
     about: 'starts the job when a webhook arrives at its URL',
   },
+  latestOnly: {
+    type: flag,
+    unset: 'earlier runs stay listed, but a rerun leaves out deliveries from before a success',
+    about:
+      'whether a later run makes earlier ones unnecessary: `true` for a sync or a deployment, `false` for a payment or a daily report',
+  },
 };
 
 /** A job field with its property name and JSON key. */
@@ -656,6 +662,7 @@ export function jobRecordOf(definition: JobDefinition, settings: ServerSettings,
     runTimeout: definition.runTimeout,
     heartbeat: definition.heartbeat,
     trigger: definition.trigger,
+    latestOnly: definition.latestOnly,
     successCount: progress.successCount,
     errorCount: progress.errorCount,
     lastSuccess: progress.lastSuccess,
@@ -689,6 +696,9 @@ export function jobRecordOf(definition: JobDefinition, settings: ServerSettings,
     waitsFor: progress.waitsFor,
     oldestOpenRun: progress.oldestOpenRun,
     latestOtherRun: progress.latestOtherRun,
+    heldDeliveries: progress.heldDeliveries,
+    replacedInRow: progress.replacedInRow,
+    lastDisabled: progress.lastDisabled,
   };
 }
 

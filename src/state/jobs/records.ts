@@ -179,6 +179,8 @@ export interface JobDefinition {
   readonly runTimeout: string | null;
   readonly heartbeat: Heartbeat | null;
   readonly trigger: Trigger | null;
+  /** Whether a later run makes earlier ones unnecessary. Null if the owner of the job hasn't decided this. */
+  readonly latestOnly: boolean | null;
 }
 
 /** Whether the schedule is paused because of failed runs. It continues after a success. */
@@ -253,6 +255,9 @@ export const derivedProgress = {
   waitsFor: null,
   latestOtherRun: noStamp,
   oldestOpenRun: noStamp,
+  heldDeliveries: 0,
+  replacedInRow: 0,
+  lastDisabled: null,
 } as const;
 
 /** What changes when a job runs. */
@@ -329,12 +334,24 @@ export const progressFields = {
   unrepeated: later(unrepeatedSummary, null),
   /** Set if the job couldn't start in its latest cycle. `parents`: the positions of those that have not succeeded. */
   blocked: later(record({ forMs: amount<WallMs>(), parents: listOf(count()) }), null),
-  /** Set if some parents have the required results. `parents`: the positions of the others. */
-  waitsFor: later(record({ parents: listOf(count()), sinceMs: amount<WallMs>() }), null),
+  /**
+   * Set if some parents have the required results. `parents`: the positions of the others. `expiresMs`: when the next of
+   * the waiting results expires.
+   */
+  waitsFor: later(
+    record({ parents: listOf(count()), sinceMs: amount<WallMs>(), expiresMs: later(amount<WallMs>()) }),
+    null,
+  ),
   /** No unfinished run has an earlier stamp, so that they can be found without reading all stored runs. */
   oldestOpenRun: later(long<Stamp>(), noStamp),
   /** The latest trial, or run on some of the job's nodes. */
   latestOtherRun: later(long<Stamp>(), noStamp),
+  /** Number of deliveries that wait without a run. */
+  heldDeliveries: later(count(), 0),
+  /** Number of runs for due times that were replaced since one last ended by itself. */
+  replacedInRow: later(count(), 0),
+  /** The latest period in which the job was disabled. `untilMs` is 0 while it lasts. */
+  lastDisabled: later(record({ fromMs: amount<WallMs>(), untilMs: amount<WallMs>() }), null),
 };
 export type Progress = StaticFields<typeof progressFields>;
 

@@ -1,5 +1,6 @@
-import { type LogIndex, type WallMs, type WallNs, wallMsOf } from '../../common/units.ts';
+import { type LogIndex, type WallMs, type WallNs, wallMsOf, wallNsOf } from '../../common/units.ts';
 import { abandonRuns } from '../conversion/abandon-runs.ts';
+import { continueDeliveries } from '../inbound/release-deliveries.ts';
 import { jobSchedule } from '../jobs/apply-job.ts';
 import { updateProblems } from '../problems/apply-changes.ts';
 import { continueReruns } from '../reruns/apply-rerun.ts';
@@ -46,6 +47,8 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
   const result = apply(ledger, command, out, index);
   continueReruns(ledger, out);
   startWaitingPlans(ledger, out);
+  const commandMs = timeOf(command);
+  continueDeliveries(ledger, out, first, commandMs === undefined ? ledger.lastStampNs : wallNsOf(commandMs));
   if (ledger.hasUnknownRules) abandonRuns(ledger, out, first);
   if (command.by !== undefined && result.type !== 'refused') {
     for (const before of former)
@@ -61,7 +64,7 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
     if (job === undefined) continue;
     out.push({ type: 'jobSet', schedule: jobSchedule(job), how: 'disabled', quarantine: job.quarantine });
   }
-  updateProblems(ledger, out, first, timeOf(command));
+  updateProblems(ledger, out, first, commandMs);
   for (const freed of ledger.pools.takeFreed()) out.push({ type: 'poolFreed', ...freed });
   return result;
 }

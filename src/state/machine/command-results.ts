@@ -1,5 +1,6 @@
 import type { JobName, NodeName, Stamp } from '../../common/units.ts';
 import { count, record, type Static, text } from '../../encoding/shapes.ts';
+import type { deliveryOutcomes } from '../inbound/requests.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { RefusalCode } from './refusals.ts';
 
@@ -15,8 +16,17 @@ export type CommandResult =
   /** The created or changed job. For a deletion, the job as it was before. */
   | { readonly type: 'job'; readonly job: JobRecord }
   | { readonly type: 'launched'; readonly runStamp: Stamp }
+  | Delivered
   | { readonly type: 'imported'; readonly refusals: readonly ImportRefusal[] }
   | { readonly type: 'refused'; readonly code: RefusalCode; readonly message: string };
+
+/** The fate of a webhook delivery, and a text for its sender. `runStamp` is 0 if it has no run. */
+export interface Delivered {
+  readonly type: 'delivered';
+  readonly outcome: (typeof deliveryOutcomes)[number];
+  readonly message: string;
+  readonly runStamp: Stamp;
+}
 
 /** A job in a backup that could not be restored. Its history isn't restored either. */
 export interface ImportRefusal {

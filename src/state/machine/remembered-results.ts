@@ -1,5 +1,6 @@
 import type { JobName, Stamp } from '../../common/units.ts';
-import { amount, listOf, long, record, type Shape, type Static, tagged, text } from '../../encoding/shapes.ts';
+import { amount, listOf, long, oneOf, record, type Shape, type Static, tagged, text } from '../../encoding/shapes.ts';
+import { deliveryOutcomes } from '../inbound/requests.ts';
 import { jobWithProgress } from '../jobs/job-codec.ts';
 import type { CommandResult } from './command-results.ts';
 import type { RefusalCode } from './refusals.ts';
@@ -19,6 +20,7 @@ const commandResult: Shape<CommandResult> = tagged({
   done: ['done', record({})],
   job: ['job', record({ job: jobWithProgress })],
   launched: ['launched', launchedInAnyRelease],
+  delivered: ['delivered', record({ outcome: oneOf(...deliveryOutcomes), message: text(), runStamp: long<Stamp>() })],
   imported: ['imported', record({ refusals: listOf(record({ job: text<JobName>(), ...refusal })) })],
   refused: ['refused', record(refusal)],
 });

@@ -1,30 +1,20 @@
-import {
-  type JobName,
-  stamp,
-  type WallMs,
-  type WallNs,
-  wallMs,
-  wallMsOf,
-  wallMsOfInstant,
-} from '../../common/units.ts';
+import { type JobName, type WallMs, type WallNs, wallMs, wallMsOf, wallMsOfInstant } from '../../common/units.ts';
+import { releaseDeliveries } from '../inbound/release-deliveries.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { beginRerun } from '../reruns/apply-rerun.ts';
 import type { PlannedStep } from '../reruns/records.ts';
-import { settleRun } from '../runs/apply-finish.ts';
+import { settleRun } from '../runs/entrance/enter-run.ts';
 import { forDueTime } from '../runs/purposes.ts';
 import { scheduleLimits } from '../schedules/limits.ts';
-import { skipWaitingRuns } from './pause-rules.ts';
-import type { PausedJob, SchedulePause } from './records.ts';
+import { NO_NOTE, type PausedJob, type SchedulePause } from './records.ts';
+import { skipWaitingRuns } from './waiting-runs.ts';
 
 export const limits = {
   /** Maximum number of schedule pauses. All of them are checked before each run. */
   schedulePauses: 100,
 } as const;
-
-/** Value of `PausedJob.note` if the job was only due during another pause, which ended earlier. */
-const NO_NOTE = stamp(0n);
 
 export function applyPauseSchedules(ledger: Ledger, pause: SchedulePause, out: Change[]): CommandResult {
   if (ledger.pauses.all.length >= limits.schedulePauses)
@@ -48,7 +38,8 @@ export function applyResumeSchedules(
   }
   if (jobs === 0) return DONE;
   const steps: PlannedStep[] = [];
-  for (const { job: name } of ledger.pauses.pausedJobs(pause, jobs)) {
+  const resumed = ledger.pauses.pausedJobs(pause, jobs);
+  for (const { job: name } of resumed) {
     const job = ledger.job(name);
     if (job !== undefined)
       for (const run of skipWaitingRuns(ledger, job, pause, nowNs, out)) settleRun(ledger, run, nowNs, out);
@@ -63,6 +54,8 @@ export function applyResumeSchedules(
     const request = { fromMs, toMs, causes: ['skipped'], selector, skipsRecovered: false } as const;
     beginRerun(ledger, { kind: 'pause', plan: id, who, request, atOnce: steps.length }, steps, nowNs, out);
   }
+  // The run that makes up for the due times comes first, because deliveries can wait for it.
+  for (const { job } of resumed) releaseDeliveries(ledger, job, nowNs, out);
   if (ledger.pauses.pausedJobs(pause, 1).length === 0) ledger.pauses.delete(pause);
   return DONE;
 }

@@ -1,4 +1,4 @@
-import type { Stamp, WallMs } from '../../common/units.ts';
+import { type Stamp, stamp, type WallMs } from '../../common/units.ts';
 import { amount, flag, later, listOf, long, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
 import { jobSelector } from '../jobs/job-selector.ts';
 import { parentEnd, runInput, runPurpose } from '../runs/records.ts';
@@ -24,14 +24,16 @@ export const schedulePause = record({
 });
 export type SchedulePause = Static<typeof schedulePause>;
 
-/** A job that was due during a pause. */
+export const NO_NOTE = stamp(0n);
+
+/** A job that was due during a pause, or whose deliveries wait for its end. */
 export const pausedJob = record({
   /**
-   * ID (stamp) of the note that lists the due times skipped during the pause. 0 if there is none, because the job was
-   * only due during another pause, which ended earlier.
+   * ID (stamp) of the note that lists the due times skipped during the pause. `NO_NOTE` if the job wasn't due during
+   * this pause.
    */
   note: long<Stamp>(),
-  /** The latest due time. */
+  /** The latest due time. 0 if there is none. */
   dueMs: amount<WallMs>(),
   /** Whether the job runs once when the pause ends. */
   isOwed: flag,
@@ -39,7 +41,7 @@ export const pausedJob = record({
   follows: later(listOf(parentEnd)),
   /** Undefined if release 0.7 has stored the record. */
   purpose: later(runPurpose),
-  /** Only if a webhook would have started the job. */
+  /** Only if release 0.8 has kept a delivery for the end of the pause. */
   input: later(runInput),
 });
 export type PausedJob = Static<typeof pausedJob>;

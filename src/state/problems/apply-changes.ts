@@ -4,15 +4,19 @@ import { type Change, isLateStart } from '../machine/changes.ts';
 import { release09Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
+import { isCutShort } from '../runs/conclude-run.ts';
 import { reaches } from '../runs/job-health.ts';
-import { purposeOf } from '../runs/purposes.ts';
-import { isBlocked, isPause } from '../runs/reasons.ts';
+import { isPart, purposeOf } from '../runs/purposes.ts';
+import { reasonRows } from '../runs/reason-rows.ts';
+import { because } from '../runs/reasons.ts';
 import type { LateStartCause, RunNote } from '../runs/records.ts';
 import { newRun, type Run } from '../runs/records.ts';
 import { isFailedResult } from '../runs/run-results.ts';
 import { isTrialRun } from '../runs/runs.ts';
+import { needsOnlyLatest } from '../runs/unrepeated/latest-only.ts';
 import type { Recovery } from './job-events.ts';
 import { recoveryIn, runEventOf } from './job-events.ts';
+import { problemLimits } from './limits.ts';
 import { recordPastTroubles } from './past-troubles.ts';
 import { clearedAt, type JobEnd } from './problem-ledger.ts';
 import { asEvent, hasLateStart, recordTrouble } from './record-trouble.ts';
@@ -59,15 +63,19 @@ function markSuccess(out: Change[], first: number, at: number, problem: string):
 function recordAbsence(ledger: Ledger, note: RunNote, nowMs: WallMs): void {
   const { problems } = ledger;
   const job = ledger.job(note.job);
-  if (job === undefined || isPause(note.reason) || note.reason.code === 'run_stopped') return;
+  if (job === undefined) return;
+  const row = reasonRows[note.reason.code];
+  const isUnneeded = row.givesWay === true && needsOnlyLatest(job);
+  const isMissed = note.result === 'missed' && !isUnneeded;
+  const opensProblem = isMissed && row.problem !== null;
+  if (!opensProblem && (row.notification === null || note.startedBy?.how === 'ping')) return;
   const trouble = troubleOfMiss(job, note);
   // The grace time of a heartbeat can end long after the outage.
   const seenMs = note.reason.code === 'unheard' ? wallMs(Math.max(note.toMs, Number(note.reason.values[0]))) : nowMs;
-  // The problem of a blocked job is that of its parent.
-  if (note.result === 'missed' && !isBlocked(note.reason)) recordTrouble(problems, job, trouble, seenMs);
+  if (opensProblem) recordTrouble(problems, job, trouble, seenMs);
   else if (job.notify !== null) {
     const event = runEventOf(job.name, undefined, asEvent(problems, job, trouble.evidence));
-    problems.report(note.result === 'missed' ? event : { ...event, isSkipped: true });
+    problems.report(isMissed ? event : { ...event, isSkipped: true });
   }
 }
 
@@ -106,7 +114,27 @@ function recordEnd(
   }
   const job = !isTrialRun(run) && isFailedResult(result) && !isCorrection ? ledger.job(name) : undefined;
   if (job !== undefined) recordTrouble(problems, job, troubleOfFailure(runs, run), nowMs);
+  if (result === 'replaced') recordReplacement(ledger, run, nowMs);
   return recoveries[0]?.problem;
+}
+
+/** A job that replaces a run now and then works as its owner has chosen. It has a problem if work is lost that way. */
+function recordReplacement(ledger: Ledger, run: Run, nowMs: WallMs): void {
+  const job = ledger.job(run.job);
+  if (job === undefined) return;
+  const note = {
+    job: job.name,
+    kind: 'missed',
+    result: 'missed',
+    fromMs: run.scheduledAtMs,
+    toMs: run.scheduledAtMs,
+    count: 1,
+  } as const;
+  const { replacedInRow } = problemLimits;
+  if (job.replacedInRow >= replacedInRow)
+    recordAbsence(ledger, { ...note, reason: because('always_replaced', replacedInRow) }, nowMs);
+  else if (isCutShort(ledger, run) && !needsOnlyLatest(job))
+    recordAbsence(ledger, { ...note, reason: because('cut_short') }, nowMs);
 }
 
 function recordLateStart(ledger: Ledger, run: Run | undefined, nowMs: WallMs): void {
@@ -162,7 +190,7 @@ function runEnded(ledger: Ledger, run: Run, nowMs: WallMs): readonly Recovery[] 
 /** After failures, the job has to work again. After other trouble, it has to succeed for the last missed time or a later one. */
 function isCaughtUp(job: JobRecord | undefined, { failures, runs }: AffectedJob, success: Run, nowMs: WallMs): boolean {
   const missedMs = runs.map(({ state, atMs, dueMs }) => (state === 'missed' ? atMs : state === 'late' ? dueMs : 0));
-  const doneMs = Math.max(success.purpose?.nodes === undefined ? success.scheduledAtMs : 0, job?.lastDone?.forMs ?? 0);
+  const doneMs = Math.max(isPart(success.purpose) ? 0 : success.scheduledAtMs, job?.lastDone?.forMs ?? 0);
   return (failures === 0 || job?.failure == null) && missedMs.every((atMs) => reaches(doneMs, atMs, nowMs));
 }
 

@@ -70,6 +70,13 @@ export function expireMissedRuns({ problems }: Ledger, id: string, nowMs: WallMs
       problems.relieve(id, { ...affected, awaits: null }, clearedAt(nowMs));
 }
 
+/** Called when a user has dismissed all work that a job hasn't done. If the job is failing, that remains a problem. */
+export function endMissesOf({ problems }: Ledger, job: JobName, nowMs: WallMs): void {
+  for (const { problem, affected } of problems.ofJob(job))
+    if (affected.awaits !== null && affected.misses > 0 && affected.failures === 0)
+      problems.relieve(problem.id, { ...affected, awaits: null }, clearedAt(nowMs));
+}
+
 /** If a job is overdue because it has another problem, the alarm belongs to that problem. */
 export function applyAlarm(ledger: Ledger, name: JobName, alarm: JobAlarm): void {
   const { problems, runs } = ledger;

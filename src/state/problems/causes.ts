@@ -2,6 +2,7 @@ import type { JobName } from '../../common/units.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
 import type { PlacedJob } from '../nodes/live-tags.ts';
 import { neededTags, parseTags } from '../nodes/targets.ts';
+import { endingRows } from '../runs/ending-rows.ts';
 import type { Ending } from '../runs/endings.ts';
 import type { Reason } from '../runs/reasons.ts';
 import type { CauseCode, ProblemCause } from './records.ts';
@@ -97,31 +98,9 @@ export const formerId = ({ key }: ProblemCause, state: string): string => shortH
 export const hadId = (cause: ProblemCause, id: string): boolean =>
   ['failed', 'partially_failed', 'lost'].some((state) => formerId(cause, state) === id);
 
-/** Jobs whose outputs reveal no cause don't share a problem. */
-export function causeOfFailure(job: JobName, node: string, { code, value, error, cause, key }: Ending): ProblemCause {
-  switch (code) {
-    case 'lost':
-      return causeOf('node_down', [node]);
-    case 'no_contact':
-      return causeOf(code, [node]);
-    case 'http_status':
-      return causeOf(code, [value], `HTTP ${value}`);
-    case 'time_limit':
-    case 'no_response':
-      return causeOf('time_limit', [cause, value, code], key);
-    case 'memory_limit':
-      return causeOf(code, [cause], key);
-    case 'no_ping':
-      return causeOf('silence', [code, value], value === '' ? code : `${code} ${job}`);
-    case 'no_result':
-    case 'unheard':
-      // Only an outage of the servers is a common cause.
-      return causeOf('silence', [code, ''], code === 'unheard' ? code : `${code} ${job}`);
-    default:
-      if (cause !== '') return causeOf('error', [cause], key);
-      if (code === 'signal') return causeOf(code, [value], job);
-      return code === 'exit' ? causeOf(code, [error, value], job) : causeOf('unknown_error');
-  }
+export function causeOfFailure(job: JobName, node: string, ending: Ending): ProblemCause {
+  const [code, values, key] = endingRows[ending.code].problem({ ...ending, job, node });
+  return causeOf(code, values, key);
 }
 
 /** `explanation`: why no node can run the job, if that is known. */

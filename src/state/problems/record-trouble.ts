@@ -43,7 +43,8 @@ export function asEvent(problems: ProblemLedger, job: JobRecord, evidence: RunEv
   return {
     ...evidence,
     order,
-    row: { count, sinceMs: failure?.sinceMs ?? atMs, hasPaused: count === pauseAfterFailures },
+    // The failure of a backfill doesn't extend the row.
+    row: { count: Math.max(1, count), sinceMs: failure?.sinceMs ?? atMs, hasPaused: count === pauseAfterFailures },
   };
 }
 
@@ -118,7 +119,7 @@ function withRun(
   // After a failed or missed run, a late start is only a side effect.
   if (total === 'late' && before.failures + before.misses > 0) return counted;
   const hasPaused = total === 'failed' && job.failuresInRow === job.pauseAfterFailures;
-  const isWorthTelling = total !== 'failed' || job.failuresInRow >= (job.notify?.afterFailures ?? 1);
+  const isWorthTelling = total !== 'failed' || Math.max(1, job.failuresInRow) >= (job.notify?.afterFailures ?? 1);
   const isFirst = hasPaused || (before.firstRevision === null && isWorthTelling);
   return { ...counted, latest: evidence, revision, firstRevision: isFirst ? revision : before.firstRevision };
 }

@@ -229,7 +229,7 @@ export const jobAlarm = record({
   execution: text(),
   /** Set if the job has no `slow_after`, but its run seems to hang. */
   isUnasked: later(constant(true)),
-  /** The first due time whose work has missed the deadline. */
+  /** The latest due time whose work has missed the deadline. */
   forMs: later(amount<WallMs>()),
 });
 export type JobAlarm = Static<typeof jobAlarm>;

@@ -1,3 +1,4 @@
+import { assertNever } from '../../common/assert.ts';
 import { executionId, nodeName, stamp, type WallMs, wallMsOf, wallNs } from '../../common/units.ts';
 import { noNode } from '../inbound/records.ts';
 import type { JobRecord } from '../jobs/records.ts';
@@ -6,6 +7,8 @@ import { cordonEffect } from '../nodes/live-tags.ts';
 import type { Ending } from '../runs/endings.ts';
 import { plainEnding } from '../runs/endings.ts';
 import { hostOf } from '../runs/hosts.ts';
+import { reasonRows } from '../runs/reason-rows.ts';
+import type { Reason } from '../runs/reasons.ts';
 import type { ExecutionRecord, Run, RunNote } from '../runs/records.ts';
 import type { RunLedger } from '../runs/run-ledger.ts';
 import { hasSucceeded, lastAttempts } from '../runs/run-results.ts';
@@ -97,11 +100,24 @@ export function troubleOfFailure(runs: RunLedger, run: Run): Trouble {
 export function troubleOfMiss(job: JobRecord, { reason, fromMs, toMs, count }: RunNote): Trouble {
   const run = { state: 'missed', runStamp: stamp(0n), dueMs: fromMs, atMs: toMs, count, execution: '' } as const;
   const evidence = { ...noEvidence, run, startedMs: fromMs, reason };
-  const trouble = (cause: ProblemCause): Trouble => ({ cause, evidence, sinceMs: fromMs });
-  if (reason.code === 'not_in_time' || reason.code === 'unheard') return trouble(causeOf('no_server', ['missed'], ''));
-  if (reason.code === 'no_targets') return trouble(causeOfMissingNode(job));
-  if (reason.code === 'node_cordoned') return trouble(causeOfMissingNode(job, ...reason.values.map(cordonEffect)));
-  return trouble(reason.code === 'quarantined' ? causeOf('quarantine') : causeOfObstacle(reason));
+  return { cause: causeOfMiss(job, reason), evidence, sinceMs: fromMs };
+}
+
+function causeOfMiss(job: JobRecord, reason: Reason): ProblemCause {
+  const { problem } = reasonRows[reason.code];
+  switch (problem) {
+    case 'no_server':
+      return causeOf(problem, ['missed'], '');
+    case 'no_node':
+      return causeOfMissingNode(job, ...(reason.code === 'node_cordoned' ? reason.values.map(cordonEffect) : []));
+    case 'quarantine':
+      return causeOf(problem);
+    case 'obstacle':
+    case null:
+      return causeOfObstacle(reason);
+    default:
+      return assertNever(problem);
+  }
 }
 
 /** Returns the first execution of a scheduled run if it started late. In a rollout, the others always start later. */

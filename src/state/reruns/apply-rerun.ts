@@ -2,19 +2,18 @@ import { type JobName, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { dropIfWaiting, dropWaiting } from '../pauses/pause-rules.ts';
-import { recordNotRepeated, recordSkippedRun } from '../runs/absences.ts';
-import { settleRun } from '../runs/apply-finish.ts';
-import { checkRequestedRun, checkRun } from '../runs/check-run.ts';
-import { hasTooManyRuns, tooManyRuns } from '../runs/launch-rules.ts';
-import { forDueTime, forRequest, repeating } from '../runs/purposes.ts';
+import { recordSkippedRun } from '../runs/absences.ts';
+import { checkRun, refusalOf } from '../runs/check-run.ts';
+import { dropIfWaiting, dropWaiting } from '../runs/drop-work.ts';
+import { enterRun, settleRun } from '../runs/entrance/enter-run.ts';
+import { hasTooManyRuns } from '../runs/launch-rules.ts';
+import { forDueTime, repeating } from '../runs/purposes.ts';
 import { because } from '../runs/reasons.ts';
-import type { Begun, WorkRef } from '../runs/records.ts';
-import { startAfterPause, startRequestedRun } from '../runs/requested-runs.ts';
-import { findRecord, mayBeCounted, unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
+import { unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
 import type { DraftRerun, StartBackfill, StartRerun, StopRerun } from './command-fields.ts';
 import type { PlannedStep, Rerun } from './records.ts';
-import { inputOfStep, isRerunActive, type NewRerun } from './reruns.ts';
+import { isRerunActive, type NewRerun } from './reruns.ts';
+import { requestOfStep } from './step-requests.ts';
 
 export const limits = {
   /** Maximum number of unfinished reruns. */
@@ -77,7 +76,7 @@ export function applyBackfill(ledger: Ledger, command: StartBackfill): CommandRe
       'backfill_running',
       `a backfill of job ${name} is already in progress: wait until it ends, or stop it`,
     );
-  if (hasTooManyRuns(checked.job)) return refused('limit_reached', tooManyRuns);
+  if (hasTooManyRuns(checked.job)) return refusalOf(name, because('too_many_runs'));
   // The runs of a child are listed under the times at which they started, and not under those of their cycles.
   const listed = checked.job.parentJob === '' ? [] : unrepeatedRuns(ledger.runs.reads, name);
   const cycles = new Map(listed.map(({ atMs, purpose }) => [atMs, purpose]));
@@ -167,19 +166,17 @@ function continueRerun(ledger: Ledger, before: Rerun, nowNs: WallNs, out: Change
   let passed = 0;
   for (const [at, step] of mayBegin() ? reruns.waitingSteps(before) : []) {
     const isAwaiting = step.planned.after.some((other) => !hasEnded(ledger, before, other));
-    const begun = isAwaiting ? null : beginStep(ledger, before, at, step.planned, nowNs, out);
-    if (begun?.type === 'started') {
-      reruns.putStep(before, at, { ...step, state: 'running', runStamp: begun.runStamp });
+    const fate = isAwaiting ? null : enterRun(ledger, requestOfStep(ledger, before, at, step.planned, nowNs), out);
+    if (fate === null || fate.type === 'waits') passed += 1;
+    else if (fate.type === 'starts' || fate.type === 'queued') {
+      reruns.putStep(before, at, { ...step, state: 'running', runStamp: fate.runStamp });
       running += 1;
-    } else if (begun?.type === 'refused') {
-      const { job, scheduledAtMs } = step.planned;
-      // Users find the reason in the steps of a rerun. For the other kinds, they look at the job.
-      if (before.kind !== 'rerun') recordNotRepeated(ledger, job, scheduledAtMs, begun.reason, nowNs, out);
-      reruns.putStep(before, at, { ...step, state: 'cancelled', endedAtMs: nowMs, reason: begun.reason });
+    } else {
+      reruns.putStep(before, at, { ...step, state: 'cancelled', endedAtMs: nowMs, reason: fate.reason });
       cancelled += 1;
-    } else passed += 1;
+    }
     // The other steps of a backfill have the same job, so they have to wait, too.
-    const isStuck = begun?.type === 'blocked' && before.kind === 'backfill';
+    const isStuck = fate?.type === 'waits' && before.kind === 'backfill';
     if (isStuck || !mayBegin() || (before.kind === 'rerun' && passed >= limits.waitingStepsAhead)) break;
   }
   if (isActive) {
@@ -209,31 +206,4 @@ function countStoppedSteps({ reruns }: Ledger, rerun: Rerun): number {
 function hasEnded({ reruns }: Ledger, rerun: Rerun, step: number): boolean {
   const state = reruns.step(rerun, step)?.state;
   return state !== 'waiting' && state !== 'running';
-}
-
-/** Starts the run of a step. */
-function beginStep(ledger: Ledger, rerun: Rerun, at: number, step: PlannedStep, nowNs: WallNs, out: Change[]): Begun {
-  const { id, kind, who } = rerun;
-  const { job, scheduledAtMs } = step;
-  const ref = { rerun: id, step: at };
-  if (kind === 'pause') return startAfterPause(ledger, step, { who, rerun: ref }, nowNs, out);
-  // The input is stored even if it is empty. This tells `applyRewind` that the due time of the manual run may be in the
-  // past.
-  const input = inputOfStep(rerun, step) ?? { params: {} };
-  const checked = checkRequestedRun(ledger, job, input);
-  if (!checked.ok) return { type: 'refused', reason: checked.reason };
-  const { repeats, follows } = step;
-  const purpose =
-    step.purpose ?? repeating(repeats === undefined ? forDueTime(scheduledAtMs) : forRequest(scheduledAtMs, repeats));
-  if (purpose.isRepair && !isOutstanding(ledger, job, purpose))
-    return { type: 'refused', reason: because('repeated_meanwhile') };
-  const parents = follows?.map(({ job, runStamp, status }) => ({ job: ledger.currentName(job), runStamp, status }));
-  const startedBy = { how: kind, who, ...(parents && { parents }), ...(repeats && { repeats }) };
-  const request = { rerun: ref, startedBy, purpose, waitsForOthers: kind !== 'plan' };
-  return startRequestedRun(ledger, { job, scheduledAtMs, input, ...request }, nowNs, out);
-}
-
-function isOutstanding(ledger: Ledger, name: JobName, work: WorkRef): boolean {
-  const job = ledger.job(name);
-  return job !== undefined && (mayBeCounted(job, work.forMs) || findRecord(ledger.runs.reads, job, work) !== undefined);
 }

@@ -2,9 +2,9 @@ import { stamp, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { maxNodesOf, neededTags, UNLIMITED } from '../nodes/targets.ts';
-import type { NewRun } from '../runs/begin-launch.ts';
 import type { RunRequest } from '../runs/command-fields.ts';
-import { forRequest, purposeOf, repeating } from '../runs/purposes.ts';
+import type { NewRun } from '../runs/entrance/requests.ts';
+import { forRequest, partOf, purposeOf, repairing, repeating, wholeOf } from '../runs/purposes.ts';
 import type { RunInput } from '../runs/records.ts';
 import { isRequestedRun, isTrialRun } from '../runs/runs.ts';
 import { findUnrepeated } from '../runs/unrepeated/unrepeated-reads.ts';
@@ -33,7 +33,7 @@ export function continueLatestRun(
     JSON.stringify(latest.input?.params ?? {}) !== JSON.stringify(input?.params ?? {})
   )
     return series === undefined
-      ? { purpose: { ...forRequest(wallMsOf(nowNs), stamp(nowNs), request.key), nodes } }
+      ? { purpose: partOf(forRequest(wallMsOf(nowNs), stamp(nowNs), request.key), nodes) }
       : {};
   // In a cluster with a single node, the job runs on one node although its tags would allow more.
   if (series === undefined && isOnlyNode && ledger.runs.executionsOf(latest).every(({ node }) => node === input?.node))
@@ -44,7 +44,8 @@ export function continueLatestRun(
   const isAll =
     series !== undefined &&
     (maxNodes === UNLIMITED ? missing.every((node) => nodes.includes(node)) : nodes.length >= missing.length);
-  const purpose = { ...repeating(work), ...(!isAll && { nodes }), ...(listed && { isRepair: true as const }) };
+  const whole = listed === undefined ? repeating(work) : repairing(work);
+  const purpose = isAll ? whole : partOf(wholeOf(whole), nodes);
   const { parents, repeats = isRequestedRun(latest) ? latest.runStamp : undefined } = latest.startedBy ?? {};
   const how = series === undefined ? 'one_node' : 'failed_nodes';
   return {

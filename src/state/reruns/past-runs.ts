@@ -3,9 +3,10 @@ import { hasFixedDueTimes } from '../../schedule/kinds.ts';
 import type { JobRules } from '../jobs/definition/job-rules.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/state-reader.ts';
+import { reasonText } from '../runs/explanations/reason-texts.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { type OutcomeReads, StoredOutcomes } from '../runs/history/stored-outcomes.ts';
-import { forDueTime, forRequest, isSameWork, repeating } from '../runs/purposes.ts';
+import { forDueTime, forRequest, isSameWork, repairing, repeating } from '../runs/purposes.ts';
 import { isBlocked } from '../runs/reasons.ts';
 import type { DueOutcome, Run, RunPurpose } from '../runs/records.ts';
 import { isFailedResult } from '../runs/run-results.ts';
@@ -94,7 +95,7 @@ export function pastRunOf(
     job: job.name,
     scheduledAtMs: atMs,
     cause: causeOfResult[state] ?? 'failed',
-    purpose: { ...repeating(withGap(sources, job, purpose)), isRepair: true },
+    purpose: repairing(withGap(sources, job, purpose)),
     ...(own && { input: own }),
     ...(purpose.id !== '' && follows === undefined && runStamp && { repeats: runStamp }),
     ...(follows?.length && { follows: follows.map((parent) => ({ ...parent, endedAtMs: atMs, origins: [] })) }),
@@ -128,13 +129,15 @@ function findInHistory(
 ): readonly PastRun[] {
   const { state } = sources;
   const outcomes = new StoredOutcomes(state, job.name, sources.rules);
-  const ranges = outcomes.between(request.fromMs, wallMs(request.toMs + 1)).filter(({ kind, isTrial, reason }) => {
-    const cause = causeOfResult[kind];
-    // The history has neither the parameters of planned runs, nor the cycles of blocked ones.
-    if (cause === null || isBlocked(reason) || reason?.request === 'plan') return false;
-    // A trial run is only repeated if the request selects a single due time.
-    return request.causes.includes(cause) && (isTrial !== true || request.fromMs === request.toMs);
-  });
+  const ranges = outcomes
+    .between(request.fromMs, wallMs(request.toMs + 1))
+    .filter(({ kind, isTrial, isRequest, reason }) => {
+      const cause = causeOfResult[kind];
+      // The history has neither the parameters of planned runs and deliveries, nor the cycles of children.
+      if (cause === null || isRequest === true || isBlocked(reason) || reason?.request === 'plan') return false;
+      // A trial run is only repeated if the request selects a single due time.
+      return request.causes.includes(cause) && (isTrial !== true || request.fromMs === request.toMs);
+    });
   if (ranges.length === 0) return [];
   const runs = state.runs(job.name);
   const known = new Set<WallMs | Stamp>(
@@ -161,6 +164,7 @@ function findInHistory(
       job.parentJob !== '' && isFailedResult(result) && (original ?? runStamp) === undefined && !isCounted;
     const settled =
       (outcomes.isRepeated(atMs, runStamp) ? 'has succeeded since' : null) ??
+      describeSettlement(outcomes, request, atMs, result) ??
       (own.some((run) => run.result === null) ? 'is running now' : null) ??
       (isFurtherRun ? 'is for the same cycle as another run' : null) ??
       (result === 'stopped' ? 'was stopped by a user' : null) ??
@@ -170,7 +174,7 @@ function findInHistory(
       job: job.name,
       scheduledAtMs: atMs,
       cause: causeOfResult[result] ?? 'failed',
-      purpose: { ...repeating(withGap(sources, job, purpose)), ...(isCounted && { isRepair: true }) },
+      purpose: (isCounted ? repairing : repeating)(withGap(sources, job, purpose)),
       ...(input && { input }),
       ...(runStamp && { repeats: runStamp }),
       ...(parents && { follows: parents.map((parent) => ({ ...parent, endedAtMs: atMs, origins: [] })) }),
@@ -178,6 +182,18 @@ function findInHistory(
       settled,
     };
   });
+}
+
+/** Work that was settled or dismissed is only repeated if a user chooses this very run. */
+function describeSettlement(
+  outcomes: StoredOutcomes,
+  request: RerunRequest,
+  atMs: WallMs,
+  result: DueOutcome,
+): string | null {
+  const wasListed = isFailedResult(result) || result === 'missed';
+  const reason = wasListed && request.fromMs < request.toMs ? outcomes.settlementOf(atMs) : undefined;
+  return reason === undefined ? null : `is no longer needed: ${reasonText(reason)}`;
 }
 
 /** Whether a run is the requested run with this stamp, or repeats it. Without a stamp, the same for a due time. */

@@ -1,3 +1,4 @@
+import { assert, assertNever } from '../../common/assert.ts';
 import { oncePerKey } from '../../common/caches.ts';
 import type { TimeSliced } from '../../common/time-slices.ts';
 import { type JobName, jobName, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
@@ -12,9 +13,11 @@ import { shortHash } from '../problems/causes.ts';
 import { awaitsAll, lineOf, parentsOf } from '../runs/chains/after.ts';
 import { checkRequestedRun } from '../runs/check-run.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
+import type { Reason } from '../runs/reasons.ts';
 import type { RunInput, WorkRef } from '../runs/records.ts';
+import { findOutdatedReason } from '../runs/unrepeated/latest-only.ts';
 import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
-import { findUnrepeated, unrepeatedKey } from '../runs/unrepeated/unrepeated-reads.ts';
+import { findUnrepeated, isOutstanding, unrepeatedKey } from '../runs/unrepeated/unrepeated-reads.ts';
 import { findLostCycles, findLostResults, followersIn } from './followers.ts';
 import { rerunLimits } from './limits.ts';
 import { orderSteps } from './order.ts';
@@ -127,6 +130,44 @@ export function* planUnrepeated(
   return yield* draft.complete();
 }
 
+type Blocker = NonNullable<UnrepeatedRun['blockedBy']>[number];
+
+/** What a plan does with a run. */
+type Verdict = { readonly type: 'step' } | Omission;
+
+type Omission =
+  /** Its work is done, is being done, or isn't needed. */
+  | { readonly type: 'settled'; readonly why: string }
+  /** It starts by itself when the work of these parents is done. */
+  | { readonly type: 'blocked'; readonly by: readonly Blocker[] }
+  /** Another rerun or a backfill repeats it. */
+  | { readonly type: 'taken'; readonly owner: string }
+  | { readonly type: 'input_lost' }
+  | { readonly type: 'input_forbidden' }
+  /** The entrance would refuse it. */
+  | { readonly type: 'refused'; readonly reason: Reason };
+
+function describeVerdict(verdict: Omission): string {
+  switch (verdict.type) {
+    case 'settled':
+      return verdict.why;
+    case 'blocked': {
+      const parents = verdict.by.map(({ job }) => job);
+      return `starts when ${parents.join(' and ')} ${parents.length === 1 ? 'has' : 'have'} succeeded`;
+    }
+    case 'taken':
+      return `is part of ${verdict.owner}`;
+    case 'input_lost':
+      return "can't be repeated: its parameters are no longer stored, because of the job's retention";
+    case 'input_forbidden':
+      return "can't be repeated: the run used a different command, environment or node, which requires the operator role for the job and its secrets";
+    case 'refused':
+      return `can't be repeated: ${reasonText(verdict.reason)}`;
+    default:
+      return assertNever(verdict);
+  }
+}
+
 /** Collects the runs of a plan before they are ordered. */
 class PlanDraft {
   readonly leftOut = new LeftOutList();
@@ -144,7 +185,9 @@ class PlanDraft {
 
   /** `owners`: see `readPlannedSteps`. */
   constructor(given: PlanSources, planner: Planner, owners: ReadonlyMap<string, string>, completesCycles = false) {
-    [this.#planner, this.#owners, this.#completesCycles] = [planner, owners, completesCycles];
+    this.#planner = planner;
+    this.#owners = owners;
+    this.#completesCycles = completesCycles;
     this.#followersOf = followersIn(given.state);
     this.sources = { ...given, onUnknownTimes: (job, period) => this.leftOut.addPeriod(job, period) };
   }
@@ -176,31 +219,52 @@ class PlanDraft {
     const key = `${runKey(name, purpose.forMs)}\0${purpose.id}`;
     if (this.#seen.has(key)) return;
     this.#seen.add(key);
-    const owner = this.#owners.get(name) ?? this.#owners.get(runKey(name, scheduledAtMs));
-    const reason =
-      run.settled ??
-      this.#addBlockers(job, run) ??
-      (owner && `is part of ${owner}`) ??
-      obstacleOf(job, run, this.#planner);
-    if (reason !== null) this.leftOut.add(name, scheduledAtMs, reason);
-    else this.#steps.push(run);
-    if (reason === null) this.#jobs.set(name, job);
+    const verdict = this.#judge(job, run);
+    if (verdict.type === 'step') {
+      this.#steps.push(run);
+      this.#jobs.set(name, job);
+    } else {
+      if (verdict.type === 'blocked') this.#addBlockers(job, run, verdict.by);
+      this.leftOut.add(name, scheduledAtMs, describeVerdict(verdict));
+    }
     for (const { blocked } of this.#completesCycles ? this.#followersOf(job, purpose) : [])
       if (blocked !== undefined && mayRun(this.#planner, blocked.job)) this.addListed(blocked.job, blocked);
   }
 
-  /** A blocked job starts by itself once the work of its parents is done, so that work is repeated instead. */
-  #addBlockers(job: JobRecord, { purpose, blockedBy = [] }: PastRun): string | null {
+  #judge(job: JobRecord, run: PastRun): Verdict {
+    const { scheduledAtMs, settled, input, isInputLost } = run;
+    if (settled !== null) return { type: 'settled', why: settled };
+    const outdated = findOutdatedReason(job, run);
+    if (outdated !== null) return { type: 'refused', reason: outdated };
+    const blockers = this.#blockersOf(job, run);
+    if (blockers.length > 0) return { type: 'blocked', by: blockers };
+    const owner = this.#owners.get(job.name) ?? this.#owners.get(runKey(job.name, scheduledAtMs));
+    if (owner !== undefined) return { type: 'taken', owner };
+    if (isInputLost && (job.params ?? job.trigger) !== null) return { type: 'input_lost' };
+    if (input !== undefined && !this.#planner.mayUseInput(job, input)) return { type: 'input_forbidden' };
+    const checked = checkRequestedRun({ job: () => job }, job.name, input);
+    return checked.ok ? { type: 'step' } : { type: 'refused', reason: checked.reason };
+  }
+
+  /** If the work of a parent was settled or dismissed, it will never start the job, so the job is repeated without it. */
+  #blockersOf(job: JobRecord, { blockedBy = [] }: PastRun): readonly Blocker[] {
     const { state } = this.sources;
-    const parents = blockedBy.filter((one) => parentsOf(job).includes(one.job));
-    for (const { job: name, work } of parents) {
+    return blockedBy.filter(({ job: name, work }) => {
+      const parent = parentsOf(job).includes(name) ? state.job(name) : undefined;
+      return parent !== undefined && (parent.disabled || isOutstanding(state, parent, work));
+    });
+  }
+
+  /** A blocked job starts by itself once the work of its parents is done, so that work is repeated instead. */
+  #addBlockers(job: JobRecord, { purpose }: PastRun, blockers: readonly Blocker[]): void {
+    const { state } = this.sources;
+    for (const { job: name, work } of blockers) {
       const parent = state.job(name);
       const run = parent && findUnrepeated(state, parent, work);
       if (run !== undefined) this.addListed(name, run);
     }
-    if (parents.length === 0) return null;
-    this.#blocked.push(...[findUnrepeated(state, job, purpose) ?? []].flat());
-    return `starts when ${parents.map((one) => one.job).join(' and ')} ${parents.length === 1 ? 'has' : 'have'} succeeded`;
+    const listed = findUnrepeated(state, job, purpose);
+    if (listed !== undefined) this.#blocked.push(listed);
   }
 
   *complete(): TimeSliced<RerunPlan | string> {
@@ -209,6 +273,7 @@ class PlanDraft {
     const separate = this.#withoutTriggered().map(({ blockedBy, isInputLost, settled, ...step }) => step);
     yield;
     const steps = orderSteps(separate, (name) => this.#jobs.get(name) ?? state.job(name));
+    assert(steps.length === separate.length, 'ordering must keep each step');
     const parts = chunksOf(steps, rerunLimits.stepsPerCommand);
     if (
       parts.some((part) => Buffer.byteLength(JSON.stringify(part.map(({ input }) => input))) > limits.rerunInputBytes)
@@ -368,15 +433,6 @@ function* jobNames(state: PlanSources['state'], prefix: string): Generator<reado
  */
 const mayHaveRuns = ({ lastError, notesKept, unrepeated }: JobRecord, { fromMs }: RerunRequest): boolean =>
   notesKept > 0 || unrepeated !== null || (lastError !== null && wallMsOfInstant(lastError) >= fromMs);
-
-function obstacleOf(job: JobRecord, { input, isInputLost }: PastRun, { mayUseInput }: Planner): string | null {
-  if (isInputLost && (job.params ?? job.trigger) !== null)
-    return "can't be repeated: its parameters are no longer stored, because of the job's retention";
-  if (input !== undefined && !mayUseInput(job, input))
-    return "can't be repeated: the run used a different command, environment or node, which requires the operator role for the job and its secrets";
-  const checked = checkRequestedRun({ job: () => job }, job.name, input);
-  return checked.ok ? null : `can't be repeated: ${reasonText(checked.reason)}`;
-}
 
 /** Lists the requested runs of deleted jobs among the runs that are left out. Only their due times are still stored. */
 function addDeletedJobs(

@@ -1,12 +1,15 @@
 import { type JobName, type Stamp, type WallMs, type WallNs, wallMs, wallMsOf, wallNsOf } from '../../common/units.ts';
 import { changedJob } from '../jobs/job-fields.ts';
 import type { Change } from '../machine/changes.ts';
+import { release09Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import type { NewRun } from './entrance/requests.ts';
 import type { OutcomeRange } from './history/history-records.ts';
 import { statsOfRun } from './history/minute-stats.ts';
 import { addOutcomes, type DueTimes } from './history/outcome-ranges.ts';
 import { isFirstAttempt } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
+import { classOf, isNotDone } from './reason-rows.ts';
 import type { Reason } from './reasons.ts';
 import { type Cause, newRun, noteOf, type Run, type RunNote, type StartedBy, type UnplacedWork } from './records.ts';
 import { withResult } from './run-results.ts';
@@ -18,7 +21,7 @@ export interface Absence extends DueTimes {
   readonly kind: RunNote['kind'];
   readonly reason: Reason;
   readonly cause: Cause;
-  /** Whether these are due times of the job's schedule, which have no other result. */
+  /** Whether these are due times, deliveries or cycles that have no other result. */
   readonly isDue: boolean;
   readonly startedBy?: StartedBy | undefined;
   /** The stamp of the run, if it had already begun, so that its ID remains valid. */
@@ -34,7 +37,7 @@ export const skippedAt = (job: JobName, atMs: WallMs, reason: Reason, cause: Cau
   count: 1,
   reason,
   cause,
-  isDue: cause === 'schedule',
+  isDue: reason.request === undefined,
 });
 
 /** Returns the record of runs that didn't start. `earlier`: a record that they are added to. */
@@ -98,13 +101,34 @@ export function recordSkippedRun(
 }
 
 /**
+ * Returns the reason for which a run doesn't start, and marks it if the work remains to be done. That a job skips a due
+ * time because it is still running is its owner's choice. But nothing takes the place of a payment, or of the cycle of one
+ * night. `wasAccepted`: whether the work has already waited.
+ */
+export function withDebt(
+  ledger: Ledger,
+  { cause, input, plan }: Pick<NewRun, 'cause' | 'input' | 'plan'>,
+  reason: Reason,
+  wasAccepted: boolean,
+): Reason {
+  if (!ledger.hasRules(release09Level) || isNotDone(reason)) return reason;
+  const reasonClass = classOf(reason);
+  const isDelivery = input?.delivery !== undefined;
+  const isOwed =
+    reasonClass === 'overlap'
+      ? isDelivery || cause === 'parent' || plan !== undefined
+      : isDelivery && wasAccepted && (reasonClass === 'choice' || reasonClass === 'refusal');
+  return isOwed ? { ...reason, isOwed: true } : reason;
+}
+
+/**
  * Records why a waiting attempt was dropped. If a user has requested the run for another time, that time already has a
  * record (guarantee P1), so this one has the current time instead.
  */
 export function recordDroppedWork(
   ledger: Ledger,
   work: UnplacedWork,
-  reason: Reason,
+  given: Reason,
   nowNs: WallNs,
   out: Change[],
 ): void {
@@ -112,6 +136,7 @@ export function recordDroppedWork(
   const run = ledger.runs.open(work);
   const isWholeRun =
     run !== undefined && isFirstAttempt(work.reason) && run.pending <= 1 && run.succeeded + run.failed === 0;
+  const reason = isWholeRun ? withDebt(ledger, run, given, true) : given;
   if (isWholeRun) ledger.runs.put({ ...run, reason });
   const isRequested = ledger.reruns.setReason(run, reason) || run?.plan !== undefined;
   if (isWholeRun && run.plan !== undefined) {

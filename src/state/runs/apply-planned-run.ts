@@ -3,17 +3,14 @@ import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { recordUnstartedPlan } from './absences.ts';
 import { checkRequestedRun } from './check-run.ts';
-import { concludeAbsence, unrepeatedOf } from './conclude-run.ts';
+import { enterRun } from './entrance/enter-run.ts';
 import { runLimits } from './limits.ts';
 import { findPlan, hasJob, type PlannedRecord, recordOfPlan, withoutStart } from './plan-ledger.ts';
 import { forPlan } from './purposes.ts';
 import { because } from './reasons.ts';
-import type { Begun, PlannedRun, PlannedRunRef, Run, RunInput } from './records.ts';
-import { startRequestedRun } from './requested-runs.ts';
+import type { PlannedRun, PlannedRunRef, Run, RunInput } from './records.ts';
 import { reusedKeyMessage } from './run-keys.ts';
-import { isTrialRun } from './runs.ts';
 import { takeUnrepeated } from './unrepeated/unrepeated-ledger.ts';
 
 const limits = {
@@ -142,26 +139,13 @@ export function startWaitingPlans(ledger: Ledger, out: Change[]): void {
   }
 }
 
-function startPlannedRun(ledger: Ledger, run: PlannedRecord, nowNs: WallNs, out: Change[]): void {
+function startPlannedRun(ledger: Ledger, planned: PlannedRecord, nowNs: WallNs, out: Change[]): void {
   const { plans } = ledger.runs;
-  const { job, scheduledAtMs, plan, input = { params: {} }, startedBy = { how: 'plan', who: '' } } = run;
-  const nowMs = wallMsOf(nowNs);
-  const isCurrent = hasJob(plans.reads, run);
-  const request = { job, scheduledAtMs, input, plan, startedBy, waitsForOthers: false };
-  const checked = isCurrent ? checkRequestedRun(ledger, job, input) : null;
-  const begun: Begun =
-    checked?.ok === true
-      ? startRequestedRun(ledger, request, nowNs, out)
-      : { type: 'refused', reason: checked?.reason ?? because('job_deleted') };
-  if (begun.type !== 'refused') return;
-  const ended = withoutStart(run, begun.reason, nowMs);
-  plans.addEnded(ended);
-  if (!isCurrent) return;
-  recordUnstartedPlan(ledger, ended, begun.reason, out);
-  if (!isTrialRun(run))
-    concludeAbsence(
-      ledger,
-      { ...unrepeatedOf(ended, forPlan(scheduledAtMs, plan), nowMs), reason: { ...begun.reason, request: 'plan' } },
-      out,
-    );
+  if (!hasJob(plans.reads, planned)) {
+    plans.addEnded(withoutStart(planned, because('job_deleted'), wallMsOf(nowNs)));
+    return;
+  }
+  const { job, scheduledAtMs, plan, input = { params: {} }, startedBy = { how: 'plan', who: '' } } = planned;
+  const run = { job, cause: 'manual', scheduledAtMs, nowNs, input, plan, startedBy } as const;
+  enterRun(ledger, { origin: { type: 'plan', planned }, run }, out);
 }

@@ -3,10 +3,10 @@ import { stopExecution } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { dropIfWaiting, dropWaiting, waitingWorkOf } from '../pauses/pause-rules.ts';
 import { recordDroppedWork } from './absences.ts';
-import { dropUnplacedWork, markRetryCancelled, settleRun } from './apply-finish.ts';
 import type { Stop, StopRun } from './command-fields.ts';
+import { dropIfWaiting, dropWaiting, dropWork, markRetryCancelled, waitingWorkOf } from './drop-work.ts';
+import { settleRun } from './entrance/enter-run.ts';
 import { because } from './reasons.ts';
 import type { ExecutionRecord, UnplacedWork } from './records.ts';
 import { withStop } from './run-results.ts';
@@ -31,8 +31,8 @@ export function applyStop(ledger: Ledger, command: Stop, out: Change[]): Command
   ledger.runs.change(record, (run) => withStop(run, 'request'));
   // The dispatcher needs this too, because other executions of the job may have waited for the capacity of the retry.
   out.push({ type: 'executionStopping', id, job, runStamp: record.runStamp, reason: 'request' });
-  ledger.deleteWork(next);
-  dropUnplacedWork(ledger, next, command.nowNs, out);
+  dropWork(ledger, next, null, command.nowNs, out);
+  settleRun(ledger, next, command.nowNs, out);
   return DONE;
 }
 

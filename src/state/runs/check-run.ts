@@ -4,7 +4,6 @@ import type { JobRecord } from '../jobs/records.ts';
 import type { Refused } from '../machine/command-results.ts';
 import { refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import type { RefusalCode } from '../machine/refusals.ts';
 import { reasonText } from './explanations/reason-texts.ts';
 import type { Reason } from './reasons.ts';
 import { because } from './reasons.ts';
@@ -21,20 +20,39 @@ export type CheckedRun =
 export type RunReads = Pick<Ledger, 'job'> &
   Partial<Pick<Ledger, 'withVariables' | 'fillParams' | 'findMissingVariable'>>;
 
-const refuse = (code: RefusalCode, reason: Reason, advice = ''): RefusedRun => ({
-  ok: false,
-  refusal: refused(code, reasonText(reason) + advice),
-  reason,
-});
+/** Returns the error for a user whose request gets no run. */
+export function refusalOf(job: JobName, reason: Reason): Refused {
+  switch (reason.code) {
+    case 'job_missing':
+      return refused('job_not_found', reasonText(reason));
+    case 'job_is_heartbeat':
+      return refused('job_is_heartbeat', reasonText(reason));
+    case 'job_disabled':
+      return refused('job_disabled', `${reasonText(reason)}: enable it first`);
+    case 'invalid_parameter':
+    case 'unset_variable':
+      return refused('run_invalid', reasonText(reason));
+    case 'no_targets':
+    case 'node_cordoned':
+      // The message is that of Dkron.
+      return refused('no_targets', reasonText(because('no_targets', job)));
+    case 'parent_node_away':
+    case 'parent_node_unknown':
+      return refused('no_targets', reasonText(reason));
+    default:
+      return refused('limit_reached', reasonText(reason));
+  }
+}
 
-const refuseDisabled = (name: JobName): RefusedRun =>
-  refuse('job_disabled', because('job_disabled', name), ': enable it first');
+const refuse = (job: JobName, reason: Reason): RefusedRun => ({ ok: false, refusal: refusalOf(job, reason), reason });
+
+const refuseDisabled = (name: JobName): RefusedRun => refuse(name, because('job_disabled', name));
 
 /** Checks whether a job can be run manually with this input, and adds the default parameters. */
 export function checkRun(ledger: RunReads, name: JobName, given: RunInput | undefined): CheckedRun {
   const job = ledger.job(name);
-  if (job === undefined) return refuse('job_not_found', because('job_missing', name));
-  if (job.heartbeat !== null) return refuse('job_is_heartbeat', because('job_is_heartbeat', name));
+  if (job === undefined) return refuse(name, because('job_missing', name));
+  if (job.heartbeat !== null) return refuse(name, because('job_is_heartbeat', name));
   if (job.disabled && job.parentJob === '') return refuseDisabled(name);
   const params = given?.params ?? {};
   // The values of a webhook come from outside, so they are never searched for placeholders.
@@ -45,7 +63,7 @@ export function checkRun(ledger: RunReads, name: JobName, given: RunInput | unde
     const missing = ledger.findMissingVariable?.(defaults) ?? null;
     const reason =
       missing === null ? because('invalid_parameter', ...resolved.problem) : because('unset_variable', missing);
-    return refuse('run_invalid', reason);
+    return refuse(name, reason);
   }
   const isGiven = job.params !== null || given !== undefined;
   return { ok: true, job, input: isGiven ? { input: { ...given, params: resolved.values } } : {} };

@@ -3,6 +3,7 @@ import {
   bytes,
   constant,
   count,
+  flag,
   later,
   listOf,
   long,
@@ -15,7 +16,7 @@ import {
 import { job, next, wallMs, wallNs } from '../machine/command-fields.ts';
 import { resultDetails } from './execution-result.ts';
 import { outsideProgress } from './outside-progress.ts';
-import { runInput, runSeries, target } from './records.ts';
+import { runInput, runSeries, target, workRef } from './records.ts';
 
 /** If there are no targets: a suitable node that is online, but cordoned. */
 const cordonedNode = later(text<NodeName>());
@@ -144,3 +145,9 @@ export type Stop = Static<typeof stopFields>;
 
 export const stopRunFields = record({ nowNs: wallNs, job, runStamp: long<Stamp>() });
 export type StopRun = Static<typeof stopRunFields>;
+
+/** `includesCounted`: whether the runs of the job that are only counted are dismissed too. */
+const dismissItem = record({ job, works: listOf(workRef), includesCounted: flag });
+export type DismissItem = Static<typeof dismissItem>;
+export const dismissFields = record({ nowMs: wallMs, items: listOf(dismissItem) });
+export type Dismiss = Static<typeof dismissFields>;

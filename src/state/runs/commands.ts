@@ -1,17 +1,21 @@
 import type { WallNs } from '../../common/units.ts';
 import { constant, later, listOf, long, record, text } from '../../encoding/shapes.ts';
 import { applyDeleteExecutions } from '../jobs/apply-job.ts';
+import { nameJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel } from '../machine/command-levels.ts';
+import { oldestLevel, release09Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
+import { applyAssign, applyReassign } from './apply-assign.ts';
 import { applyFinish } from './apply-finish.ts';
-import { applyAssign, applyLaunch, applyMissed, applyReassign, applyRun } from './apply-launch.ts';
+import { applyLaunch, applyMissed } from './apply-launch.ts';
 import { applyCancelPlannedRun, applyPlanRun, applySetPlannedRun, applyStartPlannedRuns } from './apply-planned-run.ts';
 import { applyProgress } from './apply-progress.ts';
+import { applyRun } from './apply-run.ts';
 import { applyStop, applyStopRun } from './apply-stop.ts';
 import {
   assignFields,
+  dismissFields,
   finishFields,
   launchFields,
   missedFields,
@@ -25,6 +29,7 @@ import {
 import { levelOfDetails } from './execution-result.ts';
 import { applyPrune } from './history/retention.ts';
 import { plannedRun, plannedRunRef, rollback } from './records.ts';
+import { applyDismiss } from './unrepeated/apply-dismiss.ts';
 
 export const runCommands = {
   deleteExecutions: command({
@@ -103,6 +108,15 @@ export const runCommands = {
     purpose: 'end',
     audit: ({ job }) => ({ action: 'execution_stopped', about: job }),
     apply: applyStopRun,
+  }),
+  /** Removes work from the list of what is not done. */
+  dismiss: command({
+    code: 160,
+    fields: dismissFields,
+    level: release09Level,
+    purpose: 'deletion',
+    audit: ({ items }) => ({ action: 'runs_dismissed', about: nameJobs(items.map((item) => item.job)) }),
+    apply: applyDismiss,
   }),
   /** Records that the cluster was restored from an older copy of its data. See `Rollback`. */
   noteRollback: command({

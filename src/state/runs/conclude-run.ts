@@ -1,20 +1,33 @@
+import { assert, assertNever } from '../../common/assert.ts';
 import type { NodeName, WallMs } from '../../common/units.ts';
 import { stamp, wallMs } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release09Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { withDebt } from './absences.ts';
 import { awaitsAll } from './chains/after.ts';
 import type { ChildStart, WorkEnd } from './chains/apply-after.ts';
-import { childSucceeded, passOn } from './chains/apply-after.ts';
+import { dropBlockedCycle, passOn } from './chains/apply-after.ts';
 import type { DueTimes } from './history/outcome-ranges.ts';
-import { afterFailure, afterSuccess, withoutLoss } from './job-health.ts';
-import { forDueTime, purposeOf, wholeOf } from './purposes.ts';
+import { afterFailure, afterSuccess, isForPast, withoutLoss } from './job-health.ts';
+import { belated, forDueTime, isPart, isRepair, purposeOf, sourceOf, wholeOf, withoutRepair } from './purposes.ts';
+import { isNotDone } from './reason-rows.ts';
 import type { Reason } from './reasons.ts';
-import { isObstacle } from './reasons.ts';
-import type { EndedRun, Run, RunPurpose } from './records.ts';
-import { hadNothingToDo, hasSucceeded, isFailedResult, isStoppedResult, statusOfResult } from './run-results.ts';
-import { isRepetition } from './runs.ts';
+import { because } from './reasons.ts';
+import type { EndedRun, Run, RunPurpose, RunResult } from './records.ts';
+import {
+  hadNothingToDo,
+  hasSucceeded,
+  isFailedResult,
+  isRunResult,
+  isStoppedResult,
+  statusOfResult,
+} from './run-results.ts';
+import { isRepetition, isTrialRun } from './runs.ts';
+import { isBeforeSuccess, needsOnlyLatest } from './unrepeated/latest-only.ts';
 import type { UnrepeatedRun } from './unrepeated/records.ts';
+import { settleEarlierWork, settleSameRequests } from './unrepeated/settle-work.ts';
 import { addUnrepeated, countUnlisted, limits, takeUnrepeated } from './unrepeated/unrepeated-ledger.ts';
 import { findUnrepeated, mayBeCounted, unrepeatedRuns } from './unrepeated/unrepeated-reads.ts';
 
@@ -23,7 +36,45 @@ import { findUnrepeated, mayBeCounted, unrepeatedRuns } from './unrepeated/unrep
  * All three depend on what the run was for, and not on the order in which runs end.
  */
 
-/** `lost`: the run as it was recorded, if its result has now been corrected by a late success. */
+/** A run that has ended, with what is known about its work. */
+interface Ended {
+  readonly job: JobRecord;
+  readonly run: EndedRun;
+  readonly purpose: RunPurpose;
+  /** The record of the same work in the list of what is not done. */
+  readonly listed: UnrepeatedRun | undefined;
+  /** The run as it was recorded, if a late success has corrected its result. */
+  readonly lost: Run | undefined;
+  readonly nowMs: WallMs;
+}
+
+type Conclusion =
+  /** Nothing has started, and nothing is owed. */
+  | 'skipped'
+  /** A user or a newer run has ended it. */
+  | 'stopped'
+  /** The same, for a run that was to complete the work on some nodes. */
+  | 'part_stopped'
+  | 'done'
+  /** It has succeeded, but the work is still missing on other nodes. */
+  | 'part_done'
+  /** A lost node has succeeded after all, but others have failed. */
+  | 'still_failed'
+  | 'failed'
+  | 'missed';
+
+function classify({ run, purpose, listed, lost }: Ended): Conclusion {
+  const { result } = run;
+  const isForSomeNodes = isPart(purpose) || run.series !== undefined;
+  if (result === 'skipped') return isForSomeNodes ? 'part_stopped' : 'skipped';
+  if (isStoppedResult(result)) return isForSomeNodes ? 'part_stopped' : 'stopped';
+  if (result === 'succeeded')
+    return isPart(purpose) && missingNodes(run, purpose, listed)?.length !== 0 ? 'part_done' : 'done';
+  if (lost !== undefined) return 'still_failed';
+  return isFailedResult(result) ? 'failed' : 'missed';
+}
+
+/** Returns the children that have to start. `lost`: see `Ended`. */
 export function concludeRun(
   ledger: Ledger,
   run: EndedRun,
@@ -31,59 +82,133 @@ export function concludeRun(
   out: Change[],
   lost?: Run,
 ): readonly ChildStart[] {
-  const { result, runStamp } = run;
-  const [job, given] = [ledger.job(run.job), purposeOf(run)];
+  assert(run.pending === 0, 'a run must not end while it has attempts');
+  assert(lost === undefined || run.succeeded > 0, 'only a success corrects a result');
+  const job = ledger.job(run.job);
+  const given = purposeOf(run);
   if (job === undefined || given === null) return [];
-  const purpose = lost === undefined ? given : { ...given, isBelated: true as const };
+  const purpose = lost === undefined ? given : belated(given);
   const listed = findUnrepeated(ledger.runs.reads, job, purpose);
-  if ((purpose.nodes ?? run.series) !== undefined && (result === 'skipped' || isStoppedResult(result))) {
-    // The nodes that have succeeded before the stop have done their part.
-    const done = new Set(
-      ledger.runs
-        .executionsOf(run)
-        .filter(hasSucceeded)
-        .map(({ node }) => node),
-    );
-    const nodes = listed?.nodes?.filter((node) => !done.has(node)) ?? [];
-    if (listed !== undefined && nodes.length > 0) addUnrepeated(ledger, { ...listed, nodes });
-    return [];
+  const ended: Ended = { job, run, purpose, listed, lost, nowMs };
+  const outcome = conclude(ledger, ended);
+  countReplacements(ledger, ended);
+  settleOtherWork(ledger, ended);
+  const childrenHaveRun = isRedundant(ended) || listed?.wasDone === true;
+  if (outcome === null || job.dependentJobs === null || childrenHaveRun) return [];
+  const end = { purpose, outcome, runStamp: run.runStamp, endedAtMs: nowMs, isCorrection: lost !== undefined };
+  return passOn(ledger, job, end, out);
+}
+
+/** Updates the health of the job and the list. Returns what the children are told, or null if they are told nothing. */
+function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
+  const { run, purpose } = ended;
+  const conclusion = classify(ended);
+  switch (conclusion) {
+    case 'skipped':
+      return null;
+    case 'stopped':
+      if (isCutShort(ledger, run)) listWork(ledger, ended);
+      return 'stopped';
+    case 'part_stopped':
+      keepRemainingNodes(ledger, ended);
+      return null;
+    case 'done':
+      noteSuccess(ledger, ended, wholeOf(purpose));
+      markDone(ledger, ended);
+      return hadNothingToDo(run) ? 'idle' : 'success';
+    case 'part_done':
+      noteSuccess(ledger, ended, purpose);
+      updateListed(ledger, ended, {});
+      return null;
+    case 'still_failed':
+      notePartialSuccess(ledger, ended);
+      return null;
+    case 'failed':
+      assert(isFailedResult(run.result), 'a failure must have such a result');
+      noteFailure(ledger, ended, run.result);
+      listWork(ledger, ended);
+      return isPart(purpose) ? null : statusOfResult(run.result);
+    case 'missed':
+      // If the work has failed before, its record says more than that it was missed this time.
+      if (ended.listed === undefined || ended.listed.state === 'blocked') listWork(ledger, ended);
+      return isPart(purpose) ? null : 'absent';
+    default:
+      return assertNever(conclusion);
   }
-  if (result === 'skipped') return [];
-  // If two runs repeat the same work, or if a lost run succeeds after its repetition, only the first one counts.
-  const isRedundant =
-    (purpose.isRepair || lost !== undefined) && listed === undefined && !mayBeCounted(job, purpose.forMs);
-  const end = (outcome: WorkEnd['outcome']): readonly ChildStart[] =>
-    job.dependentJobs === null || isRedundant || listed?.wasDone
-      ? []
-      : passOn(ledger, job, { purpose, outcome, runStamp, endedAtMs: nowMs, isCorrection: lost !== undefined }, out);
-  if (isStoppedResult(result)) return end('stopped');
-  const missing = missingNodes(run, purpose, listed);
-  if (result === 'succeeded') {
-    const isWhole = purpose.nodes === undefined || missing?.length === 0;
-    const health = lost === undefined ? job : withoutLoss(job, lost, countLaterFailures(ledger, job, purpose));
-    ledger.changeProgress(job, afterSuccess(health, isWhole ? wholeOf(purpose) : purpose, hadNothingToDo(run), nowMs));
-    if (listed !== undefined && missing !== undefined && !isWhole) addUnrepeated(ledger, { ...listed, nodes: missing });
-    if (!isWhole) return [];
-    markDone(ledger, job, run, purpose, nowMs);
-    return end(hadNothingToDo(run) ? 'idle' : 'success');
-  }
-  if (lost !== undefined) {
-    // The run has still failed on other nodes.
-    if (listed !== undefined)
-      addUnrepeated(ledger, { ...listed, state: 'partially_failed', ...(missing && { nodes: missing }) });
-    if (job.failure?.forMs === purpose.forMs) ledger.changeProgress(job, { status: 'partially_failed' });
-    return [];
-  }
-  if (isFailedResult(result)) ledger.changeProgress(job, afterFailure(job, purpose, { result, runStamp }, nowMs));
-  const isPart = purpose.nodes !== undefined;
-  if (!isRedundant && !(result === 'missed' && listed !== undefined && listed.state !== 'blocked'))
-    addUnrepeated(ledger, {
-      ...unrepeatedOf(run, purpose, nowMs),
-      ...(listed && { atMs: listed.atMs }),
-      ...(missing && { nodes: missing }),
-      ...((listed === undefined ? isPart : listed.wasDone) && { wasDone: true }),
-    });
-  return isPart ? [] : end(isFailedResult(result) ? statusOfResult(result) : 'absent');
+}
+
+/** If two runs repeat the same work, or if a lost run succeeds after its repetition, only the first one counts. */
+function isRedundant({ job, purpose, listed, lost }: Ended): boolean {
+  const wasListed = isRepair(purpose) || lost !== undefined;
+  return wasListed && listed === undefined && !mayBeCounted(job, purpose.forMs);
+}
+
+/** Whether `concurrency: replace` has ended a delivery or a cycle, whose work is then not done. */
+export const isCutShort = (ledger: Ledger, run: Run): boolean =>
+  run.result === 'replaced' && !isTrialRun(run) && isNotDone(withDebt(ledger, run, because('cut_short'), true));
+
+function noteSuccess(ledger: Ledger, { job, run, lost, nowMs }: Ended, purpose: RunPurpose): void {
+  const health = lost === undefined ? job : withoutLoss(job, lost, countLaterFailures(ledger, job, purpose));
+  ledger.changeProgress(job, afterSuccess(health, purpose, hadNothingToDo(run), nowMs));
+}
+
+function noteFailure(ledger: Ledger, { job, run, purpose, nowMs }: Ended, result: RunResult): void {
+  const health = afterFailure(job, purpose, { result, runStamp: run.runStamp }, nowMs);
+  // A backfill of earlier days must not pause today's schedule.
+  const extendsRow = !isForPast(job, purpose) || !ledger.hasRules(release09Level);
+  ledger.changeProgress(job, extendsRow ? health : { ...health, failuresInRow: job.failuresInRow });
+}
+
+function notePartialSuccess(ledger: Ledger, ended: Ended): void {
+  updateListed(ledger, ended, { state: 'partially_failed' });
+  const job = ledger.job(ended.job.name);
+  if (job?.failure?.forMs === ended.purpose.forMs) ledger.changeProgress(job, { status: 'partially_failed' });
+}
+
+/** Stores on which nodes listed work is still missing. */
+function updateListed(ledger: Ledger, { run, purpose, listed }: Ended, changes: Partial<UnrepeatedRun>): void {
+  const nodes = missingNodes(run, purpose, listed);
+  if (listed !== undefined) addUnrepeated(ledger, { ...listed, ...changes, ...(nodes && { nodes }) });
+}
+
+/** The nodes that have succeeded before the stop have done their part. */
+function keepRemainingNodes(ledger: Ledger, { run, listed }: Ended): void {
+  const successes = ledger.runs.executionsOf(run).filter(hasSucceeded);
+  const done = new Set(successes.map(({ node }) => node));
+  const nodes = listed?.nodes?.filter((node) => !done.has(node)) ?? [];
+  if (listed !== undefined && nodes.length > 0) addUnrepeated(ledger, { ...listed, nodes });
+}
+
+function listWork(ledger: Ledger, ended: Ended): void {
+  const { job, run, purpose, listed, nowMs } = ended;
+  // A slow run can fail after a later one has succeeded.
+  const isSuperseded = needsOnlyLatest(job) && isBeforeSuccess(job, purpose) && listed === undefined;
+  if (isRedundant(ended) || (isSuperseded && ledger.hasRules(release09Level))) return;
+  const nodes = missingNodes(run, purpose, listed);
+  const wasDone = listed === undefined ? isPart(purpose) : listed.wasDone;
+  addUnrepeated(ledger, {
+    ...unrepeatedOf(run, purpose, nowMs),
+    ...(run.result === 'replaced' && { state: 'failed', reason: because('cut_short') }),
+    ...(listed && { atMs: listed.atMs }),
+    ...(nodes && { nodes }),
+    ...(wasDone && { wasDone: true }),
+  });
+}
+
+/** If each run is replaced by the next one, the job never gets anything done, although no run fails. */
+function countReplacements(ledger: Ledger, { job: { name }, run, purpose }: Ended): void {
+  const job = ledger.job(name);
+  if (job === undefined || !isRunResult(run.result) || !ledger.hasRules(release09Level)) return;
+  if (run.result === 'replaced' && sourceOf(purpose) === 'due_time')
+    ledger.changeProgress(job, { replacedInRow: job.replacedInRow + 1 });
+  else if (run.result !== 'replaced' && job.replacedInRow > 0) ledger.changeProgress(job, { replacedInRow: 0 });
+}
+
+function settleOtherWork(ledger: Ledger, { job: { name }, run, purpose }: Ended): void {
+  const job = ledger.job(name);
+  if (job?.unrepeated == null || run.succeeded === 0 || !ledger.hasRules(release09Level)) return;
+  if (needsOnlyLatest(job)) settleEarlierWork(ledger, job, run, purpose);
+  else if (run.result === 'succeeded') settleSameRequests(ledger, job, run, purpose);
 }
 
 const countLaterFailures = ({ runs }: Ledger, { name }: JobRecord, { forMs }: RunPurpose): number =>
@@ -94,18 +219,19 @@ const countLaterFailures = ({ runs }: Ledger, { name }: JobRecord, { forMs }: Ru
 /** Returns the nodes on which the work is missing after this run. Undefined if it isn't divided into nodes. */
 function missingNodes(
   run: EndedRun,
-  { nodes }: RunPurpose,
+  purpose: RunPurpose,
   listed: UnrepeatedRun | undefined,
 ): readonly NodeName[] | undefined {
-  if (nodes === undefined) return run.failedNodes;
+  if (!isPart(purpose)) return run.failedNodes;
+  const { nodes } = purpose;
   const own = run.result === 'succeeded' ? [] : (run.failedNodes ?? nodes);
   if (listed === undefined) return own.length > 0 ? own : undefined;
   return listed.nodes && [...listed.nodes.filter((node) => !nodes.includes(node)), ...own].sort();
 }
 
-export const unrepeatedOf = (run: Run, { isRepair: _, ...purpose }: RunPurpose, recordedMs: WallMs): UnrepeatedRun => ({
+export const unrepeatedOf = (run: Run, purpose: RunPurpose, recordedMs: WallMs): UnrepeatedRun => ({
   job: run.job,
-  purpose: wholeOf(purpose),
+  purpose: withoutRepair(wholeOf(purpose)),
   state: isFailedResult(run.result) ? run.result : 'missed',
   atMs: run.scheduledAtMs,
   recordedMs,
@@ -115,14 +241,14 @@ export const unrepeatedOf = (run: Run, { isRepair: _, ...purpose }: RunPurpose, 
   ...(run.startedBy?.parents && { follows: run.startedBy.parents }),
 });
 
-function markDone(ledger: Ledger, job: JobRecord, run: Run, purpose: RunPurpose, nowMs: WallMs): void {
+function markDone(ledger: Ledger, { job, run, purpose, nowMs }: Ended): void {
   if (job.unrepeated === null) return;
   const taken = takeUnrepeated(ledger, job.name, purpose);
-  if (taken === undefined && purpose.isRepair && mayBeCounted(job, purpose.forMs))
+  if (taken === undefined && isRepair(purpose) && mayBeCounted(job, purpose.forMs))
     countUnlisted(ledger, { job: job.name, recordedMs: nowMs }, -1, purpose.forMs);
   if (taken === undefined || taken.runStamp === run.runStamp) return;
-  if (!isRepetition(run) || purpose.nodes !== undefined) ledger.runs.history.markRepeated(job.name, taken.atMs);
-  if (run.cause === 'manual' && awaitsAll(job)) childSucceeded(ledger, job, purpose, nowMs);
+  if (!isRepetition(run) || isPart(purpose)) ledger.runs.history.markRepeated(job.name, taken.atMs);
+  if (run.cause === 'manual' && awaitsAll(job)) dropBlockedCycle(ledger, job, purpose, nowMs);
 }
 
 /** Lists runs that should have begun and didn't. The children of their job are then blocked. */
@@ -133,7 +259,7 @@ export function concludeAbsence(
 ): void {
   const job = ledger.job(run.job);
   const { purpose, reason, laterMs, recordedMs: endedAtMs } = run;
-  if (job === undefined || !isObstacle(reason)) return;
+  if (job === undefined || !isNotDone(reason)) return;
   addUnrepeated(ledger, { ...run, state: 'missed' });
   if (job.dependentJobs !== null)
     passOn(ledger, job, { purpose, outcome: 'absent', runStamp: stamp(0n), endedAtMs, laterMs }, out);

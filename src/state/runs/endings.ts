@@ -66,7 +66,3 @@ export const timeLimitOf = (limitNs: bigint): WayOfEnding => ({
   code: 'time_limit',
   value: String(limitNs / 1_000_000n),
 });
-
-/** Whether an attempt that runs elsewhere was lost at its deadline. */
-export const hadNoResult = ({ ending }: { readonly ending?: Ending | undefined }): boolean =>
-  ending?.code === 'no_result' || ending?.code === 'unheard';

@@ -1,8 +1,9 @@
 import type { WallMs } from '../../common/units.ts';
 import { stamp, wallMs, wallMsOfInstant } from '../../common/units.ts';
-import type { Progress } from '../jobs/records.ts';
+import type { JobRecord, Progress } from '../jobs/records.ts';
 import { isFailedStatus } from '../machine/changes.ts';
 import { scheduleLimits } from '../schedules/limits.ts';
+import { isPart } from './purposes.ts';
 import type { Run, RunPurpose, RunResult } from './records.ts';
 import { statusOfResult } from './run-results.ts';
 
@@ -25,6 +26,12 @@ const healthOf = ({ status, failure, failuresInRow, lastDone, blocked }: Health,
 export const reaches = (forMs: number, recordedMs: number, nowMs: WallMs): boolean =>
   forMs >= recordedMs || recordedMs > nowMs + scheduleLimits.clockAheadMs;
 
+/** Whether a run does the work of an earlier day again, or follows such a run. */
+export function isForPast(job: JobRecord, purpose: RunPurpose): boolean {
+  const presentMs = Math.max(job.highWaterMs, job.effectiveFromMs, job.lastDone?.forMs ?? 0);
+  return purpose.type === 'repetition' && purpose.id === '' && purpose.forMs < presentMs;
+}
+
 /** A failure always counts, whenever it ends and whatever time it was for. */
 export function afterFailure(
   before: Health,
@@ -34,11 +41,11 @@ export function afterFailure(
 ): Health {
   const { failure } = before;
   const isLatest = failure === null || reaches(purpose.forMs, failure.forMs, nowMs);
-  const [node] = purpose.nodes?.length === 1 ? purpose.nodes : [];
+  const [node] = isPart(purpose) && purpose.nodes.length === 1 ? purpose.nodes : [];
   const isOnOneNode = node !== undefined && (failure === null || failure.node === node);
   return {
     ...healthOf(before, purpose),
-    status: isLatest ? statusOfResult(purpose.nodes === undefined ? result : 'partially_failed') : before.status,
+    status: isLatest ? statusOfResult(isPart(purpose) ? 'partially_failed' : result) : before.status,
     failure: {
       forMs: isLatest ? purpose.forMs : failure.forMs,
       sinceMs: failure?.sinceMs ?? nowMs,
@@ -56,7 +63,8 @@ export function afterFailure(
  */
 export function afterSuccess(before: Health, purpose: RunPurpose, isIdle: boolean, nowMs: WallMs): Health {
   const { failure, lastDone } = before;
-  const { forMs, nodes } = purpose;
+  const { forMs } = purpose;
+  const nodes = isPart(purpose) ? purpose.nodes : undefined;
   const isEnough = nodes === undefined || (failure?.node !== undefined && nodes.includes(failure.node));
   const works = failure === null || (isEnough && reaches(forMs, failure.forMs, nowMs));
   const isLatest = nodes === undefined && reaches(forMs, lastDone?.forMs ?? 0, nowMs);

@@ -1,39 +1,26 @@
+import type { JobName, NodeName } from '../../common/units.ts';
 import { compareInstants, instantOfMs, type WallMs, type WallNs, wallMs, wallMsOf } from '../../common/units.ts';
 import { goDurationMs } from '../../encoding/go-text.ts';
 import { jobLimits } from '../jobs/limits.ts';
-import { findParameterWithoutValue, resolveParams } from '../jobs/params.ts';
-import {
-  isPausedByFailures,
-  type JobDefinition,
-  type JobRecord,
-  type Priority,
-  type RetryPolicy,
-} from '../jobs/records.ts';
+import { resolveParams } from '../jobs/params.ts';
+import type { JobDefinition, JobRecord, Priority, RetryPolicy } from '../jobs/records.ts';
 import type { PlacementWish, RetryPauses } from '../machine/changes.ts';
 import { neededTags, parseTags, UNLIMITED } from '../nodes/targets.ts';
 import type { PoolRecord } from '../pools/records.ts';
-import { reasonText } from './explanations/reason-texts.ts';
 import { hostOf } from './hosts.ts';
 import { runLimits } from './limits.ts';
 import { because, type Reason } from './reasons.ts';
 import type { Run, RunInput, UnplacedWork, WaitCause } from './records.ts';
 
-/** Returns why a due job isn't run now, or null if it is. `missingVariable`: the result of `findMissingVariable`. */
-export function findRunObstacle(job: JobRecord, scheduledAtMs: WallMs, missingVariable: string | null): Reason | null {
-  const at = instantOfMs(scheduledAtMs);
-  if (job.quarantine !== null) return because('quarantined', job.quarantine);
-  if (job.disabled) return because('disabled');
-  if (isPausedByFailures(job)) return because('paused_by_failures', job.failuresInRow);
-  if (job.startsAt !== null && compareInstants(at, job.startsAt) < 0) return because('not_yet_valid');
-  if (job.expiresAt !== null && compareInstants(at, job.expiresAt) > 0) return because('expired');
-  if (job.concurrency === 'forbid' && job.openRuns > 0) return because('overlap');
-  const needed = job.params === null ? null : findParameterWithoutValue(job.params);
-  if (needed !== null)
-    return missingVariable === null
-      ? because('missing_parameter', needed)
-      : because('missing_variable', missingVariable);
-  return hasTooManyRuns(job) ? because('too_many_runs') : null;
+/** Returns a reason if this time is before the job's `starts_at` or after its `expires_at`. */
+export function findPeriodReason({ startsAt, expiresAt }: JobRecord, atMs: WallMs): Reason | null {
+  if (startsAt !== null && compareInstants(instantOfMs(atMs), startsAt) < 0) return because('not_yet_valid');
+  return expiresAt !== null && compareInstants(instantOfMs(atMs), expiresAt) > 0 ? because('expired') : null;
 }
+
+/** `cordonedNode`: a suitable node that is online, but cordoned. */
+export const missingNodeReason = (job: JobName, { cordonedNode }: { readonly cordonedNode?: NodeName }): Reason =>
+  cordonedNode === undefined ? because('no_targets', job) : because('node_cordoned', cordonedNode);
 
 /**
  * Returns the input of a run for which no input was given: the default parameters. Empty for jobs without `params`, so
@@ -54,8 +41,6 @@ export const isExclusive = (job: Pick<JobRecord, 'concurrency'>): boolean =>
 /** Whether the number of concurrent executions is limited. `pool` is the pool of the job, if it has one. */
 export const isLimited = (job: Pick<JobRecord, 'maxExecutions'>, pool: Pick<PoolRecord, 'size'> | null): boolean =>
   job.maxExecutions !== null || (pool !== null && pool.size !== null);
-
-export const tooManyRuns = reasonText(because('too_many_runs'));
 
 export const hasTooManyRuns = (job: JobRecord): boolean => job.openRuns >= runLimits.openRunsPerJob;
 

@@ -1,5 +1,5 @@
 import type { WallMs } from '../../common/units.ts';
-import { amount, later, listOf, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
+import { amount, constant, later, listOf, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
 
 /** Why a run didn't start, or didn't start on all its nodes. The comments name the values. Codes must never change. */
 export const reasonCodes = [
@@ -73,10 +73,23 @@ export const reasonCodes = [
   'parent_node_away',
   /** The parent. */
   'parent_node_unknown',
+  'later_cycle',
+  /** A newer run has replaced a delivery or a cycle while it was running. */
+  'cut_short',
+  /** The number of runs in a row that were replaced. */
+  'always_replaced',
+  /** A later run has succeeded, and the job's `latest_only` is `true`. */
+  'superseded',
+  /** A later run has succeeded, and the job's `latest_only` isn't set. */
+  'outdated',
+  /** The user. */
+  'dismissed',
+  /** The work was unfinished when the backup was made. */
+  'open_in_backup',
 ] as const;
 export type ReasonCode = (typeof reasonCodes)[number];
 
-/** Reasons only become sentences where they are shown. See `explanations/reason-texts.ts`. */
+/** Reasons only become sentences where they are shown. `reason-rows.ts` says what each one means. */
 export const reasonShape = record({
   code: oneOf(...reasonCodes),
   values: listOf(text()),
@@ -84,6 +97,8 @@ export const reasonShape = record({
   request: later(oneOf('manual', 'repetition', 'plan')),
   /** The due time that was to be repeated, or for which the run was planned. */
   requestedMs: later(amount<WallMs>()),
+  /** Set if the work remains to be done, although the same reason would only skip a due time. */
+  isOwed: later(constant(true)),
 });
 export type Reason = Static<typeof reasonShape>;
 
@@ -99,6 +114,7 @@ export const isSameReason = (a: Reason | undefined, b: Reason | undefined): bool
     a.code === b.code &&
     a.request === b.request &&
     a.requestedMs === b.requestedMs &&
+    a.isOwed === b.isOwed &&
     a.values.every((value, at) => value === b.values[at]));
 
 export const isPause = (reason: Reason | undefined): boolean =>
@@ -107,32 +123,6 @@ export const isPause = (reason: Reason | undefined): boolean =>
 /** Whether a run has started, but not on all of its nodes. */
 export const leavesOutNodes = (reason: Reason | undefined): boolean =>
   reason?.code === 'rollout_stopped' || reason?.code === 'disabled_during_run';
-
-const obstacles: ReadonlySet<ReasonCode> = new Set([
-  'not_in_time',
-  'no_targets',
-  'node_cordoned',
-  'quarantined',
-  'too_many_runs',
-  'too_many_executions',
-  'missing_variable',
-  'missing_parameter',
-  'rolled_back',
-  'blocked',
-  'results_expired',
-  'unheard',
-  'parent_node_away',
-  'parent_node_unknown',
-] as const);
-
-const choices: ReadonlySet<ReasonCode> = new Set(['cancelled', 'run_stopped', 'replaced', 'job_deleted'] as const);
-
-/**
- * Whether a run should have taken place. All other runs that didn't start were skipped on purpose. Nobody means
- * to skip a planned run by changing its job.
- */
-export const isObstacle = ({ code, request }: Reason): boolean =>
-  obstacles.has(code) || (request === 'plan' && !choices.has(code));
 
 /** Whether a child didn't start because of its parents. */
 export const isBlocked = (reason: Reason | undefined): boolean =>

@@ -24,6 +24,7 @@ import {
   nullable,
   oneOf,
   record,
+  type Shape,
   type Static,
   type StaticFields,
   sortedStringMap,
@@ -71,8 +72,7 @@ const workFields = {
 export const workRef = record(workFields);
 export type WorkRef = Static<typeof workRef>;
 
-/** What a run is for. It is decided when the run is created, and never changes. */
-export const runPurpose = record({
+const purposeRecord = record({
   ...workFields,
   /** The time until the job that began the chain is due again. 0 if it has no regular schedule, and for requests. */
   gapMs: count(),
@@ -80,18 +80,54 @@ export const runPurpose = record({
   origin: later(text<JobName>()),
   /** For a child: the work of each earlier job of the chain that has several children, by the job's permanent ID. */
   forks: later(listOf(record({ jobId: text(), ...workFields }))),
-  /** Set if the run, or one before it in its chain, does work whose time has passed. */
   isBelated: later(constant(true)),
-  /** Set if the work was listed as not repeated when the run was requested. */
   isRepair: later(constant(true)),
-  /** Set if the run only does the part of these nodes. */
   nodes: later(listOf(text<NodeName>())),
   /** The client's `Idempotency-Key`, or the ID of the planned run. */
   key: later(text()),
   /** The previous due time, if it can't be computed from the schedule. */
   previousMs: later(amount<WallMs>()),
 });
-export type RunPurpose = Static<typeof runPurpose>;
+type PurposeRecord = Static<typeof purposeRecord>;
+
+/** A piece of work, with what its children need to find their cycle. */
+export type Work = Omit<PurposeRecord, 'isBelated' | 'isRepair' | 'nodes'>;
+
+/** The purpose of a run that does all of its work. */
+export type WholePurpose =
+  /** The work is done when it is due or requested. */
+  | (Work & { readonly type: 'first' })
+  /** The run, or one before it in its chain, does work whose time has passed. */
+  | (Work & { readonly type: 'repetition' })
+  /** A repetition of work that was listed as not done when the run was requested. */
+  | (Work & { readonly type: 'repair' });
+
+/** The run only does the part of these nodes. */
+export type PartPurpose = Work & {
+  readonly type: 'part';
+  readonly of: WholePurpose['type'];
+  readonly nodes: readonly NodeName[];
+};
+
+/** What a run is for. It is decided when the run is created, and never changes. */
+export type RunPurpose = WholePurpose | PartPurpose;
+
+export const runPurpose: Shape<RunPurpose> = {
+  write(purpose, here) {
+    const type = purpose.type === 'part' ? purpose.of : purpose.type;
+    const flags = {
+      ...(type !== 'first' && { isBelated: true as const }),
+      ...(type === 'repair' && { isRepair: true as const }),
+    };
+    return purposeRecord.write({ ...purpose, ...flags }, here);
+  },
+  read(plain, here) {
+    const { isBelated, isRepair, nodes, ...work } = purposeRecord.read(plain, here);
+    const belated = isRepair ? 'repair' : 'repetition';
+    const type = isBelated ? belated : 'first';
+    return nodes === undefined ? { ...work, type } : { ...work, type: 'part', of: type, nodes };
+  },
+};
 
 /** The end of a parent's run, as the run of a child gets it. */
 export const parentEnd = record({
@@ -324,7 +360,7 @@ export const rareRunFields = {
       kind: oneOf('missed', 'skipped'),
       toMs: amount<WallMs>(),
       count: amount(),
-      /** The due times. Empty if the run wasn't scheduled, if only one node was left out, or if `history` has them. */
+      /** The due times. Empty if a user has requested the run, if only one node was left out, or if `history` has them. */
       times: listOf(dueRange),
     }),
   ),
@@ -380,13 +416,6 @@ export interface Run extends StaticFields<typeof rareRunFields> {
 }
 
 export type EndedRun = Run & { readonly result: DueOutcome };
-
-/** What has become of a run that should start now. */
-export type Begun =
-  | { readonly type: 'started'; readonly runStamp: Stamp }
-  /** Another run of the job has to end first. */
-  | { readonly type: 'blocked' }
-  | { readonly type: 'refused'; readonly reason: Reason };
 
 /** Returns a run that has no attempts yet. */
 export const newRun = (job: JobName, runStamp: Stamp, scheduledAtMs: WallMs, cause: Cause, pending: number): Run => ({

@@ -1,5 +1,6 @@
 import { executionId, type WallMs } from '../../common/units.ts';
-import { because, isObstacle } from './reasons.ts';
+import { isNotDone } from './reason-rows.ts';
+import { because } from './reasons.ts';
 import type { DueOutcome, EndedRun, ExecutionRecord, endedStatuses, Run, RunResult, StopReason } from './records.ts';
 
 /** Whether the execution has succeeded, even if its node only reported this after the execution was recorded as lost. */
@@ -33,7 +34,7 @@ export function withResult(run: Run, endedAtMs: WallMs): EndedRun {
 
 function decide({ succeeded, failed, lost, stop, reason, plan, ownFailures = 0 }: Run): DueOutcome {
   if (succeeded + failed === 0)
-    return reason !== undefined && isObstacle(plan ? { ...reason, request: 'plan' } : reason) ? 'missed' : 'skipped';
+    return reason !== undefined && isNotDone(plan ? { ...reason, request: 'plan' } : reason) ? 'missed' : 'skipped';
   if (stop !== undefined && ownFailures === 0) return stop === 'replaced' ? 'replaced' : 'stopped';
   if (failed === 0) return 'succeeded';
   if (succeeded > 0) return 'partially_failed';

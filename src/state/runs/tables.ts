@@ -52,9 +52,9 @@ export const runTables = {
     notInBackups('a key only protects a client that repeats a request to the same cluster'),
   ),
   /** Keys: see `unrepeatedKey`. */
-  unrepeated: table(115, fields(unrepeatedRun), derivedData),
+  unrepeated: table(115, fields(unrepeatedRun), inBackups),
   /** Keys: the job that runs after several parents, and the number of the cycle. */
-  cycles: table(116, fields(waitingCycle), unfinishedWork),
+  cycles: table(116, fields(waitingCycle), inBackups),
   /** See `Parents.firstDueMs`. Keys: the job that runs after several parents. */
   parentCycles: table(57, field(parentCycle), notInBackups('the next runs of the parents record it again')),
 } as const;

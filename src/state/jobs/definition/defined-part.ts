@@ -12,6 +12,9 @@ export const shownKeys: ReadonlySet<string> = new Set([
   'not_repeated',
   'skips_next',
   'first_due',
+  'only_earlier',
+  'actions',
+  'waiting_deliveries',
 ]);
 
 const computedKeys: ReadonlySet<string> = new Set([
@@ -21,6 +24,11 @@ const computedKeys: ReadonlySet<string> = new Set([
 
 /** Whether the key is computed by the server. Such keys are never compared or sent. */
 export const isComputedKey = (key: string): boolean => computedKeys.has(key);
+
+/** For these keys, `false` isn't the same as no value. */
+export const undecidedFlags: ReadonlySet<string> = new Set(
+  namedFields.filter(({ type, unset }) => type.kind === 'flag' && unset !== undefined).map(({ key }) => key),
+);
 
 const partsByKey: ReadonlyMap<string, Readonly<Record<string, Part>>> = new Map(
   namedFields.flatMap(({ key, type }) => (type.kind === 'parts' ? [[key, type.parts] as const] : [])),
@@ -39,6 +47,7 @@ export function definedPart(job: JsonObject): JsonObject {
 function isDefault(key: string, value: unknown): boolean {
   if (key === 'concurrency' && value === 'allow') return true;
   if (key === 'retries' && value === 0) return true;
+  if (value === false && undecidedFlags.has(key)) return false;
   if (Array.isArray(value)) return value.length === 0;
   // An empty `heartbeat` or `retry` turns on the defaults of its parts.
   if (isJsonObject(value)) return Object.keys(value).length === 0 && !partsByKey.has(key);

@@ -41,6 +41,7 @@ export function jobJson(job: JobRecord): string {
           },
     paused_after_failures: isPausedByFailures(job) ? job.failuresInRow : undefined,
     skips_next: job.skipsNext || undefined,
+    waiting_deliveries: job.heldDeliveries || undefined,
   });
 }
 
@@ -461,6 +462,8 @@ class JobDecoder {
       case 'duration':
         return goDurationOrSame(this.#text(name, (before ?? '') as string));
       case 'flag':
+        // A flag without a value remains undecided.
+        if (before === null && this.#takeNull()) return null;
         return this.#boolean(name, before === true);
       case 'integer':
         return this.#integer({ field: name, type: type.go }, (before ?? 0n) as bigint);

@@ -20,6 +20,7 @@ import {
 } from '../../nodes/targets.ts';
 import { alarmEvents, type NotifyPolicy, type ReportedEvent } from '../../notifications/notify-policy.ts';
 import { readAddresses, readRecipient } from '../../notifications/recipients.ts';
+import { findUnusedKeys } from '../../runs/entrance/unused-keys.ts';
 import { isDueInDefaultZone } from '../../schedules/local-time.ts';
 import { HIDDEN, hasHiddenPassword } from '../../secrets/masked-command.ts';
 import { findReferencedSecrets } from '../../secrets/stored-secrets.ts';
@@ -28,6 +29,7 @@ import type { ValueType } from '../executor-keys.ts';
 import { configKeys, executorKeys, neededKeys, placeholderModeKey } from '../executor-keys.ts';
 import { resolveConfigKey, runsOutsideNodes } from '../executors.ts';
 import { keyOf, namedFields } from '../job-fields.ts';
+import { paramsOf } from '../params.ts';
 import type { SubmittedJob } from '../records.ts';
 import { keysForRelease09 } from './agent-needs.ts';
 import { redirectModeError, redirectModeOf } from './http-config.ts';
@@ -69,6 +71,7 @@ type CheckedJob = Pick<
   | 'heartbeat'
   | 'placement'
   | 'metadata'
+  | 'latestOnly'
 >;
 
 export interface WarningContext {
@@ -150,6 +153,8 @@ export function locateWarnings(
     ...warningsAbout('schedule', schedule),
     ...warningsAbout('tags', nodes === null || !isPlacedByTags ? [] : tagWarnings(neededTags(job), nodes)),
     ...olderAgentWarnings(job, nodes ?? []),
+    ...findUnusedKeys(job).map(({ key, text, isHarmless }) => ({ text, field: key, isNote: isHarmless })),
+    ...latestOnlyNotes(job),
     ...everywhere.map((text) => ({ text, field: 'tags', untagged: true })),
     ...warningsAbout('notify', recipients),
     ...warningsAbout(
@@ -176,6 +181,13 @@ export function clusterWarnings(job: CheckedJob, context: WarningContext): reado
   return locateWarnings(job, context).filter(
     ({ text, field }) => !anywhere.has(text) && field !== 'schedule' && field !== 'tags',
   );
+}
+
+function latestOnlyNotes(job: CheckedJob): readonly JobWarning[] {
+  if (job.latestOnly !== true || paramsOf(job).length === 0) return [];
+  const text =
+    'latest_only ignores parameters: a success makes all earlier runs unnecessary, also those with other values';
+  return [{ text, field: 'latest_only', isNote: true }];
 }
 
 const namedAgents = 10;

@@ -1,10 +1,12 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
 import { jobName, stamp } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
+import { isPausedByFailures } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { release09Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { findRunObstacle } from '../launch-rules.ts';
-import { eachPurposeOf, isSameWork, repeating, wholeOf } from '../purposes.ts';
+import { findPeriodReason } from '../launch-rules.ts';
+import { eachPurposeOf, isBelated, isPart, isSameWork, repeating, wholeOf, withoutRepair } from '../purposes.ts';
 import { because } from '../reasons.ts';
 import type { RunParent, RunPurpose, WorkRef } from '../records.ts';
 import { runId } from '../runs.ts';
@@ -71,7 +73,7 @@ type Effects = readonly (ChildStart | WorkEnd)[];
 /** For a child that doesn't wait for other parents. */
 function followParent(ledger: Ledger, child: JobRecord, parent: JobName, end: WorkEnd, out: Change[]): Effects {
   const { outcome, runStamp, laterMs } = end;
-  const { isRepair: _, ...purpose } = end.purpose;
+  const purpose = withoutRepair(end.purpose);
   const isOnlyParent = parentsOf(child).length === 1;
   if (startsChild(child, outcome)) {
     // With `when: any`, the child runs for each result, even if two are for the same time.
@@ -125,9 +127,9 @@ function decide(
   const { results } = cycle;
   const nameOf = ({ parent }: ParentResult): JobName => jobName(parentsOf(child)[parent] ?? '');
   const missing = results.filter((result) => !cycles.isWanted(result));
-  const { isRepair: _, ...combined } = purposeOfCycle(results);
+  const combined = withoutRepair(purposeOfCycle(results));
   const purpose = cycle.blocked === undefined ? combined : repeating({ ...combined, ...cycle.blocked });
-  const follows = results.flatMap((result) => (result.runStamp === 0n ? [] : parentRunOf(nameOf(result), result)));
+  const follows = parentRunsOf(child, cycle);
   if (missing.length === 0 && !cycles.hasExpired(cycle, arrived)) {
     cycles.drop((one) => one === cycle);
     return [{ job: child.name, purpose, follows }];
@@ -152,9 +154,11 @@ function decide(
 }
 
 /** A child that is disabled or paused wouldn't have run anyway. */
-const isExpectedToRun = (ledger: Ledger, child: JobRecord, { endedAtMs }: Pick<WorkEnd, 'endedAtMs'>): boolean =>
-  findRunObstacle({ ...child, openRuns: 0, params: null }, endedAtMs, null) === null &&
-  ledger.pauses.covering(child, endedAtMs).length === 0;
+function isExpectedToRun(ledger: Ledger, child: JobRecord, { endedAtMs }: Pick<WorkEnd, 'endedAtMs'>): boolean {
+  const isStoppedByFailures = isPausedByFailures(child) && !ledger.hasRules(release09Level);
+  if (child.disabled || isStoppedByFailures || findPeriodReason(child, endedAtMs) !== null) return false;
+  return ledger.pauses.covering(child, endedAtMs).length === 0;
+}
 
 const absent = (
   purpose: RunPurpose,
@@ -175,9 +179,14 @@ const parentRunOf = (job: JobName, { runStamp, outcome }: Pick<WorkEnd, 'runStam
   status: outcome === 'success' || outcome === 'partially_failed' ? outcome : 'failed',
 });
 
+const parentRunsOf = (child: JobRecord, { results }: Cycle): readonly RunParent[] =>
+  results
+    .filter(({ runStamp }) => runStamp !== 0n)
+    .map((result) => parentRunOf(jobName(parentsOf(child)[result.parent] ?? ''), result));
+
 /** Called when a run of a job begins. */
 export function parentBegan(ledger: Ledger, parent: JobRecord, purpose: RunPurpose, nowMs: WallMs): void {
-  if (isPoll(parent) || purpose.isBelated || purpose.nodes !== undefined) return;
+  if (isPoll(parent) || isBelated(purpose) || isPart(purpose)) return;
   const children = childrenOf(ledger, parent);
   for (const child of children.filter(({ waitsFor }) => waitsFor !== null)) {
     const cycles = new WaitingCycles(ledger, child);
@@ -186,8 +195,35 @@ export function parentBegan(ledger: Ledger, parent: JobRecord, purpose: RunPurpo
   }
 }
 
-/** Called when a child has done its work. A rerun may have started it for a cycle whose results had expired. */
-export function childSucceeded(ledger: Ledger, child: JobRecord, work: WorkRef, nowMs: WallMs): void {
+/**
+ * Called when a result with which a job waits has expired. If the missing parent is disabled, the cycle can never be
+ * completed, so the job is blocked. Other parents may just be due less often.
+ */
+export function expireCycles(ledger: Ledger, name: JobName, atMs: WallMs, out: Change[]): void {
+  const stored = ledger.job(name);
+  if (stored?.waitsFor?.expiresMs !== atMs) return;
+  const { expiresMs: _, ...waitsFor } = stored.waitsFor;
+  const child = ledger.changeProgress(stored, { waitsFor });
+  const cycles = new WaitingCycles(ledger, child);
+  const isNeeded = child.after?.on !== 'failure' && isExpectedToRun(ledger, child, { endedAtMs: atMs });
+  const blocked: RunPurpose[] = [];
+  for (const cycle of isNeeded ? cycles.expiredAt(atMs) : []) {
+    const parents = cycles.disabledParents(cycle);
+    if (parents.length === 0) continue;
+    const purpose = withoutRepair(purposeOfCycle(cycle.results));
+    const blockedBy = parents.map((job) => ({ job, work: { forMs: purpose.forMs, id: purpose.id } }));
+    const follows = parentRunsOf(child, cycle);
+    const reason = because('blocked', ...parents);
+    block(ledger, { job: name, purpose, atMs: purpose.forMs, recordedMs: atMs, reason, follows, blockedBy }, out);
+    cycles.put({ ...cycle, blocked: purpose });
+    blocked.push(purpose);
+  }
+  cycles.save(atMs);
+  for (const purpose of blocked) passOn(ledger, child, absent(purpose, { endedAtMs: atMs }), out);
+}
+
+/** Called when a child has done the work of a blocked cycle, or when that work is dismissed. */
+export function dropBlockedCycle(ledger: Ledger, child: JobRecord, work: WorkRef, nowMs: WallMs): void {
   const cycles = new WaitingCycles(ledger, child);
   cycles.drop(({ blocked }) => blocked !== undefined && isSameWork(blocked, work));
   cycles.save(nowMs);

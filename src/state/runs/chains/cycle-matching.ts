@@ -1,6 +1,6 @@
 import { assert } from '../../../common/assert.ts';
 import type { WallMs } from '../../../common/units.ts';
-import { isSameWork } from '../purposes.ts';
+import { belated, isBelated, isSameWork } from '../purposes.ts';
 import type { RunPurpose } from '../records.ts';
 import type { ParentResult } from './records.ts';
 
@@ -48,7 +48,7 @@ export function areDueTogether({ firstDueMs }: Parents, one: Timed, other: Timed
   const usualMs = rareMs === undefined || frequentMs === undefined ? null : frequentMs - rareMs;
   // In the first cycle, the parent that is due later joins the one that hasn't been due again yet.
   // Backfills and reruns end in any order, so their closest due times belong together.
-  const isInOrder = !one.purpose.isBelated && !other.purpose.isBelated;
+  const isInOrder = !isBelated(one.purpose) && !isBelated(other.purpose);
   if (usualMs === null && isInOrder && !isMoreFrequent(frequent, rare))
     return -frequent.purpose.gapMs < apartMs && apartMs < rare.purpose.gapMs;
   const sinceMs = apartMs - (isMoreFrequent(frequent, rare) ? 0 : (usualMs ?? 0)) + frequent.purpose.gapMs / 2;
@@ -59,7 +59,7 @@ export function areDueTogether({ firstDueMs }: Parents, one: Timed, other: Timed
 export const isGuess = (parents: Parents, one: Timed, other: Timed): boolean =>
   haveSameAncestry(parents, one, other) === null &&
   [one, other].some(({ parent }) => parents.firstDueMs[parent] === undefined) &&
-  [one, other].every((result) => hasDueTime(result) && !result.purpose.isBelated) &&
+  [one, other].every((result) => hasDueTime(result) && !isBelated(result.purpose)) &&
   one.purpose.forMs !== other.purpose.forMs &&
   !isMoreFrequent(one, other) &&
   !isMoreFrequent(other, one);
@@ -76,10 +76,7 @@ export function purposeOfCycle(results: readonly Timed[]): RunPurpose {
   const [first] = (scheduled.length > 0 ? scheduled : purposes).toSorted((a, b) => a.forMs - b.forMs);
   assert(first !== undefined, 'a cycle must have a result');
   const forks = [...new Map(purposes.flatMap((one) => one.forks ?? []).map((fork) => [fork.jobId, fork])).values()];
-  return {
-    ...first,
-    gapMs: Math.max(...purposes.map(({ gapMs }) => gapMs)),
-    ...(forks.length > 0 && { forks }),
-    ...(purposes.some(({ isBelated }) => isBelated) && { isBelated: true }),
-  };
+  const gapMs = Math.max(...purposes.map((one) => one.gapMs));
+  const combined = { ...first, gapMs, ...(forks.length > 0 && { forks }) };
+  return purposes.some(isBelated) ? belated(combined) : combined;
 }

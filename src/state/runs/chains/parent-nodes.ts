@@ -4,7 +4,8 @@ import { currentName } from '../../jobs/former-names.ts';
 import type { JobDefinition, JobRecord } from '../../jobs/records.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
-import { isSameWork, purposeOf } from '../purposes.ts';
+import { isBelated, isPart, isSameWork, purposeOf } from '../purposes.ts';
+import { because, type Reason } from '../reasons.ts';
 import { keyOfRun, type Run, startedRuns, type WorkRef } from '../records.ts';
 import { attemptsOf } from '../run-ledger.ts';
 import { hasSucceeded, isRunResult, lastAttempts } from '../run-results.ts';
@@ -45,7 +46,7 @@ function findParentRun(
   const [firstParent = ''] = parentsOf(child);
   const parent = reads.job(jobName(firstParent));
   if (parent === undefined) return undefined;
-  const isBackfill = purpose?.isBelated === true;
+  const isBackfill = purpose !== undefined && isBelated(purpose);
   if (isBackfill) return runsFor(reads, parent, purpose).at(-1);
   return reads.get('runs', keyOfRun(parent.name, parent.latestRun));
 }
@@ -53,8 +54,8 @@ function findParentRun(
 /** A run that repairs some nodes completes the work that earlier runs have done on the others. */
 function nodesBeforeRepair(reads: Reads, repair: Run): readonly NodeName[] {
   const { job, runStamp, purpose, series } = repair;
-  const isForSomeNodes = series !== undefined || purpose?.nodes !== undefined;
-  if (purpose?.isBelated !== true || !isForSomeNodes) return [];
+  const isForSomeNodes = series !== undefined || isPart(purpose);
+  if (purpose === undefined || !isBelated(purpose) || !isForSomeNodes) return [];
   const earlier = runsFor(reads, { name: job }, purpose).filter((run) => run.runStamp < runStamp);
   const successes = earlier.flatMap((run) => attemptsOf(reads, run)).filter(hasSucceeded);
   return [...(series?.succeeded ?? []), ...successes.map(({ node }) => node)];
@@ -70,3 +71,5 @@ function runsFor(reads: Reads, { name }: Pick<JobRecord, 'name'>, work: WorkRef)
   });
   return runs;
 }
+
+export const unknownParentNode = (job: JobRecord): Reason => because('parent_node_unknown', parentsOf(job)[0] ?? '');

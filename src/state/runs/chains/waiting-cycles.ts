@@ -1,11 +1,13 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
 import { jobName, wallMs, wallNsOf } from '../../../common/units.ts';
+import { awaitParents, dropJoinDeadline } from '../../inbound/deadlines.ts';
 import type { JobRecord, Progress } from '../../jobs/records.ts';
+import { release09Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { runLimits } from '../limits.ts';
 import { timeKey } from '../plan-ledger.ts';
-import { currentGapMs, forDueTime, isSameWork } from '../purposes.ts';
+import { currentGapMs, forDueTime, isBelated, isRepair, isSameWork } from '../purposes.ts';
 import type { RunPurpose } from '../records.ts';
 import { getParentWaitMs, isPoll, lineOf, parentsOf, startsChild } from './after.ts';
 import { unblock } from './blocked-runs.ts';
@@ -81,8 +83,19 @@ export class WaitingCycles {
   /** Whether a result has waited for longer than `within`. That limit doesn't apply to repairs. */
   hasExpired({ results }: Cycle, arrived: ParentResult): boolean {
     return results.some(
-      (one) => !(one.purpose.isBelated ?? arrived.purpose.isBelated) && !this.#isFresh(one, arrived.endedAtMs),
+      (one) => !isBelated(one.purpose) && !isBelated(arrived.purpose) && !this.#isFresh(one, arrived.endedAtMs),
     );
+  }
+
+  /** Returns the incomplete cycles with a result that has expired by this time. */
+  expiredAt(atMs: WallMs): readonly Cycle[] {
+    return this.#cycles.filter((cycle) => this.#expiryOf(cycle) <= atMs);
+  }
+
+  /** Returns the parents without a result that can't run, because they or their ancestors are disabled. */
+  disabledParents(cycle: Cycle): readonly JobName[] {
+    const missing = this.#lines.filter((_, parent) => resultOf(cycle, parent) === undefined);
+    return missing.filter((line) => line.some(({ disabled }) => disabled)).flatMap((line) => line[0]?.name ?? []);
   }
 
   /** Adds a result to its cycle, and returns that cycle. Undefined if nothing has changed. */
@@ -148,13 +161,37 @@ export class WaitingCycles {
     for (const cycle of this.#stored) if (!kept.has(cycle.ordinal)) table.delete(cycleKey(name, cycle.ordinal), cycle);
     for (const cycle of this.#cycles) if (!unchanged.has(cycle)) table.put(cycleKey(name, cycle.ordinal), cycle);
     const job = this.#ledger.job(name) ?? this.#job;
-    const waitsFor = this.#waitsFor();
+    const waitsFor = this.#withExpiry(this.#waitsFor(), job.waitsFor?.expiresMs, nowMs);
     if (JSON.stringify(waitsFor) !== JSON.stringify(job.waitsFor)) this.#ledger.changeProgress(job, { waitsFor });
   }
 
+  /** Keeps one deadline in the table `awaited` while the job waits. `pendingMs`: the one that is already there. */
+  #withExpiry(waitsFor: Progress['waitsFor'], pendingMs: WallMs | undefined, nowMs: WallMs): Progress['waitsFor'] {
+    const { name } = this.#job;
+    if (!this.#ledger.hasRules(release09Level)) return waitsFor;
+    if (waitsFor === null) {
+      if (pendingMs !== undefined) dropJoinDeadline(this.#ledger, name, pendingMs);
+      return null;
+    }
+    if (pendingMs !== undefined) return { ...waitsFor, expiresMs: pendingMs };
+    const comingMs = this.#cycles.map((cycle) => this.#expiryOf(cycle)).filter((atMs) => atMs > nowMs);
+    const expiresMs = wallMs(Math.min(...comingMs));
+    if (!Number.isFinite(expiresMs)) return waitsFor;
+    awaitParents(this.#ledger, name, expiresMs);
+    return { ...waitsFor, expiresMs };
+  }
+
+  /** Infinity if the cycle doesn't wait for a parent. */
+  #expiryOf(cycle: Cycle): number {
+    if (cycle.blocked !== undefined || this.isComplete(cycle)) return Number.POSITIVE_INFINITY;
+    const expiring = cycle.results.filter((one) => this.isWanted(one) && !isBelated(one.purpose));
+    return Math.ceil(Math.min(...expiring.map(({ endedAtMs }) => endedAtMs)) + this.#withinMs);
+  }
+
   #waitsFor(): Progress['waitsFor'] {
+    const hasGivenUp = (one: Cycle): boolean => one.blocked !== undefined && !this.isComplete(one);
     const cycle = this.#cycles.findLast(
-      (one) => this.#isCurrent(one) && one.results.some((result) => this.isWanted(result)),
+      (one) => this.#isCurrent(one) && !hasGivenUp(one) && one.results.some((result) => this.isWanted(result)),
     );
     const parents = [...this.#lines.keys()].filter(
       (parent) => cycle !== undefined && !this.isWanted(resultOf(cycle, parent)),
@@ -197,7 +234,7 @@ export class WaitingCycles {
         results.some((one) => one.parent !== result.parent && isGuess(this.#parents, result, one)),
       ) ??
       fitting.findLast((cycle) => answers(cycle).includes(true)) ??
-      (result.purpose.isRepair ? undefined : fitting.findLast(isOpenForAny))
+      (isRepair(result.purpose) ? undefined : fitting.findLast(isOpenForAny))
     );
   }
 
@@ -215,7 +252,7 @@ export class WaitingCycles {
 
   /** Moves results without due times into a cycle that lacks these parents, unless it is an earlier one. */
   #takeUndated(results: readonly ParentResult[], nowMs: WallMs): readonly ParentResult[] {
-    const isLatest = results.some((one) => !one.purpose.isBelated) || this.#isCurrent({ ordinal: 0, results });
+    const isLatest = results.some((one) => !isBelated(one.purpose)) || this.#isCurrent({ ordinal: 0, results });
     const taken: ParentResult[] = [];
     for (const other of isLatest ? this.#cycles.flatMap((cycle) => cycle.results).reverse() : []) {
       const fits = (one: ParentResult): boolean =>
@@ -239,7 +276,7 @@ export class WaitingCycles {
     const own = this.#cycles.flatMap((cycle) => resultOf(cycle, parent) ?? []);
     // The run may have repeated one that had failed.
     for (const one of own) if (isSameWork(one.purpose, purpose) && !this.isWanted(one)) this.#remove(one);
-    if (!hasDueTime(idle) || purpose.isBelated) return undefined;
+    if (!hasDueTime(idle) || isBelated(purpose)) return undefined;
     const isOver = (one: ParentResult): boolean =>
       hasDueTime(one) && one.purpose.forMs < purpose.forMs && belongTogether(this.#parents, idle, one) === false;
     this.drop((cycle) => resultOf(cycle, parent) === undefined && cycle.results.some(isOver));
@@ -276,10 +313,10 @@ export class WaitingCycles {
    * one for its next. Drops the others, and returns false if the given result is among them.
    */
   #supersedes(result: ParentResult): boolean {
-    if (!hasDueTime(result) || result.purpose.isBelated) return true;
+    if (!hasDueTime(result) || isBelated(result.purpose)) return true;
     for (const cycle of this.#cycles) {
       const former = resultOf(cycle, result.parent);
-      if (former === undefined || former.purpose.forMs > result.purpose.forMs || former.purpose.isBelated) continue;
+      if (former === undefined || former.purpose.forMs > result.purpose.forMs || isBelated(former.purpose)) continue;
       if (haveSameAncestry(this.#parents, former, result) !== null) continue;
       const missing = [...this.#lines.keys()].filter((parent) => resultOf(cycle, parent) === undefined);
       const isRival = (parent: number): boolean => {
@@ -306,7 +343,7 @@ export class WaitingCycles {
       !isMoreFrequent(one, other) || Math.abs(one.purpose.forMs - other.purpose.forMs) < one.purpose.gapMs;
     const dated = results.filter((one) => hasDueTime(one) && results.every((other) => isAdjacent(one, other)));
     const isKnown = dated.every(({ parent }) => this.#parents.firstDueMs[parent] !== undefined);
-    if (isKnown || dated.length < 2 || dated.some(({ purpose }) => purpose.isBelated)) return;
+    if (isKnown || dated.length < 2 || dated.some(({ purpose }) => isBelated(purpose))) return;
     const names = parentsOf(this.#job);
     const first = dated.map(({ parent, purpose }) => ({ job: jobName(names[parent] ?? ''), dueMs: purpose.forMs }));
     this.#ledger.overlay.table('parentCycles').put(this.#job.name, first);
@@ -338,7 +375,7 @@ export class WaitingCycles {
     const [parent] = this.#lines[result.parent] ?? [];
     if (parent === undefined || hasDueTime(result) || !this.isWanted(result) || isPoll(parent)) return false;
     const latest = this.#ledger.runs.get({ job: parent.name, runStamp: parent.latestRun });
-    if (latest === undefined || latest.runStamp <= result.runStamp || latest.purpose?.isBelated) return false;
+    if (latest === undefined || latest.runStamp <= result.runStamp || isBelated(latest.purpose)) return false;
     return latest.runStamp >= wallNsOf(result.endedAtMs);
   }
 
@@ -350,6 +387,6 @@ export class WaitingCycles {
     // After the last due time of a schedule, only its run knows how long the cycle is.
     const gapMs =
       currentGapMs(root) || (this.#ledger.runs.get({ job: root.name, runStamp: root.latestRun })?.purpose?.gapMs ?? 0);
-    return { parent, purpose: { forMs: root.highWaterMs, id: '', gapMs } };
+    return { parent, purpose: forDueTime(root.highWaterMs, root.highWaterMs + gapMs) };
   }
 }

@@ -1,5 +1,6 @@
 import { nameRun } from '../../../common/starters.ts';
 import { type Stamp, type WallMs, wallMs, wallMsOf } from '../../../common/units.ts';
+import { isBelated } from '../purposes.ts';
 import type { RunResult } from '../records.ts';
 import { isRepetition, type StoredRun, starterOf } from '../runs.ts';
 
@@ -13,9 +14,7 @@ export const findRepetition = (runs: readonly StoredRun[], dueMs: WallMs, after:
       run.executions.length > 0 &&
       (after === null || (run.runStamp > after && (run.startedBy?.repeats ?? after) === after)) &&
       // A child that was blocked starts at a later time than that of its cycle.
-      (run.scheduledAtMs === dueMs
-        ? isRepetition(run)
-        : run.purpose?.isBelated === true && run.purpose.forMs === dueMs),
+      (run.scheduledAtMs === dueMs ? isRepetition(run) : isBelated(run.purpose) && run.purpose?.forMs === dueMs),
   ) ?? null;
 
 /** Returns when a run ended or, if it is still running, when it started. */

@@ -17,10 +17,10 @@ import { reasonShape } from '../reasons.ts';
 import { dueOutcomes, lateStartCauses } from '../records.ts';
 
 /**
- * `waited` and `repeated` are stored in addition to the result of a due time. `waited`: the run had to wait. `repeated`:
- * a backfill or rerun has repeated the run successfully.
+ * The last three are stored in addition to the result of a due time. `waited`: the run had to wait. `repeated`:
+ * a backfill or rerun has repeated the run successfully. `settled`: its work is no longer needed.
  */
-export const outcomeKinds = [...dueOutcomes, 'waited', 'repeated'] as const;
+export const outcomeKinds = [...dueOutcomes, 'waited', 'repeated', 'settled'] as const;
 export type OutcomeKind = (typeof outcomeKinds)[number];
 
 const outcomeRange = record({
@@ -41,6 +41,8 @@ const outcomeRange = record({
    * that didn't succeed. For `repeated`, it is the run that was repeated.
    */
   runStamp: later(long<Stamp>()),
+  /** Set for deliveries, cycles and pings that got no run. Their times aren't due times. */
+  isRequest: later(constant(true)),
 });
 
 /** Several due times with the same outcome. */

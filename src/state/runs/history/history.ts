@@ -2,6 +2,7 @@ import type { JobName, Stamp, WallMs } from '../../../common/units.ts';
 import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
 import type { TimeRange } from '../../schedules/time-range.ts';
 import { runLimits } from '../limits.ts';
+import type { Reason } from '../reasons.ts';
 import type { Run } from '../records.ts';
 import { isRepetition } from '../runs.ts';
 import type { HistoryRecord, OutcomeRange } from './history-records.ts';
@@ -54,6 +55,15 @@ export class HistoryLedger {
   /** Records that the work of a time was done by a run whose own record doesn't show this. */
   markRepeated(job: JobName, atMs: WallMs): void {
     this.change(job, (ranges) => addOutcome(ranges, { kind: 'repeated' }, atMs));
+  }
+
+  /** Records why the work that was listed for these times is no longer needed. */
+  markSettled(job: JobName, times: Pick<OutcomeRange, 'firstMs' | 'lastMs' | 'count'>, reason: Reason): void {
+    const outcome = { kind: 'settled', reason } as const;
+    this.change(job, (ranges) => {
+      if (times.count === 1) addOutcome(ranges, outcome, times.firstMs);
+      else ranges.push({ ...outcome, ...times, isEven: false });
+    });
   }
 
   /** Replaces the result of a run that was added before. */

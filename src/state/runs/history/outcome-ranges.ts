@@ -1,16 +1,18 @@
 import { type Stamp, type WallMs, wallMs } from '../../../common/units.ts';
 import type { PastSchedule } from '../../schedules/past-schedules.ts';
 import type { TimeRange } from '../../schedules/time-range.ts';
-import { isSameReason } from '../reasons.ts';
+import { isBelated, isPart } from '../purposes.ts';
+import { isBlocked, isSameReason } from '../reasons.ts';
 import type { DueOutcome, Run } from '../records.ts';
 import type { ScheduledResult } from '../run-codec.ts';
 import { hadNothingToDo, isFailedResult } from '../run-results.ts';
 import { isRepetition, isRequestedRun, isTrialRun } from '../runs.ts';
 import type { OutcomeKind, OutcomeRange } from './history-records.ts';
 
-export const isDueOutcome = (kind: OutcomeKind): kind is DueOutcome => kind !== 'waited' && kind !== 'repeated';
+export const isDueOutcome = (kind: OutcomeKind): kind is DueOutcome =>
+  kind !== 'waited' && kind !== 'repeated' && kind !== 'settled';
 
-type Outcome = Pick<OutcomeRange, 'kind' | 'reason' | 'waitedFor' | 'isTrial' | 'runStamp'>;
+type Outcome = Pick<OutcomeRange, 'kind' | 'reason' | 'waitedFor' | 'isTrial' | 'runStamp' | 'isRequest'>;
 
 /**
  * Yields the due times of a range from `fromMs` (inclusive) to `toMs` (exclusive), but only the first one in each
@@ -37,6 +39,7 @@ const hasSameOutcome = (a: Outcome, b: Outcome): boolean =>
   a.kind === b.kind &&
   a.isTrial === b.isTrial &&
   a.runStamp === b.runStamp &&
+  a.isRequest === b.isRequest &&
   a.waitedFor === b.waitedFor &&
   isSameReason(a.reason, b.reason);
 
@@ -158,17 +161,20 @@ export function addRun(ranges: OutcomeRange[], run: Run, isStored: boolean): voi
   if (waitedFor !== undefined) addOutcome(ranges, { kind: 'waited', waitedFor }, scheduledAtMs);
   if (kind === null) return;
   if (absence !== undefined && reason !== undefined) {
+    const isRequest = run.cause !== 'schedule' && !isBlocked(reason) && reason.request !== 'plan';
+    const outcome: Outcome = isRequest ? { kind, reason, isRequest } : { kind, reason };
     for (const times of absence.times) {
-      if (times.count === 1) addOutcome(ranges, { kind, reason }, times.firstMs);
-      else ranges.push({ ...times, kind, reason });
+      if (times.count === 1) addOutcome(ranges, outcome, times.firstMs);
+      else ranges.push({ ...times, ...outcome });
     }
     return;
   }
+  // The history already says that a delivery was repeated, if its sender has sent it again.
+  if (kind === 'succeeded' && run.startedBy?.how === 'webhook' && isBelated(run.purpose)) return;
   const repeats = run.startedBy?.repeats;
   if (isRepetition(run) && !replacesResult(run)) {
     const repeated: Outcome = repeats === undefined ? { kind: 'repeated' } : { kind: 'repeated', runStamp: repeats };
-    if (kind === 'succeeded' && !isTrialRun(run) && run.purpose?.nodes === undefined)
-      addOutcome(ranges, repeated, scheduledAtMs);
+    if (kind === 'succeeded' && !isTrialRun(run) && !isPart(run.purpose)) addOutcome(ranges, repeated, scheduledAtMs);
     return;
   }
   if (replacesResult(run)) removeResult(ranges, scheduledAtMs, repeats);

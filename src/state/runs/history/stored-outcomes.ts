@@ -3,6 +3,7 @@ import type { JobRules } from '../../jobs/definition/job-rules.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
 import { exactRanges } from '../../schedules/exact-ranges.ts';
 import { runLimits } from '../limits.ts';
+import type { Reason } from '../reasons.ts';
 import {
   absentRuns,
   type DueOutcome,
@@ -86,6 +87,11 @@ export class StoredOutcomes {
     return this.#ranges.some(
       (range) => range.kind === 'repeated' && includesTime(range, dueMs) && (range.runStamp ?? runStamp) === runStamp,
     );
+  }
+
+  /** Returns why the work of a time is no longer needed, if it was settled or dismissed. */
+  settlementOf(atMs: WallMs): Reason | undefined {
+    return findRange(this.#ranges, atMs, (kind) => kind === 'settled')?.reason;
   }
 
   /** Returns what the run of a due time had to wait for, or null if it didn't have to wait. */

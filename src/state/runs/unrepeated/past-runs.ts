@@ -10,7 +10,7 @@ import { includesTime } from '../history/outcome-ranges.ts';
 import { readOutcomes } from '../history/stored-outcomes.ts';
 import { afterFailure, afterSuccess, failureOfStatus } from '../job-health.ts';
 import { runLimits } from '../limits.ts';
-import { currentGapMs, forDueTime, purposeOf } from '../purposes.ts';
+import { currentGapMs, forDueTime, isPart, purposeOf } from '../purposes.ts';
 import { isBlocked } from '../reasons.ts';
 import type { Run } from '../records.ts';
 import { timesIn } from '../report/due-times.ts';
@@ -40,17 +40,20 @@ export function deriveFromPastRuns(ledger: Ledger, name: JobName, nowMs: WallMs)
   const { ranges } = readOutcomes({ ...reads, list }, name);
   const isRepeated = (atMs: WallMs, runStamp?: Stamp): boolean =>
     ranges.some(
-      (range) => range.kind === 'repeated' && includesTime(range, atMs) && (range.runStamp ?? runStamp) === runStamp,
+      (range) =>
+        (range.kind === 'repeated' || range.kind === 'settled') &&
+        includesTime(range, atMs) &&
+        (range.runStamp ?? runStamp) === runStamp,
     );
   const period = { fromMs: wallMs(nowMs - runLimits.outcomeDays * 86_400_000), toMs: wallMs(nowMs + 1) };
   const gapMs = currentGapMs(job);
   const storedTimes = new Set(ended.map(({ scheduledAtMs }) => scheduledAtMs));
   const deleted = ranges
     .flatMap((range) => {
-      const { kind, runStamp, isTrial, reason } = range;
+      const { kind, runStamp, isTrial, isRequest, reason } = range;
       const state = unrepeatedStates.find((one) => one === kind);
       // The parameters of deleted requests and the parents of deleted children are unknown.
-      if (state === undefined || (runStamp ?? isTrial ?? reason?.request) !== undefined) return [];
+      if (state === undefined || (runStamp ?? isTrial ?? isRequest ?? reason?.request) !== undefined) return [];
       const times = [...take(timesIn(range, period), range.isEven ? limits.unrepeatedDueTimes : 1)];
       return times.map((atMs) => ({
         job: name,
@@ -76,7 +79,7 @@ export function deriveFromPastRuns(ledger: Ledger, name: JobName, nowMs: WallMs)
       );
   for (const run of ended) {
     const purpose = purposeOf(run);
-    if (purpose === null || purpose.nodes !== undefined) continue;
+    if (purpose === null || isPart(purpose)) continue;
     if (run.result === 'succeeded') takeUnrepeated(ledger, name, purpose);
     else if (
       isFailedResult(run.result) &&
@@ -125,8 +128,7 @@ function deriveHealth(ledger: Ledger, name: JobName, stored: readonly Run[], end
   // The counter of a job with `pause_after_failures` was stored before, and also counts runs that were deleted.
   const failuresInRow = job.pauseAfterFailures === null ? health.failuresInRow : job.failuresInRow;
   const latest = stored.findLast(
-    (run) =>
-      !isTrialRun(run) && run.purpose?.nodes === undefined && (run.attempts.length > 0 || run.more !== undefined),
+    (run) => !isTrialRun(run) && !isPart(run.purpose) && (run.attempts.length > 0 || run.more !== undefined),
   );
   ledger.changeProgress(job, {
     status,

@@ -48,5 +48,7 @@ export const unrepeatedSummary = record({
   /** Runs beyond the limits, by the day on which they expire. They were all for times until `countedUntilMs`. */
   counted: listOf(record({ expiresMs: amount<WallMs>(), runs: count() })),
   countedUntilMs: amount<WallMs>(),
+  /** Number of records for deliveries, and for the cycles that they have begun. */
+  deliveryRecords: later(count(), 0),
 });
 export type UnrepeatedSummary = Static<typeof unrepeatedSummary>;

@@ -1,10 +1,12 @@
+import { assert } from '../../../common/assert.ts';
 import type { JobName, WallMs } from '../../../common/units.ts';
 import { wallMs } from '../../../common/units.ts';
+import { limits as deliveryLimits, reviewDelivery } from '../../inbound/deliveries.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { isSameWork } from '../purposes.ts';
+import { isSameWork, sourceOf } from '../purposes.ts';
 import type { WorkRef } from '../records.ts';
 import type { UnrepeatedRun, UnrepeatedSummary } from './records.ts';
-import { eachRunOf, expiryOf, findRecord, listOfWork, unrepeatedKey } from './unrepeated-reads.ts';
+import { eachRunOf, expiryOf, findRecord, listOfWork, listsBySource, unrepeatedKey } from './unrepeated-reads.ts';
 
 export const limits = {
   /** Number of due times of a job that are listed as not repeated. It covers a week of an hourly job. */
@@ -12,6 +14,15 @@ export const limits = {
   /** The same for planned and requested runs. */
   unrepeatedRequests: 1_000,
 } as const;
+
+/** A job's own deliveries never exceed their limit here, because further ones are refused. */
+const lists = {
+  d: { counter: 'dueRecords', most: limits.unrepeatedDueTimes },
+  r: { counter: 'requestRecords', most: limits.unrepeatedRequests },
+  w: { counter: 'deliveryRecords', most: deliveryLimits.deliveriesPerJob },
+} as const;
+
+const listOf = (work: WorkRef) => lists[listsBySource[sourceOf(work)]];
 
 const DAY_MS = 86_400_000;
 const nothing: UnrepeatedSummary = {
@@ -22,17 +33,19 @@ const nothing: UnrepeatedSummary = {
   expiresMs: wallMs(Number.MAX_SAFE_INTEGER),
   counted: [],
   countedUntilMs: wallMs(0),
+  deliveryRecords: 0,
 };
 
 /*
  * Which work wasn't done? A run that failed, was lost, was missed or was blocked stays in this list until a run for the
- * same work succeeds, for at most a week. Only this file changes the list, and the summary in the job's record.
+ * same work succeeds, or until it is settled or dismissed, for at most a week. Only this file changes the list, and the summary in the job's record.
  */
 
 function changeSummary(ledger: Ledger, name: JobName, change: (before: UnrepeatedSummary) => UnrepeatedSummary): void {
   const job = ledger.job(name);
   if (job === undefined) return;
   const after = change(job.unrepeated ?? nothing);
+  assert(after.listed >= 0, 'the number of listed runs must not be negative');
   ledger.changeProgress(job, { unrepeated: after.listed + after.counted.length === 0 ? null : after });
 }
 
@@ -42,7 +55,7 @@ function write(ledger: Ledger, run: UnrepeatedRun, by: 1 | -1): void {
   const [table, key] = [ledger.overlay.table('unrepeated'), unrepeatedKey(job, purpose)];
   if (by > 0) table.put(key, run);
   else table.delete(key, run);
-  const records = purpose.id === '' ? 'dueRecords' : 'requestRecords';
+  const records = listOf(purpose).counter;
   changeSummary(ledger, job, (before) => ({
     ...before,
     [records]: before[records] + by,
@@ -50,16 +63,17 @@ function write(ledger: Ledger, run: UnrepeatedRun, by: 1 | -1): void {
     latestMs: wallMs(Math.max(before.latestMs, laterMs.at(-1) ?? purpose.forMs)),
     expiresMs: wallMs(Math.min(before.expiresMs, expiryOf(run))),
   }));
+  reviewDelivery(ledger, job, run.input);
 }
 
 /** Lists work as not repeated. An earlier record of the same work is replaced. */
 export function addUnrepeated(ledger: Ledger, run: UnrepeatedRun): void {
+  assert(run.purpose.type !== 'part', 'the list has whole pieces of work, with the nodes on which they are missing');
   if (run.laterMs === undefined) takeUnrepeated(ledger, run.job, run.purpose);
   else for (const { purpose } of eachRunOf(run)) takeUnrepeated(ledger, run.job, purpose);
   write(ledger, run, 1);
-  const { dueRecords = 0, requestRecords = 0 } = ledger.job(run.job)?.unrepeated ?? {};
-  const isFull =
-    run.purpose.id === '' ? dueRecords > limits.unrepeatedDueTimes : requestRecords > limits.unrepeatedRequests;
+  const { counter, most } = listOf(run.purpose);
+  const isFull = (ledger.job(run.job)?.unrepeated?.[counter] ?? 0) > most;
   if (isFull)
     ledger.overlay.table('unrepeated').visit(listOfWork(run.job, run.purpose), (_, oldest) => {
       const { purpose, laterMs = [] } = oldest;
@@ -89,6 +103,11 @@ export function countUnlisted(
       expiresMs: wallMs(Math.min(before.expiresMs, expiresMs)),
     };
   });
+}
+
+/** Forgets the runs that are only counted, if they are all for times before this one. */
+export function dropCounted(ledger: Ledger, name: JobName, beforeMs: number): void {
+  changeSummary(ledger, name, (before) => (before.countedUntilMs < beforeMs ? { ...before, counted: [] } : before));
 }
 
 /** Removes work from the list, and returns its run. Undefined if it isn't listed. */

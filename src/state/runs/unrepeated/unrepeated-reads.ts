@@ -5,12 +5,16 @@ import type { TableReader } from '../../machine/overlay.ts';
 import { scanInSlices } from '../../machine/table-slices.ts';
 import { runLimits } from '../limits.ts';
 import { timeKey } from '../plan-ledger.ts';
-import { eachPurposeOf, isSameWork } from '../purposes.ts';
+import { eachPurposeOf, isSameWork, sourceOf } from '../purposes.ts';
 import type { WorkRef } from '../records.ts';
 import type { UnrepeatedRun } from './records.ts';
 
-/** The keys of the table `unrepeated` begin with the job, and sort by time within each of its two lists. */
-export const listOfWork = (job: JobName, { id }: Pick<WorkRef, 'id'>): string => `${job}\0${id === '' ? 'd' : 'r'}\0`;
+/** Each job has three lists, with separate limits, so that frequent due times don't displace a payment. */
+export const listsBySource = { due_time: 'd', request: 'r', plan: 'r', delivery: 'w' } as const;
+
+/** The keys of the table `unrepeated` begin with the job, and sort by time within each of its lists. */
+export const listOfWork = (job: JobName, work: Pick<WorkRef, 'id'>): string =>
+  `${job}\0${listsBySource[sourceOf(work)]}\0`;
 export const unrepeatedKey = (job: JobName, work: WorkRef): string =>
   `${listOfWork(job, work)}${timeKey(work.forMs)}${work.id}`;
 
@@ -80,6 +84,10 @@ export function* unrepeatedByJob(reads: Reads): Generator<readonly UnrepeatedRun
 /** Whether runs for this time may be among those that are only counted. */
 export const mayBeCounted = ({ unrepeated }: Pick<Progress, 'unrepeated'>, forMs: WallMs): boolean =>
   unrepeated !== null && unrepeated.counted.length > 0 && forMs <= unrepeated.countedUntilMs;
+
+/** Whether work is listed, or may be among the runs that are only counted. */
+export const isOutstanding = (reads: Reads, job: JobRecord, work: WorkRef): boolean =>
+  mayBeCounted(job, work.forMs) || findRecord(reads, job, work) !== undefined;
 
 /** Returns the number of a job's runs that weren't repeated, including those that are only counted. */
 export const countUnrepeated = ({ unrepeated }: Pick<Progress, 'unrepeated'>): number =>

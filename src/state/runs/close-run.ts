@@ -1,0 +1,111 @@
+import { assert } from '../../common/assert.ts';
+import { stamp, type WallNs, wallMsOf } from '../../common/units.ts';
+import { deliveryRunEnded } from '../inbound/deliveries.ts';
+import { applyDeleteJob } from '../jobs/apply-job.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import type { Change } from '../machine/changes.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import { hasNotificationFor } from '../notifications/notify-policy.ts';
+import { pauseRuleAfter } from '../pauses/pause-rules.ts';
+import { restartInterval } from '../schedules/interval-after-end.ts';
+import type { ChildStart } from './chains/apply-after.ts';
+import { concludeRun } from './conclude-run.ts';
+import { endRun } from './end-run.ts';
+import { type StartRequest, startedByParents } from './entrance/requests.ts';
+import { statsOfRun } from './history/minute-stats.ts';
+import { longestRowOf } from './job-health.ts';
+import { isPart } from './purposes.ts';
+import type { EndedRun, Run, RunRef, RunResult } from './records.ts';
+import { hadNothingToDo, isRunResult, statusOfResult, withStop } from './run-results.ts';
+import { isTrialRun } from './runs.ts';
+import { addUnrepeated } from './unrepeated/unrepeated-ledger.ts';
+import { findUnrepeated } from './unrepeated/unrepeated-reads.ts';
+
+/**
+ * Ends a run once none of its attempts is pending, and returns the requests for its children. An ephemeral job is deleted
+ * after a success.
+ */
+export function closeRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[]): readonly StartRequest[] {
+  const open = ledger.runs.open(of);
+  const stored = ledger.job(of.job);
+  if (open === undefined || stored === undefined || open.pending > 0) return [];
+  // If a user has stopped a rerun on failed nodes before it had started on all of them, it has no result.
+  const isAbandoned = open.failed === 0 && ledger.reruns.wasStopped(open);
+  const run = endRun(ledger, isAbandoned ? withStop(open, 'request') : open, wallMsOf(atNs));
+  const [oldest] = stored.openRuns > 1 ? ledger.runs.openRuns(run.job, 1, stored.oldestOpenRun) : [];
+  const job = ledger.changeProgress(stored, {
+    openRuns: stored.openRuns - 1,
+    oldestOpenRun: oldest?.runStamp ?? stamp(0n),
+  });
+  ledger.reruns.runEnded(run, job.openRuns === 0, atNs);
+  ledger.runs.plans.runEnded(job, atNs);
+  ledger.stats.add(statsOfRun(run));
+  restartInterval(ledger, job, wallMsOf(atNs), out);
+  const children = isAbandoned ? abandon(ledger, job, run, atNs, out) : announceResult(ledger, run, atNs, out);
+  deliveryRunEnded(ledger, run);
+  const isDone = run.result === 'succeeded' && !hadNothingToDo(run) && !isTrialRun(run) && !isPart(run.purpose);
+  // As in Dkron, an ephemeral job with children is not deleted: `applyDeleteJob` refuses this.
+  if (isDone && job.ephemeral) applyDeleteJob(ledger, job.name, 'kept', out);
+  return children;
+}
+
+function abandon(ledger: Ledger, job: JobRecord, run: EndedRun, atNs: WallNs, out: Change[]): readonly StartRequest[] {
+  concludeRun(ledger, run, wallMsOf(atNs), out);
+  out.push(endOfRun(job, run, null));
+  return [];
+}
+
+/** Draws the conclusions from the result of a run, and returns the requests for its children. `lost`: see `concludeRun`. */
+export function announceResult(
+  ledger: Ledger,
+  run: EndedRun,
+  atNs: WallNs,
+  out: Change[],
+  lost?: Run,
+): readonly StartRequest[] {
+  const before = ledger.job(run.job);
+  assert(before !== undefined, 'only the run of an existing job has consequences');
+  const result = isRunResult(run.result) ? run.result : null;
+  const ended = { ...endOfRun(before, run, result), ...(lost && { isCorrection: true as const }) };
+  const position = out.length;
+  out.push(ended);
+  const starts = concludeRun(ledger, run, wallMsOf(atNs), out, lost);
+  const hasRecovered = before.failure !== null && ledger.job(run.job)?.failure === null;
+  if (hasRecovered) out[position] = { ...ended, endedFailures: Math.max(1, longestRowOf(before)) };
+  for (const start of starts) detachFromParents(ledger, start);
+  return starts.map((start) => ({
+    origin: { type: 'parents' },
+    run: {
+      ...start,
+      cause: 'parent',
+      startedBy: startedByParents(start.follows),
+      scheduledAtMs: wallMsOf(atNs),
+      nowNs: atNs,
+      ...pauseRuleAfter(ledger, run),
+    },
+  }));
+}
+
+/** If the run of a blocked child doesn't take place now either, a rerun can start it without its parents. */
+function detachFromParents(ledger: Ledger, { job, purpose, follows }: ChildStart): void {
+  const child = ledger.job(job);
+  const listed = child && findUnrepeated(ledger.runs.reads, child, purpose);
+  if (listed?.blockedBy !== undefined) addUnrepeated(ledger, { ...listed, blockedBy: [], follows });
+}
+
+function endOfRun(job: JobRecord, run: Run, result: RunResult | null): Extract<Change, { type: 'launchEnded' }> {
+  const status = result === null ? '' : statusOfResult(result);
+  // A monitor that knows of the start also needs the end of a run that had nothing to do.
+  const isWanted = !hadNothingToDo(run) || hasNotificationFor(job.notify, 'start');
+  const isReported = status === 'success' && isWanted && hasNotificationFor(job.notify, 'success');
+  return {
+    ...(hadNothingToDo(run) && { hadNothingToDo: true }),
+    type: 'launchEnded',
+    job: job.name,
+    runStamp: run.runStamp,
+    status,
+    before: job.status,
+    result,
+    ...(isReported && { isReported }),
+  };
+}

@@ -1,0 +1,34 @@
+import { assert } from '../../../common/assert.ts';
+import { holdDelivery } from '../../inbound/held-deliveries.ts';
+import type { JobRecord } from '../../jobs/records.ts';
+import type { Change } from '../../machine/changes.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { recordPaused } from '../../pauses/pause-rules.ts';
+import { because } from '../reasons.ts';
+import type { Fate, StartRequest } from './requests.ts';
+import { canBeHeld, type Obstacle } from './rules.ts';
+
+/** Each delivery waits for the end of a pause. Of the due times and cycles in a pause, only the last one can run afterwards. */
+export function holdBack(
+  ledger: Ledger,
+  job: JobRecord,
+  request: StartRequest,
+  { hold, pauses }: Extract<Obstacle, { type: 'hold' }>,
+  out: Change[],
+): Fate {
+  const { origin, run } = request;
+  const { purpose, follows, input, scheduledAtMs } = run;
+  assert(purpose !== undefined, 'work that waits must have a purpose');
+  if (canBeHeld(ledger, request)) {
+    holdDelivery(ledger, job.name, { purpose, input }, pauses, out);
+    return { type: 'waits', for: hold };
+  }
+  const [pause] = pauses;
+  assert(pause !== undefined, 'only a pause holds back other work than deliveries');
+  const due = origin.type === 'past_due_times' ? origin.due : { fromMs: scheduledAtMs, toMs: scheduledAtMs, count: 1 };
+  const paused = { ...due, purpose, ...(follows && { follows }), ...(input && { input }) };
+  const runsAfterwards = recordPaused(ledger, job, paused, pauses, out);
+  return runsAfterwards
+    ? { type: 'waits', for: 'pause' }
+    : { type: 'skipped', reason: because('paused', pause.reason) };
+}

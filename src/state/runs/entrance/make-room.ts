@@ -1,0 +1,73 @@
+import type { Stamp, WallNs } from '../../../common/units.ts';
+import { stopExecution } from '../../jobs/apply-job.ts';
+import type { JobRecord } from '../../jobs/records.ts';
+import type { Change } from '../../machine/changes.ts';
+import { release09Level } from '../../machine/command-levels.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { skipWaitingRuns } from '../../pauses/waiting-runs.ts';
+import { dropWork, markRetryCancelled, repeatedBy, waitingWorkOf } from '../drop-work.ts';
+import { isFirstAttempt } from '../launch-rules.ts';
+import { isBelated } from '../purposes.ts';
+import { because } from '../reasons.ts';
+import type { Run, RunRef, UnplacedWork } from '../records.ts';
+import { isEarlier } from '../run-ledger.ts';
+import { withStop } from '../run-results.ts';
+import type { StartRequest } from './requests.ts';
+import { alwaysGetsPlace, appliesTo, roomRules, takesTurns } from './rules.ts';
+
+/** Removes the runs that a new one makes unnecessary. Yields each of them, and the caller must settle it at once. */
+export function* makeRoom(ledger: Ledger, job: JobRecord, request: StartRequest, out: Change[]): Generator<RunRef> {
+  const { origin, run } = request;
+  if (origin.type === 'schedule' && ledger.pauses.all.length > 0) {
+    // The job runs now, so it doesn't have to run again because of a pause that has just ended.
+    for (const pause of ledger.pauses.endedFor(job.name, run.scheduledAtMs))
+      yield* skipWaitingRuns(ledger, job, pause, run.nowNs, out);
+    ledger.pauses.forget(job.name, run.scheduledAtMs);
+  }
+  const replaces = job.concurrency === 'replace' && appliesTo(roomRules.replace, origin.type) && !takesTurns(job, run);
+  const current = replaces ? ledger.job(job.name) : undefined;
+  if (current !== undefined && current.openRuns > 0) yield* replaceOpenRuns(ledger, current, run.nowNs, out);
+}
+
+/** Stops all running executions of a job, and drops its waiting attempts. */
+function* replaceOpenRuns(ledger: Ledger, job: JobRecord, nowNs: WallNs, out: Change[]): Generator<RunRef> {
+  const executions = ledger.runs.openRunsOf(job).flatMap((run) => ledger.runs.executionsOf(run));
+  for (const record of executions.sort((a, b) => (isEarlier(a, b) ? -1 : 1))) {
+    if (record.outcome === 'running') stopExecution(ledger, record, 'replaced', out);
+  }
+  const waiting: UnplacedWork[] = [];
+  ledger.visitWork(job.name, (work) => waiting.push(work) > 0);
+  for (const work of waiting) {
+    const before = repeatedBy(ledger, work);
+    if (before !== undefined) markRetryCancelled(ledger, before, 'replaced');
+    ledger.runs.change(work, (run) => withStop(run, 'replaced'));
+    dropWork(ledger, work, isFirstAttempt(work.reason) ? because('replaced') : null, nowNs, out);
+    yield work;
+  }
+}
+
+/**
+ * If a new delivery or cycle has overfilled the queue, the oldest one gives way, so that the last push is always deployed.
+ * Returns its run, which the caller must settle.
+ */
+export function dropSurplusOfQueue(
+  ledger: Ledger,
+  { origin, run }: StartRequest,
+  latest: Stamp,
+  out: Change[],
+): RunRef | null {
+  if ((origin.type !== 'delivery' && origin.type !== 'parents') || !alwaysGetsPlace(ledger, run)) return null;
+  const job = ledger.job(run.job);
+  if (job?.concurrency !== 'queue' || job.runsWaiting <= (job.queueLimit ?? 1) || takesTurns(job, run)) return null;
+  const oldest = waitingWorkOf(ledger, job.name).find(
+    (work) => work.waits?.for === 'queue' && work.runStamp !== latest && givesWay(ledger, ledger.runs.open(work)),
+  );
+  if (oldest === undefined) return null;
+  dropWork(ledger, oldest, because(origin.type === 'delivery' ? 'later_delivery' : 'later_cycle'), run.nowNs, out);
+  return oldest;
+}
+
+function givesWay(ledger: Ledger, run: Run | undefined): boolean {
+  if (run?.cause !== 'parent') return run?.startedBy?.how === 'webhook';
+  return !isBelated(run.purpose) && ledger.hasRules(release09Level);
+}

@@ -1,0 +1,190 @@
+import { assert } from '../../../common/assert.ts';
+import { epoch, type NodeName, type Stamp, wallMsOf, wallNsOf } from '../../../common/units.ts';
+import { noNode } from '../../inbound/records.ts';
+import type { JobRecord } from '../../jobs/records.ts';
+import type { Change } from '../../machine/changes.ts';
+import { release09Level } from '../../machine/command-levels.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { continueLatestRun } from '../../reruns/node-parts.ts';
+import { restartInterval } from '../../schedules/interval-after-end.ts';
+import { awaitsPool } from '../capacity.ts';
+import { parentBegan } from '../chains/apply-after.ts';
+import { checkRun } from '../check-run.ts';
+import { defaultInput, isExclusive } from '../launch-rules.ts';
+import { type Opening, openOrQueue, openUnplacedWork } from '../open-attempt.ts';
+import { isPlanned } from '../plan-ledger.ts';
+import { forPlan, forRequest } from '../purposes.ts';
+import { newRun, type RunPurpose, type Target, type UnplacedWork, type WaitCause } from '../records.ts';
+import { isTrialRun } from '../runs.ts';
+import type { Fate, NewRun, StartRequest } from './requests.ts';
+import { appliesTo, roomRules, startRules, takesTurns } from './rules.ts';
+
+/** Opens the run of a request that has passed all rules. */
+export function openRun(
+  ledger: Ledger,
+  job: JobRecord,
+  request: StartRequest,
+  out: Change[],
+): Extract<Fate, { runStamp: Stamp }> {
+  const { origin } = request;
+  const run = completed(ledger, job, request);
+  // The stamp of a scheduled run is its due time.
+  const runStamp = ledger.allotStamp(origin.type === 'schedule' ? wallNsOf(run.scheduledAtMs) : run.nowNs);
+  const waitsFor = waitForOtherRuns(job, request);
+  if (waitsFor !== null) {
+    openWithoutNode(ledger, job, run, runStamp, waitsFor, out);
+    return { type: 'queued', runStamp };
+  }
+  const { targets, absent } = nodesOf(request);
+  if (targets.length + absent.length === 0) openWithoutNode(ledger, job, run, runStamp, null, out);
+  else if (origin.type === 'ping' || origin.type === 'silence')
+    openElsewhere(ledger, job, { origin, run }, runStamp, out);
+  else openOnNodes(ledger, job, run, runStamp, { targets, absent }, out);
+  return { type: 'starts', runStamp };
+}
+
+/** Returns the run with the values of all its parameters. */
+function completed(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest): NewRun {
+  if (!appliesTo(startRules.request, origin.type)) {
+    const needsDefaults = run.input === undefined && job.params !== null;
+    return needsDefaults ? { ...run, ...defaultInput(ledger.withVariables(job)) } : run;
+  }
+  const checked = checkRun(ledger, job.name, run.input);
+  assert(checked.ok, 'the entrance must have checked the input');
+  const filled = { ...run, ...checked.input };
+  if (origin.type !== 'manual') return filled;
+  return { ...filled, ...continueLatestRun(ledger, job, origin.command, filled.input) };
+}
+
+function waitForOtherRuns(job: JobRecord, { origin, run }: StartRequest): WaitCause | null {
+  if (job.openRuns === 0 || !isExclusive(job) || !appliesTo(roomRules.queue, origin.type)) return null;
+  if (job.concurrency === 'queue' || takesTurns(job, run)) return 'queue';
+  assert(job.concurrency === 'replace', 'with forbid, no run may overlap another one');
+  return 'replace';
+}
+
+interface Nodes {
+  readonly targets: readonly Target[];
+  /** Nodes that run the job when they return. */
+  readonly absent: readonly NodeName[];
+}
+
+const elsewhere: Nodes = { targets: [{ node: noNode, epoch: epoch(0) }], absent: [] };
+
+/** Without nodes, the dispatcher chooses them later. */
+function nodesOf({ origin }: StartRequest): Nodes {
+  switch (origin.type) {
+    case 'schedule':
+      return { targets: origin.launch.targets, absent: origin.launch.absentNodes ?? [] };
+    case 'manual':
+      return { targets: origin.command.targets, absent: [] };
+    case 'ping':
+    case 'silence':
+      return elsewhere;
+    default:
+      return { targets: [], absent: [] };
+  }
+}
+
+function openOnNodes(
+  ledger: Ledger,
+  job: JobRecord,
+  run: NewRun,
+  runStamp: Stamp,
+  { targets, absent }: Nodes,
+  out: Change[],
+): void {
+  const { cause, scheduledAtMs, nowNs } = run;
+  storeRun(ledger, job, run, runStamp, targets.length + absent.length, out);
+  const opening: Opening = { stamp: runStamp, runStamp, job: job.name, attempt: 1, scheduledAtMs, cause };
+  // An attempt with the stamp of its run is stored in the record of the run, which is much cheaper to write and to read.
+  const keepsStamp = targets.length === 1 && ledger.hasRules(release09Level);
+  for (const target of targets) openOrQueue(ledger, opening, target, nowNs, out, keepsStamp);
+  for (const node of absent) {
+    const work = { ...opening, stamp: ledger.allotStamp(nowNs), reason: 'start', dueAtMs: wallMsOf(nowNs) } as const;
+    openUnplacedWork(ledger, { ...work, node, waits: null }, job, out);
+  }
+}
+
+/** Opens the run of a heartbeat. If its ping is missing, nothing has started, so nobody is told of a start. */
+function openElsewhere(
+  ledger: Ledger,
+  job: JobRecord,
+  { origin, run }: StartRequest,
+  runStamp: Stamp,
+  out: Change[],
+): void {
+  const changes: Change[] = [];
+  openOnNodes(ledger, job, run, runStamp, elsewhere, changes);
+  for (const change of changes) {
+    if (change.type === 'launchBegan') out.push({ ...change, isPinged: true });
+    else if (change.type !== 'executionOpened' || origin.type === 'ping') out.push(change);
+  }
+}
+
+function openWithoutNode(
+  ledger: Ledger,
+  job: JobRecord,
+  run: NewRun,
+  runStamp: Stamp,
+  given: WaitCause | null,
+  out: Change[],
+): void {
+  const { cause, scheduledAtMs, nowNs, input } = run;
+  const sinceMs = wallMsOf(nowNs);
+  // The end of a parent frees a place in its pool. A child can only get it by its priority if it is in the queue by then.
+  const isQueued = cause === 'parent' && awaitsPool(ledger, job);
+  const waitsFor = given ?? (isQueued ? 'pool' : null);
+  const work: UnplacedWork = {
+    stamp: runStamp,
+    job: job.name,
+    runStamp,
+    attempt: 1,
+    scheduledAtMs,
+    cause,
+    reason: cause === 'parent' ? 'child' : 'start',
+    dueAtMs: sinceMs,
+    // The input only contains a node if the run is part of a rerun.
+    node: input?.node ?? null,
+    waits: waitsFor === null ? null : { for: waitsFor, sinceMs },
+  };
+  storeRun(ledger, job, run, runStamp, 1, out);
+  openUnplacedWork(ledger, work, job, out);
+}
+
+/** Stores a new run with this number of pending attempts, and updates the job's number of unfinished runs. */
+function storeRun(
+  ledger: Ledger,
+  job: JobRecord,
+  given: NewRun,
+  runStamp: Stamp,
+  pending: number,
+  out: Change[],
+): void {
+  assert(pending > 0, 'a run must begin with an attempt');
+  const { cause, scheduledAtMs, input, startedBy, ignoresPauses, rerun, plan, series, waitedFor } = given;
+  const nowMs = wallMsOf(given.nowNs);
+  const plain = newRun(job.name, runStamp, scheduledAtMs, cause, pending);
+  const purpose = choosePurpose(job, given, runStamp);
+  const details = { input, startedBy, purpose, ignoresPauses, rerun, plan, series, waitedFor };
+  const set = Object.entries(details).filter(([, value]) => value !== undefined);
+  const run = set.length === 0 ? plain : { ...plain, ...Object.fromEntries(set) };
+  ledger.runs.add(run);
+  if (isPlanned(run)) ledger.runs.plans.begun(run);
+  const counted = ledger.changeProgress(job, {
+    openRuns: job.openRuns + 1,
+    oldestOpenRun: job.openRuns === 0 ? runStamp : job.oldestOpenRun,
+    blocked: job.blocked !== null && purpose?.forMs === job.blocked.forMs ? null : job.blocked,
+  });
+  restartInterval(ledger, counted, nowMs, out);
+  if (purpose !== undefined && job.dependentJobs !== null && ledger.followers > 0)
+    parentBegan(ledger, job, purpose, nowMs);
+  out.push({ type: 'launchBegan', job: job.name, runStamp, cause, scheduledAtMs });
+}
+
+/** Undefined if `purposeOf` can derive it, so that most scheduled runs don't store it. */
+function choosePurpose({ dependentJobs }: JobRecord, given: NewRun, runStamp: Stamp): RunPurpose | undefined {
+  const { cause, purpose, scheduledAtMs, plan, key } = given;
+  if (isTrialRun(given) || (cause === 'schedule' && dependentJobs === null)) return undefined;
+  return purpose ?? (plan === undefined ? forRequest(scheduledAtMs, runStamp, key) : forPlan(scheduledAtMs, plan));
+}

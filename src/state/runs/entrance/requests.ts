@@ -1,0 +1,98 @@
+import type { JobName, Stamp, WallMs, WallNs } from '../../../common/units.ts';
+import type { Rerun } from '../../reruns/records.ts';
+import type { LaunchItem, RunRequest } from '../command-fields.ts';
+import type { DueTimes } from '../history/outcome-ranges.ts';
+import type { PlannedRecord } from '../plan-ledger.ts';
+import type { Reason } from '../reasons.ts';
+import type {
+  Cause,
+  LateStartCause,
+  RerunRef,
+  RunInput,
+  RunParent,
+  RunPlan,
+  RunPurpose,
+  RunSeries,
+  StartedBy,
+} from '../records.ts';
+
+/** What the record of a run will say about it. */
+export interface NewRun {
+  readonly job: JobName;
+  readonly cause: Cause;
+  readonly scheduledAtMs: WallMs;
+  readonly nowNs: WallNs;
+  /** Without it, the run gets the default parameters. */
+  readonly input?: RunInput | undefined;
+  /** The series that the run continues, if it is a rerun on failed nodes. */
+  readonly series?: RunSeries | undefined;
+  /** The parent runs that triggered this run. */
+  readonly follows?: readonly RunParent[] | undefined;
+  /** By default, a scheduled run is for its due time, and any other run for itself. */
+  readonly purpose?: RunPurpose | undefined;
+  readonly key?: string | undefined;
+  /** See `Run`. */
+  readonly ignoresPauses?: boolean | undefined;
+  /** The step of a rerun that starts this run. */
+  readonly rerun?: RerunRef;
+  readonly plan?: RunPlan;
+  /** Undefined for scheduled runs. */
+  readonly startedBy?: StartedBy | undefined;
+  readonly waitedFor?: LateStartCause | undefined;
+}
+
+/** Where a request for a run comes from. `isSkipped`: a user has skipped the next due time of the job. */
+export type RunOrigin =
+  | { readonly type: 'schedule'; readonly launch: LaunchItem; readonly isSkipped: boolean }
+  /** Due times that no leader has launched in time. `nextMs`: the due time after them. */
+  | {
+      readonly type: 'past_due_times';
+      readonly due: DueTimes;
+      readonly nextMs: number;
+      readonly reason: Reason;
+      readonly isSkipped: boolean;
+    }
+  | { readonly type: 'parents' }
+  /** The one run that makes up for the due times or cycles of a pause. */
+  | { readonly type: 'end_of_pause' }
+  | { readonly type: 'delivery' }
+  /** A delivery that has waited for the end of a pause. */
+  | { readonly type: 'held_delivery' }
+  | { readonly type: 'manual'; readonly command: RunRequest }
+  | { readonly type: 'bulk_change' }
+  | { readonly type: 'plan'; readonly planned: PlannedRecord }
+  | { readonly type: 'rerun'; readonly kind: Rerun['kind'] }
+  | { readonly type: 'ping' }
+  /** The grace time of a heartbeat has passed without a ping. */
+  | { readonly type: 'silence' };
+export type OriginType = RunOrigin['type'];
+
+export interface StartRequest {
+  readonly origin: RunOrigin;
+  readonly run: NewRun;
+}
+
+/** What has become of a request. */
+export type Fate =
+  | { readonly type: 'starts'; readonly runStamp: Stamp }
+  /** The run exists, and starts when other runs of its job have ended. */
+  | { readonly type: 'queued'; readonly runStamp: Stamp }
+  /** There is no run yet. The request will come to the entrance again. */
+  | { readonly type: 'waits'; readonly for: Hold | 'turn' | 'ping' }
+  /** Nothing is owed, because somebody has chosen this. */
+  | { readonly type: 'skipped'; readonly reason: Reason }
+  /** The work is listed, and a rerun can do it. */
+  | { readonly type: 'not_done'; readonly reason: Reason }
+  /** Nothing was accepted, and the caller tells the user why. */
+  | { readonly type: 'refused'; readonly reason: Reason };
+
+/** What holds back accepted work for an unknown time. */
+export type Hold = 'pause' | 'failures' | 'disabled' | 'earlier_deliveries';
+
+export const startedByParents = (parents: readonly RunParent[]): StartedBy => ({
+  how: 'parents',
+  who: '',
+  parents: parents.map(({ job, runStamp, status }) => ({ job, runStamp, status })),
+});
+
+export const startedByWebhook: StartedBy = { how: 'webhook', who: '' };

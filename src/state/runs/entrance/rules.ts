@@ -1,0 +1,310 @@
+import { assert } from '../../../common/assert.ts';
+import { wallMsOf } from '../../../common/units.ts';
+import { deliveryOf } from '../../inbound/deliveries.ts';
+import { mayHaveMissedPing } from '../../inbound/outages.ts';
+import { findParameterWithoutValue } from '../../jobs/params.ts';
+import { isPausedByFailures, type JobDefinition, type JobRecord } from '../../jobs/records.ts';
+import { release09Level } from '../../machine/command-levels.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { activePauses } from '../../pauses/pause-rules.ts';
+import type { SchedulePause } from '../../pauses/records.ts';
+import { overloadOf, queueFull } from '../capacity.ts';
+import { findParentNodes, followsParentNodes, unknownParentNode } from '../chains/parent-nodes.ts';
+import { checkRequestedRun, checkRun } from '../check-run.ts';
+import { findPeriodReason, hasTooManyRuns, isExclusive, missingNodeReason } from '../launch-rules.ts';
+import { isBelated, isRepair } from '../purposes.ts';
+import { because, type Reason } from '../reasons.ts';
+import { findOutdatedReason } from '../unrepeated/latest-only.ts';
+import { isOutstanding } from '../unrepeated/unrepeated-reads.ts';
+import type { Hold, NewRun, OriginType, StartRequest } from './requests.ts';
+
+/** Why a request doesn't get its run now. */
+export type Obstacle =
+  | { readonly type: 'reason'; readonly reason: Reason }
+  | { readonly type: 'hold'; readonly hold: Hold; readonly pauses: readonly SchedulePause[] }
+  /** Another run of the job has to end first. */
+  | { readonly type: 'turn' }
+  /** The job runs elsewhere. */
+  | { readonly type: 'ping' };
+
+/** A check only reads the state. */
+type Check = (ledger: Ledger, job: JobRecord, request: StartRequest) => Obstacle | null;
+
+export interface Rule {
+  /** The condition, for the reference. */
+  readonly about: string;
+  /** The keys of a job that have no other effect than this rule. */
+  readonly keys?: readonly (keyof JobDefinition)[];
+  readonly origins: readonly OriginType[];
+  /** Undefined if the rule is no obstacle at the entrance. */
+  readonly check?: Check;
+}
+
+/** The origins that nobody has requested by hand, so that the settings of the job decide. */
+const automatic = ['schedule', 'parents', 'end_of_pause', 'delivery'] as const;
+const requested = ['manual', 'bulk_change', 'plan', 'rerun'] as const;
+
+/** Which rule applies to which origin. The first obstacle in this order decides. */
+export const startRules = {
+  calendars: {
+    // The scheduler leaves these times out, so they never arrive here.
+    about: 'A calendar excludes the day',
+    keys: ['calendars'],
+    origins: ['schedule'],
+  },
+  skip: { about: 'Somebody has skipped the next run', origins: ['schedule', 'past_due_times'], check: checkSkip },
+  expectation: {
+    about: 'The heartbeat is disabled',
+    origins: ['ping', 'silence'],
+    check: checkExpectation,
+  },
+  pause: {
+    about: 'The job is paused',
+    origins: ['schedule', 'past_due_times', 'parents', 'delivery', 'held_delivery', 'silence'],
+    check: checkPause,
+  },
+  outage: { about: 'No server was available', origins: ['past_due_times', 'silence'], check: checkOutage },
+  request: { about: 'The job is disabled, or the parameters are invalid', origins: requested, check: checkRequest },
+  rollback: {
+    about: 'The run may have taken place before a restore',
+    origins: ['bulk_change', 'plan'],
+    check: checkRollback,
+  },
+  needed: {
+    about: 'The work was done or dismissed in the meantime',
+    origins: ['rerun', 'held_delivery'],
+    check: checkNeeded,
+  },
+  enabled: { about: 'The job is disabled', origins: [...automatic, 'held_delivery'], check: checkEnabled },
+  failures: {
+    about: 'Failures have paused the job',
+    keys: ['pauseAfterFailures'],
+    origins: [...automatic, 'held_delivery'],
+    check: checkFailures,
+  },
+  period: {
+    about: 'It is before `starts_at` or after `expires_at`',
+    keys: ['startsAt', 'expiresAt'],
+    origins: [...automatic, 'held_delivery'],
+    check: checkPeriod,
+  },
+  order: { about: 'Earlier deliveries are still waiting', origins: ['delivery'], check: checkOrder },
+  forbid: { about: 'The job is running, with `concurrency: forbid`', origins: automatic, check: checkForbid },
+  turn: {
+    about: 'The job is running, and its runs must not overlap',
+    origins: ['rerun', 'held_delivery'],
+    check: checkTurn,
+  },
+  parameters: { about: 'A parameter has no value', origins: automatic, check: checkParameters },
+  node: { about: 'No node can run the job', origins: ['schedule', 'manual'], check: checkNode },
+  openRuns: {
+    about: 'The job has too many unfinished runs',
+    origins: [...automatic, ...requested, 'held_delivery'],
+    check: checkOpenRuns,
+  },
+  heartbeat: { about: 'The job is a heartbeat', origins: ['schedule'], check: checkHeartbeat },
+} as const satisfies Record<string, Rule>;
+
+/** These rules are checked after the run has replaced the ones that it makes unnecessary. */
+export const roomRules = {
+  replace: { about: 'The job is running, with `concurrency: replace`', origins: automatic },
+  queue: {
+    about: 'The queue is full, with `concurrency: queue`',
+    keys: ['queueLimit'],
+    origins: automatic,
+    check: checkQueue,
+  },
+  capacity: {
+    about: 'Too many runs wait for a node, a pool or a connection',
+    origins: ['schedule', 'manual'],
+    check: checkCapacity,
+  },
+} as const satisfies Record<string, Rule>;
+
+export const appliesTo = (rule: Rule, origin: OriginType): boolean => rule.origins.includes(origin);
+
+/** Returns a function that finds the first obstacle among these rules. */
+function firstObstacleOf(rules: Readonly<Record<string, Rule>>): Check {
+  const ordered = Object.values(rules);
+  return (ledger, job, request) => {
+    for (const rule of ordered) {
+      const obstacle = appliesTo(rule, request.origin.type) ? rule.check?.(ledger, job, request) : null;
+      if (obstacle != null) return obstacle;
+    }
+    return null;
+  };
+}
+
+export const findObstacle = firstObstacleOf(startRules);
+export const findLackOfRoom = firstObstacleOf(roomRules);
+
+const stoppedBy = (reason: Reason | null): Obstacle | null => (reason === null ? null : { type: 'reason', reason });
+const heldBy = (hold: Hold, pauses: readonly SchedulePause[] = []): Obstacle => ({ type: 'hold', hold, pauses });
+
+/** Whether the request can wait without a run. The previous release drops it instead. */
+export const canBeHeld = (ledger: Ledger, { origin }: StartRequest): boolean =>
+  (origin.type === 'delivery' || origin.type === 'held_delivery') && ledger.hasRules(release09Level);
+
+/** A rerun can complete several cycles at once. Their runs wait for each other, instead of being skipped or replaced. */
+export const takesTurns = (job: JobRecord, { cause, purpose }: NewRun): boolean =>
+  cause === 'parent' && isBelated(purpose) && isExclusive(job);
+
+/** Whether the run gets a place in a full queue. An older delivery or cycle then gives way. */
+export const alwaysGetsPlace = (ledger: Ledger, { cause, input }: NewRun): boolean =>
+  input?.delivery !== undefined || (cause === 'parent' && ledger.hasRules(release09Level));
+
+function checkSkip(_: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
+  assert(origin.type === 'schedule' || origin.type === 'past_due_times', 'only due times can be skipped');
+  const isMoved = origin.type === 'schedule' && run.scheduledAtMs <= job.movedUntilMs;
+  if (isMoved) return stoppedBy(because('schedule_moved'));
+  return origin.isSkipped ? stoppedBy(because('skipped_by_user')) : null;
+}
+
+function checkExpectation(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
+  if (origin.type === 'ping')
+    return job.disabled && ledger.hasRules(release09Level) ? stoppedBy(because('disabled')) : null;
+  if (job.disabled) return stoppedBy(because('disabled'));
+  const wasChanged = job.heartbeat === null || run.scheduledAtMs <= job.effectiveFromMs;
+  return wasChanged ? stoppedBy(because('no_longer_expected')) : null;
+}
+
+function checkPause(ledger: Ledger, job: JobRecord, request: StartRequest): Obstacle | null {
+  const pauses = pausesFor(ledger, job, request);
+  const [first] = pauses;
+  if (first === undefined) return null;
+  const runsAfterwards = pauses.some(({ onResume }) => onResume === 'run-once');
+  const isTurnedAway = request.origin.type === 'delivery' && canBeHeld(ledger, request) && !runsAfterwards;
+  return isTurnedAway ? stoppedBy({ ...because('paused', first.reason), isOwed: true }) : heldBy('pause', pauses);
+}
+
+function pausesFor(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest): readonly SchedulePause[] {
+  if (ledger.pauses.all.length === 0) return [];
+  const nowMs = wallMsOf(run.nowNs);
+  switch (origin.type) {
+    case 'past_due_times':
+      return ledger.pauses.covering(job, origin.due.fromMs);
+    case 'parents':
+      return run.ignoresPauses === true ? [] : ledger.pauses.covering(job, nowMs);
+    case 'delivery':
+      return job.disabled ? [] : ledger.pauses.covering(job, nowMs);
+    case 'held_delivery':
+      return activePauses(ledger, job, nowMs);
+    default: {
+      // A job that is launched late is also held back by a pause that began after its due time.
+      const whenDue = ledger.pauses.covering(job, run.scheduledAtMs);
+      return whenDue.length > 0 || nowMs <= run.scheduledAtMs ? whenDue : activePauses(ledger, job, nowMs);
+    }
+  }
+}
+
+function checkOutage(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
+  if (origin.type === 'past_due_times') return stoppedBy(origin.reason);
+  const outageEndMs = mayHaveMissedPing(ledger, job, run.scheduledAtMs);
+  return outageEndMs === null ? null : stoppedBy(because('unheard', outageEndMs));
+}
+
+function checkRequest(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
+  const check = origin.type === 'manual' ? checkRun : checkRequestedRun;
+  const checked = check(ledger, job.name, run.input);
+  return checked.ok ? null : stoppedBy(checked.reason);
+}
+
+function checkRollback({ rollback }: Ledger, _: JobRecord, { run }: StartRequest): Obstacle | null {
+  return run.scheduledAtMs <= (rollback?.untilMs ?? 0) ? stoppedBy(because('rolled_back')) : null;
+}
+
+function checkNeeded(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
+  const { purpose, input } = run;
+  assert(purpose !== undefined, 'a run that repeats work must say which');
+  const meanwhile = stoppedBy(because('repeated_meanwhile'));
+  if (isRepair(purpose) && !isOutstanding(ledger.runs.reads, job, purpose)) return meanwhile;
+  if (!ledger.hasRules(release09Level)) return null;
+  // The sender may have delivered it again since the rerun was planned.
+  const state = origin.type === 'rerun' ? deliveryOf(ledger, job.name, input)?.state : undefined;
+  if (state === 'open' || state === 'held') return meanwhile;
+  return isBelated(purpose) ? stoppedBy(findOutdatedReason(job, { purpose, input })) : null;
+}
+
+function checkEnabled(_: Ledger, job: JobRecord, { origin }: StartRequest): Obstacle | null {
+  if (job.heartbeat !== null && origin.type !== 'schedule') return stoppedBy(because('job_is_heartbeat', job.name));
+  if (job.disabled && origin.type === 'held_delivery') return heldBy('disabled');
+  if (job.quarantine !== null) return stoppedBy(because('quarantined', job.quarantine));
+  return job.disabled ? stoppedBy(because('disabled')) : null;
+}
+
+function checkFailures(ledger: Ledger, job: JobRecord, request: StartRequest): Obstacle | null {
+  if (!isPausedByFailures(job)) return null;
+  if (canBeHeld(ledger, request)) return heldBy('failures');
+  const reason = because('paused_by_failures', job.failuresInRow);
+  // Nobody has decided that the job needn't run.
+  return stoppedBy(ledger.hasRules(release09Level) ? { ...reason, isOwed: true } : reason);
+}
+
+function checkPeriod(_: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
+  // A delivery that has waited was accepted when it arrived.
+  const isDated = origin.type === 'schedule' || origin.type === 'held_delivery';
+  return stoppedBy(findPeriodReason(job, isDated ? run.scheduledAtMs : wallMsOf(run.nowNs)));
+}
+
+function checkOrder(_: Ledger, job: JobRecord): Obstacle | null {
+  return job.heldDeliveries > 0 ? heldBy('earlier_deliveries') : null;
+}
+
+function checkForbid(_: Ledger, job: JobRecord, { run }: StartRequest): Obstacle | null {
+  const overlaps = job.concurrency === 'forbid' && job.openRuns > 0 && !takesTurns(job, run);
+  return overlaps ? stoppedBy(because('overlap')) : null;
+}
+
+function checkTurn(ledger: Ledger, job: JobRecord, { run }: StartRequest): Obstacle | null {
+  if (!isExclusive(job)) return null;
+  const runsAfterPause = ledger.pauses.endedFor(job.name, wallMsOf(run.nowNs)).length > 0;
+  return job.openRuns > 0 || runsAfterPause ? { type: 'turn' } : null;
+}
+
+function checkParameters(ledger: Ledger, job: JobRecord, { run }: StartRequest): Obstacle | null {
+  if (job.params === null || run.input !== undefined) return null;
+  const needed = findParameterWithoutValue(ledger.withVariables(job).params ?? []);
+  if (needed === null) return null;
+  const variable = ledger.findMissingVariable(job.params);
+  return stoppedBy(variable === null ? because('missing_parameter', needed) : because('missing_variable', variable));
+}
+
+function checkNode(ledger: Ledger, job: JobRecord, { origin }: StartRequest): Obstacle | null {
+  if (origin.type === 'schedule') {
+    const { targets, absentNodes = [], awaitsNode } = origin.launch;
+    const hasNode = targets.length + absentNodes.length > 0 || awaitsNode === true || job.heartbeat !== null;
+    return hasNode ? null : stoppedBy(because('no_targets', job.name));
+  }
+  assert(origin.type === 'manual', 'other runs get their nodes later');
+  const { command } = origin;
+  if (command.targets.length > 0) return null;
+  if (!followsParentNodes(job) || command.input?.node !== undefined)
+    return stoppedBy(missingNodeReason(job.name, command));
+  const [node] = findParentNodes(ledger.reads, job, {});
+  return stoppedBy(node === undefined ? unknownParentNode(job) : because('parent_node_away', node));
+}
+
+function checkOpenRuns(_: Ledger, job: JobRecord): Obstacle | null {
+  return hasTooManyRuns(job) ? stoppedBy(because('too_many_runs')) : null;
+}
+
+function checkHeartbeat(_: Ledger, job: JobRecord): Obstacle | null {
+  return job.heartbeat === null ? null : { type: 'ping' };
+}
+
+function checkQueue(ledger: Ledger, job: JobRecord, { run }: StartRequest): Obstacle | null {
+  if (job.concurrency !== 'queue' || job.openRuns === 0) return null;
+  const most = job.queueLimit ?? 1;
+  const hasPlace = job.runsWaiting < most || takesTurns(job, run) || alwaysGetsPlace(ledger, run);
+  return hasPlace ? null : stoppedBy(because('queue_limit', most));
+}
+
+function checkCapacity(ledger: Ledger, job: JobRecord, { origin }: StartRequest): Obstacle | null {
+  if (origin.type === 'manual') return stoppedBy(queueFull(ledger, job, origin.command.targets));
+  assert(origin.type === 'schedule', 'other runs get their nodes later');
+  const { targets, absentNodes = [], isOverloaded } = origin.launch;
+  const getsNodesLater = targets.length + absentNodes.length === 0 || (isExclusive(job) && job.openRuns > 0);
+  if (getsNodesLater) return null;
+  const isTooMuch = isOverloaded === true && ledger.hasRules(release09Level);
+  return stoppedBy(isTooMuch ? overloadOf(ledger, job, targets) : queueFull(ledger, job, targets));
+}

@@ -1,0 +1,96 @@
+import { assert, assertNever } from '../../../common/assert.ts';
+import { wallMsOf } from '../../../common/units.ts';
+import type { Change } from '../../machine/changes.ts';
+import { release09Level } from '../../machine/command-levels.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { recordAbsence, recordNotRepeated, recordUnstartedPlan, skippedAt, withDebt } from '../absences.ts';
+import { concludeAbsence, concludeMissed, unrepeatedOf } from '../conclude-run.ts';
+import { type PlannedRecord, withoutStart } from '../plan-ledger.ts';
+import { forPlan, withoutRepair } from '../purposes.ts';
+import { isNotDone, reasonRows } from '../reason-rows.ts';
+import type { Reason } from '../reasons.ts';
+import { isTrialRun } from '../runs.ts';
+import type { Fate, NewRun, RunOrigin, StartRequest } from './requests.ts';
+
+/** Records that a request gets no run. If its work remains to be done, that is listed, and its children are blocked. */
+export function turnAway(ledger: Ledger, { origin, run }: StartRequest, given: Reason, out: Change[]): Fate {
+  const reason = withDebt(ledger, run, given, origin.type === 'held_delivery');
+  switch (origin.type) {
+    case 'schedule':
+    case 'parents':
+    case 'held_delivery':
+    case 'ping':
+    case 'silence':
+      record(ledger, run, reason, out);
+      return conclude(ledger, run, reason, out);
+    case 'delivery':
+      record(ledger, run, reason, out);
+      return ledger.hasRules(release09Level) ? conclude(ledger, run, reason, out) : { type: 'refused', reason };
+    case 'past_due_times':
+      return turnAwayDueTimes(ledger, run, origin, reason, out);
+    case 'end_of_pause': {
+      const fate = conclude(ledger, run, reason, out);
+      recordNotRepeated(ledger, run.job, run.scheduledAtMs, reason, run.nowNs, out);
+      return fate;
+    }
+    case 'plan':
+      return turnAwayPlan(ledger, run, origin.planned, reason, out);
+    case 'rerun':
+      // Users find the reason in the steps of a rerun. For a backfill, they look at the job.
+      if (origin.kind !== 'rerun') recordNotRepeated(ledger, run.job, run.scheduledAtMs, reason, run.nowNs, out);
+      return { type: 'refused', reason };
+    case 'manual':
+      // Dkron's response to a job that is saved and run at once doesn't say that the run has found no node.
+      if (origin.command.notesRefusal === true && reasonRows[reason.code].subject === 'nodes')
+        record(ledger, { ...run, startedBy: undefined }, { ...reason, request: 'manual' }, out);
+      return { type: 'refused', reason };
+    case 'bulk_change':
+      return { type: 'refused', reason };
+    default:
+      return assertNever(origin);
+  }
+}
+
+function record(ledger: Ledger, { job, scheduledAtMs, cause, startedBy }: NewRun, reason: Reason, out: Change[]): void {
+  const kind = reason.code === 'unheard' ? 'missed' : 'skipped';
+  recordAbsence(ledger, { ...skippedAt(job, scheduledAtMs, reason, cause), kind, startedBy }, out);
+}
+
+function conclude(ledger: Ledger, run: NewRun, reason: Reason, out: Change[]): Fate {
+  if (!isNotDone(reason)) return { type: 'skipped', reason };
+  const { job, purpose, scheduledAtMs: atMs, follows, input } = run;
+  assert(purpose !== undefined, 'work that is listed must have a purpose');
+  const work = { job, purpose: withoutRepair(purpose), atMs, ...(follows && { follows }), ...(input && { input }) };
+  concludeAbsence(ledger, { ...work, recordedMs: wallMsOf(run.nowNs), reason }, out);
+  return { type: 'not_done', reason };
+}
+
+function turnAwayDueTimes(
+  ledger: Ledger,
+  run: NewRun,
+  { due, nextMs }: Extract<RunOrigin, { type: 'past_due_times' }>,
+  reason: Reason,
+  out: Change[],
+): Fate {
+  const { job } = run;
+  if (!isNotDone(reason)) {
+    assert(due.count === 1, 'a user only skips one due time');
+    record(ledger, run, reason, out);
+    return { type: 'skipped', reason };
+  }
+  recordAbsence(ledger, { ...due, job, kind: 'missed', reason, cause: 'schedule', isDue: true }, out);
+  concludeMissed(ledger, { job, reason, recordedMs: wallMsOf(run.nowNs) }, due, nextMs, out);
+  return { type: 'not_done', reason };
+}
+
+function turnAwayPlan(ledger: Ledger, { nowNs }: NewRun, planned: PlannedRecord, given: Reason, out: Change[]): Fate {
+  const nowMs = wallMsOf(nowNs);
+  const ended = withoutStart(planned, given, nowMs);
+  ledger.runs.plans.addEnded(ended);
+  recordUnstartedPlan(ledger, ended, given, out);
+  const reason = { ...given, request: 'plan' } as const;
+  if (isTrialRun(planned)) return { type: 'skipped', reason };
+  const work = unrepeatedOf(ended, forPlan(planned.scheduledAtMs, planned.plan), nowMs);
+  concludeAbsence(ledger, { ...work, reason }, out);
+  return { type: 'not_done', reason };
+}

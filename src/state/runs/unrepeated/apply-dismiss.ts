@@ -1,0 +1,35 @@
+import type { JobName, WallMs } from '../../../common/units.ts';
+import { type CommandResult, DONE } from '../../machine/command-results.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { endMissesOf } from '../../problems/apply-findings.ts';
+import { awaitsAll } from '../chains/after.ts';
+import { dropBlockedCycle } from '../chains/apply-after.ts';
+import type { Dismiss } from '../command-fields.ts';
+import { because } from '../reasons.ts';
+import type { WorkRef } from '../records.ts';
+import { settle } from './settle-work.ts';
+import { dropCounted } from './unrepeated-ledger.ts';
+import { unrepeatedRuns } from './unrepeated-reads.ts';
+
+const textOf = ({ forMs, id }: WorkRef): string => `${forMs} ${id}`;
+
+/** Removes work that nobody needs from the list. Work that is no longer listed is ignored. */
+export function applyDismiss(ledger: Ledger, { items, nowMs }: Dismiss): CommandResult {
+  for (const { job, works, includesCounted } of items) {
+    const name = ledger.currentName(job);
+    dismiss(ledger, name, works, nowMs);
+    if (includesCounted) dropCounted(ledger, name, Number.POSITIVE_INFINITY);
+    if (ledger.job(name)?.unrepeated === null) endMissesOf(ledger, name, nowMs);
+  }
+  return DONE;
+}
+
+function dismiss(ledger: Ledger, name: JobName, works: readonly WorkRef[], nowMs: WallMs): void {
+  const job = ledger.job(name);
+  if (job?.unrepeated == null) return;
+  const chosen = new Set(works.map(textOf));
+  const runs = unrepeatedRuns(ledger.runs.reads, name).filter(({ purpose }) => chosen.has(textOf(purpose)));
+  settle(ledger, name, runs, because('dismissed', ledger.requester));
+  if (!awaitsAll(job)) return;
+  for (const { purpose, state } of runs) if (state === 'blocked') dropBlockedCycle(ledger, job, purpose, nowMs);
+}

@@ -1,0 +1,34 @@
+import type { JobRecord } from '../../jobs/records.ts';
+import { sourceOf } from '../purposes.ts';
+import { because, type Reason } from '../reasons.ts';
+import type { RunInput, WorkRef } from '../records.ts';
+
+/** Whether a later run of the job makes earlier ones unnecessary. Carillon can't repeat the runs of a heartbeat. */
+export const needsOnlyLatest = ({ latestOnly, heartbeat }: Pick<JobRecord, 'latestOnly' | 'heartbeat'>): boolean =>
+  latestOnly ?? heartbeat !== null;
+
+/** Whether the job has succeeded for a later time. */
+export const isBeforeSuccess = ({ lastDone }: Pick<JobRecord, 'lastDone'>, { forMs }: WorkRef): boolean =>
+  forMs < (lastDone?.forMs ?? 0);
+
+/** Whether work may be unnecessary, but the job doesn't say. Pages and commands only mention it briefly. */
+export const isEarlierRun = (job: Pick<JobRecord, 'latestOnly' | 'heartbeat' | 'lastDone'>, work: WorkRef): boolean =>
+  job.latestOnly === null && job.heartbeat === null && isBeforeSuccess(job, work);
+
+interface SomeWork {
+  readonly purpose: WorkRef;
+  readonly input?: RunInput | undefined;
+}
+
+/**
+ * Returns why a delivery, or a cycle that it has begun, must not be repeated. That could deploy an old commit over a new
+ * one, unless the job says that each delivery counts.
+ */
+export function findOutdatedReason(
+  job: Pick<JobRecord, 'latestOnly' | 'lastDone'>,
+  { purpose, input }: SomeWork,
+): Reason | null {
+  const isDelivered = sourceOf(purpose) === 'delivery' || input?.delivery !== undefined;
+  if (!isDelivered || job.latestOnly === false || !isBeforeSuccess(job, purpose)) return null;
+  return because(job.latestOnly === true ? 'superseded' : 'outdated');
+}
