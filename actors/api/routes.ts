@@ -43,6 +43,7 @@ import { acknowledgementRoutes } from './problems/acknowledgements.ts';
 import { problemAccountRoutes } from './problems/problem-account.ts';
 import { problemRoutes } from './problems/routes.ts';
 import { backfillRoutes } from './reruns/backfill.ts';
+import { dismissRoutes } from './reruns/dismiss.ts';
 import { unrepeatedRoutes } from './reruns/not-repeated.ts';
 import { rerunRoutes } from './reruns/reruns.ts';
 import { busyRoutes } from './runs/busy.ts';
@@ -130,6 +131,7 @@ export const routes: readonly Route[] = [
   ...takeOverRoutes,
   ...rerunRoutes,
   ...unrepeatedRoutes,
+  ...dismissRoutes,
   ...rehearsalRoutes,
   ...runReportRoutes,
   ...runDetailRoutes,

@@ -31,11 +31,11 @@ import { commandLevel } from '../../src/state/machine/command-levels.ts';
 import type { Origin } from '../../src/state/machine/command-results.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { outputLimits } from '../../src/state/outputs/limits.ts';
-import { deletedJob, executionStart } from '../../src/state/runs/apply-launch.ts';
-import { waitingWorkOf } from '../../src/state/runs/begin-launch.ts';
+import { deletedJob, executionStart } from '../../src/state/runs/execution-start.ts';
 import { dateOfRun, fillRunDates } from '../../src/state/runs/fill-run-dates.ts';
 import { placementOf } from '../../src/state/runs/launch-rules.ts';
 import type { AttachRefusal, BusyExecution, RefusedAttach } from '../../src/state/runs/node-messages.ts';
+import { dispatchedWork } from '../../src/state/runs/open-attempt.ts';
 import { keyOfRun } from '../../src/state/runs/records.ts';
 import { hasRunDates } from '../../src/state/runs/run-dates.ts';
 import { resolvePlaceholders } from '../../src/state/runs/run-placeholders.ts';
@@ -402,7 +402,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     const work = this.#reader
       .list('work')
       .map((item) =>
-        waitingWorkOf(item, this.#reader.job(item.job), this.#reader.get('runs', keyOfRun(item.job, item.runStamp))),
+        dispatchedWork(item, this.#reader.job(item.job), this.#reader.get('runs', keyOfRun(item.job, item.runStamp))),
       );
     this.#knownIndex = logIndex(Math.max(this.#knownIndex, this.#reader.appliedIndex()));
     this.#begunTerm = term;

@@ -3,6 +3,7 @@ import { compareInstants, wallMs, wallMsOfInstant } from '../../../src/common/un
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { actionsOfKind } from '../../../src/state/runs/actions.ts';
 import { blockingParents } from '../../../src/state/runs/chains/after.ts';
 import { countUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import type { Services } from '../server/services.ts';
@@ -11,12 +12,25 @@ import type { Services } from '../server/services.ts';
 export function healthJson({ state, rules }: Pick<Services, 'state' | 'rules'>, name: JobName, json: string) {
   const progress = state.get('progress', name);
   // Reading the definition takes much longer, and most jobs don't need it.
-  const job = progress?.blocked != null || json.includes('"starts_at":"') ? state.job(name) : undefined;
+  const isSpecial = progress?.blocked != null || json.includes('"starts_at":"') || json.includes('"heartbeat":{');
+  const job = isSpecial ? state.job(name) : undefined;
+  const { unrepeated = null, lastDone = null } = progress ?? {};
+  const isBehindSuccess = unrepeated !== null && unrepeated.latestMs < (lastDone?.forMs ?? 0);
+  const isUndecided = isBehindSuccess && job?.heartbeat == null && !/"latest_only":(?:true|false)/.test(json);
   return {
     blocked_by: (job && blockingParents(job)) ?? undefined,
     not_repeated: (progress && countUnrepeated(progress)) || undefined,
+    only_earlier: isUndecided || undefined,
     first_due: job && firstDueOf(rules, job),
+    actions: actionsOfKind({ runsElsewhere: job?.heartbeat != null, ...timingIn(json) }),
   };
+}
+
+/** Reads two keys without parsing the text. Users can have the same names in maps, but not in these places. */
+function timingIn(json: string): { readonly schedule: string; readonly parentJob: string } {
+  const [, schedule = ''] = /"schedule":"([^"]*)"/.exec(json) ?? [];
+  const [, parentJob = ''] = /"parent_job":"([^"]*)","processors"/.exec(json) ?? [];
+  return { schedule, parentJob };
 }
 
 /** Returns the first due time of a job whose `starts_at` is in the future. */

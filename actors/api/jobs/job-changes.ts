@@ -12,6 +12,7 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import type { AuditReads } from '../../../src/state/access/access.ts';
 import type { Requester } from '../../../src/state/access/records.ts';
+import { undecidedFlags } from '../../../src/state/jobs/definition/defined-part.ts';
 import { draftOfStored, versionJson } from '../../../src/state/jobs/definition/job-json.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { readVersion } from '../../../src/state/jobs/job-changes.ts';
@@ -233,7 +234,7 @@ const computedKeys: ReadonlySet<string> = new Set(
 function settingsOf(job: Version | null): ReadonlyMap<string, string> {
   const settings = new Map<string, string>();
   const add = (path: string, value: unknown): void => {
-    if (value === null || value === '' || value === false) return;
+    if (value === null || value === '' || (value === false && !undecidedFlags.has(path))) return;
     if (typeof value !== 'object' || Array.isArray(value)) {
       settings.set(path, typeof value === 'string' ? value : JSON.stringify(value));
       return;

@@ -15,6 +15,7 @@ import {
   time,
 } from '../../../src/encoding/json-schema.ts';
 import { type FieldType, keyOf, namedFields, type Part } from '../../../src/state/jobs/job-fields.ts';
+import { jobActions } from '../../../src/state/runs/actions.ts';
 
 const described = (schema: Schema, about: string): Schema => ({ ...schema, description: about });
 
@@ -44,6 +45,11 @@ const stateProperties = {
   waits_for: optional(awaitedParents),
   paused_after_failures: optional(pausedAfterFailures),
   skips_next: optional(skipsNext),
+  waiting_deliveries: optional({
+    ...count,
+    description:
+      'Number of webhook deliveries that wait for the end of a pause, or for earlier ones. Omitted if there are none.',
+  }),
 };
 
 export const jobSchema = named(
@@ -66,6 +72,14 @@ export const listedJobSchema = named('ListedJob', {
     not_repeated: optional({
       ...count,
       description: 'Number of runs of the last seven days whose work was not done. Omitted if there are none.',
+    }),
+    only_earlier: optional({
+      ...flag,
+      description: 'Set if the job has succeeded after all of these runs, and has no `latest_only`.',
+    }),
+    actions: optional({
+      ...listOf(oneOf(jobActions)),
+      description: 'How users can start this kind of job. A disabled job has to be enabled first.',
     }),
     first_due: optional({
       ...time,

@@ -91,7 +91,7 @@ const shownData = unchecked({
     ...integer(0, limits.runsPerListedJob),
     description: 'Include this number of latest executions, newest first, and what `health` includes.',
   },
-  health: { ...flag, description: 'Include `blocked_by`, `not_repeated` and `first_due`.' },
+  health: { ...flag, description: 'Include `actions`, `blocked_by`, `not_repeated` and `first_due`.' },
   secrets: {
     ...oneOf(['shown']),
     description: 'Include secrets such as passwords, which are hidden by default.',

@@ -22,9 +22,11 @@ import { everyJob, selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { findProblem, partKey } from '../../../src/state/problems/problem-reads.ts';
 import { unrepeatedInProblem } from '../../../src/state/problems/unrepeated-work.ts';
+import { actionsOfListed, runActions } from '../../../src/state/runs/actions.ts';
 import { explainSkip } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
+import { isBeforeSuccess, isEarlierRun } from '../../../src/state/runs/unrepeated/latest-only.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { unrepeatedStates } from '../../../src/state/runs/unrepeated/records.ts';
 import {
@@ -47,6 +49,8 @@ interface Selection {
   readonly selector: JobSelector;
   readonly problem: string | undefined;
   readonly isLatestOnly: boolean;
+  /** Only the earlier runs (see `isEarlierRun`), or only the others. Undefined for both. */
+  readonly earlier?: boolean | undefined;
 }
 
 type Reads = Pick<StateReads, 'get' | 'scan' | 'job' | 'listedJob'>;
@@ -69,10 +73,40 @@ function isSelected(state: Reads, selector: JobSelector, name: JobName): boolean
   return job !== undefined && selectsJob(selector, job);
 }
 
+/** Separates the runs of one job that a later success may have made unnecessary. */
+function splitByAge(
+  state: Reads,
+  runs: readonly UnrepeatedRun[],
+): Readonly<Record<'earlier' | 'current', readonly UnrepeatedRun[]>> {
+  const [first] = runs;
+  const progress = first && state.get('progress', first.job);
+  const hasSucceededSince = progress !== undefined && runs.some(({ purpose }) => isBeforeSuccess(progress, purpose));
+  const job = first && hasSucceededSince ? state.job(first.job) : undefined;
+  if (job === undefined) return { earlier: [], current: runs };
+  const isEarlier = ({ purpose }: UnrepeatedRun): boolean => isEarlierRun(job, purpose);
+  return { earlier: runs.filter(isEarlier), current: runs.filter((run) => !isEarlier(run)) };
+}
+
+/** Returns how many runs of one job a rerun would start. A blocked run starts by itself after its parents. */
+function countRepeatable(state: Reads, runs: readonly UnrepeatedRun[]): number {
+  const own = runs.filter(({ blockedBy = [] }) => blockedBy.length === 0);
+  const [first] = own;
+  if (first === undefined) return 0;
+  const mayBeRefused = own.some(({ purpose }) => purpose.id !== '') || state.get('pings', first.job) !== undefined;
+  const job = mayBeRefused ? state.job(first.job) : undefined;
+  return job === undefined ? own.length : own.filter((run) => actionsOfListed(job, run).includes('rerun')).length;
+}
+
+export const earlierFlag = {
+  ...flag,
+  description:
+    '`true`: only runs of jobs without `latest_only` that have succeeded since. `false`: only the other runs.',
+};
+
 /** Returns the selected runs, job by job. They are only read while the result is iterated. */
 export function selectUnrepeated(
   state: Reads,
-  { prefixes, selector, problem: id, isLatestOnly }: Selection,
+  { prefixes, selector, problem: id, isLatestOnly, earlier }: Selection,
 ): Iterable<readonly UnrepeatedRun[]> {
   const problem = id === undefined ? undefined : (findProblem(state, id) ?? refuse('problem_not_found'));
   const select = (all: readonly UnrepeatedRun[]): readonly UnrepeatedRun[] => {
@@ -87,8 +121,11 @@ export function selectUnrepeated(
     for (const name of selector.names.filter(isJobName)) yield unrepeatedRuns(state, name);
   }
   function* read(): Generator<readonly UnrepeatedRun[]> {
-    for (const all of selector.names.length > 0 ? ofNamedJobs() : unrepeatedByJob(state))
-      yield isLatestOnly ? select(all).slice(-1) : select(all);
+    for (const all of selector.names.length > 0 ? ofNamedJobs() : unrepeatedByJob(state)) {
+      const selected = select(all);
+      const runs = earlier === undefined ? selected : splitByAge(state, selected)[earlier ? 'earlier' : 'current'];
+      yield isLatestOnly ? runs.slice(-1) : runs;
+    }
   }
   return read();
 }
@@ -110,36 +147,44 @@ export const unrepeatedSchema = named(
     }),
     reason: optional({ ...text, description: 'Why the run did not start.' }),
     is_heartbeat: optional({ ...flag, description: 'Set if the run can only be repeated where the job runs.' }),
+    is_earlier: optional({ ...flag, description: 'Set if the job has succeeded since, and has no `latest_only`.' }),
+    actions: { ...listOf(oneOf(runActions)), description: 'What users can do with the run.' },
   }),
 );
 
-export const unrepeatedJson = (sources: DateSources, run: UnrepeatedRun): ValueOf<typeof unrepeatedSchema> => ({
-  job: run.job,
-  id: run.purpose.id,
-  state: run.state,
-  scheduled_at: timeOf(run.atMs),
-  expires_at: timeOf(expiryOf(run)),
-  run: run.runStamp === undefined || run.state === 'missed' ? undefined : runId(run.runStamp),
-  key: run.follows === undefined ? run.purpose.key : undefined,
-  params:
-    Object.keys(run.input?.params ?? {}).length > 0
-      ? repeatedParams(sources, run.job, run.purpose, run.input?.params)
-      : undefined,
-  nodes: run.nodes,
-  reason: run.reason && explainSkip(run.reason).text,
-  is_heartbeat: sources.state.job(run.job)?.heartbeat ? true : undefined,
-});
+export function unrepeatedJson(sources: DateSources, run: UnrepeatedRun): ValueOf<typeof unrepeatedSchema> {
+  const job = sources.state.job(run.job);
+  return {
+    job: run.job,
+    id: run.purpose.id,
+    state: run.state,
+    scheduled_at: timeOf(run.atMs),
+    expires_at: timeOf(expiryOf(run)),
+    run: run.runStamp === undefined || run.state === 'missed' ? undefined : runId(run.runStamp),
+    key: run.follows === undefined ? run.purpose.key : undefined,
+    params:
+      Object.keys(run.input?.params ?? {}).length > 0
+        ? repeatedParams(sources, run.job, run.purpose, run.input?.params)
+        : undefined,
+    nodes: run.nodes,
+    reason: run.reason && explainSkip(run.reason).text,
+    is_heartbeat: job?.heartbeat ? true : undefined,
+    is_earlier: job && isEarlierRun(job, run.purpose) ? true : undefined,
+    actions: job === undefined ? [] : actionsOfListed(job, run),
+  };
+}
 
 const listUnrepeated = route('GET /v1/not-repeated-runs', {
   id: 'getNotRepeatedRuns',
   summary:
-    'List the runs of the last seven days that failed, were missed or were blocked, and that no run has repeated successfully.',
+    'List the runs of the last seven days whose work is not done, because they failed, were missed or were blocked.',
   access: 'viewer of their jobs',
   isQueryStrict: true,
   query: {
     job: { ...text, description: 'Only runs of this job.' },
     owner: { ...text, description: 'Only runs of jobs of this owner.' },
     problem: { ...text, description: 'Only runs of the problem with this ID.' },
+    earlier: earlierFlag,
     limit: { ...integer(0, runLimits.listedLaunches), default: 100, description: 'Maximum number of runs.' },
   },
   answers: {
@@ -149,6 +194,8 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
         runs: listOf(unrepeatedSchema),
         total: { ...count, description: 'Number of listed runs, regardless of `limit`.' },
         jobs: { ...count, description: 'Number of their jobs.' },
+        repeatable: { ...count, description: 'Number of listed runs that a rerun starts itself.' },
+        earlier: { ...count, description: 'Number of runs with `is_earlier`, regardless of the parameter `earlier`.' },
         older: {
           ...count,
           description:
@@ -159,7 +206,7 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
   },
   errors: ['query_invalid', 'problem_not_found'],
   handle(
-    { query: { job, owner = '', problem, limit }, caller },
+    { query: { job, owner = '', problem, earlier, limit }, caller },
     services: Pick<Services, 'state' | 'rules' | 'after'>,
   ) {
     const { state, after } = services;
@@ -172,14 +219,18 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
     });
     function* read() {
       let latest: UnrepeatedRun[] = [];
-      const counts = { total: 0, jobs: 0, older: 0 };
+      const counts = { total: 0, jobs: 0, repeatable: 0, earlier: 0, older: 0 };
       const cut = (): UnrepeatedRun[] => latest.sort((a, b) => b.atMs - a.atMs).slice(0, limit);
       let read = 0;
-      for (const runs of selected) {
+      for (const all of selected) {
+        const byAge = splitByAge(state, all);
+        const runs = earlier === undefined ? all : byAge[earlier ? 'earlier' : 'current'];
+        counts.earlier += byAge.earlier.length;
+        counts.repeatable += countRepeatable(state, runs);
         const own = runs[0] && problem === undefined ? state.get('progress', runs[0].job) : undefined;
         counts.total += runs.length;
         counts.jobs += Number(runs.length > 0);
-        counts.older += own === undefined ? 0 : countUnrepeated(own) - runs.length;
+        counts.older += own === undefined ? 0 : countUnrepeated(own) - all.length;
         if (latest.push(...runs) > 2 * limit) latest = cut();
         read += 1;
         if (read % JOBS_PER_SLICE === 0) yield;

@@ -38,7 +38,7 @@ import { refuse, reject } from '../server/refusals.ts';
 import { propose, type Reply, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import type { Writes } from '../server/writes.ts';
-import { selectUnrepeated } from './not-repeated.ts';
+import { earlierFlag, selectUnrepeated } from './not-repeated.ts';
 import { plannedJobs } from './planned-jobs.ts';
 import type { DateSources } from './repeated-params.ts';
 import {
@@ -84,10 +84,11 @@ const wishMembers = {
   }),
   not_repeated: optional({
     ...flag,
-    description: 'Selects all runs of the selected jobs that were not repeated, instead of a period.',
+    description: 'Selects all runs of the selected jobs whose work is not done, instead of a period.',
   }),
   problem: optional({ ...text, description: 'Like `not_repeated`, for the runs of the problem with this ID.' }),
   latest: optional({ ...flag, description: 'With `not_repeated` or `problem`: only the latest run of each job.' }),
+  earlier: optional(earlierFlag),
   plan: optional({ ...text, description: 'The `id` of the plan.' }),
   at_once: optional(atOnce),
 };
@@ -186,7 +187,11 @@ const startRerun = route('POST /v1/reruns', {
   },
 });
 
-function proposeInOrder<Body>(writes: Writes, commands: readonly Command[], then: () => Reply<Body>): Reply<Body> {
+export function proposeInOrder<Body>(
+  writes: Writes,
+  commands: readonly Command[],
+  then: () => Reply<Body>,
+): Reply<Body> {
   const [first, ...rest] = commands;
   return first === undefined ? then() : propose(writes, first, () => proposeInOrder(writes, rest, then));
 }
@@ -196,7 +201,7 @@ const planned =
   <Body>(
     { state, rules, nowMs, after }: Planning,
     caller: Caller | null,
-    { runs, not_repeated: isListed, problem, latest }: Wish,
+    { runs, not_repeated: isListed, problem, latest, earlier }: Wish,
     request: RerunRequest,
     make: (plan: RerunPlan) => Reply<Body>,
   ): Reply<Body> =>
@@ -211,6 +216,7 @@ const planned =
       selector: request.selector,
       problem,
       isLatestOnly: latest === true,
+      earlier,
     });
     const work =
       runs !== undefined
@@ -368,11 +374,12 @@ function requestIn(body: Wish, { rules, nowMs }: Pick<Services, 'rules' | 'nowMs
     if ([from, to, body.states, body.skip_recovered].some((one) => one !== undefined))
       reject(
         body.problem === undefined ? 'not_repeated' : 'problem',
-        'not_repeated and problem can only be combined with selector, latest, plan and at_once',
+        'not_repeated and problem can only be combined with selector, latest, earlier, plan and at_once',
       );
     return { fromMs: wallMs(now - runLimits.outcomeDays * 86_400_000), toMs: now, causes, selector, skipsRecovered };
   }
   if (body.latest !== undefined) reject('latest', 'latest can only be used with not_repeated or problem');
+  if (body.earlier !== undefined) reject('earlier', 'earlier can only be used with not_repeated or problem');
   const timeIn = (field: string, given = ''): WallMs =>
     readLocalTime(given, zoneOfJob(rules), now, 'latest') ??
     reject(

@@ -18,6 +18,7 @@ import { isDotSegment } from '../../../src/state/jobs/params.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { isSamePlan, otherTimeMessage } from '../../../src/state/runs/apply-planned-run.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
+import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import {
   findPlan,
   hasFailedToStart,
@@ -27,10 +28,13 @@ import {
   recordOfPlan,
 } from '../../../src/state/runs/plan-ledger.ts';
 import { failedPlans, upcomingRefs } from '../../../src/state/runs/planned-runs.ts';
+import { forPlan } from '../../../src/state/runs/purposes.ts';
 import { because } from '../../../src/state/runs/reasons.ts';
 import { dueOutcomes, type PlannedRun } from '../../../src/state/runs/records.ts';
 import { isRunKey, reusedKeyMessage } from '../../../src/state/runs/run-keys.ts';
+import { isFailedResult } from '../../../src/state/runs/run-results.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
+import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { isListed } from '../access/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
@@ -63,7 +67,10 @@ const plannedRun = objectOf({
   reason: { ...text, description: 'Why the run could not start when it was due. Empty if it is still planned.' },
   ...perhapsExplained,
   run: optional({ ...text, description: 'Id of the run, once it has started.' }),
-  result: optional({ ...oneOf(dueOutcomes), description: 'How the run has ended.' }),
+  result: optional({
+    ...oneOf(dueOutcomes),
+    description: 'How the run has ended, or `succeeded` if a rerun has done its work.',
+  }),
   ended_at: optional(time),
   definition: {
     ...constant('at_start'),
@@ -215,7 +222,8 @@ function listRuns(
   const { state, after } = services;
   const fromMs = from === undefined ? 0 : Date.parse(from);
   if (!(fromMs >= 0)) reject('from', '`from` must be a time such as 2026-12-24T22:00:00Z');
-  const failed = from === undefined ? failedPlans(state).filter(isWanted) : [];
+  const failed =
+    from === undefined ? failedPlans(state).filter((run) => isWanted(run) && !isSettled(services, run)) : [];
   function* read() {
     const runs = failed.slice(start, end);
     const lastEnd = Math.min(end, Math.max(start, failed.length) + limits.listedPlans);
@@ -272,7 +280,27 @@ const cancelPlannedRun = route('DELETE /v1/jobs/:job/planned-runs/:run', {
   },
 });
 
-function plannedRunJson({ state, rules }: Reads, run: PlannedRecord): ValueOf<typeof plannedRun> {
+/** Whether a rerun has done the work of a planned run that had failed or couldn't start. */
+function isRepaired({ state, rules }: Reads, { job, result, scheduledAtMs, runStamp, plan }: PlannedRecord): boolean {
+  const stored = isFailedResult(result) || result === 'missed' ? state.job(job) : undefined;
+  if (stored === undefined || findUnrepeated(state, stored, forPlan(scheduledAtMs, plan)) !== undefined) return false;
+  return new StoredOutcomes(state, job, rules).isRepeated(scheduledAtMs, runStamp || undefined);
+}
+
+function isSettled(services: Reads, run: PlannedRecord): boolean {
+  const { state, rules } = services;
+  const stored = state.job(run.job);
+  if (stored === undefined || findUnrepeated(state, stored, forPlan(run.scheduledAtMs, run.plan)) !== undefined)
+    return false;
+  return (
+    isRepaired(services, run) || new StoredOutcomes(state, run.job, rules).settlementOf(run.scheduledAtMs) !== undefined
+  );
+}
+
+function plannedRunJson(services: Reads, given: PlannedRecord): ValueOf<typeof plannedRun> {
+  const { state, rules } = services;
+  const { reason: _, ...withoutReason } = given;
+  const run: PlannedRecord = isRepaired(services, given) ? { ...withoutReason, result: 'succeeded' } : given;
   const { plan, job, runStamp, result, scheduledAtMs, endedAtMs, input, startedBy } = run;
   const zoned = (atMs: WallMs): string =>
     formatInstant(instantOfMs(atMs), rules.offsetSeconds(state.job(job)?.timezone ?? '', instantOfMs(atMs)));
@@ -287,7 +315,7 @@ function plannedRunJson({ state, rules }: Reads, run: PlannedRecord): ValueOf<ty
     at: zoned(scheduledAtMs),
     params: input?.params ?? {},
     by: startedBy?.who ?? '',
-    state: isUnrun ? 'not_run' : isCancelled ? 'cancelled' : runStamp === 0n ? 'planned' : 'started',
+    state: isUnrun ? 'not_run' : isCancelled ? 'cancelled' : runStamp === 0n && result === null ? 'planned' : 'started',
     reason: reasonText(reason),
     ...(reason && explainedJson(reason)),
     run: runStamp === 0n ? undefined : runId(runStamp),

@@ -14,9 +14,12 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { configKeys } from '../../../src/state/jobs/executor-keys.ts';
 import { readFailure } from '../../../src/state/problems/stored-failure.ts';
+import { actionsOfRun, runActions } from '../../../src/state/runs/actions.ts';
+import { purposeOf } from '../../../src/state/runs/purposes.ts';
 import type { ExecutionRecord, RunRef } from '../../../src/state/runs/records.ts';
 import { hasSucceeded, lastAttempts } from '../../../src/state/runs/run-results.ts';
 import { isTrialRun, runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
+import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { type Caller, mayAccessJob } from '../access/authentication.ts';
 import { changesOf } from '../jobs/job-changes.ts';
 import { failedNodesOf } from '../reruns/failed-nodes.ts';
@@ -55,6 +58,7 @@ const runProperties = {
     ...listOf(either(recentExecutionSchema, waitingExecutionSchema)),
     description: 'The attempts on all nodes. A retry that is still to come has the state `waiting`.',
   },
+  actions: { ...listOf(oneOf(runActions)), description: 'What users can do with the run.' },
   repeated_by: optional(repeatedBy),
   exit_code: optional({ ...count, description: 'Exit code of the last attempt, if its program has exited by itself.' }),
   values: optional({ ...stringMap, description: 'The values that the last attempt has returned.' }),
@@ -165,7 +169,10 @@ function exitCodeOf({ state }: RunReads, attempt: ExecutionRecord): number | und
 function runJson(services: RunReads, job: JobName, situation: RunSituation): ValueOf<typeof runSchema> {
   const { record, runs, waiting, repetition, waitedFor, atMs } = situation;
   const { outcome, answer } = reachVerdict(situation);
-  const owner = services.state.job(job)?.owner ?? '';
+  const stored = services.state.job(job);
+  const owner = stored?.owner ?? '';
+  const purpose = purposeOf(record);
+  const listed = stored && purpose ? findUnrepeated(services.state, stored, purpose) : undefined;
   const attempts = [
     ...runs.map(recentExecutions(services)),
     ...waiting.map((work) => waitingJson(services, work, owner)),
@@ -183,6 +190,7 @@ function runJson(services: RunReads, job: JobName, situation: RunSituation): Val
     answer,
     waited: waitedFor === null ? undefined : waitTexts[waitedFor].past(situation),
     attempts,
+    actions: stored === undefined ? [] : actionsOfRun(stored, record, listed),
     exit_code: last && exitCodeOf(services, last),
     values: last?.values,
     repeated_by: shownRepetition(services, repetition),

@@ -37,6 +37,8 @@ export function pingFacts({ definition, pings, times }: Situation): readonly Fac
 
 const outcomeTexts: Readonly<Record<InboundRequest['outcome'], string>> = {
   started: 'started a run',
+  waiting: 'had to wait',
+  not_done: 'got no run, and is listed as not done',
   duplicate: 'was a duplicate',
   ignored: 'was ignored',
   skipped: 'was skipped',

@@ -1,7 +1,7 @@
 import { wallMs, wallMsOf } from '../../../../src/common/units.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
 import { onNodeOf } from '../../../../src/state/inbound/records.ts';
-import { hadNoResult } from '../../../../src/state/runs/endings.ts';
+import { hadNoResult } from '../../../../src/state/runs/ending-rows.ts';
 import { describeEnd } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
 import { isBlocked, isPause } from '../../../../src/state/runs/reasons.ts';

@@ -3,7 +3,7 @@ import { capital } from '../../../../src/notifications/problem-titles.ts';
 import { hasDueTimes } from '../../../../src/schedule/kinds.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
 import { noNode, onNodeOf } from '../../../../src/state/inbound/records.ts';
-import { hadNoResult } from '../../../../src/state/runs/endings.ts';
+import { hadNoResult } from '../../../../src/state/runs/ending-rows.ts';
 import { describeEnd, startsAfter } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { describeNextAttempt, nextAttemptOf } from '../../../../src/state/runs/explanations/next-attempt.ts';
 import { describeSkip, reasonText } from '../../../../src/state/runs/explanations/reason-texts.ts';
@@ -62,7 +62,7 @@ function verdictOnRun(situation: Situation): Verdict | null {
       start: runs.length === 0 ? 'Not started yet' : 'Not finished yet',
       child: 'Not started yet',
       retry: 'Failed and not retried yet',
-      rerun: 'Lost and not repeated yet',
+      rerun: 'Lost, and not done yet',
     };
     return { outcome: 'waiting', answer: `${state[work.reason]}: ${wait.present(situation)}`, decidedBy: wait.kind };
   }

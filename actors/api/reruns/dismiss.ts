@@ -1,0 +1,117 @@
+import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
+import { jobName, type WallMs } from '../../../src/common/units.ts';
+import { count, listOf, moment, objectOf, optional, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import { prefixesFor } from '../../../src/state/access/sessions.ts';
+import { everyJob, givenSelector } from '../../../src/state/jobs/job-selector.ts';
+import type { Command } from '../../../src/state/machine/commands.ts';
+import type { DismissItem } from '../../../src/state/runs/command-fields.ts';
+import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
+import { local } from '../access/authentication.ts';
+import { writeCodes } from '../server/documentation.ts';
+import { reject } from '../server/refusals.ts';
+import { route } from '../server/route.ts';
+import type { Services } from '../server/services.ts';
+import { earlierFlag, selectUnrepeated } from './not-repeated.ts';
+import { proposeInOrder } from './reruns.ts';
+
+/** Number of runs that one command dismisses, so that it takes only some milliseconds. */
+const RUNS_PER_COMMAND = 500;
+
+const wish = {
+  ...objectOf({
+    runs: optional({
+      ...listOf(objectOf({ job: text, scheduled_at: moment, id: optional(text) })),
+      maxItems: RUNS_PER_COMMAND,
+      description: 'These runs from `GET /v1/not-repeated-runs`. Without `id`, all runs with this time.',
+    }),
+    selector: optional({ ...givenSelector, description: 'All runs of these jobs. `{}` selects all jobs.' }),
+    problem: optional({ ...text, description: 'Only runs of the problem with this ID.' }),
+    earlier: optional(earlierFlag),
+    expected: optional({
+      ...count,
+      description: 'The number of runs that the user has seen. If another number is selected, nothing is dismissed.',
+    }),
+  }),
+  example: '{"selector":{"names":["report"]}}',
+};
+type Wish = ValueOf<typeof wish>;
+
+const dismissRuns = route('POST /v1/not-repeated-runs/dismiss', {
+  id: 'dismissRuns',
+  summary: 'Dismiss work that is not done and that nobody needs. It is no longer listed, and reruns leave it out.',
+  access: 'operator of their jobs',
+  body: wish,
+  invalid: 'rerun_invalid',
+  answers: { 200: ['The number of dismissed runs, and of their jobs.', objectOf({ runs: count, jobs: count })] },
+  errors: ['problem_not_found', 'plan_changed', 'servers_too_old', ...writeCodes],
+  handle({ body, caller }, { state, after, nowMs, writes }: Pick<Services, 'state' | 'after' | 'nowMs' | 'writes'>) {
+    const { problem, earlier, expected } = body;
+    const prefixes = prefixesFor(caller ?? local, 'operator');
+    const selected = selectUnrepeated(state, {
+      prefixes,
+      selector: selectorOf(body),
+      problem,
+      earlier,
+      isLatestOnly: false,
+    });
+    return ({ reply, refuse }) =>
+      runInSlices(itemsOf(selected, body), after, (items) => {
+        const runs = items.reduce((sum, { works }) => sum + works.length, 0);
+        const jobs = new Set(items.map(({ job }) => job)).size;
+        if ((expected ?? runs) !== runs)
+          return refuse({
+            code: 'plan_changed',
+            message: `${runs} runs are selected now: check the list, and try again`,
+          });
+        reply(() => proposeInOrder(writes, commandsOf(items, nowMs()), () => ({ runs, jobs })));
+      });
+  },
+});
+
+export const dismissRoutes = [dismissRuns];
+
+function selectorOf({ runs, selector, problem, earlier }: Wish) {
+  if (runs === undefined) {
+    if ((selector ?? problem) === undefined) reject('', 'say which runs to dismiss, with runs, selector or problem');
+    return selector ?? everyJob;
+  }
+  if ((selector ?? problem ?? earlier) !== undefined) reject('runs', 'runs can only be combined with expected');
+  if (runs.length === 0) reject('runs', 'runs must contain at least one run');
+  return { ...everyJob, names: [...new Set(runs.map(({ job }) => jobName(job)))] };
+}
+
+function* itemsOf(
+  selected: Iterable<readonly UnrepeatedRun[]>,
+  { runs: chosen, problem, earlier }: Wish,
+): TimeSliced<readonly DismissItem[]> {
+  const isChosen = ({ job, atMs, purpose }: UnrepeatedRun): boolean =>
+    chosen?.some((one) => one.job === job && one.scheduled_at === atMs && (one.id ?? purpose.id) === purpose.id) ??
+    true;
+  // The runs that are only counted are older than all listed ones.
+  const includesCounted = (chosen ?? problem) === undefined && earlier !== false;
+  const items: DismissItem[] = [];
+  for (const all of selected) {
+    const runs = all.filter(isChosen);
+    for (let at = 0; at < runs.length; at += RUNS_PER_COMMAND) {
+      const part = runs.slice(at, at + RUNS_PER_COMMAND);
+      const works = part.map(({ purpose: { forMs, id } }) => ({ forMs, id }));
+      if (part[0] !== undefined) items.push({ job: part[0].job, works, includesCounted });
+    }
+    if (runs.length > 0 && items.length % 100 === 0) yield;
+  }
+  return items;
+}
+
+function commandsOf(items: readonly DismissItem[], nowMs: WallMs): readonly Command[] {
+  const batches: DismissItem[][] = [];
+  let room = 0;
+  for (const item of items) {
+    if (item.works.length > room) {
+      batches.push([]);
+      room = RUNS_PER_COMMAND;
+    }
+    batches.at(-1)?.push(item);
+    room -= item.works.length;
+  }
+  return batches.map((batch) => ({ type: 'dismiss', nowMs, items: batch }));
+}
