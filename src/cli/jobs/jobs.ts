@@ -20,6 +20,7 @@ import {
 } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
 import { addBackfillCommand } from '../reruns/backfill.ts';
+import { addDismissCommand } from '../reruns/dismiss.ts';
 import { addRerunCommand } from '../reruns/rerun.ts';
 import { idOf, jobPath } from '../runs/execution-requests.ts';
 import { addPlannedCommand, addSkipCommand, plannedRunWarnings } from '../runs/planned-runs.ts';
@@ -49,12 +50,13 @@ export function jobDocument(job: AnyJob, time: TimeFormat): string {
   const children = listOf(job, 'dependent_jobs');
   const facts = [
     ['status', healthText(job) || 'not run yet'],
-    ['not repeated', job.not_repeated === undefined ? '' : quantity(numberOf(job, 'not_repeated'), 'run')],
+    ['not done', job.not_repeated === undefined ? '' : quantity(numberOf(job, 'not_repeated'), 'run')],
     ['runs', `${numberOf(job, 'success_count')} succeeded, ${numberOf(job, 'error_count')} failed`],
     ['last success', time(textOf(job, 'last_success'))],
     ['last error', time(textOf(job, 'last_error'))],
     ['next', markedNext(job, time)],
     ['paused', isPaused(job) ? pausedText(job) : ''],
+    ['waiting deliveries', job.waiting_deliveries === undefined ? '' : String(job.waiting_deliveries)],
     ['children', children.join(', ')],
   ] as const;
   const comments = facts.filter(([, text]) => text !== '').map(([title, text]) => `# ${title}: ${visible(text)}\n`);
@@ -68,7 +70,7 @@ interface ListOptions extends ApiOptions {
   readonly tag?: ReadonlyMap<string, string>;
   readonly selector?: ReadonlyMap<string, string>;
   readonly status?: string;
-  readonly notRepeated?: true;
+  readonly notDone?: true;
   readonly sort: string;
   readonly desc?: true;
   readonly secrets?: true;
@@ -112,6 +114,7 @@ export function addJobsCommand(program: Command, host: CliHost): void {
   addSkipCommand(jobs, host);
   addBackfillCommand(jobs, host);
   addRerunCommand(jobs, host);
+  addDismissCommand(jobs, host);
   addApiOptions(
     jobs
       .command('toggle <name>')
@@ -141,7 +144,8 @@ function addListCommand(jobs: Command, host: CliHost): void {
     .option('--tag <key=value>', 'Only jobs with this tag; can be repeated', addTag)
     .option(...selectorTexts, addSelector)
     .addOption(new Option('--status <status>', 'Only jobs with this status').choices(statuses))
-    .option('--not-repeated', 'Only jobs with runs whose work was not done')
+    .option('--not-done', 'Only jobs with runs whose work is not done')
+    .addOption(new Option('--not-repeated').implies({ notDone: true }).hideHelp())
     .addOption(new Option('--sort <field>', 'Sort by this field').choices(jobSortFields).default('name'))
     .option('--desc', 'Sort in descending order')
     .option(...secretsTexts);
@@ -154,7 +158,7 @@ async function listJobs(options: ListOptions, host: CliHost): Promise<void> {
   if (options.secrets) query.set('secrets', 'shown');
   if (options.search !== undefined) query.set('q', options.search);
   if (options.status !== undefined) query.set('status', options.status === 'succeeded' ? 'success' : options.status);
-  if (options.notRepeated) query.set('not_repeated', 'true');
+  if (options.notDone) query.set('not_repeated', 'true');
   if (options.owner !== undefined) query.set('owner', options.owner);
   for (const [key, value] of options.tag ?? []) query.set(`tags[${key}]`, value);
   if (options.host !== undefined) query.set(`tags[${nodeTag}]`, options.host);
@@ -226,7 +230,7 @@ function lastEnd(job: AnyJob): string {
 /** A job is only green if it works, and if all of its work was done. */
 function statusCell(job: AnyJob): Cell {
   const missing = numberOf(job, 'not_repeated');
-  const parts = [healthText(job), missing === 0 ? '' : `${missing} not repeated`];
+  const parts = [healthText(job), missing === 0 ? '' : `${missing} not done`];
   const text = parts.filter((part) => part !== '').join(', ');
   if (text === '') return '';
   if (textOf(job, 'status').endsWith('failed')) return { text, style: 'red' };

@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { rerunLimits } from '../../state/reruns/limits.ts';
@@ -24,7 +24,7 @@ interface RerunOptions extends ApiOptions, SelectorOptions {
   readonly state?: string;
   readonly job?: readonly string[];
   readonly skipRecovered?: true;
-  readonly notRepeated?: true;
+  readonly notDone?: true;
   readonly problem?: string;
   readonly latest?: true;
   /** Value of `--run [plan]`: the ID of a plan, or true if the option has no value. */
@@ -38,7 +38,7 @@ export function addRerunCommand(jobs: Command, host: CliHost): void {
   const rerun = jobs
     .command('rerun [id]')
     .description(
-      'List the failed, lost and missed runs of a period, and repeat them. Without --from, --not-repeated or --problem, lists existing reruns and backfills',
+      'List the failed, lost and missed runs of a period, and repeat them. Without --from, --not-done or --problem, lists existing reruns and backfills',
     )
     .summary('Repeat the failed, lost and missed runs of a period')
     .usage('[id] [options]')
@@ -47,9 +47,10 @@ export function addRerunCommand(jobs: Command, host: CliHost): void {
       'Earliest scheduled time of the runs: a time such as 2026-12-24T01:00:00Z, or only 01:00 for the latest 01:00 in the time zone of the cluster',
     )
     .option('--to <time>', 'Latest scheduled time of the runs (default: now)')
-    .option('--not-repeated', 'Instead of a period: all runs of the last seven days whose work was not done')
+    .option('--not-done', 'Instead of a period: all runs of the last seven days whose work is not done')
+    .addOption(new Option('--not-repeated').implies({ notDone: true }).hideHelp())
     .option('--problem <id>', 'Instead of a period: the runs of this problem whose work was not done')
-    .option('--latest', 'With --not-repeated or --problem: only the latest run of each job')
+    .option('--latest', 'With --not-done or --problem: only the latest run of each job')
     .option('--job <name>', 'Only this job; can be repeated', (name, names: readonly string[] = []) => [...names, name])
     .option(
       '--state <states>',
@@ -74,7 +75,7 @@ export function addRerunCommand(jobs: Command, host: CliHost): void {
 async function runRerun(id: string | undefined, options: RerunOptions, host: CliHost): Promise<void> {
   await withApi(options.api, host, async (client) => {
     if (options.stop) await stopRerun(client, id, options, host);
-    else if ((options.from ?? options.notRepeated ?? options.problem ?? options.latest) !== undefined)
+    else if ((options.from ?? options.notDone ?? options.problem ?? options.latest) !== undefined)
       await planOrRun(client, options, host);
     else if (id === undefined) await listReruns(client, options, host);
     else if (options.wait) await awaitRerun(client, id, options.json, host);
@@ -103,7 +104,7 @@ async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost
     states: state?.split(','),
     selector: { ...selectorOf(options), names: options.job },
     skip_recovered: skipRecovered,
-    not_repeated: options.notRepeated,
+    not_repeated: options.notDone,
     problem: options.problem,
     latest: options.latest,
     at_once: Number(atOnce),
@@ -171,7 +172,7 @@ async function listReruns(client: ApiClient, { json }: RerunOptions, host: CliHo
   const reruns = objectsIn(answer);
   if (json) host.output.out(`${answer.text}\n`);
   else if (reruns.length > 0) host.output.out(renderTable(rerunColumns, reruns.map(rerunRow), painter(host)));
-  else host.output.error('There are no reruns. To plan one, use --not-repeated or --from\n');
+  else host.output.error('There are no reruns. To plan one, use --not-done or --from\n');
 }
 
 const pollMs = 1_000;

@@ -6,7 +6,7 @@ import { wordOf } from '../crontabs/switch-steps.ts';
 import type { CliHost } from '../program/types.ts';
 import { painter, renderTable } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
-import { statusWord } from '../show/words.ts';
+import { quantity, statusWord } from '../show/words.ts';
 import { shownParams } from './params.ts';
 
 /** Says whether a job works. Empty if it hasn't run yet. */
@@ -21,23 +21,46 @@ type Unrepeated = Answer<'GET /v1/not-repeated-runs'>['runs'][number];
 /** Number of runs that are listed below other information. */
 export const listedUnrepeated = 10;
 
+/** Returns a table of runs whose work is not done. */
+export function unrepeatedTable(runs: readonly Unrepeated[], time: TimeFormat, host: CliHost): string {
+  const rows = runs.slice(0, listedUnrepeated).map(({ job, scheduled_at: at, state, key, params, nodes, reason }) => {
+    const details = [key && `key ${key}`, shownParams(params), nodes && `on ${nodes.join(', ')}`, reason];
+    return [job, time(at), state.replace('_', ' '), details.filter((text) => text).join('; ')];
+  });
+  return renderTable(['NOT DONE', 'DUE', 'STATE', 'DETAILS'], rows, painter(host));
+}
+
+/** A server of an earlier release names no actions. */
+const mayRerun = ({ actions }: Partial<Unrepeated>): boolean => actions?.includes('rerun') ?? true;
+
+interface Listed {
+  readonly total: number;
+  readonly runs: readonly Unrepeated[];
+  readonly earlier?: number;
+}
+
 /** Describes the runs whose work is missing. `selection`: the options of `jobs rerun` that select them. */
 export function unrepeatedText(
-  { total, runs }: { readonly total: number; readonly runs: readonly Unrepeated[] },
+  { total, runs, earlier = 0 }: Listed,
   selection: string,
   time: TimeFormat,
   host: CliHost,
 ): string {
   if (total === 0) return '';
-  const rows = runs.slice(0, listedUnrepeated).map(({ job, scheduled_at: at, state, key, params, nodes, reason }) => {
-    const details = [key && `key ${key}`, shownParams(params), nodes && `on ${nodes.join(', ')}`, reason];
-    return [job, time(at), state.replace('_', ' '), details.filter((text) => text).join('; ')];
-  });
-  const table = renderTable(['NOT REPEATED', 'DUE', 'STATE', 'DETAILS'], rows, painter(host));
-  const heartbeats = runs.filter((run) => run.is_heartbeat).length;
-  if (heartbeats > 0 && heartbeats === runs.length) return `\n${table}Heartbeats can only be repeated where they run\n`;
-  const all = total === 1 ? 'this run' : `${total > rows.length ? 'all' : 'these'} ${total} runs`;
-  const which = heartbeats === 0 ? all : "the runs that aren't heartbeats";
+  const dismiss = ['carillon jobs dismiss', visible(selection).replace('--not-done', '').trim()].join(' ').trim();
+  const aboutEarlier =
+    earlier === 0
+      ? ''
+      : `${quantity(earlier, 'earlier run')} not done, from before a success. If a later run makes earlier ones unnecessary, set latest_only: true in the job\n`;
+  const current = runs.filter((run) => run.is_earlier !== true);
+  if (current.length === 0 && earlier > 0) return `\n${aboutEarlier}`;
+  const table = unrepeatedTable(current, time, host) + aboutEarlier;
+  const repeatable = runs.filter(mayRerun).length;
+  if (repeatable === 0)
+    return `\n${table}Carillon can't repeat ${total === 1 ? 'this run' : 'these runs'}. To remove ${total === 1 ? 'it' : 'them'} from the list: ${dismiss}\n`;
+  const all =
+    total === 1 ? 'this run' : `${total > Math.min(current.length, listedUnrepeated) ? 'all' : 'these'} ${total} runs`;
+  const which = repeatable === runs.length ? all : 'the runs that Carillon can start';
   return `\n${table}To repeat ${which}: carillon jobs rerun ${visible(selection)} --run\n`;
 }
 
@@ -54,7 +77,7 @@ export async function readUnrepeatedText(
 ): Promise<string> {
   const query = new URLSearchParams({ limit: String(limit), ...(job && { job }), ...(owner && { owner }) });
   const answer = await client.send({ method: 'GET', path: `v1/not-repeated-runs?${query}`, about: 'the runs' });
-  const selection = ['--not-repeated', job && `--job ${job}`, owner && `--owner ${wordOf(owner)}`];
+  const selection = ['--not-done', job && `--job ${job}`, owner && `--owner ${wordOf(owner)}`];
   return answer.status === 200
     ? unrepeatedText(objectIn(answer), selection.filter((one) => one).join(' '), time, host)
     : '';

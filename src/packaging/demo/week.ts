@@ -119,6 +119,16 @@ export function playWeek(store: Store, demo: Demo): void {
   server.run();
 }
 
+/** These jobs handle the data of one day or month. For all others, a later run makes earlier ones unnecessary. */
+const needsEachRun: ReadonlySet<string> = new Set([
+  'audit-export',
+  'invoice-mail',
+  'orders-export',
+  'prices-export',
+  'sales-mail',
+  'sales-report',
+]);
+
 function definitionOf(job: ShopJob, { node }: Demo): object {
   const { name, owner, settings } = job;
   return {
@@ -129,6 +139,7 @@ function definitionOf(job: ShopJob, { node }: Demo): object {
       executor_config: { command: `sh ${scriptPath(job)}` },
       // Nodes that join later don't have the scripts.
       tags: { node },
+      latest_only: !needsEachRun.has(name),
     }),
     ...settings,
   };

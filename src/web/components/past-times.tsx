@@ -2,7 +2,6 @@ import { Dialog, DialogDismiss, DialogHeading } from '@ariakit/react';
 import { useQuery } from '@tanstack/react-query';
 import { type FormEvent, useId, useState } from 'react';
 import type { Job, Operations } from '../../../dist/api-types.d.ts';
-import { hasDueTimes } from '../../schedule/kinds.ts';
 import { request } from '../api/client.ts';
 import { useLiveQuery } from '../api/live.ts';
 import { roughly } from '../format/duration.ts';
@@ -25,10 +24,6 @@ interface Props {
   readonly onClose: () => void;
   readonly onStarted: () => void;
 }
-
-/** Whether the job has its own schedule, and therefore due times that can be backfilled. */
-export const canBackfill = ({ parent_job: parent, schedule }: Pick<Job, 'parent_job' | 'schedule'>): boolean =>
-  parent === '' && hasDueTimes(schedule);
 
 const dayMs = 86_400_000;
 const minuteMs = 60_000;

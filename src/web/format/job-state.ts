@@ -65,13 +65,18 @@ export function healthOf({ status, blocked_by: parents }: Health): StateName {
 }
 
 /** Returns whether a job is running, disabled or about to be retried, and otherwise whether it works. */
-export function jobState(job: Health & Pick<ListedJob, 'disabled' | 'runs'>): StateName {
+export function jobState(
+  job: Health & Pick<ListedJob, 'disabled' | 'runs' | 'missed_runs' | 'not_repeated'>,
+): StateName {
   const [last] = job.runs ?? [];
   if (last?.state === 'running') return 'running';
   if (job.disabled) return 'disabled';
   if (last?.awaits_retry === true) return 'waiting';
   const health = healthOf(job);
   if (isUnwell(health)) return last?.state === 'lost' ? 'lost' : health;
+  const [missed] = job.missed_runs ?? [];
+  const isLatestMissed = missed?.state === 'missed' && Date.parse(missed.to) > Date.parse(last?.started_at ?? '0');
+  if (isLatestMissed && health !== 'blocked' && job.not_repeated !== undefined) return 'missed';
   return last?.stop !== undefined && health !== 'blocked' ? runState(last) : health;
 }
 

@@ -8,7 +8,7 @@ export const stateWords = {
   lost: 'Lost',
   missed: 'Missed',
   blocked: 'Blocked',
-  unrepeated: 'Not repeated',
+  unrepeated: 'Not done',
   late: 'Late',
   waiting: 'Waiting',
   skipped: 'Skipped',

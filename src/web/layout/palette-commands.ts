@@ -3,6 +3,7 @@ import { useLocation } from 'wouter';
 import type { ListedJob } from '../../../dist/api-types.d.ts';
 import { jobActions } from '../api/actions.ts';
 import { request } from '../api/client.ts';
+import { allows } from '../api/job-actions.ts';
 import { type Role, refusalOf, useWho } from '../api/session.ts';
 import type { IconName } from '../components/icon.tsx';
 import { askToStop } from '../components/stop-run.tsx';
@@ -84,7 +85,7 @@ function pagesOf(go: Go): readonly Command[] {
     page('Jobs', 'jobs', '/jobs'),
     page('Problems', 'problems', '/problems', { also: 'acknowledge outage' }),
     page('Runs', 'runs', '/runs'),
-    page('Runs that were not repeated', 'unrepeated', '/jobs?work=not_repeated', { also: 'rerun' }),
+    page('Work that is not done', 'unrepeated', '/jobs?work=not_repeated', { also: 'rerun' }),
     page('Activity: undo changes, reruns and audit log', 'undo', '/activity', { also: 'restore history' }),
     page('Schedule', 'schedule', '/schedule'),
     page('Move jobs', 'schedule', '/schedule?plan=true', { kind: 'Action' }),
@@ -159,12 +160,11 @@ function actionsOn(job: ListedJob, renew: () => void, go: Go): readonly Command[
     run,
     ...(needs && { needs }),
   });
-  const isStartable = job.heartbeat === undefined;
   const rerun = (): void => dialog.ask({ selector: { names: [name] } });
   const toggle = () => jobActions.setDisabled(name, !disabled).then(renew);
   return [
-    isStartable && action(`Run ${name} now`, 'run', () => jobActions.run(name).then(renew), 'runner'),
-    isStartable &&
+    allows(job, 'run') && action(`Run ${name} now`, 'run', () => jobActions.run(name).then(renew), 'runner'),
+    allows(job, 'rerun') &&
       unrepeated !== undefined &&
       action(`Rerun ${countText(unrepeated, 'run')} of ${name}…`, 'unrepeated', rerun, 'runner'),
     latest?.state === 'running' &&

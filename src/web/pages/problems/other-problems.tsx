@@ -62,7 +62,7 @@ export function Resolved({ owner }: { readonly owner: string }) {
     const { opened_at: first, reopened_at: again, resolved_at: to, job, job_count: count } = problem;
     const period = `${again === undefined ? '' : `first ${timeOfDay(first)}, again `}from ${timeOfDay(again ?? first)} to ${timeOfDay(to ?? first)}`;
     const missing = counts[at];
-    const work = missing ? `. ${countText(missing, 'run')} not repeated` : '';
+    const work = missing ? `. ${countText(missing, 'run')} not done` : '';
     const state = missing === undefined ? 'fresh' : missing > 0 ? 'unrepeated' : 'succeeded';
     return { id, title, state, detail: `${job ?? countText(count, 'job')}, ${period}${work}` };
   });

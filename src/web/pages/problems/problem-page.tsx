@@ -209,7 +209,7 @@ function stateOf({ resolved_at: resolvedAt, cause, not_repeated: { total } }: Pr
 }
 
 function missingWorkOf({ not_repeated: { total } }: ProblemAccount): string {
-  return total === 0 ? 'No run is left to repeat.' : `${countText(total, 'run was', 'runs were')} not repeated.`;
+  return total === 0 ? 'No run is left to repeat.' : `${countText(total, 'run was', 'runs were')} not done.`;
 }
 
 /** Whether a job has no runs left to repeat. Null if this isn't known, because only some of the runs are named. */
@@ -227,7 +227,7 @@ const byName = (jobs: readonly Affected[]): readonly Affected[] =>
 /** A job is only green if it works, and if its work was done. */
 function Ended({ how, isDone }: Pick<NonNullable<Affected['end']>, 'how'> & { readonly isDone: boolean | null }) {
   if (how === 'disabled' || how === 'deleted') return <State state="disabled" label={endLabels[how]} />;
-  if (isDone === false) return <State state="unrepeated" label={`${endLabels[how]}, not repeated`} />;
+  if (isDone === false) return <State state="unrepeated" label={`${endLabels[how]}, not done`} />;
   return <State state={isDone ? 'succeeded' : 'fresh'} label={endLabels[how]} />;
 }
 

@@ -1,7 +1,7 @@
 import { type MouseEvent, type ReactElement, useState } from 'react';
 import { Link } from 'wouter';
 import { messageOf } from '../../api/client.ts';
-import { useIsHeartbeat } from '../../api/heartbeats.ts';
+import { useAllows } from '../../api/job-actions.ts';
 import { listedProblemJobs, rerunSteps } from '../../api/server-limits.ts';
 import { ActionButton } from '../../components/action-button.tsx';
 import { CrontabsLink } from '../../components/crontabs-link.tsx';
@@ -11,7 +11,7 @@ import { askToStop } from '../../components/stop-run.tsx';
 import { countText } from '../../format/formats.ts';
 import { jobPath, runPath, whyPath } from '../../format/job-state.ts';
 import { timeLimitOf } from '../../format/problem.ts';
-import { useAskedFor } from '../reruns/not-repeated.tsx';
+import { useAskedFor, useNotRepeated } from '../reruns/not-repeated.tsx';
 import { rerunJobs } from './rerun.ts';
 import type { Cause } from './words.ts';
 
@@ -94,8 +94,9 @@ function Rerun({ cause, owner, renew, onRefusal }: Props) {
   const all = useAskedFor({ problem: cause.id, owner });
   // Without a stored run, as after an import, the page starts the jobs itself.
   const idle = Math.min(count - running, latest.execution ? rerunSteps : listedProblemJobs);
-  // Only heartbeats can miss a ping, so no job of such a problem can be repeated.
-  if (useIsHeartbeat(count === 1 ? latest.job : undefined) || latest.ending?.code === 'no_ping')
+  const listed = useNotRepeated({ problem: cause.id, owner }, 0).answer?.body;
+  const hasOnlyOthers = listed !== undefined && listed.total > 0 && listed.repeatable === 0;
+  if (!useAllows(count === 1 ? latest.job : undefined, 'rerun') || hasOnlyOthers)
     return (
       <Link className="button low" href={whyPath(latest.job, latest.scheduled_at)}>
         Why?
@@ -113,6 +114,8 @@ function Rerun({ cause, owner, renew, onRefusal }: Props) {
     currentTarget.closest<HTMLElement>('[data-row]')?.focus();
     void start();
   };
+  // The button must name what the dialog will list.
+  const runs = listed?.repeatable ?? 0;
   const single = state === 'partially_failed' ? 'Rerun on failed nodes' : 'Rerun';
   return (
     <ActionButton
@@ -123,7 +126,7 @@ function Rerun({ cause, owner, renew, onRefusal }: Props) {
       onClick={click}
       {...(count === 1 ? { job: latest.job } : {})}
     >
-      {count === 1 ? single : `Rerun ${countText(idle, 'job')}`}
+      {runs > 1 ? `Rerun ${countText(runs, 'run')}` : count === 1 ? single : `Rerun ${countText(idle, 'job')}`}
     </ActionButton>
   );
 }

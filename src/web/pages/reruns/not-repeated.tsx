@@ -1,19 +1,21 @@
 import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
 import type { NotRepeatedRun } from '../../../../dist/api-types.d.ts';
-import { useIsHeartbeat } from '../../api/heartbeats.ts';
+import { useAllows } from '../../api/job-actions.ts';
 import { everyJob, listedPrefix, selectorOf } from '../../api/job-selection.ts';
 import { useLiveQuery } from '../../api/live.ts';
 import { listedLaunches } from '../../api/server-limits.ts';
 import { useWho } from '../../api/session.ts';
 import { ActionButton } from '../../components/action-button.tsx';
 import { Problem } from '../../components/dialog-parts.tsx';
+import { FormLink } from '../../components/form-link.tsx';
 import { State } from '../../components/state.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { capital, countText, locale, pairTexts } from '../../format/formats.ts';
 import { jobPath, whyPath } from '../../format/job-state.ts';
 import { shownRunStates } from '../../format/states.ts';
 import { whenWords } from '../../format/time-of-day.ts';
+import { DismissButton } from './dismiss.tsx';
 import { type Asked, rerunOrAsk } from './start.ts';
 
 /** Selects the runs of a job, a team or a problem. Without conditions, those of all jobs are selected. */
@@ -21,6 +23,8 @@ export interface Scope {
   readonly job?: string;
   readonly owner?: string;
   readonly problem?: string;
+  /** Only the runs from before a success of their job, or only the others. */
+  readonly earlier?: boolean;
 }
 
 /** Number of runs that are listed at first, and number that each click adds. */
@@ -49,7 +53,7 @@ interface RerunProps {
 
 export function RerunButton({ asked, job, className, children }: RerunProps) {
   const { attempt, error, isBusy } = useAttempt();
-  if (useIsHeartbeat(job)) return null;
+  if (!useAllows(job, 'rerun')) return null;
   return (
     <>
       <ActionButton
@@ -67,11 +71,12 @@ export function RerunButton({ asked, job, className, children }: RerunProps) {
 }
 
 /** Returns the request that repeats all runs of a scope. */
-export function useAskedFor({ job, owner = '', problem }: Scope): Asked {
+export function useAskedFor({ job, owner = '', problem, earlier }: Scope): Asked {
   const jobs = listedPrefix(useWho());
   return {
     selector: selectorOf(job === undefined ? { ...everyJob, owner, jobs } : { ...everyJob, names: [job] }),
     problem,
+    earlier,
   };
 }
 
@@ -82,37 +87,83 @@ interface Props {
   readonly hasButton?: boolean;
 }
 
-/** Answers which work wasn't done, and offers to repeat it. Shows nothing if all work was done. */
-export function NotRepeated({ scope, className = '', hasButton = true }: Props) {
+/** Answers which work is not done, and offers to repeat or dismiss it. Shows nothing if all work was done. */
+export function NotRepeated({ scope, ...props }: Props) {
+  const [showsEarlier, setShowsEarlier] = useState(false);
+  // All runs of a problem belong together.
+  const current = scope.problem === undefined ? { ...scope, earlier: false } : scope;
+  const earlier = useNotRepeated(current).answer?.body.earlier ?? 0;
+  const hasEarlier = earlier > 0 && scope.problem === undefined;
+  return (
+    <>
+      <Runs scope={current} {...props} />
+      {hasEarlier && showsEarlier && <Runs scope={{ ...scope, earlier: true }} {...props} />}
+      {hasEarlier && (
+        <p className="quiet">
+          {!showsEarlier && (
+            <>
+              <button className="row-button link" type="button" onClick={() => setShowsEarlier(true)}>
+                {countText(earlier, 'earlier run')}
+              </button>{' '}
+              not done, from before a success.{' '}
+            </>
+          )}
+          If a later run makes earlier ones unnecessary, <Setting job={scope.job} />.
+        </p>
+      )}
+    </>
+  );
+}
+
+const Setting = ({ job }: { readonly job: string | undefined }) =>
+  job === undefined ? (
+    "say so in the job's settings"
+  ) : (
+    <FormLink job={job} className="link" href={`${jobPath(job)}/edit`}>
+      say so in the job's settings
+    </FormLink>
+  );
+
+function Runs({ scope, className = '', hasButton = true }: Props) {
   const [limit, setLimit] = useState(fewRuns);
   const { answer } = useNotRepeated(scope, limit);
-  const asked = useAskedFor(scope);
+  const all = useAskedFor(scope);
   if (answer === undefined || answer.body.total === 0) return null;
-  const { runs, total, jobs, older } = answer.body;
-  const [only] = total === 1 ? runs : [];
+  const { runs, total, jobs, repeatable, older } = answer.body;
+  const asked = total === 1 && runs.length === 1 ? { runs } : all;
+  const job = jobs === 1 ? runs[0]?.job : undefined;
   const left = total - runs.length;
+  const title = scope.earlier === true ? 'Earlier runs' : 'Not done';
+  // The rerun of a blocked run repeats its parents, whose number only the plan knows.
+  const isBlocked = runs.some(({ state, actions }) => state === 'blocked' && actions.includes('rerun'));
   return (
-    <section className={`not-repeated ${className}`} id="not-repeated" aria-label="Not repeated">
+    <section
+      className={`not-repeated ${className}`}
+      id={scope.earlier === true ? undefined : 'not-repeated'}
+      aria-label={title}
+    >
       <div className="section-head">
-        <h2>Not repeated</h2>
+        <h2>{title}</h2>
         <span className="quiet">
           {countText(total, 'run')}
           {jobs > 1 && ` of ${countText(jobs, 'job')}`}
         </span>
         <span className="push" />
-        {hasButton && (
-          <RerunButton
-            asked={only ? { runs: [only] } : asked}
-            job={jobs === 1 ? runs[0]?.job : undefined}
-            className="button low"
-          >
-            Rerun {countText(total, 'run')}
+        <DismissButton asked={asked} count={total} job={job} className="button low plain" />
+        {hasButton && (repeatable > 0 || isBlocked) && (
+          <RerunButton asked={asked} job={job} className="button low">
+            {repeatable === 0 ? 'Rerun…' : `Rerun ${countText(repeatable, 'run')}`}
           </RerunButton>
         )}
       </div>
       <ul>
         {runs.map((run) => (
-          <Row key={`${run.job} ${run.scheduled_at} ${run.id}`} run={run} hasJob={scope.job === undefined} />
+          <Row
+            key={`${run.job} ${run.scheduled_at} ${run.id}`}
+            run={run}
+            hasJob={scope.job === undefined}
+            isAlone={total === 1}
+          />
         ))}
       </ul>
       {left > 0 && runs.length < listedLaunches && (
@@ -129,7 +180,13 @@ export function NotRepeated({ scope, className = '', hasButton = true }: Props) 
   );
 }
 
-function Row({ run, hasJob }: { readonly run: NotRepeatedRun; readonly hasJob: boolean }) {
+interface RowProps {
+  readonly run: NotRepeatedRun;
+  readonly hasJob: boolean;
+  readonly isAlone: boolean;
+}
+
+function Row({ run, hasJob, isAlone }: RowProps) {
   const { job, state, scheduled_at: at } = run;
   const [when, details] = [whenWords(Date.parse(at)), detailsOf(run)];
   return (
@@ -139,9 +196,20 @@ function Row({ run, hasJob }: { readonly run: NotRepeatedRun; readonly hasJob: b
       <span className="one-line" title={details}>
         {hasJob && <Link href={jobPath(job)}>{job}</Link>} <span className="quiet">{details}</span>
       </span>
-      <Link className="link" href={whyPath(job, at)}>
-        Why?<span className="only-reader">: {`${job}, ${when}`}</span>
-      </Link>
+      <span className="row-actions">
+        {!isAlone && (
+          <DismissButton
+            asked={{ runs: [run] }}
+            count={1}
+            job={job}
+            className="row-button link"
+            about={`${job}, ${when}`}
+          />
+        )}
+        <Link className="link" href={whyPath(job, at)}>
+          Why?<span className="only-reader">: {`${job}, ${when}`}</span>
+        </Link>
+      </span>
     </li>
   );
 }

@@ -1,4 +1,4 @@
-import { countText } from '../../format/formats.ts';
+import { countText, pairTexts } from '../../format/formats.ts';
 import { timeOfDay, whenWords } from '../../format/time-of-day.ts';
 import { type Asked, newRunsOf, type Plan } from './start.ts';
 
@@ -36,6 +36,9 @@ export function limitedTo(asked: Asked, plan: Plan, jobs: ReadonlySet<string>): 
   return { ...asked, runs: [...asked.runs, ...added].filter(({ job }) => jobs.has(job)) };
 }
 
+/** Number of runs of a job whose parameters are shown. */
+const shownParams = 3;
+
 /** Describes for each job which of its runs start, and why others don't. */
 export function detailsOf(asked: Asked, { steps, left_out: leftOut }: Plan): ReadonlyMap<string, string> {
   const times = new Map<string, number[]>();
@@ -47,6 +50,17 @@ export function detailsOf(asked: Asked, { steps, left_out: leftOut }: Plan): Rea
   for (const [job, all] of times) {
     const first = whenWords(Math.min(...all));
     details.set(job, all.length === 1 ? first : `${countText(all.length, 'run')} since ${timeOfDay(Math.min(...all))}`);
+  }
+  const paramsOf = new Map<string, string[]>();
+  for (const { job, params } of steps) {
+    const texts = paramsOf.get(job) ?? [];
+    paramsOf.set(job, texts);
+    if (params !== undefined) texts.push(pairTexts(params).join(', '));
+  }
+  for (const [job, texts] of paramsOf) {
+    const distinct = [...new Set(texts)].filter((text) => text !== '');
+    const shown = [...distinct.slice(0, shownParams), ...(distinct.length > shownParams ? ['…'] : [])];
+    if (shown.length > 0) details.set(job, `${details.get(job)}, with ${shown.join('; ')}`);
   }
   for (const { job, runs, reason } of leftOut) {
     const sentence = runs === 1 ? `${times.has(job) ? 'One' : 'The'} run ${reason}` : `Each of ${runs} runs ${reason}`;

@@ -19,12 +19,14 @@ export interface Chosen {
   readonly startNew?: (jobs: readonly string[]) => unknown;
 }
 
-/** The runs of these jobs that weren't repeated. */
+/** The runs of these jobs whose work is not done. */
 export interface Unrepeated {
   readonly selector: Selector;
   readonly problem?: string | undefined;
   /** Whether only the latest run of each job is meant. */
   readonly latest?: boolean;
+  /** Only the runs from before a success of their job, or only the others. */
+  readonly earlier?: boolean | undefined;
 }
 
 export type Asked = Chosen | Unrepeated;
@@ -45,9 +47,17 @@ function wishOf(asked: Asked) {
     );
     return { runs };
   }
-  const { selector, problem, latest = false } = asked;
-  return { selector, latest, ...(problem === undefined ? { not_repeated: true } : { problem }) };
+  const { latest = false, problem } = asked;
+  return { ...selectionOf(asked), latest, ...(problem === undefined && { not_repeated: true }) };
 }
+
+const selectionOf = ({ selector, problem, earlier }: Unrepeated) => ({
+  selector,
+  ...(problem !== undefined && { problem }),
+  ...(earlier !== undefined && { earlier }),
+});
+
+export const dismissalOf = (asked: Asked) => ('runs' in asked ? wishOf(asked) : selectionOf(asked));
 
 export const loadPlan = async (asked: Asked): Promise<Plan> =>
   (await request('POST /v1/reruns/plan', { body: { ...wishOf(asked), new_runs: [...newRunsOf(asked)] } })).body;
@@ -71,12 +81,17 @@ export async function start(asked: Asked, plan: Plan): Promise<number | null> {
 
 /**
  * Starts a single run immediately, and returns true. If more would start, including the jobs that follow in a chain,
- * or if the plan has notes, this opens the dialog instead.
+ * or if the plan has notes, or if the user should see the parameters first, this opens the dialog instead.
  */
 export async function rerunOrAsk(asked: Asked): Promise<boolean> {
   const plan = 'runs' in asked && asked.runs.length === 1 ? await loadPlan(asked) : null;
+  const needsLook = plan?.steps.some(({ params = {} }) => Object.keys(params).length > 0) === true;
   const isAlone =
-    plan !== null && plan.steps.length < 2 && plan.notes.length === 0 && !plan.jobs.some(({ follows }) => follows);
+    plan !== null &&
+    !needsLook &&
+    plan.steps.length < 2 &&
+    plan.notes.length === 0 &&
+    !plan.jobs.some(({ follows }) => follows);
   if (isAlone) await start(asked, plan);
   else dialog.ask(asked);
   return isAlone;

@@ -23,7 +23,7 @@ export const timingKeys = ['schedule', 'parent_job', 'after'];
 export const actionKeys = ['executor', 'executor_config', 'heartbeat'];
 
 /** The other keys that a heartbeat can't have, because they concern runs that Carillon starts. */
-export const startKeys = [...notForHeartbeats.map(keyOf), 'concurrency', 'queue_limit'].filter(
+export const startKeys = [...notForHeartbeats.map(keyOf), 'concurrency', 'queue_limit', 'latest_only'].filter(
   (key) => !timingKeys.includes(key) && !actionKeys.includes(key),
 );
 

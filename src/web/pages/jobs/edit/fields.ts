@@ -61,7 +61,7 @@ export interface Section {
   /** Replaces `none` for a heartbeat. */
   readonly noneIfWatched?: string;
   /** The question of the form that these fields answer. Without it, they are under "More settings". So are those of `when` if the job has a schedule. */
-  readonly question?: 'what' | 'when' | 'who';
+  readonly question?: 'what' | 'when' | 'earlier' | 'who';
   /** Whether the section ends with the processors, which have their own component. */
   readonly hasProcessors?: true;
   /** The executors for which this section is shown. If undefined, the section is shown for all jobs. */
@@ -69,6 +69,18 @@ export interface Section {
 }
 
 export const whereParentRan = 'Where its parent ran';
+
+export const latestOnlyField: Field = {
+  path: 'latest_only',
+  label: 'Does a later run make earlier ones unnecessary?',
+  kind: 'choice',
+  width: 'wide',
+  options: [
+    ['', 'Not decided'],
+    ['true', 'Yes, as for a sync or a deployment'],
+    ['false', 'No, as for a payment or a daily report'],
+  ],
+};
 
 export const poolField: Field = { path: 'pool', label: 'Pool', empty: 'none' };
 export const priorityField: Field = {
@@ -461,6 +473,12 @@ const sections: readonly Section[] = [
     title: 'Parameters',
     none: 'No parameters',
     fields: [{ path: 'params', label: 'Parameters that can be set for each run', kind: 'params', width: 'full' }],
+  },
+  {
+    title: 'Earlier runs',
+    none: '',
+    question: 'earlier',
+    fields: [latestOnlyField],
   },
   {
     title: 'Webhook',

@@ -70,6 +70,11 @@ export function FormView({ form, isNew, changed }: Props) {
       <ActionFields form={form}>{fieldsOf('what')}</ActionFields>
       <ScheduleFields form={form}>{fieldsOf('when')}</ScheduleFields>
       {!isWatched && <RunOnFields form={form} />}
+      {!isWatched && (
+        <Line label="If a run is not done">
+          <div className="fields">{fieldsOf('earlier')}</div>
+        </Line>
+      )}
       <Line label="Who is notified?">
         <div className="fields">{fieldsOf('who')}</div>
       </Line>

@@ -2,6 +2,7 @@ import type { ReactNode } from 'react';
 import type { Job } from '../../../../../dist/api-types.d.ts';
 import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
 import { interpreterOf } from '../../../../state/jobs/definition/script-config.ts';
+import { allows } from '../../../api/job-actions.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { type Fact, Facts } from '../../../components/facts.tsx';
 import { RunsOn } from '../../../components/runs-on.tsx';
@@ -47,8 +48,7 @@ export function Definition({ job }: { readonly job: Job }) {
     ...main.map(factOf),
     [
       'Run on',
-      job.heartbeat === undefined &&
-        (job.placement === 'parent' ? whereParentRan : <RunsOn key="nodes" tags={job.tags} />),
+      allows(job, 'run') && (job.placement === 'parent' ? whereParentRan : <RunsOn key="nodes" tags={job.tags} />),
     ],
     ...fields.filter(({ path }) => !shownElsewhere.test(path)).map(factOf),
     ...useGeneralRecipients(job),
@@ -80,7 +80,8 @@ function wordsAt(field: Field, draft: Draft): ReactNode {
   if (kind === 'environment') return hasValue(field, draft) && <Text text={linesOf(field, draft).join('\n')} />;
   // The times of a heartbeat decide when it fails, so they are shown even if they are the defaults.
   const isDefault = String(value) === field.empty && !path.startsWith('heartbeat.');
-  if (!value || String(value) === '' || isDefault) return null;
+  const isDecided = value === false && kind === 'choice';
+  if (!isDecided && (!value || String(value) === '' || isDefault)) return null;
   const text = textAt(draft, path);
   const optionOf = (name: string): string => options.find(([option]) => option === name)?.[1] ?? name;
   if (isLong(field)) return <Text text={linesOf(field, draft).join('\n')} />;

@@ -1,13 +1,14 @@
 import { Link } from 'wouter';
 import type { ListedJob, RecentExecution } from '../../../../../dist/api-types.d.ts';
 import { useClusterZone } from '../../../api/cluster-zone.ts';
+import { allows } from '../../../api/job-actions.ts';
 import { pauseOf, usePauses } from '../../../api/pauses.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { FormLink } from '../../../components/form-link.tsx';
 import { Icon } from '../../../components/icon.tsx';
-import { canBackfill } from '../../../components/past-times.tsx';
 import { State } from '../../../components/state.tsx';
 import { nextAttemptWords } from '../../../format/follow-up.ts';
+import { countText } from '../../../format/formats.ts';
 import { jobChainPath, jobPath, jobStateWords } from '../../../format/job-state.ts';
 import { scheduleWords } from '../../../format/schedule.ts';
 import type { StateName } from '../../../format/states.ts';
@@ -29,7 +30,7 @@ interface Props {
 
 export function JobHead({ job, state, next, start, runWith, backfill, rename }: Props) {
   const { name, displayname, owner, owner_email: email, disabled } = job;
-  const isStartable = job.heartbeat === undefined;
+  const isStartable = allows(job, 'run');
   const zone = zoneLabel(job, useClusterZone());
   const pause = pauseOf(usePauses(), job);
   return (
@@ -39,6 +40,12 @@ export function JobHead({ job, state, next, start, runWith, backfill, rename }: 
           <span className="one-line">{name}</span>
           <State state={state} label={next === undefined ? jobStateWords(state, job) : nextAttemptWords(next)} />
           {job.paused_after_failures !== undefined && !disabled && <State state="paused" />}
+          {job.waiting_deliveries !== undefined && (
+            <State
+              state="waiting"
+              label={`${countText(job.waiting_deliveries, 'delivery waits', 'deliveries wait')}`}
+            />
+          )}
           {pause !== undefined && !disabled && (
             <State state="paused" label={`Paused until ${timeOfDay(pause.until)}`} />
           )}
@@ -93,7 +100,7 @@ export function JobHead({ job, state, next, start, runWith, backfill, rename }: 
       <JobMenu
         name={name}
         onRunWith={isStartable ? runWith : undefined}
-        onBackfill={isStartable && canBackfill(job) ? backfill : undefined}
+        onBackfill={allows(job, 'backfill') ? backfill : undefined}
         onRename={rename}
         onDelete={() => start('delete')}
         isLarge

@@ -144,6 +144,8 @@ function Copy({ label, text }: { readonly label: string; readonly text: string }
 
 const outcomeStates: Readonly<Record<Arrivals['requests'][number]['outcome'], StateName>> = {
   started: 'succeeded',
+  waiting: 'waiting',
+  not_done: 'unrepeated',
   duplicate: 'skipped',
   ignored: 'skipped',
   skipped: 'skipped',
@@ -156,7 +158,7 @@ function Requests({ title, requests }: { readonly title: string } & Pick<Arrival
     <ul className="requests" aria-label={title}>
       {keyed.map(({ key, at, outcome, event, reason, count, run }) => (
         <li key={key}>
-          <State state={outcomeStates[outcome]} label={capital(outcome)} />
+          <State state={outcomeStates[outcome]} label={capital(outcome.replace('_', ' '))} />
           <FromNow at={at} />
           <span className="quiet">
             {[event, reason, count > 1 && `${count.toLocaleString(locale)} times`].filter(Boolean).join(' · ')}{' '}

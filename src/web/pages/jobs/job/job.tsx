@@ -3,6 +3,7 @@ import { type ComponentProps, useDeferredValue, useState } from 'react';
 import { Link, useLocation, useParams, useSearchParams } from 'wouter';
 import type { Execution, ListedJob } from '../../../../../dist/api-types.d.ts';
 import { type ApiError, request } from '../../../api/client.ts';
+import { allows } from '../../../api/job-actions.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { executionsPerJob } from '../../../api/server-limits.ts';
 import { useRefusal } from '../../../api/session.ts';
@@ -73,7 +74,7 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
   const select = (id: string): void => setParameters(id === runs[0]?.id ? {} : { run: id }, { replace: true });
   const runWith = (): void => setParameters({ with: '' }, { replace: true });
   const backfill = (): void => setParameters({ backfill: '' }, { replace: true });
-  const mayRun = useRefusal('runner', name) === null && job.heartbeat === undefined;
+  const mayRun = useRefusal('runner', name) === null && allows(job, 'run');
   const mayChange = useRefusal('operator', name) === null;
   const start = (kind: ActionKind): void => {
     if (kind === 'delete') setDeleting(true);
@@ -84,16 +85,14 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
     r: () => mayRun && start('run'),
     e: () => mayChange && navigate(`${jobPath(name)}/edit`),
   });
+  const missed = unrun.filter((one) => one.state === 'missed');
+  const missedRuns = missed.map((one) => ({ ...one, state: one.blocked ? ('blocked' as const) : ('missed' as const) }));
   const state = jobState({
     ...job,
+    missed_runs: missedRuns,
     runs: runs.slice(0, 1).map((one) => ({ ...one, awaits_retry: one.next_attempt !== undefined })),
   });
-  const missed = unrun.filter((one) => one.state === 'missed');
-  const history = historyOf(
-    runs,
-    missed.map((one) => ({ ...one, state: one.blocked ? 'blocked' : 'missed' })),
-    drawnRuns,
-  );
+  const history = historyOf(runs, missedRuns, drawnRuns);
   const shown = all ? runs : runs.slice(0, fewRuns);
   return (
     <>
@@ -123,7 +122,7 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
             ) : (
               <Problem error={`Couldn't load the runs: ${error.message}`} />
             ))}
-          {isLoaded && run === undefined && job.heartbeat === undefined && (
+          {isLoaded && run === undefined && allows(job, 'run') && (
             <p className="quiet">
               {job.success_count + job.error_count > 0 ? 'No runs are stored.' : 'No run has started yet.'} The output
               of a run appears here while it is active.

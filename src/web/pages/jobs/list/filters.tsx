@@ -26,7 +26,7 @@ const chips: readonly (readonly [label: string, state: StateName, part: Partial<
   ['Failing', 'failed', { status: 'failed' }],
   ['Partly failing', 'partly', { status: 'partially_failed' }],
   ['Blocked', 'blocked', { work: 'blocked' }],
-  ['Not repeated', 'unrepeated', { work: 'not_repeated' }],
+  ['Not done', 'unrepeated', { work: 'not_repeated' }],
   ['Not run yet', 'fresh', { status: 'untriggered' }],
   ['Disabled', 'disabled', { disabled: true }],
 ];

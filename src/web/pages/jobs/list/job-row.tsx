@@ -3,6 +3,7 @@ import { navigate } from 'wouter/use-browser-location';
 import type { ListedJob } from '../../../../../dist/api-types.d.ts';
 import { uiBase } from '../../../api/client.ts';
 import { useClusterZone } from '../../../api/cluster-zone.ts';
+import { allows } from '../../../api/job-actions.ts';
 import { useRefusal } from '../../../api/session.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { Icon } from '../../../components/icon.tsx';
@@ -64,7 +65,9 @@ export const JobRow = memo(function JobRow(props: Props) {
       <td className="cell-name">
         {isWhole ? <State state={state} label={jobStateWords(state, job)} iconOnly /> : <StateIcon state={state} />}
         <NameLink name={name}>{job.displayname || name}</NameLink>
-        {isWhole && job.not_repeated !== undefined && <Unrepeated job={job} count={job.not_repeated} />}
+        {isWhole && job.not_repeated !== undefined && job.only_earlier !== true && (
+          <Unrepeated job={job} count={job.not_repeated} />
+        )}
       </td>
       {isWhole ? (
         <Details {...props} />
@@ -78,10 +81,11 @@ export const JobRow = memo(function JobRow(props: Props) {
   );
 });
 
-/** Shows how many runs of the job weren't repeated. A click shows the plan of their rerun. */
-function Unrepeated({ job: { name, heartbeat }, count }: { readonly job: ListedJob; readonly count: number }) {
-  const mayRun = useRefusal('runner', name) === null && heartbeat === undefined;
-  const words = `${countText(count, 'run')} not repeated`;
+/** Shows how many runs of the job are not done. A click shows the plan of their rerun. */
+function Unrepeated({ job, count }: { readonly job: ListedJob; readonly count: number }) {
+  const { name } = job;
+  const mayRun = useRefusal('runner', name) === null && allows(job, 'rerun');
+  const words = `${countText(count, 'run')} not done`;
   return (
     <button
       className="row-button state unrepeated"
@@ -151,7 +155,7 @@ function Details({ job, hasNoNode, pausedUntil, actions }: Props) {
       </td>
       <td className="only-wide only-broad cell-actions">
         <span className="actions">
-          {job.heartbeat === undefined && (
+          {allows(job, 'run') && (
             <ActionButton
               needs="runner"
               job={name}

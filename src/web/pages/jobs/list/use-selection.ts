@@ -1,5 +1,6 @@
 import { useState } from 'react';
 import { request } from '../../../api/client.ts';
+import { allows } from '../../../api/job-actions.ts';
 import { toggled } from '../../../components/toggled.ts';
 import { type JobFilter, queryOf } from './job-filter.ts';
 import { isExactly } from './steady-order.ts';
@@ -19,7 +20,7 @@ export interface Selection {
   readonly isAnyEnabled: boolean;
   /** Whether any of the selected jobs may be running. Jobs that aren't loaded count as running. */
   readonly isAnyRunning: boolean;
-  /** False if only heartbeats are selected. */
+  /** False if none of the selected jobs can be started. */
   readonly isAnyRunnable: boolean;
   readonly toggle: (name: string) => void;
   /** Selects the given job, and all jobs between it and the last selected one. */
@@ -45,7 +46,7 @@ export function useSelection(filter: JobFilter, { total, loaded }: Listed): Sele
     isAnyEnabled: known.length < names.size || known.some(({ disabled }) => !disabled),
     isAnyRunning:
       known.length < names.size || known.some(({ runs = [] }) => runs.some(({ state }) => state === 'running')),
-    isAnyRunnable: known.length < names.size || known.some(({ heartbeat }) => heartbeat === undefined),
+    isAnyRunnable: known.length < names.size || known.some((job) => allows(job, 'run')),
     toggle: (name) => {
       setLatest(name);
       setNames((before) => toggled(before, name));

@@ -36,10 +36,10 @@ const statusesOf = (result: View['result']): readonly Status[] => {
 /** Words that follow the number of runs, as in "12 runs missed". */
 const shownWords = {
   all: '',
-  failed: ' that failed, and were not repeated',
+  failed: ' that failed, and are not done',
   recovered: ' that were repeated',
   stopped: ' stopped',
-  missed: ' that were missed or blocked, and were not repeated',
+  missed: ' that were missed or blocked, and are not done',
   skipped: ' skipped',
   running: '',
   waiting: '',

@@ -22,7 +22,7 @@ export function Verdict({ summary, team }: { readonly summary: RunSummary; reado
   const missing = (
     <>
       <Figure count={unrepeated.total} className="missed" />
-      {unrepeated.total === 1 ? 'run' : 'runs'} not repeated
+      {unrepeated.total === 1 ? 'run' : 'runs'} not done
       {ofWeek > unrepeated.total && `, ${ofWeek.toLocaleString(locale)} in the last 7 days`}
     </>
   );

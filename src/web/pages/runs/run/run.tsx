@@ -1,5 +1,6 @@
 import { Link, useLocation, useParams } from 'wouter';
 import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
+import { useAllows } from '../../../api/job-actions.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { maxRetentionCount } from '../../../api/server-limits.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
@@ -55,6 +56,7 @@ function Run({ run, runs }: RunProps) {
   const { job_name: job, state, next_attempt: next } = run;
   const isRunning = state === 'running';
   const { act, rerun, isBusy, refused, forget } = useJobActions();
+  const mayRerun = useAllows(run.job_name, 'rerun');
   const at = runs.indexOf(run);
   return (
     <div className="run-page">
@@ -70,7 +72,7 @@ function Run({ run, runs }: RunProps) {
         </div>
         <span className="push only-wide" />
         {(isRunning || next !== undefined) && <StopButton run={run} className="button danger" />}
-        {!isRunning && run.node_name !== '' && <Again run={run} runs={runs} act={act} rerun={rerun} isBusy={isBusy} />}
+        {!isRunning && mayRerun && <Again run={run} runs={runs} act={act} rerun={rerun} isBusy={isBusy} />}
         <span className="pair">
           <Step to={runs[at + 1]} label="Previous run" none="This is the first stored run" icon="left" />
           <Step to={runs[at - 1]} label="Next run" none="This is the latest run" icon="right" />

@@ -1,6 +1,6 @@
 import { Link, useLocation, useParams, useSearchParams } from 'wouter';
 import { request } from '../../../api/client.ts';
-import { useIsHeartbeat } from '../../../api/heartbeats.ts';
+import { useAllows } from '../../../api/job-actions.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { useRefusal } from '../../../api/session.ts';
 import { Problem } from '../../../components/dialog-parts.tsx';
@@ -14,6 +14,7 @@ import { healthOf, jobPath, runPath } from '../../../format/job-state.ts';
 import type { StateName } from '../../../format/states.ts';
 import { ownZone } from '../../../format/zone.ts';
 import { problemPath } from '../../problems/words.ts';
+import { DismissButton } from '../../reruns/dismiss.tsx';
 import { RerunButton } from '../../reruns/not-repeated.tsx';
 import { Around } from './around.tsx';
 import { Facts } from './facts.tsx';
@@ -103,7 +104,7 @@ function Today({ explanation: { job, not_repeated: unrepeated } }: { readonly ex
   const health = answer === undefined || error !== null || isPrevious ? undefined : healthWords[healthOf(answer.body)];
   return (
     <p>
-      {health} {unrepeated !== undefined && <span className="unrepeated">This run was not repeated.</span>}
+      {health} {unrepeated !== undefined && <span className="unrepeated">The work of this run is not done.</span>}
     </p>
   );
 }
@@ -113,8 +114,8 @@ function Actions({ explanation }: { readonly explanation: Explanation }) {
   const { job, at, outcome, decided_by: decidedBy, around, not_repeated: unrepeated, problem } = explanation;
   const [, navigate] = useLocation();
   const { attempt, error, isBusy } = useAttempt();
-  const isHeartbeat = useIsHeartbeat(job);
-  const mayRun = useRefusal('runner', job) === null && !isHeartbeat;
+  const isStartable = useAllows(job, 'run');
+  const mayRun = useRefusal('runner', job) === null && isStartable;
   const mayEdit = useRefusal('operator', job) === null;
   const run = around.find((one) => one.at === at)?.run;
   const isUnrun = outcome === 'skipped' || outcome === 'missed';
@@ -124,10 +125,13 @@ function Actions({ explanation }: { readonly explanation: Explanation }) {
   };
   return (
     <div className="remedies">
-      {unrepeated !== undefined && (
+      {unrepeated?.actions.includes('rerun') === true && (
         <RerunButton asked={{ runs: [unrepeated] }} job={job} className="button main">
           Rerun
         </RerunButton>
+      )}
+      {unrepeated !== undefined && (
+        <DismissButton asked={{ runs: [unrepeated] }} count={1} job={job} className="button" />
       )}
       {run !== undefined && (
         <Link className="button" href={runPath(run.job, run.execution)}>

@@ -1,0 +1,69 @@
+import type { Command } from 'commander';
+import { numberOf } from '../../encoding/json-object.ts';
+import { objectIn, withApi } from '../client/api-client.ts';
+import { type ApiOptions, addApiOptions, answersYes } from '../program/shared.ts';
+import { CliError, type CliHost } from '../program/types.ts';
+import { listedUnrepeated, unrepeatedTable } from '../runs/unrepeated.ts';
+import { shownTime } from '../show/table.ts';
+import { quantity } from '../show/words.ts';
+
+interface DismissOptions extends ApiOptions {
+  readonly job?: string;
+  readonly owner?: string;
+  readonly problem?: string;
+  readonly earlier?: true;
+  readonly yes?: true;
+}
+
+export function addDismissCommand(jobs: Command, host: CliHost): void {
+  const dismiss = jobs
+    .command('dismiss')
+    .description(
+      'Remove runs whose work is not done from the list, because nobody needs them. Reruns then leave them out',
+    )
+    .summary('Dismiss work that is not done')
+    .option('--job <name>', 'Only the runs of this job')
+    .option('--owner <owner>', 'Only the runs of jobs of this owner')
+    .option('--problem <id>', 'Only the runs of this problem')
+    .option('--earlier', 'Only runs from before a success of their job')
+    .option('--yes', 'Dismiss the runs without asking for confirmation');
+  addApiOptions(dismiss).action((options: DismissOptions) => dismissRuns(options, host));
+}
+
+async function dismissRuns(
+  { job, owner, problem, earlier, yes, json, api }: DismissOptions,
+  host: CliHost,
+): Promise<void> {
+  const about = 'the runs';
+  const filter = { ...(job && { job }), ...(owner && { owner }), ...(problem && { problem }) };
+  // An empty variable in a script must not select all jobs.
+  if ([job, owner, problem].includes(''))
+    throw new CliError('jobs dismiss: --job, --owner and --problem must not be empty');
+  const query = new URLSearchParams({
+    limit: String(listedUnrepeated),
+    ...filter,
+    ...(earlier && { earlier: 'true' }),
+  });
+  const listed = await withApi(api, host, (client) =>
+    client.ask({ method: 'GET', path: `v1/not-repeated-runs?${query}`, about }),
+  );
+  const { runs, total } = objectIn(listed);
+  if (total === 0) {
+    if (json) host.output.out(`${JSON.stringify({ runs: 0, jobs: 0 })}\n`);
+    else host.output.error('There is nothing to dismiss\n');
+    return;
+  }
+  if (!json) host.output.out(unrepeatedTable(runs, shownTime, host));
+  if (!yes && host.terminal.ask === null)
+    throw new CliError("can't ask for confirmation without a terminal: use --yes to dismiss these runs");
+  if (!yes && !(await answersYes(`Dismiss ${quantity(total, 'run')}?`, host))) {
+    host.output.error('Nothing was dismissed\n');
+    return;
+  }
+  const selector = { owner, names: job === undefined ? undefined : [job] };
+  const body = JSON.stringify({ selector, problem, earlier, expected: total });
+  const answer = await withApi(api, host, (client) =>
+    client.ask({ method: 'POST', path: 'v1/not-repeated-runs/dismiss', about, body }),
+  );
+  host.output.out(json ? `${answer.text}\n` : `Dismissed ${quantity(numberOf(objectIn(answer), 'runs'), 'run')}\n`);
+}

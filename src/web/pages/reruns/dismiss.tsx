@@ -1,0 +1,55 @@
+import { useQueryClient } from '@tanstack/react-query';
+import { useState } from 'react';
+import { request } from '../../api/client.ts';
+import { ActionButton } from '../../components/action-button.tsx';
+import { Confirm } from '../../components/confirm.tsx';
+import { Problem } from '../../components/dialog-parts.tsx';
+import { useAttempt } from '../../components/use-attempt.ts';
+import { countText } from '../../format/formats.ts';
+import { type Asked, dismissalOf } from './start.ts';
+
+interface Props {
+  readonly asked: Asked;
+  /** The number of runs that the user sees. If more are selected by now, the server refuses the request. */
+  readonly count: number;
+  /** The job, if there is only one. */
+  readonly job?: string | undefined;
+  readonly className: string;
+  /** Tells several of these buttons apart, for screen readers. */
+  readonly about?: string;
+}
+
+export function DismissButton({ asked, count, job, className, about }: Props) {
+  const [isAsking, setAsking] = useState(false);
+  const { attempt, error, isBusy } = useAttempt();
+  const queries = useQueryClient();
+  const runs = countText(count, 'run');
+  const dismiss = async (): Promise<void> => {
+    const body = { ...dismissalOf(asked), expected: count };
+    await request('POST /v1/not-repeated-runs/dismiss', { body }).finally(() => queries.invalidateQueries());
+  };
+  return (
+    <>
+      <ActionButton
+        needs="operator"
+        className={className}
+        disabled={isBusy}
+        onClick={() => setAsking(true)}
+        {...(job !== undefined && { job })}
+      >
+        Dismiss{about !== undefined && <span className="only-reader">: {about}</span>}
+      </ActionButton>
+      <Problem error={error} />
+      {isAsking && (
+        <Confirm
+          title={`Dismiss ${runs}?`}
+          label={`Dismiss ${runs}`}
+          onConfirm={() => attempt(dismiss)}
+          onClose={() => setAsking(false)}
+        >
+          This work will not be done. It is no longer listed, and reruns leave it out.
+        </Confirm>
+      )}
+    </>
+  );
+}
