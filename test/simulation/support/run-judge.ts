@@ -8,6 +8,7 @@ import { release08Level } from '../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { decodeEntry, splitEntry } from '../../../src/state/machine/log-entries.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
+import { isPart } from '../../../src/state/runs/purposes.ts';
 import { isBlocked, leavesOutNodes, type ReasonCode } from '../../../src/state/runs/reasons.ts';
 import { keyOfRun, type Run, type RunNote, type RunResult } from '../../../src/state/runs/records.ts';
 import { reportRuns } from '../../../src/state/runs/report/report.ts';
@@ -162,7 +163,7 @@ class RunJudge {
     this.#runs.set(change.runStamp, model);
     const run = this.#stored(change.runStamp);
     if (run === undefined) return;
-    [model.isTrial, model.isRepetition] = [isTrialRun(run), isRepetition(run) || run.purpose?.nodes !== undefined];
+    [model.isTrial, model.isRepetition] = [isTrialRun(run), isRepetition(run) || isPart(run.purpose)];
     const child = this.#reader.job(change.job);
     // After a pause, a job follows runs that have ended before, perhaps before the job was changed.
     for (const parent of run.rerun === undefined ? (run.startedBy?.parents ?? []) : []) {

@@ -6,6 +6,8 @@ import { flags } from '../../../src/config/flag-table.ts';
 import { webhookRecipes } from '../../../src/notifications/webhook-recipes.ts';
 import { definitionFields, type FieldType, keyOf, leastOf, type Part } from '../../../src/state/jobs/job-fields.ts';
 import { shortKeys } from '../../../src/state/jobs/spelling/short-keys.ts';
+import type { OriginType } from '../../../src/state/runs/entrance/requests.ts';
+import { appliesTo, roomRules, startRules } from '../../../src/state/runs/entrance/rules.ts';
 import { errorStatuses } from '../api/openapi.ts';
 import { noTerminal } from '../cli/cli.ts';
 import { fakeConfigHost } from '../fakes/config-host.ts';
@@ -136,6 +138,25 @@ const recipeList = (): string =>
     })
     .join('\n\n');
 
+/** Origins that users can't tell apart share a column. */
+const originColumns: readonly (readonly [title: string, origins: readonly OriginType[]])[] = [
+  ['Due time', ['schedule', 'past_due_times']],
+  ['Parent', ['parents']],
+  ['Webhook', ['delivery', 'held_delivery']],
+  ['Manual', ['manual', 'bulk_change']],
+  ['Planned', ['plan']],
+  ['Rerun', ['rerun']],
+  ['Ping', ['ping', 'silence']],
+];
+
+function ruleTable(): string {
+  const rows = [...Object.values(startRules), ...Object.values(roomRules)].map((rule) => [
+    rule.about,
+    ...originColumns.map(([, origins]) => (origins.some((origin) => appliesTo(rule, origin)) ? '✓' : '')),
+  ]);
+  return table(['Condition', ...originColumns.map(([title]) => title)], ...rows);
+}
+
 /** Functions that generate parts of the documentation, by the source file or folder that these parts describe. */
 const references: ReadonlyMap<string, () => string> = new Map([
   ['src/config/flag-table.ts', flagList],
@@ -144,6 +165,7 @@ const references: ReadonlyMap<string, () => string> = new Map([
   ['src/state/jobs/spelling/short-keys.ts', shortKeyList],
   ['src/state/jobs/job-fields.ts', jobKeyList],
   ['src/notifications/webhook-recipes.ts', recipeList],
+  ['src/state/runs/entrance/rules.ts', ruleTable],
 ]);
 
 const marked = /^(<!-- made from (\S+) by npm run docs -->\n)[\s\S]*?^(<!-- end -->)$/gm;

@@ -87,3 +87,22 @@ it('jobs rerun shows on how many nodes a run has ended', async () => {
   const rerun = await api.cli(['jobs', 'rerun', '1']);
   expect(rerun.out).toMatch(/ failed_nodes .*\n\n.*\n.* deploy +running, ended on 1 of 2 nodes +-\n$/);
 });
+
+it('jobs dismiss shows the runs, and only removes them after a confirmation', async () => {
+  const { harness } = api;
+  for (const name of ['load', 'other']) {
+    api.create({ name, schedule: '@every 1h', executor_config: { command: 'false' } });
+    harness.state.launch(name, 60_000);
+    harness.runToEnd();
+  }
+  const dismiss = (...more: string[]) => api.cli(['jobs', 'dismiss', ...more]);
+  expect(await dismiss('--job', 'load')).toMatchObject({
+    exitCode: 1,
+    out: expect.stringMatching(/^NOT DONE .*\nload /),
+    error: expect.stringContaining('use --yes'),
+  });
+  expect((await dismiss('--job', '', '--yes')).exitCode).toBe(1);
+  expect((await dismiss('--job', 'load', '--yes')).out).toMatch(/\nDismissed 1 run\n$/);
+  expect((await dismiss('--job', 'load', '--yes')).error).toBe('There is nothing to dismiss\n');
+  expect((await api.cli(['jobs', 'rerun', '--not-repeated'])).out).toMatch(/^SCHEDULED .*\n.* other +failed\n$/);
+});

@@ -34,7 +34,7 @@ const finished = {
   retryAtMs: T0,
 };
 
-type ImportType = Exclude<ImportItem['type'], 'run' | 'outbound'>;
+type ImportType = Exclude<ImportItem['type'], 'run' | 'outbound' | 'work' | 'delivery' | 'gap'>;
 const importItems: { readonly [Type in ImportType]: Extract<ImportItem, { type: Type }> } = {
   job: {
     type: 'job',

@@ -2,8 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { epoch, jobName, logIndex, wallMs, wallNs, wallNsOf } from '../../../../../src/common/units.ts';
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
-import { reasonText } from '../../../../../src/state/runs/explanations/reason-texts.ts';
-import { findRunObstacle, hasTooManyRuns } from '../../../../../src/state/runs/launch-rules.ts';
+import { hasTooManyRuns } from '../../../../../src/state/runs/launch-rules.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { because } from '../../../../../src/state/runs/reasons.ts';
 import { NODE, StateHarness, T0 } from '../../../../support/state/state-harness.ts';
@@ -147,9 +146,7 @@ describe('limits of the state', () => {
     const harness = new StateHarness();
     harness.setJob('job1');
     const full = { ...harness.job('job1'), openRuns: runLimits.openRunsPerJob };
-    expect(reasonText(findRunObstacle(full, T0, null) ?? undefined)).toBe(
-      '16384 launches of the job have not ended: it takes no more',
-    );
+    expect(hasTooManyRuns(full)).toBe(true);
     expect(hasTooManyRuns({ ...full, openRuns: runLimits.openRunsPerJob - 1 })).toBe(false);
   });
 

@@ -17,7 +17,7 @@ const step = (job: string, hour: number, ...after: readonly number[]): PlannedSt
   scheduledAtMs: wallMs(T0 - (24 - hour) * 3_600_000),
   cause: 'failed',
   after,
-  purpose: { forMs: wallMs(T0 - (24 - hour) * 3_600_000), id: '', gapMs: DAY_MS, isBelated: true },
+  purpose: { forMs: wallMs(T0 - (24 - hour) * 3_600_000), id: '', gapMs: DAY_MS, type: 'repetition' },
 });
 
 class Repair extends StateHarness {

@@ -1,0 +1,162 @@
+import { describe, expect, it } from 'vitest';
+import { epoch, instantOfMs, jobName, stamp, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
+import type { JobRecord, SubmittedJob } from '../../../../../src/state/jobs/records.ts';
+import type { Change } from '../../../../../src/state/machine/changes.ts';
+import { Ledger } from '../../../../../src/state/machine/ledger.ts';
+import { RecordReader } from '../../../../../src/state/machine/record-reader.ts';
+import { enterRun } from '../../../../../src/state/runs/entrance/enter-run.ts';
+import type { Fate, NewRun, OriginType, StartRequest } from '../../../../../src/state/runs/entrance/requests.ts';
+import type { roomRules, startRules } from '../../../../../src/state/runs/entrance/rules.ts';
+import { findUnusedKeys } from '../../../../../src/state/runs/entrance/unused-keys.ts';
+import { runLimits } from '../../../../../src/state/runs/limits.ts';
+import { recordOfPlan } from '../../../../../src/state/runs/plan-ledger.ts';
+import { forDelivery, forDueTime, repairing, repeating } from '../../../../../src/state/runs/purposes.ts';
+import { because } from '../../../../../src/state/runs/reasons.ts';
+import type { Target } from '../../../../../src/state/runs/records.ts';
+import { countUnrepeated } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { NODE, StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
+
+const job = jobName('a');
+const nowMs = wallMs(T0 + 60_000);
+const nowNs = wallNsOf(nowMs);
+
+interface Situation {
+  readonly job?: Partial<SubmittedJob>;
+  readonly progress?: Partial<JobRecord>;
+  readonly before?: (state: StateHarness) => void;
+  readonly targets?: readonly Target[];
+  readonly isSkipped?: true;
+  readonly isRepair?: true;
+}
+
+function requestsIn({ targets = [{ node: NODE, epoch: epoch(1) }], isSkipped, isRepair }: Situation) {
+  const base = { job, scheduledAtMs: nowMs, nowNs };
+  const due: NewRun = { ...base, cause: 'schedule', purpose: forDueTime(nowMs) };
+  const requested: NewRun = { ...base, cause: 'manual' };
+  const again = isRepair ? repairing : repeating;
+  const delivered = forDelivery(nowMs, stamp(nowNs));
+  const delivery: NewRun = { ...requested, purpose: delivered, input: { params: {}, delivery: String(nowNs) } };
+  const launch = { name: job, scheduleRevision: 0, scheduledAtMs: nowMs, targets, next: null };
+  const planned = recordOfPlan({ job, atMs: nowMs, id: 'key', by: '', input: null, failure: '' }, 'id');
+  const past = { due: { fromMs: nowMs, toMs: nowMs, count: 1 }, nextMs: 0, reason: because('not_in_time') };
+  return {
+    schedule: { origin: { type: 'schedule', launch, isSkipped: isSkipped === true }, run: due },
+    past_due_times: { origin: { type: 'past_due_times', ...past, isSkipped: isSkipped === true }, run: due },
+    parents: { origin: { type: 'parents' }, run: { ...due, cause: 'parent', follows: [] } },
+    end_of_pause: { origin: { type: 'end_of_pause' }, run: { ...due, cause: 'manual' } },
+    delivery: { origin: { type: 'delivery' }, run: delivery },
+    held_delivery: {
+      origin: { type: 'held_delivery' },
+      run: { ...delivery, purpose: isRepair ? again(delivered) : delivered },
+    },
+    manual: { origin: { type: 'manual', command: { name: job, nowNs, targets } }, run: requested },
+    bulk_change: { origin: { type: 'bulk_change' }, run: requested },
+    plan: { origin: { type: 'plan', planned }, run: { ...requested, plan: planned.plan } },
+    rerun: { origin: { type: 'rerun', kind: 'rerun' }, run: { ...requested, purpose: again(forDueTime(nowMs)) } },
+    ping: { origin: { type: 'ping' }, run: due },
+    silence: { origin: { type: 'silence' }, run: due },
+  } satisfies Record<OriginType, StartRequest>;
+}
+
+const origins = Object.keys(requestsIn({})) as readonly OriginType[];
+const heartbeat = { grace: '10m', timeout: '1h' };
+const running = (runs: number) => (state: StateHarness) => {
+  for (let run = 1; run <= runs; run += 1) state.launch('a', run);
+};
+const pause = { id: 'p', selector: everyJob, reason: '', onResume: 'run-once', by: '', isEnded: false } as const;
+const paused = (state: StateHarness): void =>
+  void state.apply({ type: 'pauseSchedules', pause: { ...pause, fromMs: T0, untilMs: wallMs(nowMs + 1) } });
+
+type RuleName = keyof typeof startRules | keyof typeof roomRules;
+
+/**
+ * Each obstacle, and the fate of each origin in the order of `requestsIn`. S: starts. Q: queued. w: waits. k: skipped. N: not
+ * done. r: refused. A dot: the situation can't occur.
+ */
+const obstacles: Readonly<Record<Exclude<RuleName, 'calendars'> | 'none', readonly [string, Situation]>> = {
+  //                due, past, parents, after pause, delivery, held, manual, bulk, plan, rerun, ping, silence
+  none: ['S N S S S S S S S S S S', {}],
+  skip: ['k k S S S S S S S S S S', { isSkipped: true }],
+  expectation: ['S N S S S S S S S S S k', { progress: { effectiveFromMs: nowMs } }],
+  pause: ['w w w S w w S S S S S k', { before: paused }],
+  outage: [
+    'S N S S S S S S S S S N',
+    { before: (state) => state.apply({ type: 'expireAwaited', nowNs, reachedMs: T0, outageEndMs: nowMs }) },
+  ],
+  request: [
+    'N N N N . . r r N r . .',
+    { job: { params: [{ name: 'day', required: true }] as unknown as SubmittedJob['params'] } },
+  ],
+  rollback: [
+    '. N S S S S S r N S S S',
+    { before: (state) => state.apply({ type: 'noteRollback', untilMs: nowMs, stamp: stamp(0n) }) },
+  ],
+  needed: ['S N S S S k S S S r S S', { isRepair: true }],
+  enabled: ['k N k k k w r r N r k k', { job: { disabled: true } }],
+  failures: ['N N N N w w S S S S . .', { job: { pauseAfterFailures: 1 }, progress: { failuresInRow: 1 } }],
+  period: ['k N k k k N S S S S S S', { job: { expiresAt: instantOfMs(T0) } }],
+  order: ['S N S S w S S S S S . .', { progress: { heldDeliveries: 1 } }],
+  forbid: ['k N N k N w S S S w . .', { job: { concurrency: 'forbid' }, before: running(1) }],
+  turn: ['Q N Q Q Q w S S S w . .', { job: { concurrency: 'queue' }, before: running(1) }],
+  parameters: [
+    'N N N N . . r r N r . .',
+    { job: { params: [{ name: 'day', default: '${var.gone}' }] as unknown as SubmittedJob['params'] } },
+  ],
+  node: ['N N S S S S r S S S S S', { targets: [] }],
+  openRuns: ['N N N N N N r r N r . .', { progress: { openRuns: runLimits.openRunsPerJob } }],
+  heartbeat: ['w N . . . . r r N r S S', { job: { heartbeat } }],
+  replace: ['Q N Q Q Q w S S S w . .', { job: { concurrency: 'replace' }, before: running(1) }],
+  queue: ['k N Q k Q w S S S w . .', { job: { concurrency: 'queue' }, before: running(2) }],
+  capacity: [
+    'N N S S S S r S S S . .',
+    { job: { maxExecutions: 1 }, progress: { executionsWaiting: runLimits.queuedExecutionsPerJob } },
+  ],
+};
+
+const letters: Readonly<Record<Fate['type'], string>> = {
+  starts: 'S',
+  queued: 'Q',
+  waits: 'w',
+  skipped: 'k',
+  not_done: 'N',
+  refused: 'r',
+};
+
+function enter(origin: OriginType, situation: Situation) {
+  const state = new StateHarness();
+  const runsElsewhere = origin === 'ping' || origin === 'silence';
+  state.setJob(job, { ...situation.job, ...(runsElsewhere && { heartbeat }) });
+  situation.before?.(state);
+  const ledger = new Ledger(new RecordReader(state.store));
+  const before = ledger.putJob({ ...state.job(job), ...situation.progress });
+  const out: Change[] = [];
+  const fate = enterRun(ledger, requestsIn(situation)[origin], out);
+  const opened = out.filter(({ type }) => type === 'launchBegan').length;
+  return { fate, opened, listed: countUnrepeated(ledger.job(job) ?? before) - countUnrepeated(before) };
+}
+
+describe.each(Object.entries(obstacles))('with the obstacle %s', (_, [row, situation]) => {
+  it('each origin has its fate, and the state says the same', () => {
+    const expected = row.split(' ');
+    const found = origins.map((origin, at) => {
+      if (expected[at] === '.') return '.';
+      const { fate, opened, listed } = enter(origin, situation);
+      expect([opened, listed], origin).toEqual([Number('runStamp' in fate), Number(fate.type === 'not_done')]);
+      return letters[fate.type];
+    });
+    expect(found.join(' ')).toBe(row);
+  });
+});
+
+it.each([
+  [{ parentJob: 'b' }, 'calendars has no effect on runs after other jobs', false],
+  [{ schedule: '', trigger: { from: 'url' } }, 'calendars has no effect on runs that a webhook starts', false],
+  [{ trigger: { from: 'url' } }, 'calendars has no effect on runs that a webhook starts', true],
+  [{ schedule: '@manually' }, 'calendars has no effect on manual runs', true],
+])('the table shows that calendars have no effect with %j', (fields, text, isHarmless) => {
+  const calendars = { except: ['holidays'], only: [] };
+  expect(findUnusedKeys(submitted('a', { calendars }))).toEqual([]);
+  const unused = findUnusedKeys(submitted('a', { calendars, ...(fields as Partial<SubmittedJob>) }));
+  expect(unused).toEqual([{ key: 'calendars', text, isHarmless }]);
+});
