@@ -1,6 +1,7 @@
 import type { MonoMs, WallMs } from '../../src/common/units.ts';
 import { monoMs, wallMs, wallNsOf } from '../../src/common/units.ts';
 import { deadlineOfKey } from '../../src/state/inbound/deadlines.ts';
+import { release09Level } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import type { LeadershipEvent } from '../log/protocol.ts';
@@ -13,6 +14,9 @@ const BATCH_INTERVAL_MS = 100;
 const OUTAGE_MS = 5_000;
 /** A new leader leaves this time to the pings and results that have waited for it. */
 const CATCH_UP_MS = 2_000;
+
+/** The start of an outage is known to this fraction of the time that was left until the first deadline. */
+const SIGNS_PER_WAIT = 8;
 
 /** Ends the due times of heartbeats, and the attempts that run elsewhere, when their deadlines have passed. */
 export class AwaitedDeadlines {
@@ -55,13 +59,20 @@ export class AwaitedDeadlines {
     this.#readAtMs = monoMs(atMs + Math.min(READ_INTERVAL_MS, inMs));
     // An outage is only recorded while something waits, so that other clusters write nothing when they start.
     const outageEndMs = Number.isFinite(firstMs) ? this.#outageEndMs : undefined;
-    if (!hasPassed && outageEndMs === undefined) return null;
+    if (!hasPassed && outageEndMs === undefined && !this.#needsSignOfLife(nowMs, firstMs)) return null;
     return {
       type: 'expireAwaited',
       nowNs: wallNsOf(nowMs),
       reachedMs: wallMs(Math.floor(reachedMs)),
       ...(outageEndMs && { outageEndMs }),
     };
+  }
+
+  /** A server that starts doesn't know when the outage began. So while something waits, the state gets the time now and then. */
+  #needsSignOfLife(nowMs: WallMs, firstMs: number): boolean {
+    if (!Number.isFinite(firstMs) || (this.#reader.single('ruleLevel') ?? 0) < release09Level) return false;
+    const silentMs = nowMs - (this.#reader.single('awaitedAtMs') ?? 0);
+    return silentMs >= Math.max(READ_INTERVAL_MS, (firstMs - nowMs) / SIGNS_PER_WAIT);
   }
 
   /** When `takeDue` must be called next, in ms from now. */

@@ -373,8 +373,11 @@ export class NotifierCore {
     if (run.isTrial === true) return;
     const { memoryOver = null, cpuOver = null, fasterThan = null } = this.#job(run.job)?.notify ?? noPolicy;
     const tookMs = Number((run.finishedAtNs - run.startedAtNs) / 1_000_000n);
+    // Without a ping at its start, the duration of a heartbeat's run isn't known.
+    const hasDuration = run.finishedAtNs > run.startedAtNs;
     if (
       fasterThan !== null &&
+      hasDuration &&
       run.outcome === 'success' &&
       run.hadNothingToDo !== true &&
       tookMs < (millisecondsOf(fasterThan) ?? 0)

@@ -14,7 +14,7 @@ import { endElsewhere } from './apply-result.ts';
 import type { Expire } from './command-fields.ts';
 import { deadlineOfKey } from './deadlines.ts';
 import { changePings, pingsOf } from './due-pings.ts';
-import { mayBeUnheard } from './outages.ts';
+import { downtimeMsOf, mayBeUnheard, noteServersUp } from './outages.ts';
 import type { AwaitedEnd } from './records.ts';
 
 export const limits = {
@@ -24,7 +24,7 @@ export const limits = {
 
 export function applyExpire(ledger: Ledger, { nowNs, reachedMs, outageEndMs }: Expire, out: Change[]): CommandResult {
   const { overlay } = ledger;
-  if (outageEndMs !== undefined) overlay.setSingle('outageEndMs', outageEndMs);
+  noteServersUp(ledger, wallMsOf(nowNs), outageEndMs);
   const passed: (readonly [string, AwaitedEnd])[] = [];
   overlay
     .table('awaited')
@@ -72,5 +72,13 @@ function expireDueTime(ledger: Ledger, name: JobName, dueMs: WallMs, nowNs: Wall
     { code: 'no_ping', value: isOffsetCurrent ? String(offsetMs) : '' },
     'no ping arrived in time',
   );
-  endElsewhere(ledger, record, { outcome: 'failed', output: encodeText(`${ending.error}\n`), ending }, nowNs, out);
+  const line = describeDowntime(ledger, name, dueMs);
+  const output = encodeText(line === '' ? `${ending.error}\n` : `${ending.error}\n${line}\n`);
+  endElsewhere(ledger, record, { outcome: 'failed', output, ending: { ...ending, line } }, nowNs, out);
+}
+
+function describeDowntime(ledger: Ledger, name: JobName, dueMs: WallMs): string {
+  const job = ledger.job(name);
+  const seconds = job === undefined ? 0 : Math.ceil(downtimeMsOf(ledger, job, dueMs) / 1_000);
+  return seconds === 0 ? '' : `no server was available for up to ${seconds} s of the grace time`;
 }

@@ -1,28 +1,32 @@
-import { assert } from '../../common/assert.ts';
+import { assert, assertNever } from '../../common/assert.ts';
+import { joinTail } from '../../common/tail-buffer.ts';
 import { wallMs, wallMsOf } from '../../common/units.ts';
-import { crc32c } from '../../encoding/crc32c.ts';
 import { goDurationMs } from '../../encoding/go-text.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release09Level } from '../machine/command-levels.ts';
 import type { CommandResult } from '../machine/command-results.ts';
 import { DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { encodeText } from '../outputs/outputs.ts';
 import { enterRun } from '../runs/entrance/enter-run.ts';
 import type { NewRun } from '../runs/entrance/requests.ts';
 import type { ExecutionRecord } from '../runs/records.ts';
-import { awaitsReport, endElsewhere } from './apply-result.ts';
+import { endElsewhere } from './apply-result.ts';
 import type { Ping } from './command-fields.ts';
 import { awaitResult, withMoreOutput } from './deadlines.ts';
-import { changePings, findDueTime, intervalMsOf, pingsOf, takeDueTime } from './due-pings.ts';
+import { changePings, pingsOf, takeDueTime } from './due-pings.ts';
 import { jobOfUrl, urlNotFound } from './job-urls.ts';
-import type { PingedRun, Report } from './records.ts';
+import { attemptOf, checksumOf, matchPing } from './match-ping.ts';
+import { matchAsBefore } from './previous-rules/match-ping.ts';
+import type { PingedRun } from './records.ts';
 import { noNode } from './records.ts';
 
 export const limits = {
   /** Maximum number of runs of a heartbeat that have started and not ended. */
   openRunsPerHeartbeat: 100,
-  /** Within this time, an identical ping is a repeated request. Clients repeat theirs after a few seconds. */
-  repeatedPingMs: 30_000,
+  /** Of the text that arrives at `/log` before a run has begun, this much is kept. */
+  earlyOutputBytes: 100_000,
 } as const;
 
 /** Number of ended runs per heartbeat for which a repeated or a late ping is still recognised. */
@@ -32,63 +36,64 @@ const ENDED_RUNS = 5;
 export function applyPing(ledger: Ledger, ping: Ping, out: Change[]): CommandResult {
   const job = jobOfUrl(ledger, ping.secret);
   if (job?.heartbeat == null) return urlNotFound;
-  const { signal, rid, report, nowNs } = ping;
-  const [nowMs, checksum] = [wallMsOf(nowNs), signal === 'end' ? checksumOf(report) : 0];
-  const attemptOf = ({ runStamp }: Pick<PingedRun, 'runStamp'>): ExecutionRecord | undefined =>
-    ledger.runs.execution(job.name, runStamp, noNode);
-  const isOpen = (run: PingedRun): boolean => attemptOf(run)?.outcome === 'running';
-  const { recent } = pingsOf(ledger, job.name);
-  const own = recent.filter((run) => run.rid === rid);
-  const last = own.findLast(isOpen) ?? own.at(-1);
-  const attempt = last && attemptOf(last);
-
-  const match =
-    last === undefined ? 'new' : matchOf(ledger, job, ping, { ...last, isSame: last.checksum === checksum }, attempt);
-  if (last !== undefined && match === 'repeated') return { type: 'launched', runStamp: last.runStamp };
-  if (match === 'new' && signal === 'log') return DONE;
-  if (match === 'new' && signal === 'start' && job.openRuns >= limits.openRunsPerHeartbeat)
-    return refused('limit_reached', `${job.openRuns} runs of the job have started and not ended`);
-
-  const record =
-    (match === 'new' ? undefined : attempt) ??
-    beginElsewhere(ledger, 'ping', { ...takeDueTime(ledger, job, nowMs, out), job: job.name, nowNs }, out);
-  if (record === undefined) return DONE;
-  const { runStamp } = record;
-  if (signal === 'end') endElsewhere(ledger, record, report, nowNs, out);
-  else {
-    const untilMs = record.awaitsUntilMs ?? wallMs(nowMs + Math.ceil(goDurationMs(job.heartbeat.timeout) ?? 0));
-    awaitResult(ledger, withMoreOutput(ledger, record, report.output), untilMs);
+  const match = ledger.hasRules(release09Level) ? matchPing(ledger, job, ping) : matchAsBefore(ledger, job, ping);
+  switch (match.type) {
+    case 'repeat':
+      return { type: 'launched', runStamp: match.of.runStamp };
+    case 'early_output':
+      if (ledger.hasRules(release09Level)) keepEarlyOutput(ledger, job, ping.report.output);
+      return DONE;
+    case 'continues':
+      return record(ledger, job, ping, match.attempt, out);
+    case 'begins': {
+      if (ping.signal === 'start' && job.openRuns >= limits.openRunsPerHeartbeat)
+        return refused('limit_reached', `${job.openRuns} runs of the job have started and not ended`);
+      const meaning = takeDueTime(ledger, job, match.due, wallMsOf(ping.nowNs), out);
+      const attempt = beginElsewhere(ledger, 'ping', { ...meaning, job: job.name, nowNs: ping.nowNs }, out);
+      return attempt === undefined ? DONE : record(ledger, job, ping, attempt, out);
+    }
+    default:
+      return assertNever(match);
   }
-  const all = [...recent.filter((run) => run.runStamp !== runStamp), { rid, runStamp, atMs: nowMs, checksum }];
-  if (signal !== 'log')
-    changePings(ledger, job.name, {
-      lastPingMs: nowMs,
-      recent: all.filter((run, at) => at >= all.length - ENDED_RUNS || isOpen(run)),
-    });
+}
+
+function record(ledger: Ledger, job: JobRecord, ping: Ping, attempt: ExecutionRecord, out: Change[]): CommandResult {
+  const { signal, rid, report, nowNs } = ping;
+  const { runStamp } = attempt;
+  const nowMs = wallMsOf(nowNs);
+  if (signal === 'end') endElsewhere(ledger, attempt, report, nowNs, out);
+  else {
+    const untilMs = attempt.awaitsUntilMs ?? wallMs(nowMs + Math.ceil(goDurationMs(job.heartbeat?.timeout ?? '') ?? 0));
+    awaitResult(ledger, withMoreOutput(ledger, attempt, report.output), untilMs);
+  }
+  if (signal !== 'log') remember(ledger, job, { rid, runStamp, atMs: nowMs, checksum: checksumOf(ping) });
   return { type: 'launched', runStamp };
 }
 
-const checksumOf = ({ outcome, output }: Report): number => 2 * (crc32c(output) >>> 1) + Number(outcome === 'success');
+function remember(ledger: Ledger, job: JobRecord, latest: PingedRun): void {
+  const others = pingsOf(ledger, job.name).recent.filter(({ runStamp }) => runStamp !== latest.runStamp);
+  const all = [...others, latest];
+  const recent = all.filter(
+    (run, at) => at >= all.length - ENDED_RUNS || attemptOf(ledger, job, run)?.outcome === 'running',
+  );
+  changePings(ledger, job.name, { lastPingMs: latest.atMs, recent });
+}
 
-/** Decides whether a ping belongs to the last run with its `rid`, was already recorded for it, or begins another one. */
-function matchOf(
-  ledger: Ledger,
-  job: JobRecord,
-  { signal, rid, nowNs }: Ping,
-  last: PingedRun & { readonly isSame: boolean },
-  attempt: ExecutionRecord | undefined,
-): 'same' | 'repeated' | 'new' {
-  const nowMs = wallMsOf(nowNs);
-  const isOpen = attempt?.outcome === 'running';
-  if (signal !== 'start' && isOpen) return 'same';
-  // Without an ID, a ping for which a due time waits can't be told from that of a new run.
-  if (signal === 'log' || (rid === '' && findDueTime(ledger, job, nowMs) !== undefined)) return 'new';
-  // If another run has begun since, for example because a ping was missing, this ping is news.
-  const isLatest = rid !== '' || job.latestRun === last.runStamp;
-  const isRecent = isLatest && nowMs - last.atMs < Math.min(limits.repeatedPingMs, (intervalMsOf(job) ?? Infinity) / 2);
-  if (signal === 'start') return (rid === '' ? isOpen && isRecent : isOpen || isRecent) ? 'repeated' : 'new';
-  if (attempt !== undefined && awaitsReport(attempt)) return 'same';
-  return isRecent && last.isSame ? 'repeated' : 'new';
+function keepEarlyOutput(ledger: Ledger, { name }: JobRecord, more: Uint8Array): void {
+  const { earlyOutput = new Uint8Array(0) } = pingsOf(ledger, name);
+  const lineBreak = encodeText(more.length === 0 || more.at(-1) === NEWLINE ? '' : '\n');
+  changePings(ledger, name, { earlyOutput: joinTail([earlyOutput, more, lineBreak], limits.earlyOutputBytes) });
+}
+
+const NEWLINE = 10;
+
+function withEarlyOutput(ledger: Ledger, attempt: ExecutionRecord): ExecutionRecord {
+  const { earlyOutput, ...pings } = pingsOf(ledger, attempt.job);
+  if (earlyOutput === undefined) return attempt;
+  ledger.overlay.table('pings').put(attempt.job, pings);
+  const extended = withMoreOutput(ledger, attempt, earlyOutput);
+  ledger.runs.putExecution(extended);
+  return extended;
 }
 
 /** Leads a run of a heartbeat to the entrance, and returns its only attempt. Undefined if it gets no run. */
@@ -100,7 +105,7 @@ export function beginElsewhere(
 ): ExecutionRecord | undefined {
   const fate = enterRun(ledger, { origin: { type: origin }, run: { ...run, ignoresPauses: false } }, out);
   if (fate.type !== 'starts') return undefined;
-  const record = ledger.runs.execution(run.job, fate.runStamp, noNode);
-  assert(record !== undefined, 'the attempt of a heartbeat must not wait for capacity');
-  return record;
+  const attempt = ledger.runs.execution(run.job, fate.runStamp, noNode);
+  assert(attempt !== undefined, 'the attempt of a heartbeat must not wait for capacity');
+  return withEarlyOutput(ledger, attempt);
 }

@@ -9,6 +9,7 @@ import { goDurationMs } from '../../encoding/go-text.ts';
 import { hasDueTimes } from '../../schedule/kinds.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release09Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { recordSkippedRun } from '../runs/absences.ts';
 import type { NewRun } from '../runs/entrance/requests.ts';
@@ -74,43 +75,54 @@ export function skipDueTimes(
   }
 }
 
-/** Jobs end late much more often than they begin early. So a due time that waits counts as this many times nearer. */
-const WAITING_WEIGHT = 3;
+/** Returns the latest past due time if it is still unanswered, and within its grace time. */
+export function findWaitingDueTime(ledger: Ledger, job: JobRecord, nowMs: WallMs): RunPurpose | undefined {
+  const next = findNextDueTime(ledger, job, nowMs);
+  // The scheduler may not have launched it yet.
+  if (next !== undefined && next.forMs <= nowMs) return next;
+  const last = pingsOf(ledger, job.name).waiting.at(-1);
+  // After an outage, the scheduler leaves a moment to the pings that have waited for it.
+  const isLatest = last !== undefined && last.dueMs >= job.highWaterMs;
+  return isLatest ? forDueTime(last.dueMs, last.dueMs + last.gapMs) : undefined;
+}
 
-/** Returns the due time that has no run yet, and for which a ping at this time counts. */
-export function findDueTime(ledger: Ledger, job: JobRecord, nowMs: WallMs): RunPurpose | undefined {
-  const { waiting, earlyDueMs } = pingsOf(ledger, job.name);
-  const last = waiting.findLast(({ dueMs, untilMs }) => dueMs === job.highWaterMs || untilMs >= nowMs);
-  const [lastMs, nextMs] = [Math.max(job.highWaterMs, earlyDueMs), nextDueMsOf(job)];
-  const isNearer = (nextMs - nowMs) * (last === undefined ? 1 : WAITING_WEIGHT) < nowMs - lastMs;
-  if (nextMs > lastMs && isNearer && Math.abs(nextMs - nowMs) <= graceMsOf(job))
-    return forDueTime(nextMs, job.highWaterMs > job.effectiveFromMs ? 2 * nextMs - job.highWaterMs : 0);
-  return last && forDueTime(last.dueMs, last.dueMs + last.gapMs);
+/** Returns the next due time, unless it has its ping already, or is further away than the grace time. */
+export function findNextDueTime(ledger: Ledger, job: JobRecord, nowMs: WallMs): RunPurpose | undefined {
+  const nextMs = nextDueMsOf(job);
+  const isOpen = nextMs > Math.max(job.highWaterMs, pingsOf(ledger, job.name).earlyDueMs);
+  if (!isOpen || Math.abs(nextMs - nowMs) > graceMsOf(job)) return undefined;
+  return forDueTime(nextMs, job.highWaterMs > job.effectiveFromMs ? 2 * nextMs - job.highWaterMs : 0);
 }
 
 /** 0 if the job isn't due again, or if its next due time depends on the ping itself. */
-function nextDueMsOf(job: JobRecord): WallMs {
+export function nextDueMsOf(job: JobRecord): WallMs {
   const isKnown = !job.disabled && intervalMsOf(job) === null && hasDueTimes(job.schedule);
   return wallMs(isKnown ? Math.max(0, wallMsOfInstant(job.next)) : 0);
 }
 
 type Meaning = Pick<NewRun, 'cause' | 'scheduledAtMs' | 'purpose' | 'startedBy'>;
 
-/** Decides what the run that a ping begins is for. */
-export function takeDueTime(ledger: Ledger, job: JobRecord, nowMs: WallMs, out: Change[]): Meaning {
+/** Returns what the run that a ping begins is for. `due`: the due time for which the ping counts. */
+export function takeDueTime(
+  ledger: Ledger,
+  job: JobRecord,
+  due: RunPurpose | undefined,
+  nowMs: WallMs,
+  out: Change[],
+): Meaning {
   const { name } = job;
   const { waiting, earlyDueMs } = pingsOf(ledger, name);
-  const due = findDueTime(ledger, job, nowMs);
   const intervalMs = intervalMsOf(job);
-  // After an outage, a ping can arrive before the scheduler has ended the due times whose grace time is over.
-  const expired = waiting.filter(({ dueMs, untilMs }) => dueMs !== due?.forMs && untilMs < nowMs);
+  // Each due time needs its own ping. Release 0.8 only insists on those whose grace time is over.
+  const others = waiting.filter(({ dueMs }) => dueMs !== due?.forMs);
+  const unanswered = ledger.hasRules(release09Level) ? others : others.filter(({ untilMs }) => untilMs < nowMs);
   for (const one of waiting) {
     if (one.dueMs === due?.forMs) dropPingDeadline(ledger, name, one);
-    else if (!expired.includes(one)) skipDueTimes(ledger, name, [one], 'later_ping', out);
+    else if (!unanswered.includes(one)) skipDueTimes(ledger, name, [one], 'later_ping', out);
   }
   const offsetMs = due === undefined && intervalMs === null ? offsetOf(job, earlyDueMs, nowMs) : 0;
   changePings(ledger, name, {
-    waiting: expired,
+    waiting: unanswered,
     earlyDueMs: due !== undefined && due.forMs > job.highWaterMs ? due.forMs : earlyDueMs,
     offsetMs: Math.abs(offsetMs) > graceMsOf(job) ? offsetMs : 0,
   });

@@ -46,10 +46,15 @@ export const pings = record({
   lastPingMs: amount<WallMs>(),
   /** How long after its nearest due time the last run began, if that was outside the grace time. Negative if it was early. */
   offsetMs: amount(),
+  /** Text that has arrived at `/log` while no run was open. The next run begins with it. */
+  earlyOutput: later(bytes),
 });
 export type Pings = Static<typeof pings>;
 
 export const noPings: Pings = { waiting: [], earlyDueMs: wallMs(0), recent: [], lastPingMs: wallMs(0), offsetMs: 0 };
+
+/** A period in which no server could receive pings. */
+export const outage = record({ fromMs: amount<WallMs>(), toMs: amount<WallMs>() });
 
 /** What has to end at a deadline. By default, it is the due time of a heartbeat. */
 export const awaited = record({

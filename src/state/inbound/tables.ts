@@ -10,7 +10,7 @@ import {
   table,
   unfinishedWork,
 } from '../machine/table-row.ts';
-import { awaited, delivery, deliveryTotals, pings, previousDelivery } from './records.ts';
+import { awaited, delivery, deliveryTotals, outage, pings, previousDelivery } from './records.ts';
 
 export const inboundTables = {
   /** The secret in the URL of a heartbeat, or of a job that webhooks start. Keys: the job. */
@@ -35,4 +35,8 @@ export const inboundTables = {
 export const inboundSingles = {
   /** When the cluster last became able to receive pings and results again. */
   outageEndMs: single(field(amount<WallMs>()), clusterInternals),
+  /** When the leader last looked at the deadlines. If an outage follows, it has begun soon after this time. */
+  awaitedAtMs: single(field(amount<WallMs>()), clusterInternals),
+  /** The latest outages, oldest first. */
+  outages: single(field(listOf(outage)), clusterInternals),
 } as const;

@@ -116,7 +116,7 @@ describe('the limits of a URL', () => {
     const statuses = Array.from({ length: 90 }, () => world.post('/log', body).status);
     expect(statuses.indexOf(429)).toBe(Math.floor(urlLimits.burstBytes / body.length));
     expect(world.post('', `${body.slice(3)}end`).status).toBe(200);
-    expect(world.results).toEqual([`success: ${'x'.repeat(pingLimits.shortPingBytes - 3)}end`]);
+    expect(world.results[0]?.split('\n').at(-1)).toBe(`${'x'.repeat(pingLimits.shortPingBytes - 3)}end`);
   });
 
   it('refuse too many open runs with 429', () => {
@@ -370,5 +370,70 @@ describe('the URL of a job', () => {
     const shown = ['', '/inbound', '/why', '/executions', '/changes'].map((path) => ask('GET', `/v1/jobs/a${path}`));
     expect(shown.map(({ status }) => status)).toEqual([200, 200, 200, 200, 200]);
     expect(audit + shown.map(textOf).join()).not.toContain(uuid(1));
+  });
+});
+
+describe('pings without an ID', () => {
+  const eachMinute = (grace: string): InboundWorld => heartbeat({ grace, timeout: '12h' }, '0 * * * * *');
+  const status = (world: InboundWorld): string => world.state.job('a').status;
+
+  it('do not end a crashed run with the retry of a later ping, and the job still works after its timeout', () => {
+    const world = eachMinute('30s');
+    becomeDue(world, MINUTE);
+    world.post('/start');
+    becomeDue(world, MINUTE);
+    for (const suffix of ['/start', '/0', '/0']) world.post(suffix);
+    expect(world.results).toEqual(['running: ', 'success: ']);
+    world.pass(13 * HOUR);
+    expect([world.results[0], status(world)]).toEqual([expect.stringMatching(/^lost/), 'success']);
+    expect(jsonIn(world.send('GET', '/v1/problems')).open).toMatchObject({ causes: 0 });
+  });
+
+  it('count for their own due time, even if the next one is nearer', () => {
+    const world = eachMinute('55s');
+    becomeDue(world, MINUTE);
+    const dueMs = world.state.nowMs;
+    world.pass(50_000);
+    world.post('');
+    expect(world.state.executions('a').map(({ scheduledAtMs }) => scheduledAtMs)).toEqual([dueMs]);
+  });
+
+  it('are missed even if a later one arrives within the grace time', () => {
+    const world = eachMinute('10m');
+    for (let times = 0; times < 4; times += 1) becomeDue(world, MINUTE);
+    world.post('');
+    world.pass(10 * MINUTE);
+    expect([world.results.filter((result) => result.startsWith('failed')).length, status(world)]).toEqual([
+      3,
+      'failed',
+    ]);
+  });
+
+  it('are missed despite a short outage, which the output mentions', () => {
+    const world = heartbeat();
+    becomeDue(world);
+    world.pass(5 * MINUTE);
+    const nowMs = wallMs(world.state.nowMs + 7_000);
+    world.state.apply({ type: 'expireAwaited', nowNs: wallNsOf(nowMs), reachedMs: nowMs, outageEndMs: nowMs });
+    world.pass(HOUR);
+    expect(world.results).toEqual([
+      'failed: no ping arrived in time\nno server was available for up to 7 s of the grace time\n',
+    ]);
+  });
+
+  it('are missed despite a pause that begins during the grace time', () => {
+    const world = heartbeat();
+    becomeDue(world);
+    world.pass(9 * MINUTE);
+    world.send('POST', '/v1/schedule-pauses', { body: '{"until":"1h"}' });
+    world.pass(2 * MINUTE);
+    expect(status(world)).toBe('failed');
+  });
+
+  it('keep text that arrives before the run has begun', () => {
+    const world = heartbeat();
+    for (const text of ['one', 'two']) world.post('/log', text);
+    world.post('', 'three');
+    expect(world.results).toEqual(['success: one\ntwo\nthree']);
   });
 });
