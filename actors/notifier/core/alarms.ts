@@ -128,8 +128,15 @@ export class Alarms {
       );
     }
     const { overdueMs } = alarms;
-    const sinceMs =
-      overdueMs === null ? null : findOverdueSince(this.#reads, job, { overdueMs, nowMs }, [...this.#pauses.values()]);
+    // A job stays overdue until it succeeds, which ends the alarm. Reading its runs again would change nothing.
+    const stillOverdue = known.findLast(
+      ({ event, limit }) => event === 'overdue' && limit === job.notify?.overdueAfter,
+    );
+    const isRepeatDue = stillOverdue !== undefined && nowMs - stillOverdue.raisedMs >= alarms.repeatMs;
+    const needsCheck = overdueMs !== null && (stillOverdue === undefined || isRepeatDue);
+    const sinceMs = needsCheck
+      ? findOverdueSince(this.#reads, job, { overdueMs, nowMs }, [...this.#pauses.values()])
+      : null;
     if (sinceMs !== null) {
       const overdue = { event: 'overdue', sinceMs, limit: job.notify?.overdueAfter ?? '', execution: '' } as const;
       report(overdue, () => this.#delayReason(job, sinceMs, nowMs));
@@ -150,7 +157,8 @@ export class Alarms {
   ): { readonly deadlineMs: WallMs; readonly dueMs: WallMs } | null {
     const zone = zoneOfJob(this.#reads.rules, job);
     const deadlineMs = readLocalTime(doneBy, zone, nowMs, 'latest');
-    if (deadlineMs === null) return null;
+    // Disabling the job has ended the alarm about this deadline.
+    if (deadlineMs === null || (job.lastDisabled?.untilMs ?? 0) > deadlineMs) return null;
     const beforeMs = readLocalTime(doneBy, zone, wallMs(deadlineMs - 1), 'latest') ?? deadlineMs;
     const dueMs = findMissedDueTime(this.#reads, job, { fromMs: beforeMs, toMs: deadlineMs });
     return dueMs === null ? null : { deadlineMs, dueMs };

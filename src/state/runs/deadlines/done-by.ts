@@ -79,7 +79,7 @@ class Expectations {
     if (!hasDueTimes(job.schedule) && job.highWaterMs < period.fromMs) return { type: 'unscheduled' };
     const { highWaterMs } = job;
     // On most days, the job's own record has the answer.
-    const isLastTime = highWaterMs < period.toMs && (nextDueMsOf(job) ?? period.toMs) >= period.toMs;
+    const isLastTime = highWaterMs < period.toMs && (nextDueMsOf(this.#reads, job) ?? period.toMs) >= period.toMs;
     if (isLastTime && highWaterMs < period.fromMs) return NOTHING;
     if (isLastTime && job.lastDone?.forMs === highWaterMs) return owed(job, highWaterMs);
     const latest = dueFatesOf(this.#reads, job, period).owed.flatMap((times) => {

@@ -77,7 +77,7 @@ function ofSchedule(reads: FateReads, job: JobRecord, period: Period, isAncestor
   const lasting = ({ firstMs, lastMs }: Times): Period => ({ fromMs: firstMs, toMs: wallMs(owedAfter(lastMs)) });
   const firstMs = owedAfter(period.fromMs);
   // A parent that is never due again doesn't excuse its child, because nobody would notice that it has stopped running.
-  const hasEnded = isAncestor && !job.disabled && nextDueMsOf(job) === null && fates.excused.length === 0;
+  const hasEnded = isAncestor && !job.disabled && nextDueMsOf(reads, job) === null && fates.excused.length === 0;
   return {
     firstMs: hasEnded && !Number.isFinite(firstMs) ? period.fromMs : firstMs,
     excused: fates.excused.map(lasting),

@@ -1,4 +1,5 @@
 import { jobName, stampOfText, type WallMs, wallMs, wallMsOf, wallMsOfInstant, wallNs } from '../../../common/units.ts';
+import { hasDueTimes } from '../../../schedule/kinds.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
 import { selectsJob } from '../../jobs/job-selector.ts';
 import type { JobRecord } from '../../jobs/records.ts';
@@ -12,7 +13,7 @@ import { type Run, type RunNote, startedRuns } from '../records.ts';
 import type { Period } from '../report/due-times.ts';
 
 /*
- * What the recorded fates of a job say about its due times. Nothing here computes a due time, so an edit of the schedule
+ * What the recorded fates of a job say about its due times. Only the next due time is computed, so an edit of the schedule
  * changes nothing that was already owed.
  */
 
@@ -40,7 +41,7 @@ export function dueFatesOf({ state, rules }: FateReads, job: JobRecord, { fromMs
   const unfinished = [
     ...open.map(({ scheduledAtMs }) => scheduledAtMs),
     ...awaitedPings.map(({ dueMs }) => dueMs),
-    ...unlaunchedTime(state, job),
+    ...unlaunchedTime({ state, rules }, job, fromMs),
   ];
   const pending = unfinished.filter((atMs) => fromMs <= atMs && atMs < toMs).map(single);
   return {
@@ -53,8 +54,8 @@ const isOfDueTimes = ({ runStamp, isTrial, isRequest, reason }: OutcomeRange): b
   (runStamp ?? isTrial ?? isRequest ?? reason?.request) === undefined;
 
 /** If the leader has stopped launching, the next due time never gets a record. */
-function unlaunchedTime(state: FateReads['state'], job: JobRecord): readonly WallMs[] {
-  const nextMs = nextDueMsOf(job);
+function unlaunchedTime({ state, rules }: FateReads, job: JobRecord, fromMs: WallMs): readonly WallMs[] {
+  const nextMs = nextDueMsOf({ rules }, job, fromMs);
   if (nextMs === null || job.skipsNext) return [];
   const isPaused = state
     .list('schedulePauses')
@@ -62,11 +63,13 @@ function unlaunchedTime(state: FateReads['state'], job: JobRecord): readonly Wal
   return isPaused ? [] : [nextMs];
 }
 
-/** Returns the due time that the scheduler has recorded as the next one. Null if the job isn't due again. */
-export function nextDueMsOf(job: JobRecord): WallMs | null {
-  const nextMs = wallMsOfInstant(job.next);
-  const isPending = !job.disabled && nextMs > Math.max(job.highWaterMs, job.effectiveFromMs, job.movedUntilMs);
-  return isPending && findPeriodReason(job, nextMs) === null ? nextMs : null;
+/** Returns the first due time from `fromMs` that has no fate yet. Null if the job isn't due again. */
+export function nextDueMsOf({ rules }: Pick<FateReads, 'rules'>, job: JobRecord, fromMs = 0): WallMs | null {
+  if (job.disabled || job.parentJob !== '' || !hasDueTimes(job.schedule)) return null;
+  const startsMs = job.startsAt === null ? 0 : wallMsOfInstant(job.startsAt) - 1;
+  const afterMs = wallMs(Math.max(job.highWaterMs, job.effectiveFromMs, job.movedUntilMs, startsMs, fromMs - 1));
+  const [nextMs] = rules.dueTimes(job, job.anchorMs, afterMs);
+  return nextMs !== undefined && findPeriodReason(job, nextMs) === null ? nextMs : null;
 }
 
 /** A run that makes up for a pause is owed when it begins. Returns the due times of those that began in the period. */

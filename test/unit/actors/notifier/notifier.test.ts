@@ -7,10 +7,8 @@ import { epoch, instantOfMs, jobName, logIndex, term, wallMs, wallNsOf } from '.
 import type { Senders } from '../../../../src/notifications/senders.ts';
 import { systemTimers } from '../../../../src/platform/timers.ts';
 import { newSecretsKey, SecretKeys } from '../../../../src/security/secret-keys.ts';
-import type { JobRecord } from '../../../../src/state/jobs/records.ts';
 import { type Change, limits as changesLimits, isTroubleChange } from '../../../../src/state/machine/changes.ts';
 import { openProblems } from '../../../../src/state/problems/problem-reads.ts';
-import type { JobAlarm } from '../../../../src/state/problems/records.ts';
 import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { testRules } from '../../../support/api/api-harness.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
@@ -579,26 +577,25 @@ describe('the notifier', () => {
     /** Returns when alarms are raised, in hours since Monday. The job is checked every half hour for two weeks. */
     const alarmHours = (fields: object, successes: readonly number[] = [], overdueAfter = '26h'): readonly number[] => {
       const notify = { on: [], to: ['mail:a@b.c'], overdueAfter };
-      const { reader } = state;
-      state.setJob('bell', { notify, timezone: 'UTC', ...fields });
-      const stored = reader.job(jobName('bell'));
-      if (stored === undefined) throw new Error('there is no job');
-      let job: JobRecord = { ...stored, effectiveFromMs: wallMs(monday), anchorMs: wallMs(monday) };
-      let raised: readonly JobAlarm[] = [];
-      const alarms = new Alarms({ ...alarmReads(reader), job: () => job, raisedAlarms: () => raised });
+      const own = new StateHarness();
+      own.nowMs = wallMs(monday);
+      own.setJob('bell', { notify, timezone: 'UTC', ...fields });
+      const alarms = new Alarms(alarmReads(own.reader));
       alarms.begin();
-      alarms.add(job.name);
+      const job = own.job('bell');
+      const dueTimes = testRules.dueTimes(job, job.anchorMs, wallMs(monday))[Symbol.iterator]();
+      let due = dueTimes.next();
+      const succeedsSoon = (dueMs: number): boolean =>
+        successes.some((atMs) => dueMs <= atMs && atMs <= dueMs + 60 * minutes);
       const found: number[] = [];
       for (let half = 0; half < 14 * 48; half += 1) {
-        const nowMs = monday + half * 30 * minutes;
-        const atMs = wallMs(successes.findLast((one) => one <= nowMs) ?? monday);
-        if (atMs !== job.lastDone?.atMs) {
-          job = { ...job, lastDone: { atMs, forMs: atMs, realForMs: atMs } };
-          raised = [];
+        const nowMs = wallMs(monday + half * 30 * minutes);
+        for (; due.done !== true && due.value <= nowMs; due = dueTimes.next()) {
+          own.nowMs = due.value;
+          own.launch('bell', 0);
+          for (const record of own.running('bell')) own.finish(record, succeedsSoon(own.nowMs) ? 'success' : 'failed');
         }
-        const news = alarms.check(wallMs(nowMs)).map(({ alarm }) => alarm);
-        raised = [...raised, ...news];
-        if (news.length > 0) found.push(half / 2);
+        if (raiseAlarms(own, alarms, nowMs).length > 0) found.push(half / 2);
       }
       return found;
     };

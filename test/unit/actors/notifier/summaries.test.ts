@@ -99,9 +99,7 @@ it('sends the summary of a night once, in its time zone, even after the leader h
   run('backup', at(1), 'failed');
   run('report', at(2), 'success');
   expect(await sentAt(at(6, 29))).toEqual([]);
-  expect(await sentAt(at(6, 30))).toEqual([
-    'Carillon: 1 open problem, 1 job failed, 1 run not repeated, 1 run succeeded',
-  ]);
+  expect(await sentAt(at(6, 30))).toEqual(['Carillon: 1 open problem, 1 job failed, 1 run not done, 1 run succeeded']);
   startNotifier();
   expect(await sentAt(at(6, 31))).toEqual([]);
   run('backup', at(25), 'success');

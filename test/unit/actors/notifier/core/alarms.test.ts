@@ -184,6 +184,15 @@ describe('deadlines', () => {
     state.apply({ type: 'setDisabled', nowMs: state.nowMs, name: jobName(name), disabled, next: null });
   };
 
+  it('a missed deadline is not reported again when the job is disabled and enabled', () => {
+    state.setJob('backup', { ...nightly, notify: doneBy7 });
+    run('backup', 2, 'failed');
+    expect(eventsAt(7.1)).toEqual(['deadline']);
+    disable('backup', true, 8);
+    disable('backup', false, 9);
+    expect(eventsAt(9.1)).toEqual([]);
+  });
+
   it('a job has no deadline while the job that triggers it is disabled, and on the day on which it is enabled', () => {
     state.setJob('extract', nightly);
     state.setJob('report', { schedule: '', parentJob: 'extract', notify: doneBy7 });
