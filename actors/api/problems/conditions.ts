@@ -75,6 +75,7 @@ export function findConditions(
             const search = new ConditionSearch(sources);
             yield* search.addUnstarted(unstarted);
             yield* search.addCrontabLines(index);
+            search.addKeptSlots(executions);
             search.addBlocked();
             search.addSlow(executions, new Set(failing));
             search.addQuarantined();
@@ -175,6 +176,23 @@ class ConditionSearch {
   ): void {
     const cause = causeOf(state === 'runs_twice' ? state : 'runs_nowhere');
     this.#add(job, cause, { state, explanation, node, ...(sinceMs === null ? {} : { sinceMs }) });
+  }
+
+  /** Adds jobs that can't run again before their node reports, or an operator stops their execution. */
+  addKeptSlots(executions: readonly ExecutionRecord[]): void {
+    for (const { job: name, stamp, node, keepsSlot, progress, startedAtNs } of executions) {
+      const job = keepsSlot === true && progress?.waitingFor ? this.#services.state.job(name) : undefined;
+      if (job === undefined || progress === undefined) continue;
+      const execution = executionId(stamp, node);
+      const explanation = `${progress.waitingFor}: carillon stop ${name}`;
+      this.#add(job, causeOf('node_down', [node]), {
+        state: 'slow',
+        sinceMs: wallMsOf(startedAtNs),
+        explanation,
+        node,
+        execution,
+      });
+    }
   }
 
   /** Adds jobs that are always skipped, because an earlier run doesn't end. */

@@ -113,6 +113,8 @@ export class OpenExecutions {
       latestOutput: new Uint8Array(0),
       ended: null,
       isInterrupted: false,
+      isRecordedLost: false,
+      isUnheard: false,
     };
     this.#byId.set(start.id, execution);
     this.#byNode.set(start.node, (this.#byNode.get(start.node) ?? new Set()).add(execution));
@@ -360,7 +362,7 @@ export class Leases {
     const ended: OpenExecution[] = [];
     this.#nextEndMs = null;
     for (const execution of executions) {
-      if (execution.phase === 'ending' || execution.reassignedEpoch !== null) continue;
+      if (execution.phase === 'ending' || execution.reassignedEpoch !== null || execution.isUnheard) continue;
       if (runsOutsideNodes(execution.start)) continue;
       const renewedAtMs = this.#nodes.of(execution.start.node).renewedAtMs ?? execution.leasedAtMs;
       const endMs = Math.max(renewedAtMs, execution.leasedAtMs) + giveUpTimeoutMs;
@@ -399,6 +401,7 @@ type Verdict =
 
 const unaccounted = "may have been running before its node's journal begins";
 export const rolledBack = 'may have run before the cluster came back from an older copy of its data';
+const unstarted = 'was not running when its node returned';
 const rebooted = 'may have been running when its machine was restarted';
 const damaged = "has no result in its node's journal, which was damaged when the node started again";
 
@@ -419,11 +422,15 @@ export function judgeReport(
     if (phase === 'ending' || execution.reassignedEpoch === report.epoch || finished.has(start.id))
       return { type: 'settled' };
     if (running.has(start.id)) return { type: 'runs' };
+    if (execution.isRecordedLost) return { type: 'lost', startedAtNs, why: unaccounted };
     const interruptedAtNs = interrupted.get(start.id);
     if (interruptedAtNs !== undefined) {
       return { type: 'lost', startedAtNs: interruptedAtNs, why: 'was running when its node was restarted' };
     }
     if (isUnknown(start.stamp)) return { type: 'lost', startedAtNs, why: rolledBack };
+    // The start may be hours old by now, so it is up to a rerun.
+    if (execution.isUnheard && (phase === 'starting' || start.epoch !== report.epoch))
+      return { type: 'lost', startedAtNs, why: unstarted };
     // If a running execution is missing in the report, its end is committed and the worker has forgotten it. The
     // dispatcher is about to receive the committed change.
     if (start.epoch === report.epoch) return { type: phase === 'running' ? 'settled' : 'send' };

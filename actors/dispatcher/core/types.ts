@@ -113,6 +113,10 @@ export interface OpenExecution {
    * committed.
    */
   isInterrupted: boolean;
+  /** True if the state has recorded the execution as lost, and its node has returned with it. */
+  isRecordedLost: boolean;
+  /** True while the execution keeps its slot, although the lease of its node has expired. */
+  isUnheard: boolean;
 }
 
 /** The part of the state that the core reads. */

@@ -5,6 +5,7 @@ import {
   type ExecutionId,
   earliestOf,
   type JobName,
+  jobName,
   type MonoMs,
   monoMs,
   type WallNs,
@@ -87,22 +88,28 @@ export const entryOf = (
  * Whether the execution may only run while the node has a lease. Without one, the leader may assume that the execution
  * has ended, and start another one elsewhere.
  */
-export const needsLease = ({ exclusive, limited = false }: Pick<ExecutionStart, 'exclusive' | 'limited'>): boolean =>
-  exclusive || limited;
+export const needsLease = ({
+  exclusive,
+  limited,
+  keepsSlot,
+}: Pick<ExecutionStart, 'exclusive' | 'limited' | 'keepsSlot'>): boolean =>
+  (exclusive || limited === true) && keepsSlot !== true;
 
 /** Creates the report that the dispatcher of a new leader receives. */
 export function reportOf(options: WorkerOptions, held: Iterable<TrackedExecution>, seen: SeenState): WorkerEvent {
-  const running: ExecutionId[] = [];
+  const running: JournalEntry[] = [];
   const finished: ExecutionId[] = [];
   const interrupted: Pick<JournalEntry, 'id' | 'startedAtNs'>[] = [];
   for (const { phase, entry } of held) {
-    if (isOpen(phase)) running.push(entry.id);
+    if (isOpen(phase)) running.push(entry);
     else if (phase === 'finished') finished.push(entry.id);
     else interrupted.push({ id: entry.id, startedAtNs: entry.startedAtNs });
   }
   const { node, epoch, sameBoot, journalSince } = options;
   const damage = options.isJournalDamaged === true ? { isJournalDamaged: true } : {};
-  return { type: 'workerReport', node, epoch, sameBoot, journalSince, running, finished, interrupted, seen, ...damage };
+  const jobs = running.length === 0 ? {} : { runningJobs: running.map(({ job }) => job ?? jobName('')) };
+  const executions = { running: running.map(({ id }) => id), finished, interrupted, ...jobs };
+  return { type: 'workerReport', node, epoch, sameBoot, journalSince, ...executions, seen, ...damage };
 }
 
 /**

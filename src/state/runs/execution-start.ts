@@ -69,6 +69,7 @@ export function executionStart(
     stop: record.stop,
     ...(job.envSecrets === null ? {} : { envSecrets: job.envSecrets }),
     ...(isLimited(job, pool) ? { limited: true } : {}),
+    ...(record.keepsSlot === true ? { keepsSlot: true } : {}),
     ...(job.priority === null ? {} : { priority: job.priority }),
     ...((job.dependentJobs?.length ?? 0) > 0 ? { hasChildren: true } : {}),
   };

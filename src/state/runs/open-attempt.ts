@@ -1,8 +1,10 @@
 import { assert } from '../../common/assert.ts';
 import { laterStamp, type WallNs, wallMsOf, wallNs } from '../../common/units.ts';
+import { noNode } from '../inbound/records.ts';
 import { changedJob } from '../jobs/job-fields.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release09Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { neededTags } from '../nodes/targets.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
@@ -11,7 +13,7 @@ import { lateLaunches } from '../schedules/catchup.ts';
 import { waitOf } from './capacity.ts';
 import { executionStart } from './execution-start.ts';
 import { dropSurplus, hasSurplusExecutions, isTurnToDrop } from './history/retention.ts';
-import { boundToNode, placementOf, poolOf, retryPauses } from './launch-rules.ts';
+import { boundToNode, keepsSlot, placementOf, poolOf, retryPauses } from './launch-rules.ts';
 import { isPart } from './purposes.ts';
 import type { ExecutionRecord, Run, Target, UnplacedWork, WorkWait } from './records.ts';
 import { isTrialRun } from './runs.ts';
@@ -72,10 +74,18 @@ export function openExecution(ledger: Ledger, opening: Opening, target: Target, 
   };
   const { input, startedBy } = run;
   const { repeats } = opening;
-  const isPlain = (input ?? startedBy ?? repeats) === undefined;
+  const pool = ledger.pools.of(job);
+  const isKept = target.node !== noNode && keepsSlot(job, pool) && ledger.hasRules(release09Level);
+  const isPlain = (input ?? startedBy ?? repeats) === undefined && !isKept;
   const record = isPlain
     ? plain
-    : { ...plain, ...(input && { input }), ...(startedBy && { startedBy }), ...(repeats && { repeats }) };
+    : {
+        ...plain,
+        ...(input && { input }),
+        ...(startedBy && { startedBy }),
+        ...(repeats && { repeats }),
+        ...(isKept && { keepsSlot: true }),
+      };
   ledger.runs.addExecution(withSeries(job, run), record);
   const { retention } = job;
   const executionsKept = job.executionsKept + 1;
@@ -89,7 +99,7 @@ export function openExecution(ledger: Ledger, opening: Opening, target: Target, 
   const drops = hasSurplusExecutions({ executionsKept, executionsRunning, retention }) || isTurnToDrop(job);
   const dropped = drops ? dropSurplus(ledger, changedJob(job, counted)) : 0;
   ledger.changeProgress(job, { ...counted, executionsKept: executionsKept - dropped });
-  const start = executionStart(job, record, ledger.pools.of(job), ledger.runs);
+  const start = executionStart(job, record, pool, ledger.runs);
   const change = { type: 'executionOpened', start } as const;
   out.push(hasNotificationFor(job.notify, 'start') ? { ...change, isReported: true } : change);
 }
