@@ -425,9 +425,9 @@ class DispatcherActor implements Actor<DispatcherCommand> {
 
   #setWorkers(members: readonly Member[], out: Effect[]): void {
     this.#secrets.setMembers(members);
-    const { workers, unannounced, listed } = findWorkers(members, this.#config);
+    const { workers, unannounced, listed, longAway } = findWorkers(members, this.#config);
     this.#core.setWorkers(workers, unannounced, out);
-    this.#core.setListed(this.#now(), listed);
+    this.#core.setListed(this.#now(), listed, longAway);
   }
 
   #sendLaunchDemand(): void {

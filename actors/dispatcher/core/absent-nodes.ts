@@ -9,14 +9,30 @@ import {
   type WallMs,
   wallMsOfInstant,
 } from '../../../src/common/units.ts';
+import { isDueAfterEnd } from '../../../src/schedule/kinds.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { release09Level } from '../../../src/state/machine/command-levels.ts';
+import { outboundTag } from '../../../src/state/nodes/targets.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
 import { keyOfRun, type RunRef, type UnplacedWork } from '../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
-import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import { dispatcherLimits } from './limits.ts';
+import type { NodeRecord, Nodes } from './nodes.ts';
 import type { StoredRuns, WaitingWorkInput } from './types.ts';
 import type { WaitingWork, WaitingWorkItem } from './waiting-work.ts';
+
+/**
+ * Returns the absent nodes that belong to a run for all matching nodes. Outbound agents are expected to be away now and
+ * then. Other nodes only count if the job asks for it with `catchup`. Release 0.8 only awaits nodes in rollouts.
+ */
+export function awaitedNodes(absent: readonly NodeRecord[], job: JobRecord, level: number): readonly NodeName[] {
+  const hasCatchup = job.catchup !== null;
+  const isAwaited = ({ tags, isLongAway }: NodeRecord): boolean =>
+    level < release09Level
+      ? job.rollout !== null && hasCatchup && job.catchup?.policy !== 'skip'
+      : hasCatchup || (tags?.[outboundTag] !== undefined && !isLongAway);
+  return absent.filter(isAwaited).map(({ name }) => name);
+}
 
 /**
  * Returns until when work waits for an absent node. For a scheduled run, the job's `catchup` setting limits the
@@ -34,7 +50,7 @@ export function nodeUntilMs(now: Now, { work, late, needsItsNode }: WaitingWorkI
   const restMs = isLaunch ? Math.min(windowMs, msUntil(work.scheduledAtMs, now.wallNs) + windowMs) : windowMs;
   // If a run already has a node, it may have given up its capacity when the node became absent. After a change of the
   // leader, it isn't known when that was.
-  const isNew = isLaunch && work.node === null;
+  const isNew = isLaunch && (work.node === null || work.isPart === true);
   return monoMs(now.monoMs + (isNew ? restMs : Math.max(restMs, scheduleLimits.catchupWindowMs)));
 }
 
@@ -77,38 +93,51 @@ const canBlockNextRun = ({ concurrency }: Pick<JobRecord, 'concurrency'>): boole
 export class RunsWithoutNodes {
   readonly #work: WaitingWork;
   readonly #stored: StoredRuns;
-  readonly #isAvailable: (node: NodeName) => boolean;
+  readonly #nodes: Nodes;
   /** Jobs with work that has waited for an offline node, although it may have ended since then. */
   readonly #jobs = new Set<JobName>();
 
-  constructor(work: WaitingWork, stored: StoredRuns, isAvailable: (node: NodeName) => boolean) {
+  constructor(work: WaitingWork, stored: StoredRuns, nodes: Nodes) {
     this.#work = work;
     this.#stored = stored;
-    this.#isAvailable = isAvailable;
+    this.#nodes = nodes;
   }
 
   /**
-   * Until when other runs let this work wait for its node. Infinite if nothing else is delayed. If the run continues on
-   * other nodes, this must be called again when it has ended there.
+   * Returns a function that says until when other runs let work wait for its node. That is infinite if nothing else is
+   * delayed. If the run continues on other nodes, this must be asked again when it has ended there. The function is only
+   * valid for now: it reads each run once, because hundreds of its parts can wait.
    */
-  untilMs(now: Now, { work, needsItsNode }: WaitingWorkInput): number {
-    if (needsItsNode !== true) return Number.POSITIVE_INFINITY;
-    this.#jobs.add(work.job);
-    const { runsWaiting = 0, dependentJobs = null } = this.#stored.job(work.job) ?? {};
-    if (runsWaiting === 0 && dependentJobs === null) return Number.POSITIVE_INFINITY;
-    const dueMs = now.monoMs + msUntil(work.scheduledAtMs, now.wallNs);
-    const limitMs = runsWaiting > 0 ? dueMs : dueMs + dispatcherLimits.bootMs;
-    return limitMs > now.monoMs || this.#restOf(work).length > 0 ? limitMs : Number.POSITIVE_INFINITY;
+  limitsAt(now: Now): (input: WaitingWorkInput) => number {
+    const runs = new Map<Stamp, { readonly patienceMs: number; readonly isIdle: boolean }>();
+    return ({ work, needsItsNode, late }) => {
+      if (needsItsNode !== true || work.node === null) return Number.POSITIVE_INFINITY;
+      this.#jobs.add(work.job);
+      const run = runs.get(work.runStamp) ?? {
+        patienceMs: this.#patienceMs(work),
+        isIdle: this.#restOf(work).length > 0,
+      };
+      runs.set(work.runStamp, run);
+      if (run.patienceMs === Number.POSITIVE_INFINITY) return run.patienceMs;
+      const dueMs = now.monoMs + msUntil(work.scheduledAtMs, now.wallNs);
+      const awayMs = dueMs - (this.#nodes.of(work.node).awaySinceMs ?? dueMs);
+      // A node that has been away for longer than the window isn't just restarting.
+      const limitMs = awayMs > (late?.windowMs ?? scheduleLimits.catchupWindowMs) ? dueMs : dueMs + run.patienceMs;
+      return limitMs > now.monoMs || run.isIdle ? limitMs : Number.POSITIVE_INFINITY;
+    };
   }
 
-  /**
-   * Whether nodes that are offline when a job is due should only join its next run. This is the case if that run is due
-   * soon, and this one would otherwise delay it or other jobs.
-   */
-  joinNextRun({ name, scheduledAtMs, next }: Pick<DueLaunch, 'name' | 'scheduledAtMs' | 'next'>): boolean {
-    if (next === null || wallMsOfInstant(next) - scheduledAtMs > dispatcherLimits.bootMs) return false;
+  /** Returns for how long after its due time a run may delay what depends on its end. */
+  #patienceMs({ job: name, runStamp, scheduledAtMs }: UnplacedWork): number {
     const job = this.#stored.job(name);
-    return job !== undefined && (canBlockNextRun(job) || job.dependentJobs !== null);
+    if (job === undefined) return Number.POSITIVE_INFINITY;
+    if (job.runsWaiting > 0 || isDueAfterEnd(job.schedule)) return 0;
+    const isDueSoon =
+      wallMsOfInstant(job.next) > scheduledAtMs && wallMsOfInstant(job.next) - scheduledAtMs <= dispatcherLimits.bootMs;
+    if (job.dependentJobs !== null) return isDueSoon ? 0 : dispatcherLimits.bootMs;
+    // Nobody hears of a failure on the other nodes before the run has ended.
+    const hasFailures = (this.#stored.get('runs', keyOfRun(name, runStamp))?.failed ?? 0) > 0;
+    return hasFailures ? dispatcherLimits.bootMs : Number.POSITIVE_INFINITY;
   }
 
   /** Returns the work without which the next run of the job can start. Call this before the job is launched. */
@@ -143,6 +172,6 @@ export class RunsWithoutNodes {
   }
 
   #isOffline(node: NodeName | null): boolean {
-    return node !== null && !this.#isAvailable(node);
+    return node !== null && !this.#nodes.isPresent(node);
   }
 }

@@ -30,6 +30,12 @@ export interface NodeRecord {
   readonly name: NodeName;
   /** Null if membership doesn't list the node. Offline nodes that are expected to return are still listed. */
   tags: StringMap | null;
+  /** Whether membership has listed the node since this server started. */
+  wasListed: boolean;
+  /** Since when the node has had no process, as far as this server has seen. Null while it has one. */
+  awaySinceMs: MonoMs | null;
+  /** See `findWorkers`. */
+  isLongAway: boolean;
   /** The node's current process. Null if the node is offline. */
   worker: Worker | null;
   /**
@@ -81,6 +87,9 @@ export interface NodeRecord {
 const newRecord = (name: NodeName): NodeRecord => ({
   name,
   tags: null,
+  wasListed: false,
+  awaySinceMs: null,
+  isLongAway: false,
   worker: null,
   status: 'unreported',
   isStopping: false,
@@ -181,12 +190,15 @@ export class Nodes {
   }
 
   /** Sets the tags of all nodes that membership lists, including offline ones. */
-  setListed(listed: ReadonlyMap<NodeName, StringMap>): void {
+  setListed(nowMs: MonoMs, listed: ReadonlyMap<NodeName, StringMap>, longAway: ReadonlySet<NodeName>): void {
     this.#unreported = null;
     this.#byTag.clear();
     for (const name of listed.keys()) this.of(name);
     for (const node of this.#nodes.values()) {
       node.tags = listed.get(node.name) ?? null;
+      node.wasListed ||= node.tags !== null;
+      node.isLongAway = longAway.has(node.name);
+      node.awaySinceMs = node.worker === null ? (node.awaySinceMs ?? nowMs) : null;
       const isUsed =
         node.worker !== null || node.link === 'up' || node.isCordoned || node.openCount + node.reservedCount > 0;
       if (node.tags === null && !isUsed) this.#nodes.delete(node.name);
@@ -339,10 +351,23 @@ export class Nodes {
     return parseTags(tags).cardinality !== 0 && this.#listedWith(tags).length > 0;
   }
 
-  /** Listed nodes with these tags that can't run anything now. Empty if the job doesn't run on every matching node. */
-  absent(tags: StringMap | null): NodeName[] {
+  /** Whether the node can be given work, and its link isn't known to be broken. */
+  isPresent(name: NodeName): boolean {
+    const node = this.#nodes.get(name);
+    return node !== undefined && this.#isPresent(node);
+  }
+
+  #isPresent(node: NodeRecord): boolean {
+    return this.#availableOf(node) !== undefined && (node.status === 'reported' || node.link !== 'lost');
+  }
+
+  /**
+   * Listed nodes with these tags that are away, although nobody has cordoned them. Empty if the job doesn't run on every
+   * matching node.
+   */
+  absent(tags: StringMap | null): readonly NodeRecord[] {
     if (maxNodesOf(tags, this.untagged) !== UNLIMITED) return [];
-    return this.#listedWith(tags).flatMap((node) => (this.#availableOf(node) === undefined ? [node.name] : []));
+    return this.#listedWith(tags).filter((node) => !node.isCordoned && !this.#isPresent(node));
   }
 
   /** A node that could run a job with these tags, or the given node, if it weren't cordoned. */

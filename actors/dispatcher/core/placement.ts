@@ -13,6 +13,7 @@ import {
   wallMsOf,
 } from '../../../src/common/units.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
+import { oldestLevel, release09Level } from '../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { hasRun } from '../../../src/state/machine/reads.ts';
 import { UNLIMITED, type Worker } from '../../../src/state/nodes/targets.ts';
@@ -23,7 +24,7 @@ import { advantageMsOf, isCapacityWait, isFirstAttempt, isNodeWait } from '../..
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { Target, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
-import { mayHaveRun, nodeUntilMs, outdatedOf, RunsWithoutNodes } from './absent-nodes.ts';
+import { awaitedNodes, mayHaveRun, nodeUntilMs, outdatedOf, RunsWithoutNodes } from './absent-nodes.ts';
 import {
   assignBytes,
   LaunchBatches,
@@ -74,6 +75,13 @@ function inOrderOfTurns(launches: readonly DueLaunch[]): readonly DueLaunch[] {
   return turns.map(({ launch }) => launch);
 }
 
+interface RunNodes {
+  readonly targets: readonly Target[];
+  readonly absentNodes: readonly NodeName[];
+}
+
+const noNodes: RunNodes = { targets: [], absentNodes: [] };
+
 type NodeRequest = Pick<RunRequest, 'name' | 'tags' | 'placement'> & { readonly host?: string | undefined };
 
 /**
@@ -88,6 +96,8 @@ export class Placement {
    * have run.
    */
   isPaused = false;
+  /** The newest command level that all servers support. */
+  level = oldestLevel;
   readonly #registration = new RegistrationWindow();
   readonly #work = new WaitingWork();
   readonly #launches = new LaunchBatches<DueLaunch>();
@@ -111,7 +121,7 @@ export class Placement {
 
   constructor(nodes: Nodes, proposals: PendingProposals, stored: StoredRuns) {
     this.#stored = stored;
-    this.#heldUp = new RunsWithoutNodes(this.#work, stored, (node) => nodes.available(node) !== undefined);
+    this.#heldUp = new RunsWithoutNodes(this.#work, stored, nodes);
     this.#nodes = nodes;
     this.#proposals = proposals;
     this.#capacity = new NodeCapacity(nodes);
@@ -359,6 +369,17 @@ export class Placement {
     return chosen;
   }
 
+  /** Adds the nodes for which a run on all matching nodes waits. A run for a single node can wait as a whole. */
+  #withAbsent(name: JobName, tags: StringMap | null, chosen: readonly Target[]): RunNodes {
+    const absent = this.#nodes.absent(tags);
+    const job = absent.length === 0 ? undefined : this.#stored.job(name);
+    const absentNodes = job === undefined ? [] : awaitedNodes(absent, job, this.level);
+    if (absentNodes.length === 0) return { targets: chosen, absentNodes };
+    const awaited = new Set(absentNodes);
+    const targets = chosen.filter(({ node }) => !awaited.has(node));
+    return targets.length + absentNodes.length > 1 ? { targets, absentNodes } : { targets: chosen, absentNodes: [] };
+  }
+
   #only(node: NodeName): readonly Target[] {
     const worker = this.#nodes.available(node);
     return worker === undefined ? [] : [{ node, epoch: worker.epoch }];
@@ -391,11 +412,11 @@ export class Placement {
     this.#assign(now, [...dropped.values()], out);
     const jobs = new Map<JobName, LaunchItem[]>();
     for (const due of inOrderOfTurns(launches)) {
-      const { tags, placement: _, priority: _priority, host: pattern, awaitsAbsentNodes, expectsPing, ...launch } = due;
+      const { tags, placement: _, priority: _priority, host: pattern, expectsPing, ...launch } = due;
       const host = calledHost(this.#stored, pattern, { job: due.name });
-      const targets = expectsPing ? [] : this.#pick(host === pattern ? due : { ...due, host }, true);
-      const awaitsAny = awaitsAbsentNodes === true && (targets.length === 0 || !this.#heldUp.joinNextRun(due));
-      const absentNodes = awaitsAny ? this.#nodes.absent(tags) : [];
+      const { targets, absentNodes } = expectsPing
+        ? noNodes
+        : this.#withAbsent(due.name, tags, this.#pick(host === pattern ? due : { ...due, host }, true));
       const isWaiting = targets.length === 0 && absentNodes.length === 0 && !expectsPing;
       const awaitsNode = isWaiting && now.monoMs < this.#returnUntilMs(due.name, tags);
       const placed = this.#capacity.take(targets, host, this.#queued);
@@ -456,28 +477,47 @@ export class Placement {
     const add = (item: AssignItem | null): void => void (item !== null && due.push(item));
     const waited = this.#work.takeDue(now.monoMs).sort(byDueTime);
     const outdated = outdatedOf(waited, this.#unknownUntilMs);
+    const limitOf = this.#heldUp.limitsAt(now);
     for (const waiting of waited)
-      add(outdated.has(waiting.work.stamp) ? this.#withoutNode(waiting) : this.#choose(now, waiting, this.#queued));
+      add(
+        outdated.has(waiting.work.stamp)
+          ? this.#withoutNode(waiting)
+          : this.#choose(now, waiting, this.#queued, limitOf),
+      );
     if (this.#assigning.size < limits.pendingAssignments)
       this.#nodeQueues.serve((input, queues) => {
         const waiting = this.#work.takeNow(input);
         add(
-          mayHaveRun(input.work, this.#unknownUntilMs) ? this.#withoutNode(input) : this.#choose(now, waiting, queues),
+          mayHaveRun(input.work, this.#unknownUntilMs)
+            ? this.#withoutNode(input)
+            : this.#choose(now, waiting, queues, limitOf),
         );
       });
     this.#assign(now, due, out);
   }
 
   /** Returns what the state must do with the work. Null if the work waits here for a node that is away. */
-  #choose(now: Now, waiting: WaitingWorkItem, queues: Queues): AssignItem | null {
+  #choose(
+    now: Now,
+    waiting: WaitingWorkItem,
+    queues: Queues,
+    limitOf: (input: WaitingWorkInput) => number,
+  ): AssignItem | null {
     const { work, tags, needsItsNode } = waiting;
     const { job, stamp } = work;
     if (waiting.placement === 'parent' && work.node === null) return { job, stamp, targets: [], followsParent: true };
-    const targets = this.#capacity.take(this.#targetsOf(waiting), waiting.host, queues);
+    const chosen = this.#targetsOf(waiting);
+    const isForAll = !isForOneNode(work) && chosen.length > 0 && this.level >= release09Level;
+    const { absentNodes, ...nodes } = isForAll ? this.#withAbsent(job, tags, chosen) : { ...noNodes, targets: chosen };
+    const targets = this.#capacity.take(nodes.targets, waiting.host, queues);
+    if (absentNodes.length > 0) return { job, stamp, targets, absentNodes };
     if (targets.length > 0) return { job, stamp, targets };
     const untilMs = waiting.nodeUntilMs ?? nodeUntilMs(now, waiting);
     const returnUntilMs = this.#returnUntilMs(job, tags, needsItsNode === true ? work.node : null, isForOneNode(work));
-    const againMs = Math.min(untilMs, returnUntilMs, this.#heldUp.untilMs(now, waiting));
+    // No run waits for a node that somebody has cordoned.
+    if (work.isPart === true && work.node !== null && this.#nodes.of(work.node).isCordoned)
+      return this.#withoutNode(waiting);
+    const againMs = Math.min(untilMs, returnUntilMs, limitOf(waiting));
     if (now.monoMs >= againMs) return this.#withoutNode(waiting);
     if (isCapacityWait(work.waits?.for)) {
       waiting.nodeUntilMs = untilMs;
@@ -543,6 +583,7 @@ export class Placement {
   #targetsOf({ work, tags, retry, placement, host, needsItsNode }: WaitingWorkInput): readonly Target[] {
     const before = work.node === null ? undefined : this.#nodes.available(work.node);
     if (before === undefined && needsItsNode === true) return [];
+    if (before !== undefined && work.isPart === true && !this.#nodes.isPresent(before.node)) return [];
     const wish = { name: work.job, tags, host, ...(placement === undefined ? {} : { placement }) };
     const prefersOthers = retry?.elsewhere === true && needsItsNode !== true && !isFirstAttempt(work.reason);
     const chosen =

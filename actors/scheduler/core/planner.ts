@@ -478,7 +478,7 @@ function launchOf(
   next: DueLaunch['next'],
   isBehindOthers: boolean,
 ): DueLaunch {
-  const { name, scheduleRevision, tags, placement, priority, host, awaitsAbsentNodes, expectsPing } = job;
+  const { name, scheduleRevision, tags, placement, priority, host, expectsPing } = job;
   const launch: { -readonly [Key in keyof DueLaunch]: DueLaunch[Key] } = {
     name,
     scheduleRevision,
@@ -489,7 +489,6 @@ function launchOf(
   if (placement !== undefined) launch.placement = placement;
   if (priority !== undefined) launch.priority = priority;
   if (host !== undefined) launch.host = host;
-  if (awaitsAbsentNodes !== undefined) launch.awaitsAbsentNodes = awaitsAbsentNodes;
   if (expectsPing !== undefined) launch.expectsPing = expectsPing;
   if (isBehindOthers) launch.isBehindOthers = true;
   return launch;

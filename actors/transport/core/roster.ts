@@ -180,7 +180,7 @@ export class Roster {
     };
   }
 
-  #statusOf({ session, downSinceMs }: Entry, nowMs: MonoMs): Pick<Member, 'status' | 'hasLeft'> {
+  #statusOf({ session, downSinceMs }: Entry, nowMs: MonoMs): Pick<Member, 'status' | 'hasLeft' | 'isLongAway'> {
     const how = session?.end?.how;
     const isWithin = (durationMs: number): boolean => {
       const untilMs = (downSinceMs ?? Number.POSITIVE_INFINITY) + durationMs;
@@ -191,7 +191,7 @@ export class Roster {
     const returnMs =
       (how === 'lost' ? limits.agentReturnMs : limits.orphanReturnMs) + returnSpreadMs(this.#entries.size);
     if (how !== 'stopped' && isWithin(returnMs)) return { status: session.report.isLeaving ? 'leaving' : 'alive' };
-    if (!isWithin(this.#options.forgetFailedMs)) return { status: 'left', hasLeft: true };
+    if (!isWithin(this.#options.forgetFailedMs)) return { status: 'left', hasLeft: true, isLongAway: true };
     return { status: how === 'stopped' ? 'left' : 'failed' };
   }
 }

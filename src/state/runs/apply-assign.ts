@@ -1,9 +1,11 @@
 import { type NodeName, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release09Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { skipWaitingIfPaused } from '../pauses/waiting-runs.ts';
+import { giveUpPart, openParts } from './absent-parts.ts';
 import { queueFull, waitOf } from './capacity.ts';
 import { findParentNodes, followsParentNodes, unknownParentNode } from './chains/parent-nodes.ts';
 import type { Assign, AssignItem, Reassign, ReassignItem } from './command-fields.ts';
@@ -47,13 +49,18 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
       openUnplacedWork(ledger, { ...work, waits: null }, job, out);
       continue;
     }
-    if (!stops && item.targets.length > 0) {
-      place(ledger, work, job, item.targets, command.nowNs, out);
+    const absent = ledger.hasRules(release09Level) ? (item.absentNodes ?? []) : [];
+    if (!stops && item.targets.length + absent.length > 0) {
+      place(ledger, work, job, { targets: item.targets, absent }, command.nowNs, out);
       continue;
     }
     if (stops && isFirstAttempt(work.reason) && endDisabledRun(ledger, work, command.nowNs, out)) continue;
     if (!stops && followsParentNodes(job) && work.node !== null && isFirstAttempt(work.reason)) {
       missParentNode(ledger, work, work.node, item, command.nowNs, out);
+      continue;
+    }
+    if (!stops && giveUpPart(ledger, job, work)) {
+      settleRun(ledger, work, command.nowNs, out);
       continue;
     }
     const reason = stops ? because('disabled') : missingNodeReason(job.name, item);
@@ -129,7 +136,7 @@ function place(
   ledger: Ledger,
   work: UnplacedWork,
   job: JobRecord,
-  targets: readonly Target[],
+  { targets, absent }: { readonly targets: readonly Target[]; readonly absent: readonly NodeName[] },
   nowNs: WallNs,
   out: Change[],
 ): void {
@@ -147,17 +154,17 @@ function place(
     settleRun(ledger, work, nowNs, out);
     return;
   }
-  // A rollout that has begun isn't limited by the queue, so work for one of its nodes always finds space.
-  const isOfRollout = job.rollout !== null && work.node !== null;
-  const full = isOfRollout || isCapacityWait(waits?.for) ? null : queueFull(ledger, job, targets);
+  // A run that has begun on other nodes isn't limited by the queue, so its remaining parts always find space.
+  const hasBegun = (job.rollout !== null && work.node !== null) || work.isPart === true;
+  const full = hasBegun || isCapacityWait(waits?.for) ? null : queueFull(ledger, job, targets);
   if (full !== null) {
     dropUnplaced(ledger, work, full, nowNs, out);
     return;
   }
   ledger.deleteWork(work);
-  const { reason, dueAtMs, node, waits: waited, ...opening } = work;
+  const { reason, dueAtMs, node, waits: waited, isPart: _, ...opening } = work;
   const hasWaited = isFirstAttempt(reason) && work.cause === 'schedule' && isStartedLate(work.scheduledAtMs, nowNs);
-  const placed = { ...run, pending: run.pending + targets.length - 1 };
+  const placed = { ...run, pending: run.pending + targets.length + absent.length - 1 };
   // After an outage, many runs start together and wait briefly for each other. The longer delay is the reason.
   const launchedMs = waited?.sinceMs ?? dueAtMs;
   const wasLaunchedLate = run.waitedFor === 'launch' && launchedMs - work.scheduledAtMs >= wallMsOf(nowNs) - launchedMs;
@@ -165,13 +172,14 @@ function place(
   const [only, ...others] = targets;
   if (only !== undefined && others.length === 0) placeOne(ledger, work, only, nowNs, out);
   else for (const target of targets) openOrQueue(ledger, opening, target, nowNs, out);
+  openParts(ledger, job, opening, absent, nowNs, out);
 }
 
 /** Assigns the attempt to one node. If it still has to wait, it keeps its position in the queue. */
 function placeOne(ledger: Ledger, work: UnplacedWork, target: Target, nowNs: WallNs, out: Change[]): void {
   const job = ledger.job(work.job);
   if (job === undefined) return;
-  const { reason, dueAtMs, node, waits, ...opening } = work;
+  const { reason, dueAtMs, node, waits, isPart: _, ...opening } = work;
   const waitsFor = waitOf(ledger, job, target, work);
   if (waitsFor === null) {
     openExecution(ledger, opening, target, nowNs, out);

@@ -1,6 +1,7 @@
 import type { WallMs } from '../../common/units.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { isPlanned } from './plan-ledger.ts';
+import { reasonOfAbsence } from './reasons.ts';
 import type { EndedRun, Run } from './records.ts';
 import { hasSucceeded, lastAttempts, withResult } from './run-results.ts';
 
@@ -9,10 +10,10 @@ const limits = {
   failedNodesPerRun: 1_000,
 } as const;
 
-/** Stores the result of a run, or corrects it after a late success. */
+/** Stores the result of a run, or corrects it after a late report. */
 export function endRun(ledger: Ledger, open: Run, atMs: WallMs): EndedRun {
   const { runs } = ledger;
-  const run = withResult(withFailedNodes(ledger, withMissedNodes(open)), atMs);
+  const run = withResult(withFailedNodes(ledger, withAbsentNodes(withMissedNodes(open))), atMs);
   if (open.result === null && isPlanned(run)) runs.plans.ended(run);
   runs.put(run);
   return run;
@@ -27,13 +28,21 @@ function withMissedNodes(run: Run): Run {
   return { ...rest, failed: run.failed + missedNodes.length, failedNodes };
 }
 
+/** If a run has started on no node, its reason already says why. */
+function withAbsentNodes(run: Run): Run {
+  if (run.absentNodes === undefined) return run;
+  const { absentNodes, ...rest } = run;
+  return run.succeeded + run.failed === 0 ? rest : { ...run, reason: run.reason ?? reasonOfAbsence(absentNodes) };
+}
+
 /** While a run is open, `failedNodes` only has the nodes that it has left out. */
 function withFailedNodes({ runs }: Ledger, run: Run): Run {
   const { failedNodes: known = [], ...rest } = run;
   if (run.failed === 0 || run.failed > limits.failedNodesPerRun) return rest;
-  if (run.succeeded + run.failed === 1 && run.series === undefined) return rest;
+  const { absentNodes = [] } = run;
+  if (run.succeeded + run.failed + absentNodes.length === 1 && run.series === undefined) return rest;
   const last = lastAttempts(runs.executionsOf(run));
-  const nodes = new Set([...known, ...last.map(({ node }) => node)]);
+  const nodes = new Set([...known, ...absentNodes, ...last.map(({ node }) => node)]);
   for (const attempt of last) if (hasSucceeded(attempt)) nodes.delete(attempt.node);
   return { ...rest, failedNodes: [...nodes].sort() };
 }

@@ -12,8 +12,8 @@ import type { JobRules } from '../jobs/definition/job-rules.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/state-reader.ts';
 import { type LiveTags, liveTags, noNodeReason, type TaggedNode } from '../nodes/live-tags.ts';
-import { scheduleLimits } from '../schedules/limits.ts';
 import { JOBS_PER_SLICE } from './active-runs.ts';
+import { awaitsNode } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
 import type { UnplacedWork } from './records.ts';
 
@@ -88,7 +88,7 @@ export function unstartedRuns(
   nowMs: WallMs,
 ): readonly HeldRun[] {
   const awaiting = work
-    .filter((each) => awaitsNode(each, nowMs))
+    .filter((each) => awaitsNode(each, nowMs) && each.isPart !== true)
     .map(({ job, scheduledAtMs }) => ({
       job,
       dueAtMs: scheduledAtMs,
@@ -127,10 +127,3 @@ function reasonOf(job: JobRecord, overdueMs: number, cluster: ClusterSituation, 
 }
 
 export const awaitedNodeReason = 'waiting for a running node with the tags of the job (catchup)';
-
-/**
- * Whether the work waits for a node that is offline. If a suitable node is online, it is found within milliseconds, so
- * work that has waited for longer needs an offline node.
- */
-export const awaitsNode = ({ reason, dueAtMs, waits }: UnplacedWork, nowMs: WallMs): boolean =>
-  waits === null && reason !== 'retry' && nowMs - dueAtMs > scheduleLimits.punctualMs;

@@ -1,12 +1,14 @@
 import type { JobName, NodeName } from '../../common/units.ts';
 import { compareInstants, instantOfMs, type WallMs, type WallNs, wallMs, wallMsOf } from '../../common/units.ts';
 import { goDurationMs } from '../../encoding/go-text.ts';
+import { runsOutsideNodes } from '../jobs/executors.ts';
 import { jobLimits } from '../jobs/limits.ts';
 import { resolveParams } from '../jobs/params.ts';
 import type { JobDefinition, JobRecord, Priority, RetryPolicy } from '../jobs/records.ts';
 import type { PlacementWish, RetryPauses } from '../machine/changes.ts';
-import { neededTags, parseTags, UNLIMITED } from '../nodes/targets.ts';
+import { neededTags, nodeTag, parseTags, UNLIMITED } from '../nodes/targets.ts';
 import type { PoolRecord } from '../pools/records.ts';
+import { scheduleLimits } from '../schedules/limits.ts';
 import { hostOf } from './hosts.ts';
 import { runLimits } from './limits.ts';
 import { because, type Reason } from './reasons.ts';
@@ -41,6 +43,16 @@ export const isExclusive = (job: Pick<JobRecord, 'concurrency'>): boolean =>
 /** Whether the number of concurrent executions is limited. `pool` is the pool of the job, if it has one. */
 export const isLimited = (job: Pick<JobRecord, 'maxExecutions'>, pool: Pick<PoolRecord, 'size'> | null): boolean =>
   job.maxExecutions !== null || (pool !== null && pool.size !== null);
+
+/**
+ * Whether an execution may continue without contact to the leader, although it occupies a slot. If the job names its node,
+ * no other one could take the slot anyway. But other jobs may be waiting for a place in a pool.
+ */
+export function keepsSlot(job: JobRecord, pool: Pick<PoolRecord, 'size'> | null): boolean {
+  const hasSlot = isExclusive(job) || job.maxExecutions !== null;
+  const isInLimitedPool = pool !== null && pool.size !== null;
+  return hasSlot && !isInLimitedPool && Object.hasOwn(job.tags ?? {}, nodeTag) && !runsOutsideNodes(job);
+}
 
 export const hasTooManyRuns = (job: JobRecord): boolean => job.openRuns >= runLimits.openRunsPerJob;
 
@@ -88,13 +100,15 @@ export function placementOf(job: JobDefinition | undefined): PlacementWish {
  */
 export function boundToNode(
   job: Pick<JobRecord, 'rollout' | 'placement' | 'tags' | 'executor' | 'executorConfig'> | undefined,
-  { node, reason }: Pick<UnplacedWork, 'node' | 'reason'>,
-  run: Pick<Run, 'cause' | 'input' | 'pending' | 'succeeded' | 'failed'> | undefined,
+  { node, reason, isPart }: Pick<UnplacedWork, 'node' | 'reason' | 'isPart'>,
+  run: Pick<Run, 'cause' | 'input' | 'pending' | 'succeeded' | 'failed' | 'absentNodes'> | undefined,
 ): { readonly needsItsNode?: true } {
   if (job === undefined || node === null) return {};
   // A manual run may only repeat the job on the nodes on which it has failed, even if this is a single one.
-  const isForEachNode = hasSeveralNodes(run) || (run?.cause === 'manual' && job.tags !== null);
+  const isForEachNode =
+    hasSeveralNodes(run) || run?.absentNodes !== undefined || (run?.cause === 'manual' && job.tags !== null);
   const isBound =
+    isPart === true ||
     keepsItsNodes(job) ||
     run?.input?.node === node ||
     (isFirstAttempt(reason) && isForEachNode && parseTags(neededTags(job)).cardinality === UNLIMITED);
@@ -124,3 +138,10 @@ export function retryPauses(policy: RetryPolicy | null): RetryPauses | null {
   const pauses = { intervalMs, backoff: policy.backoff, maxIntervalMs };
   return policy.elsewhere === true ? { ...pauses, elsewhere: true } : pauses;
 }
+
+/**
+ * Whether the work waits for a node that is offline. If a suitable node is online, it is found within milliseconds, so
+ * work that has waited for longer needs an offline node.
+ */
+export const awaitsNode = ({ reason, dueAtMs, waits }: UnplacedWork, nowMs: WallMs): boolean =>
+  waits === null && reason !== 'retry' && nowMs - dueAtMs > scheduleLimits.punctualMs;

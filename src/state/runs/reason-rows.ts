@@ -35,7 +35,7 @@ export type ReasonSubject =
 interface ReasonRow {
   readonly class: ReasonClass;
   /** The cause of the problem if the work is not done. Null if a failure has caused that, and already has a problem. */
-  readonly problem: 'no_server' | 'no_node' | 'quarantine' | 'obstacle' | null;
+  readonly problem: 'no_server' | 'no_node' | 'absent_node' | 'quarantine' | 'obstacle' | null;
   /** The event for recipients if the run opens no problem. */
   readonly notification: 'not_run' | null;
   /** Set if a later run has taken the place of this one. With `latest_only: true`, that is no problem. */
@@ -453,6 +453,23 @@ export const reasonRows: Readonly<Record<ReasonCode, ReasonRow>> = {
     notification: 'not_run',
     subject: 'leader',
     text: 'may have run: it was unfinished when the restored backup was made',
+  },
+  nodes_away: {
+    class: 'obstacle',
+    problem: 'absent_node',
+    notification: 'not_run',
+    subject: 'nodes',
+    text: (count, first) =>
+      count === '1'
+        ? `not started on ${first}, which was away`
+        : `not started on ${count} nodes that were away, such as ${first}`,
+  },
+  retry_may_be_ignored: {
+    class: 'remark',
+    problem: 'obstacle',
+    notification: 'not_run',
+    subject: 'run',
+    text: 'the application may have ignored the retry: it had reported a failure for the same webhook-id, and now answered without 202',
   },
 };
 

@@ -86,6 +86,10 @@ export const reasonCodes = [
   'dismissed',
   /** The work was unfinished when the backup was made. */
   'open_in_backup',
+  /** The number of matching nodes that were away, and the first of them. */
+  'nodes_away',
+  /** The application has reported a failure, and then answered the retry without 202. */
+  'retry_may_be_ignored',
 ] as const;
 export type ReasonCode = (typeof reasonCodes)[number];
 
@@ -124,6 +128,16 @@ export const isPause = (reason: Reason | undefined): boolean =>
 export const leavesOutNodes = (reason: Reason | undefined): boolean =>
   reason?.code === 'rollout_stopped' || reason?.code === 'disabled_during_run';
 
+/** Whether the reason belongs to a run that has started, and adds something to its result. */
+export const explainsResult = (reason: Reason | undefined): boolean =>
+  leavesOutNodes(reason) ||
+  reason?.code === 'nothing_to_do' ||
+  reason?.code === 'nodes_away' ||
+  reason?.code === 'retry_may_be_ignored';
+
 /** Whether a child didn't start because of its parents. */
 export const isBlocked = (reason: Reason | undefined): boolean =>
   reason?.code === 'blocked' || reason?.code === 'results_expired';
+
+export const reasonOfAbsence = (nodes: readonly string[]): Reason =>
+  because('nodes_away', nodes.length, nodes[0] ?? '');

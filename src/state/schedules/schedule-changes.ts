@@ -39,7 +39,6 @@ export type PlannerInput =
 export type DueLaunch = Omit<LaunchItem, 'targets' | 'absentNodes' | 'isOverloaded'> &
   PlacementWish & {
     readonly tags: StringMap | null;
-    readonly awaitsAbsentNodes?: true;
     readonly expectsPing?: true;
   };
 

@@ -344,7 +344,7 @@ export class DispatcherScript implements NodeSurroundings {
 
   #launchOf(name: JobName): DueLaunch {
     const job = this.state.job(name);
-    const { scheduleRevision, tags, placement, priority, host, awaitsAbsentNodes } = jobSchedule(job);
+    const { scheduleRevision, tags, placement, priority, host } = jobSchedule(job);
     const scheduledAtMs = this.#dispatcher.context.wallNow();
     return {
       name,
@@ -355,7 +355,6 @@ export class DispatcherScript implements NodeSurroundings {
       ...(placement === undefined ? {} : { placement }),
       ...(priority === undefined ? {} : { priority }),
       ...(host === undefined ? {} : { host }),
-      ...(awaitsAbsentNodes === undefined ? {} : { awaitsAbsentNodes }),
     };
   }
 

@@ -30,11 +30,16 @@ export function runLine<Target, Result>(
 /** Returns the text with the current result below each command (`> ...`). Comments and empty lines are preserved. */
 function replay(text: string, script: Script): string {
   const lines = text.split('\n').filter((line) => line.startsWith('> ') || line.startsWith('#') || line === '');
-  return lines
-    .flatMap((line) =>
-      line.startsWith('> ') ? [line, ...script.play(line.slice(2)).map((said) => `  ${said}`)] : [line],
-    )
-    .join('\n');
+  const played: string[] = [];
+  for (const line of lines) {
+    played.push(line);
+    try {
+      if (line.startsWith('> ')) played.push(...script.play(line.slice(2)).map((said) => `  ${said}`));
+    } catch (cause) {
+      throw new Error(`the script has failed after:\n${played.slice(-20).join('\n')}`, { cause });
+    }
+  }
+  return played.join('\n');
 }
 
 /** Defines a test for each text file in a folder. The files contain commands and their expected results. */

@@ -1,19 +1,21 @@
 import type { Stamp, WallNs } from '../../../common/units.ts';
+import { wallMsOf } from '../../../common/units.ts';
 import { stopExecution } from '../../jobs/apply-job.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import { release09Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { skipWaitingRuns } from '../../pauses/waiting-runs.ts';
+import { findIdleRuns, giveUpPart } from '../absent-parts.ts';
 import { dropWork, markRetryCancelled, repeatedBy, waitingWorkOf } from '../drop-work.ts';
-import { isFirstAttempt } from '../launch-rules.ts';
+import { isExclusive, isFirstAttempt } from '../launch-rules.ts';
 import { isBelated } from '../purposes.ts';
 import { because } from '../reasons.ts';
 import type { Run, RunRef, UnplacedWork } from '../records.ts';
 import { isEarlier } from '../run-ledger.ts';
 import { withStop } from '../run-results.ts';
 import type { StartRequest } from './requests.ts';
-import { alwaysGetsPlace, appliesTo, roomRules, takesTurns } from './rules.ts';
+import { alwaysGetsPlace, appliesTo, roomRules, startRules, takesTurns } from './rules.ts';
 
 /** Removes the runs that a new one makes unnecessary. Yields each of them, and the caller must settle it at once. */
 export function* makeRoom(ledger: Ledger, job: JobRecord, request: StartRequest, out: Change[]): Generator<RunRef> {
@@ -24,9 +26,19 @@ export function* makeRoom(ledger: Ledger, job: JobRecord, request: StartRequest,
       yield* skipWaitingRuns(ledger, job, pause, run.nowNs, out);
     ledger.pauses.forget(job.name, run.scheduledAtMs);
   }
+  if (job.openRuns > 0 && isExclusive(job) && appliesTo(startRules.forbid, origin.type))
+    yield* endIdleRuns(ledger, job, run.nowNs, out);
   const replaces = job.concurrency === 'replace' && appliesTo(roomRules.replace, origin.type) && !takesTurns(job, run);
   const current = replaces ? ledger.job(job.name) : undefined;
   if (current !== undefined && current.openRuns > 0) yield* replaceOpenRuns(ledger, current, run.nowNs, out);
+}
+
+/** If runs must not overlap, an absent node only joins the latest one. */
+function* endIdleRuns(ledger: Ledger, job: JobRecord, nowNs: WallNs, out: Change[]): Generator<RunRef> {
+  for (const part of findIdleRuns(ledger, job, wallMsOf(nowNs)).flat()) {
+    if (!giveUpPart(ledger, job, part)) dropWork(ledger, part, because('no_targets', job.name), nowNs, out);
+    yield part;
+  }
 }
 
 /** Stops all running executions of a job, and drops its waiting attempts. */

@@ -7,15 +7,17 @@ import { release09Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { continueLatestRun } from '../../reruns/node-parts.ts';
 import { restartInterval } from '../../schedules/interval-after-end.ts';
+import { openParts, runsOnEachNode } from '../absent-parts.ts';
 import { awaitsPool } from '../capacity.ts';
 import { parentBegan } from '../chains/apply-after.ts';
 import { checkRun } from '../check-run.ts';
 import { defaultInput, isExclusive } from '../launch-rules.ts';
 import { type Opening, openOrQueue, openUnplacedWork } from '../open-attempt.ts';
 import { isPlanned } from '../plan-ledger.ts';
-import { forPlan, forRequest } from '../purposes.ts';
+import { forPlan, forRequest, isPart, partOf, wholeOf } from '../purposes.ts';
 import { newRun, type RunPurpose, type Target, type UnplacedWork, type WaitCause } from '../records.ts';
 import { isTrialRun } from '../runs.ts';
+import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import type { Fate, NewRun, StartRequest } from './requests.ts';
 import { appliesTo, roomRules, startRules, takesTurns } from './rules.ts';
 
@@ -35,7 +37,7 @@ export function openRun(
     openWithoutNode(ledger, job, run, runStamp, waitsFor, out);
     return { type: 'queued', runStamp };
   }
-  const { targets, absent } = nodesOf(request);
+  const { targets, absent } = nodesOf({ origin, run });
   if (targets.length + absent.length === 0) openWithoutNode(ledger, job, run, runStamp, null, out);
   else if (origin.type === 'ping' || origin.type === 'silence')
     openElsewhere(ledger, job, { origin, run }, runStamp, out);
@@ -52,8 +54,17 @@ function completed(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest
   const checked = checkRun(ledger, job.name, run.input);
   assert(checked.ok, 'the entrance must have checked the input');
   const filled = { ...run, ...checked.input };
+  if (origin.type === 'rerun' && origin.kind === 'rerun')
+    return { ...filled, purpose: missingPartOf(ledger, job, filled) ?? filled.purpose };
   if (origin.type !== 'manual') return filled;
   return { ...filled, ...continueLatestRun(ledger, job, origin.command, filled.input) };
+}
+
+/** If work is only missing on some nodes, a rerun must not do it again on the others. */
+function missingPartOf(ledger: Ledger, job: JobRecord, { purpose, input }: NewRun): RunPurpose | undefined {
+  if (purpose === undefined || input?.node !== undefined || !ledger.hasRules(release09Level)) return undefined;
+  const nodes = runsOnEachNode(ledger, job) ? findUnrepeated(ledger.runs.reads, job, purpose)?.nodes : undefined;
+  return nodes === undefined || nodes.length === 0 ? undefined : partOf(wholeOf(purpose), nodes);
 }
 
 function waitForOtherRuns(job: JobRecord, { origin, run }: StartRequest): WaitCause | null {
@@ -65,19 +76,21 @@ function waitForOtherRuns(job: JobRecord, { origin, run }: StartRequest): WaitCa
 
 interface Nodes {
   readonly targets: readonly Target[];
-  /** Nodes that run the job when they return. */
+  /** Nodes that run the job as soon as they are available. */
   readonly absent: readonly NodeName[];
 }
 
 const elsewhere: Nodes = { targets: [{ node: noNode, epoch: epoch(0) }], absent: [] };
 
 /** Without nodes, the dispatcher chooses them later. */
-function nodesOf({ origin }: StartRequest): Nodes {
+function nodesOf({ origin, run: { purpose } }: StartRequest): Nodes {
   switch (origin.type) {
     case 'schedule':
       return { targets: origin.launch.targets, absent: origin.launch.absentNodes ?? [] };
     case 'manual':
       return { targets: origin.command.targets, absent: [] };
+    case 'rerun':
+      return { targets: [], absent: isPart(purpose) ? purpose.nodes : [] };
     case 'ping':
     case 'silence':
       return elsewhere;
@@ -100,10 +113,7 @@ function openOnNodes(
   // An attempt with the stamp of its run is stored in the record of the run, which is much cheaper to write and to read.
   const keepsStamp = targets.length === 1 && ledger.hasRules(release09Level);
   for (const target of targets) openOrQueue(ledger, opening, target, nowNs, out, keepsStamp);
-  for (const node of absent) {
-    const work = { ...opening, stamp: ledger.allotStamp(nowNs), reason: 'start', dueAtMs: wallMsOf(nowNs) } as const;
-    openUnplacedWork(ledger, { ...work, node, waits: null }, job, out);
-  }
+  openParts(ledger, job, opening, absent, nowNs, out);
 }
 
 /** Opens the run of a heartbeat. If its ping is missing, nothing has started, so nobody is told of a start. */

@@ -8,6 +8,7 @@ import { release09Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { activePauses } from '../../pauses/pause-rules.ts';
 import type { SchedulePause } from '../../pauses/records.ts';
+import { findIdleRuns } from '../absent-parts.ts';
 import { overloadOf, queueFull } from '../capacity.ts';
 import { findParentNodes, followsParentNodes, unknownParentNode } from '../chains/parent-nodes.ts';
 import { checkRequestedRun, checkRun } from '../check-run.ts';
@@ -190,6 +191,9 @@ function pausesFor(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest
     case 'held_delivery':
       return activePauses(ledger, job, nowMs);
     default: {
+      // A pause that begins during the grace time doesn't explain why the ping is missing.
+      if (origin.type === 'silence' && ledger.hasRules(release09Level))
+        return ledger.pauses.covering(job, run.scheduledAtMs);
       // A job that is launched late is also held back by a pause that began after its due time.
       const whenDue = ledger.pauses.covering(job, run.scheduledAtMs);
       return whenDue.length > 0 || nowMs <= run.scheduledAtMs ? whenDue : activePauses(ledger, job, nowMs);
@@ -250,8 +254,9 @@ function checkOrder(_: Ledger, job: JobRecord): Obstacle | null {
   return job.heldDeliveries > 0 ? heldBy('earlier_deliveries') : null;
 }
 
-function checkForbid(_: Ledger, job: JobRecord, { run }: StartRequest): Obstacle | null {
-  const overlaps = job.concurrency === 'forbid' && job.openRuns > 0 && !takesTurns(job, run);
+function checkForbid(ledger: Ledger, job: JobRecord, { run }: StartRequest): Obstacle | null {
+  if (job.concurrency !== 'forbid' || job.openRuns === 0 || takesTurns(job, run)) return null;
+  const overlaps = job.openRuns > findIdleRuns(ledger, job, wallMsOf(run.nowNs)).length;
   return overlaps ? stoppedBy(because('overlap')) : null;
 }
 

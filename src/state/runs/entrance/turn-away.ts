@@ -19,9 +19,11 @@ export function turnAway(ledger: Ledger, { origin, run }: StartRequest, given: R
     case 'schedule':
     case 'parents':
     case 'held_delivery':
-    case 'ping':
     case 'silence':
       record(ledger, run, reason, out);
+      return conclude(ledger, run, reason, out);
+    case 'ping':
+      record(ledger, { ...run, startedBy: { how: 'ping', who: '' } }, reason, out);
       return conclude(ledger, run, reason, out);
     case 'delivery':
       record(ledger, run, reason, out);

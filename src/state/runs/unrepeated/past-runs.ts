@@ -10,9 +10,9 @@ import { includesTime } from '../history/outcome-ranges.ts';
 import { readOutcomes } from '../history/stored-outcomes.ts';
 import { afterFailure, afterSuccess, failureOfStatus } from '../job-health.ts';
 import { runLimits } from '../limits.ts';
-import { currentGapMs, forDueTime, isPart, purposeOf } from '../purposes.ts';
+import { currentGapMs, forDueTime, isPart, purposeOf, wholeOf } from '../purposes.ts';
 import { isBlocked } from '../reasons.ts';
-import type { Run } from '../records.ts';
+import type { Run, RunPurpose } from '../records.ts';
 import { timesIn } from '../report/due-times.ts';
 import { hadNothingToDo, isFailedResult, isRunResult, isStoppedResult } from '../run-results.ts';
 import { isTrialRun } from '../runs.ts';
@@ -78,8 +78,8 @@ export function deriveFromPastRuns(ledger: Ledger, name: JobName, nowMs: WallMs)
           : run,
       );
   for (const run of ended) {
-    const purpose = purposeOf(run);
-    if (purpose === null || isPart(purpose)) continue;
+    const purpose = workDoneBy(run);
+    if (purpose === null || isPart(purpose) || (run.result === 'succeeded' && run.absentNodes !== undefined)) continue;
     if (run.result === 'succeeded') takeUnrepeated(ledger, name, purpose);
     else if (
       isFailedResult(run.result) &&
@@ -95,6 +95,11 @@ export function deriveFromPastRuns(ledger: Ledger, name: JobName, nowMs: WallMs)
   const current = ledger.job(name) ?? job;
   const blocked = unrepeatedRuns(reads, name).findLast(({ state }) => state === 'blocked');
   if (blocked !== undefined) markBlocked(ledger, current, blocked.purpose.forMs, blocked.blockedBy);
+}
+
+function workDoneBy(run: Run): RunPurpose | null {
+  const purpose = purposeOf(run);
+  return purpose !== null && run.completesWork === true ? wholeOf(purpose) : purpose;
 }
 
 function* take<Item>(items: Iterable<Item>, limit: number): Generator<Item> {
@@ -118,7 +123,7 @@ function deriveHealth(ledger: Ledger, name: JobName, stored: readonly Run[], end
       ? { ...job, failure: failureOfStatus(job) }
       : { ...job, failure: null, lastDone: null, failuresInRow: 0 };
   for (const run of counting) {
-    const purpose = purposeOf(run) ?? forDueTime(run.scheduledAtMs);
+    const purpose = workDoneBy(run) ?? forDueTime(run.scheduledAtMs);
     const changed = isFailedResult(run.result)
       ? afterFailure(health, purpose, { ...run, result: run.result }, run.endedAtMs)
       : afterSuccess(health, purpose, hadNothingToDo(run), run.endedAtMs);

@@ -1,0 +1,143 @@
+import { describe, expect, it } from 'vitest';
+import { epoch, jobName, nodeName, wallNsOf, ZERO_INSTANT } from '../../../../../src/common/units.ts';
+import { FateWorld } from '../../../../support/api/fate-world.ts';
+import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
+import { StateHarness } from '../../../../support/state/state-harness.ts';
+
+/** The job `p` runs on all nodes with a tag. */
+class Fleet extends FateWorld {
+  constructor(settings: object = {}) {
+    super();
+    this.save('p', { schedule: '@every 1m', tags: { role: 'shop' }, ...settings });
+  }
+
+  due(present: readonly string[], absent: readonly string[]): void {
+    this.pass(60_000);
+    const { nowMs } = this.state;
+    const targets = present.map((node) => ({ node: nodeName(node), epoch: epoch(1) }));
+    const { scheduleRevision } = this.state.job('p');
+    const item = { name: jobName('p'), scheduleRevision, scheduledAtMs: nowMs, targets, next: ZERO_INSTANT };
+    this.state.apply({
+      type: 'launch',
+      nowNs: wallNsOf(nowMs),
+      items: [{ ...item, absentNodes: absent.map(nodeName) }],
+    });
+  }
+
+  /** Starts the waiting parts of these nodes, and gives up all others. */
+  assign(...present: readonly string[]): void {
+    const items = this.state.reader.waitingWork(jobName('p')).map(({ job, stamp, node }) => ({
+      job,
+      stamp,
+      targets: node !== null && present.includes(node) ? [{ node, epoch: epoch(1) }] : [],
+    }));
+    this.state.apply({ type: 'assign', nowNs: wallNsOf(this.state.nowMs), items });
+  }
+
+  /** Ends the running executions, and returns their nodes. */
+  finish(...failing: readonly string[]): readonly string[] {
+    this.pass(1_000);
+    const running = this.state.running('p');
+    for (const one of running) this.state.finish(one, failing.includes(one.node) ? 'failed' : 'success');
+    return running.map(({ node }) => node).sort();
+  }
+}
+
+describe('a run for all nodes, of which some are away', () => {
+  it('lists their parts, starts its child, and a rerun does exactly the rest', () => {
+    const fleet = new Fleet();
+    fleet.save('child', { parent_job: 'p' });
+    fleet.due(['a'], ['b', 'c']);
+    fleet.finish();
+    fleet.assign();
+    expect([fleet.notDone('p'), fleet.problems, fleet.drain('child')]).toEqual([
+      ['missed b,c'],
+      ['Node b went down'],
+      ['parents'],
+    ]);
+    fleet.rerun('p');
+    fleet.assign('a', 'b');
+    expect([fleet.finish(), fleet.notDone('p')]).toEqual([['b'], ['missed c']]);
+    fleet.rerun('p');
+    fleet.assign('a', 'b', 'c');
+    expect([fleet.finish(), fleet.notDone('p'), fleet.drain('child'), fleet.problems]).toEqual([['c'], [], [], []]);
+  });
+
+  it('has one problem for hundreds of nodes and many runs', () => {
+    const fleet = new Fleet();
+    const absent = Array.from({ length: 200 }, (_, at) => `b${at}`);
+    for (let runs = 0; runs < 3; runs += 1) {
+      fleet.due(['a'], absent);
+      fleet.finish();
+      fleet.assign();
+    }
+    expect([fleet.notDone('p').length, fleet.state.reader.list('problems').length, fleet.problems.length]).toEqual([
+      3, 1, 1,
+    ]);
+  });
+
+  it('is repeated only where it has failed, and stays listed while that node is cordoned', () => {
+    const fleet = new Fleet();
+    fleet.due(['a', 'b'], []);
+    fleet.finish('b');
+    fleet.rerun('p');
+    fleet.assign('a');
+    expect([fleet.finish(), fleet.notDone('p'), fleet.state.job('p').status]).toEqual([
+      [],
+      ['partially_failed b'],
+      'partially_failed',
+    ]);
+    fleet.rerun('p');
+    fleet.assign('a', 'b');
+    expect([fleet.finish(), fleet.notDone('p'), fleet.state.job('p').status]).toEqual([['b'], [], 'success']);
+  });
+
+  it('stays repaired after a restore', () => {
+    const fleet = new Fleet();
+    fleet.due(['a', 'b'], []);
+    fleet.finish('b');
+    fleet.rerun('p');
+    fleet.assign('b');
+    fleet.finish();
+    const restored = new StateHarness();
+    restored.nowMs = fleet.state.nowMs;
+    restoreBytes(restored, backupBytes(fleet.state), (command) => restored.apply(command));
+    expect(restored.job('p')).toMatchObject({ status: 'success', unrepeated: null });
+  });
+
+  it('lists both the nodes that have failed and those that were away', () => {
+    const fleet = new Fleet();
+    fleet.due(['a', 'b'], ['c']);
+    fleet.finish('b');
+    fleet.assign();
+    expect(fleet.notDone('p')).toEqual(['partially_failed b,c']);
+  });
+
+  it('is missed as a whole if all of them are', () => {
+    const fleet = new Fleet();
+    fleet.due([], ['a', 'b']);
+    fleet.assign();
+    expect(fleet.notDone('p')).toEqual(['missed']);
+  });
+
+  it.each(['forbid', 'queue', 'replace'])('is no overlap with %s, and they only join the latest run', (concurrency) => {
+    const fleet = new Fleet({ concurrency });
+    for (let runs = 0; runs < 2; runs += 1) {
+      fleet.due(['a'], ['b']);
+      expect(fleet.finish()).toEqual(['a']);
+    }
+    fleet.assign('b');
+    expect([fleet.finish(), fleet.notDone('p')]).toEqual([['b'], ['missed b']]);
+  });
+
+  it('is settled by a later success on these nodes, with latest_only', () => {
+    const fleet = new Fleet({ latest_only: true });
+    fleet.due(['a'], ['b', 'c']);
+    fleet.finish();
+    fleet.assign();
+    fleet.due(['a', 'b'], ['c']);
+    fleet.finish();
+    fleet.assign();
+    expect(fleet.notDone('p')).toEqual(['missed c', 'missed c']);
+  });
+});
