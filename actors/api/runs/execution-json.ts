@@ -20,7 +20,7 @@ import type { HeldRun } from '../../../src/state/runs/held-runs.ts';
 import type { BusyExecution } from '../../../src/state/runs/node-messages.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { hasRunDates } from '../../../src/state/runs/run-dates.ts';
-import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
+import { hasSucceeded, isRunningAgain } from '../../../src/state/runs/run-results.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { repetitionsOf } from '../reruns/repetitions.ts';
 import { timeOf, timeOfNs } from '../server/answers.ts';
@@ -84,6 +84,7 @@ function executionWith<const More>(
     attempt: execution.attempt,
     ...more,
     late_end: execution.late ?? undefined,
+    running_at: isRunningAgain(execution) && execution.runningAtMs ? timeOf(execution.runningAtMs) : undefined,
     stop: execution.stop ?? undefined,
     stopped_by: execution.stoppedBy,
     waiting_for: execution.progress?.waitingFor || undefined,

@@ -41,7 +41,11 @@ const execution = {
   started_by: startedBy,
   late_end: optional({
     ...oneOf(['success', 'failed']),
-    description: 'Result, if the execution ended after it was considered lost.',
+    description: 'The result, if the node or the application reported it after another one had been recorded.',
+  }),
+  running_at: optional({
+    ...time,
+    description: 'When the node last reported that a lost execution was still running. It can then be stopped.',
   }),
   stop: optional({
     ...oneOf(['request', 'replaced']),
@@ -51,7 +55,7 @@ const execution = {
   stopped_by: optional({ ...text, description: 'Name of the user or token that has stopped the execution, if known.' }),
   waiting_for: optional({
     ...text,
-    description: 'Why a running `kubernetes` job makes no progress, for example because its pod cannot start.',
+    description: 'Why a running execution makes no progress, for example because its pod cannot start.',
   }),
   awaits_until: optional({
     ...time,

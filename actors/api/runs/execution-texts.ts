@@ -12,7 +12,7 @@ import { endingCodes } from '../../../src/state/runs/endings.ts';
 import { isNextAttempt } from '../../../src/state/runs/explanations/next-attempt.ts';
 import { isBlocked } from '../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
-import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
+import { knownResultOf } from '../../../src/state/runs/run-results.ts';
 import type { listedJobSchema } from '../jobs/job-schemas.ts';
 import { timeOf, timeOfNs } from '../server/answers.ts';
 
@@ -46,10 +46,8 @@ export const endingSchema = {
 /** The usual duration is the median of this number of executions. */
 const USUAL_SAMPLES = 20;
 
-/** An execution that was recorded as lost has succeeded if its node reported this later. */
 export function stateOf(execution: ExecutionRecord): 'running' | 'succeeded' | 'failed' | 'lost' {
-  const { outcome } = execution;
-  return outcome === 'success' || hasSucceeded(execution) ? 'succeeded' : outcome;
+  return execution.outcome === 'running' ? 'running' : knownResultOf(execution);
 }
 
 export const startOf = ({ startedAtNs }: ExecutionRecord): WallMs => wallMsOf(startedAtNs);

@@ -1,5 +1,6 @@
 import type { WallMs } from '../../../src/common/units.ts';
-import { awaitedNodeReason, awaitsNode } from '../../../src/state/runs/held-runs.ts';
+import { awaitedNodeReason } from '../../../src/state/runs/held-runs.ts';
+import { awaitsNode } from '../../../src/state/runs/launch-rules.ts';
 import type { UnplacedWork } from '../../../src/state/runs/records.ts';
 
 /** `leader` and `launch` are for runs that are due, but haven't been launched. */

@@ -3,6 +3,7 @@ import type { StringMap } from '../../../src/common/string-map.ts';
 import {
   type ExecutionId,
   earliestOf,
+  executionId,
   type MonoMs,
   monoMs,
   type NodeName,
@@ -16,13 +17,14 @@ import {
 } from '../../../src/common/units.ts';
 import { compareBytewise } from '../../../src/encoding/bytes.ts';
 import { noNode } from '../../../src/state/inbound/records.ts';
+import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
-import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
+import { oldestLevel, release09Level } from '../../../src/state/machine/command-levels.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import { type Chooser, kubernetesTag, neededTags, outboundTag, type Worker } from '../../../src/state/nodes/targets.ts';
-import type { FinishItem, MissedItem, ReassignItem } from '../../../src/state/runs/command-fields.ts';
+import type { FinishItem, MissedItem, ProgressItem, ReassignItem } from '../../../src/state/runs/command-fields.ts';
 import { readableBy } from '../../../src/state/runs/execution-result.ts';
 import { lostAttemptKey } from '../../../src/state/runs/history/deleted-runs.ts';
 import { hostOf } from '../../../src/state/runs/hosts.ts';
@@ -40,6 +42,8 @@ import { Batcher, finishBytes, PendingProposals, reassignBytes, splitIntoChunks 
 import { calledHost } from './called-hosts.ts';
 import { checkedChunk, checkedProgress, checkedResult } from './checked-results.ts';
 import { annotationOf, createFinishItem, lossOf } from './finish-items.ts';
+import { KeptSlots } from './kept-slots.ts';
+import { startOfLost } from './lost-executions.ts';
 import { Nodes } from './nodes.ts';
 import { giveUpTimeoutMs, judgeReport, Leases, OpenExecutions, rolledBack } from './open-executions.ts';
 import { changedProgress, withEarlierStart } from './outside-runs.ts';
@@ -84,7 +88,8 @@ const unwatchedReason = 'may still run: no node was available that could stop it
  * - A node restarts: executions that never began are assigned to its new process (`epoch`). Running executions count as
  *   lost.
  * - A node goes silent: when its lease expires, its executions count as lost. Otherwise they would be listed as running
- *   forever.
+ *   forever. If it returns with them, they are reopened here, and their results correct the record. `KeptSlots` has the
+ *   exception.
  * - A node fails, but its job runs outside of the node, for example as a Kubernetes Job. Then another node watches it.
  * - The servers were restored from old data, and would repeat runs that are missing in this data: see `RollbackCheck`.
  */
@@ -103,6 +108,10 @@ export class DispatcherCore {
   readonly #reassignments = new Batcher<ReassignItem>(0);
   readonly #proposals = new PendingProposals();
   readonly #leases: Leases;
+  readonly #keptSlots: KeptSlots;
+  /** The nodes whose lease has expired. If one resumes without a new link, it must report what it still runs. */
+  readonly #unheardNodes = new Set<NodeName>();
+  #beganAtMs = monoMs(0);
   readonly #rollback: RollbackCheck;
   /** When to check next whether runs outside of the nodes need another node that watches them. */
   #watchersDueMs = monoMs(0);
@@ -127,6 +136,7 @@ export class DispatcherCore {
     this.#requests = new ReportRequests(this.#nodes);
     this.#executions = new OpenExecutions(this.#nodes);
     this.#leases = new Leases(this.#nodes);
+    this.#keptSlots = new KeptSlots(this.#nodes, this.#executions, stored);
     this.#rollback = new RollbackCheck(this.#nodes);
     this.#placement = new Placement(this.#nodes, this.#proposals, stored);
   }
@@ -138,6 +148,7 @@ export class DispatcherCore {
     this.#nodes.begin(state);
     this.#rollback.begin(now, term, state);
     this.#term = term;
+    this.#beganAtMs = now.monoMs;
     this.#placement.begin(now, work, rollback?.untilMs ?? wallMs(0));
     this.#leases.restart(now.monoMs);
     for (const start of open) this.#add(now, start, true);
@@ -160,20 +171,23 @@ export class DispatcherCore {
   #forget(): void {
     this.#requests.isTakingOver = false;
     this.#executions.clear();
+    this.#keptSlots.clear();
+    this.#unheardNodes.clear();
     this.#ends.clear();
     this.#reassignments.clear();
     this.#proposals.forget();
   }
 
   /** Sets the tags of all nodes that membership lists, including failed ones. */
-  setListed(now: Now, tags: ReadonlyMap<NodeName, StringMap>): void {
-    this.#nodes.setListed(tags);
+  setListed(now: Now, tags: ReadonlyMap<NodeName, StringMap>, longAway: ReadonlySet<NodeName> = new Set()): void {
+    this.#nodes.setListed(now.monoMs, tags, longAway);
     this.#placement.nodesChanged(now.monoMs);
   }
 
   /** Sets the newest command level (version of the commands in the log) that all servers support. */
   setCommandLevel(level: number): void {
     this.#level = level;
+    this.#placement.level = level;
   }
 
   /**
@@ -222,6 +236,7 @@ export class DispatcherCore {
       } else if (change.type === 'executionDetached') {
         const node = this.#executions.ended(change.id, 'success');
         if (node !== null) addTo(ended, node, change.id);
+        this.#placement.executionEnded(now, change.job);
       } else if (change.type === 'launchEnded') {
         this.#placement.runEnded(now, change.job);
         // If the run never started, it may have occupied capacity of its job while it waited for a pool or a node.
@@ -254,10 +269,12 @@ export class DispatcherCore {
     }
     this.#nodes.markReported(node);
     this.#placement.nodesChanged(now.monoMs);
+    this.#unheardNodes.delete(report.node);
     this.#takeWatched(report, out);
+    this.#resumeLost(now, report, out);
     const judge = judgeReport(report, (stamp) => this.#rollback.isUnknown(stamp));
     const unwatched: OpenExecution[] = [];
-    for (const execution of this.#executions.on(report.node)) {
+    for (const execution of [...this.#executions.on(report.node)]) {
       const verdict = judge(execution);
       if (verdict.type === 'runs') this.#runs(now, execution, out);
       else if (verdict.type === 'send') this.#send(now, execution, out);
@@ -364,6 +381,7 @@ export class DispatcherCore {
     // If the node has refused to follow this leader, it sent this request to an earlier leader on the same server.
     if (refusal !== null) return;
     this.#leases.renewed(now.monoMs, node);
+    if (this.#unheardNodes.delete(node)) this.#requests.send([this.#nodes.linkChanged(node, true)], this.#term, out);
     if (isStopping) {
       this.#nodes.markStopping(node, epoch);
       this.hurryResults(now);
@@ -376,7 +394,11 @@ export class DispatcherCore {
       const start = this.#executions.get(id)?.start;
       return start?.node === node ? changedProgress(this.#stored, start, checkedProgress(progress)) : [];
     });
-    // The outcome is ignored, because nodes repeat the progress of their executions with each renewal of their lease.
+    this.#noteProgress(items, out);
+  }
+
+  /** The outcome is ignored, because nodes repeat the progress of their executions with each renewal of their lease. */
+  #noteProgress(items: readonly ProgressItem[], out: Effect[]): void {
     if (items.length > 0) this.#proposals.propose({ type: 'noteProgress', items }, out);
   }
 
@@ -401,8 +423,10 @@ export class DispatcherCore {
   finished(now: Now, reported: FinishedWork, out: Effect[]): void {
     if (this.#term === null) return;
     const finished = checkedResult(reported);
-    const execution = this.#executions.get(finished.id);
-    if (execution === undefined) {
+    const execution = this.#executions.get(finished.id) ?? this.#reopenFinished(now, finished);
+    // That an application has accepted the call says nothing about its result.
+    if (execution?.isRecordedLost === true && finished.resultWithinMs !== undefined) this.#executions.drop(finished.id);
+    if (execution === undefined || this.#executions.get(finished.id) === undefined) {
       this.#finishedLate(now, finished, out);
       return;
     }
@@ -418,16 +442,48 @@ export class DispatcherCore {
     else out.push({ type: 'process', start: execution.start, finished: ended });
   }
 
+  #reopenFinished(now: Now, { id, job }: FinishedWork): OpenExecution | undefined {
+    const start = job === null ? undefined : startOfLost(this.#stored, job, id);
+    return start && this.#reopen(now, start);
+  }
+
+  #reopen(now: Now, start: ExecutionStart): OpenExecution {
+    const execution = this.#add(now, start, true);
+    execution.isRecordedLost = true;
+    return execution;
+  }
+
+  /** If a node returns with running executions that count as lost, users can see and stop them again. */
+  #resumeLost(now: Now, { node, running, runningJobs = [] }: WorkerReport, out: Effect[]): void {
+    if (this.#level < release09Level) return;
+    const starts = running.flatMap((id, at) => {
+      const job = nodeOf(id) === node && this.#executions.get(id) === undefined ? runningJobs[at] : undefined;
+      const start = job !== undefined && isJobName(job) ? startOfLost(this.#stored, job, id) : undefined;
+      return start === undefined || runsOutsideNodes(start) ? [] : [start];
+    });
+    for (const start of starts) this.#reopen(now, start);
+    const items = starts.map(({ job, stamp }) => ({ job, stamp, node }));
+    if (items.length > 0) this.#proposals.propose({ type: 'noteRunning', nowMs: wallMsOf(now.wallNs), items }, out);
+  }
+
+  /** Called when late results are committed. Their nodes may now forget them. */
+  #lateResultsRecorded(items: readonly FinishItem[], out: Effect[]): void {
+    for (const { stamp, node, outcome } of items) {
+      const id = executionId(stamp, node);
+      if (outcome === 'lost' || this.#executions.get(id)?.isRecordedLost !== true) continue;
+      this.#executions.drop(id);
+      out.push({ type: 'acknowledgeEnds', node, ids: [id] });
+    }
+  }
+
   /**
-   * Called when a node reports the end of an execution that isn't open. If the execution counts as lost, its real end
-   * is added to the record, unless this has already happened. Otherwise the end is already recorded and only needs to
-   * be acknowledged.
+   * Called when a node reports the end of an execution that can't be reopened. If it was lost and its job was deleted,
+   * the history still gets its result. Otherwise the end is already recorded and only needs to be acknowledged.
    */
   #finishedLate(now: Now, finished: FinishedWork, out: Effect[]): void {
     const { id, job } = finished;
     const stored = job === null ? undefined : this.#stored.execution(currentName(this.#stored, job), id);
     const record = stored ?? this.#stored.get('attempts', lostAttemptKey(id));
-    // That an application has accepted the call says nothing about its result.
     if (record?.outcome === 'lost' && record.late === null && finished.resultWithinMs === undefined)
       this.#ends.add(now.monoMs, annotationOf(record, finished, now));
     else if (record?.outcome !== 'running' || record.awaitsUntilMs !== undefined)
@@ -446,7 +502,7 @@ export class DispatcherCore {
       isNodeWaiting: isStopping || worker?.maxExecutions !== undefined,
       isFollowed: this.#isFollowed(id),
     });
-    this.#ends.add(now.monoMs, readableBy(this.#level, item), isUrgent);
+    this.#ends.add(now.monoMs, readableBy(this.#level, item), isUrgent || execution.isRecordedLost);
     execution.ended = null;
     // The slot of a limited node is only free when the result is recorded, so the next run would have to wait again.
     if (execution.start.limited === true && worker?.maxExecutions === undefined)
@@ -485,6 +541,7 @@ export class DispatcherCore {
       const { items } = command;
       const readable = refusal === 'servers_too_old' ? items.map((item) => readableBy(oldestLevel, item)) : items;
       if (isRefused) this.#ends.requeue(now.monoMs, readable);
+      else this.#lateResultsRecorded(items, out);
     } else if (command.type === 'reassign' && isRefused) this.#reassignments.requeue(now.monoMs, command.items);
     else if (command.type === 'assign') this.#placement.assignEnded(now, proposal, command.items, isRefused);
     else if (command.type === 'noteRollback' && !isRefused) this.#rollbackNoted(now, command.stamp, out);
@@ -543,7 +600,8 @@ export class DispatcherCore {
   }
 
   *running(): Iterable<Readonly<OpenExecution>> {
-    for (const execution of this.#executions.values()) if (execution.phase === 'running') yield execution;
+    for (const execution of this.#executions.values())
+      if (execution.phase === 'running' && !execution.isRecordedLost) yield execution;
   }
 
   check(): void {
@@ -591,6 +649,7 @@ export class DispatcherCore {
 
   #runs(now: Now, execution: OpenExecution, out: Effect[]): void {
     this.#executions.advance(execution, 'running');
+    this.#noteProgress(this.#keptSlots.confirm(execution), out);
     if (execution.start.stop !== null) this.#stop(now, execution, out);
   }
 
@@ -674,6 +733,10 @@ export class DispatcherCore {
   }
 
   #lost(now: Now, execution: OpenExecution, startedAtNs: WallNs, why: string): void {
+    if (execution.isRecordedLost) {
+      this.#executions.drop(execution.start.id);
+      return;
+    }
     this.#executions.advance(execution, 'ending');
     this.#ends.add(now.monoMs, lossOf(execution, startedAtNs, why, now));
   }
@@ -681,7 +744,15 @@ export class DispatcherCore {
   /** Records executions as lost if their node has not renewed its lease in time. */
   #expireLeases(now: Now, out: Effect[]): void {
     const silent = new Map<NodeName, ExecutionId[]>();
-    for (const execution of this.#leases.takeExpired(now.monoMs, this.#executions.values())) {
+    const expired = this.#leases.takeExpired(now.monoMs, this.#executions.values());
+    for (const { start } of expired) this.#unheardNodes.add(start.node);
+    const kept = expired.filter(({ start }) => start.keepsSlot === true);
+    this.#noteProgress(
+      kept.flatMap((execution) => this.#keptSlots.keep(execution)),
+      out,
+    );
+    const released = this.#keptSlots.takeReleased(now.monoMs - this.#beganAtMs);
+    for (const execution of [...expired.filter(({ start }) => start.keepsSlot !== true), ...released]) {
       const { id, node } = execution.start;
       this.#lost(now, execution, execution.startedAtNs, unresponsiveReason);
       addTo(silent, node, id);

@@ -73,8 +73,8 @@ function endingAfterProcessors(job: string, { ending, success }: FinishedWork, o
 }
 
 /**
- * Creates the log item that adds the real end to an execution that was recorded as lost. The stored explanation of the
- * loss is not changed.
+ * Creates the log item that adds the real end to a lost execution whose job was deleted, so that nothing stores its
+ * output.
  */
 export function annotationOf(
   { job, stamp, node }: ExecutionRecord,

@@ -239,7 +239,7 @@ function stopMessage(id: string, hadEnded: boolean, wait: boolean): string {
 
 /** Returns the running executions of a job or, if there are none, its waiting runs. */
 async function activeIds(client: ApiClient, job: string, all: boolean): Promise<readonly string[]> {
-  const running = (await executionsOf(client, job)).filter(isRunning).map(idOf);
+  const running = (await executionsOf(client, job)).filter((one) => isRunning(one) || 'running_at' in one).map(idOf);
   const ids = running.length > 0 ? running : await waitingRuns(client, job);
   if (ids.length === 0) throw new CliError(`job ${visible(job)} has no running executions`, exitCodes.notFound);
   if (ids.length > 1 && !all) {

@@ -1,6 +1,7 @@
 import type { WallNs } from '../../common/units.ts';
 import { wallMs, wallMsOf } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
+import { release09Level } from '../machine/command-levels.ts';
 import type { CommandResult } from '../machine/command-results.ts';
 import { DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
@@ -15,15 +16,25 @@ import { noNode } from './records.ts';
 
 /** Records the result that an application reports for an attempt. It may arrive before the response to the call. */
 export function applyLateResult(ledger: Ledger, command: LateResult, out: Change[]): CommandResult {
-  const { stamp, node, report, nowNs } = command;
+  const { stamp, node, report } = command;
   const record =
     ledger.runs.execution(command.job, stamp, node) ??
     ledger.runs.execution(ledger.currentName(command.job), stamp, node);
   if (record === undefined) return refused('execution_not_found', 'this attempt is no longer stored');
-  if (awaitsReport(record)) endElsewhere(ledger, record, report, nowNs, out);
+  const isOpen = ledger.hasRules(release09Level)
+    ? record.isReported !== true && record.late === null
+    : awaitsReport(record);
+  if (isOpen) acceptReport(ledger, record, command, out);
   else if ((record.late ?? record.outcome) !== report.outcome)
     return refused('execution_ended', 'this attempt has already ended with another result');
   return DONE;
+}
+
+/** The first report counts, also against a result that was only inferred from the response to the call. */
+function acceptReport(ledger: Ledger, before: ExecutionRecord, { report, nowNs }: LateResult, out: Change[]): void {
+  const record = ledger.hasRules(release09Level) ? { ...before, isReported: true } : before;
+  ledger.runs.putExecution(record);
+  endElsewhere(ledger, record, report, nowNs, out);
 }
 
 /** An attempt that was lost at its deadline can still get its real result. */

@@ -57,7 +57,7 @@ export function judgeRepetition(reads: Reads, job: JobRecord, { state, work, run
 
 function judgeListed(reads: Reads, job: JobRecord, listed: UnrepeatedRun | undefined): Repetition {
   // A run that has begun may have done a part of its work, so only a person can decide to repeat it.
-  if (listed?.state !== 'missed')
+  if (listed?.state !== 'missed' || listed.nodes !== undefined)
     return duplicate(
       `the run of the same delivery has failed; to repeat it: carillon jobs rerun --not-done --job ${job.name}`,
     );

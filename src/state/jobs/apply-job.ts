@@ -270,9 +270,6 @@ export function jobSchedule(job: JobRecord): JobSchedule {
     hasSurplus: hasSurplusExecutions(job),
     active: isActive(job) && job.quarantine === null,
     ...placementOf(job),
-    ...(job.rollout !== null && job.catchup !== null && job.catchup.policy !== 'skip'
-      ? { awaitsAbsentNodes: true }
-      : {}),
     ...(job.heartbeat !== null && { expectsPing: true }),
     ...(hasAlarm(job) ? { hasAlarm: true } : {}),
   };
@@ -296,7 +293,9 @@ function removeChild(ledger: Ledger, parentName: string, child: JobName): void {
 
 /** Requests that a running execution is stopped. If this was already requested, the first reason is retained. */
 export function stopExecution(ledger: Ledger, record: ExecutionRecord, reason: StopReason, out: Change[]): void {
-  if (record.stop !== null) return;
+  // If the node is away, only a user's request releases the slot.
+  const releasesSlot = record.keepsSlot === true && record.stop === 'replaced' && reason === 'request';
+  if (record.stop !== null && !releasesSlot) return;
   const stopped = { ...record, stop: reason, ...(reason === 'request' ? stopRequester(ledger) : {}) };
   if (record.awaitsUntilMs === undefined) ledger.runs.putExecution(stopped);
   else awaitResult(ledger, stopped, record.awaitsUntilMs);

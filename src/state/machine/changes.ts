@@ -89,8 +89,6 @@ export type JobSchedule = Pick<
     readonly retentionAgeMs: number | null;
     /** Whether more executions are stored than the job's `retention` allows. */
     readonly hasSurplus: boolean;
-    /** Whether nodes that are offline at the due time run the job when they return. */
-    readonly awaitsAbsentNodes?: true;
     /** Whether the job is a heartbeat, and so needs no node. */
     readonly expectsPing?: true;
     /** Whether the job's `notify` has an alarm for slow or overdue runs. */
@@ -170,6 +168,8 @@ export const startFields = record({
   webhookBody: optional(bytes),
   /** Undefined for a normal priority. */
   priority: optional(oneOf(...priorities)),
+  /** True if the execution continues without contact to the leader, despite `exclusive` and `limited`. */
+  keepsSlot: optional(flag),
 });
 
 export interface ExecutionStart extends Static<typeof startFields> {
@@ -319,7 +319,7 @@ export type Change =
   /** A due time of a heartbeat is recorded, without a new run. */
   | { readonly type: 'duePassed'; readonly job: JobName }
   /** The node has done its part, but the attempt goes on until the application reports its result. */
-  | { readonly type: 'executionDetached'; readonly id: ExecutionId }
+  | { readonly type: 'executionDetached'; readonly id: ExecutionId; readonly job: JobName }
   | {
       readonly type: 'launchEnded';
       readonly job: JobName;
@@ -334,6 +334,8 @@ export type Change =
        * as lost.
        */
       readonly isCorrection?: true;
+      /** Set for a correction by which a run that had succeeded has failed. */
+      readonly isOverturned?: true;
       readonly hadNothingToDo?: true;
       /** Set if the job works again because of this run: the number of failed runs before it. */
       readonly endedFailures?: number;

@@ -4,7 +4,7 @@ import { type Change, isLateStart } from '../machine/changes.ts';
 import { release09Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
-import { isCutShort } from '../runs/conclude-run.ts';
+import { isAbandonedStart, isCutShort } from '../runs/conclude-run.ts';
 import { reaches } from '../runs/job-health.ts';
 import { isPart, purposeOf } from '../runs/purposes.ts';
 import { reasonRows } from '../runs/reason-rows.ts';
@@ -14,14 +14,19 @@ import { newRun, type Run } from '../runs/records.ts';
 import { isFailedResult } from '../runs/run-results.ts';
 import { isTrialRun } from '../runs/runs.ts';
 import { needsOnlyLatest } from '../runs/unrepeated/latest-only.ts';
+import { kindOf } from './causes.ts';
 import type { Recovery } from './job-events.ts';
 import { recoveryIn, runEventOf } from './job-events.ts';
-import { problemLimits } from './limits.ts';
 import { recordPastTroubles } from './past-troubles.ts';
 import { clearedAt, type JobEnd } from './problem-ledger.ts';
 import { asEvent, hasLateStart, recordTrouble } from './record-trouble.ts';
 import type { AffectedJob, JobAlarm } from './records.ts';
 import { findLateStart, troubleOfFailure, troubleOfLateStart, troubleOfMiss } from './run-troubles.ts';
+
+export const limits = {
+  /** With `concurrency: replace`, a job has a problem if this many of its runs in a row were replaced. */
+  replacedInRow: 3,
+} as const;
 
 /**
  * Updates the problems with the changes that a command has caused, from position `first`, and adds the events for
@@ -86,7 +91,7 @@ function recordEnd(
   nowMs: WallMs,
 ): string | undefined {
   const { problems, runs } = ledger;
-  const { job: name, runStamp, result, isCorrection, endedFailures } = change;
+  const { job: name, runStamp, result, isCorrection, isOverturned, endedFailures } = change;
   if (result === null) return undefined;
   // Retention may already have deleted the run.
   const run = runs.get(change) ?? { ...newRun(name, runStamp, nowMs, 'manual', 0), result, endedAtMs: nowMs };
@@ -112,8 +117,10 @@ function recordEnd(
       ended: [],
     });
   }
-  const job = !isTrialRun(run) && isFailedResult(result) && !isCorrection ? ledger.job(name) : undefined;
-  if (job !== undefined) recordTrouble(problems, job, troubleOfFailure(runs, run), nowMs);
+  const isNewFailure = isFailedResult(result) && (!isCorrection || isOverturned === true);
+  const job = isNewFailure && !isTrialRun(run) ? ledger.job(name) : undefined;
+  if (job !== undefined && !isAbandonedStart(ledger, job, run))
+    recordTrouble(problems, job, troubleOfFailure(runs, run), nowMs);
   if (result === 'replaced') recordReplacement(ledger, run, nowMs);
   return recoveries[0]?.problem;
 }
@@ -130,7 +137,7 @@ function recordReplacement(ledger: Ledger, run: Run, nowMs: WallMs): void {
     toMs: run.scheduledAtMs,
     count: 1,
   } as const;
-  const { replacedInRow } = problemLimits;
+  const { replacedInRow } = limits;
   if (job.replacedInRow >= replacedInRow)
     recordAbsence(ledger, { ...note, reason: because('always_replaced', replacedInRow) }, nowMs);
   else if (isCutShort(ledger, run) && !needsOnlyLatest(job))
@@ -169,7 +176,8 @@ function runEnded(ledger: Ledger, run: Run, nowMs: WallMs): readonly Recovery[] 
   const recoveries: Recovery[] = [];
   let order: number | undefined;
   for (const { problem, affected } of problems.ofJob(run.job)) {
-    const hasRecovered = hasSucceeded && isCaughtUp(job, affected, run, nowMs);
+    const stillLacksNode = run.absentNodes !== undefined && kindOf(problem.cause) === 'node';
+    const hasRecovered = hasSucceeded && !stillLacksNode && isCaughtUp(job, affected, run, nowMs);
     const isOver = affected.awaits === 'success' ? hasRecovered : wasPunctual();
     const awaits = isOver ? null : affected.awaits;
     const alarms = endAlarms(affected, (alarm) =>
@@ -202,7 +210,9 @@ const endsAlarm = (job: JobRecord | undefined, { forMs = wallMs(0) }: JobAlarm, 
 function jobChanged(ledger: Ledger, { schedule, how }: Extract<Change, { type: 'jobSet' }>, nowMs: WallMs): void {
   const job = ledger.job(schedule.name);
   if (job === undefined) return;
-  if (how === 'created' || how === 'enabled') {
+  // Saving a job can enable it too.
+  const wasEnabled = how === 'enabled' || (!job.disabled && job.lastDisabled?.untilMs === nowMs);
+  if (how === 'created' || wasEnabled) {
     // The job may have been imported with its status, or may have failed before it was disabled.
     if (job.failure !== null) recordPastTroubles(ledger, job, nowMs, null);
   } else if (job.disabled) relieveAll(ledger, job.name, clearedAt(nowMs, 'disabled'));

@@ -5,6 +5,4 @@ export const problemLimits = {
   missedRunsMs: 24 * 3_600_000,
   /** Maximum number of job names in an acknowledgement, so that its log entry stays small. */
   acknowledgedJobs: 1_000,
-  /** With `concurrency: replace`, a job has a problem if this many of its runs in a row were replaced. */
-  replacedInRow: 3,
 } as const;

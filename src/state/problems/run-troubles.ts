@@ -110,6 +110,8 @@ function causeOfMiss(job: JobRecord, reason: Reason): ProblemCause {
       return causeOf(problem, ['missed'], '');
     case 'no_node':
       return causeOfMissingNode(job, ...(reason.code === 'node_cordoned' ? reason.values.map(cordonEffect) : []));
+    case 'absent_node':
+      return causeOf('node_down', reason.values.slice(1));
     case 'quarantine':
       return causeOf(problem);
     case 'obstacle':

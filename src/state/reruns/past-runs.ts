@@ -89,7 +89,7 @@ export function pastRunOf(
     isSameWork(open.purpose ?? forDueTime(open.scheduledAtMs), purpose) && !isTrialRun(open);
   const isRunning = job.openRuns > 0 && sources.state.openRuns(job.name).some(isOwn);
   // Only the node on which the work has failed afterwards has to do it again.
-  const [node] = wasDone && nodes?.length === 1 ? nodes : [];
+  const [node] = wasDone && state !== 'missed' && nodes?.length === 1 ? nodes : [];
   const own = node === undefined ? input : { params: {}, ...input, node };
   return {
     job: job.name,

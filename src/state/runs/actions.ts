@@ -2,6 +2,7 @@ import { hasDueTimes } from '../../schedule/kinds.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { purposeOf } from './purposes.ts';
 import type { Run } from './records.ts';
+import { isRunningAgain } from './run-results.ts';
 import { findOutdatedReason } from './unrepeated/latest-only.ts';
 import type { UnrepeatedRun } from './unrepeated/records.ts';
 
@@ -38,7 +39,7 @@ export const actionsOfListed = (job: JobRecord, listed: UnrepeatedRun): readonly
 
 /** `listed`: the record of its work, if that is not done. */
 export function actionsOfRun(job: JobRecord, run: Run, listed: UnrepeatedRun | undefined): readonly RunAction[] {
-  if (run.result === null) return ['stop'];
+  if (run.result === null || run.attempts.some(isRunningAgain)) return ['stop'];
   if (listed !== undefined) return actionsOfListed(job, listed);
   const purpose = purposeOf(run);
   return mayRerun(job, purpose && { purpose, input: run.input }) ? ['rerun'] : [];

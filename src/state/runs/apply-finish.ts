@@ -1,43 +1,40 @@
-import {
-  compareInstants,
-  executionId,
-  type Instant,
-  instantOfNs,
-  type WallNs,
-  wallMs,
-  wallMsOf,
-} from '../../common/units.ts';
+import { executionId, type WallNs, wallMs, wallMsOf } from '../../common/units.ts';
 import { awaitResult, dropDeadline, withMoreOutput } from '../inbound/deadlines.ts';
-import type { JobRecord, Progress } from '../jobs/records.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import { release09Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { hasNotificationFor, hasRunAlarm } from '../notifications/notify-policy.ts';
 import { addSuccess } from '../reruns/run-series.ts';
-import { announceResult } from './close-run.ts';
 import type { Finish, FinishItem } from './command-fields.ts';
-import { nodeEnded } from './drop-work.ts';
-import { endRun } from './end-run.ts';
+import { nodeEnded, repeatedBy } from './drop-work.ts';
 import { hadNoResult } from './ending-rows.ts';
-import { enterRun, settleRun } from './entrance/enter-run.ts';
+import { settleRun } from './entrance/enter-run.ts';
 import { detailsOf } from './execution-result.ts';
 import { correctDeletedRun, finishDeleted } from './history/deleted-runs.ts';
 import { statsOfExecution } from './history/minute-stats.ts';
 import { hasSurplusExecutions } from './history/retention.ts';
-import { isForPast } from './job-health.ts';
+import { countResult } from './job-counters.ts';
+import { countingAttemptOf, recordLateResult } from './late-result.ts';
 import { isStartedLate, isWorkDisabled, keepsItsNodes, noRetry } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
 import { openUnplacedWork } from './open-attempt.ts';
+import { correctLostExecution } from './previous-rules/late-result.ts';
+import { because } from './reasons.ts';
 import type { ExecutionRecord, UnplacedWork } from './records.ts';
-import { countLateSuccess } from './run-results.ts';
+import { hasSucceeded } from './run-results.ts';
 import { deadlineOf } from './run-timeout.ts';
-import { isTrialRun } from './runs.ts';
+
+export const limits = {
+  /** With `on_lost: rerun`, a call whose result doesn't arrive is repeated this often, or `retries` times if that is more. */
+  unansweredRepetitions: 3,
+} as const;
 
 /**
  * Records the end of executions: stores result and output, updates counters, and then schedules a retry or ends the
  * run. If the job was deleted, the execution's record is deleted as well. If the execution was already recorded as
- * lost, only its actual result is added to the record.
+ * ended, this is a late result.
  */
 export function applyFinish(ledger: Ledger, command: Finish, out: Change[]): CommandResult {
   for (const item of command.items) finishOne(ledger, item, command.nowNs, out);
@@ -66,14 +63,18 @@ function finishOne(ledger: Ledger, item: FinishItem, nowNs: WallNs, out: Change[
     return;
   }
   if (record.outcome !== 'running') {
-    if (record.outcome === 'lost' && record.late === null) correctLostExecution(ledger, job, record, item, nowNs, out);
+    if (ledger.hasRules(release09Level)) recordLateResult(ledger, job, record, item, nowNs, out);
+    else if (record.outcome === 'lost' && record.late === null)
+      correctLostExecution(ledger, job, record, item, nowNs, out);
     return;
   }
   const ended = ledger.runs.withOutput(endOf(record, item), item.output);
   ledger.runs.putExecution(ended);
   noteConnectionWait(ledger, ended);
   ledger.stats.add(statsOfExecution(ended, wallMsOf(nowNs)));
-  const counted = ledger.changeProgress(job, countEnd(ledger, job, record, item));
+  noteIgnoredRetry(ledger, record, item);
+  const executionsRunning = job.executionsRunning - 1;
+  const counted = ledger.changeProgress(job, { executionsRunning, ...countResult(ledger, job, record, item) });
   if (item.outcome === 'success') addSuccess(ledger.runs, job, record);
   const again = nextAttempt(ledger, counted, ended, item, nowNs);
   out.push({
@@ -107,6 +108,14 @@ function noteConnectionWait(ledger: Ledger, ended: ExecutionRecord): void {
   ledger.runs.change(ended, (run) => (run.waitedFor === undefined ? { ...run, waitedFor: 'connection' } : run));
 }
 
+/** A retry has the same `webhook-id`. An application that still remembers it answers at once, without doing the work. */
+function noteIgnoredRetry(ledger: Ledger, attempt: ExecutionRecord, { outcome }: FinishItem): void {
+  const isInferred = outcome === 'success' && attempt.isReported !== true;
+  const before = isInferred ? repeatedBy(ledger, attempt) : undefined;
+  if (before?.isReported !== true || hasSucceeded(before)) return;
+  ledger.runs.change(attempt, (run) => ({ ...run, reason: run.reason ?? because('retry_may_be_ignored') }));
+}
+
 /** The application has accepted the call, so the attempt goes on without its node. */
 function awaitLateResult(ledger: Ledger, record: ExecutionRecord, item: FinishItem, out: Change[]): void {
   if (record.outcome !== 'running' || record.awaitsUntilMs !== undefined) return;
@@ -118,7 +127,7 @@ function awaitLateResult(ledger: Ledger, record: ExecutionRecord, item: FinishIt
   );
   const accepted = withMoreOutput(ledger, { ...record, startedAtNs, ...detailsOf({ measured }) }, output);
   awaitResult(ledger, accepted, wallMs(Math.ceil(untilMs)));
-  out.push({ type: 'executionDetached', id: executionId(record.stamp, record.node) });
+  out.push({ type: 'executionDetached', id: executionId(record.stamp, record.node), job: record.job });
 }
 
 /** Removes what only an attempt has that is running elsewhere. */
@@ -146,74 +155,6 @@ const endOf = (record: ExecutionRecord, item: FinishItem): ExecutionRecord => ({
 });
 
 /**
- * Records the actual result of an execution that was recorded as lost. If it has succeeded, this corrects the result of
- * its run, with all consequences.
- */
-function correctLostExecution(
-  ledger: Ledger,
-  job: JobRecord,
-  lost: ExecutionRecord,
-  item: FinishItem,
-  nowNs: WallNs,
-  out: Change[],
-): void {
-  const { outcome } = item;
-  if (outcome === 'lost') return;
-  const corrected: ExecutionRecord = {
-    ...lost,
-    late: outcome,
-    ...detailsOf({ values: item.values, hadNothingToDo: item.hadNothingToDo }),
-  };
-  // The record of a node's lost attempt keeps the explanation as its output. A report from elsewhere adds to it.
-  const { output, droppedBytes } = item;
-  const { shortOutput: _, ...rest } = { ...corrected, outputBytes: output.length, droppedBytes };
-  ledger.runs.putExecution(hadNoResult(lost) ? ledger.runs.withOutput(rest, output) : corrected);
-  if (outcome !== 'success') return;
-  addSuccess(ledger.runs, job, corrected);
-  ledger.changeProgress(job, successOf(ledger, job, lost, item));
-  const before = ledger.runs.get(corrected);
-  if (before === undefined || isRepeated(ledger, corrected)) return;
-  const counted = countLateSuccess(before, corrected);
-  if (before.result === null) {
-    ledger.runs.put(counted);
-    return;
-  }
-  const ended = endRun(ledger, counted, before.endedAtMs);
-  for (const child of announceResult(ledger, ended, nowNs, out, before)) enterRun(ledger, child, out);
-}
-
-/** Whether another attempt has repeated this one, or is waiting to do so. */
-function isRepeated(ledger: Ledger, lost: ExecutionRecord): boolean {
-  const attempts = ledger.runs.executionsOf(lost);
-  const waiting: UnplacedWork[] = [];
-  ledger.visitWork(lost.job, (work) => work.runStamp !== lost.runStamp || waiting.push(work) > 0);
-  return [...attempts, ...waiting].some(({ repeats }) => repeats === executionId(lost.stamp, lost.node));
-}
-
-/** Returns the counters of a job after an execution has ended. A trial doesn't change when the job last succeeded or failed. */
-function countEnd(ledger: Ledger, job: JobRecord, record: ExecutionRecord, item: FinishItem): Partial<Progress> {
-  const executionsRunning = job.executionsRunning - 1;
-  if (item.outcome === 'success') return { executionsRunning, ...successOf(ledger, job, record, item) };
-  const lastError = isTrialRun(record) ? job.lastError : later(job.lastError, instantOfNs(item.finishedAtNs));
-  return { executionsRunning, errorCount: job.errorCount + 1, lastError };
-}
-
-/** Monitors watch the time of the last success, so a backfill of earlier days must not hide that the job has stopped working. */
-function successOf(
-  ledger: Ledger,
-  job: JobRecord,
-  record: ExecutionRecord,
-  { finishedAtNs }: FinishItem,
-): Pick<JobRecord, 'successCount' | 'lastSuccess'> {
-  const purpose = record.cause === 'schedule' ? undefined : ledger.runs.get(record)?.purpose;
-  const isCurrent = !isTrialRun(record) && (purpose === undefined || !isForPast(job, purpose));
-  const lastSuccess = isCurrent ? later(job.lastSuccess, instantOfNs(finishedAtNs)) : job.lastSuccess;
-  return { successCount: job.successCount + 1, lastSuccess };
-}
-
-const later = (a: Instant | null, b: Instant): Instant => (a !== null && compareInstants(a, b) > 0 ? a : b);
-
-/**
  * Returns the attempt that follows an ended execution, or null if there is none. Failures are retried as in Dkron. Lost
  * executions are only repeated if the job is configured for it (guarantee P2), and stopped ones never.
  */
@@ -224,10 +165,10 @@ function nextAttempt(
   item: FinishItem,
   nowNs: WallNs,
 ): UnplacedWork | null {
-  if (ended.stop !== null || item.retryAtMs === noRetry) return null;
+  if (ended.stop !== null || ended.isSurplus === true || item.retryAtMs === noRetry) return null;
   const reason = ended.outcome === 'lost' ? 'rerun' : 'retry';
   const wanted =
-    reason === 'rerun' ? job.onLost === 'rerun' : ended.outcome === 'failed' && ended.attempt <= job.retries;
+    reason === 'rerun' ? repeatsLoss(ledger, job, ended) : ended.outcome === 'failed' && ended.attempt <= job.retries;
   if (!wanted || isWorkDisabled(job, reason) || ended.attempt >= runLimits.attemptsPerRun) return null;
   const dueAtMs = reason === 'retry' ? item.retryAtMs : wallMsOf(nowNs);
   if (dueAtMs >= deadlineOf(ledger.runs, job, ended)) return null;
@@ -246,9 +187,15 @@ function nextAttempt(
   };
 }
 
+/** An application that never reports must not be called for ever without an alarm. */
+function repeatsLoss(ledger: Ledger, { onLost, retries }: JobRecord, lost: ExecutionRecord): boolean {
+  const isLimited = hadNoResult(lost) && ledger.hasRules(release09Level);
+  return onLost === 'rerun' && (!isLimited || lost.attempt <= Math.max(limits.unansweredRepetitions, retries));
+}
+
 function endOfNode(ledger: Ledger, ended: ExecutionRecord, nowNs: WallNs, out: Change[]): void {
   const run = ledger.runs.open(ended);
   if (run === undefined) return;
-  nodeEnded(ledger, run, ended, out);
+  nodeEnded(ledger, run, countingAttemptOf(ledger, ended), out);
   settleRun(ledger, ended, nowNs, out);
 }

@@ -5,11 +5,10 @@ import { type CommandResult, DONE, refused } from '../machine/command-results.ts
 import type { Ledger } from '../machine/ledger.ts';
 import { recordDroppedWork } from './absences.ts';
 import type { Stop, StopRun } from './command-fields.ts';
-import { dropIfWaiting, dropWaiting, dropWork, markRetryCancelled, waitingWorkOf } from './drop-work.ts';
+import { dropIfWaiting, dropWaiting, dropWork, markRetryCancelled, nextAttemptOf, waitingWorkOf } from './drop-work.ts';
 import { settleRun } from './entrance/enter-run.ts';
 import { because } from './reasons.ts';
-import type { ExecutionRecord, UnplacedWork } from './records.ts';
-import { withStop } from './run-results.ts';
+import { isRunningAgain, withStop } from './run-results.ts';
 
 /**
  * Stops an execution at a client's request. If it has already ended, its pending retry is dropped, which ends the run.
@@ -26,8 +25,12 @@ export function applyStop(ledger: Ledger, command: Stop, out: Change[]): Command
     return DONE;
   }
   const next = nextAttemptOf(ledger, record);
+  if (isRunningAgain(record)) {
+    stopExecution(ledger, record, 'request', out);
+    if (next === null) return DONE;
+  }
   if (next === null) return refused('execution_ended', `execution ${id} has ended, and nothing follows it`);
-  markRetryCancelled(ledger, record, 'request');
+  if (!isRunningAgain(record)) markRetryCancelled(ledger, record, 'request');
   ledger.runs.change(record, (run) => withStop(run, 'request'));
   // The dispatcher needs this too, because other executions of the job may have waited for the capacity of the retry.
   out.push({ type: 'executionStopping', id, job, runStamp: record.runStamp, reason: 'request' });
@@ -56,15 +59,4 @@ export function applyStopRun(ledger: Ledger, { job, runStamp, nowNs }: StopRun, 
   // Those that have ended and are not retried are refused, which has no effect.
   for (const { stamp, node } of executions) applyStop(ledger, { job, stamp, node, nowNs }, out);
   return DONE;
-}
-
-/** Returns the waiting attempt that repeats this one. */
-function nextAttemptOf(ledger: Ledger, ended: ExecutionRecord): UnplacedWork | null {
-  const id = executionId(ended.stamp, ended.node);
-  let next: UnplacedWork | null = null;
-  ledger.visitWork(ended.job, (work) => {
-    if (work.repeats === id) next = work;
-    return next === null;
-  });
-  return next;
 }

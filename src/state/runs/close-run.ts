@@ -8,6 +8,7 @@ import type { Ledger } from '../machine/ledger.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
 import { pauseRuleAfter } from '../pauses/pause-rules.ts';
 import { restartInterval } from '../schedules/interval-after-end.ts';
+import { recordAbsentNodes } from './absent-parts.ts';
 import type { ChildStart } from './chains/apply-after.ts';
 import { concludeRun } from './conclude-run.ts';
 import { endRun } from './end-run.ts';
@@ -42,6 +43,7 @@ export function closeRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[]
   ledger.stats.add(statsOfRun(run));
   restartInterval(ledger, job, wallMsOf(atNs), out);
   const children = isAbandoned ? abandon(ledger, job, run, atNs, out) : announceResult(ledger, run, atNs, out);
+  recordAbsentNodes(ledger, run, out);
   deliveryRunEnded(ledger, run);
   const isDone = run.result === 'succeeded' && !hadNothingToDo(run) && !isTrialRun(run) && !isPart(run.purpose);
   // As in Dkron, an ephemeral job with children is not deleted: `applyDeleteJob` refuses this.
@@ -66,7 +68,7 @@ export function announceResult(
   const before = ledger.job(run.job);
   assert(before !== undefined, 'only the run of an existing job has consequences');
   const result = isRunResult(run.result) ? run.result : null;
-  const ended = { ...endOfRun(before, run, result), ...(lost && { isCorrection: true as const }) };
+  const ended = { ...endOfRun(before, run, result), ...(lost && correctionOf(lost, run)) };
   const position = out.length;
   out.push(ended);
   const starts = concludeRun(ledger, run, wallMsOf(atNs), out, lost);
@@ -85,6 +87,12 @@ export function announceResult(
     },
   }));
 }
+
+const correctionOf = (before: Run, { result }: EndedRun) =>
+  ({
+    isCorrection: true,
+    ...(before.result === 'succeeded' && result !== 'succeeded' && { isOverturned: true as const }),
+  }) as const;
 
 /** If the run of a blocked child doesn't take place now either, a rerun can start it without its parents. */
 function detachFromParents(ledger: Ledger, { job, purpose, follows }: ChildStart): void {

@@ -85,6 +85,8 @@ export const assignItem = record({
   cordonedNode,
   /** Whether the state chooses the nodes, because of `placement: parent`. `targets` is then empty. */
   followsParent: later(constant(true)),
+  /** See `launchItem`. */
+  absentNodes: later(listOf(text<NodeName>())),
 });
 export type AssignItem = Static<typeof assignItem>;
 export const assignFields = record({
@@ -102,6 +104,12 @@ export type Reassign = Static<typeof reassignFields>;
 const progressItem = record({ job, stamp: long<Stamp>(), node: text<NodeName>(), progress: outsideProgress });
 export type ProgressItem = Static<typeof progressItem>;
 export const progressFields = record({ items: listOf(progressItem) });
+
+export const noteRunningFields = record({
+  nowMs: wallMs,
+  items: listOf(record({ job, stamp: long<Stamp>(), node: text<NodeName>() })),
+});
+export type NoteRunning = Static<typeof noteRunningFields>;
 
 export const finishItem = record({
   job,

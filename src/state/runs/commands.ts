@@ -19,6 +19,7 @@ import {
   finishFields,
   launchFields,
   missedFields,
+  noteRunningFields,
   progressFields,
   pruneFields,
   reassignFields,
@@ -28,6 +29,7 @@ import {
 } from './command-fields.ts';
 import { levelOfDetails } from './execution-result.ts';
 import { applyPrune } from './history/retention.ts';
+import { applyNoteRunning } from './late-result.ts';
 import { plannedRun, plannedRunRef, rollback } from './records.ts';
 import { applyDismiss } from './unrepeated/apply-dismiss.ts';
 
@@ -83,6 +85,14 @@ export const runCommands = {
     purpose: 'end',
     isRequested: false,
     apply: applyProgress,
+  }),
+  noteRunning: command({
+    code: 161,
+    fields: noteRunningFields,
+    level: release09Level,
+    purpose: 'end',
+    isRequested: false,
+    apply: applyNoteRunning,
   }),
   finish: command({
     code: 10,

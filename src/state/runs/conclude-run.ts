@@ -14,7 +14,7 @@ import { afterFailure, afterSuccess, isForPast, withoutLoss } from './job-health
 import { belated, forDueTime, isPart, isRepair, purposeOf, sourceOf, wholeOf, withoutRepair } from './purposes.ts';
 import { isNotDone } from './reason-rows.ts';
 import type { Reason } from './reasons.ts';
-import { because } from './reasons.ts';
+import { because, reasonOfAbsence } from './reasons.ts';
 import type { EndedRun, Run, RunPurpose, RunResult } from './records.ts';
 import {
   hadNothingToDo,
@@ -43,7 +43,7 @@ interface Ended {
   readonly purpose: RunPurpose;
   /** The record of the same work in the list of what is not done. */
   readonly listed: UnrepeatedRun | undefined;
-  /** The run as it was recorded, if a late success has corrected its result. */
+  /** The run as it was recorded, if a late report has corrected its result. */
   readonly lost: Run | undefined;
   readonly nowMs: WallMs;
 }
@@ -58,19 +58,24 @@ type Conclusion =
   | 'done'
   /** It has succeeded, but the work is still missing on other nodes. */
   | 'part_done'
-  /** A lost node has succeeded after all, but others have failed. */
+  /** A late report has corrected a node, but the run remains a failure. */
   | 'still_failed'
+  /** A late report has turned a success into a failure. */
+  | 'overturned'
+  /** The start of a heartbeat never got its end, and a later run has succeeded. */
+  | 'abandoned'
   | 'failed'
   | 'missed';
 
-function classify({ run, purpose, listed, lost }: Ended): Conclusion {
+function classify(ledger: Ledger, { job, run, purpose, listed, lost }: Ended): Conclusion {
   const { result } = run;
   const isForSomeNodes = isPart(purpose) || run.series !== undefined;
   if (result === 'skipped') return isForSomeNodes ? 'part_stopped' : 'skipped';
   if (isStoppedResult(result)) return isForSomeNodes ? 'part_stopped' : 'stopped';
   if (result === 'succeeded')
     return isPart(purpose) && missingNodes(run, purpose, listed)?.length !== 0 ? 'part_done' : 'done';
-  if (lost !== undefined) return 'still_failed';
+  if (lost !== undefined) return lost.result === 'succeeded' ? 'overturned' : 'still_failed';
+  if (isAbandonedStart(ledger, job, run)) return 'abandoned';
   return isFailedResult(result) ? 'failed' : 'missed';
 }
 
@@ -83,7 +88,7 @@ export function concludeRun(
   lost?: Run,
 ): readonly ChildStart[] {
   assert(run.pending === 0, 'a run must not end while it has attempts');
-  assert(lost === undefined || run.succeeded > 0, 'only a success corrects a result');
+  assert(lost === undefined || lost.result !== null, 'only a result can be corrected');
   const job = ledger.job(run.job);
   const given = purposeOf(run);
   if (job === undefined || given === null) return [];
@@ -102,9 +107,10 @@ export function concludeRun(
 /** Updates the health of the job and the list. Returns what the children are told, or null if they are told nothing. */
 function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
   const { run, purpose } = ended;
-  const conclusion = classify(ended);
+  const conclusion = classify(ledger, ended);
   switch (conclusion) {
     case 'skipped':
+    case 'abandoned':
       return null;
     case 'stopped':
       if (isCutShort(ledger, run)) listWork(ledger, ended);
@@ -115,13 +121,20 @@ function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
     case 'done':
       noteSuccess(ledger, ended, wholeOf(purpose));
       markDone(ledger, ended);
+      if (isPart(purpose) && ledger.hasRules(release09Level)) ledger.runs.put({ ...run, completesWork: true });
+      listAbsentParts(ledger, ended);
       return hadNothingToDo(run) ? 'idle' : 'success';
     case 'part_done':
       noteSuccess(ledger, ended, purpose);
       updateListed(ledger, ended, {});
       return null;
     case 'still_failed':
-      notePartialSuccess(ledger, ended);
+      noteCorrectedFailure(ledger, ended);
+      return null;
+    case 'overturned':
+      assert(isFailedResult(run.result), 'a failure must have such a result');
+      noteFailure(ledger, ended, run.result);
+      listOverturned(ledger, ended);
       return null;
     case 'failed':
       assert(isFailedResult(run.result), 'a failure must have such a result');
@@ -159,10 +172,30 @@ function noteFailure(ledger: Ledger, { job, run, purpose, nowMs }: Ended, result
   ledger.changeProgress(job, extendsRow ? health : { ...health, failuresInRow: job.failuresInRow });
 }
 
-function notePartialSuccess(ledger: Ledger, ended: Ended): void {
-  updateListed(ledger, ended, { state: 'partially_failed' });
+function noteCorrectedFailure(ledger: Ledger, ended: Ended): void {
+  const { result } = ended.run;
+  assert(isFailedResult(result), 'a failure must have such a result');
+  updateListed(ledger, ended, { state: result });
   const job = ledger.job(ended.job.name);
-  if (job?.failure?.forMs === ended.purpose.forMs) ledger.changeProgress(job, { status: 'partially_failed' });
+  if (job?.failure?.forMs === ended.purpose.forMs) ledger.changeProgress(job, { status: statusOfResult(result) });
+}
+
+/** The children have already started after the supposed success, so a rerun must not start them again. */
+function listOverturned(ledger: Ledger, { run, purpose, nowMs }: Ended): void {
+  const nodes = run.failedNodes;
+  addUnrepeated(ledger, { ...unrepeatedOf(run, purpose, nowMs), ...(nodes && { nodes }), wasDone: true });
+}
+
+/** Absent nodes don't block the children, so these have run when the parts are repeated. */
+function listAbsentParts(ledger: Ledger, { run, purpose, nowMs }: Ended): void {
+  const nodes = run.absentNodes;
+  if (nodes === undefined) return;
+  addUnrepeated(ledger, { ...unrepeatedOf(run, purpose, nowMs), reason: reasonOfAbsence(nodes), nodes, wasDone: true });
+}
+
+export function isAbandonedStart(ledger: Ledger, job: JobRecord, run: Run): boolean {
+  const purpose = job.heartbeat !== null && run.result === 'lost' ? purposeOf(run) : null;
+  return purpose !== null && isBeforeSuccess(job, purpose) && ledger.hasRules(release09Level);
 }
 
 /** Stores on which nodes listed work is still missing. */
@@ -224,7 +257,7 @@ function missingNodes(
 ): readonly NodeName[] | undefined {
   if (!isPart(purpose)) return run.failedNodes;
   const { nodes } = purpose;
-  const own = run.result === 'succeeded' ? [] : (run.failedNodes ?? nodes);
+  const own = run.result === 'succeeded' ? (run.absentNodes ?? []) : (run.failedNodes ?? nodes);
   if (listed === undefined) return own.length > 0 ? own : undefined;
   return listed.nodes && [...listed.nodes.filter((node) => !nodes.includes(node)), ...own].sort();
 }

@@ -1,4 +1,4 @@
-import { type JobName, nodeOf, type Stamp, stampOf, type WallNs } from '../../common/units.ts';
+import { executionId, type JobName, nodeOf, type Stamp, stampOf, type WallNs } from '../../common/units.ts';
 import { stopRequester } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
@@ -41,8 +41,22 @@ export function markRetryCancelled(ledger: Ledger, attempt: ExecutionRecord, sto
 }
 
 /** Returns the attempt that the work repeats. Undefined for first attempts, and if retention has deleted it. */
-export const repeatedBy = ({ runs }: Ledger, { job, repeats }: UnplacedWork): ExecutionRecord | undefined =>
+export const repeatedBy = (
+  { runs }: Ledger,
+  { job, repeats }: Pick<UnplacedWork, 'job' | 'repeats'>,
+): ExecutionRecord | undefined =>
   repeats === undefined ? undefined : runs.execution(job, stampOf(repeats), nodeOf(repeats));
+
+/** Returns the waiting attempt that repeats this one. */
+export function nextAttemptOf(ledger: Ledger, ended: ExecutionRecord): UnplacedWork | null {
+  const id = executionId(ended.stamp, ended.node);
+  let next: UnplacedWork | null = null;
+  ledger.visitWork(ended.job, (work) => {
+    if (work.repeats === id) next = work;
+    return next === null;
+  });
+  return next;
+}
 
 /** Updates a run after its last attempt on a node has ended. If too many nodes have failed, stops the rollout. */
 export function nodeEnded(ledger: Ledger, before: Run, last: Parameters<typeof countNode>[1], out: Change[]): void {

@@ -158,6 +158,8 @@ export const workerEvents = {
     seen: optional(seenState),
     /** True if the journal had a wrong checksum when the node started, so that its later records were ignored. */
     isJournalDamaged: optional(flag),
+    /** The job of each running execution, so that the leader can find those that are recorded as lost. */
+    runningJobs: optional(listOf(text<JobName>())),
   },
   /** Requests a renewal of the lease under which the node runs its executions. */
   leaseRenewal: {

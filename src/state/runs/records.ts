@@ -221,6 +221,18 @@ const {
   ...laterDetails
 } = resultDetails;
 
+/** The fields of an attempt whose node or application may be out of reach for a while. */
+export const absenceFields = {
+  /** Whether an application has reported the result, so that it wasn't only inferred from a status code. */
+  isReported: later(flag),
+  /** Whether an earlier attempt has reported a success, so that the result of this one doesn't count. */
+  isSurplus: later(flag),
+  /** Whether the attempt continues if its node loses contact. It then never counts as lost by itself. */
+  keepsSlot: later(flag),
+  /** When the node last reported that the attempt was still running, although it is recorded as lost. */
+  runningAtMs: later(amount<WallMs>()),
+};
+
 /** An attempt that is stored apart from its run. Backups have this format. */
 export const execution = record({
   job: text<JobName>(),
@@ -243,7 +255,7 @@ export const execution = record({
   /** Number of output bytes that are stored, and number of earlier bytes that were dropped. */
   outputBytes: amount(),
   droppedBytes: amount(),
-  /** The actual result, if it was reported after the execution had been recorded as lost. */
+  /** The actual result, if it was reported after another one had been recorded. */
   late: nullable(oneOf('success', 'failed')),
   /** Why the execution was stopped, or null if it wasn't. Stopped executions aren't retried. */
   stop: later(stopReason, null),
@@ -281,6 +293,7 @@ export const execution = record({
   ending,
   /** Only while an attempt runs elsewhere, and no node watches it: when it is lost, unless its result has arrived. */
   awaitsUntilMs: later(amount<WallMs>()),
+  ...absenceFields,
   ...laterDetails,
 });
 
@@ -391,6 +404,10 @@ export const rareRunFields = {
   failedNodes: later(listOf(text<NodeName>())),
   /** Only while the run is open: the nodes that were away for too long. They count as failed if it starts on another one. */
   missedNodes: later(listOf(text<NodeName>())),
+  /** The matching nodes that were away for too long. Their part is not done, but that is no failure of the job. */
+  absentNodes: later(listOf(text<NodeName>())),
+  /** Whether the run has only done a part of its work, but that was all that was missing. */
+  completesWork: later(flag),
 };
 
 /** The record of a run, from the moment it is planned or launched until retention deletes it. */
@@ -466,6 +483,8 @@ export const unplacedWork = record({
   waits: nullable(workWait),
   /** The attempt that this one repeats. Undefined for first attempts. */
   repeats: later(text<ExecutionId>()),
+  /** Whether this is the part of a run on each matching node that only `node` can do, and that waits for it. */
+  isPart: later(flag),
 });
 export type UnplacedWork = Static<typeof unplacedWork>;
 

@@ -6,6 +6,7 @@ import { encodeFields, fields, openFields, type RecordCodec } from '../machine/t
 import { resultDetails } from './execution-result.ts';
 import { outsideProgress } from './outside-progress.ts';
 import {
+  absenceFields,
   causes,
   type DueOutcome,
   dueOutcomes,
@@ -49,6 +50,7 @@ const attemptTail = record({
   hadNothingToDo,
   ending,
   awaitsUntilMs: later(amount<WallMs>()),
+  ...absenceFields,
   ...laterDetails,
 });
 

@@ -1,22 +1,34 @@
 import { executionId, type WallMs } from '../../common/units.ts';
+import { hadNoResult } from './ending-rows.ts';
 import { isNotDone } from './reason-rows.ts';
 import { because } from './reasons.ts';
 import type { DueOutcome, EndedRun, ExecutionRecord, endedStatuses, Run, RunResult, StopReason } from './records.ts';
 
-/** Whether the execution has succeeded, even if its node only reported this after the execution was recorded as lost. */
+/** Whether the execution has succeeded. Whoever did the work has the last word, so a late report counts. */
 export const hasSucceeded = ({ outcome, late }: Pick<ExecutionRecord, 'outcome' | 'late'>): boolean =>
-  outcome === 'success' || late === 'success';
+  (late ?? outcome) === 'success';
 
 /** The results of single executions by which lists can be filtered. */
 export const endStates = ['succeeded', 'failed', 'lost'] as const;
 export type EndState = (typeof endStates)[number];
 
 /** Returns the result of an execution. Null if it hasn't ended, or is hidden. */
-export function endStateOf(execution: Pick<ExecutionRecord, 'outcome' | 'late' | 'wiped'>): EndState | null {
-  const { outcome, wiped } = execution;
+export function endStateOf(execution: Pick<ExecutionRecord, 'outcome' | 'late' | 'wiped' | 'ending'>): EndState | null {
+  const { outcome, wiped, ending } = execution;
   if (outcome === 'running' || wiped) return null;
-  return hasSucceeded(execution) ? 'succeeded' : outcome === 'lost' ? 'lost' : 'failed';
+  // Earlier releases have stored a late failure without its ending, and the timeline lists it as lost.
+  const isOnlyLoss = outcome === 'lost' && (ending === undefined || ending.code === 'lost' || hadNoResult(execution));
+  return isOnlyLoss && !hasSucceeded(execution) ? 'lost' : knownResultOf(execution);
 }
+
+export function knownResultOf({ outcome, late }: Pick<ExecutionRecord, 'outcome' | 'late'>): EndState {
+  if (hasSucceeded({ outcome, late })) return 'succeeded';
+  return outcome === 'lost' && late === null ? 'lost' : 'failed';
+}
+
+/** Whether the node has returned with an execution that is recorded as lost, and hasn't reported its end. */
+export const isRunningAgain = ({ late, runningAtMs }: Pick<ExecutionRecord, 'late' | 'runningAtMs'>): boolean =>
+  late === null && runningAtMs !== undefined;
 
 /**
  * Sets the result of a run that has nothing left to do. No other code decides how a run has ended: the status of the
@@ -55,6 +67,17 @@ export function countNode(
   return last.stop === null ? counted : withStop(counted, last.stop);
 }
 
+/** Reverses `countNode`, so that the node can be counted again with another result. */
+export function uncountNode(run: Run, last: Parameters<typeof countNode>[1]): Run {
+  const pending = run.pending + 1;
+  const less = (count = 0): number => Math.max(0, count - 1);
+  if (hasSucceeded(last))
+    return { ...run, pending, succeeded: less(run.succeeded), ...(last.hadNothingToDo && { idle: less(run.idle) }) };
+  const lost = knownResultOf(last) === 'lost' ? less(run.lost) : run.lost;
+  const own = last.stop === null || last.attempt > 1 ? { ownFailures: less(run.ownFailures) } : {};
+  return { ...run, pending, failed: less(run.failed), lost, ...own };
+}
+
 /** Returns the new counters of a run after a node that counted as lost has reported a success. */
 export const countLateSuccess = (run: Run, { stop, attempt, hadNothingToDo }: ExecutionRecord): Run => ({
   ...run,
@@ -87,11 +110,12 @@ export function statusOfResult(result: RunResult): (typeof endedStatuses)[number
   return result === 'partially_failed' ? result : 'failed';
 }
 
-/** Returns the executions of a run that no further attempt has repeated. */
-export function lastAttempts<One extends Pick<ExecutionRecord, 'stamp' | 'node' | 'repeats'>>(
+/** Returns the attempt that counts for each part of a run: the last one, unless an earlier one has reported a success. */
+export function lastAttempts<One extends Pick<ExecutionRecord, 'stamp' | 'node' | 'repeats' | 'isSurplus'>>(
   executions: readonly One[],
 ): readonly One[] {
   if (executions.length < 2) return executions;
-  const repeated = new Set(executions.map(({ repeats }) => repeats));
-  return executions.filter(({ stamp, node }) => !repeated.has(executionId(stamp, node)));
+  const counting = executions.filter(({ isSurplus }) => isSurplus !== true);
+  const repeated = new Set(counting.map(({ repeats }) => repeats));
+  return counting.filter(({ stamp, node }) => !repeated.has(executionId(stamp, node)));
 }

@@ -46,9 +46,14 @@ export function problemSentence(problem: Problem, cause?: Cause): string {
 
 /** Describes a run whose result didn't arrive. `late_end` is the result if it was reported later. */
 export function lostWords(
-  { ending, late_end: lateEnd }: Ending & { readonly late_end?: 'success' | 'failed' },
+  {
+    ending,
+    late_end: lateEnd,
+    running_at: runningAt,
+  }: Ending & { readonly late_end?: 'success' | 'failed'; readonly running_at?: string },
   node: string,
 ): string {
+  if (runningAt !== undefined) return `Node ${node} was unreachable. It has returned, and is still running the job`;
   if (node === '' || ending?.code === 'no_result')
     return `No result arrived in time. ${lateEnd === undefined ? 'Outcome unknown' : `The run later reported that it ${lateEnd === 'success' ? 'succeeded' : 'failed'}`}`;
   if (lateEnd === undefined) return `Node ${node} went down. Outcome unknown`;

@@ -9,9 +9,9 @@ import { describeNextAttempt, nextAttemptOf } from '../../../../src/state/runs/e
 import { describeSkip, reasonText } from '../../../../src/state/runs/explanations/reason-texts.ts';
 import { describeRepetition } from '../../../../src/state/runs/explanations/repetition.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
-import { isBlocked, leavesOutNodes } from '../../../../src/state/runs/reasons.ts';
+import { explainsResult, isBlocked } from '../../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord, RunResult } from '../../../../src/state/runs/records.ts';
-import { hasSucceeded, isRunResult } from '../../../../src/state/runs/run-results.ts';
+import { hasSucceeded, isRunningAgain, isRunResult, knownResultOf } from '../../../../src/state/runs/run-results.ts';
 import { isTrialRun } from '../../../../src/state/runs/runs.ts';
 import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { formatDuration } from '../../../../src/state/schedules/local-time.ts';
@@ -62,7 +62,7 @@ function verdictOnRun(situation: Situation): Verdict | null {
       start: runs.length === 0 ? 'Not started yet' : 'Not finished yet',
       child: 'Not started yet',
       retry: 'Failed and not retried yet',
-      rerun: 'Lost, and not done yet',
+      rerun: 'Lost and not repeated yet',
     };
     return { outcome: 'waiting', answer: `${state[work.reason]}: ${wait.present(situation)}`, decidedBy: wait.kind };
   }
@@ -80,7 +80,7 @@ function verdictOnRun(situation: Situation): Verdict | null {
 export function resultOfAttempt(attempt: ExecutionRecord): RunResult | null {
   if (attempt.outcome === 'running') return null;
   if (attempt.stop !== null) return attempt.stop === 'request' ? 'stopped' : 'replaced';
-  return hasSucceeded(attempt) ? 'succeeded' : attempt.outcome === 'lost' ? 'lost' : 'failed';
+  return knownResultOf(attempt);
 }
 
 function verdictOnEnd(situation: Situation, end: RunResult): Verdict {
@@ -104,11 +104,14 @@ function verdictOnEnd(situation: Situation, end: RunResult): Verdict {
     replaced: `Stopped after ${ranFor(last)}, because the next run replaced it`,
   };
   const reason = situation.record?.reason;
-  const leftOut = leavesOutNodes(reason) || reason?.code === 'nothing_to_do' ? `; ${reasonText(reason)}` : '';
+  const leftOut = explainsResult(reason) ? `; ${reasonText(reason)}` : '';
   return { outcome: end, answer: `${answers[end]}${lateText(situation)}${leftOut}`, decidedBy };
 }
 
-function lossText({ node, ending, late }: ExecutionRecord): string {
+function lossText(attempt: ExecutionRecord): string {
+  const { node, ending, late } = attempt;
+  if (isRunningAgain(attempt))
+    return `${node} stopped responding during the run, but has returned, and is still running it`;
   if (hadNoResult({ ending }) || node === noNode)
     return late === null && ending !== undefined ? describeEnding(ending) : 'a failure was reported after the deadline';
   return `${node} stopped responding during the run${late === null ? '' : ', and later reported that it failed'}`;

@@ -37,6 +37,7 @@ export const exampleJob = {
   on_lost: 'rerun',
   queue_limit: 5,
   max_executions: 2,
+  latest_only: true,
   retry: { interval: '30s', backoff: 2, max_interval: '1h', elsewhere: true },
   retention: { count: 50, age: '720h' },
   notify: {

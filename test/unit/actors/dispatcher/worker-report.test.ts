@@ -23,6 +23,8 @@ const execution = (life: number, fields: Partial<OpenExecution> = {}): OpenExecu
   ended: null,
   begunAtNs: null,
   isInterrupted: false,
+  isRecordedLost: false,
+  isUnheard: false,
   ...fields,
 });
 

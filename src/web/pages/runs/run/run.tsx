@@ -71,7 +71,9 @@ function Run({ run, runs }: RunProps) {
           <RunEnd run={run} runs={runs} />
         </div>
         <span className="push only-wide" />
-        {(isRunning || next !== undefined) && <StopButton run={run} className="button danger" />}
+        {(isRunning || next !== undefined || run.running_at !== undefined) && (
+          <StopButton run={run} className="button danger" />
+        )}
         {!isRunning && mayRerun && <Again run={run} runs={runs} act={act} rerun={rerun} isBusy={isBusy} />}
         <span className="pair">
           <Step to={runs[at + 1]} label="Previous run" none="This is the first stored run" icon="left" />

@@ -1,0 +1,21 @@
+import { type ExecutionId, executionId, type JobName } from '../../../src/common/units.ts';
+import { currentName } from '../../../src/state/jobs/former-names.ts';
+import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
+import { executionStart } from '../../../src/state/runs/execution-start.ts';
+import type { StoredRuns } from './types.ts';
+
+/**
+ * If the state has recorded this execution as lost, and knows no result, returns its start message. The dispatcher can
+ * then handle it like an open one: stop it, and pass its result to the processors.
+ */
+export function startOfLost(stored: StoredRuns, name: JobName, id: ExecutionId): ExecutionStart | undefined {
+  const job = stored.job(currentName(stored, name));
+  const record = job && stored.execution(job.name, id);
+  if (job === undefined || record?.outcome !== 'lost' || record.late !== null) return undefined;
+  const attempts = {
+    execution: (of: JobName, ...key: Parameters<typeof executionId>) => stored.execution(of, executionId(...key)),
+  };
+  const { keepsSlot, ...start } = executionStart(job, record, null, attempts);
+  // Its slot was released, so the next run may already be on its way.
+  return keepsSlot === true ? { ...start, stop: start.stop ?? 'replaced' } : start;
+}

@@ -1,0 +1,147 @@
+import { assert } from '../../common/assert.ts';
+import { executionId, type WallNs } from '../../common/units.ts';
+import { deliveryRunEnded } from '../inbound/deliveries.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import type { Change } from '../machine/changes.ts';
+import { type CommandResult, DONE } from '../machine/command-results.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import { addSuccess } from '../reruns/run-series.ts';
+import { announceResult } from './close-run.ts';
+import type { FinishItem, NoteRunning } from './command-fields.ts';
+import { nextAttemptOf, repeatedBy } from './drop-work.ts';
+import { endRun } from './end-run.ts';
+import { enterRun, settleRun } from './entrance/enter-run.ts';
+import { detailsOf } from './execution-result.ts';
+import { countResult } from './job-counters.ts';
+import type { ExecutionRecord, Run, UnplacedWork } from './records.ts';
+import { countNode, hasSucceeded, uncountNode } from './run-results.ts';
+
+/*
+ * Whoever did the work has the last word. If a node returns with an attempt that is recorded as lost, or if an
+ * application reports another result than its status code has suggested, this report replaces what was recorded.
+ */
+
+/** Stores the whole result of an attempt that had already ended, and corrects its run. */
+export function recordLateResult(
+  ledger: Ledger,
+  job: JobRecord,
+  before: ExecutionRecord,
+  item: FinishItem,
+  nowNs: WallNs,
+  out: Change[],
+): void {
+  const { outcome } = item;
+  // A node repeats its result until it is acknowledged. Only an application can contradict a recorded one.
+  const isOpenToReport = before.outcome === 'lost' || (before.isReported === true && outcome !== before.outcome);
+  if (outcome === 'lost' || before.late !== null || !isOpenToReport) return;
+  const reported = withLateResult(ledger, before, item, outcome);
+  ledger.runs.putExecution(reported);
+  // A lost attempt was already counted as an error.
+  if (outcome === 'success' || before.outcome === 'success')
+    ledger.changeProgress(job, countResult(ledger, job, before, item));
+  if (outcome === 'success') addSuccess(ledger.runs, job, reported);
+  correctPart(ledger, before, reported, nowNs, out);
+}
+
+function withLateResult(
+  ledger: Ledger,
+  before: ExecutionRecord,
+  item: FinishItem,
+  late: NonNullable<ExecutionRecord['late']>,
+): ExecutionRecord {
+  const { shortOutput: _, ending, ...kept } = before;
+  const { startedAtNs, finishedAtNs, output, droppedBytes } = item;
+  // If the report has no ending, that of the loss still says why the result was late.
+  const loss = before.outcome === 'lost' && ending !== undefined ? { ending } : {};
+  const times = { startedAtNs, finishedAtNs };
+  const record = { ...kept, ...loss, ...times, late, outputBytes: output.length, droppedBytes, ...detailsOf(item) };
+  return ledger.runs.withOutput(record, output);
+}
+
+/** What has followed an attempt on the same part of its run. */
+type Sequel =
+  /** The attempt doesn't count: another one has succeeded, or decides in place of this failure. */
+  | { readonly type: 'other_counts' }
+  | { readonly type: 'waiting'; readonly work: UnplacedWork }
+  | { readonly type: 'running' }
+  /** `last` has ended, and the run has counted it. It may be the attempt itself. */
+  | { readonly type: 'ended'; readonly last: ExecutionRecord };
+
+function findSequel(
+  ledger: Ledger,
+  before: ExecutionRecord,
+  later: readonly ExecutionRecord[],
+  isSuccess: boolean,
+): Sequel {
+  const last = later.at(-1) ?? before;
+  const work = nextAttemptOf(ledger, last);
+  const isRepeated = later.length > 0 || work !== null;
+  if (before.isSurplus === true || later.some(hasSucceeded) || (isRepeated && !isSuccess))
+    return { type: 'other_counts' };
+  if (work !== null) return { type: 'waiting', work };
+  return last.outcome === 'running' ? { type: 'running' } : { type: 'ended', last };
+}
+
+/** A success of any attempt settles its part of the run. A failure only counts if no attempt follows it. */
+function correctPart(
+  ledger: Ledger,
+  before: ExecutionRecord,
+  reported: ExecutionRecord,
+  nowNs: WallNs,
+  out: Change[],
+): void {
+  const later = laterAttemptsOf(ledger, reported);
+  const sequel = findSequel(ledger, before, later, hasSucceeded(reported));
+  if (sequel.type === 'other_counts') return;
+  for (const attempt of later) ledger.runs.putExecution({ ...attempt, isSurplus: true });
+  const run = ledger.runs.get(reported);
+  assert(run !== undefined && reported.late !== null, 'a reported attempt must belong to a run');
+  const counting = { ...reported, outcome: reported.late };
+  // A running attempt keeps its slot. When it ends, `countingAttemptOf` finds this one.
+  if (sequel.type === 'running') return;
+  if (sequel.type === 'ended') {
+    correctRun(ledger, run, countNode(uncountNode(run, sequel.last), counting), nowNs, out);
+    return;
+  }
+  ledger.deleteWork(sequel.work);
+  ledger.runs.put(countNode(run, counting));
+  out.push({ type: 'executionDetached', id: executionId(reported.stamp, reported.node), job: reported.job });
+  settleRun(ledger, reported, nowNs, out);
+}
+
+function correctRun(ledger: Ledger, before: Run, counted: Run, nowNs: WallNs, out: Change[]): void {
+  assert(counted.pending === before.pending, 'a correction must not change what is pending');
+  if (before.result === null) {
+    ledger.runs.put(counted);
+    return;
+  }
+  const ended = endRun(ledger, counted, before.endedAtMs);
+  const children = announceResult(ledger, ended, nowNs, out, before);
+  deliveryRunEnded(ledger, ended);
+  for (const child of children) enterRun(ledger, child, out);
+}
+
+/** Returns the attempts that have repeated this one, in their order. */
+function laterAttemptsOf(ledger: Ledger, first: ExecutionRecord): readonly ExecutionRecord[] {
+  const byRepeated = new Map(ledger.runs.executionsOf(first).map((attempt) => [attempt.repeats, attempt]));
+  const nextOf = ({ stamp, node }: ExecutionRecord): ExecutionRecord | undefined =>
+    byRepeated.get(executionId(stamp, node));
+  const later: ExecutionRecord[] = [];
+  for (let next = nextOf(first); next !== undefined; next = nextOf(next)) later.push(next);
+  return later;
+}
+
+/** Returns the attempt whose result counts for a part of a run, given its last one. */
+export function countingAttemptOf(ledger: Ledger, last: ExecutionRecord): ExecutionRecord {
+  const earlier = last.isSurplus === true ? repeatedBy(ledger, last) : undefined;
+  return earlier === undefined ? last : countingAttemptOf(ledger, earlier);
+}
+
+/** Records that a node has returned, and still runs attempts that are recorded as lost. Users can then stop them again. */
+export function applyNoteRunning(ledger: Ledger, { items, nowMs }: NoteRunning): CommandResult {
+  for (const { job, stamp, node } of items) {
+    const record = ledger.runs.execution(ledger.currentName(job), stamp, node);
+    if (record?.outcome === 'lost' && record.late === null) ledger.runs.putExecution({ ...record, runningAtMs: nowMs });
+  }
+  return DONE;
+}
