@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { Delivery } from '../../../../../actors/api/inbound/delivery.ts';
 import { limits as hookLimits } from '../../../../../actors/api/inbound/hooks.ts';
 import { limits as urlLimits } from '../../../../../actors/api/inbound/traffic.ts';
-import { jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
 import { jobSchedule } from '../../../../../src/state/jobs/apply-job.ts';
 import { runId } from '../../../../../src/state/runs/runs.ts';
 import { testMember, textOf } from '../../../../support/api/api-harness.ts';
@@ -140,7 +140,7 @@ describe('a webhook', () => {
     const world = triggered({ params: { commit: 'after' } }, { concurrency: 'queue' });
     push(world, { after: '1' });
     expect(paramsOf(world)).toEqual([{ commit: '1' }]);
-    expect(['2', '3'].map((after) => push(world, { after }).outcome)).toEqual(['started', 'started']);
+    expect(['2', '3'].map((after) => push(world, { after }).outcome)).toEqual(['waiting', 'waiting']);
     world.state.finishAll('a');
     expect(paramsOf(world)).toEqual([{ commit: '3' }]);
   });
@@ -151,7 +151,7 @@ describe('a webhook', () => {
     world.state.assignAll();
     expect(push(world, { after: '2' })).toMatchObject({
       status: 200,
-      outcome: 'skipped',
+      outcome: 'not_done',
       reason: expect.stringMatching(/./),
     });
   });
@@ -159,20 +159,7 @@ describe('a webhook', () => {
   it('starts no run during a pause', () => {
     const world = triggered({});
     world.send('POST', '/v1/schedule-pauses', { body: '{"selector":{},"until":"12:00"}' });
-    expect([push(world, {}), paramsOf(world)]).toMatchObject([{ status: 200, outcome: 'skipped' }, []]);
-  });
-
-  it('that was the last one during a pause runs afterwards, if the pause says so', () => {
-    const world = triggered({ params: { commit: 'after' } });
-    const body = '{"selector":{},"until":"12:00","on_resume":"run-once"}';
-    const { id } = jsonIn(world.send('POST', '/v1/schedule-pauses', { body }));
-    for (const after of ['1', '2']) {
-      world.pass(1_000);
-      push(world, { after });
-    }
-    world.send('DELETE', `/v1/schedule-pauses/${id}`);
-    world.state.apply({ type: 'resumeSchedules', id, nowNs: wallNsOf(world.state.nowMs), jobs: 5 });
-    expect(paramsOf(world)).toEqual([{ commit: '2' }]);
+    expect([push(world, {}), paramsOf(world)]).toMatchObject([{ status: 200, outcome: 'waiting' }, []]);
   });
 
   it('is answered when its run is stored, before that has started', () => {

@@ -43,10 +43,10 @@ it('"Send now" sends what failed, what did not run and what is running, with lin
   const options = { prefix: '', publicUrl: 'https://jobs.example.com/' };
   const { subject, text } = mailTexts(summaryNotification(sent.message), { title: '', times: null }, options);
   expect(subject).toMatchInlineSnapshot(
-    `"Data: 1 open problem, 1 job failed, 2 runs not repeated, 1 run still running, 1 run succeeded"`,
+    `"Data: 1 open problem, 1 job failed, 2 runs not done, 1 run still running, 1 run succeeded"`,
   );
   expect(text.replace(/runs\/\d+-n0/g, 'runs/ID').replace(/problems\/\w{8}/g, 'problems/ID')).toMatchInlineSnapshot(`
-    "Data: 1 open problem, 1 job failed, 2 runs not repeated, 1 run still running, 1 run succeeded
+    "Data: 1 open problem, 1 job failed, 2 runs not done, 1 run still running, 1 run succeeded
 
     Runs from 00:00 to 05:00 (UTC) of Data
 
@@ -58,7 +58,7 @@ it('"Send now" sends what failed, what did not run and what is running, with lin
     - backup (due at 01:00): disk full
       https://jobs.example.com/ui/problems/ID
 
-    Not repeated:
+    Not done:
     - backup (due at 01:00)
       https://jobs.example.com/ui/jobs/backup
     - report (due at 02:00)

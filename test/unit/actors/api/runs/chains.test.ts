@@ -141,7 +141,7 @@ it('shows the jobs that were skipped', () => {
   const begin = () => world.api.send('POST', '/v1/schedule-pauses', { body: JSON.stringify(pause) });
   expect(skippedAfter(11, begin)).toMatch(/^skipped: .*upgrade/);
   world.set('load', { after: { jobs: ['shop', 'bank'] }, concurrency: 'forbid' });
-  expect(skippedAfter(12, () => world.runManually('load', day(12, '01:20')))).toMatch(/^skipped: /);
+  expect(skippedAfter(12, () => world.runManually('load', day(12, '01:20')))).toMatch(/^missed: /);
 });
 
 it('still contains all runs after a job was renamed', () => {

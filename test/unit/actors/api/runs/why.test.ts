@@ -680,15 +680,15 @@ it('marks runs with a different command', () => {
   expect(facts.filter(({ kind }) => kind === 'run')[0]?.text).toMatch(/^Started .*\(different command\) on n0$/);
 });
 
-it('a lost run remains lost if its node later reports a failure', () => {
+it('a lost run has failed if its node later reports this', () => {
   world.launch('report', NOON);
   const [record] = world.running('report');
   world.finish('report', { outcome: 'lost' });
   expect(world.ask('report').answer).toBe('Lost: n0 stopped responding during the run');
   world.finish('report', { outcome: 'failed' }, record);
   expect(world.ask('report')).toMatchObject({
-    outcome: 'lost',
-    answer: 'Lost: n0 stopped responding during the run, and later reported that it failed',
+    outcome: 'failed',
+    answer: 'Failed on n0 after 1 min',
   });
 });
 

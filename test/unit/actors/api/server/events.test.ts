@@ -78,7 +78,7 @@ describe('an event', () => {
     }
     told.change(...state.changes);
     expect(state.reader.notes(jobName('child'))).toMatchObject([{ startedBy: { parents: [{ job: 'parent' }] } }]);
-    expect(socket.kinds()).toContain('launch skipped');
+    expect(socket.kinds()).toContain('launch missed');
   });
 
   it('has its keys in the documented order, and an increasing ID', () => {

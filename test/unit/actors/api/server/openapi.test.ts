@@ -809,6 +809,11 @@ const rerunCases: Case[] = [
   { ask: 'POST /v1/reruns/plan', body: body({ problem: '0' }), code: 'problem_not_found' },
   { ask: 'POST /v1/reruns', body: body({ problem: '0', plan: 'x' }), code: 'problem_not_found' },
   { ask: 'GET /v1/not-repeated-runs' },
+  { ask: 'POST /v1/not-repeated-runs/dismiss', body: body({ selector: {} }) },
+  { ask: 'POST /v1/not-repeated-runs/dismiss', body: '{}', code: 'rerun_invalid' },
+  { ask: 'POST /v1/not-repeated-runs/dismiss', body: body({ problem: '0' }), code: 'problem_not_found' },
+  { ask: 'POST /v1/not-repeated-runs/dismiss', body: body({ selector: {}, expected: 99 }), code: 'plan_changed' },
+  ...failing('POST /v1/not-repeated-runs/dismiss', ['servers_too_old', ...writes], { body: body({ selector: {} }) }),
   { ask: 'GET /v1/not-repeated-runs?limit=x', code: 'query_invalid' },
   { ask: 'GET /v1/not-repeated-runs?problem=0', code: 'problem_not_found' },
   { ask: 'POST /v1/reruns', ...planned },
@@ -1278,9 +1283,15 @@ describe('GET /v1/openapi.json', () => {
   it('documents every key of a job', () => {
     const { Job, SubmittedJob } = openApi.components.schemas;
     expect(Object.keys(SubmittedJob?.properties ?? {})).toEqual(namedFields.map(({ key }) => key));
-    const { waits_for: awaited, paused_after_failures: failures, skips_next: skips, ...kept } = Job?.properties ?? {};
+    const {
+      waits_for: awaited,
+      paused_after_failures: failures,
+      skips_next: skips,
+      waiting_deliveries: held,
+      ...kept
+    } = Job?.properties ?? {};
     expect(kept).toEqual(SubmittedJob?.properties);
-    expect([awaited, failures, skips]).not.toContain(undefined);
+    expect([awaited, failures, skips, held]).not.toContain(undefined);
     expect(errorsOf(SubmittedJob ?? {}, richJob)).toEqual([]);
     expect(errorsOf(SubmittedJob ?? {}, { ...richJob, name: 1, retries: -1 })).toHaveLength(2);
   });

@@ -369,8 +369,8 @@ describe('an execution in the API', () => {
     if (running === undefined) throw new Error('no execution is running');
     api.state.finish(running, 'lost', 'execution lost: the reason');
     expect(list('/v1/jobs/a/executions')[0]).not.toHaveProperty('late_end');
-    api.state.finish(running, 'success');
-    const late = { success: true, output: 'execution lost: the reason', late_end: 'success' };
+    api.state.finish(running, 'success', 'done');
+    const late = { success: true, output: 'done', late_end: 'success' };
     expect(list('/v1/jobs/a/executions')[0]).toMatchObject(late);
     expect(outcome('GET', `/v1/jobs/a/executions/${running.stamp}-n0`)[1]).toMatch(
       /"attempt":1,"late_end":"success"}$/,

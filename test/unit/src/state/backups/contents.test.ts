@@ -72,6 +72,18 @@ function setUpEverything(): StateHarness {
     { type: 'planRun', run: { atMs: inHours(3), job: report, id: 'r1', input: null, by: 'ann', failure: '' } },
   );
   state.launch(report, 60_000);
+  const trigger = { from: 'url', secret: null, when: null, params: null } as const;
+  const after = { jobs: ['hook', 'other'], when: 'all', on: 'success', within: '24h' } as const;
+  const secret = '5bf66975-d4c7-4bf5-bcc8-b8d8a82ea279';
+  state.setJob('hook', { schedule: '', trigger });
+  state.setJob('other', { schedule: '@manually' });
+  state.setJob('joined', { schedule: '', parentJob: 'hook', after });
+  apply(
+    { type: 'setJobUrl', job: jobName('hook'), secret, replaces: false },
+    { type: 'deliver', nowNs: wallNsOf(T0), secret, params: {}, keys: ['k'], body: Uint8Array.of(1) },
+  );
+  state.assignAll();
+  state.finishAll('hook');
   // The record of a run has no room for so many attempts.
   state.launch(
     fragile,
@@ -96,17 +108,22 @@ describe('a restore into an empty cluster', () => {
     rows: Readonly<Record<Name, { readonly backup: { readonly isIncluded: boolean } }>>,
   ) => (Object.keys(rows) as Name[]).filter((name) => rows[name].backup.isIncluded);
 
-  it.each(backedUp<Table>(tables))('brings back the table %s', (table) => {
-    // The schedule of a job takes effect at the time of the restore.
-    const comparable = ({ reader }: StateHarness) =>
-      reader
-        .list(table)
-        .map((value) =>
-          table === 'jobs' ? { ...(value as object), effectiveFromMs: 0, scheduleRevision: 0, next: null } : value,
-        );
-    expect(comparable(original), 'add such a record to setUpEverything').not.toEqual([]);
-    expect(comparable(restore(emptyCluster(inHours(1))))).toEqual(comparable(original));
-  });
+  // A restore converts the deliveries of release 0.8, which deliveries.test.ts checks.
+  it.each(backedUp<Table>(tables).filter((table) => table !== 'previousDeliveries'))(
+    'brings back the table %s',
+    (table) => {
+      // The schedule of a job takes effect at the time of the restore.
+      const comparable = ({ reader }: StateHarness) =>
+        reader
+          .list(table)
+          .map((value) =>
+            table === 'jobs' ? { ...(value as object), effectiveFromMs: 0, scheduleRevision: 0, next: null } : value,
+          );
+      expect(comparable(original), 'add such a record to setUpEverything').not.toEqual([]);
+      // No job becomes due in the meantime.
+      expect(comparable(restore(emptyCluster(wallMs(T0 + 60_001))))).toEqual(comparable(original));
+    },
+  );
 
   it.each(backedUp<Single>(singles))('brings back the record %s', (name) => {
     const comparable = ({ reader }: StateHarness) =>

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { jobName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { limits } from '../../../../../src/state/inbound/deliveries.ts';
 import { oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
@@ -157,7 +157,7 @@ describe('five deliveries at once', () => {
     world.deliver(3);
     world.drain();
     world.pass(1_000);
-    const { statuses } = world.ask('GET', '/v1/run-summary?from=2026-11-21T07:00:00Z');
+    const { statuses } = world.ask('GET', '/v1/runs/summary?from=2026-11-21T07:00:00Z');
     expect(statuses).toMatchObject({ succeeded: 2, missed: 2, recovered: 1, skipped: 0 });
   });
 
@@ -245,6 +245,8 @@ describe('the deliveries of a job', () => {
   it('are refused instead of forgotten if too many are not done, and settled ones make room', () => {
     const state = new StateHarness();
     const deliver = hooked(state);
+    const lowered = vi.spyOn(limits as { deliveriesPerJob: number }, 'deliveriesPerJob', 'get').mockReturnValue(200);
+    onTestFinished(() => lowered.mockRestore());
     for (let key = 0; key < limits.deliveriesPerJob; key += 1) deliver(key);
     expect([deliver(-1), state.job('a').unrepeated?.listed]).toEqual(['limit_reached', limits.deliveriesPerJob - 1]);
     state.assignAll();

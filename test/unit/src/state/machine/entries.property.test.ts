@@ -303,6 +303,8 @@ describe('log entries', () => {
       stop: 14,
       stopRun: 82,
       noteProgress: 88,
+      dismiss: 160,
+      noteRunning: 161,
       skipNextRun: 89,
       backfill: 24,
       stopBackfill: 25,

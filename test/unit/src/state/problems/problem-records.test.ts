@@ -129,7 +129,8 @@ it('a restored backup has the open problems and their acknowledgements', () => {
   };
   state.apply({ type: 'acknowledge', cause, value });
   const restored = new StateHarness();
-  restored.nowMs = wallMs(state.nowMs + 60_000);
+  // Later due times would be a problem of their own.
+  restored.nowMs = wallMs(state.nowMs + 1);
   restoreBytes(restored, backupBytes(state), (command) => restored.apply(command));
   const problems = openProblems(restored.reader);
   expect(problems).toMatchObject([

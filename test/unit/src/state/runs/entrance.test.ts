@@ -82,7 +82,10 @@ const obstacles: Readonly<Record<Exclude<RuleName, 'calendars'> | 'none', readon
   pause: ['w w w S w w S S S S S k', { before: paused }],
   outage: [
     'S N S S S S S S S S S N',
-    { before: (state) => state.apply({ type: 'expireAwaited', nowNs, reachedMs: T0, outageEndMs: nowMs }) },
+    {
+      before: (state) =>
+        state.apply({ type: 'expireAwaited', nowNs, reachedMs: T0, outageEndMs: wallMs(nowMs + 3_600_000) }),
+    },
   ],
   request: [
     'N N N N . . r r N r . .',

@@ -55,7 +55,8 @@ it('the history and the stored runs together count each run once, whatever the r
           if (cleanup === 'wipe') state.apply({ type: 'deleteExecutions', name: job });
           if (cleanup === 'restart') state.restart();
         }
-        const counted = readOutcomes(state.reader, job).ranges.flatMap(({ kind, firstMs, lastMs, count }) =>
+        const results = readOutcomes(state.reader, job).ranges.filter(({ kind }) => kind !== 'settled');
+        const counted = results.flatMap(({ kind, firstMs, lastMs, count }) =>
           Array.from(
             { length: count },
             (_, at) => `${firstMs + (at * (lastMs - firstMs)) / Math.max(1, count - 1) - T0} ${kind}`,

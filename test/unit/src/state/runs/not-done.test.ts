@@ -209,9 +209,10 @@ describe('dismissing work', () => {
   it('removes only the chosen runs, which remain duplicates, and leaves an audit record', () => {
     const world = withDroppedPayments();
     const [{ job, scheduled_at, id }] = world.ask('GET', '/v1/not-repeated-runs').runs;
+    world.signature = { by: { who: 'ann', from: '10.1.2.3', atMs: world.state.nowMs } };
     expect(world.ask('POST', path, { runs: [{ job, scheduled_at, id }] })).toEqual({ runs: 1, jobs: 1 });
     expect([world.notDone(), world.deliver(3).outcome, world.problems.length]).toEqual([['missed 2'], 'duplicate', 1]);
-    expect(world.state.changesOf('audited').at(-1)?.record).toMatchObject({ action: 'runs_dismissed', about: 'a' });
+    expect(world.ask('GET', '/v1/audit')[0]).toMatchObject({ action: 'runs_dismissed', about: 'a' });
     world.ask('POST', path, { selector: { names: ['a'] } });
     expect([world.notDone(), world.problems]).toEqual([[], []]);
   });
@@ -307,4 +308,14 @@ describe('a restore', () => {
     ]);
     expect(copy.state.reader.notes(jobName('poll'))).toMatchObject([{ count: 2 * 86_400 }]);
   });
+});
+
+it('a failing job has its problem again when it is saved as enabled', () => {
+  const world = new FateWorld(nightly);
+  ran(world, 'a', 'failed');
+  world.save('a', { disabled: true });
+  expect(world.problems).toEqual([]);
+  world.pass(1_000);
+  world.save('a', { disabled: false });
+  expect(world.problems).toHaveLength(1);
 });

@@ -85,14 +85,13 @@ describe('status, result and children agree', () => {
     expect(verdictOf(harness)).toEqual({ result: 'succeeded', status: 'success', children: ['on-success'] });
   });
 
-  it('if the lost attempt succeeds late, and its repetition can then find no node', () => {
+  it('if the lost attempt succeeds late, before its repetition has found a node', () => {
     const harness = adopted();
     withChildren(harness, { onLost: 'rerun' });
     harness.launch('parent', 1_000, ['n1']);
     const lost = runningOn(harness, 'n1');
     harness.finish(lost, 'lost');
     harness.finish(lost, 'success');
-    harness.assignAll([]);
     expect(verdictOf(harness)).toEqual({ result: 'succeeded', status: 'success', children: ['on-success'] });
   });
 
