@@ -8,7 +8,7 @@ import { routes } from './routes.ts';
 import { badTarget, emptyError, jsonError, pageNotFound, redirect, textError } from './server/answers.ts';
 import { Call, messageOf } from './server/call.ts';
 import { sentenceOf } from './server/errors.ts';
-import type { BodyRefusal, Exchange, Header, HttpAnswer, HttpHandler } from './server/http.ts';
+import type { BodyRefusal, Exchange, Header, HttpAnswer, HttpHandler, HttpRequest } from './server/http.ts';
 import type { Failure } from './server/outcomes.ts';
 import { decodePercent, Query } from './server/query.ts';
 import type { Route } from './server/route.ts';
@@ -205,6 +205,10 @@ export class Api implements HttpHandler {
       return;
     }
     const match = this.#router.match(request.method, path);
+    if (match.type === 'none' && this.#routeOf('POST', request.target)?.access === 'inbound') {
+      exchange.answer(this.#wrongMethod(request));
+      return;
+    }
     // No name contains a slash. Otherwise, a request to delete the job `a/executions` would delete those of `a`.
     if (match.type === 'none' || (path.startsWith('/v1/') && /%2f/i.test(rawPath))) {
       exchange.answer(pageNotFound());
@@ -231,6 +235,13 @@ export class Api implements HttpHandler {
       else if (this.#services.sessions?.isDue(secret) === true) this.#whenConfirmed(secret, routed);
       else this.#serve(routed);
     }
+  }
+
+  /** With the status 404, the user of a sender would look for an error in the URL. */
+  #wrongMethod({ method, target }: HttpRequest): HttpAnswer {
+    const allowed = ['GET', 'HEAD', 'POST'].filter((other) => this.#routeOf(other, target) !== undefined).join(', ');
+    const answer = jsonError('post_only', `This URL accepts ${allowed}, but the request used ${method}.`);
+    return { ...answer, headers: [...answer.headers, ['Allow', allowed]] };
   }
 
   /**

@@ -1,5 +1,6 @@
 import { resultToken } from '../../src/security/result-tokens.ts';
-import { describeInvalidKey, readSigningKeys } from '../../src/security/standard-webhooks.ts';
+import { describeInvalidKey } from '../../src/common/signing-keys.ts';
+import { readSigningKeys } from '../../src/security/standard-webhooks.ts';
 import type { ExecutionStart } from '../../src/state/machine/changes.ts';
 import { signingSecretOf } from '../../src/state/secrets/stored-secrets.ts';
 

@@ -1,20 +1,15 @@
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
+import { KEY_PREFIX, MAX_KEY_BYTES, MIN_KEY_BYTES } from '../common/signing-keys.ts';
 
 /* Signatures in the format of https://www.standardwebhooks.com. */
-
-const PREFIX = 'whsec_';
-const [MIN_KEY_BYTES, MAX_KEY_BYTES] = [24, 64];
 
 /** Returns the keys in a secret. While a key is replaced, there are several, separated by spaces. Null if one is invalid. */
 export function readSigningKeys(secret: string): readonly Uint8Array[] | null {
   const words = secret.trim().split(/\s+/);
   if (!words.every((word) => /^whsec_[A-Za-z0-9+/]+=*$/.test(word))) return null;
-  const keys = words.map((word) => Buffer.from(word.slice(PREFIX.length), 'base64'));
+  const keys = words.map((word) => Buffer.from(word.slice(KEY_PREFIX.length), 'base64'));
   return keys.every(({ length }) => length >= MIN_KEY_BYTES && length <= MAX_KEY_BYTES) ? keys : null;
 }
-
-export const describeInvalidKey = (name: string): string =>
-  `the secret ${name} must be ${PREFIX} followed by the Base64 of ${MIN_KEY_BYTES} to ${MAX_KEY_BYTES} bytes. To create one: echo "${PREFIX}$(openssl rand -base64 32)"`;
 
 export interface SignedMessage {
   readonly id: string;

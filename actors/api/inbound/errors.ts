@@ -6,7 +6,7 @@ export const inboundErrors = {
     401,
     "The signature or token is missing or wrong: compare the sender's secret with that of the job.",
   ],
-  post_only: [405, 'The job only accepts pings with POST.'],
+  post_only: [405, 'This URL does not accept the method of the request: use POST.'],
   too_many_requests: [429, 'This URL has too many requests, bytes or open runs: try again later.'],
   secret_unavailable: [503, "This server can't use the secret of the job: 'carillon why' shows the reason."],
 } as const satisfies ErrorTexts;

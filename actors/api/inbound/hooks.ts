@@ -2,10 +2,12 @@ import { wallNsOf } from '../../../src/common/units.ts';
 import { objectOf, oneOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { findJobOfUrl } from '../../../src/state/inbound/job-urls.ts';
 import { findDuplicate } from '../../../src/state/inbound/repeated-deliveries.ts';
+import { readsQuery } from '../../../src/state/inbound/paths.ts';
 import { type InboundRequest, requestOutcomes } from '../../../src/state/inbound/requests.ts';
 import { isWithinInputLimit } from '../../../src/state/jobs/params.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
+import type { Call } from '../server/call.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { type Done, failure, type Result } from '../server/outcomes.ts';
 import { route } from '../server/route.ts';
@@ -20,7 +22,7 @@ import {
   TOO_MANY_REQUESTS,
 } from './admission.ts';
 import { Delivery, shortened } from './delivery.ts';
-import { deliveryKeys, senders } from './senders.ts';
+import { authenticDelivery, deliveryKeys, senders } from './senders.ts';
 
 export const limits = {
   /** Maximum size of the body of a webhook delivery. It is part of one log entry. */
@@ -32,24 +34,26 @@ const REASON_CHARACTERS = 300;
 interface Triggered {
   readonly job: JobRecord;
   readonly trigger: NonNullable<JobRecord['trigger']>;
+  readonly delivery: Delivery;
 }
 
-function verify(services: InboundServices, url: string, delivery: Delivery): Result<Triggered> {
+function verify(services: InboundServices, url: string, { request, query }: Call): Result<Triggered> {
   const job = isUuid(url) ? findJobOfUrl(services.state, url) : undefined;
   if (!job?.trigger) return failure('url_not_found');
-  if (delivery.body.length > limits.deliveryBytes)
+  if (request.body.length > limits.deliveryBytes)
     return failure('body_too_large', `the body is larger than ${limits.deliveryBytes} bytes`);
   const { trigger } = job;
   const secret = trigger.secret ? openSecret(services, trigger.secret) : ({ ok: true, value: '' } as const);
   if (!secret.ok) return secret;
-  const error = senders[trigger.from].verify(delivery, secret.value, services.nowMs());
-  return error === null ? { ok: true, value: { job, trigger } } : failure('signature_invalid', error);
+  const given = new Delivery(request, readsQuery(trigger.from) ? query : undefined);
+  const authentic = authenticDelivery(senders[trigger.from], given, secret.value, services.nowMs());
+  return authentic.ok ? { ok: true, value: { job, trigger, delivery: authentic.value } } : authentic;
 }
 
 type Handled = Pick<InboundRequest, 'outcome' | 'reason' | 'run'>;
 
-function deliver(services: InboundServices, url: string, delivery: Delivery, target: Triggered, done: Done<Handled>) {
-  const { job, trigger } = target;
+function deliver(services: InboundServices, url: string, target: Triggered, done: Done<Handled>) {
+  const { job, trigger, delivery } = target;
   const sender = senders[trigger.from];
   const end = (outcome: Handled['outcome'], reason: string, run: Handled['run'] = null): void =>
     done({ ok: true, value: { outcome, reason, run } });
@@ -77,13 +81,23 @@ function deliver(services: InboundServices, url: string, delivery: Delivery, tar
   });
 }
 
+/** Without this, a misspelled path would only show as an empty or a missing parameter. */
+function withMissingParams(result: Result<Handled>, { trigger, delivery }: Triggered): Result<Handled> {
+  const usesParams = result.ok ? !['ignored', 'duplicate'].includes(result.value.outcome) : result.failure.code === 'run_invalid';
+  const missing = usesParams ? delivery.describeMissingParams(trigger.params ?? {}) : '';
+  if (missing === '') return result;
+  const extended = (text: string): string => (text === '' ? missing : `${text}; ${missing}`);
+  if (!result.ok) return failure(result.failure.code, extended(result.failure.message));
+  return { ok: true, value: { ...result.value, reason: extended(result.value.reason) } };
+}
+
 export const requestProperties = {
   outcome: {
     ...oneOf(requestOutcomes),
     description:
       "`ignored`: it didn't match `when`. `waiting`: it runs later. `not_done`: it got no run, and is listed for a rerun. `skipped`: the job is disabled or has expired.",
   },
-  reason: { ...text, description: 'Why no run was started. Otherwise empty.' },
+  reason: { ...text, description: 'Why no run was started, and which paths in `params` have no value.' },
   run: optional({ ...text, description: 'The ID of its run.' }),
 };
 
@@ -110,7 +124,6 @@ const receiveWebhook = route('POST /hooks/:secret', {
     ({ call, path }, services: InboundServices) =>
     ({ answer, refuse }) => {
       const url = path.secret.toLowerCase();
-      const delivery = new Delivery(call.request);
       const record = ({ reason, ...handled }: Handled, event: string): void => {
         const texts = { reason: shortened(reason, REASON_CHARACTERS), event: shortened(event) };
         services.inbound.record(url, { atMs: services.nowMs(), ...handled, ...texts });
@@ -130,11 +143,11 @@ const receiveWebhook = route('POST /hooks/:secret', {
       };
       authenticate(
         services,
-        () => verify(services, url, delivery),
+        () => verify(services, url, call),
         (target) => {
           if (!target.ok) return respond(target);
-          const event = senders[target.value.trigger.from].event(delivery);
-          deliver(services, url, delivery, target.value, (result) => respond(result, event));
+          const event = senders[target.value.trigger.from].event(target.value.delivery);
+          deliver(services, url, target.value, (result) => respond(withMissingParams(result, target.value), event));
         },
       );
     },

@@ -1,6 +1,7 @@
 import { createHash, createHmac } from 'node:crypto';
 import { isSameSecret, readSigningKeys, signatureOf } from '../../../src/security/standard-webhooks.ts';
 import type { JobDefinition } from '../../../src/state/jobs/records.ts';
+import { failure, type Result } from '../server/outcomes.ts';
 import type { Delivery } from './delivery.ts';
 
 /** How far a signed time may be from this server's clock, as in the libraries of Stripe and Standard Webhooks. */
@@ -17,6 +18,8 @@ interface Sender {
   readonly id: (delivery: Delivery) => string | undefined;
   /** True if a delivery could be replayed with another ID, because only its body is signed. */
   readonly isKnownByBody?: true;
+  /** True if the signature of a form may cover only the JSON in its field `payload`, as that of Gitea does. */
+  readonly maySignPayload?: true;
   /** The event with which the sender only tests the URL. */
   readonly testEvent?: string;
 }
@@ -37,8 +40,15 @@ function signatureError(given: readonly string[], expected: readonly string[], t
 /** A sender has at most a few keys at a time. Each further signature would only cost time. */
 const MAX_SIGNATURES = 10;
 
+/** Svix uses the format of Standard Webhooks, but usually with its own names for the headers. */
+function standardHeaders(delivery: Delivery): readonly [signature: string, id: string, timestamp: string] {
+  const isSvix = delivery.header('webhook-signature') === '' && delivery.header('svix-signature') !== '';
+  const prefix = isSvix ? 'svix' : 'webhook';
+  return [`${prefix}-signature`, `${prefix}-id`, `${prefix}-timestamp`];
+}
+
 const verifyStandard: Sender['verify'] = (delivery, secret, nowMs) => {
-  const names = ['webhook-signature', 'webhook-id', 'webhook-timestamp'];
+  const names = standardHeaders(delivery);
   const absent = names.find((name) => delivery.header(name) === '');
   if (absent !== undefined) return missing(absent);
   const keys = readSigningKeys(secret);
@@ -67,6 +77,7 @@ export const senders: Readonly<Record<SenderName, Sender>> = {
     event: (delivery) => delivery.header('x-github-event'),
     id: (delivery) => delivery.header('x-github-delivery'),
     isKnownByBody: true,
+    maySignPayload: true,
     testEvent: 'ping',
   },
   gitlab: {
@@ -91,7 +102,10 @@ export const senders: Readonly<Record<SenderName, Sender>> = {
   standard: {
     verify: verifyStandard,
     event: (delivery) => delivery.value('type'),
-    id: (delivery) => delivery.header('webhook-id'),
+    id(delivery) {
+      const [, name] = standardHeaders(delivery);
+      return delivery.header(name);
+    },
   },
   token: {
     ...anySender,
@@ -102,6 +116,15 @@ export const senders: Readonly<Record<SenderName, Sender>> = {
 };
 
 const isSignedByGitLab = (delivery: Delivery): boolean => delivery.header('webhook-signature') !== '';
+
+/** Returns the delivery if it is authentic, without the parts that its signature doesn't cover. */
+export function authenticDelivery(sender: Sender, given: Delivery, secret: string, nowMs: number): Result<Delivery> {
+  const error = sender.verify(given, secret, nowMs);
+  if (error === null) return { ok: true, value: given };
+  const payload = sender.maySignPayload && error === WRONG_SIGNATURE ? given.payloadOfForm() : null;
+  if (payload !== null && sender.verify(payload, secret, nowMs) === null) return { ok: true, value: payload };
+  return failure('signature_invalid', error);
+}
 
 const keyOf = (kind: string, value: string | Uint8Array): string =>
   createHash('sha256').update(kind).update(value).digest('base64url').slice(0, 22);

@@ -3,10 +3,11 @@ import { listOf, objectOf, optional, text } from '../../../src/encoding/json-sch
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { clusterWarnings, type WarningContext } from '../../../src/state/jobs/definition/job-warnings.ts';
 import { liveTags } from '../../../src/state/nodes/live-tags.ts';
+import { isSigningKey } from '../secrets/signing-keys.ts';
 import { route } from '../server/route.ts';
 import { findJob, type Services, untaggedRule } from '../server/services.ts';
 
-type Checking = Pick<Services, 'cluster' | 'nowMs' | 'rules' | 'state'>;
+type Checking = Pick<Services, 'cluster' | 'nowMs' | 'rules' | 'secretKeys' | 'state'>;
 
 /** Returns the facts about the cluster on which the warnings about a job depend. */
 export function warningContext(services: Checking, hasMailServer: boolean | undefined): WarningContext {
@@ -21,6 +22,7 @@ export function warningContext(services: Checking, hasMailServer: boolean | unde
     hasSize: (pool) => typeof state.get('pools', pool)?.size === 'number',
     calendarDays: (name): StringMap | undefined => state.get('calendars', name)?.days,
     hasSecret: (name) => isJobName(name) && state.get('secrets', name) !== undefined,
+    isUnusableKey: (name) => isJobName(name) && isSigningKey(services, state.get('secrets', name)) === false,
     hasVariable: (name) => isJobName(name) && state.get('variables', name) !== undefined,
     hasWebhook: (name) => state.get('webhooks', name) !== undefined,
     hasMailServer,

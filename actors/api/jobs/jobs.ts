@@ -531,7 +531,7 @@ export const headersOf = (warnings: readonly string[]): readonly Header[] =>
 
 /** Warnings about a job that is probably not what the user wants. As in Dkron, it is saved anyway. */
 export function findWarnings(
-  services: Pick<Services, 'cluster' | 'nowMs' | 'rules' | 'state'>,
+  services: Pick<Services, 'cluster' | 'nowMs' | 'rules' | 'secretKeys' | 'state'>,
   job: SubmittedJob,
   { unknownKeys, hasMailServer }: SentJob,
 ): readonly JobWarning[] {

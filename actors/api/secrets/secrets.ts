@@ -1,4 +1,4 @@
-import { count, lenient, listOf, named, objectOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import { count, flag, lenient, listOf, named, objectOf, optional, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { secretsIn } from '../../../src/notifications/named-webhooks.ts';
 import { readSealingKeyId } from '../../../src/security/secret-keys.ts';
 import { hasRoleFor } from '../../../src/state/access/sessions.ts';
@@ -18,6 +18,7 @@ import type { Failure } from '../server/outcomes.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, type Reply, route } from '../server/route.ts';
 import { checkCapacity, type Services } from '../server/services.ts';
+import { isSigningKey } from './signing-keys.ts';
 
 const limits = {
   /** Maximum number of jobs that are named as users of a secret or variable. */
@@ -35,6 +36,7 @@ const secretSchema = named(
     key: { ...text, description: 'Id of the key that encrypts the secret.' },
     webhooks: { ...listOf(text), description: 'Names of the webhooks that use the secret.' },
     servers_without_key: { ...listOf(text), description: "Running servers that can't decrypt the secret." },
+    is_signing_key: optional({ ...flag, description: 'Whether it is a key of Standard Webhooks. Only with `check`.' }),
   }),
 );
 
@@ -92,12 +94,17 @@ const listSecrets = route('GET /v1/secrets', {
   tag: 'settings',
   summary: 'List secrets for jobs, without their values.',
   access: 'viewer of their jobs',
+  query: { check: { ...flag, description: 'Add `is_signing_key`.' } },
   answers: { 200: ['The secrets, by name.', listOf(secretSchema)] },
-  handle: ({ caller }, services: Reads) =>
+  errors: ['query_invalid'],
+  handle: ({ caller, query }, services: Reads & Pick<Services, 'secretKeys'>) =>
     services.state
       .list('secrets')
       .filter(({ name }) => mayAccessJob(caller, name))
-      .map((secret) => secretJson(services, caller, secret)),
+      .map((secret) => ({
+        ...secretJson(services, caller, secret),
+        is_signing_key: query.check ? isSigningKey(services, secret) : undefined,
+      })),
 });
 
 const setSecret = route('PUT /v1/secrets/:secret', {

@@ -8,6 +8,7 @@ import { dayNumbers } from '../../schedule/calendars.ts';
 import { cronExtensions } from '../../schedule/cron-extensions.ts';
 import { IntlZones } from '../../schedule/time-zones.ts';
 import { clockChangeRules } from '../../schedule/zone-table.ts';
+import { findSigningSecrets } from '../../state/inbound/job-warnings.ts';
 import { mayMissParentsNode } from '../../state/jobs/definition/chain-notes.ts';
 import { decodeJob, submittedJob } from '../../state/jobs/definition/job-json.ts';
 import {
@@ -139,6 +140,7 @@ export async function warningsOf(
     hasSecret: submitted.some((job) => findReferencedSecrets(job).length > 0)
       ? await knownNames(client, 'secrets')
       : undefined,
+    isUnusableKey: submitted.some((job) => findSigningSecrets(job).length > 0) ? await unusableKeys(client) : undefined,
   };
   const aboutMail = await mailNote(client, mailed, { hasMailServer, isCluster: (nodes ?? []).length > 1 });
   const aboutWebhooks = (await missingSecretLines(client, planned)).map((line) => `Warning: ${line}\n`).join('');
@@ -335,6 +337,14 @@ async function knownNames(client: ApiClient, list: 'secrets' | 'vars'): Promise<
   const names = new Set(objectsIn(answer).map((entry) => textOf(entry, 'name')));
   const prefix = textOf(objectIn(caller), 'jobs');
   return (name) => names.has(name) || !name.startsWith(prefix);
+}
+
+async function unusableKeys(client: ApiClient): Promise<Has | undefined> {
+  const answer = await client.send({ method: 'GET', path: 'v1/secrets?check=true', about: 'secrets' });
+  if (answer.status !== 200) return undefined;
+  const unusable = objectsIn(answer).filter((secret) => secret.is_signing_key === false);
+  const names = new Set(unusable.map((secret) => textOf(secret, 'name')));
+  return (name) => names.has(name);
 }
 
 /** Returns the tags of all live nodes. Null if the server doesn't report them. */

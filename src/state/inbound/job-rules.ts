@@ -2,6 +2,7 @@ import { goDurationMs } from '../../encoding/go-text.ts';
 import type { JobDraft } from '../jobs/definition/job-json.ts';
 import { keyOf } from '../jobs/job-fields.ts';
 import { declarationError, findParameterWithoutValue, paramsOf } from '../jobs/params.ts';
+import { listIn } from './conditions.ts';
 
 /** The keys that only concern jobs that Carillon starts itself. */
 export const notForHeartbeats = [
@@ -54,6 +55,9 @@ function triggerError({ trigger, params }: JobDraft): KeyError {
     return ['trigger.from', 'trigger.secret requires trigger.from, which says how the sender uses the secret'];
   if (from !== 'url' && !/^[\p{Ll}0-9_-]+$/u.test(secret ?? ''))
     return ['trigger.secret', `trigger.from ${from} requires trigger.secret with the name of a secret`];
+  const [emptyList] = Object.entries(trigger.when ?? {}).find(([, value]) => listIn(value)?.length === 0) ?? [];
+  if (emptyList !== undefined)
+    return ['trigger.when', `trigger.when: the list for ${emptyList} is empty, so no delivery could start the job`];
   const mapped = Object.keys(trigger.params ?? {});
   const invalid = declarationError(paramsOf({ params: null, trigger }));
   if (invalid !== null) return ['trigger.params', `trigger.params: ${invalid}`];

@@ -8,7 +8,7 @@ export const requestOutcomes = [...deliveryOutcomes, 'ignored', 'refused'] as co
 export const inboundRequest = record({
   atMs: amount<WallMs>(),
   outcome: oneOf(...requestOutcomes),
-  /** Empty if it has started a run. */
+  /** Why it has started no run, and which parameters it has no value for. */
   reason: text(),
   /** Such as `push`. Empty if the sender names none, or isn't authenticated. */
   event: text(),

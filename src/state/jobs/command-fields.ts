@@ -1,5 +1,6 @@
 import type { PlainCursor } from '../../encoding/msgpack.ts';
 import { amount, flag, later, listOf, nullable, record, type Static, text } from '../../encoding/shapes.ts';
+import { hasInboundKeysOf09 } from '../inbound/job-level.ts';
 import { job, next, wallMs } from '../machine/command-fields.ts';
 import { oldestLevel, release09Level } from '../machine/command-levels.ts';
 import { moveEffects } from '../schedules/records.ts';
@@ -60,8 +61,9 @@ export type ContinueBulkChange = Static<typeof continueBulkChangeFields>;
  * Returns the command level that servers need to read this job. If a later release adds keys to jobs, add a condition
  * for them here.
  */
-export function jobLevel({ placement, latestOnly }: SubmittedJob): number {
-  return placement === 'parent' || latestOnly !== null ? release09Level : oldestLevel;
+export function jobLevel(job: SubmittedJob): number {
+  if (hasInboundKeysOf09(job)) return release09Level;
+  return job.placement === 'parent' || job.latestOnly !== null ? release09Level : oldestLevel;
 }
 
 export const bulkChangeItemLevel = ({ definition }: BulkChangeItem): number =>

@@ -83,6 +83,8 @@ interface Time {
 interface TextMap {
   readonly kind: 'textMap';
   readonly go: string;
+  /** Whether a value may be a list. It is stored as JSON. */
+  readonly hasLists?: true;
 }
 
 /** A map of string maps. */
@@ -577,7 +579,12 @@ export const jobFields: Fields = {
             'how the sender proves who it is: as `github`, `gitlab` or `stripe` do, with `standard` webhooks, with a bearer `token`, or only with the secret `url`',
         },
         secret: { type: text, default: null, unset: 'required, unless `from` is `url`', about: 'name of a secret' },
-        when: { type: map, default: null, unset: 'every delivery', about: 'values that fields and headers must have' },
+        when: {
+          type: { ...map, hasLists: true },
+          default: null,
+          unset: 'every delivery',
+          about: 'the value that each field or header must have, or a list of such values; `*` stands for any text',
+        },
         params: {
           type: map,
           default: null,

@@ -46,7 +46,7 @@ function valueSchema(type: FieldType, key: string): JsonObject {
       return oneOf(listOf({ enum: type.of }), { type: 'string', pattern: `^${name}( *, *${name})*$` });
     }
     case 'textMap':
-      return mapOf(ref('text'));
+      return mapOf(type.hasLists ? oneOf(ref('text'), listOf(ref('text'))) : ref('text'));
     case 'textMaps':
       return oneOf(mapOf(oneOf(mapOf(ref('text')), unset)), listOf({ type: 'string' }), { type: 'string' });
     case 'parts': {

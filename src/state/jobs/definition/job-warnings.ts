@@ -1,3 +1,4 @@
+import { inboundWarnings } from '../../inbound/job-warnings.ts';
 import { findNearest } from '../../../common/nearest-word.ts';
 import type { StringMap } from '../../../common/string-map.ts';
 import { type WallMs, wallMs, wallMsOfInstant } from '../../../common/units.ts';
@@ -87,6 +88,8 @@ export interface WarningContext {
    */
   readonly calendarDays?: ((name: string) => StringMap | undefined) | undefined;
   readonly hasSecret?: ((name: string) => boolean) | undefined;
+  /** Whether a secret exists, but is not a key of Standard Webhooks. */
+  readonly isUnusableKey?: ((name: string) => boolean) | undefined;
   readonly hasVariable?: ((name: string) => boolean) | undefined;
   readonly hasWebhook?: ((name: string) => boolean) | undefined;
   /** Returns where jobs without tags run. Undefined if not known. */
@@ -124,6 +127,7 @@ export function locateWarnings(
     hasSize,
     calendarDays,
     hasSecret,
+    isUnusableKey,
     hasVariable,
     hasWebhook,
     untagged,
@@ -162,6 +166,7 @@ export function locateWarnings(
       job.pool === null || hasSize === undefined || hasSize(job.pool) ? [] : [unsized(job.pool)],
     ),
     ...warningsAbout('calendars', calendarDays === undefined ? [] : calendarWarnings(job, calendarDays, nowMs)),
+    ...inboundWarnings(job, isUnusableKey),
     ...secrets.map((secret) => {
       if (secret === job.trigger?.secret)
         return { text: noSecret(secret, 'every webhook will be refused'), field: 'trigger', secret };

@@ -77,7 +77,7 @@ function usualForm(type: FieldType, value: unknown, key: string): unknown {
     case 'texts':
       return listOf(value);
     case 'textMap':
-      return isJsonObject(value) ? mapValues(value, textOf) : value;
+      return isJsonObject(value) ? mapValues(value, type.hasLists ? textOrListOf : textOf) : value;
     case 'textMaps':
       return processorsOf(value);
     case 'parts':
@@ -115,6 +115,13 @@ const mapValues = (values: Values, convert: (value: unknown, key: string) => unk
  */
 const textOf = (value: unknown): unknown =>
   typeof value === 'boolean' || Number.isSafeInteger(value) ? String(value) : value;
+
+/** Like `textOf`, but also converts a list of texts to JSON. */
+function textOrListOf(value: unknown): unknown {
+  if (!Array.isArray(value)) return textOf(value);
+  const texts = value.map(textOf);
+  return texts.every((text) => typeof text === 'string') ? JSON.stringify(texts) : value;
+}
 
 /** Converts a single text, or names that are separated by commas, to a list. */
 function listOf(value: unknown): unknown {

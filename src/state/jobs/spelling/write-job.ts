@@ -1,4 +1,5 @@
 import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
+import { listIn } from '../../inbound/conditions.ts';
 import { definedPart, partDefaultsOf, withPartDefaults } from '../definition/defined-part.ts';
 import { hasTimeoutInSeconds } from '../executor-keys.ts';
 import { impliedSettings } from './implied-settings.ts';
@@ -43,6 +44,7 @@ function shorteningsFor(job: JsonObject): readonly Shortening[] {
     (before) => ('executor_config' in before ? before : without(before, 'executor')),
     environmentAsMap,
     headersAsMap,
+    conditionsAsLists,
     timeoutWithUnit,
     commandAsScript,
     nodeByName,
@@ -83,6 +85,13 @@ function environmentAsMap(job: JsonObject): JsonObject {
 function headersAsMap(job: JsonObject): JsonObject {
   const rows = headerRows(job) ?? [];
   return rows.length === 0 ? job : { ...job, headers: Object.fromEntries(rows) };
+}
+
+function conditionsAsLists(job: JsonObject): JsonObject {
+  const { trigger } = job;
+  if (!isJsonObject(trigger) || !isJsonObject(trigger.when)) return job;
+  const when = Object.entries(trigger.when).map(([path, value]) => [path, listIn(String(value)) ?? value]);
+  return { ...job, trigger: { ...trigger, when: Object.fromEntries(when) } };
 }
 
 function timeoutWithUnit(job: JsonObject): JsonObject {

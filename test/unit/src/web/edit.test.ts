@@ -109,10 +109,12 @@ describe('a job in the job form', () => {
     expect(readPairs(' role=gpu:1,, k = a=b\nalone ')).toEqual({ role: 'gpu:1', k: 'a=b', alone: '' });
     expect(writePairs({ role: 'gpu', k: 'a=b' })).toBe('role=gpu, k=a=b');
     expect(readPairs('a="1, 2", b="c')).toEqual({ a: '1, 2', b: '"c' });
+    expect(readPairs('a=["1", "2"], b=[c')).toEqual({ a: '["1", "2"]', b: '[c' });
+    expect(writePairs({ a: '["1","2"]' })).toBe('a=["1","2"]');
   });
 
   it('any map of strings can be restored from its key=value text', () => {
-    const text = fc.string({ unit: fc.constantFrom('a', '=', ',', '"', '\\', '\n', ' ', 'é') });
+    const text = fc.string({ unit: fc.constantFrom('a', '["a"', ']', '=', ',', '"', '\\', '\n', ' ', 'é') });
     const key = text.filter((one) => one !== '');
     fc.assert(
       fc.property(fc.dictionary(key, text), (map) => {

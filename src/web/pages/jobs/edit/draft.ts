@@ -139,8 +139,11 @@ export function withEvents(draft: Draft, before: Draft, isNew: boolean): Draft {
 export const bodyOf = (draft: Draft): SubmittedJob => ({ name: '', ...draft });
 
 const quoted = String.raw`"(?:[^"\\]|\\.)*"`;
+/** A list of texts in JSON, as in the conditions of a webhook. Its commas don't separate pairs. */
+const list = String.raw`\[\s*${quoted}(?:\s*,\s*${quoted})*\s*\]`;
+const wholeList = new RegExp(`^${list}$`);
 const onePair = new RegExp(
-  String.raw`\s*(${quoted}(?=\s*=)|[^=,\n]*)(?:=[^\S\n]*(${quoted}(?=\s*(?:[,\n]|$))|[^,\n]*))?(?:[,\n]|$)`,
+  String.raw`\s*(${quoted}(?=\s*=)|[^=,\n]*)(?:=[^\S\n]*((?:${quoted}|${list})(?=\s*(?:[,\n]|$))|[^,\n]*))?(?:[,\n]|$)`,
   'g',
 );
 
@@ -155,9 +158,11 @@ export function readPairs(text: string): Readonly<Record<string, string>> {
 export const writePairs = (value: unknown): string =>
   isMap(value)
     ? Object.entries(value)
-        .map(([key, one]) => `${quotedIf(/[=,\n"]|^\s|\s$/, key)}=${quotedIf(/[,\n]|^["\s]|\s$/, String(one))}`)
+        .map(([key, one]) => `${quotedIf(/[=,\n"]|^\s|\s$/, key)}=${writeValue(String(one))}`)
         .join(', ')
     : '';
+
+const writeValue = (text: string): string => (wholeList.test(text) ? text : quotedIf(/[,\n]|^["\s]|\s$/, text));
 
 /** Adds quotes and escapes as in JSON, if the text contains special characters. */
 const quotedIf = (special: RegExp, text: string): string => (special.test(text) ? JSON.stringify(text) : text);

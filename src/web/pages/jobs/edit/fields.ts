@@ -516,7 +516,7 @@ const sections: readonly Section[] = [
         kind: 'pairs',
         width: 'full',
         empty: 'every delivery',
-        example: 'ref=refs/heads/main, headers.x-github-event=push',
+        example: 'ref=refs/tags/*, action=["opened", "closed"]',
         applies: hasTrigger,
       },
       {

@@ -6,7 +6,7 @@ import { limits as urlLimits } from '../../../../../actors/api/inbound/traffic.t
 import { jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
 import { jobSchedule } from '../../../../../src/state/jobs/apply-job.ts';
 import { runId } from '../../../../../src/state/runs/runs.ts';
-import { testMember, textOf } from '../../../../support/api/api-harness.ts';
+import { header, testMember, textOf } from '../../../../support/api/api-harness.ts';
 import { InboundWorld, jsonIn } from '../../../../support/api/inbound-world.ts';
 
 const key = Buffer.alloc(24, 5);
@@ -21,6 +21,8 @@ const standard: Sign = (body, id, time = nowSeconds) => ({
   'webhook-timestamp': String(time),
   'webhook-signature': `v1,b3RoZXI= v1,${hmac(key, `${id}.${time}.${body}`, 'base64')}`,
 });
+const svix: Sign = (...signed) =>
+  Object.fromEntries(Object.entries(standard(...signed)).map(([name, value]) => [name.replace('webhook', 'svix'), value]));
 const stripe: Sign = (body, _, time = nowSeconds) => ({
   'stripe-signature': `t=${time},v1=00,v1=${hmac(secret, `${time}.${body}`)},v0=11`,
 });
@@ -35,6 +37,7 @@ const signers: readonly (readonly [string, Sign])[] = [
   ['gitlab', standard],
   ['stripe', stripe],
   ['standard', standard],
+  ['standard', svix],
   ['token', (_, id) => ({ authorization: `Bearer ${secret}`, 'idempotency-key': id })],
 ];
 
@@ -110,6 +113,47 @@ describe('a webhook', () => {
     const body = String(new URLSearchParams({ payload: '{"after":"a b"}' }));
     world.post('', body, { ...github(body, '1'), 'content-type': 'application/x-www-form-urlencoded' });
     expect(paramsOf(world)).toEqual([{ commit: 'a b' }]);
+  });
+
+  it("accepts Gitea's form, and only uses the payload that its signature covers", () => {
+    const world = triggered({ params: { commit: 'after' } });
+    const payload = '{\n  "after": "ä + b"\n}';
+    const send = (fields: Record<string, string>, id: string) =>
+      world.post('', String(new URLSearchParams(fields)), {
+        ...github(payload, id),
+        'content-type': 'application/x-www-form-urlencoded',
+      });
+    expect(jsonIn(send({ payload, unsigned: '1' }, '1')).outcome).toBe('started');
+    expect(jsonIn(send({ payload, unsigned: '2' }, '2')).outcome).toBe('duplicate');
+    expect(send({ payload: '{"after":"c"}' }, '3').status).toBe(401);
+    expect(paramsOf(world)).toEqual([{ commit: 'ä + b' }]);
+    expect(world.state.reader.list('deliveryBodies').map((body) => Buffer.from(body).toString())).toEqual([payload]);
+  });
+
+  it('names the path of a parameter that has no value, in the response and in why', () => {
+    const world = triggered({ params: { commit: 'head.sha', branch: 'ref' } });
+    const reason = 'the delivery has no value at head.sha for the parameter commit';
+    expect(push(world, { ref: 'main' })).toMatchObject({ outcome: 'started', reason });
+    expect(world.read('/why').facts.at(-1).text).toContain(reason);
+    const strict = triggered({ params: { commit: 'head.sha' } }, { params: [{ name: 'commit', required: true }] });
+    expect(push(strict, {})).toMatchObject({ status: 400, message: `the parameter commit is required; ${reason}` });
+  });
+
+  it.each([
+    ['url', '{}', 'web shop'],
+    ['token', '{}', 'web shop'],
+    ['token', '{"query":{"service":"body"}}', 'body'],
+    ['github', '{}', ''],
+  ])('from %s with the body %s has "%s" at query.service', (from, body, service) => {
+    const world = triggered({ from, secret: from === 'url' ? null : 'key', params: { service: 'query.service' } });
+    world.post('?service=web+shop', body, { ...github(body, '1'), authorization: `Bearer ${secret}` });
+    expect(paramsOf(world)).toEqual([{ service }]);
+  });
+
+  it.each(['GET', 'HEAD', 'PUT'])('with %s gets 405, and starts no run', (method) => {
+    const world = new InboundWorld({ ...work, trigger: {} });
+    const answer = world.send(method, world.path);
+    expect([answer.status, header(answer, 'Allow'), paramsOf(world)]).toEqual([405, 'POST', []]);
   });
 
   it('that does not match is listed with the reason, also by why', () => {
