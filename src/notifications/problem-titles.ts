@@ -84,6 +84,10 @@ export function titleOfCause({ code, values }: ProblemCause): string {
       return `${third === '1' ? `Node ${second}` : `${third} nodes`} can't store outputs in S3: ${first}`;
     case 'disk_filling':
       return `The disk of ${second} has only ${first} free. Outputs take about ${third}${fourth === '' ? '' : `: ${fourth}`}. Lower the retention of these jobs or --output-limit, or add space`;
+    case 'delivery_refused':
+      return `A webhook for ${first} was refused, and must be sent again: ${second}`;
+    case 'delivery_unverified':
+      return `A webhook for ${first} could not be verified: ${second}`;
     default:
       return assertNever(code);
   }

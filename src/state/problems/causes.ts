@@ -22,6 +22,7 @@ export const problemKinds = [
   'crontab',
   'upload',
   'disk',
+  'delivery',
 ] as const;
 export type ProblemKind = (typeof problemKinds)[number];
 
@@ -57,6 +58,8 @@ const kinds: Readonly<Record<CauseCode, ProblemKind>> = {
   deadline: 'overdue',
   uploads_refused: 'upload',
   disk_filling: 'disk',
+  delivery_refused: 'delivery',
+  delivery_unverified: 'delivery',
 };
 
 export const kindOf = ({ code }: ProblemCause): ProblemKind => kinds[code];
@@ -66,6 +69,10 @@ export const nodeOfCause = (cause: ProblemCause): string | undefined =>
   kindOf(cause) === 'node' ? cause.key : isOfOneNode(cause) ? cause.values[1] : undefined;
 
 const isOfOneNode = ({ code }: ProblemCause): boolean => code === 'uploads_refused' || code === 'disk_filling';
+
+/** Returns the job that a problem is about, although none of its runs is affected. */
+export const jobOfCause = (cause: ProblemCause): JobName | undefined =>
+  kindOf(cause) === 'delivery' ? (cause.key as JobName) : undefined;
 
 /** Returns the cause for readers who may not know all jobs. */
 export const withoutJobNames = (cause: ProblemCause): ProblemCause =>

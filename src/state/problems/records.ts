@@ -93,6 +93,9 @@ export const causeCodes = [
   'burst',
   /** The free space, the server, the size of the stored outputs, and the jobs that have most of them. */
   'disk_filling',
+  /** The job, and why a server has refused a webhook. `unverified`: it isn't known who has sent it. */
+  'delivery_refused',
+  'delivery_unverified',
 ] as const;
 export type CauseCode = (typeof causeCodes)[number];
 
