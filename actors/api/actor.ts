@@ -37,6 +37,7 @@ import { Sessions } from './access/sso/sessions.ts';
 import { OwnToken, TokenRequirement, type TokenSecretStore } from './access/token-requirement.ts';
 import { Api } from './api.ts';
 import { HostCrontabs } from './crontabs/host-crontabs.ts';
+import { RefusedDeliveries } from './inbound/refused-deliveries.ts';
 import { InboundTraffic } from './inbound/traffic.ts';
 import { JobListing } from './jobs/job-index/listing.ts';
 import { JobJsonCache } from './jobs/job-json-cache.ts';
@@ -291,6 +292,7 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #writes: ActorWrites<ApiCommand>;
   readonly #requests: ActorRequests<ApiCommand>;
   readonly #inbound = new InboundTraffic();
+  readonly #refusedDeliveries: RefusedDeliveries;
   readonly #turnBudget = new TurnBudget();
   readonly #standstill: Standstill;
   readonly #executionWaits = new ExecutionWaiters();
@@ -389,6 +391,7 @@ class ApiActor implements Actor<ApiCommand> {
     const services = this.#services(ports);
     this.#problemWatch = new ProblemWatch(services);
     this.#crontabs = services.crontabs;
+    this.#refusedDeliveries = services.refusedDeliveries;
     const { certificate: look } = ports;
     const renewed = (): void => {
       for (const server of this.#servers) server.renewCertificate();
@@ -514,6 +517,7 @@ class ApiActor implements Actor<ApiCommand> {
   #everySecond(): void {
     this.#standstill.tick(this.#context.monoNow());
     this.#writes.sweep();
+    this.#refusedDeliveries.store();
     this.#access.warnIfOpen();
     this.#ownToken.ensure();
     this.#certificate?.look();
@@ -657,6 +661,7 @@ class ApiActor implements Actor<ApiCommand> {
       appliedIndex: () => this.#appliedIndex,
       get: (table, key) => this.#state.get(table, key),
     });
+    const warn: Services['warn'] = (message, fields) => context.log.warn(message, fields);
     const rules = ports.rules(calendars, () => this.#defaultZone.read());
     return {
       ...clock,
@@ -683,6 +688,7 @@ class ApiActor implements Actor<ApiCommand> {
       crontabs: new HostCrontabs(context, clock.nowMs),
       agentSockets: this.#agentSockets,
       inbound: this.#inbound,
+      refusedDeliveries: new RefusedDeliveries({ ...clock, state: this.#state, writes: this.#writes, warn }),
       access: this.#access,
       tokenRateLimiter: new TokenRateLimiter(),
       sessions: this.#sessions(ports),
@@ -691,6 +697,7 @@ class ApiActor implements Actor<ApiCommand> {
       secrets: ports.secrets,
       secretKeys: ports.secretKeys,
       metrics: ports.metrics,
+      count: (name) => context.count(name),
       provideSecretsKey: (done) => this.#keySharing.provideKey(done),
       events: this.#events,
       outputs: this.#outputs.follows,
@@ -705,7 +712,7 @@ class ApiActor implements Actor<ApiCommand> {
       hasCapacity: () => this.#turnBudget.tryAdmit(context.monoNow()),
       hasStoodStill: () => this.#standstill.wasRecent(context.monoNow()),
       uuid: () => randomUuid(context.random),
-      warn: (message, fields) => context.log.warn(message, fields),
+      warn,
     };
   }
 }

@@ -58,12 +58,14 @@ describe('real clients of a cluster behind nginx', {
   let nodes: readonly NodeProcess[] = [];
   let nginx: ChildProcess | null = null;
   let base = '';
+  let inbound: number[] = [];
   const server = (): NodeProcess => nodes.find((node) => node.running) as NodeProcess;
   const api = new DkronClient({ request: (request) => server().request(request) });
   const read = async (path: string) => JSON.parse((await server().request({ method: 'GET', path })).text);
 
   beforeAll(async () => {
-    const [port = 0, ...inbound] = await freePorts(4);
+    const [port = 0, ...others] = await freePorts(4);
+    inbound = others;
     base = `http://127.0.0.1:${port}/carillon`;
     nodes = await NodeProcess.startCluster({
       servers: 3,
@@ -170,8 +172,24 @@ describe('real clients of a cluster behind nginx', {
     const command = 'wc -c < "$CARILLON_WEBHOOK_BODY"';
     const url = await urlOf({ name: 'large', trigger: {}, executor_config: { shell: 'true', command } });
     const send = async (bytes: number) => (await fetch(url, { method: 'POST', body: randomBytes(bytes) })).status;
-    expect([await send(1 << 20), await send(3 << 20)]).toEqual([200, 413]);
-    expect(await resultsOf('large', nodes.length)).toEqual(nodes.map(() => [true, expect.stringContaining('1048576')]));
+    expect([await send(4 << 20), await send(5 << 20)]).toEqual([200, 413]);
+    expect(await resultsOf('large', nodes.length)).toEqual(nodes.map(() => [true, expect.stringContaining('4194304')]));
+  });
+
+  it('150 webhooks at once all run, and one that a follower refuses becomes a problem', async () => {
+    const job = { name: 'many', trigger: { from: 'token', secret: 'key' }, tags: { node: 'a1' }, retention: { count: 200 } };
+    const url = await urlOf({ ...job, executor_config: { command: 'true' } });
+    const { Name: leader } = await read('/v1/leader');
+    const follower = nodes.findIndex(({ name }, at) => at < 3 && name !== leader);
+    const direct = url.replace(base, `http://127.0.0.1:${inbound[follower]}`);
+    const send = async (token: string) =>
+      (await fetch(direct, { method: 'POST', headers: { authorization: `Bearer ${token}` }, body: 'x'.repeat(30_000) })).status;
+    expect(new Set(await Promise.all(Array.from({ length: 150 }, () => send(secret))))).toEqual(new Set([200]));
+    await waitUntil(async () => (await read('/v1/jobs/many')).success_count === 150, { what: 'all have run', deadlineMs: 60_000 });
+    expect(await send('old')).toBe(401);
+    const titles = async () => (await read('/v1/problems')).nodes.map(({ title }: { title: string }) => title).join();
+    await waitUntil(async () => (await titles()).includes('A webhook for many could not be verified'), { what: 'a problem is open' });
+    expect(nodes[follower]?.log).toContain('refused a webhook');
   });
 
   const signers = {

@@ -8,7 +8,7 @@ import { isWithinInputLimit } from '../../../src/state/jobs/params.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import type { Call } from '../server/call.ts';
-import { writeCodes } from '../server/documentation.ts';
+import type { ApiError } from '../server/errors.ts';
 import { type Done, failure, type Result } from '../server/outcomes.ts';
 import { route } from '../server/route.ts';
 import {
@@ -18,6 +18,7 @@ import {
   inboundOptions,
   isUuid,
   openSecret,
+  storingCodes,
   TOO_MANY_BYTES,
   TOO_MANY_REQUESTS,
 } from './admission.ts';
@@ -26,7 +27,7 @@ import { authenticDelivery, deliveryKeys, senders } from './senders.ts';
 
 export const limits = {
   /** Maximum size of the body of a webhook delivery. It is part of one log entry. */
-  deliveryBytes: 1 << 20,
+  deliveryBytes: 4 << 20,
 } as const;
 
 const REASON_CHARACTERS = 300;
@@ -37,8 +38,13 @@ interface Triggered {
   readonly delivery: Delivery;
 }
 
+function findTriggeredJob({ state }: InboundServices, url: string): JobRecord | undefined {
+  const job = isUuid(url) ? findJobOfUrl(state, url) : undefined;
+  return job?.trigger ? job : undefined;
+}
+
 function verify(services: InboundServices, url: string, { request, query }: Call): Result<Triggered> {
-  const job = isUuid(url) ? findJobOfUrl(services.state, url) : undefined;
+  const job = findTriggeredJob(services, url);
   if (!job?.trigger) return failure('url_not_found');
   if (request.body.length > limits.deliveryBytes)
     return failure('body_too_large', `the body is larger than ${limits.deliveryBytes} bytes`);
@@ -68,7 +74,7 @@ function deliver(services: InboundServices, url: string, target: Triggered, done
   if (!isWithinInputLimit({ params }))
     return done(failure('run_invalid', 'the values for the parameters are too long'));
   const [nowMs, { body }] = [services.nowMs(), delivery];
-  const { requests, bytes } = services.inbound.allowancesOf(url);
+  const { requests, bytes } = services.inbound.allowancesOf(url, 'webhook');
   if (!requests.tryTake(1, nowMs)) return done(failure('too_many_requests', TOO_MANY_REQUESTS));
   if (!bytes.tryTake(body.length, nowMs)) return done(failure('too_many_requests', TOO_MANY_BYTES));
   services.writes.submit({ type: 'deliver', nowNs: wallNsOf(nowMs), secret: url, params, keys, body }, (result) => {
@@ -89,6 +95,23 @@ function withMissingParams(result: Result<Handled>, { trigger, delivery }: Trigg
   const extended = (text: string): string => (text === '' ? missing : `${text}; ${missing}`);
   if (!result.ok) return failure(result.failure.code, extended(result.failure.message));
   return { ok: true, value: { ...result.value, reason: extended(result.value.reason) } };
+}
+
+function record(services: InboundServices, url: string, { reason, ...handled }: Handled, event: string): void {
+  const texts = { reason: shortened(reason, REASON_CHARACTERS), event: shortened(event) };
+  services.inbound.record(url, { atMs: services.nowMs(), ...handled, ...texts });
+  services.count(`inbound_webhooks_total{outcome="${handled.outcome}"}`);
+}
+
+function recordRefusal(services: InboundServices, url: string, code: ApiError, reason: string, event = ''): void {
+  const job = findTriggeredJob(services, url);
+  if (job === undefined) {
+    services.count('inbound_unknown_urls_total');
+    return;
+  }
+  record(services, url, { outcome: 'refused', reason, run: null }, event);
+  if (code === 'signature_invalid') services.refusedDeliveries.unverified(job.name, reason);
+  else services.refusedDeliveries.refused(job.name, reason);
 }
 
 export const requestProperties = {
@@ -118,26 +141,21 @@ const receiveWebhook = route('POST /hooks/:secret', {
     'body_too_large',
     'too_many_requests',
     'secret_unavailable',
-    ...writeCodes,
+    ...storingCodes,
   ],
   handle:
     ({ call, path }, services: InboundServices) =>
     ({ answer, refuse }) => {
       const url = path.secret.toLowerCase();
-      const record = ({ reason, ...handled }: Handled, event: string): void => {
-        const texts = { reason: shortened(reason, REASON_CHARACTERS), event: shortened(event) };
-        services.inbound.record(url, { atMs: services.nowMs(), ...handled, ...texts });
-      };
       const respond = (result: Result<Handled>, event = ''): void => {
         if (result.ok) {
           const { outcome, reason, run } = result.value;
-          record(result.value, event);
+          record(services, url, result.value, event);
           answer({ outcome, reason, run: run === null ? undefined : runId(run) });
           return;
         }
         const { code, message } = result.failure;
-        if (isUuid(url) && findJobOfUrl(services.state, url) !== undefined)
-          record({ outcome: 'refused', reason: call.messageOf(result.failure), run: null }, event);
+        recordRefusal(services, url, code, call.messageOf(result.failure), event);
         // The names of secrets and servers are not for strangers.
         refuse({ code: errorForSender(code), message: code === 'secret_unavailable' ? '' : message });
       };
@@ -146,6 +164,7 @@ const receiveWebhook = route('POST /hooks/:secret', {
         () => verify(services, url, call),
         (target) => {
           if (!target.ok) return respond(target);
+          services.refusedDeliveries.verified(target.value.job.name);
           const event = senders[target.value.trigger.from].event(target.value.delivery);
           deliver(services, url, target.value, (result) => respond(withMissingParams(result, target.value), event));
         },

@@ -13,7 +13,7 @@ import { encodeText } from '../../../src/state/outputs/outputs.ts';
 import { signingSecretOf } from '../../../src/state/secrets/stored-secrets.ts';
 import { textError } from '../server/answers.ts';
 import type { Call } from '../server/call.ts';
-import { answered, failures, textContent, writeCodes } from '../server/documentation.ts';
+import { answered, failures, textContent } from '../server/documentation.ts';
 import type { Header, HttpAnswer } from '../server/http.ts';
 import { type Failure, failure, type Result } from '../server/outcomes.ts';
 import { route } from '../server/route.ts';
@@ -24,6 +24,7 @@ import {
   inboundOptions,
   isUuid,
   openSecret,
+  storingCodes,
   TOO_MANY_BYTES,
   TOO_MANY_REQUESTS,
 } from './admission.ts';
@@ -98,7 +99,7 @@ function commandOf(call: Call, secret: string, suffix: string, { job, attempt }:
   if (attempt !== null && kind !== 'end') return failure('ping_invalid', `the URL for a result has no /${kind}`);
   if (job.heartbeat?.postOnly === true && request.method !== 'POST')
     return failure('post_only', `the job only accepts POST, but the ping used ${request.method}`);
-  const { requests, bytes } = services.inbound.allowancesOf(secret);
+  const { requests, bytes } = services.inbound.allowancesOf(secret, 'ping');
   if (!requests.tryTake(1, nowMs)) return failure('too_many_requests', TOO_MANY_REQUESTS);
   const isWhole = bytes.tryTake(request.body.length, nowMs);
   if (!isWhole && kind === 'log') return failure('too_many_requests', TOO_MANY_BYTES);
@@ -124,6 +125,7 @@ function receivePing(call: Call, path: { secret: string; signal?: string }, serv
   const refuse = (refusal: Failure, target?: Target): void => {
     const reason = call.messageOf(refusal);
     const isUnknown = refusal.code === 'url_not_found';
+    services.count(isUnknown ? 'inbound_unknown_urls_total' : 'inbound_pings_total{outcome="refused"}');
     if (target?.attempt === null && !isUnknown)
       services.inbound.record(secret, { atMs: services.nowMs(), outcome: 'refused', reason, event: '', run: null });
     send(textError(errorForSender(refusal.code), isUnknown ? 'not found' : reason, reason));
@@ -133,11 +135,15 @@ function receivePing(call: Call, path: { secret: string; signal?: string }, serv
     () => findTarget(services, secret),
     (target) => {
       if (!target.ok) return refuse(target.failure);
+      // Only right requests use up the capacity of the server, so that a flood doesn't cause their refusal.
+      if (!services.hasCapacity()) return refuse({ code: 'overloaded', message: '' }, target.value);
       const command = commandOf(call, secret, path.signal ?? '', target.value, services);
       if (!command.ok) return refuse(command.failure, target.value);
-      services.writes.submit(command.value, (result) =>
-        result.ok ? send(accepted) : refuse(result.failure, target.value),
-      );
+      services.writes.submit(command.value, (result) => {
+        if (!result.ok) return refuse(result.failure, target.value);
+        services.count('inbound_pings_total{outcome="accepted"}');
+        send(accepted);
+      });
     },
   );
 }
@@ -169,7 +175,7 @@ const pingRoute = <Suffix extends keyof typeof summaries>(id: string, method: st
         'execution_ended',
         'too_many_requests',
         'secret_unavailable',
-        ...writeCodes,
+        ...storingCodes,
       ]),
     },
     handle:

@@ -3,12 +3,17 @@ import type { WallMs } from '../../../src/common/units.ts';
 import type { InboundRequest } from '../../../src/state/inbound/requests.ts';
 
 export const limits = {
-  /** Number of requests that one URL may send to a server at once, and in each further second. */
+  /** Number of pings that one URL may send to a server at once, and in each further second. */
   burstRequests: 100,
   requestsPerSecond: 5,
   /** The same for the bytes that these requests add to the log. */
   burstBytes: 8 << 20,
   bytesPerSecond: 64 << 10,
+  /** The same four limits for webhooks. They are higher, because most senders never repeat a refused one. */
+  burstDeliveries: 1_000,
+  deliveriesPerSecond: 50,
+  burstDeliveryBytes: 64 << 20,
+  deliveryBytesPerSecond: 256 << 10,
   /** Number of latest requests that are listed for a job. */
   listedRequests: 20,
   /** Number of URLs whose use is remembered. One that is forgotten has been idle for longer than all of them. */
@@ -41,18 +46,31 @@ class Allowance {
   }
 }
 
+interface Allowances {
+  readonly requests: Allowance;
+  readonly bytes: Allowance;
+}
+
+const newAllowances = {
+  ping: (): Allowances => ({
+    requests: new Allowance(limits.burstRequests, limits.requestsPerSecond),
+    bytes: new Allowance(limits.burstBytes, limits.bytesPerSecond),
+  }),
+  webhook: (): Allowances => ({
+    requests: new Allowance(limits.burstDeliveries, limits.deliveriesPerSecond),
+    bytes: new Allowance(limits.burstDeliveryBytes, limits.deliveryBytesPerSecond),
+  }),
+};
+
 /** What this server remembers about the requests to the URLs of jobs. `url` is the secret part of such a URL. */
 export class InboundTraffic {
-  readonly #allowances = new Map<string, { readonly requests: Allowance; readonly bytes: Allowance }>();
+  readonly #allowances = new Map<string, Allowances>();
   readonly #latest = new Map<string, readonly InboundRequest[]>();
   readonly rechecks = new Allowance(limits.rechecksPerSecond, limits.rechecksPerSecond);
 
   /** Must only be called for authenticated requests. Otherwise, others could use up the allowances. */
-  allowancesOf(url: string): { readonly requests: Allowance; readonly bytes: Allowance } {
-    const allowances = this.#allowances.get(url) ?? {
-      requests: new Allowance(limits.burstRequests, limits.requestsPerSecond),
-      bytes: new Allowance(limits.burstBytes, limits.bytesPerSecond),
-    };
+  allowancesOf(url: string, kind: keyof typeof newAllowances): Allowances {
+    const allowances = this.#allowances.get(url) ?? newAllowances[kind]();
     keepRecent(this.#allowances, url, allowances, limits.meteredUrls);
     return allowances;
   }

@@ -1,3 +1,4 @@
+import { jobOfCause } from '../../../src/state/problems/causes.ts';
 import { type WallMs, wallMs } from '../../../src/common/units.ts';
 import { lenient, nullable, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
@@ -167,7 +168,8 @@ const findOpenProblem =
         const { problem, jobs: all } = open.find((one) => hasId(one.problem, id)) ?? refuse('cause_not_found');
         const jobs = all.filter(({ job }) => job.startsWith(visible));
         // A node that affects none of the caller's jobs concerns the whole cluster.
-        if (jobs.length === 0 && (!lastsWithoutJobs(problem) || !hasRoleFor(caller, 'operator', '')))
+        const scope = jobOfCause(problem.cause) ?? '';
+        if (jobs.length === 0 && (!lastsWithoutJobs(problem) || !hasRoleFor(caller, 'operator', scope)))
           refuse('cause_not_found');
         const other = jobs.find(({ job }) => !hasRoleFor(caller, 'operator', job));
         if (other !== undefined)

@@ -1,8 +1,9 @@
+import { isShownWithoutJobs } from './visibility.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { type ExecutionId, type JobName, nodeOf, wallMs } from '../../../src/common/units.ts';
 import { listOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { errorOfRun, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
-import { kindOf, nodeOfCause } from '../../../src/state/problems/causes.ts';
+import { jobOfCause, kindOf, nodeOfCause } from '../../../src/state/problems/causes.ts';
 import {
   findProblem,
   lastFailureOf,
@@ -93,7 +94,7 @@ const listResolved = route('GET /v1/resolved-problems', {
         }
         const visible = yield* readJobs({ state, jobOwner }, problem.id, ({ job }) => job.startsWith(prefix));
         const jobs = visible.filter(({ owner }) => query.owner === '' || owner === query.owner);
-        if (jobs.length > 0 || (query.owner === '' && isOfNode(problem)))
+        if (jobs.length > 0 || isShownWithoutJobs(state, problem, prefix, query.owner))
           heads.push(headJson({ problem: seenBy(problem, prefix), jobs }, times));
         yield;
       }
@@ -102,9 +103,6 @@ const listResolved = route('GET /v1/resolved-problems', {
     return ({ answer }) => runInSlices(read(), after, answer);
   },
 });
-
-/** Everybody may see the nodes. Other problems are only shown to those who may see one of their jobs. */
-const isOfNode = ({ cause }: Problem): boolean => nodeOfCause(cause) !== undefined;
 
 const headJson = ({ problem, jobs }: ProblemWithJobs, times: LocalTimes): ValueOf<typeof problemHeadSchema> => ({
   id: problem.id,
@@ -115,7 +113,7 @@ const headJson = ({ problem, jobs }: ProblemWithJobs, times: LocalTimes): ValueO
   duration_ms: problem.resolvedMs === null ? undefined : Math.round(openDurationMs(problem, problem.resolvedMs)),
   resolved_at: timeOrNull(problem.resolvedMs),
   job_count: jobs.length,
-  job: jobs.length === 1 ? jobs[0]?.job : undefined,
+  job: jobs.length === 1 ? jobs[0]?.job : jobOfCause(problem.cause),
 });
 
 interface Action {
@@ -174,7 +172,7 @@ function* readAccount(
   const { state, nowMs, prefix, times } = situation;
   const isVisible = ({ job }: { readonly job: JobName }): boolean => job.startsWith(prefix);
   const jobs = known?.filter(isVisible) ?? (yield* readJobs(sources, problem.id, isVisible));
-  if (jobs.length === 0 && !isOfNode(problem)) return null;
+  if (jobs.length === 0 && !isShownWithoutJobs(state, problem, prefix, '')) return null;
   const open = jobs.filter(({ end }) => end === null);
   const listed = [...open, ...jobs.filter(({ end }) => end !== null)].slice(0, limits.entriesOfProblem);
   const acknowledged = validAcknowledgement(

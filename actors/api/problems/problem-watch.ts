@@ -13,6 +13,7 @@ import type {
   ReportFinding,
 } from '../../../src/state/problems/records.ts';
 import { formatDuration } from '../../../src/state/schedules/local-time.ts';
+import { endedRefusals } from '../inbound/refused-deliveries.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
 import type { Writes } from '../server/writes.ts';
@@ -96,12 +97,14 @@ export class ProblemWatch {
             jobs.some(({ awaits, failures }) => awaits !== null && failures === 0),
         );
         const ids = expired.slice(0, limits.findingsPerEntry).map(({ problem }) => problem.id);
+        const open = stored.map(({ problem }) => problem);
+        const refusals = endedRefusals(sources.state, open, sources.nowMs()).slice(0, limits.findingsPerEntry);
         this.#raiseHangs(conditions);
         this.#checkDisk(stored, (disk) =>
           sources.jobIndex((index) =>
             this.#propose({
               nodes: changedNodes(stored, members),
-              reports: [...changedReports(stored, members), ...disk],
+              reports: [...changedReports(stored, members), ...disk, ...refusals],
               jobs: changedJobs(stored, conditions),
               expired: ids,
               expiredRuns: index.withExpiredRuns(sources.nowMs()).slice(0, limits.expiringJobsPerEntry),

@@ -1,7 +1,8 @@
+import { isShownWithoutJobs } from './visibility.ts';
 import type { JobName } from '../../../src/common/units.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
-import { hadId, kindOf, nodeOfCause } from '../../../src/state/problems/causes.ts';
+import { hadId, jobOfCause, kindOf, nodeOfCause } from '../../../src/state/problems/causes.ts';
 import {
   lastsWithoutJobs,
   openSince,
@@ -89,8 +90,10 @@ export function problemsJson(
     return (start <= place && place < end) || (one.job === job && end > 0);
   });
   part.sort((a, b) => problemStates.indexOf(stateOf(a)) - problemStates.indexOf(stateOf(b)));
-  const nodes =
-    owner === '' ? wanted.filter(({ problem, jobs }) => lastsWithoutJobs(problem) && jobs.length === 0) : [];
+  const nodes = wanted.filter(
+    ({ problem, jobs }) =>
+      lastsWithoutJobs(problem) && jobs.length === 0 && isShownWithoutJobs(situation.state, problem, prefix, owner),
+  );
   return {
     counts,
     problems: part.map((one) => ({
@@ -102,6 +105,7 @@ export function problemsJson(
       id: problem.id,
       kind: kindOf(problem.cause),
       node: nodeOfCause(problem.cause) ?? '',
+      job: jobOfCause(problem.cause),
       title: titleOfProblem(seenBy(problem, prefix), null),
       since: timeOf(openSince(problem)),
       acknowledged: acknowledgementJson(acknowledged),

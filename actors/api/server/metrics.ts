@@ -134,6 +134,8 @@ function metricsPage(
 const zeroCounters = [
   'executions_failed_total{outcome="failed"}',
   'executions_failed_total{outcome="lost"}',
+  'inbound_pings_total{outcome="refused"}',
+  'inbound_webhooks_total{outcome="refused"}',
   'journal_full',
   'launches_not_run_total{kind="missed"}',
   'launches_not_run_total{kind="skipped"}',

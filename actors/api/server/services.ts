@@ -14,6 +14,7 @@ import type { UntaggedRule } from '../../../src/state/settings/records.ts';
 import type { AccessView, TokenRateLimiter } from '../access/authentication.ts';
 import type { Sessions } from '../access/sso/sessions.ts';
 import type { HostCrontabs } from '../crontabs/host-crontabs.ts';
+import type { RefusedDeliveries } from '../inbound/refused-deliveries.ts';
 import type { InboundTraffic } from '../inbound/traffic.ts';
 import type { JobListing } from '../jobs/job-index/listing.ts';
 import type { JobJsonCache } from '../jobs/job-json-cache.ts';
@@ -104,6 +105,7 @@ export interface Services extends Clock {
   readonly crontabs: HostCrontabs;
   readonly agentSockets: Pick<AgentSockets, 'accept'>;
   readonly inbound: InboundTraffic;
+  readonly refusedDeliveries: RefusedDeliveries;
   readonly access: AccessView;
   readonly tokenRateLimiter: TokenRateLimiter;
   /** Null if single sign-on is not configured. */
@@ -119,6 +121,8 @@ export interface Services extends Clock {
   /** Calls `done` when this server can encrypt secrets, or after a time limit. */
   readonly provideSecretsKey: (done: () => void) => void;
   readonly metrics: MetricsSource;
+  /** Increases a counter of the metrics. */
+  readonly count: (name: string) => void;
   readonly events: EventSource;
   readonly outputs: OutputSource;
   readonly openOutputs: OpenOutputs;

@@ -1,6 +1,7 @@
 import { TokenRateLimiter } from '../../../actors/api/access/authentication.ts';
 import { Api } from '../../../actors/api/api.ts';
 import { HostCrontabs } from '../../../actors/api/crontabs/host-crontabs.ts';
+import { RefusedDeliveries } from '../../../actors/api/inbound/refused-deliveries.ts';
 import { InboundTraffic } from '../../../actors/api/inbound/traffic.ts';
 import { JobListing } from '../../../actors/api/jobs/job-index/listing.ts';
 import { JobJsonCache } from '../../../actors/api/jobs/job-json-cache.ts';
@@ -103,6 +104,7 @@ const silentSocket: WebSocketPort = {
 export class ApiHarness {
   readonly state = new StateHarness();
   readonly warnings: string[] = [];
+  readonly counts = new Map<string, number>();
   /** Whether runs end as soon as a request waits for one. */
   endsRuns = false;
   /** The output so far of each running execution, as returned by its node. */
@@ -272,6 +274,13 @@ export class ApiHarness {
       },
       agentSockets: { accept: () => ({ opened: () => undefined, drained: () => undefined, closed: () => undefined }) },
       inbound: new InboundTraffic(),
+      refusedDeliveries: new RefusedDeliveries({
+        state: this.state.reader,
+        writes: this.#writes(),
+        nowMs: () => this.state.nowMs,
+        warn: (message) => this.warnings.push(message),
+      }),
+      count: (name) => this.counts.set(name, (this.counts.get(name) ?? 0) + 1),
       tokenRateLimiter: new TokenRateLimiter(),
       sessions: null,
       whenConsistent: (done) => {

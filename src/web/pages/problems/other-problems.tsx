@@ -42,18 +42,25 @@ const Lines = ({ title, lines }: { readonly title: string; readonly lines: reado
     </section>
   );
 
-/** Problems of nodes that affect no job. */
-export const NodeProblems = ({ nodes }: Pick<Problems, 'nodes'>) => (
-  <Lines
-    title="Problems of nodes"
-    lines={nodes.map(({ id, title, since, acknowledged }) => ({
-      id,
-      title,
-      state: 'failed',
-      detail: `Since ${timeOfDay(since)}. ${acknowledged === null ? 'No job is affected' : `Acknowledged by ${acknowledged.who}`}`,
-    }))}
-  />
-);
+/** Problems that affect no run. */
+export function NodeProblems({ nodes }: Pick<Problems, 'nodes'>) {
+  const ofWebhooks = nodes.filter(({ kind }) => kind === 'delivery');
+  const ofNodes = nodes.filter(({ kind }) => kind !== 'delivery');
+  return (
+    <>
+      <Lines title="Refused webhooks" lines={linesOf(ofWebhooks, 'No run was started')} />
+      <Lines title="Problems of nodes" lines={linesOf(ofNodes, 'No job is affected')} />
+    </>
+  );
+}
+
+const linesOf = (problems: Problems['nodes'], effect: string): readonly Line[] =>
+  problems.map(({ id, title, since, acknowledged }) => ({
+    id,
+    title,
+    state: 'failed',
+    detail: `Since ${timeOfDay(since)}. ${acknowledged === null ? effect : `Acknowledged by ${acknowledged.who}`}`,
+  }));
 
 export function Resolved({ owner }: { readonly owner: string }) {
   const problems = (useResolvedProblems(owner).answer?.body ?? []).slice(0, LISTED_RESOLVED);

@@ -233,7 +233,7 @@ describe('a webhook', () => {
     const world = triggered({});
     expect(push(world, { text: 'x'.repeat(hookLimits.deliveryBytes - 11) }).status).toBe(200);
     expect(push(world, { text: 'x'.repeat(hookLimits.deliveryBytes - 10) }).status).toBe(413);
-    expect(world.read('/inbound').requests[0].reason).toBe('the body is larger than 1048576 bytes');
+    expect(world.read('/inbound').requests[0].reason).toBe('the body is larger than 4194304 bytes');
   });
 
   it('is neither limited nor hidden by a flood of wrong signatures', () => {
@@ -241,8 +241,8 @@ describe('a webhook', () => {
     push(world, { after: '1' });
     for (let at = 0; at < 300; at += 1) world.post('', '{}', { 'x-hub-signature-256': String(at) });
     expect(world.read('/inbound').requests).toMatchObject([{ outcome: 'refused', count: 300 }, { outcome: 'started' }]);
-    const statuses = Array.from({ length: urlLimits.burstRequests }, (_, at) => push(world, { at }).status);
-    expect(statuses.indexOf(429)).toBe(urlLimits.burstRequests - 1);
+    const statuses = Array.from({ length: urlLimits.burstDeliveries }, (_, at) => push(world, { at }).status);
+    expect(statuses.indexOf(429)).toBe(urlLimits.burstDeliveries - 1);
   });
 
   it('is listed although another server has received it', () => {
