@@ -400,7 +400,7 @@ class ApiActor implements Actor<ApiCommand> {
     this.#server = ports.server(this.#handler(new Api(services)));
     this.#servers = [this.#server];
     const { inboundAddress = null } = config;
-    const inbound = inboundAddress && ports.server(this.#handler(new Api(services, 'inbound')));
+    const inbound = inboundAddress && ports.server(this.#handler(new Api(services, 'inbound')), 'inbound');
     if (inbound !== null) this.#servers.push(inbound);
     this.#everySecond();
     const serveApi = (): void => this.#listen(this.#server, config.httpAddress, (address) => this.#ready(address));
@@ -615,7 +615,8 @@ class ApiActor implements Actor<ApiCommand> {
       bodyLimit: (method, target) => api.bodyLimit(method, target),
       isInbound: (method, target) => api.isInbound(method, target),
       isBodyCut: (method, target) => api.isBodyCut(method, target),
-      refuseBody: (reason, limitBytes) => counted(api.refuseBody(reason, limitBytes)),
+      findJobUrl: (method, target) => api.findJobUrl(method, target),
+      refuseBody: (reason, limitBytes, line) => counted(api.refuseBody(reason, limitBytes, line)),
       failed: (error) => counted(api.failed(error)),
       handle: ({ request, answer, stream, address, upgrade, onAborted }) =>
         this.#context.enter(() =>

@@ -8,8 +8,9 @@ import { routes } from './routes.ts';
 import { badTarget, emptyError, jsonError, pageNotFound, redirect, textError } from './server/answers.ts';
 import { Call, messageOf } from './server/call.ts';
 import { sentenceOf } from './server/errors.ts';
-import type { BodyRefusal, Exchange, Header, HttpAnswer, HttpHandler, HttpRequest } from './server/http.ts';
+import type { BodyRefusal, Exchange, Header, HttpAnswer, HttpHandler, HttpRequest, RequestLine, ServedAddress } from './server/http.ts';
 import type { Failure } from './server/outcomes.ts';
+import { inboundReadiness } from './server/pages.ts';
 import { decodePercent, Query } from './server/query.ts';
 import type { Route } from './server/route.ts';
 import type { Services } from './server/services.ts';
@@ -130,14 +131,14 @@ const isInbound = ({ access }: Route): boolean => access === 'inbound';
 /** Handles the requests to one address of a node. It does no I/O itself: everything it needs comes from `services`. */
 export class Api implements HttpHandler {
   readonly #services: Services;
-  readonly #address: 'api' | 'inbound';
+  readonly #address: ServedAddress;
   readonly #router: Router;
 
-  /** The `inbound` address only serves the inbound routes. */
-  constructor(services: Services, address: 'api' | 'inbound' = 'api', all: readonly Route[] = routes) {
+  /** The `inbound` address only serves the inbound routes, and says whether the server is ready. */
+  constructor(services: Services, address: ServedAddress = 'api', all: readonly Route[] = routes) {
     this.#services = services;
     this.#address = address;
-    this.#router = new Router(services.node.ui, address === 'api' ? all : all.filter(isInbound));
+    this.#router = new Router(services.node.ui, address === 'api' ? all : [...all.filter(isInbound), inboundReadiness]);
   }
 
   bodyLimit(method: string, target: string): number {
@@ -152,25 +153,31 @@ export class Api implements HttpHandler {
     return this.#routeOf(method, target)?.isBodyCut === true;
   }
 
-  #routeOf(method: string, target: string): Route | undefined {
-    const path = decodePercent(splitTarget(target).path, false);
-    const match = path === null ? null : this.#router.match(method, path);
-    return match?.type === 'route' ? match.route : undefined;
+  findJobUrl(method: string, target: string): string | null {
+    const { route, parameters: [secret = ''] = [] } = this.#matchOf(method, target) ?? {};
+    if (route?.jobUrl == null || this.#services.state.isConverting()) return null;
+    return route.jobUrl.find(secret, this.#services);
   }
 
-  refuseBody(reason: BodyRefusal, limitBytes: number): HttpAnswer {
-    switch (reason) {
-      case 'overloaded':
-        return textError('overloaded', 'Too many requests with a body are waiting: try again in a moment.');
-      case 'malformed':
-        return textError('bad_framing', sentenceOf('bad_framing'));
-      case 'too_slow':
-        return textError('body_too_slow', sentenceOf('body_too_slow'));
-      case 'too_large':
-        return textError('body_too_large', `Unable to parse payload: the body is larger than ${limitBytes} bytes.`);
-      default:
-        return assertNever(reason);
-    }
+  #routeOf(method: string, target: string): Route | undefined {
+    return this.#matchOf(method, target)?.route;
+  }
+
+  #matchOf(method: string, target: string): Extract<Match, { type: 'route' }> | undefined {
+    const path = decodePercent(splitTarget(target).path, false);
+    const match = path === null ? null : this.#router.match(method, path);
+    return match?.type === 'route' ? match : undefined;
+  }
+
+  refuseBody(reason: BodyRefusal, limitBytes: number, line: RequestLine): HttpAnswer {
+    const { code, message } = bodyFailure(reason, limitBytes);
+    this.#reportRefusal(line, message);
+    return textError(code, message);
+  }
+
+  #reportRefusal({ method, target }: RequestLine, reason: string): void {
+    const secret = this.findJobUrl(method, target);
+    if (secret !== null) this.#routeOf(method, target)?.jobUrl?.refused(secret, reason, this.#services);
   }
 
   failed(error: unknown): HttpAnswer {
@@ -343,8 +350,10 @@ export class Api implements HttpHandler {
       // server since then.
       if (!hasClient) return;
       const code = this.#services.cluster.leader() === null ? 'no_leader' : 'not_ready';
-      if (isReached) this.#guard(request.exchange, serve);
-      else request.exchange.answer(emptyError(code, messageOf({ code, message: '' }, this.#services.cluster)));
+      if (isReached) return this.#guard(request.exchange, serve);
+      const message = messageOf({ code, message: '' }, this.#services.cluster);
+      this.#reportRefusal(request.exchange.request, message);
+      request.exchange.answer(emptyError(code, message));
     });
   }
 
@@ -373,6 +382,21 @@ export class Api implements HttpHandler {
     const sinceMs = this.#services.cluster.leaderlessSince();
     if (sinceMs !== null) headers.push(['Carillon-No-Leader', 'true'], ['Carillon-No-Leader-Since', secondOf(sinceMs)]);
     return headers;
+  }
+}
+
+function bodyFailure(reason: BodyRefusal, limitBytes: number): Failure {
+  switch (reason) {
+    case 'overloaded':
+      return { code: 'overloaded', message: 'Too many requests with a body are waiting: try again in a moment.' };
+    case 'malformed':
+      return { code: 'bad_framing', message: sentenceOf('bad_framing') };
+    case 'too_slow':
+      return { code: 'body_too_slow', message: sentenceOf('body_too_slow') };
+    case 'too_large':
+      return { code: 'body_too_large', message: `Unable to parse payload: the body is larger than ${limitBytes} bytes.` };
+    default:
+      return assertNever(reason);
   }
 }
 

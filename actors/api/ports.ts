@@ -32,6 +32,7 @@ import { localRules } from '../local-rules.ts';
 import type { ApiConfig, ApiPorts } from './actor.ts';
 import { createOutputFinder } from './outputs/output-finder.ts';
 import type { HttpHandler, HttpServer, HttpServerFactory, HttpServerOptions } from './server/http.ts';
+import { requestLimits } from './server/limits.ts';
 import { NodeServer } from './server/node-server.ts';
 import type { WebFile } from './server/services.ts';
 import { loadUws } from './server/uws-package.ts';
@@ -55,8 +56,13 @@ export function httpServerFactory(
   options: HttpServerOptions = {},
   openFiles = openFileLimit(),
 ): HttpServerFactory {
-  return (handler) => {
-    const { server, packageName } = makeServer(choice, handler, warn, options, connectionLimit(openFiles));
+  return (handler, address = 'api') => {
+    const mostConnections = connectionLimit(openFiles);
+    // uWebSockets.js refuses HTTP/1.0, and closes idle connections before load balancers do.
+    const { server, packageName } =
+      address === 'inbound'
+        ? makeServer('node', handler, warn, { ...options, idleMs: requestLimits.inboundIdleMs }, mostConnections)
+        : makeServer(choice, handler, warn, options, mostConnections);
     let key = '';
     return {
       engine: server.engine,

@@ -3,6 +3,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { loadUws, repackagedUws } from '../../actors/api/server/uws-package.ts';
 import { send } from '../support/api/http-client.ts';
+import { RawSocket } from '../support/api/raw-socket.ts';
 import { freePorts } from '../support/processes/free-ports.ts';
 import { fewThreads, withNode } from '../support/processes/node-process.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
@@ -54,6 +55,21 @@ describe('the HTTP server of a node', () => {
     await withNode({ flags: [fewThreads, `--inbound-addr=127.0.0.1:${port}`] }, async (node) => {
       const request = { method: 'GET', path: '/v1/jobs' };
       expect([(await node.request(request)).status, (await send(port, request)).status]).toEqual([200, 404]);
+    });
+  });
+
+  it('accepts a ping in HTTP/1.0 at --inbound-addr, and keeps idle connections longer than load balancers', async () => {
+    const [port = 0] = await freePorts(1);
+    await withNode({ flags: [fewThreads, `--inbound-addr=127.0.0.1:${port}`] }, async (node) => {
+      const body = JSON.stringify({ name: 'a', schedule: '@daily', heartbeat: {} });
+      await node.request({ method: 'POST', path: '/v1/jobs', body });
+      const { url } = JSON.parse((await node.request({ method: 'POST', path: '/v1/jobs/a/url' })).text);
+      const socket = await RawSocket.open(port);
+      await socket.write(`GET ${new URL(url).pathname} HTTP/1.0\r\nConnection: keep-alive\r\n\r\n`);
+      expect(await socket.outcome()).toBe(200);
+      socket.destroy();
+      const ready = await fetch(`http://127.0.0.1:${port}/health/ready`);
+      expect([ready.status, ready.headers.get('keep-alive')]).toEqual([200, 'timeout=620']);
     });
   });
 

@@ -133,6 +133,10 @@ const receiveWebhook = route('POST /hooks/:secret', {
   // A body that is too large reaches the handler, so that the refusal is listed.
   bodyBytes: limits.deliveryBytes + 1,
   isBodyCut: true,
+  jobUrl: {
+    find: (secret, services) => (findTriggeredJob(services, secret.toLowerCase()) ? secret.toLowerCase() : null),
+    refused: (url, reason, services) => recordRefusal(services, url, 'not_stored', reason),
+  },
   answers: { 200: ['The run is stored, or the delivery needs none.', objectOf(requestProperties)] },
   errors: [
     'run_invalid',

@@ -119,15 +119,23 @@ const pingHeaders: readonly Header[] = [
 ];
 const accepted: HttpAnswer = { status: 200, headers: [['Content-Type', 'text/plain; charset=utf-8']], body: 'OK' };
 
+/** Some clients write UUIDs in upper case. */
+const storedForm = (secret: string): string => (isUuid(secret.toLowerCase()) ? secret.toLowerCase() : secret);
+
+function recordRefusal(services: InboundServices, secret: string, reason: string): void {
+  services.count('inbound_pings_total{outcome="refused"}');
+  if (isUuid(secret) && findJobOfUrl(services.state, secret) !== undefined)
+    services.inbound.record(secret, { atMs: services.nowMs(), outcome: 'refused', reason, event: '', run: null });
+}
+
 function receivePing(call: Call, path: { secret: string; signal?: string }, services: InboundServices): void {
-  const secret = isUuid(path.secret.toLowerCase()) ? path.secret.toLowerCase() : path.secret;
+  const secret = storedForm(path.secret);
   const send = (answer: HttpAnswer): void => call.answer({ ...answer, headers: [...answer.headers, ...pingHeaders] });
-  const refuse = (refusal: Failure, target?: Target): void => {
+  const refuse = (refusal: Failure): void => {
     const reason = call.messageOf(refusal);
     const isUnknown = refusal.code === 'url_not_found';
-    services.count(isUnknown ? 'inbound_unknown_urls_total' : 'inbound_pings_total{outcome="refused"}');
-    if (target?.attempt === null && !isUnknown)
-      services.inbound.record(secret, { atMs: services.nowMs(), outcome: 'refused', reason, event: '', run: null });
+    if (isUnknown) services.count('inbound_unknown_urls_total');
+    else recordRefusal(services, secret, reason);
     send(textError(errorForSender(refusal.code), isUnknown ? 'not found' : reason, reason));
   };
   authenticate(
@@ -136,11 +144,11 @@ function receivePing(call: Call, path: { secret: string; signal?: string }, serv
     (target) => {
       if (!target.ok) return refuse(target.failure);
       // Only right requests use up the capacity of the server, so that a flood doesn't cause their refusal.
-      if (!services.hasCapacity()) return refuse({ code: 'overloaded', message: '' }, target.value);
+      if (!services.hasCapacity()) return refuse({ code: 'overloaded', message: '' });
       const command = commandOf(call, secret, path.signal ?? '', target.value, services);
-      if (!command.ok) return refuse(command.failure, target.value);
+      if (!command.ok) return refuse(command.failure);
       services.writes.submit(command.value, (result) => {
-        if (!result.ok) return refuse(result.failure, target.value);
+        if (!result.ok) return refuse(result.failure);
         services.count('inbound_pings_total{outcome="accepted"}');
         send(accepted);
       });
@@ -159,6 +167,10 @@ const pingRoute = <Suffix extends keyof typeof summaries>(id: string, method: st
     id,
     summary: method === 'POST' ? summaries[suffix] : 'Like POST, without output.',
     query: { rid: { ...text, description: 'A UUID that pairs the start of a run with its end.' } },
+    jobUrl: {
+      find: (secret, services) => (findTarget(services, storedForm(secret)).ok ? storedForm(secret) : null),
+      refused: (secret, reason, services) => recordRefusal(services, secret, reason),
+    },
     ...(method === 'POST' && {
       rawBody: textContent,
       isBodyOptional: true,

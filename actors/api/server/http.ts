@@ -124,15 +124,19 @@ export interface Exchange {
  */
 export type BodyRefusal = 'too_large' | 'too_slow' | 'overloaded' | 'malformed';
 
+export type RequestLine = Pick<HttpRequest, 'method' | 'target'>;
+
 /** Handles the requests that an HTTP server receives. */
 export interface HttpHandler {
   /** Maximum size of the request's body in bytes. 0: the body is discarded. */
   bodyLimit(method: string, target: string): number;
   /** Whether the request may come from the internet. Its body then has lower limits of time and memory. */
   isInbound?(method: string, target: string): boolean;
+  /** Returns the secret part of an inbound request's URL, if a job has this URL. Null for all other requests. */
+  findJobUrl?(method: string, target: string): string | null;
   /** Whether the end of a body that is too long is passed on, instead of refusing the request. */
   isBodyCut?(method: string, target: string): boolean;
-  refuseBody(reason: BodyRefusal, limitBytes: number): HttpAnswer;
+  refuseBody(reason: BodyRefusal, limitBytes: number, line: RequestLine): HttpAnswer;
   /** Returns the response to send if `handle` has thrown an exception. */
   failed(error: unknown): HttpAnswer;
   handle(exchange: Exchange): void;
@@ -143,6 +147,8 @@ export interface HttpServerOptions {
   /** The files of the certificate, if the server uses HTTPS. Null for plain HTTP. */
   readonly tls?: KeyPairPaths | null;
   readonly proxyHeaders?: ProxyHeaders;
+  /** How long a connection may be idle. Only Node's server can change this. */
+  readonly idleMs?: number;
 }
 
 export type ListenOutcome =
@@ -170,4 +176,7 @@ export interface HttpServer {
   close(): void;
 }
 
-export type HttpServerFactory = (handler: HttpHandler) => HttpServer;
+/** `inbound` stands for `--inbound-addr`. */
+export type ServedAddress = 'api' | 'inbound';
+
+export type HttpServerFactory = (handler: HttpHandler, address?: ServedAddress) => HttpServer;

@@ -1,4 +1,4 @@
-import { createServer, type IncomingMessage, type Server, ServerResponse } from 'node:http';
+import { createServer, IncomingMessage, type Server, ServerResponse } from 'node:http';
 import { createServer as createTlsServer, type Server as TlsServer } from 'node:https';
 import { createRequire } from 'node:module';
 import type { AddressInfo, Socket } from 'node:net';
@@ -188,7 +188,25 @@ function answerOfUpgrade(request: IncomingMessage, socket: Duplex): ServerRespon
   return response;
 }
 
-/** Connections without a request are closed after this time, as with uWebSockets.js. */
+const asksForSocket = ({ headers }: IncomingMessage): boolean => headers.upgrade?.toLowerCase() === 'websocket';
+
+/**
+ * Java's client offers an upgrade to HTTP/2 with each request. Node.js doesn't read the body of a request whose property
+ * `upgrade` is true, so here it is only true for WebSockets.
+ */
+class Request extends IncomingMessage {
+  declare isUpgradeOffered: boolean | null;
+
+  get upgrade(): boolean {
+    return this.isUpgradeOffered === true && (this.method === 'CONNECT' || asksForSocket(this));
+  }
+
+  set upgrade(isOffered: boolean | null) {
+    this.isUpgradeOffered = isOffered;
+  }
+}
+
+/** By default, connections without a request are closed after this time, as with uWebSockets.js. */
 const IDLE_TIMEOUT_MS = 12_000;
 /** Time limits for receiving the headers of a request, and the whole request. After that, the request is cancelled. */
 const HEADERS_TIMEOUT_MS = 15_000;
@@ -212,14 +230,15 @@ export class NodeServer implements HttpServer {
   constructor(
     handler: HttpHandler,
     mostConnections: number = openFileLimits.connections,
-    { tls = null, proxyHeaders = defaultProxyHeaders }: HttpServerOptions = {},
+    { tls = null, proxyHeaders = defaultProxyHeaders, idleMs = IDLE_TIMEOUT_MS }: HttpServerOptions = {},
   ) {
     this.#handler = handler;
     this.#tls = tls;
     this.#proxyHeaders = proxyHeaders;
     this.#intake = new RequestIntake(handler);
     const options = {
-      keepAliveTimeout: IDLE_TIMEOUT_MS,
+      IncomingMessage: Request as typeof IncomingMessage,
+      keepAliveTimeout: idleMs,
       headersTimeout: HEADERS_TIMEOUT_MS,
       requestTimeout: REQUEST_TIMEOUT_MS,
       connectionsCheckingInterval: TIMEOUT_CHECK_MS,
@@ -269,18 +288,16 @@ export class NodeServer implements HttpServer {
     this.#sockets.close();
   }
 
-  /** Called for every request that asks for an upgrade, even if the requested protocol is not WebSocket. */
   #serveUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     socket.on('error', () => undefined);
     this.#upgrading.add(socket);
     socket.on('close', () => this.#upgrading.delete(socket));
     const response = answerOfUpgrade(request, socket);
-    const asksForSocket = request.headers.upgrade?.toLowerCase() === 'websocket';
     const upgrade = (listener: WebSocketListener): void => {
       response.detachSocket(socket as Socket);
       this.#sockets.upgrade(request, socket, head, listener);
     };
-    const pending = this.#open(request, response, asksForSocket ? upgrade : null);
+    const pending = this.#open(request, response, upgrade);
     this.#intake.guard(pending, () => this.#receiveUpgrade(request, pending));
   }
 
@@ -300,19 +317,21 @@ export class NodeServer implements HttpServer {
   /** Node.js doesn't parse the body of a request for an upgrade, so such a request is refused if it has one. */
   #receiveUpgrade(request: IncomingMessage, pending: PendingResponse): void {
     const { 'content-length': length = '0', 'transfer-encoding': encoding = '' } = request.headers;
-    if (encoding === '' && Number(length) === 0) this.#intake.handle(pending, headOf(request, this.#proxyHeaders));
-    else pending.answer(this.#handler.refuseBody('malformed', 0), true);
+    const head = headOf(request, this.#proxyHeaders);
+    if (encoding === '' && Number(length) === 0) this.#intake.handle(pending, head);
+    else pending.answer(this.#handler.refuseBody('malformed', 0, head), true);
   }
 
   #receive(request: IncomingMessage, pending: PendingResponse): void {
     const { method = '', url = '' } = request;
     const limitBytes = this.#handler.bodyLimit(method, url);
     const declaredBytes = Number(request.headers['content-length']) || 0;
-    if (this.#intake.refuseDeclared(pending, declaredBytes, limitBytes)) {
+    const line = { method, target: url };
+    if (this.#intake.refuseDeclared(pending, line, declaredBytes, limitBytes)) {
       request.resume();
       return;
     }
-    const body = this.#intake.bodyBuffer(pending, method, url, limitBytes);
+    const body = this.#intake.bodyBuffer(pending, line, limitBytes);
     request.on('data', (chunk: Buffer) => this.#intake.receive(pending, body, chunk));
     const allHeaders = method === 'POST' && this.#handler.isInbound?.(method, url) ? allHeadersOf(request) : undefined;
     const head = () => ({ ...headOf(request, this.#proxyHeaders), allHeaders });

@@ -7,7 +7,7 @@ import type { Call } from './call.ts';
 import { answered, failures, htmlContent, location } from './documentation.ts';
 import type { Header } from './http.ts';
 import { refuse } from './refusals.ts';
-import { route } from './route.ts';
+import { type Route, route } from './route.ts';
 import type { Services, WebFile } from './services.ts';
 
 const page = { tag: 'default', access: 'anybody', needsCurrentState: false, isInterface: true } as const;
@@ -78,6 +78,9 @@ const getReadiness = route('GET /health/ready', {
     return { status: 'ready' } as const;
   },
 });
+
+/** For load balancers that only reach the inbound address. It ignores tokens and host names, as all routes there do. */
+export const inboundReadiness: Route = { ...getReadiness, access: 'inbound' };
 
 /** The page only loads resources from this server, and other pages can't embed it. */
 const policy = [

@@ -5,6 +5,7 @@ import type {
   HttpAnswer,
   HttpHandler,
   HttpRequest,
+  RequestLine,
   WebSocketListener,
 } from './http.ts';
 
@@ -16,9 +17,18 @@ export const limits = {
    */
   discardedBodyBytes: 64 << 20,
   /** Like `bufferedBodyBytes`, for inbound requests. They are counted separately, so that they can't block the API. */
-  bufferedInboundBytes: 64 << 20,
-  /** Time limit for the body of an inbound request. Then the response is 408, and the connection is closed. */
-  inboundBodyMs: 10_000,
+  bufferedInboundBytes: 128 << 20,
+  /** The part of this that the requests to the URL of one job may use, so that they can't block other jobs. */
+  bufferedBytesPerUrl: 48 << 20,
+  /** The same for all unknown URLs together. Their bodies are read too, because this server may not know a new URL yet. */
+  bufferedUnknownUrlBytes: 8 << 20,
+  /**
+   * Time limit for the body of a request to the URL of a job, which may be output that is still being written. Then the
+   * response is 408, and the connection is closed.
+   */
+  inboundBodyMs: 240_000,
+  /** The same for other inbound requests. */
+  unknownUrlBodyMs: 10_000,
 } as const;
 
 /**
@@ -28,8 +38,13 @@ export const limits = {
 const SMALL_BYTES = 1_024;
 const SMALL_TOGETHER = 256;
 
+interface Budget {
+  take(bytes: number): boolean;
+  give(bytes: number): void;
+}
+
 /** Limits the memory for the request bodies of all clients together. */
-class BodyBudget {
+class BodyBudget implements Budget {
   readonly #maxBytes: number;
   #heldBytes = 0;
 
@@ -48,12 +63,39 @@ class BodyBudget {
   }
 }
 
+/** Limits the memory for the bodies of inbound requests, in total and for each URL. */
+class InboundBudget {
+  readonly #total = new BodyBudget(limits.bufferedInboundBytes);
+  /** Only has the URLs whose requests hold memory. */
+  readonly #heldBytes = new Map<string | null, number>();
+
+  /** `url`: null for all URLs that no job has. */
+  of(url: string | null): Budget {
+    const maxBytes = url === null ? limits.bufferedUnknownUrlBytes : limits.bufferedBytesPerUrl;
+    return {
+      take: (bytes) => {
+        const heldBytes = (this.#heldBytes.get(url) ?? 0) + bytes;
+        if (heldBytes > maxBytes || !this.#total.take(bytes)) return false;
+        this.#heldBytes.set(url, heldBytes);
+        return true;
+      },
+      give: (bytes) => {
+        const heldBytes = (this.#heldBytes.get(url) ?? 0) - bytes;
+        this.#total.give(bytes);
+        if (heldBytes === 0) this.#heldBytes.delete(url);
+        else this.#heldBytes.set(url, heldBytes);
+      },
+    };
+  }
+}
+
 /** Collects the body of one request. If it is too large, all of it is discarded or, with `isCut`, its beginning. */
-class BodyBuffer {
+export class BodyBuffer {
+  readonly line: RequestLine;
   readonly limitBytes: number;
-  /** Ends the request if its body is late. */
+  /** Ends an inbound request if its body is late. Undefined for other requests, and when the body has ended. */
   deadline: NodeJS.Timeout | undefined;
-  readonly #budget: BodyBudget;
+  readonly #budget: Budget;
   readonly #isCut: boolean;
   #chunks: Uint8Array[] = [];
   /** Number of small chunks at the end of `#chunks`. */
@@ -62,7 +104,8 @@ class BodyBuffer {
   #discardedBytes = 0;
   #refusal: 'too_large' | 'overloaded' | null = null;
 
-  constructor(limitBytes: number, budget: BodyBudget, isCut: boolean) {
+  constructor(line: RequestLine, limitBytes: number, budget: Budget, isCut: boolean) {
+    this.line = line;
     this.#isCut = isCut;
     this.limitBytes = limitBytes;
     this.#budget = budget;
@@ -118,6 +161,7 @@ class BodyBuffer {
   /** Called when no more of the body is needed. Can be called repeatedly. */
   release(): void {
     clearTimeout(this.deadline);
+    this.deadline = undefined;
     this.#discard();
   }
 
@@ -263,7 +307,7 @@ const NO_BODY = new Uint8Array(0);
 export class RequestIntake {
   readonly #handler: HttpHandler;
   readonly #budget = new BodyBudget(limits.bufferedBodyBytes);
-  readonly #inboundBudget = new BodyBudget(limits.bufferedInboundBytes);
+  readonly #inboundBudget = new InboundBudget();
   #openRequests = 0;
   #drained: (() => void) | null = null;
 
@@ -290,22 +334,24 @@ export class RequestIntake {
   }
 
   /** If the headers announce a body that is far too long, sends an error without reading the body, and returns true. */
-  refuseDeclared(pending: PendingResponse, declaredBytes: number, limitBytes: number): boolean {
+  refuseDeclared(pending: PendingResponse, line: RequestLine, declaredBytes: number, limitBytes: number): boolean {
     if (declaredBytes <= limits.discardedBodyBytes || declaredBytes <= limitBytes) return false;
-    pending.answer(this.#handler.refuseBody('too_large', limitBytes), true);
+    pending.answer(this.#handler.refuseBody('too_large', limitBytes, line), true);
     return true;
   }
 
-  bodyBuffer(pending: PendingResponse, method: string, target: string, limitBytes: number): BodyBuffer {
+  bodyBuffer(pending: PendingResponse, line: RequestLine, limitBytes: number): BodyBuffer {
+    const { method, target } = line;
     const isInbound = this.#handler.isInbound?.(method, target) === true;
     const isCut = isInbound && this.#handler.isBodyCut?.(method, target) === true;
-    const body = new BodyBuffer(limitBytes, isInbound ? this.#inboundBudget : this.#budget, isCut);
+    const url = isInbound && limitBytes > 0 ? (this.#handler.findJobUrl?.(method, target) ?? null) : null;
+    const body = new BodyBuffer(line, limitBytes, isInbound ? this.#inboundBudget.of(url) : this.#budget, isCut);
     pending.onAborted(() => body.release());
     const giveUp = (): void => {
       body.release();
-      pending.answer(this.#handler.refuseBody('too_slow', limitBytes), true);
+      pending.answer(this.#handler.refuseBody('too_slow', limitBytes, line), true);
     };
-    if (isInbound) body.deadline = setTimeout(giveUp, limits.inboundBodyMs);
+    if (isInbound) body.deadline = setTimeout(giveUp, url === null ? limits.unknownUrlBodyMs : limits.inboundBodyMs);
     return body;
   }
 
@@ -317,7 +363,7 @@ export class RequestIntake {
     body.add(chunk);
     if (!body.isEndless) return false;
     body.release();
-    pending.answer(this.#handler.refuseBody(body.refusal ?? 'too_large', body.limitBytes), true);
+    pending.answer(this.#handler.refuseBody(body.refusal ?? 'too_large', body.limitBytes, body.line), true);
     return true;
   }
 
@@ -325,7 +371,7 @@ export class RequestIntake {
   received(pending: PendingResponse, body: BodyBuffer, head: () => RequestHead): void {
     if (!pending.isOpen) return;
     if (body.limitBytes === 0) this.handle(pending, head(), NO_BODY);
-    else if (body.refusal !== null) pending.answer(this.#handler.refuseBody(body.refusal, body.limitBytes));
+    else if (body.refusal !== null) pending.answer(this.#handler.refuseBody(body.refusal, body.limitBytes, body.line));
     else this.handle(pending, head(), body.bytes());
     body.release();
   }

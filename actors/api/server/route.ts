@@ -58,6 +58,15 @@ interface RouteOptions {
   readonly isInterface: boolean;
   /** True if the route rejects a query that can't be decoded. Dkron's own routes ignore the invalid part instead. */
   readonly isQueryStrict: boolean;
+  /** Set if the first parameter of the path is the secret in the URL of a job. */
+  readonly jobUrl: JobUrlRules | null;
+}
+
+interface JobUrlRules {
+  /** Returns the secret in its stored form, or null if no job has it. Called before the body is read. */
+  readonly find: (secret: string, services: Services) => string | null;
+  /** Called if a request is refused before it reaches the handler. */
+  readonly refused: (secret: string, reason: string, services: Services) => void;
 }
 
 /** The parameters in the path of a request, and the state that this server has applied so far. */
@@ -288,6 +297,7 @@ export function route<
     worksWithoutLeader: false,
     isInterface: false,
     isQueryStrict: false,
+    jobUrl: null,
     ...options,
   };
 }

@@ -17,7 +17,7 @@ import type {
 } from './http.ts';
 import { unreadableKey } from './http.ts';
 import { requestLimits } from './limits.ts';
-import { type BodySink, type PendingResponse, RequestIntake, type ResponseTransport } from './request-intake.ts';
+import { type BodyBuffer, type BodySink, type PendingResponse, RequestIntake, type ResponseTransport } from './request-intake.ts';
 
 /** The part of uWebSockets.js that is used here. TypeScript doesn't find the types of the package. */
 export interface Uws {
@@ -111,6 +111,8 @@ export interface UwsResponse {
   onAborted(listener: () => void): UwsResponse;
   /** The memory of the chunk is only valid during the call. */
   onData(listener: (chunk: ArrayBuffer, isLast: boolean) => void): UwsResponse;
+  /** Continues to read the body, and restarts the library's time limit for it. */
+  resume(): void;
   cork(write: () => void): UwsResponse;
   writeStatus(status: string): UwsResponse;
   writeHeader(name: string, value: string): UwsResponse;
@@ -380,20 +382,35 @@ export class UwsServer implements HttpServer {
   #receive(head: Head, response: UwsResponse, pending: PendingResponse): void {
     const limitBytes = this.#handler.bodyLimit(head.method, head.target);
     if (head.body === null) {
-      pending.answer(this.#handler.refuseBody('malformed', limitBytes), true);
+      pending.answer(this.#handler.refuseBody('malformed', limitBytes, head), true);
       return;
     }
-    if (this.#intake.refuseDeclared(pending, head.body.declaredBytes, limitBytes)) return;
+    if (this.#intake.refuseDeclared(pending, head, head.body.declaredBytes, limitBytes)) return;
     if (limitBytes === 0 && !head.body.isExpected) {
       this.#intake.handle(pending, headOf(head));
       return;
     }
-    const body = this.#intake.bodyBuffer(pending, head.method, head.target, limitBytes);
+    const body = this.#intake.bodyBuffer(pending, head, limitBytes);
+    waitForBody(response, pending, body);
     response.onData((chunk, isLast) => {
       const isAnswered = this.#intake.receive(pending, body, new Uint8Array(chunk));
       if (isLast && !isAnswered) this.#intake.received(pending, body, () => headOf(head));
     });
   }
+}
+
+/** The library's time limit is 10 seconds, but it counts in steps of 4. */
+const RESUME_MS = 3_000;
+
+/** The library closes a connection whose body arrives slowly, even if the body has a longer time limit of its own. */
+function waitForBody(response: UwsResponse, pending: PendingResponse, body: BodyBuffer): void {
+  if (body.deadline === undefined) return;
+  const resume = (): void => {
+    if (!pending.isOpen || body.deadline === undefined) return;
+    response.resume();
+    waitForBody(response, pending, body);
+  };
+  setTimeout(resume, RESUME_MS).unref();
 }
 
 const headOf = ({ method, target, headers, allHeaders }: Head) => ({ method, target, headers, allHeaders });

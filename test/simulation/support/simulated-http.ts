@@ -184,7 +184,7 @@ class SimulatedServer implements HttpServer {
       onAborted: (listener) => open.abortListeners.push(listener),
     };
     if (limitBytes > 0 && body.length > limitBytes) {
-      this.#answer(open, this.#handler.refuseBody('too_large', limitBytes));
+      this.#answer(open, this.#handler.refuseBody('too_large', limitBytes, exchange.request));
     } else {
       this.#handler.handle(exchange);
     }

@@ -75,7 +75,7 @@ export class HttpApi {
     const { api } = this.harness;
     return {
       bodyLimit: (method, target) => api.bodyLimit(method, target),
-      refuseBody: (reason, limit) => api.refuseBody(reason, limit),
+      refuseBody: (reason, limit, line) => api.refuseBody(reason, limit, line),
       failed: (error) => api.failed(error),
       handle: (exchange) => {
         this.harness.clearCaches();

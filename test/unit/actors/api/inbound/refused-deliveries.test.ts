@@ -45,6 +45,14 @@ describe('an authentic webhook', () => {
     expect([world.warnings, world.counts.get('inbound_webhooks_total{outcome="refused"}')]).toEqual([['refused a webhook'], 1]);
   });
 
+  it('is known by its URL before its body is read, and is a problem if that is refused', () => {
+    const world = new World();
+    const urls = [world.path, '/hooks/5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278'];
+    expect(urls.map((url) => world.api.findJobUrl('POST', url))).toEqual([world.path.slice('/hooks/'.length), null]);
+    for (const target of urls) world.api.refuseBody('too_slow', 1, { method: 'POST', target });
+    expect(world.titles()).toEqual([expect.stringContaining('did not arrive in time')]);
+  });
+
   it('that is refused becomes a problem as soon as that can be stored, and stays one for a day', () => {
     const world = new World();
     expect(world.deliver('right', 'x'.repeat(hookLimits.deliveryBytes + 1))).toBe(413);

@@ -1,3 +1,4 @@
+import { onlyInFull } from '../../../../support/sample.ts';
 import { connect, createServer } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { httpServerFactory } from '../../../../../actors/api/ports.ts';
@@ -27,6 +28,8 @@ const text = (status: number, body: string): HttpAnswer => ({
   body,
 });
 
+const UPLOAD_BYTES = 4 << 20;
+
 /** Responds with a summary of the request. Some paths cause errors, streams or delays instead. */
 class EchoHandler implements HttpHandler {
   readonly failures: unknown[] = [];
@@ -38,11 +41,16 @@ class EchoHandler implements HttpHandler {
 
   bodyLimit(_method: string, target: string): number {
     if (target === '/throw-early') throw new Error('early');
+    if (target.startsWith('/upload')) return UPLOAD_BYTES;
     return target.startsWith('/body') ? LIMIT : 0;
   }
 
   isInbound(_method: string, target: string): boolean {
     return target.endsWith('/inbound');
+  }
+
+  findJobUrl(_method: string, target: string): string | null {
+    return target.includes('/job') ? target : null;
   }
 
   isBodyCut(_method: string, target: string): boolean {
@@ -145,7 +153,7 @@ describe.each(engines)('HTTP server on %s', (engine, make) => {
     await waitUntil(() => new Set(begun.mock.calls.map(([, target]) => target)).size === 2, {
       what: 'both requests have begun',
     });
-    const deadlines = timers.mock.calls.filter(([, delayMs]) => delayMs === limits.inboundBodyMs);
+    const deadlines = timers.mock.calls.filter(([, delayMs]) => delayMs === limits.unknownUrlBodyMs);
     timers.mockRestore();
     for (const [expire] of deadlines) expire();
     await waitUntil(() => inbound.closed, { what: 'the inbound connection is closed' });
@@ -153,6 +161,49 @@ describe.each(engines)('HTTP server on %s', (engine, make) => {
     await other.write('cd');
     expect(await other.outcome()).toBe(200);
     other.destroy();
+  });
+
+  it.each([
+    ['unknown', limits.bufferedUnknownUrlBytes],
+    ['job-a', limits.bufferedBytesPerUrl],
+  ])('accepts a body for a job while unfinished uploads to %s hold all of their memory', async (url, maxBytes) => {
+    const upload = async (to: string) =>
+      (await send(port, { method: 'POST', path: `/upload/${to}/inbound`, body: 'x'.repeat(1_000) })).status;
+    const unfinished = await Promise.all(Array.from({ length: maxBytes / UPLOAD_BYTES }, () => RawSocket.open(port)));
+    const head = `POST /upload/${url}/inbound HTTP/1.1\r\nHost: h\r\nContent-Length: ${UPLOAD_BYTES}\r\n\r\n`;
+    for (const socket of unfinished) await socket.write(head + 'x'.repeat(UPLOAD_BYTES - 1));
+    await waitUntil(async () => (await upload(url)) === 503, { what: 'the uploads hold their memory' });
+    expect(await upload('job-b')).toBe(200);
+    for (const socket of unfinished) socket.destroy();
+    await waitUntil(async () => (await upload(url)) === 200, { what: 'the memory is free again' });
+  });
+
+  it("accepts bodies from Java's client, which offers an upgrade to HTTP/2", async () => {
+    const socket = await RawSocket.open(port);
+    const head = 'POST /body HTTP/1.1\r\nHost: h\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAEAAEAA';
+    await socket.write(`${head}\r\nContent-Length: 5\r\n\r\nfi`);
+    await socket.write('rst');
+    await waitUntil(() => socket.received.endsWith('POST /body 5 first'), { what: 'the first response' });
+    await socket.write(`${head}\r\nTransfer-Encoding: chunked\r\n\r\n6\r\nsecond\r\n0\r\n\r\n`);
+    await waitUntil(() => socket.received.endsWith('POST /body 6 second'), { what: 'the second response' });
+    socket.destroy();
+  });
+
+  it('waits longer for a body at the URL of a job than for one at an unknown URL', { ...onlyInFull, timeout: 60_000 }, async () => {
+    const begin = async (url: string): Promise<RawSocket> => {
+      const socket = await RawSocket.open(port);
+      await socket.write(`POST /body/${url}/inbound HTTP/1.1\r\nHost: h\r\nContent-Length: 4\r\n\r\nab`);
+      return socket;
+    };
+    const known = await begin('job');
+    // Two of these time limits in a row are longer than that of uWebSockets.js.
+    for (const url of ['first', 'second']) {
+      const unknown = await begin(url);
+      await waitUntil(() => unknown.closed, { what: 'the other request is refused', deadlineMs: 25_000 });
+    }
+    await known.write('cd');
+    expect(await known.outcome()).toBe(200);
+    known.destroy();
   });
 
   it('passes on the end of an inbound body that is too long, if the route wants that', async () => {

@@ -47,10 +47,18 @@ describe.each(['api', 'inbound'] as const)('an inbound route at the %s address',
 });
 
 describe('the inbound address', () => {
+  it('says whether the server is ready, without a token and for any host name', () => {
+    const harness = Object.assign(serving('inbound'), { asksForTokens: true });
+    const headers = { host: 'jobs.example.com', authorization: 'Bearer wrong' };
+    expect(textOf(harness.send('GET', '/health/ready', { headers }))).toBe('{"status":"ready"}');
+    harness.services.cluster.isReady = () => false;
+    expect(harness.send('GET', '/health/ready').status).toBe(503);
+  });
+
   it('serves no other route, and reads no body for one', () => {
     const harness = serving('inbound');
     const served = routes
-      .filter(({ access }) => access !== 'inbound')
+      .filter(({ access, pattern }) => access !== 'inbound' && pattern !== '/health/ready')
       .map(({ method, pattern }) => [method, pattern.replace(/:\w+|\*/g, 'x')] as const)
       .filter((request) => harness.send(...request).status !== 404 || harness.api.bodyLimit(...request) > 0);
     expect(served).toEqual([]);

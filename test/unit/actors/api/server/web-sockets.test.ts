@@ -167,7 +167,7 @@ describe.each(engines)('WebSockets on %s', (engine, make) => {
   it.each([
     ['another protocol', 'Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c', '426'],
     ['no WebSocket key', 'Connection: Upgrade\r\nUpgrade: websocket', '4\\d\\d'],
-    ['a body', 'Connection: Upgrade\r\nUpgrade: h2c\r\nContent-Length: 5', '4\\d\\d'],
+    ['a body', 'Connection: Upgrade\r\nUpgrade: websocket\r\nContent-Length: 5', '4\\d\\d'],
   ])('are not opened for a request with %s', async (_what, lines, status) => {
     const socket = await RawSocket.open(port);
     await socket.write(`GET /x HTTP/1.1\r\nHost: a\r\nSec-WebSocket-Version: 13\r\n${lines}\r\n\r\nhello`);
