@@ -365,7 +365,7 @@ function setVersion(
   }
   const job: SubmittedJob = { ...version, id: '' };
   const deleted = stored === undefined ? removed : undefined;
-  services.writes.setJob(job, computeNextRun(services, job), done, replaces, deleted?.id || undefined);
+  services.writes.setJob(job, computeNextRun(services, job), done, replaces, deleted);
 }
 
 /**

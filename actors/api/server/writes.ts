@@ -4,7 +4,7 @@ import type { Context } from '../../../src/runtime/types.ts';
 import type { AccessChange } from '../../../src/state/access/access.ts';
 import type { Requester } from '../../../src/state/access/records.ts';
 import type { ImportItem } from '../../../src/state/backups/command-fields.ts';
-import { definitionChecksum } from '../../../src/state/jobs/job-changes.ts';
+import { definitionChecksum, type JobIdentity, restoredFields } from '../../../src/state/jobs/job-changes.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { CommandResult, ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
@@ -42,9 +42,9 @@ export interface Writes {
   recordAuditEntry(action: string, about: string): void;
   /**
    * `replaces`: the stored job that the client's change is based on. If somebody else has changed the job since then,
-   * nothing is changed, and the error is `job_changed`. `jobId`: the permanent ID of a deleted job that is restored.
+   * nothing is changed, and the error is `job_changed`. `deleted`: the deleted job that is restored.
    */
-  setJob(job: SubmittedJob, next: Instant | null, done: Done<null>, replaces?: JobRecord, jobId?: string): void;
+  setJob(job: SubmittedJob, next: Instant | null, done: Done<null>, replaces?: JobRecord, deleted?: JobIdentity): void;
   /**
    * Deletes a job and returns it. With `stopsRunning`, its running executions are stopped. Otherwise they continue, and
    * are listed until they end.
@@ -183,10 +183,10 @@ export class ActorWrites<Message> implements Writes {
     this.#pacer.check();
   }
 
-  setJob(job: SubmittedJob, next: Instant | null, done: Done<null>, replaces?: JobRecord, jobId?: string): void {
+  setJob(job: SubmittedJob, next: Instant | null, done: Done<null>, replaces?: JobRecord, deleted?: JobIdentity): void {
     const nowMs = this.#context.wallNow();
     const former = replaces === undefined ? {} : { replaces: definitionChecksum(replaces) };
-    const restored = jobId === undefined ? {} : { jobId };
+    const restored = deleted === undefined ? {} : restoredFields(deleted);
     this.#propose({ type: 'setJob', nowMs, job, next, ...former, ...restored }, doneOf, done);
   }
 

@@ -1,3 +1,5 @@
+import type { JobIdentity } from '../jobs/job-changes.ts';
+import { release09Level } from '../machine/command-levels.ts';
 import type { JobName } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
@@ -13,6 +15,18 @@ export function moveInbound(ledger: Ledger, job: JobRecord, from: JobName): void
   for (const due of overlay.table('pings').get(job.name)?.waiting ?? []) awaitPing(ledger, job.name, due);
   for (const attempt of runs.openRunsOf(job).flatMap((run) => runs.executionsOf(run)))
     if (attempt.awaitsUntilMs !== undefined) awaitResult(ledger, attempt, attempt.awaitsUntilMs);
+}
+
+/** Returns what is stored with a job when it is deleted. Servers of release 0.8 wouldn't restore its URL. */
+export function identityOf(ledger: Ledger, job: JobName): JobIdentity {
+  const id = ledger.idOf(job);
+  const url = ledger.hasRules(release09Level) ? ledger.overlay.table('jobUrls').get(job) : undefined;
+  return url === undefined ? { id } : { id, url };
+}
+
+/** Gives a restored job its former URL, unless another job has got it in the meantime. */
+export function restoreUrl({ overlay }: Ledger, job: JobName, secret: string): void {
+  if (overlay.table('urlJobs').get(secret) === undefined) putUrl(overlay, job, secret);
 }
 
 /** Called before a job is deleted. Deadlines of attempts that no longer exist are dropped when they pass. */

@@ -1,3 +1,5 @@
+import { identityOf } from '../inbound/job-records.ts';
+import { restoredFields } from './job-changes.ts';
 import { type LogIndex, type WallMs, wallNs } from '../../common/units.ts';
 import { storedTextOf } from '../conversion/previous-reasons.ts';
 import type { Change } from '../machine/changes.ts';
@@ -105,13 +107,13 @@ function changeJob(
     return { problem: storedTextOf(fate.reason) + advice };
   }
   if (change.action === 'delete') {
-    const id = ledger.idOf(name);
+    const identity = identityOf(ledger, name);
     const obstacle = ledger.changes.findRestoreObstacle(job, change.id);
     if (obstacle !== null)
       return { problem: `${obstacle}, so this could not be undone. To delete the job anyway: carillon jobs delete` };
     const result = applyDeleteJob(ledger, name, 'kept', out);
     if (result.type === 'refused') return { problem: result.message };
-    ledger.changes.deletedInBulk(index, position, change, { job, id });
+    ledger.changes.deletedInBulk(index, position, change, { job, ...identity });
     return 'changed';
   }
   if (change.action === 'change' || change.action === 'revert') {
@@ -148,8 +150,7 @@ function restorer(
     const found = deleted.get(name);
     if (found === undefined || ledger.job(name) !== undefined) return 'unneeded';
     const job = { ...readVersion(found.record.former), id: '' };
-    const restored = found.record.id === '' ? {} : { jobId: found.record.id };
-    const result = applySetJob(ledger, { nowMs, job, next, ...restored }, out, index);
+    const result = applySetJob(ledger, { nowMs, job, next, ...restoredFields(found.record) }, out, index);
     if (result.type === 'refused') return { problem: result.message };
     ledger.changes.restored(found.key);
     return 'changed';

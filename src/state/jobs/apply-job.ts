@@ -17,7 +17,7 @@ import type { CalendarRule } from '../../schedule/calendars.ts';
 import { isDueAfterEnd } from '../../schedule/kinds.ts';
 import { awaitResult } from '../inbound/deadlines.ts';
 import { catchupOf } from '../inbound/grace.ts';
-import { forgetInbound } from '../inbound/job-records.ts';
+import { forgetInbound, restoreUrl } from '../inbound/job-records.ts';
 import type { Change, JobChange, JobSchedule } from '../machine/changes.ts';
 import { type CommandResult, DONE, type Refused, refused } from '../machine/command-results.ts';
 import { type Ledger, recountJob } from '../machine/ledger.ts';
@@ -103,6 +103,7 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   const how = stored === undefined ? 'created' : 'updated';
   putAndNotify(ledger, isRepaired ? recountJob(ledger, job) : job, how, out, command.encodedDefinition);
   ledger.identifyJob(job.name, command.nowMs, command.jobId);
+  if (stored === undefined && command.url !== undefined) restoreUrl(ledger, job.name, command.url);
   if (stored === undefined && isRestored) deriveFromPastRuns(ledger, job.name, command.nowMs);
   const [oldParents, parents] = [stored === undefined ? [] : parentsOf(stored), parentsOf(job)];
   for (const parent of oldParents) if (!parents.includes(parent)) removeChild(ledger, parent, job.name);

@@ -16,7 +16,10 @@ const replaces = later(amount());
 /** The permanent ID of a deleted job that is restored. */
 const jobId = later(text());
 
-export const setJobFields = record({ nowMs: wallMs, job: submittedJob, next, replaces, jobId });
+/** The secret in the URL of that job. Deleted jobs only keep it when all servers can read this field. */
+const url = later(text());
+
+export const setJobFields = record({ nowMs: wallMs, job: submittedJob, next, replaces, jobId, url });
 export type SetJob = Static<typeof setJobFields> & EncodedDefinition;
 
 /** Returns the bytes of the job's definition. The cursor must be at the fields of a `setJob` command. */

@@ -23,6 +23,8 @@ export const deletedJobRecord = record({
   bulkChange: later(text(), ''),
   /** The job's permanent ID. Empty if an earlier release has deleted the job. */
   id: later(text(), ''),
+  /** The secret in its URL. Undefined if it had none. */
+  url: later(text()),
 });
 export type DeletedJobRecord = Static<typeof deletedJobRecord>;
 

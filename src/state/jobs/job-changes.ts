@@ -23,10 +23,18 @@ interface StoredDeletion {
   readonly record: DeletedJobRecord;
 }
 
-/** A job before a change, and its permanent ID, which is only needed if the change deletes the job. */
-interface FormerJob {
+/** What a deleted job gets back when it is restored: its permanent ID, and the secret in its URL. */
+export type JobIdentity = Pick<DeletedJobRecord, 'id' | 'url'>;
+
+/** Returns the fields of a `setJob` command that restores this job. */
+export const restoredFields = ({ id, url }: JobIdentity): { readonly jobId?: string; readonly url?: string } => ({
+  ...(id === '' ? {} : { jobId: id }),
+  ...(url === undefined ? {} : { url }),
+});
+
+/** A job before a change. Its identity is only needed if the change deletes the job. */
+interface FormerJob extends JobIdentity {
   readonly job: JobRecord | undefined;
-  readonly id: string;
 }
 type DeletedJobsSize = Static<typeof deletedJobsSize>;
 
@@ -131,13 +139,13 @@ export class JobChangeLedger {
   changed(
     index: LogIndex,
     by: Requester,
-    { job: before, id }: FormerJob,
+    { job: before, id, url }: FormerJob,
     after: JobRecord | undefined,
     bulkChange = '',
   ): void {
     if (after === undefined) {
       if (before === undefined) return;
-      this.#keepDeleted(changeKey(index), { name: before.name, by, former: deletedText(before), bulkChange, id });
+      this.#keepDeleted(changeKey(index), { name: before.name, by, former: deletedText(before), bulkChange, id, ...(url === undefined ? {} : { url }) });
       return;
     }
     // New jobs aren't recorded here, to keep large imports fast. The audit log contains who created them.
@@ -170,10 +178,10 @@ export class JobChangeLedger {
     index: LogIndex,
     position: number,
     { id: bulkChange, by }: Pick<BulkChange, 'id' | 'by'>,
-    { job, id }: { readonly job: JobRecord; readonly id: string },
+    { job, ...identity }: JobIdentity & { readonly job: JobRecord },
   ): void {
     const key = `${changeKey(index)}\0${String(position).padStart(8, '0')}`;
-    this.#keepDeleted(key, { name: job.name, by, former: deletedText(job), bulkChange, id });
+    this.#keepDeleted(key, { name: job.name, by, former: deletedText(job), bulkChange, ...identity });
   }
 
   /**

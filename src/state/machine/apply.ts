@@ -1,4 +1,5 @@
 import { type LogIndex, type WallMs, type WallNs, wallMsOf, wallNsOf } from '../../common/units.ts';
+import { identityOf } from '../inbound/job-records.ts';
 import { abandonRuns } from '../conversion/abandon-runs.ts';
 import { continueDeliveries } from '../inbound/release-deliveries.ts';
 import { jobSchedule } from '../jobs/apply-job.ts';
@@ -37,7 +38,7 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
   const former = (command.keepsFormer === true ? jobs(command, ledger) : []).map((name) => ({
     name,
     job: ledger.job(name),
-    id: ledger.idOf(name),
+    ...identityOf(ledger, name),
   }));
   // Without a token, the name of the user is `local`.
   ledger.requester = command.by === undefined || command.by.who === 'local' ? '' : command.by.who;

@@ -39,7 +39,7 @@ import { SecretKeys } from '../../../src/security/secret-keys.ts';
 import type { ImportItem } from '../../../src/state/backups/command-fields.ts';
 import type { InboundRequest } from '../../../src/state/inbound/requests.ts';
 import { ScheduleRules } from '../../../src/state/jobs/definition/schedule-rules.ts';
-import { definitionChecksum } from '../../../src/state/jobs/job-changes.ts';
+import { definitionChecksum, restoredFields } from '../../../src/state/jobs/job-changes.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { CommandResult, ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
@@ -472,11 +472,11 @@ export class ApiHarness {
     const writes: Writes = {
       onBehalfOf: () => writes,
       recordAuditEntry: () => undefined,
-      setJob: (job, next, done, replaces, jobId) => {
+      setJob: (job, next, done, replaces, deleted) => {
         const failure = this.#takeFailure();
         const basis = {
           ...(replaces === undefined ? {} : { replaces: definitionChecksum(replaces) }),
-          ...(jobId === undefined ? {} : { jobId }),
+          ...(deleted === undefined ? {} : restoredFields(deleted)),
         };
         const result =
           failure === null
