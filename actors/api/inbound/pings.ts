@@ -1,3 +1,5 @@
+import { parseSuccessCodes } from '../../../src/state/jobs/definition/shell-config.ts';
+import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';
 import { type ExecutionId, jobName, nodeOf, stampOf, wallNsOf } from '../../../src/common/units.ts';
 import { text } from '../../../src/encoding/json-schema.ts';
 import { isResultTokenOf, readResultToken } from '../../../src/security/result-tokens.ts';
@@ -46,15 +48,34 @@ interface Signal {
 const LARGEST_EXIT_CODE = 255;
 
 /** `suffix`: the part of the path after the secret. `status`: the parameter with which clients of Uptime Kuma report a failure. */
-function readSignal(suffix: string, status: string): Result<Signal> {
+function readSignal(suffix: string, status: string, { heartbeat }: JobRecord): Result<Signal> {
   const ok = (value: Signal): Result<Signal> => ({ ok: true, value });
   if (suffix === 'start' || suffix === 'log') return ok({ kind: suffix, error: '' });
   if (!/^(?:fail|[0-9]*)$/.test(suffix)) return failure('url_not_found');
-  const exitCode = suffix === 'fail' ? 0 : Number(suffix);
-  if (exitCode > LARGEST_EXIT_CODE)
+  const exitCode = suffix === 'fail' || suffix === '' ? null : Number(suffix);
+  if (exitCode !== null && exitCode > LARGEST_EXIT_CODE)
     return failure('ping_invalid', `the exit code must be at most ${LARGEST_EXIT_CODE}`);
-  if (exitCode > 0) return ok({ kind: 'end', error: `exit status ${exitCode}`, exitCode });
+  if (exitCode !== null && !isSuccessCode(exitCode, heartbeat?.successCodes ?? []))
+    return ok({ kind: 'end', error: `exit status ${exitCode}`, exitCode });
   return ok({ kind: 'end', error: suffix === 'fail' || status.toLowerCase() === 'down' ? 'reported a failure' : '' });
+}
+
+function isSuccessCode(exitCode: number, successCodes: readonly string[]): boolean {
+  const parsed = parseSuccessCodes(successCodes.join());
+  return parsed.ok && parsed.codes.has(exitCode);
+}
+
+/** Clients of Uptime Kuma send their text as `msg`. A script may print its own URL, which viewers must not learn. */
+function outputOf({ query, request }: Call, secret: string): Uint8Array {
+  const message = query.get('msg') ?? '';
+  const given = Buffer.concat([encodeText(message === '' ? '' : `${message}\n`), request.body]);
+  return withoutSecret(given, secret).subarray(-limits.pingBytes);
+}
+
+/** In Latin-1, each byte is one character, so bytes that aren't valid UTF-8 stay as they are. */
+function withoutSecret(output: Buffer, secret: string): Buffer {
+  const pattern = new RegExp(secret.replace(/\W/g, '\\$&'), 'gi');
+  return Buffer.from(output.toString('latin1').replace(pattern, HIDDEN), 'latin1');
 }
 
 function reportOf(job: string, { error, exitCode }: Signal, output: Uint8Array): Report {
@@ -91,7 +112,7 @@ function findTarget(services: InboundServices, secret: string): Result<Target> {
 function commandOf(call: Call, secret: string, suffix: string, { job, attempt }: Target, services: InboundServices) {
   const { query, request } = call;
   const nowMs = services.nowMs();
-  const signal = readSignal(suffix, query.get('status') ?? '');
+  const signal = readSignal(suffix, query.get('status') ?? '', job);
   if (!signal.ok) return signal;
   const { kind } = signal.value;
   const rid = (query.get('rid') ?? '').toLowerCase();
@@ -101,10 +122,11 @@ function commandOf(call: Call, secret: string, suffix: string, { job, attempt }:
     return failure('post_only', `the job only accepts POST, but the ping used ${request.method}`);
   const { requests, bytes } = services.inbound.allowancesOf(secret, 'ping');
   if (!requests.tryTake(1, nowMs)) return failure('too_many_requests', TOO_MANY_REQUESTS);
-  const isWhole = bytes.tryTake(request.body.length, nowMs);
+  const output = outputOf(call, secret);
+  const isWhole = bytes.tryTake(output.length, nowMs);
   if (!isWhole && kind === 'log') return failure('too_many_requests', TOO_MANY_BYTES);
   // A start or an end isn't refused for its output, because that would cause a false alarm.
-  const report = reportOf(job.name, signal.value, request.body.subarray(isWhole ? 0 : -limits.shortPingBytes));
+  const report = reportOf(job.name, signal.value, output.subarray(isWhole ? 0 : -limits.shortPingBytes));
   const nowNs = wallNsOf(nowMs);
   const value: Command =
     attempt === null
@@ -165,8 +187,8 @@ const pingRoute = <Suffix extends keyof typeof summaries>(id: string, method: st
   route(`${method} /ping/:secret${suffix}` as `${string} /ping/:secret`, {
     ...inboundOptions,
     id,
-    summary: method === 'POST' ? summaries[suffix] : 'Like POST, without output.',
-    query: { rid: { ...text, description: 'A UUID that pairs the start of a run with its end.' } },
+    summary: method === 'POST' ? summaries[suffix] : 'Like POST, without a body.',
+    query: { rid: { ...text, description: 'A UUID that pairs the start of a run with its end.' }, status: { ...text, description: '`down` reports a failure.' }, msg: { ...text, description: 'The first line of the output.' } },
     jobUrl: {
       find: (secret, services) => (findTarget(services, storedForm(secret)).ok ? storedForm(secret) : null),
       refused: (secret, reason, services) => recordRefusal(services, secret, reason),

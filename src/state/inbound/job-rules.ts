@@ -1,5 +1,6 @@
 import { goDurationMs } from '../../encoding/go-text.ts';
 import type { JobDraft } from '../jobs/definition/job-json.ts';
+import { parseSuccessCodes } from '../jobs/definition/shell-config.ts';
 import { keyOf } from '../jobs/job-fields.ts';
 import { declarationError, findParameterWithoutValue, paramsOf } from '../jobs/params.ts';
 import { listIn } from './conditions.ts';
@@ -40,6 +41,8 @@ function heartbeatError(job: JobDraft): KeyError {
       'latest_only',
       "Carillon can't repeat the runs of a heartbeat, so only the latest one counts: remove latest_only",
     ];
+  const codes = parseSuccessCodes(job.heartbeat.successCodes?.join() ?? '');
+  if (!codes.ok) return ['heartbeat.success_codes', `heartbeat.success_codes ${codes.error}`];
   const isLimited = job.concurrency !== '' && job.concurrency !== 'allow';
   const property = notForHeartbeats.find((one) => isSet(job[one])) ?? (isLimited ? 'concurrency' : undefined);
   if (property === undefined) return null;

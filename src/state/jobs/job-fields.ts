@@ -563,6 +563,13 @@ export const jobFields: Fields = {
           about: 'how long after its start ping a run must end',
         },
         postOnly: { type: flag, default: false, about: 'refuses pings with GET and HEAD, such as link previews' },
+        successCodes: {
+          type: texts,
+          default: null,
+          isLater: true,
+          unset: '`0`',
+          about: 'the exit codes in pings that count as success',
+        },
       },
     },
     unset: '',

@@ -101,6 +101,7 @@ export interface Heartbeat {
   /** How long a run may take after its start ping. */
   readonly timeout: string;
   readonly postOnly?: boolean;
+  readonly successCodes?: readonly string[] | null;
 }
 
 /** How senders of webhooks prove who they are. With `url`, the secret in the URL is enough. */

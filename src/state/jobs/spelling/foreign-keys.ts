@@ -154,7 +154,7 @@ export function describeUnknownKey(key: string, executor: string): string {
       ...Object.keys(shortKeys),
       ...(configKeys.get(executor) ?? []),
     ]);
-    const meant = innerKeys.get(plain(key)) ?? nearest;
+    const meant = (Object.hasOwn(shortKeys, key) ? undefined : innerKeys.get(plain(key))) ?? nearest;
     const advice = meant === undefined ? 'docs/api/jobs.md lists all keys of a job' : `did you mean ${meant}?`;
     return `unknown key ${JSON.stringify(key)}: ${advice}`;
   }

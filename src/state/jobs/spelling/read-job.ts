@@ -62,6 +62,7 @@ export function readJob(given: JsonObject): ReadJob {
   for (const [key, value] of undecided) {
     const name = settingName(executor, key);
     if (name !== undefined) add(key, { executor_config: { [name]: value } });
+    else if (job.has('heartbeat') && plain(key) === 'successcodes') add(key, { heartbeat: { success_codes: value } });
     else problems.push(describeUnknownKey(key, executor));
   }
   const scriptKey = others.find(([key]) => ['script', 'run'].includes(plain(key)) && !ignored.includes(key))?.[0];

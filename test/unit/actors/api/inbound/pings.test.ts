@@ -1,3 +1,4 @@
+import { contentOfText } from '../../../../../src/cli/jobs/apply/job-files.ts';
 import { describe, expect, it, vi } from 'vitest';
 import { Api } from '../../../../../actors/api/api.ts';
 import { limits as pingLimits } from '../../../../../actors/api/inbound/pings.ts';
@@ -29,6 +30,30 @@ describe('a ping', () => {
     expect(world.results).toEqual(['success: ']);
   });
 
+  it.each([
+    ['heartbeat: { success_codes: [0, 1] }', ['success', 'success', 'failed', 'success']],
+    ['heartbeat: {}\nsuccess_codes: 0,1', ['success', 'success', 'failed', 'success']],
+    ['heartbeat: { success_codes: 1 }', ['failed', 'success', 'failed', 'success']],
+  ])('counts as a success if its exit code is in %j', (keys, outcomes) => {
+    const [job = {}] = contentOfText(`name: a\nschedule: "@daily"\n${keys}`, false).jobs;
+    const world = new InboundWorld(job);
+    for (const suffix of ['/0', '/1', '/2', '']) world.post(suffix, `ping to ${suffix}`);
+    expect(world.results.map((result) => result.split(':')[0])).toEqual(outcomes);
+  });
+
+  it('can only have success codes that are exit codes', () => {
+    const body = JSON.stringify({ name: 'b', schedule: '@daily', heartbeat: { success_codes: ['256'] } });
+    expect(textOf(heartbeat().send('POST', '/v1/jobs', { body }))).toContain('must be exit codes from 0 to 255');
+  });
+
+  it('that contains its own URL is stored without the secret, and with all other bytes', () => {
+    const world = heartbeat();
+    const body = Buffer.from(`+ curl ${world.path} \xff ${world.path.toUpperCase()}`, 'latin1');
+    world.post(`?msg=${encodeURIComponent(world.path)}`, body);
+    const outputs = world.state.executions('a').map((one) => Buffer.from(world.state.reader.output(one)).toString('latin1'));
+    expect(outputs).toEqual(['/ping/***\n+ curl /ping/*** \xff /PING/***']);
+  });
+
   it('only needs capacity of the server if its URL is right', () => {
     const world = heartbeat();
     world.hasRoom = false;
@@ -42,6 +67,7 @@ describe('a ping', () => {
     ['/start/', 'running: text'],
     ['/fail', 'failed: reported a failure\ntext'],
     ['?status=down', 'failed: reported a failure\ntext'],
+    ['?status=down&msg=disk+is%20full', 'failed: reported a failure\ndisk is full\ntext'],
     ['/0?status=DOWN', 'failed: reported a failure\ntext'],
     ['/255', 'failed: exit status 255\ntext'],
   ])('to %s is stored with its body', (suffix, result) => {
