@@ -20,6 +20,15 @@ const ERASE_WHOLE_LINE = '\x1b[2K';
 export const toPlainText = (text: string): string =>
   lineStarts.test(text) ? text.split('\n').map(toPlainLine).join('\n') : text.replace(escapes, '');
 
+// biome-ignore lint/suspicious/noControlCharactersInRegex: it is meant to match control characters
+const colour = /^\x1b\[[\d;:]*m$/;
+/** Some terminals also obey the control characters of Latin-1. */
+const c1Controls = /[\x80-\x9f]/g;
+
+/** Removes the escape sequences and control characters of a text, except for colours, tabs and the ends of lines. */
+export const withOnlyColours = (text: string): string =>
+  text.replace(escapes, (found) => (colour.test(found) ? found : '')).replace(c1Controls, '');
+
 function toPlainLine(line: string): string {
   let shown = '';
   for (const part of line.split(lineStarts)) {

@@ -7,6 +7,7 @@ import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { executionPath, executionsOf, idOf, isRunning, reportHttpStatus } from '../runs/execution-requests.ts';
 import { describeRest } from './missing-output.ts';
 import { followOutput } from './output-follower.ts';
+import { OutputPrinter } from './output-printer.ts';
 
 interface LogsOptions extends ApiOptions {
   readonly follow?: true;
@@ -49,8 +50,9 @@ async function showOutput(
     }
     const output = textOf(found, 'output');
     const bytes = output.includes(replacementCharacter) ? await bytesOf(client, job, id) : null;
-    if (bytes !== null) await host.output.outBytes(bytes);
-    else host.output.out(output === '' || output.endsWith('\n') ? output : `${output}\n`);
+    const printer = new OutputPrinter(host);
+    await printer.print(bytes ?? Buffer.from(output === '' || output.endsWith('\n') ? output : `${output}\n`));
+    printer.end();
     reportHttpStatus(found, host);
     if (isRunning(found)) {
       host.output.error(

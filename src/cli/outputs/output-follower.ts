@@ -13,6 +13,7 @@ import {
   reportHttpStatus,
 } from '../runs/execution-requests.ts';
 import { describeRest } from './missing-output.ts';
+import { OutputPrinter } from './output-printer.ts';
 
 const pollMs = 1_000;
 const newline = 10;
@@ -165,6 +166,7 @@ class Follower {
   readonly #signal: AbortSignal;
   readonly #query: (from: number) => string;
   readonly #retries: Retries;
+  readonly #printer: OutputPrinter;
   /** The position in the whole output. */
   #read = 0;
   #skippedBytes = 0;
@@ -179,6 +181,7 @@ class Follower {
     this.#host = host;
     this.#signal = signal;
     this.#retries = new Retries(host);
+    this.#printer = new OutputPrinter(host);
   }
 
   /** Returns the finished execution. Null if interrupted. */
@@ -212,8 +215,9 @@ class Follower {
       this.#read += piece.length - noteBytes + skippedBytes;
       this.#skippedBytes += skippedBytes;
       this.#isLineOpen = piece.at(-1) !== newline;
-      await this.#host.output.outBytes(piece);
+      await this.#printer.print(piece);
     }
+    this.#printer.end();
     // In a terminal, a line break is added, so that the next message starts on a new line. In a pipe, the output must
     // not be changed.
     if (this.#isLineOpen && this.#host.terminal.isOutputTty) this.#host.output.out('\n');

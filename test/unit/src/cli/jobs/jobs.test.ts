@@ -1,3 +1,4 @@
+import { noTerminal } from '../../../../support/cli/cli.ts';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -363,6 +364,13 @@ describe('carillon executions', () => {
     expect(running).toMatch(/^\d{19}-n0 {2}2026-\S+Z +0 ms {2}running {4}n0 +1 {2}[0-9a-z]{12} {2}manually$/);
     expect(ended).toMatch(/^\d{19}-n0 {2}2026-\S+Z +\S+ \S+ {2}succeeded {2}n0 +1 {2}[0-9a-z]{12} {2}manually$/);
     expect((await api.cli(['executions', 'list', 'a', '--json'])).out).toMatch(/"group":\d{19},/);
+  });
+
+  it.each([[[]], [['--follow']]])('logs %j sends a terminal no escape sequences of a job', async (options) => {
+    api.create({ name: 'a', executor_config: { command: 'echo \x1b[2Jone' } });
+    await api.cli(['jobs', 'run', 'a']);
+    api.harness.runToEnd();
+    expect((await api.cli(['logs', 'a', ...options], { ...noTerminal, isOutputTty: true })).out).toBe('one\n');
   });
 
   it('executions logs prints the output of the latest execution, or of the given one', async () => {
