@@ -20,7 +20,7 @@ import { HANDSHAKE_RANDOM_BYTES } from '../../src/security/sealing.ts';
 import { CertificateWatch, type CertificateWatchOptions } from '../../src/security/tls-files.ts';
 import type { Member, MembershipCommand } from '../membership/protocol.ts';
 import type { Identity } from './connection.ts';
-import { hasValidNames, isOfOwnWork } from './core/own-work.ts';
+import { Entrusted, hasValidNames } from './core/own-work.ts';
 import type { ChannelName } from './frames.ts';
 import { transportLimits } from './limits.ts';
 import { Links } from './links.ts';
@@ -98,6 +98,7 @@ class TransportActor implements Actor<TransportCommand> {
   readonly #linked = new Set<string>();
   /** The tickets of connected servers, with which the `log` actor can call theirs. */
   readonly #tickets = new Map<string, Uint8Array>();
+  readonly #entrusted = new Entrusted();
   #members: ReadonlyMap<string, Member> = new Map();
   /** The outbound agents. */
   #relayed: ReadonlySet<string> = new Set();
@@ -139,7 +140,7 @@ class TransportActor implements Actor<TransportCommand> {
         else this.#carry(message);
         return;
       case 'members':
-        this.#members = new Map(message.members.map((member) => [member.name, member]));
+        this.#setMembers(message.members);
         this.#links.dropRefused();
         for (const early of this.#early?.splice(0) ?? []) this.#carry(early);
         this.#early = null;
@@ -198,6 +199,12 @@ class TransportActor implements Actor<TransportCommand> {
     done();
   }
 
+  #setMembers(members: readonly Member[]): void {
+    const former = this.#members;
+    this.#members = new Map(members.map((member) => [member.name, member]));
+    for (const { name } of former.values()) if (!this.#members.has(name)) this.#entrusted.forget(name);
+  }
+
   #lookAtCertificate(): void {
     if (this.#certificate === null) return;
     this.#certificate.look();
@@ -247,6 +254,8 @@ class TransportActor implements Actor<TransportCommand> {
       this.#gateway.undeliverable(node, envelope, 'rejected');
       return;
     }
+    // Without join tokens, a node can't prove that it is a server, so messages aren't checked.
+    if (this.#config.join !== null && messageCodec.isForAgents(envelope)) this.#entrusted.sent(nodeName(node), envelope);
     const isBulk = messageCodec.rowOf(envelope)?.isBulk(envelope.body) === true;
     this.#links.send(node, isBulk ? 'bulk' : this.#mainChannel(node), envelope, message);
   }
@@ -266,7 +275,7 @@ class TransportActor implements Actor<TransportCommand> {
       try {
         const envelope = messageCodec.decode(message, node, this.#config.nodeName, isAgent);
         if (!hasValidNames(envelope)) throw new ForbiddenAgentMessage('invalid names');
-        if (isAgent && !isOfOwnWork(envelope, node)) throw new ForbiddenAgentMessage('messages about other nodes');
+        if (isAgent && !this.#entrusted.mayReceive(nodeName(node), envelope)) throw new ForbiddenAgentMessage('messages about other nodes');
         this.#gateway.deliver({ ...envelope, wireBytes: message.length });
       } catch (error) {
         if (!(error instanceof DecodeError)) throw error;

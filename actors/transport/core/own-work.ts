@@ -4,7 +4,7 @@ import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { LeaderRequest, WorkerEvent } from '../../../src/state/runs/node-messages.ts';
 
 const limits = {
-  /** How many unanswered requests, and executions of other nodes, are remembered for each outbound agent. */
+  /** How many unanswered requests, and executions of other nodes, are remembered for each agent. */
   rememberedPerAgent: 1_024,
   /** Longer than every ID of an execution, and short enough to be looked up in the store. */
   idBytes: 900,
@@ -33,13 +33,13 @@ export function hasValidNames({ to, replyTo, body }: Envelope): boolean {
  * Whether a message from an agent is about this agent or its executions. The ID of an execution ends with the name of
  * its node.
  */
-export function isOfOwnWork({ replyTo, body }: Envelope, node: string): boolean {
-  if (replyTo !== undefined || typeof body !== 'object' || body === null) return true;
+function isOfOwnWork({ body }: Envelope, node: string): boolean {
+  if (typeof body !== 'object' || body === null) return true;
   if ('node' in body && body.node !== node) return false;
   return !('id' in body) || String(body.id).replace(/^\d+-/, '') === node;
 }
 
-/** What this server has entrusted to outbound agents, beyond their own executions. They may only speak about that. */
+/** What this server has entrusted to agents of either kind, beyond their own executions. They may only speak about that. */
 export class Entrusted {
   readonly #asks = new Map<NodeName, Set<string>>();
   /** Executions outside of the nodes, which an agent watches in the place of a failed node. */
@@ -66,6 +66,7 @@ export class Entrusted {
   }
 
   forget(agent: NodeName): void {
+    this.#asks.delete(agent);
     this.#watched.delete(agent);
   }
 }

@@ -155,11 +155,11 @@ class RelayActor implements Actor<RelayCommand> {
       this.#context.send(membership, { type: 'outboundChanged', members, removed, isComplete: this.#isListNew });
       this.#isListNew = false;
     }
-    for (const name of removed) this.#entrusted.forget(name);
     for (const event of links) {
       if (this.#entrusted.forgetAsks(event.node)) this.#gateway.nodeLost(event.node);
       for (const watcher of this.#watchers.values()) this.#context.send(watcher, event);
     }
+    for (const name of removed) this.#entrusted.forget(name);
     const deadline = this.#roster.nextDeadline();
     if (deadline === null) this.#context.disarm(TICK);
     else this.#context.arm(TICK, deadline);

@@ -1,3 +1,5 @@
+import type { FinishedWork } from '../../../../src/state/runs/node-messages.ts';
+import { nodeMessages } from '../../../support/cluster/node-messages.ts';
 import { writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
@@ -127,6 +129,20 @@ describe('links over TLS', () => {
     ]);
     await server.until(() => server.lines.some(({ fields }) => fields?.why === 'an agent may not send readIndex'));
     expect([...server.received('log'), ...server.received('executor')]).toEqual([]);
+  });
+
+  it("an agent may report the end of another node's execution after it was asked to watch it", async () => {
+    const [server, agent] = [start('s', 'server'), start('a', 'agent')];
+    await linkNodes(server, agent);
+    const watched = nodeMessages.get('start')?.body as Extract<ExecutorCommand, { type: 'start' }>;
+    const finished = nodeMessages.get('executionFinished')?.body as FinishedWork;
+    server.act('dispatcher', (context) => context.send(executor('a'), watched));
+    await agent.until(() => agent.received('executor').length > 0);
+    agent.act('executor', (context) => {
+      for (const id of ['6-b' as ExecutionId, watched.start.id]) context.send(dispatcher('s'), { ...finished, id });
+    });
+    await server.until(() => server.received('dispatcher').length > 0);
+    expect(server.received('dispatcher').map(({ message }) => message)).toMatchObject([{ id: '5-b' }]);
   });
 
   it('an agent receives its work, but no messages of the replicated log', async () => {
