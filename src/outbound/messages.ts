@@ -1,5 +1,5 @@
 import type { NodeName, WallMs } from '../common/units.ts';
-import { amount, bytes, count, flag, listOf, nullable, record, type Static, tagged, text } from '../encoding/shapes.ts';
+import { amount, bytes, count, flag, later, listOf, nullable, record, type Static, tagged, text } from '../encoding/shapes.ts';
 import { agentReport } from '../state/nodes/records.ts';
 import type { TokenObjection } from '../state/nodes/registration.ts';
 
@@ -22,6 +22,8 @@ export const hello = record({
   /** From the last welcome that a process in this data directory has received. */
   serial: count(),
   report: agentReport,
+  /** See `command-levels.ts`. Agents of release 0.8 send none. */
+  commandLevel: later(count()),
 });
 export type Hello = Static<typeof hello>;
 

@@ -259,10 +259,9 @@ describe('a server with an outbound agent behind a proxy', { timeout: 180_000 },
     expect((await carillon('members', '--remove', 'web1')).error).toContain('its key was revoked');
     expect((await agent.exited()).code).toBe(exitCodes.agentRefused);
     await agent.boot();
-    await untilLogged(agent, 'the cluster does not know the key');
+    expect((await agent.exited()).code, 'it does not retry for ever').toBe(exitCodes.agentRefused);
     expect((await carillon('restore', 'saved')).code).toBe(0);
     expect(await findMember(server, 'web1'), 'an older backup does not bring it back').toBeUndefined();
-    await agent.stop();
     const storedKey = (): string =>
       JSON.parse(readFileSync(path.join(agent.dataDir, 'data', 'registration.json'), 'utf8')).key;
     const revokedKey = storedKey();

@@ -11,6 +11,7 @@ vi.setConfig({ testTimeout: 180_000 });
 interface Listed {
   readonly Name: string;
   readonly statusText: string;
+  readonly last_contact?: string;
   readonly Tags: Record<string, string>;
 }
 
@@ -397,8 +398,25 @@ describe('an outbound agent', () => {
     agent.node.start();
     simulation.runFor(35_000);
     expect(cluster.servers.map((server) => cluster.member('o1', server))).toEqual([undefined, undefined, undefined]);
-    expect(welcomes(agent)).toBe(1);
+    expect([welcomes(agent), agent.node.running, agent.node.exitCode]).toEqual([1, false, exitCodes.agentRefused]);
     expect(cluster.results('long').filter(({ output }) => output?.includes('lost'))).toHaveLength(1);
+  });
+
+  it('is listed with its last contact, and has a metric that says whether it is up', () => {
+    const cluster = new Cluster(22);
+    const isUp = () => {
+      const end = cluster.request(cluster.awaitLeader(), 'GET', '/metrics');
+      return /^carillon_node_up\{node="o1",role="outbound"\} (\d)$/m.exec(end.type === 'answered' ? textOf(end.answer) : '')?.[1];
+    };
+    const contactMs = (): number => Date.parse(cluster.member()?.last_contact ?? '');
+    const firstMs = contactMs();
+    cluster.simulation.runFor(5_000);
+    expect([isUp(), contactMs() > firstMs]).toEqual(['1', true]);
+    cluster.isolate(cluster.agent);
+    cluster.timeUntil(() => cluster.member()?.statusText === 'failed');
+    const lastMs = contactMs();
+    cluster.simulation.runFor(5_000);
+    expect([isUp(), lastMs > firstMs, contactMs()]).toEqual(['0', true, lastMs]);
   });
 
   it('counts as failed on all servers when it dies, as alive when it returns, and as left when it stops', () => {

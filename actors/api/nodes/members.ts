@@ -1,3 +1,4 @@
+import { timeOf } from '../server/answers.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
 import {
   count,
@@ -10,11 +11,12 @@ import {
   optional,
   stringMap,
   text,
+  time,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { sortedMap } from '../../../src/encoding/json-writer.ts';
 import { isUsable, tokenIdOf } from '../../../src/state/nodes/registration.ts';
-import { inboundUrlTag, sharedSettingsTag } from '../../../src/state/nodes/targets.ts';
+import { inboundUrlTag, outboundTag, sharedSettingsTag } from '../../../src/state/nodes/targets.ts';
 import type { MemberStatus } from '../../membership/protocol.ts';
 import { askCodes, writeCodes } from '../server/documentation.ts';
 import { refuse } from '../server/refusals.ts';
@@ -64,6 +66,7 @@ const memberSchema = named(
     id: text,
     statusText: text,
     cordon: { ...optional(cordonSchema), description: 'Only present if the node may not start new jobs.' },
+    last_contact: { ...optional(time), description: 'When an outbound agent was last connected. The current time if it still is.' },
   }),
 );
 
@@ -75,14 +78,23 @@ const listMembers = route('GET /v1/members', {
   access: 'viewer',
   needsCurrentState: false,
   answers: { 200: ['The nodes.', listOf(memberSchema)] },
-  handle: (_, { cluster, uuid }: Pick<Services, 'cluster' | 'uuid'>) =>
-    cluster.members().map((one) => ({
+  handle: (_, services: Pick<Services, 'cluster' | 'uuid' | 'state' | 'nowMs'>) =>
+    services.cluster.members().map((one) => ({
       ...memberJson(one),
-      id: uuid(),
+      id: services.uuid(),
       statusText: one.status,
+      last_contact: lastContactOf(services, one),
       ...(one.cordon === undefined ? {} : { cordon: cordonJson(one.cordon) }),
     })),
 });
+
+/** Undefined if the agent was never connected, or if its server has failed before it could record the end. */
+function lastContactOf({ state, nowMs }: Pick<Services, 'state' | 'nowMs'>, member: ClusterMember): string | undefined {
+  const session = outboundTag in member.tags ? state.get('agentSessions', member.name) : undefined;
+  if (session === undefined) return undefined;
+  if (session.end !== null) return timeOf(session.end.atMs);
+  return isRunning(member) ? timeOf(nowMs()) : undefined;
+}
 
 const listRefusingNodes = route('GET /v1/members/refusing', {
   id: 'getRefusingMembers',

@@ -40,14 +40,15 @@ const setTags = route('PUT /v1/members/:node/tags', {
   access: 'admin',
   body: { ...objectOf({ tags: stringMap }), example: '{"tags":{"kind":"web"}}' },
   invalid: 'registration_invalid',
-  answers: { 200: ['The tags.', objectOf({ node: text, tags: stringMap })] },
+  answers: { 200: ['The tags, and those that the agent no longer has.', objectOf({ node: text, tags: stringMap, removed: stringMap })] },
   errors: ['node_not_found', ...writeCodes],
   handle({ path, body }, services: Pick<Services, 'state' | 'writes'>) {
-    const { name } =
+    const { name, tags: former } =
       findOutboundAgent(services, path.node) ??
       refuse('node_not_found', `${path.node} is not an outbound agent. Other nodes set their own tags with --tag`);
     const tags = checkAgentTags(body.tags);
-    return propose(services.writes, { type: 'setAgentTags', name, tags }, () => ({ node: name, tags }));
+    const removed = Object.fromEntries(Object.entries(former).filter(([key]) => !Object.hasOwn(tags, key)));
+    return propose(services.writes, { type: 'setAgentTags', name, tags }, () => ({ node: name, tags, removed }));
   },
 });
 

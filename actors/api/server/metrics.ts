@@ -1,3 +1,6 @@
+import { outboundTag } from '../../../src/state/nodes/targets.ts';
+import type { ClusterMember } from '../nodes/cluster-view.ts';
+import { isRunning } from '../nodes/members.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import type { WallMs } from '../../../src/common/units.ts';
 import { jsonString } from '../../../src/encoding/json-writer.ts';
@@ -55,6 +58,8 @@ interface JobFacts {
   readonly heldRuns: number | null;
   /** The open problems. Null if they are unknown, or if another server reports them. */
   readonly problems: readonly ProblemWithJobs[] | null;
+  /** Empty if another server reports them. */
+  readonly members: readonly ClusterMember[];
   readonly counts: readonly EndCounts[];
   readonly succeeded: readonly EndedJob[];
   /** Jobs that have failed, with the most recent failure first. */
@@ -63,12 +68,12 @@ interface JobFacts {
   readonly usage: readonly (readonly [job: string, measured: Measurements])[];
 }
 
-const noJobFacts: JobFacts = { heldRuns: null, problems: null, counts: [], succeeded: [], failed: [], usage: [] };
+const noJobFacts: JobFacts = { heldRuns: null, problems: null, members: [], counts: [], succeeded: [], failed: [], usage: [] };
 
 /** The metrics of the node and its jobs. Some are repeated under the names that Dkron uses, for existing dashboards. */
 function metricsPage(
   source: MetricsSource,
-  { heldRuns, problems, counts: jobs, succeeded, failed, usage }: JobFacts,
+  { heldRuns, problems, members, counts: jobs, succeeded, failed, usage }: JobFacts,
   facts: ProcessFacts,
 ): string {
   const byJob = (count: (job: EndCounts) => number): Family['samples'] =>
@@ -119,12 +124,21 @@ function metricsPage(
       usageOf(({ memoryBytes }) => memoryBytes),
     ),
     gauge('carillon_launches_held', 'Runs that are due but do not start.', heldRuns === null ? [] : [['', heldRuns]]),
+    gauge('carillon_node_up', '1 if a node is running. Nodes that were drained are left out.', members.flatMap(upSampleOf)),
     ...events,
     counter('process_cpu_seconds_total', 'CPU time of this process.', [['', facts.cpuSeconds]]),
     gauge('process_resident_memory_bytes', 'Resident memory of this process.', [['', facts.residentBytes]]),
     gauge('process_start_time_seconds', 'Unix time at which this process started.', [['', facts.startedAtSeconds]]),
   ];
   return metricsText(withZeros(source)) + families.map(familyText).join('');
+}
+
+function upSampleOf(member: ClusterMember): Family['samples'] {
+  const { name, tags, hasLeft } = member;
+  if (hasLeft === true) return [];
+  const agentRole = outboundTag in tags ? 'outbound' : 'agent';
+  const role = tags.server === 'true' ? 'server' : agentRole;
+  return [[`{node=${jsonString(name)},role="${role}"}`, Number(isRunning(member))]];
 }
 
 /**
@@ -281,7 +295,7 @@ const getMetrics = route('GET /metrics', {
                 ...jobs.neverSucceeded(limits.lastSuccessesInMetrics).map((name) => ({ name, at: 0 })),
               ];
               runInSlices(readJobFacts(state, counts, failed, nowMs()), after, (facts) =>
-                answer({ heldRuns, problems, counts, succeeded, ...facts }),
+                answer({ heldRuns, problems, members: cluster.regionMembers(), counts, succeeded, ...facts }),
               );
             });
           }

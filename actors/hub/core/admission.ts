@@ -79,7 +79,7 @@ const refuse = (reason: RefusalReason): Verdict => ({ type: 'refuse', reason });
 export function judge(hello: Hello, key: string, situation: Situation): Verdict {
   const { agent, session, token, isKeyRevoked, isNameOfMember, isFull, nowMs } = situation;
   if (agent?.key !== key) {
-    if (hello.token === null) return refuse('unknown_agent');
+    if (hello.token === null) return refuse(isKeyRevoked ? 'removed' : 'unknown_agent');
     // The token is checked first, so that only its owners learn which names exist.
     const objection = objectionTo(token, hello.name, nowMs);
     if (objection !== null) return refuse(objection);

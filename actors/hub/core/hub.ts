@@ -342,11 +342,12 @@ export class Hub {
   #judge(now: Times, { hello, key, tokenHash, rival }: Caller, session: AgentSession | undefined): Verdict {
     const { state } = this.#options;
     if (this.#lacksEncryption) return { type: 'refuse', reason: 'not_encrypted' };
+    const agent = state.get('outboundAgents', hello.name);
     const verdict = judge(hello, key, {
-      agent: state.get('outboundAgents', hello.name),
+      agent,
       session,
       token: tokenHash === null ? undefined : state.get('registrationTokens', tokenHash),
-      isKeyRevoked: tokenHash !== null && isRevokedIn(state.single('revoked'), key),
+      isKeyRevoked: agent?.key !== key && isRevokedIn(state.single('revoked'), key),
       isNameOfMember: this.#members?.has(hello.name) === true,
       isFull: this.#registered.size >= nodeLimits.outboundAgents,
       nowMs: now.wallMs,
@@ -364,7 +365,7 @@ export class Hub {
   }
 
   #openingOf({ hello, key, tokenHash, address, session: id }: Caller, before: AgentSession | undefined): SessionChange {
-    const { name, instance, attempt, report } = hello;
+    const { name, instance, attempt, report, commandLevel } = hello;
     const isSame = before?.instance === instance;
     const serial = checkedSerial(hello, before) + (isSame ? 0 : 1);
     const { server } = this.#options;
@@ -378,6 +379,7 @@ export class Hub {
       report,
       end: null,
       copy: isSame ? before.copy : null,
+      ...(commandLevel === undefined ? {} : { commandLevel }),
     };
     return { type: 'open', name, after: before?.id ?? null, key, token: tokenHash, session };
   }

@@ -176,7 +176,7 @@ export class Roster {
       epoch: session?.report.epoch ?? epoch(0),
       storeId: null,
       clusterId: null,
-      commandLevel: hasEarlierRelease(session?.report.tags ?? {}) ? oldestLevel : commandLevel,
+      commandLevel: levelOf(session),
     };
   }
 
@@ -194,4 +194,10 @@ export class Roster {
     if (!isWithin(this.#options.forgetFailedMs)) return { status: 'left', hasLeft: true, isLongAway: true };
     return { status: how === 'stopped' ? 'left' : 'failed' };
   }
+}
+
+/** A server of release 0.8 doesn't store the level of an agent, so it may have to be derived from its release. */
+function levelOf(session: AgentSession | undefined): number {
+  if (session?.commandLevel !== undefined) return session.commandLevel;
+  return hasEarlierRelease(session?.report.tags ?? {}) ? oldestLevel : commandLevel;
 }

@@ -1,3 +1,4 @@
+import { commandLevel } from '../../../src/state/machine/command-levels.ts';
 import { type MonoMs, monoMs, type NodeName, type WallMs } from '../../../src/common/units.ts';
 import { secondOf } from '../../../src/encoding/json-time.ts';
 import type { Welcome } from '../../../src/outbound/messages.ts';
@@ -26,6 +27,8 @@ export const limits = {
    * the leader has recorded as lost by now.
    */
   staleMs: 29_500,
+  /** An agent exits if the servers haven't known it for this long. Until then, they may be in the middle of a restore. */
+  unknownAgentMs: 900_000,
   /** A larger difference from the clock of the server is logged. */
   clockWarningMs: 5_000,
   /** How many earlier processes are remembered that may have been welcomed without learning it. */
@@ -86,6 +89,8 @@ export class Uplink {
   #sentReport: AgentReport | null = null;
   #isDraining = false;
   #hasWork = false;
+  /** Since when each refusal has said that this agent is unknown. Null if the last one hasn't. */
+  #unknownSinceMs: MonoMs | null = null;
 
   constructor(options: UplinkOptions, registration: Registration) {
     this.#options = options;
@@ -150,7 +155,8 @@ export class Uplink {
     const secret = token === null || token.hash === usedToken ? null : token.secret;
     this.#attempts += 1;
     const [attempt, report] = [this.#attempts, this.#report];
-    tunnel.sendHello({ name, token: secret, instance, attempt, formerInstances: instances, serial, report });
+    const formerInstances = instances;
+    tunnel.sendHello({ name, token: secret, instance, attempt, formerInstances, serial, report, commandLevel });
     this.#sentReport = report;
     this.#phase = { type: 'greeting', tunnel, untilMs: this.#stepUntilMs(now, 'hello') };
   }
@@ -232,6 +238,7 @@ export class Uplink {
   #welcomed(now: Times, tunnel: Tunnel, { server, serial, nowMs }: Welcome, out: UplinkEffect[]): void {
     this.#phase = { type: 'open', tunnel };
     this.#failures = 0;
+    this.#unknownSinceMs = null;
     this.setWork(this.#hasWork);
     const { instance, token } = this.#options;
     const before = this.#registration;
@@ -246,7 +253,9 @@ export class Uplink {
   #refused(now: Times, reason: string, out: UplinkEffect[]): void {
     const { isFinal, text } = explainRefusal(reason, this.#options.name);
     if (reason === 'key_revoked') out.push({ type: 'createKey' });
-    if (!isFinal) {
+    this.#unknownSinceMs = reason === 'unknown_agent' ? (this.#unknownSinceMs ?? now.monoMs) : null;
+    const unknownMs = now.monoMs - (this.#unknownSinceMs ?? now.monoMs);
+    if (!isFinal && unknownMs < limits.unknownAgentMs) {
       this.#retry(now, text, out);
       return;
     }

@@ -1,3 +1,4 @@
+import { type TimeFormat, timeFormatFor } from '../show/time-zone.ts';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
@@ -11,7 +12,7 @@ import { CliError, type CliHost } from '../program/types.ts';
 import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
 import { addOutboundCommands } from './outbound-agents.ts';
 
-const columns: readonly Column[] = ['NAME', 'ADDRESS', 'STATUS', 'ROLE', 'TAGS'];
+const columns: readonly Column[] = ['NAME', 'ADDRESS', 'STATUS', 'ROLE', 'VERSION', 'LAST CONTACT', 'TAGS'];
 
 const styles: Readonly<Record<string, StyleName>> = { alive: 'green', leaving: 'yellow', failed: 'red', left: 'dim' };
 
@@ -79,7 +80,8 @@ async function listMembers(options: MembersOptions, host: CliHost): Promise<void
     }
     const leader = await client.send({ method: 'GET', path: 'v1/leader', about: 'the leader' });
     const leaderName = leader.status === 200 ? leaderOf(leader.text) : '';
-    const rows = members.map((member) => memberRow(member, leaderName));
+    const time = await timeFormatFor(client);
+    const rows = members.map((member) => memberRow(member, leaderName, time));
     host.output.out(renderTable(columns, rows, painter(host)));
     host.output.out(summaryOf(members) + members.map(copyWarning).join(''));
     for (const { node, reason } of (await refusingNodes(client)) ?? []) {
@@ -182,7 +184,7 @@ function leaderOf(text: string): string {
   }
 }
 
-function memberRow(member: Listed<'GET /v1/members'>, leader: string): readonly Cell[] {
+function memberRow(member: Listed<'GET /v1/members'>, leader: string, time: TimeFormat): readonly Cell[] {
   const tags: JsonObject = isJsonObject(member.Tags) ? member.Tags : {};
   const name = textOf(member, 'Name');
   const address = textOf(member, 'Addr');
@@ -196,6 +198,8 @@ function memberRow(member: Listed<'GET /v1/members'>, leader: string): readonly 
     isOutbound ? address : `${address.includes(':') ? `[${address}]` : address}:${numberOf(member, 'Port')}`,
     isJsonObject(member.cordon) ? cordoned : { text: status, style: styles[status] },
     role,
+    textOf(tags, 'version'),
+    member.last_contact === undefined ? '' : time(member.last_contact),
     shownTags.map((key) => `${key}=${textOf(tags, key)}`).join(' '),
   ];
 }

@@ -3,7 +3,7 @@ import {
   amount,
   bytes,
   count,
-  flag,
+  flag, later,
   nullable,
   oneOf,
   record,
@@ -104,6 +104,8 @@ export const agentSession = record({
   end: nullable(record({ how: sessionEnd, atMs: amount<WallMs>() })),
   /** The latest attempt of a copy of the agent to connect. */
   copy: nullable(record({ address: text(), atMs: amount<WallMs>() })),
+  /** From the agent's hello. Undefined if the agent or its server has release 0.8. */
+  commandLevel: later(count()),
 });
 export type AgentSession = Static<typeof agentSession>;
 

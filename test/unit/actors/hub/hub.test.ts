@@ -135,7 +135,8 @@ describe('the key of a removed agent', () => {
     expect(scene.verdictOf('web1', 'valid', 'first key')).toBe('key_revoked');
     expect(scene.verdictOf('web2', 'valid', 'first key')).toBe('key_revoked');
     expect(scene.verdictOf('web1', 'valid', 'second key')).toBe('welcome');
-    expect(scene.verdictOf('web1', null, 'first key', 1_000)).toBe('unknown_agent');
+    expect(scene.verdictOf('web1', null, 'first key', 1_000)).toBe('removed');
+    expect(scene.verdictOf('web1', null, 'third key')).toBe('unknown_agent');
   });
 
   it('is also refused if only the agent remembers that it was registered', () => {

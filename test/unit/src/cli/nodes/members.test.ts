@@ -175,5 +175,6 @@ it('carillon members creates, lists and revokes tokens for hosts, and changes th
   for (const command of registering(state.nowMs)) state.apply(command);
   await api.cli(['members', 'tag', 'web1', 'zone=a', 'kind=db']);
   expect(state.reader.get('outboundAgents', 'web1')?.tags).toEqual({ kind: 'db', zone: 'a' });
+  expect((await api.cli(['members', 'tag', 'web1', 'kind=web'])).error).toMatch(/^Removed zone=a\. /);
   expect((await api.cli(['members', '--remove', 'web1'])).error).toContain('carillon members revoke aaaaaaaaaa');
 });
