@@ -43,6 +43,7 @@ const kinds: Readonly<Record<CauseCode, ProblemKind>> = {
   obstacle: 'cannot_run',
   quarantine: 'cannot_run',
   no_next_run: 'cannot_run',
+  other_cluster: 'cannot_run',
   full_pool: 'late',
   busy_node: 'late',
   busy_host: 'late',
@@ -68,7 +69,7 @@ export const kindOf = ({ code }: ProblemCause): ProblemKind => kinds[code];
 export const nodeOfCause = (cause: ProblemCause): string | undefined =>
   kindOf(cause) === 'node' ? cause.key : isOfOneNode(cause) ? cause.values[1] : undefined;
 
-const isOfOneNode = ({ code }: ProblemCause): boolean => code === 'uploads_refused' || code === 'disk_filling';
+const isOfOneNode = ({ code }: ProblemCause): boolean => code === 'uploads_refused' || code === 'disk_filling' || code === 'other_cluster';
 
 /** Returns the job that a problem is about, although none of its runs is affected. */
 export const jobOfCause = (cause: ProblemCause): JobName | undefined =>

@@ -96,6 +96,8 @@ export const causeCodes = [
   /** The job, and why a server has refused a webhook. `unverified`: it isn't known who has sent it. */
   'delivery_refused',
   'delivery_unverified',
+  /** The reason in `RefusingNode`, a node that belongs to another cluster, and the number of such nodes. */
+  'other_cluster',
 ] as const;
 export type CauseCode = (typeof causeCodes)[number];
 
