@@ -254,6 +254,24 @@ describe('a server with an outbound agent behind a proxy', { timeout: 180_000 },
     expect(await resultsOf(server, job)).toEqual([[true, `${password.length}\n`]]);
   });
 
+  it('that is off during a restore becomes a problem, whose command moves it to the new server', async () => {
+    const old = server;
+    await agent.stop();
+    expect((await carillon('backup', '-o', 'without-agent')).code).toBe(0);
+    await old.kill();
+    await startServer();
+    const keysOf = ({ dataDir }: NodeProcess): string => path.join(dataDir, 'data/secrets.key');
+    appendFileSync(keysOf(server), readFileSync(keysOf(old)), { mode: 0o600 });
+    expect(await carillon('restore', '--take-over', 'without-agent')).toMatchObject({ code: 0 });
+    await agent.boot();
+    const advice = async () => /refuses all jobs.* run: carillon (members \S+ \S+)/.exec((await carillon('problems', 'list')).out)?.[1];
+    const waiting = { deadlineMs: 60_000, intervalMs: 1_000 };
+    const command = await waitUntil(advice, { what: 'a problem says what to do', ...waiting });
+    expect((await carillon(...command.split(' '))).code).toBe(0);
+    expect(await resultsOf(server, await startJob(server, 'web1', 'echo moved'))).toEqual([[true, 'moved\n']]);
+    await waitUntil(async () => (await advice()) === undefined, { what: 'the problem has ended', ...waiting });
+  });
+
   it('when it is removed, it stops its job and exits, and only returns with a new token', async () => {
     await untilBegun(await startJob(server, 'web1', waitingFor('never')));
     expect((await carillon('members', '--remove', 'web1')).error).toContain('its key was revoked');

@@ -1,3 +1,5 @@
+import type { ClusterRequests } from '../nodes/cluster-requests.ts';
+import { RefusingNodes } from '../nodes/refusing-nodes.ts';
 import { runInSlices } from '../../../src/common/time-slices.ts';
 import { type JobName, type NodeName, wallMs } from '../../../src/common/units.ts';
 import { release09Level } from '../../../src/state/machine/command-levels.ts';
@@ -52,6 +54,7 @@ type Sources = ConditionSources & {
   readonly problems: Pick<OpenProblems, 'read'>;
   readonly node: { readonly name: NodeName };
   readonly writes: Pick<Writes, 'propose'>;
+  readonly requests: Pick<ClusterRequests, 'listRefusing'>;
 };
 
 /**
@@ -61,6 +64,7 @@ type Sources = ConditionSources & {
 export class ProblemWatch {
   readonly #sources: Sources;
   readonly #disk: DiskWatch;
+  readonly #refusing: RefusingNodes;
   #isSearching = false;
   #secondsAsLeader = 0;
   #endedMs = 0;
@@ -69,6 +73,7 @@ export class ProblemWatch {
   constructor(sources: Sources) {
     this.#sources = sources;
     this.#disk = new DiskWatch(sources.state);
+    this.#refusing = new RefusingNodes(sources);
   }
 
   /** Must be called every second. */
@@ -100,11 +105,11 @@ export class ProblemWatch {
         const open = stored.map(({ problem }) => problem);
         const refusals = endedRefusals(sources.state, open, sources.nowMs()).slice(0, limits.findingsPerEntry);
         this.#raiseHangs(conditions);
-        this.#checkDisk(stored, (disk) =>
+        this.#checkNodes(stored, (ofNodes) =>
           sources.jobIndex((index) =>
             this.#propose({
               nodes: changedNodes(stored, members),
-              reports: [...changedReports(stored, members), ...disk, ...refusals],
+              reports: [...changedReports(stored, members), ...ofNodes, ...refusals],
               jobs: changedJobs(stored, conditions),
               expired: ids,
               expiredRuns: index.withExpiredRuns(sources.nowMs()).slice(0, limits.expiringJobsPerEntry),
@@ -115,13 +120,20 @@ export class ProblemWatch {
     );
   }
 
+  #checkNodes(stored: readonly ProblemWithJobs[], done: (findings: readonly ReportFinding[]) => void): void {
+    const known = reportedCause(stored, 'other_cluster');
+    // Servers of the previous release can't read these causes.
+    if ((this.#sources.state.single('ruleLevel') ?? 0) < release09Level) done([]);
+    else
+      this.#refusing.findCause(known ?? null, (cause) =>
+        this.#checkDisk(stored, (disk) => done([...changedReport(known, cause), ...disk])),
+      );
+  }
+
   /** All servers store the same data, so the leader only looks at its own disk. */
   #checkDisk(stored: readonly ProblemWithJobs[], done: (findings: readonly ReportFinding[]) => void): void {
-    const { state, node, nowMs, after } = this.#sources;
+    const { node, nowMs, after } = this.#sources;
     const known = reportedCause(stored, 'disk_filling');
-    // Servers of the previous release can't read this cause.
-    if ((state.single('ruleLevel') ?? 0) < release09Level) done([]);
-    else
       runInSlices(this.#disk.findCause(node.name, nowMs(), known !== undefined), after, (cause) =>
         done(changedReport(known, cause)),
       );
