@@ -1,5 +1,5 @@
 import type { NodeName, WallMs } from '../common/units.ts';
-import { amount, bytes, count, flag, later, listOf, nullable, record, type Static, tagged, text } from '../encoding/shapes.ts';
+import { amount, bytes, count, flag, later, listOf, nullable, oneOf, record, type Static, tagged, text } from '../encoding/shapes.ts';
 import { agentReport } from '../state/nodes/records.ts';
 import type { TokenObjection } from '../state/nodes/registration.ts';
 
@@ -32,6 +32,8 @@ export const welcome = record({
   /** See `agentSession`. */
   serial: count(),
   nowMs: amount<WallMs>(),
+  /** See `command-levels.ts`. Servers of release 0.8 send none. */
+  commandLevel: later(count()),
 });
 export type Welcome = Static<typeof welcome>;
 
@@ -69,5 +71,7 @@ export const tunnelMessage = tagged({
   report: [2, record({ report: agentReport })],
   /** The agent shuts down. `hasLeft`: it was drained. */
   goodbye: [3, record({ hasLeft: flag })],
+  /** A part of a long `relayed` message from the agent. Each lane carries one such message at a time. */
+  piece: [4, record({ lane: oneOf('results', 'outputs'), server: text<NodeName>(), bytes, isLast: flag })],
 });
 export type TunnelMessage = Static<typeof tunnelMessage>;

@@ -37,6 +37,9 @@ const timing = {
   idle: { quietMs: { server: 18_000, agent: 21_000 }, answerMs: 8_000 },
 } as const;
 
+/** An agent splits longer messages. */
+export const PIECE_BYTES = 32 << 10;
+
 /** While a response is missing, `tick` must be called at this interval. A much later call shows that this side stalled. */
 export const TUNNEL_TICK_MS = 500;
 /** A server sends the pings for its idle agents together, at this interval. */
@@ -59,7 +62,9 @@ export type TunnelEvent =
   | { readonly type: 'answered'; readonly number: number }
   /** The other side has sent something invalid. Nothing more can be read. */
   | { readonly type: 'fault' }
-  | TunnelMessage;
+  | Exclude<TunnelMessage, Piece>;
+
+type Piece = Extract<TunnelMessage, { type: 'piece' }>;
 
 /** One end of the connection between an outbound agent and a server, inside TLS: its frames and its pings. */
 export class Tunnel {
@@ -69,6 +74,8 @@ export class Tunnel {
   spreadMs = 0;
   readonly #side: 'server' | 'agent';
   readonly #reader = new FrameReader(limits.helloBytes);
+  /** The beginning of the message that is arriving in each lane. */
+  readonly #pieces = new Map<Piece['lane'], Uint8Array[]>();
   #output: Uint8Array[] = [];
   #isOpen = false;
   #heardAtMs: MonoMs;
@@ -127,6 +134,11 @@ export class Tunnel {
   ask(nowMs: MonoMs): number {
     if (this.#askedAtMs === null) this.#lookedAtMs = nowMs;
     this.#askedAtMs ??= nowMs;
+    return this.requestReceipt();
+  }
+
+  /** Like `ask`, without a time limit. The response shows that all earlier messages have arrived. */
+  requestReceipt(): number {
     this.#requests += 1;
     this.#ping(true, this.#requests);
     return this.#requests;
@@ -221,7 +233,8 @@ export class Tunnel {
       const given = codecs.refusal.decode(body);
       return given && [{ type: 'refusal', reason: given.reason }];
     }
-    if (this.#isOpen) return kind === 'ping' ? this.#readPing(body) : kind === 'messages' ? readMessages(body) : null;
+    if (this.#isOpen && kind === 'ping') return this.#readPing(body);
+    if (this.#isOpen) return kind === 'messages' ? this.#readMessages(body) : null;
     if (isServer) {
       const given = kind === 'hello' ? codecs.hello.decode(body) : null;
       return given && [{ type: 'hello', hello: given }];
@@ -240,8 +253,20 @@ export class Tunnel {
     this.sendPing(given.number);
     return [];
   }
-}
 
-/** Unknown messages are ignored, because they may be from a later release. */
-const readMessages = (body: Uint8Array): readonly TunnelMessage[] | null =>
-  splitMessages(body)?.flatMap((message) => codecs.message.decode(message) ?? []) ?? null;
+  /** Unknown messages are ignored, because they may be from a later release. */
+  #readMessages(body: Uint8Array): readonly TunnelEvent[] | null {
+    const messages = splitMessages(body)?.flatMap((message) => codecs.message.decode(message) ?? []);
+    return messages?.flatMap((message) => (message.type === 'piece' ? this.#addPiece(message) : message)) ?? null;
+  }
+
+  #addPiece({ lane, server, bytes, isLast }: Piece): readonly TunnelEvent[] {
+    const pieces = this.#pieces.get(lane) ?? [];
+    this.#pieces.set(lane, pieces);
+    pieces.push(new Uint8Array(bytes));
+    if (bytes.length > PIECE_BYTES || pieces.length > limits.tunnelFrameBytes / PIECE_BYTES) return [{ type: 'fault' }];
+    if (!isLast) return [];
+    this.#pieces.delete(lane);
+    return [{ type: 'relayed', server, message: join(pieces) }];
+  }
+}

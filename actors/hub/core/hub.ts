@@ -1,9 +1,11 @@
+import { crc32c } from '../../../src/encoding/crc32c.ts';
+import { commandLevel } from '../../../src/state/machine/command-levels.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { isNodeName } from '../../../src/common/servers.ts';
 import { type MonoMs, monoMs, type NodeName } from '../../../src/common/units.ts';
 import type { Hello, RefusalReason } from '../../../src/outbound/messages.ts';
 import { type RelayedMessage, splitRelayed } from '../../../src/outbound/relayed.ts';
-import { TUNNEL_TICK_MS, Tunnel, type TunnelEvent } from '../../../src/outbound/tunnel.ts';
+import { PIECE_BYTES, TUNNEL_TICK_MS, Tunnel, type TunnelEvent } from '../../../src/outbound/tunnel.ts';
 import { isRevokedIn } from '../../../src/state/access/access.ts';
 import type { SessionChange } from '../../../src/state/nodes/apply-outbound.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
@@ -43,6 +45,18 @@ interface Stranger {
   readonly tunnel: Tunnel;
   readonly untilMs: number;
   key: string | null;
+}
+
+/**
+ * The leader repeats a start every second until the agent has it. On a slow line, the copies of one with a long webhook
+ * body would pile up in front of the agent's lease.
+ */
+function sendUnlessRepeated(held: Held, server: NodeName, message: Uint8Array): void {
+  const isLong = message.length > PIECE_BYTES;
+  const checksum = isLong ? `${server} ${message.length} ${crc32c(message)}` : '';
+  if (held.underWay.some((one) => one.checksum === checksum)) return;
+  held.tunnel.send({ type: 'relayed', server, message });
+  if (isLong) held.underWay.push({ number: held.tunnel.requestReceipt(), checksum });
 }
 
 /**
@@ -144,7 +158,7 @@ export class Hub {
     for (const { agent, session, message } of items) {
       const held = this.#heldByName.get(agent);
       if (held?.session === session) {
-        held.tunnel.send({ type: 'relayed', server, message });
+        sendUnlessRepeated(held, server, message);
         this.#touched.set(held.socket, held.tunnel);
       } else [...this.#callers.values()].find((one) => one.session === session)?.early.push({ server, message });
     }
@@ -288,6 +302,7 @@ export class Hub {
     } else if (event.type === 'answered') {
       const answered = held.probes.filter(({ number }) => number <= event.number);
       held.probes = held.probes.slice(answered.length);
+      held.underWay = held.underWay.filter(({ number }) => number > event.number);
       for (const { done } of answered) done(true);
     } else if (event.type === 'report') {
       held.report = checkedReport(event.report);
@@ -365,7 +380,7 @@ export class Hub {
   }
 
   #openingOf({ hello, key, tokenHash, address, session: id }: Caller, before: AgentSession | undefined): SessionChange {
-    const { name, instance, attempt, report, commandLevel } = hello;
+    const { name, instance, attempt, report } = hello;
     const isSame = before?.instance === instance;
     const serial = checkedSerial(hello, before) + (isSame ? 0 : 1);
     const { server } = this.#options;
@@ -379,7 +394,7 @@ export class Hub {
       report,
       end: null,
       copy: isSame ? before.copy : null,
-      ...(commandLevel === undefined ? {} : { commandLevel }),
+      ...(hello.commandLevel === undefined ? {} : { commandLevel: hello.commandLevel }),
     };
     return { type: 'open', name, after: before?.id ?? null, key, token: tokenHash, session };
   }
@@ -395,11 +410,11 @@ export class Hub {
     if (before !== undefined) this.#close(now, before.socket, out);
     this.#callers.delete(socket);
     this.#unacceptedBytes.delete(socket);
-    const held: Held = { socket, address, tunnel, name, session: session.id, report, probes: [] };
+    const held: Held = { socket, address, tunnel, name, session: session.id, report, probes: [], underWay: [] };
     this.#held.set(socket, held);
     this.#heldByName.set(name, held);
     tunnel.spreadMs = returnSpreadMs(this.#registered.size);
-    tunnel.sendWelcome({ server: session.server, serial: session.serial, nowMs: now.wallMs }, now.monoMs);
+    tunnel.sendWelcome({ server: session.server, serial: session.serial, nowMs: now.wallMs, commandLevel }, now.monoMs);
     for (const { server, message } of early) tunnel.send({ type: 'relayed', server, message });
     this.#touched.set(socket, tunnel);
   }

@@ -68,4 +68,6 @@ export interface Held extends Pick<Caller, 'socket' | 'address' | 'tunnel' | 'se
   report: AgentReport;
   /** The servers that wait until the agent has responded to the request with this number. */
   probes: { readonly number: number; readonly done: (isAlive: boolean) => void }[];
+  /** The long messages that the agent has when it responds to the request with this number. */
+  underWay: { readonly number: number; readonly checksum: string }[];
 }

@@ -1,5 +1,6 @@
-import { commandLevel } from '../../../src/state/machine/command-levels.ts';
-import { type MonoMs, monoMs, type NodeName, type WallMs } from '../../../src/common/units.ts';
+import { type BulkMessage, Outbox } from '../../../src/outbound/outbox.ts';
+import { commandLevel, oldestLevel, release09Level } from '../../../src/state/machine/command-levels.ts';
+import { type ExecutionId, type MonoMs, monoMs, type NodeName, type WallMs } from '../../../src/common/units.ts';
 import { secondOf } from '../../../src/encoding/json-time.ts';
 import type { Welcome } from '../../../src/outbound/messages.ts';
 import type { KeyPair, Registration } from '../../../src/outbound/registration.ts';
@@ -71,7 +72,7 @@ type Phase =
   | { readonly type: 'waiting'; readonly untilMs: number }
   | { readonly type: 'dialing'; readonly step: Step; readonly proxy: string | undefined; readonly untilMs: number }
   | { readonly type: 'greeting'; readonly tunnel: Tunnel; readonly untilMs: number }
-  | { readonly type: 'open'; readonly tunnel: Tunnel }
+  | { readonly type: 'open'; readonly tunnel: Tunnel; readonly outbox: Outbox }
   | { readonly type: 'over' };
 
 /** The one connection of an outbound agent: when it is opened and to which server, and what happens if it fails. */
@@ -124,6 +125,17 @@ export class Uplink {
   send(server: NodeName, message: Uint8Array): boolean {
     if (this.#phase.type === 'open') this.#phase.tunnel.send({ type: 'relayed', server, message });
     return this.isOpen;
+  }
+
+  /** Like `send`, for results and output, which other messages overtake on a slow line. */
+  sendBulk(now: Times, message: BulkMessage): boolean {
+    if (this.#phase.type === 'open') this.#phase.outbox.add(message, now.monoMs);
+    return this.isOpen;
+  }
+
+  /** Called when the leader has stored the results of these executions. */
+  committed(executions: readonly ExecutionId[]): void {
+    if (this.#phase.type === 'open') this.#phase.outbox.committed(executions);
   }
 
   stored(now: Times, isStored: boolean): void {
@@ -232,11 +244,13 @@ export class Uplink {
     if (event.type === 'relayed') out.push({ type: 'deliver', server: event.server, message: event.message });
     else if (event.type === 'welcome') this.#welcomed(now, tunnel, event.welcome, out);
     else if (event.type === 'refusal') this.#refused(now, event.reason, out);
+    else if (event.type === 'answered' && this.#phase.type === 'open') this.#phase.outbox.confirmed(event.number, now.monoMs);
     else if (event.type === 'fault') this.broken(now, { step: 'hello', code: 'invalid data' }, out);
   }
 
-  #welcomed(now: Times, tunnel: Tunnel, { server, serial, nowMs }: Welcome, out: UplinkEffect[]): void {
-    this.#phase = { type: 'open', tunnel };
+  #welcomed(now: Times, tunnel: Tunnel, welcome: Welcome, out: UplinkEffect[]): void {
+    const { server, serial, nowMs, commandLevel: serverLevel = oldestLevel } = welcome;
+    this.#phase = { type: 'open', tunnel, outbox: new Outbox(tunnel, serverLevel >= release09Level) };
     this.#failures = 0;
     this.#unknownSinceMs = null;
     this.setWork(this.#hasWork);

@@ -1,9 +1,10 @@
+import type { WorkerEvent } from '../../../src/state/runs/node-messages.ts';
 import { assert, assertNever } from '../../../src/common/assert.ts';
 import { monoMs, type NodeName, nodeName } from '../../../src/common/units.ts';
 import { DecodeError } from '../../../src/encoding/msgpack.ts';
 import type { KeyPair, Registration } from '../../../src/outbound/registration.ts';
 import { hashOfSecret } from '../../../src/outbound/token-text.ts';
-import type { Carry } from '../../../src/runtime/envelope.ts';
+import type { Carry, Envelope } from '../../../src/runtime/envelope.ts';
 import { exitCodes } from '../../../src/runtime/exit-codes.ts';
 import { RepeatedWarnings } from '../../../src/runtime/log.ts';
 import { orderedTurns } from '../../../src/runtime/ordered-turns.ts';
@@ -138,9 +139,18 @@ class UplinkActor implements Actor<UplinkCommand> {
   /** Messages are dropped while there is no connection. The leader asks for a report when there is one again. */
   #carry({ node, envelope }: Carry): void {
     const message = messageCodec.encode(envelope, this.#name);
-    if (message !== null && this.#core.send(nodeName(node), message)) return;
+    if (message !== null && this.#send(nodeName(node), envelope, message)) return;
     this.#context.count('link_messages_lost_total');
     if (envelope.askId !== undefined) this.#gateway.undeliverable(node, envelope, 'dead');
+  }
+
+  #send(server: NodeName, { to, replyTo, body }: Envelope, message: Uint8Array): boolean {
+    const event = to === 'dispatcher' && replyTo === undefined ? (body as WorkerEvent) : null;
+    if (event?.type === 'executionFinished')
+      return this.#core.sendBulk(this.#now(), { kind: 'result', execution: event.id, server, message });
+    if (event?.type === 'outputChunk')
+      return this.#core.sendBulk(this.#now(), { kind: event.part, execution: event.id, server, message });
+    return this.#core.send(server, message);
   }
 
   #now(): Times {
@@ -219,7 +229,10 @@ class UplinkActor implements Actor<UplinkCommand> {
 
   #deliver(server: NodeName, message: Uint8Array): void {
     try {
-      this.#gateway.deliver({ ...messageCodec.decode(message, server, this.#name), wireBytes: message.length });
+      const envelope = messageCodec.decode(message, server, this.#name);
+      const command = envelope.to === 'executor' && envelope.replyTo === undefined ? (envelope.body as ExecutorCommand) : null;
+      if (command?.type === 'committed') this.#core.committed(command.ids);
+      this.#gateway.deliver({ ...envelope, wireBytes: message.length });
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
       // The server probably runs a later release, which has added this message.

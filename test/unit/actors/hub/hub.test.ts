@@ -195,3 +195,22 @@ describe('the admission of an agent', () => {
     expect(new Scene(['s1', 's2'], true).verdictOf('web1', 'valid')).toBe('welcome');
   });
 });
+
+it('a long message is not sent to an agent again while it is on its way', () => {
+  const scene = new Scene();
+  const { hub } = scene;
+  expect(scene.verdictOf('web1', 'valid')).toBe('welcome');
+  const now = { monoMs: monoMs(limits.sessionCommandMs), wallMs: wallMs(limits.sessionCommandMs) };
+  const isSent = (message: Uint8Array): boolean => {
+    const out: HubEffect[] = [];
+    hub.relay(nodeName('s1'), [{ agent: nodeName('web1'), session: '1', message }]);
+    hub.tick(now, out);
+    return out.some(({ type }) => type === 'write');
+  };
+  const [long, other, short] = [Buffer.alloc(1 << 20, 1), Buffer.alloc(1 << 20, 2), Buffer.alloc(100)];
+  expect([long, long, other, short, short].map(isSent)).toEqual([true, false, true, true, true]);
+  const agent = new Tunnel('agent', now.monoMs);
+  agent.sendPing(1);
+  hub.received(now, 1, agent.takeOutput(now.monoMs)!, []);
+  expect([long, other].map(isSent)).toEqual([true, false]);
+});
