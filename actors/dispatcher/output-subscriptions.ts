@@ -17,8 +17,8 @@ interface SubscriptionPorts {
 const keyOf = ({ node, actor }: Watcher): string => `${node ?? ''}/${actor}`;
 
 /**
- * Forwards the output of running executions to subscribers. Nodes always send new output in pieces. If an execution has
- * a subscriber, its node also sends the output so far, and the rest at the end.
+ * Forwards the output of running executions to subscribers. Nodes send new output in pieces, up to the size that they
+ * store. If an execution has a subscriber, its node sends the output so far, all new output, and the rest at the end.
  */
 export class OutputSubscriptions {
   readonly #outside: SubscriptionPorts;
@@ -40,7 +40,7 @@ export class OutputSubscriptions {
     } else if (subscription.type === 'unfollowOutput') {
       const watchers = this.#followed.get(subscription.id);
       watchers?.delete(key);
-      if (watchers?.size === 0) this.#followed.delete(subscription.id);
+      if (watchers?.size === 0) this.#unfollow(subscription.id);
     } else {
       if (subscription.isWanted) this.#ofAll.set(key, subscription.watcher);
       else this.#ofAll.delete(key);
@@ -68,7 +68,7 @@ export class OutputSubscriptions {
   linkLost(node: NodeName): void {
     for (const [id, watchers] of this.#followed) {
       for (const [key, watcher] of watchers) if (watcher.node === node) watchers.delete(key);
-      if (watchers.size === 0) this.#followed.delete(id);
+      if (watchers.size === 0) this.#unfollow(id);
     }
     for (const watcher of this.#ofAll.values()) {
       if (watcher.node === node) this.update({ type: 'followAllOutput', isWanted: false, watcher });
@@ -106,6 +106,12 @@ export class OutputSubscriptions {
   #follow(id: ExecutionId): void {
     const node = this.#outside.open(id)?.node;
     if (node !== undefined) this.#outside.context.send(this.#outside.executor(node), { type: 'watchOutput', id });
+  }
+
+  #unfollow(id: ExecutionId): void {
+    this.#followed.delete(id);
+    const node = this.#outside.open(id)?.node;
+    if (node !== undefined) this.#outside.context.send(this.#outside.executor(node), { type: 'unwatchOutput', id });
   }
 
   #followAll(node: NodeName): void {

@@ -17,6 +17,8 @@ export type ExecutorCommand =
    * ignored.
    */
   | { readonly type: 'watchOutput'; readonly id: ExecutionId }
+  /** No client follows this output any more. Nodes of release 0.8 ignore this. */
+  | { readonly type: 'unwatchOutput'; readonly id: ExecutionId }
   /**
    * The node will shut down soon, so the leader must send it no new executions. Running executions may finish, unless
    * `hurries` is true: then they are stopped immediately. The actor itself continues until the supervisor stops it.

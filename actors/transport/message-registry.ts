@@ -290,6 +290,7 @@ export const messageRows: readonly MessageRow[] = [
   toExecutor(15, 'watchOutput', { id: text() }, toAgents),
   toExecutor(16, 'watchAllOutput', leaderRequests.watchAllOutput, toAgents),
   toExecutor(17, 'giveUp', leaderRequests.giveUp, toAgents),
+  toExecutor(25, 'unwatchOutput', { id: text() }, toAgents),
 
   toDispatcher(30, 'workerReport', workerEvents.workerReport, ofExecutors),
   toDispatcher(31, 'leaseRenewal', workerEvents.leaseRenewal, ofExecutors),

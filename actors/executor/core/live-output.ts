@@ -19,6 +19,9 @@ interface OutputBuffer {
   /** Output before this offset isn't sent any more, because it was already sent or skipped. */
   shownBytes: number;
   isWatched: boolean;
+  /** True if more was written than the node stores. */
+  isBeyondStored: boolean;
+  sentAtMs: number;
   readonly clock: OutputClock;
 }
 
@@ -39,6 +42,13 @@ type Send = (part: OutputPart) => void;
 const NOTHING = new Uint8Array(0);
 
 /**
+ * If nobody follows an output, it is only streamed until it is longer than what is stored. After that, the node sends
+ * just enough for the last line in the list of running executions.
+ */
+const GLIMPSE_BYTES = 512;
+const GLIMPSE_MS = 2_000;
+
+/**
  * Sends the output of running executions to clients that follow them. The size (`outputLimits.liveOutputBytes`) and frequency
  * (`outputLimits.liveOutputMs`) of the pieces are limited, so that a job with a lot of output doesn't flood the clients.
  */
@@ -57,6 +67,7 @@ export class LiveOutput {
     buffer.clock.wrote(buffer.writtenBytes, wallMsOf(now.wallNs), keptBytes);
     buffer.writtenBytes += chunk.length;
     buffer.writtenLines += countLines(chunk);
+    buffer.isBeyondStored = buffer.writtenBytes > keptBytes;
     if (!isShown) return;
     if (!this.#due.has(id)) this.#due.set(id, monoMs(now.monoMs + outputLimits.liveOutputMs));
     // The output is copied, because the caller may reuse the buffer that `chunk` belongs to.
@@ -88,6 +99,12 @@ export class LiveOutput {
       times,
       ...before(buffer, offset, chunk),
     });
+  }
+
+  /** Called when the last client has stopped following the output of this execution. */
+  unwatchOne(id: ExecutionId): void {
+    const buffer = this.#buffers.get(id);
+    if (buffer !== undefined) buffer.isWatched = false;
   }
 
   /** Sets whether there is a client that follows the output of all executions. */
@@ -138,7 +155,13 @@ export class LiveOutput {
       if (dueMs > nowMs) return;
       this.#due.delete(id);
       const buffer = this.#bufferOf(id);
-      const chunk = joinTail(buffer.pieces, outputLimits.liveOutputBytes);
+      const isStreamed = buffer.isWatched || this.#allWatched || !buffer.isBeyondStored;
+      if (!isStreamed && nowMs < buffer.sentAtMs + GLIMPSE_MS) {
+        this.#due.set(id, monoMs(nowMs + outputLimits.liveOutputMs));
+        continue;
+      }
+      const chunk = joinTail(buffer.pieces, isStreamed ? outputLimits.liveOutputBytes : GLIMPSE_BYTES);
+      buffer.sentAtMs = nowMs;
       markShown(buffer);
       const offset = buffer.writtenBytes - chunk.length;
       const times = buffer.clock.packed(offset);
@@ -155,7 +178,7 @@ export class LiveOutput {
     let buffer = this.#buffers.get(id);
     if (buffer === undefined) {
       const clock = new OutputClock();
-      buffer = { pieces: [], pieceBytes: 0, writtenBytes: 0, writtenLines: 0, shownBytes: 0, isWatched: false, clock };
+      buffer = { pieces: [], pieceBytes: 0, writtenBytes: 0, writtenLines: 0, shownBytes: 0, isWatched: false, isBeyondStored: false, sentAtMs: Number.NEGATIVE_INFINITY, clock };
       this.#buffers.set(id, buffer);
     }
     return buffer;

@@ -99,6 +99,7 @@ export type WorkerInput =
   | { readonly type: 'journalFull'; readonly lacks: 'space' | 'files' }
   | { readonly type: 'processStarted'; readonly id: ExecutionId; readonly process: ProcessIdentity | null }
   /** A client follows the output of this execution. `written`: the output so far. */
+  | { readonly type: 'unwatchOutput'; readonly id: ExecutionId }
   | { readonly type: 'watchOutput'; readonly id: ExecutionId; readonly written: Written | null }
   | { readonly type: 'output'; readonly id: ExecutionId; readonly chunk: Uint8Array }
   | { readonly type: 'progress'; readonly id: ExecutionId; readonly progress: OutsideProgress }

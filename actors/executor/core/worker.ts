@@ -305,6 +305,9 @@ export class Worker {
         if (isOpen(this.#executions.get(input.id)?.phase ?? 'finished'))
           this.#live.watch(input.id, input.written, (part) => this.#send(part, out));
         break;
+      case 'unwatchOutput':
+        this.#live.unwatchOne(input.id);
+        break;
       case 'watchAllOutput':
         this.#live.watchAll(input.isWanted);
         break;

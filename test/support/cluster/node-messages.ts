@@ -190,6 +190,7 @@ const bodies: Readonly<Record<string, readonly [to: string, body: object]>> = {
     { type: 'leaseGranted', epoch: 3, sentAtMs: 1_234.567, lastStamp: 9n },
   ],
   watchOutput: ['executor', { type: 'watchOutput', id: '5-b' }],
+  unwatchOutput: ['executor', { type: 'unwatchOutput', id: '5-b' }],
   watchAllOutput: ['executor', { type: 'watchAllOutput', isWanted: true }],
   giveUp: ['executor', { type: 'giveUp', ids: [] }],
   workerReport: [

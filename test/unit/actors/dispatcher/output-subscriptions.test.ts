@@ -50,6 +50,15 @@ describe('output subscriptions', () => {
   };
   const toldExecutor = (): unknown[] => harness.takeMessages();
 
+  it('tell the node when the last one of an execution has ended', () => {
+    for (const watcher of [api, other]) watch.update({ type: 'followOutput', id: start.id, watcher });
+    toldExecutor();
+    watch.update({ type: 'unfollowOutput', id: start.id, watcher: api });
+    expect(toldExecutor()).toEqual([]);
+    watch.update({ type: 'unfollowOutput', id: start.id, watcher: other });
+    expect(toldExecutor()).toEqual([{ type: 'unwatchOutput', id: start.id }]);
+  });
+
   it('deliver the output of an execution until they are cancelled', () => {
     expect(toldOf('live')).toEqual([]);
     watch.update({ type: 'followOutput', id: start.id, watcher: api });
