@@ -54,7 +54,7 @@ interface Block {
   readonly end: number;
 }
 
-function* blocksOf(document: string): Generator<Block> {
+export function* blocksOf(document: string): Generator<Block> {
   let open: { readonly language: string; readonly line: number; readonly lines: string[] } | null = null;
   for (const [index, line] of document.split('\n').entries()) {
     const fence = /^```(.*)$/.exec(line);
