@@ -8,7 +8,16 @@ import { routes } from './routes.ts';
 import { badTarget, emptyError, jsonError, pageNotFound, redirect, textError } from './server/answers.ts';
 import { Call, messageOf } from './server/call.ts';
 import { sentenceOf } from './server/errors.ts';
-import type { BodyRefusal, Exchange, Header, HttpAnswer, HttpHandler, HttpRequest, RequestLine, ServedAddress } from './server/http.ts';
+import type {
+  BodyRefusal,
+  Exchange,
+  Header,
+  HttpAnswer,
+  HttpHandler,
+  HttpRequest,
+  RequestLine,
+  ServedAddress,
+} from './server/http.ts';
 import type { Failure } from './server/outcomes.ts';
 import { inboundReadiness } from './server/pages.ts';
 import { decodePercent, Query } from './server/query.ts';
@@ -394,7 +403,10 @@ function bodyFailure(reason: BodyRefusal, limitBytes: number): Failure {
     case 'too_slow':
       return { code: 'body_too_slow', message: sentenceOf('body_too_slow') };
     case 'too_large':
-      return { code: 'body_too_large', message: `Unable to parse payload: the body is larger than ${limitBytes} bytes.` };
+      return {
+        code: 'body_too_large',
+        message: `Unable to parse payload: the body is larger than ${limitBytes} bytes.`,
+      };
     default:
       return assertNever(reason);
   }

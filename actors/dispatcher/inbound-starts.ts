@@ -1,5 +1,5 @@
-import { resultToken } from '../../src/security/result-tokens.ts';
 import { describeInvalidKey } from '../../src/common/signing-keys.ts';
+import { resultToken } from '../../src/security/result-tokens.ts';
 import { readSigningKeys } from '../../src/security/standard-webhooks.ts';
 import type { ExecutionStart } from '../../src/state/machine/changes.ts';
 import { signingSecretOf } from '../../src/state/secrets/stored-secrets.ts';

@@ -255,7 +255,8 @@ class TransportActor implements Actor<TransportCommand> {
       return;
     }
     // Without join tokens, a node can't prove that it is a server, so messages aren't checked.
-    if (this.#config.join !== null && messageCodec.isForAgents(envelope)) this.#entrusted.sent(nodeName(node), envelope);
+    if (this.#config.join !== null && messageCodec.isForAgents(envelope))
+      this.#entrusted.sent(nodeName(node), envelope);
     const isBulk = messageCodec.rowOf(envelope)?.isBulk(envelope.body) === true;
     this.#links.send(node, isBulk ? 'bulk' : this.#mainChannel(node), envelope, message);
   }
@@ -275,7 +276,8 @@ class TransportActor implements Actor<TransportCommand> {
       try {
         const envelope = messageCodec.decode(message, node, this.#config.nodeName, isAgent);
         if (!hasValidNames(envelope)) throw new ForbiddenAgentMessage('invalid names');
-        if (isAgent && !this.#entrusted.mayReceive(nodeName(node), envelope)) throw new ForbiddenAgentMessage('messages about other nodes');
+        if (isAgent && !this.#entrusted.mayReceive(nodeName(node), envelope))
+          throw new ForbiddenAgentMessage('messages about other nodes');
         this.#gateway.deliver({ ...envelope, wireBytes: message.length });
       } catch (error) {
         if (!(error instanceof DecodeError)) throw error;

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
+import { describeInvalidKey } from '../common/signing-keys.ts';
 import type { Stamp } from '../common/units.ts';
 import { type JobName, jobName, type NodeName, stamp, wallNs } from '../common/units.ts';
 import { toPlainText } from '../encoding/plain-text.ts';
 import { isLoopback } from '../platform/loopback.ts';
-import { describeInvalidKey } from '../common/signing-keys.ts';
 import { readSigningKeys, signatureHeaders } from '../security/standard-webhooks.ts';
 import type { ReportedEvent } from '../state/notifications/notify-policy.ts';
 import { isMailbox, type Recipient, readAddresses } from '../state/notifications/recipients.ts';

@@ -85,8 +85,12 @@ export function titleOfCause({ code, values }: ProblemCause): string {
     case 'disk_filling':
       return `The disk of ${second} has only ${first} free. Outputs take about ${third}${fourth === '' ? '' : `: ${fourth}`}. Lower the retention of these jobs or --output-limit, or add space`;
     case 'other_cluster': {
-      const subject = third === '1' ? `Node ${second} belongs to another cluster, and refuses` : `${third} nodes belong to another cluster, and refuse`;
-      const condition = first === 'has_leader' ? 'Stop the servers of that cluster, and' : 'If this cluster replaces that one,';
+      const subject =
+        third === '1'
+          ? `Node ${second} belongs to another cluster, and refuses`
+          : `${third} nodes belong to another cluster, and refuse`;
+      const condition =
+        first === 'has_leader' ? 'Stop the servers of that cluster, and' : 'If this cluster replaces that one,';
       return `${subject} all jobs. ${condition} run: carillon members --adopt ${second}`;
     }
     case 'delivery_refused':

@@ -1,5 +1,18 @@
 import type { NodeName, WallMs } from '../common/units.ts';
-import { amount, bytes, count, flag, later, listOf, nullable, oneOf, record, type Static, tagged, text } from '../encoding/shapes.ts';
+import {
+  amount,
+  bytes,
+  count,
+  flag,
+  later,
+  listOf,
+  nullable,
+  oneOf,
+  record,
+  type Static,
+  tagged,
+  text,
+} from '../encoding/shapes.ts';
 import { agentReport } from '../state/nodes/records.ts';
 import type { TokenObjection } from '../state/nodes/registration.ts';
 

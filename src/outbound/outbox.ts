@@ -73,8 +73,10 @@ export class Outbox {
   /** Called when the server has responded to the request with this number. */
   confirmed(number: number, nowMs: MonoMs): void {
     for (const { bytes, sentAtMs } of this.#shipments.filter((one) => one.number <= number)) {
-      if (nowMs - sentAtMs < FAST_RECEIPT_MS) this.#windowBytes = Math.min(limits.maxWindowBytes, this.#windowBytes + bytes);
-      if (nowMs - sentAtMs > SLOW_RECEIPT_MS) this.#windowBytes = Math.max(limits.minWindowBytes, this.#windowBytes - bytes);
+      if (nowMs - sentAtMs < FAST_RECEIPT_MS)
+        this.#windowBytes = Math.min(limits.maxWindowBytes, this.#windowBytes + bytes);
+      if (nowMs - sentAtMs > SLOW_RECEIPT_MS)
+        this.#windowBytes = Math.max(limits.minWindowBytes, this.#windowBytes - bytes);
     }
     this.#shipments = this.#shipments.filter((one) => one.number > number);
     this.#send(nowMs);
@@ -89,7 +91,8 @@ export class Outbox {
 
   /** The executor repeats a result until it is stored, and sends the output so far for each new follower. */
   #isRepetition({ kind, execution, server }: BulkMessage): boolean {
-    const isSame = (one: BulkMessage): boolean => one.execution === execution && one.kind === kind && one.server === server;
+    const isSame = (one: BulkMessage): boolean =>
+      one.execution === execution && one.kind === kind && one.server === server;
     if (kind === 'soFar') return this.#outputs.some(isSame);
     return kind === 'result' && (this.#results.some(isSame) || this.#shipments.some(({ last }) => isSame(last)));
   }
@@ -119,7 +122,12 @@ export class Outbox {
       this.#sendPiece(lane, next);
       if (next.sentBytes === next.message.length) queue.shift();
       if (this.#looseBytes < PIECE_BYTES) continue;
-      this.#shipments.push({ number: this.#tunnel.requestReceipt(), bytes: this.#looseBytes, sentAtMs: nowMs, last: next });
+      this.#shipments.push({
+        number: this.#tunnel.requestReceipt(),
+        bytes: this.#looseBytes,
+        sentAtMs: nowMs,
+        last: next,
+      });
       this.#looseBytes = 0;
     }
   }

@@ -177,18 +177,29 @@ describe('real clients of a cluster behind nginx', {
   });
 
   it('150 webhooks at once all run, and one that a follower refuses becomes a problem', async () => {
-    const job = { name: 'many', trigger: { from: 'token', secret: 'key' }, tags: { node: 'a1' }, retention: { count: 200 } };
+    const job = {
+      name: 'many',
+      trigger: { from: 'token', secret: 'key' },
+      tags: { node: 'a1' },
+      retention: { count: 200 },
+    };
     const url = await urlOf({ ...job, executor_config: { command: 'true' } });
     const { Name: leader } = await read('/v1/leader');
     const follower = nodes.findIndex(({ name }, at) => at < 3 && name !== leader);
     const direct = url.replace(base, `http://127.0.0.1:${inbound[follower]}`);
     const send = async (token: string) =>
-      (await fetch(direct, { method: 'POST', headers: { authorization: `Bearer ${token}` }, body: 'x'.repeat(30_000) })).status;
+      (await fetch(direct, { method: 'POST', headers: { authorization: `Bearer ${token}` }, body: 'x'.repeat(30_000) }))
+        .status;
     expect(new Set(await Promise.all(Array.from({ length: 150 }, () => send(secret))))).toEqual(new Set([200]));
-    await waitUntil(async () => (await read('/v1/jobs/many')).success_count === 150, { what: 'all have run', deadlineMs: 60_000 });
+    await waitUntil(async () => (await read('/v1/jobs/many')).success_count === 150, {
+      what: 'all have run',
+      deadlineMs: 60_000,
+    });
     expect(await send('old')).toBe(401);
     const titles = async () => (await read('/v1/problems')).nodes.map(({ title }: { title: string }) => title).join();
-    await waitUntil(async () => (await titles()).includes('A webhook for many could not be verified'), { what: 'a problem is open' });
+    await waitUntil(async () => (await titles()).includes('A webhook for many could not be verified'), {
+      what: 'a problem is open',
+    });
     expect(nodes[follower]?.log).toContain('refused a webhook');
   });
 

@@ -42,7 +42,8 @@ describe('the page about production', {
   const network = made as PrivateNetwork;
   const shared = (name: string): string => path.join(network.folder, name);
   const fileOn = (host: string, name: string): string => path.join(network.folder, host, name);
-  const logOf = (host: string): string => (existsSync(fileOn(host, 'log')) ? readFileSync(fileOn(host, 'log'), 'utf8') : '');
+  const logOf = (host: string): string =>
+    existsSync(fileOn(host, 'log')) ? readFileSync(fileOn(host, 'log'), 'utf8') : '';
   const until = <Value>(what: string, check: () => Promise<Value> | Value) =>
     waitUntil(check, { what, deadlineMs: 90_000, intervalMs: 500, seen: () => hosts.map(logOf).join('\n') });
   let printed = '';
@@ -79,7 +80,7 @@ describe('the page about production', {
   }
 
   /** Follows the code blocks of a step. The first line of each says to which hosts it applies. */
-  async function follow(step: number, afterEach: (text: string) => Promise<unknown> | void = () => undefined) {
+  async function follow(step: number, afterEach: (text: string) => Promise<void> = async () => undefined) {
     const page = readFileSync(path.join(repository, 'docs/operate/production.md'), 'utf8');
     const section = page.split('\n## ').find((text) => text.startsWith(`${step}. `)) ?? '';
     const blocks = [...blocksOf(section)];
@@ -117,7 +118,10 @@ describe('the page about production', {
     for (const name of ['jobs.pem', 'jobs.key']) writePair(fileOn('proxy', `etc/nginx/${name}`), pair);
     const folders = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((use) => `${use}_temp_path ${use};`);
     const http = `access_log off; ${folders.join(' ')} include etc/nginx/conf.d/*.conf;`;
-    write(fileOn('proxy', 'nginx.conf'), `daemon off; master_process off; user root; pid pid; events {} http { ${http} }`);
+    write(
+      fileOn('proxy', 'nginx.conf'),
+      `daemon off; master_process off; user root; pid pid; events {} http { ${http} }`,
+    );
     spawn(...commandOn('proxy', 'exec nginx -e log -p "$HOME" -c nginx.conf >/dev/null 2>&1'));
     const site = 'https://jobs.example.com';
     await until('nginx responds', async () => (await statusOn('web1', `${site}/health/ready`)) === '200');
@@ -140,13 +144,18 @@ describe('the page about production', {
 
   it('loses no ping and no webhook in a rolling restart', async () => {
     const [ping, hook] = (await runOn('s1', 'carillon jobs url backup; carillon jobs url deploy')).split('\n');
-    const send = (url = ''): string => `curl -s -o /dev/null -w '%{http_code}\\n' -H "Idempotency-Key: $n" -d $n ${url} || true`;
-    const sending = runOn('web1', `n=0; until [ -e end ]; do n=$((n + 1)); ${send(ping)}; ${send(hook)}; sleep 0.3; done`);
+    const send = (url = ''): string =>
+      `curl -s -o /dev/null -w '%{http_code}\\n' -H "Idempotency-Key: $n" -d $n ${url} || true`;
+    const sending = runOn(
+      'web1',
+      `n=0; until [ -e end ]; do n=$((n + 1)); ${send(ping)}; ${send(hook)}; sleep 0.3; done`,
+    );
     await follow(5).finally(() => write(fileOn('web1', 'end'), ''));
     const statuses = (await sending).trim().split('\n');
     expect(new Set(statuses)).toEqual(new Set(['200']));
     expect(servers.map((host) => logOf(host).match(/ is ready: /g)?.length)).toEqual([2, 2, 2]);
-    const successes = async (): Promise<number> => JSON.parse(await runOn('s1', 'carillon jobs get deploy --json')).success_count;
+    const successes = async (): Promise<number> =>
+      JSON.parse(await runOn('s1', 'carillon jobs get deploy --json')).success_count;
     await until('each webhook has run once', async () => (await successes()) === 1 + statuses.length / 2);
   });
 });

@@ -39,7 +39,8 @@ it('behind 1 Mbit/s, a job with a lease finishes while another one prints 0.5 MB
   const file = (name: string): string => path.join(network.folder, name);
   const until = (what: string, check: () => boolean) => waitUntil(check, { what, deadlineMs: 90_000, intervalMs: 250 });
 
-  const untilEnd = (body: string): string => `n=0; until [ -e ${file('end')} ]; do n=$((n + 1)); ${body}; sleep 0.1; done`;
+  const untilEnd = (body: string): string =>
+    `n=0; until [ -e ${file('end')} ]; do n=$((n + 1)); ${body}; sleep 0.1; done`;
   const leased = await startJob(server, 'shop', `${untilEnd(':')}; echo finished`, { concurrency: 'forbid' });
   const print = `yes 123456789 | head -c 50000; [ $n != 100 ] || touch ${file('printed')}`;
   const chatty = await startJob(server, 'shop', untilEnd(print));
@@ -47,7 +48,9 @@ it('behind 1 Mbit/s, a job with a lease finishes while another one prints 0.5 MB
   expect(sentBytes(), 'nobody follows the output').toBeLessThan(MEGABYTE / 2);
 
   const [{ id }] = await call<[{ id: string }]>(server, 'GET', `/v1/jobs/${chatty}/executions`);
-  const following = fetch(`${server.url}/v1/jobs/${chatty}/executions/${id}/output?follow`).then((answer) => answer.text());
+  const following = fetch(`${server.url}/v1/jobs/${chatty}/executions/${id}/output?follow`).then((answer) =>
+    answer.text(),
+  );
   await until('the followed output has filled the line', () => sentBytes() > LONGER_THAN_A_LEASE_BYTES);
   expect(await resultsOf(server, await startJob(server, 'shop', 'echo quick'))).toEqual([[true, 'quick\n']]);
   writeFileSync(file('end'), '');

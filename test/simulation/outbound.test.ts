@@ -406,7 +406,9 @@ describe('an outbound agent', () => {
     const cluster = new Cluster(22);
     const isUp = () => {
       const end = cluster.request(cluster.awaitLeader(), 'GET', '/metrics');
-      return /^carillon_node_up\{node="o1",role="outbound"\} (\d)$/m.exec(end.type === 'answered' ? textOf(end.answer) : '')?.[1];
+      return /^carillon_node_up\{node="o1",role="outbound"\} (\d)$/m.exec(
+        end.type === 'answered' ? textOf(end.answer) : '',
+      )?.[1];
     };
     const contactMs = (): number => Date.parse(cluster.member()?.last_contact ?? '');
     const firstMs = contactMs();

@@ -467,7 +467,7 @@ const restore = route('POST /v1/restore', {
     ],
   },
   emptyErrors: ['restore_file_missing', 'restore_file_invalid', 'job_too_large', 'servers_too_old', ...writeCodes],
-  handle({ call }, services: ListServices & Pick<Services, 'secretKeys'>) {
+  handle({ call }, services: ListServices) {
     const { body, headers } = call.request;
     const sent =
       (isBackup(body) || isGzip(body) ? body : filePart(body, headers.contentType, 'file')) ??

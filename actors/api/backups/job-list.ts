@@ -42,14 +42,17 @@ export function restoreJobList(services: ListServices, file: Uint8Array): Reply<
     );
 }
 
-export type ListServices = Pick<Services, 'after' | 'cluster' | 'nowMs' | 'rules' | 'secrets' | 'state' | 'writes'>;
+export type ListServices = Pick<
+  Services,
+  'after' | 'cluster' | 'nowMs' | 'rules' | 'secretKeys' | 'secrets' | 'state' | 'writes'
+>;
 
 /** Number of jobs that are checked for warnings. Each takes up to a millisecond. */
 const checkedJobs = 50;
 
 /** Returns the same warnings as for a single job. Jobs with unknown keys are checked first. */
 function findListWarnings(
-  services: Pick<Services, 'cluster' | 'nowMs' | 'rules' | 'state'>,
+  services: Pick<Services, 'cluster' | 'nowMs' | 'rules' | 'secretKeys' | 'state'>,
   trees: readonly JobTree[],
   unknownKeys: ReadonlyMap<JobDraft, readonly string[]>,
 ): readonly string[] {

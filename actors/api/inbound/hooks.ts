@@ -89,7 +89,9 @@ function deliver(services: InboundServices, url: string, target: Triggered, done
 
 /** Without this, a misspelled path would only show as an empty or a missing parameter. */
 function withMissingParams(result: Result<Handled>, { trigger, delivery }: Triggered): Result<Handled> {
-  const usesParams = result.ok ? !['ignored', 'duplicate'].includes(result.value.outcome) : result.failure.code === 'run_invalid';
+  const usesParams = result.ok
+    ? !['ignored', 'duplicate'].includes(result.value.outcome)
+    : result.failure.code === 'run_invalid';
   const missing = usesParams ? delivery.describeMissingParams(trigger.params ?? {}) : '';
   if (missing === '') return result;
   const extended = (text: string): string => (text === '' ? missing : `${text}; ${missing}`);

@@ -1,5 +1,3 @@
-import { parseSuccessCodes } from '../../../src/state/jobs/definition/shell-config.ts';
-import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';
 import { type ExecutionId, jobName, nodeOf, stampOf, wallNsOf } from '../../../src/common/units.ts';
 import { text } from '../../../src/encoding/json-schema.ts';
 import { isResultTokenOf, readResultToken } from '../../../src/security/result-tokens.ts';
@@ -7,11 +5,13 @@ import { readSigningKeys } from '../../../src/security/standard-webhooks.ts';
 import { findJobOfUrl } from '../../../src/state/inbound/job-urls.ts';
 import type { Report } from '../../../src/state/inbound/records.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
+import { parseSuccessCodes } from '../../../src/state/jobs/definition/shell-config.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
 import { encodeText } from '../../../src/state/outputs/outputs.ts';
+import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';
 import { signingSecretOf } from '../../../src/state/secrets/stored-secrets.ts';
 import { textError } from '../server/answers.ts';
 import type { Call } from '../server/call.ts';
@@ -188,7 +188,11 @@ const pingRoute = <Suffix extends keyof typeof summaries>(id: string, method: st
     ...inboundOptions,
     id,
     summary: method === 'POST' ? summaries[suffix] : 'Like POST, without a body.',
-    query: { rid: { ...text, description: 'A UUID that pairs the start of a run with its end.' }, status: { ...text, description: '`down` reports a failure.' }, msg: { ...text, description: 'The first line of the output.' } },
+    query: {
+      rid: { ...text, description: 'A UUID that pairs the start of a run with its end.' },
+      status: { ...text, description: '`down` reports a failure.' },
+      msg: { ...text, description: 'The first line of the output.' },
+    },
     jobUrl: {
       find: (secret, services) => (findTarget(services, storedForm(secret)).ok ? storedForm(secret) : null),
       refused: (secret, reason, services) => recordRefusal(services, secret, reason),

@@ -300,7 +300,7 @@ const getJob = route('GET /v1/jobs/:job', {
 
 type Saving = Pick<
   Services,
-  'state' | 'rules' | 'secrets' | 'writes' | 'cluster' | 'requests' | 'pause' | 'nowMs' | 'warn'
+  'state' | 'rules' | 'secrets' | 'secretKeys' | 'writes' | 'cluster' | 'requests' | 'pause' | 'nowMs' | 'warn'
 >;
 
 const warning = {

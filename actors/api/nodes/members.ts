@@ -1,4 +1,3 @@
-import { timeOf } from '../server/answers.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
 import {
   count,
@@ -18,6 +17,7 @@ import { sortedMap } from '../../../src/encoding/json-writer.ts';
 import { isUsable, tokenIdOf } from '../../../src/state/nodes/registration.ts';
 import { inboundUrlTag, outboundTag, sharedSettingsTag } from '../../../src/state/nodes/targets.ts';
 import type { MemberStatus } from '../../membership/protocol.ts';
+import { timeOf } from '../server/answers.ts';
 import { askCodes, writeCodes } from '../server/documentation.ts';
 import { refuse } from '../server/refusals.ts';
 import { propose, type Reply, route } from '../server/route.ts';
@@ -66,7 +66,10 @@ const memberSchema = named(
     id: text,
     statusText: text,
     cordon: { ...optional(cordonSchema), description: 'Only present if the node may not start new jobs.' },
-    last_contact: { ...optional(time), description: 'When an outbound agent was last connected. The current time if it still is.' },
+    last_contact: {
+      ...optional(time),
+      description: 'When an outbound agent was last connected. The current time if it still is.',
+    },
   }),
 );
 

@@ -40,7 +40,12 @@ const setTags = route('PUT /v1/members/:node/tags', {
   access: 'admin',
   body: { ...objectOf({ tags: stringMap }), example: '{"tags":{"kind":"web"}}' },
   invalid: 'registration_invalid',
-  answers: { 200: ['The tags, and those that the agent no longer has.', objectOf({ node: text, tags: stringMap, removed: stringMap })] },
+  answers: {
+    200: [
+      'The tags, and those that the agent no longer has.',
+      objectOf({ node: text, tags: stringMap, removed: stringMap }),
+    ],
+  },
   errors: ['node_not_found', ...writeCodes],
   handle({ path, body }, services: Pick<Services, 'state' | 'writes'>) {
     const { name, tags: former } =

@@ -1,7 +1,7 @@
-import { jobOfCause } from '../../../src/state/problems/causes.ts';
 import { type WallMs, wallMs } from '../../../src/common/units.ts';
 import { lenient, nullable, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
+import { jobOfCause } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import { lastsWithoutJobs, latestAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
 import type { Acknowledgement } from '../../../src/state/problems/records.ts';

@@ -1,4 +1,3 @@
-import { isShownWithoutJobs } from './visibility.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { type ExecutionId, type JobName, nodeOf, wallMs } from '../../../src/common/units.ts';
 import { listOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
@@ -32,6 +31,7 @@ import { type JobSources, type OwnedJob, type ProblemWithJobs, readJobs } from '
 import { accountSchema, problemHeadSchema, timezoneOfTexts } from './problem-schemas.ts';
 import { acknowledgementJson, causeJson, isRunning, jobProblemJson, type Situation } from './problem-views.ts';
 import type { ProblemServices } from './routes.ts';
+import { isShownWithoutJobs } from './visibility.ts';
 
 export const limits = {
   /** Maximum number of jobs and of actions on the page of a problem. */

@@ -156,8 +156,19 @@ export const problemsSchema = named(
       description: `The causes of the problems, each listed once. At most ${problemListLimits.listedCauses} causes whose problems are not acknowledged are included.`,
     },
     nodes: {
-      ...listOf(objectOf({ id: text, kind, node: text, job: optional(text), title: text, since: time, acknowledged: acknowledgedSchema })),
-      description: 'Problems that affect no run: of a node, or refused webhooks of a `job`. The others are in `causes`.',
+      ...listOf(
+        objectOf({
+          id: text,
+          kind,
+          node: text,
+          job: optional(text),
+          title: text,
+          since: time,
+          acknowledged: acknowledgedSchema,
+        }),
+      ),
+      description:
+        'Problems that affect no run: of a node, or refused webhooks of a `job`. The others are in `causes`.',
     },
     open: objectOf({
       causes: { ...count, description: 'Number of causes whose problems are not acknowledged.' },

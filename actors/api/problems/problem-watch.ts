@@ -1,5 +1,3 @@
-import type { ClusterRequests } from '../nodes/cluster-requests.ts';
-import { RefusingNodes } from '../nodes/refusing-nodes.ts';
 import { runInSlices } from '../../../src/common/time-slices.ts';
 import { type JobName, type NodeName, wallMs } from '../../../src/common/units.ts';
 import { release09Level } from '../../../src/state/machine/command-levels.ts';
@@ -16,7 +14,9 @@ import type {
 } from '../../../src/state/problems/records.ts';
 import { formatDuration } from '../../../src/state/schedules/local-time.ts';
 import { endedRefusals } from '../inbound/refused-deliveries.ts';
+import type { ClusterRequests } from '../nodes/cluster-requests.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
+import { RefusingNodes } from '../nodes/refusing-nodes.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
 import type { Writes } from '../server/writes.ts';
 import { type ConditionSources, type Conditions, findConditions } from './conditions.ts';
@@ -134,9 +134,9 @@ export class ProblemWatch {
   #checkDisk(stored: readonly ProblemWithJobs[], done: (findings: readonly ReportFinding[]) => void): void {
     const { node, nowMs, after } = this.#sources;
     const known = reportedCause(stored, 'disk_filling');
-      runInSlices(this.#disk.findCause(node.name, nowMs(), known !== undefined), after, (cause) =>
-        done(changedReport(known, cause)),
-      );
+    runInSlices(this.#disk.findCause(node.name, nowMs(), known !== undefined), after, (cause) =>
+      done(changedReport(known, cause)),
+    );
   }
 
   /** A run that hangs never fails, so people who only want to hear of failures would never hear of it. */

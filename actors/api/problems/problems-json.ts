@@ -1,4 +1,3 @@
-import { isShownWithoutJobs } from './visibility.ts';
 import type { JobName } from '../../../src/common/units.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
@@ -24,6 +23,7 @@ import {
   type Situation,
   stateOf,
 } from './problem-views.ts';
+import { isShownWithoutJobs } from './visibility.ts';
 
 /** The part of the problems that a client requests. */
 export interface ProblemView {

@@ -1,4 +1,14 @@
-import { count, flag, lenient, listOf, named, objectOf, optional, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import {
+  count,
+  flag,
+  lenient,
+  listOf,
+  named,
+  objectOf,
+  optional,
+  text,
+  type ValueOf,
+} from '../../../src/encoding/json-schema.ts';
 import { secretsIn } from '../../../src/notifications/named-webhooks.ts';
 import { readSealingKeyId } from '../../../src/security/secret-keys.ts';
 import { hasRoleFor } from '../../../src/state/access/sessions.ts';

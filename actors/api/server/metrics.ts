@@ -1,11 +1,9 @@
-import { outboundTag } from '../../../src/state/nodes/targets.ts';
-import type { ClusterMember } from '../nodes/cluster-view.ts';
-import { isRunning } from '../nodes/members.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import type { WallMs } from '../../../src/common/units.ts';
 import { jsonString } from '../../../src/encoding/json-writer.ts';
 import { familyHead, METRICS_TYPE, type MetricsSource, metricsText } from '../../../src/runtime/counters.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import { outboundTag } from '../../../src/state/nodes/targets.ts';
 import { kindOf, problemKinds } from '../../../src/state/problems/causes.ts';
 import type { Measurements } from '../../../src/state/runs/execution-result.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
@@ -13,6 +11,8 @@ import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../src/state/runs/run-results.ts';
 import { isTrialRun } from '../../../src/state/runs/runs.ts';
 import type { EndCounts, EndedJob } from '../jobs/job-index/job-index.ts';
+import type { ClusterMember } from '../nodes/cluster-view.ts';
+import { isRunning } from '../nodes/members.ts';
 import type { ProblemWithJobs } from '../problems/open-problems.ts';
 import { plainAnswer } from './answers.ts';
 import { answered, jsonOf, textContent } from './documentation.ts';
@@ -68,7 +68,15 @@ interface JobFacts {
   readonly usage: readonly (readonly [job: string, measured: Measurements])[];
 }
 
-const noJobFacts: JobFacts = { heldRuns: null, problems: null, members: [], counts: [], succeeded: [], failed: [], usage: [] };
+const noJobFacts: JobFacts = {
+  heldRuns: null,
+  problems: null,
+  members: [],
+  counts: [],
+  succeeded: [],
+  failed: [],
+  usage: [],
+};
 
 /** The metrics of the node and its jobs. Some are repeated under the names that Dkron uses, for existing dashboards. */
 function metricsPage(
@@ -124,7 +132,7 @@ function metricsPage(
       usageOf(({ memoryBytes }) => memoryBytes),
     ),
     gauge('carillon_launches_held', 'Runs that are due but do not start.', heldRuns === null ? [] : [['', heldRuns]]),
-    gauge('carillon_node_up', '1 if a node is running. Nodes that were drained are left out.', members.flatMap(upSampleOf)),
+    gauge('carillon_node_up', '1 if a node is running, and 0 if it is expected back.', members.flatMap(upSampleOf)),
     ...events,
     counter('process_cpu_seconds_total', 'CPU time of this process.', [['', facts.cpuSeconds]]),
     gauge('process_resident_memory_bytes', 'Resident memory of this process.', [['', facts.residentBytes]]),

@@ -17,7 +17,13 @@ import type {
 } from './http.ts';
 import { unreadableKey } from './http.ts';
 import { requestLimits } from './limits.ts';
-import { type BodyBuffer, type BodySink, type PendingResponse, RequestIntake, type ResponseTransport } from './request-intake.ts';
+import {
+  type BodyBuffer,
+  type BodySink,
+  type PendingResponse,
+  RequestIntake,
+  type ResponseTransport,
+} from './request-intake.ts';
 
 /** The part of uWebSockets.js that is used here. TypeScript doesn't find the types of the package. */
 export interface Uws {

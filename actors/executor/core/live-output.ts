@@ -178,7 +178,17 @@ export class LiveOutput {
     let buffer = this.#buffers.get(id);
     if (buffer === undefined) {
       const clock = new OutputClock();
-      buffer = { pieces: [], pieceBytes: 0, writtenBytes: 0, writtenLines: 0, shownBytes: 0, isWatched: false, isBeyondStored: false, sentAtMs: Number.NEGATIVE_INFINITY, clock };
+      buffer = {
+        pieces: [],
+        pieceBytes: 0,
+        writtenBytes: 0,
+        writtenLines: 0,
+        shownBytes: 0,
+        isWatched: false,
+        isBeyondStored: false,
+        sentAtMs: Number.NEGATIVE_INFINITY,
+        clock,
+      };
       this.#buffers.set(id, buffer);
     }
     return buffer;

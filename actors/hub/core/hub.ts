@@ -1,12 +1,12 @@
-import { crc32c } from '../../../src/encoding/crc32c.ts';
-import { commandLevel } from '../../../src/state/machine/command-levels.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { isNodeName } from '../../../src/common/servers.ts';
 import { type MonoMs, monoMs, type NodeName } from '../../../src/common/units.ts';
+import { crc32c } from '../../../src/encoding/crc32c.ts';
 import type { Hello, RefusalReason } from '../../../src/outbound/messages.ts';
 import { type RelayedMessage, splitRelayed } from '../../../src/outbound/relayed.ts';
 import { PIECE_BYTES, TUNNEL_TICK_MS, Tunnel, type TunnelEvent } from '../../../src/outbound/tunnel.ts';
 import { isRevokedIn } from '../../../src/state/access/access.ts';
+import { commandLevel } from '../../../src/state/machine/command-levels.ts';
 import type { SessionChange } from '../../../src/state/nodes/apply-outbound.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import type { AgentSession, SessionEnd } from '../../../src/state/nodes/records.ts';

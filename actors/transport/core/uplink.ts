@@ -1,10 +1,10 @@
-import { type BulkMessage, Outbox } from '../../../src/outbound/outbox.ts';
-import { commandLevel, oldestLevel, release09Level } from '../../../src/state/machine/command-levels.ts';
 import { type ExecutionId, type MonoMs, monoMs, type NodeName, type WallMs } from '../../../src/common/units.ts';
 import { secondOf } from '../../../src/encoding/json-time.ts';
 import type { Welcome } from '../../../src/outbound/messages.ts';
+import { type BulkMessage, Outbox } from '../../../src/outbound/outbox.ts';
 import type { KeyPair, Registration } from '../../../src/outbound/registration.ts';
 import { Tunnel, type TunnelEvent } from '../../../src/outbound/tunnel.ts';
+import { commandLevel, oldestLevel, release09Level } from '../../../src/state/machine/command-levels.ts';
 import type { AgentReport } from '../../../src/state/nodes/records.ts';
 import type { Member } from '../../membership/protocol.ts';
 import { explainFailure, explainRefusal, type Failure, OTHER_IDENTITY, type Step, TIMED_OUT } from './failures.ts';
@@ -244,7 +244,8 @@ export class Uplink {
     if (event.type === 'relayed') out.push({ type: 'deliver', server: event.server, message: event.message });
     else if (event.type === 'welcome') this.#welcomed(now, tunnel, event.welcome, out);
     else if (event.type === 'refusal') this.#refused(now, event.reason, out);
-    else if (event.type === 'answered' && this.#phase.type === 'open') this.#phase.outbox.confirmed(event.number, now.monoMs);
+    else if (event.type === 'answered' && this.#phase.type === 'open')
+      this.#phase.outbox.confirmed(event.number, now.monoMs);
     else if (event.type === 'fault') this.broken(now, { step: 'hello', code: 'invalid data' }, out);
   }
 

@@ -1,4 +1,3 @@
-import type { WorkerEvent } from '../../../src/state/runs/node-messages.ts';
 import { assert, assertNever } from '../../../src/common/assert.ts';
 import { monoMs, type NodeName, nodeName } from '../../../src/common/units.ts';
 import { DecodeError } from '../../../src/encoding/msgpack.ts';
@@ -15,6 +14,7 @@ import {
   localRef,
   type RemoteGateway,
 } from '../../../src/runtime/types.ts';
+import type { WorkerEvent } from '../../../src/state/runs/node-messages.ts';
 import type { ExecutorCommand } from '../../executor/protocol.ts';
 import type { MembershipCommand } from '../../membership/protocol.ts';
 import type { Failure, Step } from '../core/failures.ts';
@@ -230,7 +230,8 @@ class UplinkActor implements Actor<UplinkCommand> {
   #deliver(server: NodeName, message: Uint8Array): void {
     try {
       const envelope = messageCodec.decode(message, server, this.#name);
-      const command = envelope.to === 'executor' && envelope.replyTo === undefined ? (envelope.body as ExecutorCommand) : null;
+      const command =
+        envelope.to === 'executor' && envelope.replyTo === undefined ? (envelope.body as ExecutorCommand) : null;
       if (command?.type === 'committed') this.#core.committed(command.ids);
       this.#gateway.deliver({ ...envelope, wireBytes: message.length });
     } catch (error) {

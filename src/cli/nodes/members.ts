@@ -1,4 +1,3 @@
-import { type TimeFormat, timeFormatFor } from '../show/time-zone.ts';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
@@ -7,9 +6,11 @@ import { clockChangeRules } from '../../schedule/zone-table.ts';
 import { copyTag, isReservedTag, outboundTag } from '../../state/nodes/targets.ts';
 import type { Listed } from '../client/answer-types.ts';
 import { type ApiClient, ConnectionFailedError, objectIn, objectsIn, withApi } from '../client/api-client.ts';
+import { timeFormatFor } from '../client/time-zones.ts';
 import { type ApiOptions, addApiOptions, addServerOptions, settingsDifferencesIn } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
 import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
+import type { TimeFormat } from '../show/time-zone.ts';
 import { addOutboundCommands } from './outbound-agents.ts';
 
 const columns: readonly Column[] = ['NAME', 'ADDRESS', 'STATUS', 'ROLE', 'VERSION', 'LAST CONTACT', 'TAGS'];

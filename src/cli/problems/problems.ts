@@ -107,7 +107,14 @@ function causeRow(cause: Answer<'GET /v1/problems'>['causes'][number], time: Tim
 const nodeRow = (
   { id, kind, job, since, title, acknowledged }: Answer<'GET /v1/problems'>['nodes'][number],
   time: TimeFormat,
-) => [id, time(since), job === undefined ? '0' : '1', kind === 'node' ? 'down' : 'failed', title, acknowledged?.who ?? ''];
+) => [
+  id,
+  time(since),
+  job === undefined ? '0' : '1',
+  kind === 'node' ? 'down' : 'failed',
+  title,
+  acknowledged?.who ?? '',
+];
 
 async function acknowledge(
   cause: string,

@@ -1,7 +1,7 @@
-import type { JobIdentity } from '../jobs/job-changes.ts';
-import { release09Level } from '../machine/command-levels.ts';
 import type { JobName } from '../../common/units.ts';
+import type { JobIdentity } from '../jobs/job-changes.ts';
 import type { JobRecord } from '../jobs/records.ts';
+import { release09Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { awaitPing, awaitResult, dropPingDeadline } from './deadlines.ts';
 import { forgetDeliveries } from './deliveries.ts';

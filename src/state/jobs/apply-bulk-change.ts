@@ -1,7 +1,6 @@
-import { identityOf } from '../inbound/job-records.ts';
-import { restoredFields } from './job-changes.ts';
 import { type LogIndex, type WallMs, wallNs } from '../../common/units.ts';
 import { storedTextOf } from '../conversion/previous-reasons.ts';
+import { identityOf } from '../inbound/job-records.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
@@ -10,7 +9,7 @@ import { keepRuns } from '../schedules/moves.ts';
 import { applyDeleteJob, applySetDisabled, applySetJob } from './apply-job.ts';
 import { type BulkChange, needsBulkChange } from './bulk-changes.ts';
 import type { BulkChangeItem, ContinueBulkChange } from './command-fields.ts';
-import { definitionChecksum, readVersion } from './job-changes.ts';
+import { definitionChecksum, readVersion, restoredFields } from './job-changes.ts';
 import { jobLimits } from './limits.ts';
 
 export const limits = {

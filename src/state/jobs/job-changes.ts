@@ -145,7 +145,14 @@ export class JobChangeLedger {
   ): void {
     if (after === undefined) {
       if (before === undefined) return;
-      this.#keepDeleted(changeKey(index), { name: before.name, by, former: deletedText(before), bulkChange, id, ...(url === undefined ? {} : { url }) });
+      this.#keepDeleted(changeKey(index), {
+        name: before.name,
+        by,
+        former: deletedText(before),
+        bulkChange,
+        id,
+        ...(url === undefined ? {} : { url }),
+      });
       return;
     }
     // New jobs aren't recorded here, to keep large imports fast. The audit log contains who created them.

@@ -69,7 +69,8 @@ export const kindOf = ({ code }: ProblemCause): ProblemKind => kinds[code];
 export const nodeOfCause = (cause: ProblemCause): string | undefined =>
   kindOf(cause) === 'node' ? cause.key : isOfOneNode(cause) ? cause.values[1] : undefined;
 
-const isOfOneNode = ({ code }: ProblemCause): boolean => code === 'uploads_refused' || code === 'disk_filling' || code === 'other_cluster';
+const isOfOneNode = ({ code }: ProblemCause): boolean =>
+  code === 'uploads_refused' || code === 'disk_filling' || code === 'other_cluster';
 
 /** Returns the job that a problem is about, although none of its runs is affected. */
 export const jobOfCause = (cause: ProblemCause): JobName | undefined =>

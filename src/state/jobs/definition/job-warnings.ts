@@ -1,4 +1,3 @@
-import { inboundWarnings } from '../../inbound/job-warnings.ts';
 import { findNearest } from '../../../common/nearest-word.ts';
 import type { StringMap } from '../../../common/string-map.ts';
 import { type WallMs, wallMs, wallMsOfInstant } from '../../../common/units.ts';
@@ -10,6 +9,7 @@ import { descriptors } from '../../../schedule/parse.ts';
 import { durationMsOf } from '../../../schedule/spelled-durations.ts';
 import type { ClockChangeRule } from '../../../schedule/zone-table.ts';
 import { crontabKey } from '../../crontabs/crontab-key.ts';
+import { inboundWarnings } from '../../inbound/job-warnings.ts';
 import {
   describeCaseMismatch,
   kubernetesProblem,

@@ -1,5 +1,3 @@
-import type { FinishedWork } from '../../../../src/state/runs/node-messages.ts';
-import { nodeMessages } from '../../../support/cluster/node-messages.ts';
 import { writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
@@ -13,8 +11,10 @@ import { encodePlainFrame } from '../../../../src/encoding/frames.ts';
 import type { AskOutcome, Ref } from '../../../../src/runtime/types.ts';
 import type { KeyPair } from '../../../../src/security/certificates.ts';
 import { type NodeKind, readJoinToken } from '../../../../src/security/join-token.ts';
+import type { WorkerEvent } from '../../../../src/state/runs/node-messages.ts';
 import { joinToken, newAuthority } from '../../../support/cluster/certificates.ts';
 import { LinkedNode, linkNodes } from '../../../support/cluster/linked-node.ts';
+import { nodeMessages } from '../../../support/cluster/node-messages.ts';
 import { TemporaryFolder } from '../../../support/temporary-folder.ts';
 
 const authority = newAuthority();
@@ -135,7 +135,7 @@ describe('links over TLS', () => {
     const [server, agent] = [start('s', 'server'), start('a', 'agent')];
     await linkNodes(server, agent);
     const watched = nodeMessages.get('start')?.body as Extract<ExecutorCommand, { type: 'start' }>;
-    const finished = nodeMessages.get('executionFinished')?.body as FinishedWork;
+    const finished = nodeMessages.get('executionFinished')?.body as Extract<WorkerEvent, { type: 'executionFinished' }>;
     server.act('dispatcher', (context) => context.send(executor('a'), watched));
     await agent.until(() => agent.received('executor').length > 0);
     agent.act('executor', (context) => {

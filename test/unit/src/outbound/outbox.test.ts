@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type ExecutionId, monoMs, nodeName, wallMs } from '../../../../src/common/units.ts';
 import { type BulkMessage, limits, Outbox } from '../../../../src/outbound/outbox.ts';
-import { limits as tunnelLimits, PIECE_BYTES, Tunnel } from '../../../../src/outbound/tunnel.ts';
+import { PIECE_BYTES, Tunnel, limits as tunnelLimits } from '../../../../src/outbound/tunnel.ts';
 
 const server = nodeName('s1');
 const STEP_MS = 50;
@@ -105,7 +105,10 @@ describe('on a line of 1 Mbit/s', () => {
   it('a short rest of an output stays in front of its result, and a long one is dropped', () => {
     const line = new Line(ONE_MBIT);
     line.add('result', 'first', 200_000);
-    for (const [execution, bytes] of [['short', 100], ['long', 200_000]] as const) {
+    for (const [execution, bytes] of [
+      ['short', 100],
+      ['long', 200_000],
+    ] as const) {
       line.add('last', execution, bytes);
       line.add('result', execution, 100);
     }

@@ -193,7 +193,14 @@ const heartbeatFields: readonly Field[] = [
     empty: '12h',
     hint: 'From a start ping to the last one',
   },
-  { path: 'heartbeat.success_codes', label: 'Successful exit codes', kind: 'lines', width: 'half', empty: '0', hint: 'One in each line' },
+  {
+    path: 'heartbeat.success_codes',
+    label: 'Successful exit codes',
+    kind: 'lines',
+    width: 'half',
+    empty: '0',
+    hint: 'One in each line',
+  },
   {
     path: 'heartbeat.post_only',
     label: 'Only accept POST',

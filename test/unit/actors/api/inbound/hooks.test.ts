@@ -22,7 +22,9 @@ const standard: Sign = (body, id, time = nowSeconds) => ({
   'webhook-signature': `v1,b3RoZXI= v1,${hmac(key, `${id}.${time}.${body}`, 'base64')}`,
 });
 const svix: Sign = (...signed) =>
-  Object.fromEntries(Object.entries(standard(...signed)).map(([name, value]) => [name.replace('webhook', 'svix'), value]));
+  Object.fromEntries(
+    Object.entries(standard(...signed)).map(([name, value]) => [name.replace('webhook', 'svix'), value]),
+  );
 const stripe: Sign = (body, _, time = nowSeconds) => ({
   'stripe-signature': `t=${time},v1=00,v1=${hmac(secret, `${time}.${body}`)},v0=11`,
 });

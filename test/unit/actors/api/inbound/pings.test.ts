@@ -1,8 +1,8 @@
-import { contentOfText } from '../../../../../src/cli/jobs/apply/job-files.ts';
 import { describe, expect, it, vi } from 'vitest';
 import { Api } from '../../../../../actors/api/api.ts';
 import { limits as pingLimits } from '../../../../../actors/api/inbound/pings.ts';
 import { limits as urlLimits } from '../../../../../actors/api/inbound/traffic.ts';
+import { contentOfText } from '../../../../../src/cli/jobs/apply/job-files.ts';
 import { wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { limits as runLimits } from '../../../../../src/state/inbound/apply-ping.ts';
 import { ApiHarness, header, textOf } from '../../../../support/api/api-harness.ts';
@@ -50,7 +50,9 @@ describe('a ping', () => {
     const world = heartbeat();
     const body = Buffer.from(`+ curl ${world.path} \xff ${world.path.toUpperCase()}`, 'latin1');
     world.post(`?msg=${encodeURIComponent(world.path)}`, body);
-    const outputs = world.state.executions('a').map((one) => Buffer.from(world.state.reader.output(one)).toString('latin1'));
+    const outputs = world.state
+      .executions('a')
+      .map((one) => Buffer.from(world.state.reader.output(one)).toString('latin1'));
     expect(outputs).toEqual(['/ping/***\n+ curl /ping/*** \xff /PING/***']);
   });
 

@@ -26,7 +26,10 @@ class World extends InboundWorld {
 describe('an authentic webhook', () => {
   it('is accepted with 1.2 MB, and 150 times at once on a busy server', () => {
     const world = Object.assign(new World(), { hasRoom: false });
-    const statuses = [world.deliver('right', 'x'.repeat(1_200_000)), ...Array.from({ length: 150 }, () => world.deliver())];
+    const statuses = [
+      world.deliver('right', 'x'.repeat(1_200_000)),
+      ...Array.from({ length: 150 }, () => world.deliver()),
+    ];
     expect(new Set(statuses)).toEqual(new Set([200]));
     expect(world.counts.get('inbound_webhooks_total{outcome="started"}')).toBe(151);
   });
@@ -42,7 +45,10 @@ describe('an authentic webhook', () => {
     const world = Object.assign(new World(), { failNext });
     expect(world.deliver()).toBe(status);
     expect(world.titles()).toEqual([expect.stringMatching(/^A webhook for a was refused, and must be sent again: ./)]);
-    expect([world.warnings, world.counts.get('inbound_webhooks_total{outcome="refused"}')]).toEqual([['refused a webhook'], 1]);
+    expect([world.warnings, world.counts.get('inbound_webhooks_total{outcome="refused"}')]).toEqual([
+      ['refused a webhook'],
+      1,
+    ]);
   });
 
   it('is known by its URL before its body is read, and is a problem if that is refused', () => {
@@ -120,7 +126,9 @@ describe('the problem about a refused webhook', () => {
     world.deliver('wrong');
     world.titles();
     const [{ id }] = jsonIn(world.send('GET', '/v1/problems')).nodes;
-    const { token } = jsonIn(world.send('POST', '/v1/tokens', { body: JSON.stringify({ name: 't', role: 'operator', jobs }) }));
+    const { token } = jsonIn(
+      world.send('POST', '/v1/tokens', { body: JSON.stringify({ name: 't', role: 'operator', jobs }) }),
+    );
     const headers = { authorization: `Bearer ${token}` };
     world.asksForTokens = true;
     expect([

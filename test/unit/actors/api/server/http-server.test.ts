@@ -1,4 +1,3 @@
-import { onlyInFull } from '../../../../support/sample.ts';
 import { connect, createServer } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { httpServerFactory } from '../../../../../actors/api/ports.ts';
@@ -19,6 +18,7 @@ import { UwsServer } from '../../../../../actors/api/server/uws-server.ts';
 import { openFileLimits } from '../../../../../src/platform/limits.ts';
 import { send } from '../../../../support/api/http-client.ts';
 import { RawSocket } from '../../../../support/api/raw-socket.ts';
+import { onlyInFull } from '../../../../support/sample.ts';
 import { waitUntil } from '../../../../support/wait-until.ts';
 
 const LIMIT = 1_000;
@@ -180,7 +180,8 @@ describe.each(engines)('HTTP server on %s', (engine, make) => {
 
   it("accepts bodies from Java's client, which offers an upgrade to HTTP/2", async () => {
     const socket = await RawSocket.open(port);
-    const head = 'POST /body HTTP/1.1\r\nHost: h\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAEAAEAA';
+    const head =
+      'POST /body HTTP/1.1\r\nHost: h\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAEAAEAA';
     await socket.write(`${head}\r\nContent-Length: 5\r\n\r\nfi`);
     await socket.write('rst');
     await waitUntil(() => socket.received.endsWith('POST /body 5 first'), { what: 'the first response' });
@@ -189,7 +190,10 @@ describe.each(engines)('HTTP server on %s', (engine, make) => {
     socket.destroy();
   });
 
-  it('waits longer for a body at the URL of a job than for one at an unknown URL', { ...onlyInFull, timeout: 60_000 }, async () => {
+  it('waits longer for a body at the URL of a job than for one at an unknown URL', {
+    ...onlyInFull,
+    timeout: 60_000,
+  }, async () => {
     const begin = async (url: string): Promise<RawSocket> => {
       const socket = await RawSocket.open(port);
       await socket.write(`POST /body/${url}/inbound HTTP/1.1\r\nHost: h\r\nContent-Length: 4\r\n\r\nab`);

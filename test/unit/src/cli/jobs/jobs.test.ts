@@ -1,11 +1,10 @@
-import { noTerminal } from '../../../../support/cli/cli.ts';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { wallMs } from '../../../../../src/common/units.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
-import { cli } from '../../../../support/cli/cli.ts';
+import { cli, noTerminal } from '../../../../support/cli/cli.ts';
 
 let api: HttpApi;
 beforeEach(async () => {

@@ -42,7 +42,9 @@ describe('a condition in a job file', () => {
   });
 
   it('that is an empty list is refused', () => {
-    const answer = new InboundWorld(jobWith('{}')).send('POST', '/v1/jobs', { body: JSON.stringify(jobWith('{ ref: [] }')) });
+    const answer = new InboundWorld(jobWith('{}')).send('POST', '/v1/jobs', {
+      body: JSON.stringify(jobWith('{ ref: [] }')),
+    });
     expect([answer.status, textOf(answer)]).toEqual([400, expect.stringContaining('the list for ref is empty')]);
   });
 });
@@ -50,7 +52,10 @@ describe('a condition in a job file', () => {
 describe('a job gets a warning', () => {
   const warningOf = (job: object, secret: string): string | null => {
     const world = new InboundWorld(jobWith('{}'), secret);
-    return header(world.send('POST', '/v1/jobs', { body: JSON.stringify({ ...jobWith('{}'), ...job }) }), 'Carillon-Warning');
+    return header(
+      world.send('POST', '/v1/jobs', { body: JSON.stringify({ ...jobWith('{}'), ...job }) }),
+      'Carillon-Warning',
+    );
   };
   const key = `whsec_${Buffer.alloc(24, 5).toString('base64')}`;
 
