@@ -1,8 +1,8 @@
 import { wallNsOf } from '../../../src/common/units.ts';
 import { objectOf, oneOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { findJobOfUrl } from '../../../src/state/inbound/job-urls.ts';
-import { findDuplicate } from '../../../src/state/inbound/repeated-deliveries.ts';
 import { readsQuery } from '../../../src/state/inbound/paths.ts';
+import { findDuplicate } from '../../../src/state/inbound/repeated-deliveries.ts';
 import { type InboundRequest, requestOutcomes } from '../../../src/state/inbound/requests.ts';
 import { isWithinInputLimit } from '../../../src/state/jobs/params.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';

@@ -1,6 +1,6 @@
 import { type LogIndex, type WallMs, type WallNs, wallMsOf, wallNsOf } from '../../common/units.ts';
-import { identityOf } from '../inbound/job-records.ts';
 import { abandonRuns } from '../conversion/abandon-runs.ts';
+import { identityOf } from '../inbound/job-records.ts';
 import { continueDeliveries } from '../inbound/release-deliveries.ts';
 import { jobSchedule } from '../jobs/apply-job.ts';
 import { updateProblems } from '../problems/apply-changes.ts';

@@ -626,6 +626,7 @@ describe('live output', () => {
 
   it('live output is reduced to its last bytes if the job writes faster than it can be sent', () => {
     const bench = new Bench().running(1);
+    bench.step({ type: 'watchAllOutput', isWanted: true });
     const chunk = (byte: number) => new Uint8Array(outputLimits.liveOutputBytes / 2).fill(byte);
     for (const byte of [1, 2, 3, 4, 5]) bench.step({ type: 'output', id: idOf(1), chunk: chunk(byte) });
     bench.nowMs += outputLimits.liveOutputMs;

@@ -29,10 +29,10 @@ it('carillon members lists nodes with their role and the tags that distinguish t
   expect(exitCode).toBe(0);
   expect(out).toBe(
     [
-      'NAME    ADDRESS         STATUS  ROLE    TAGS',
-      'n1      10.0.0.1:8946   alive   leader  dc=dc1 region=global',
-      'n2      [fd00::2]:8946  failed  server  dc=dc1 region=global',
-      'worker  10.0.0.3:8946   alive   agent   dc=dc1 rack=7 region=global',
+      'NAME    ADDRESS         STATUS  ROLE    VERSION  LAST CONTACT  TAGS',
+      'n1      10.0.0.1:8946   alive   leader  1        -             dc=dc1 region=global',
+      'n2      [fd00::2]:8946  failed  server  1        -             dc=dc1 region=global',
+      'worker  10.0.0.3:8946   alive   agent   1        -             dc=dc1 rack=7 region=global',
       '',
       'Jobs without tags run on all nodes',
       'Schedules without a time zone use UTC',
