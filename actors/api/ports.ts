@@ -32,11 +32,18 @@ import { localRules } from '../local-rules.ts';
 import type { ApiConfig, ApiPorts } from './actor.ts';
 import { createOutputFinder } from './outputs/output-finder.ts';
 import type { HttpHandler, HttpServer, HttpServerFactory, HttpServerOptions } from './server/http.ts';
-import { requestLimits } from './server/limits.ts';
 import { NodeServer } from './server/node-server.ts';
 import type { WebFile } from './server/services.ts';
 import { loadUws } from './server/uws-package.ts';
 import { UwsServer } from './server/uws-server.ts';
+
+const limits = {
+  /**
+   * How long a connection to the inbound address may be idle. A load balancer must be the first to close it, or its next
+   * request may fail. Most do so after a minute, and Google's after ten.
+   */
+  inboundIdleMs: 620_000,
+} as const;
 
 type Warn = (message: string, reason: string) => void;
 
@@ -61,7 +68,7 @@ export function httpServerFactory(
     // uWebSockets.js refuses HTTP/1.0, and closes idle connections before load balancers do.
     const { server, packageName } =
       address === 'inbound'
-        ? makeServer('node', handler, warn, { ...options, idleMs: requestLimits.inboundIdleMs }, mostConnections)
+        ? makeServer('node', handler, warn, { ...options, idleMs: limits.inboundIdleMs }, mostConnections)
         : makeServer(choice, handler, warn, options, mostConnections);
     let key = '';
     return {

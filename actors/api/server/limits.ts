@@ -9,9 +9,4 @@ export const requestLimits = {
   socketBacklogBytes: 64 << 10,
   /** A WebSocket client that hasn't responded to pings for this long is disconnected. */
   socketIdleMs: 120_000,
-  /**
-   * How long a connection to the inbound address may be idle. A load balancer must be the first to close it, or its next
-   * request may fail. Most do so after a minute, and Google's after ten.
-   */
-  inboundIdleMs: 620_000,
 } as const;

@@ -117,7 +117,8 @@ export interface UwsResponse {
   onAborted(listener: () => void): UwsResponse;
   /** The memory of the chunk is only valid during the call. */
   onData(listener: (chunk: ArrayBuffer, isLast: boolean) => void): UwsResponse;
-  /** Continues to read the body, and restarts the library's time limit for it. */
+  pause(): void;
+  /** Continues to read the body, and restarts the library's time limit for it. Without `pause`, it stops reading. */
   resume(): void;
   cork(write: () => void): UwsResponse;
   writeStatus(status: string): UwsResponse;
@@ -413,6 +414,7 @@ function waitForBody(response: UwsResponse, pending: PendingResponse, body: Body
   if (body.deadline === undefined) return;
   const resume = (): void => {
     if (!pending.isOpen || body.deadline === undefined) return;
+    response.pause();
     response.resume();
     waitForBody(response, pending, body);
   };

@@ -474,7 +474,8 @@ const nodeCases: Case[] = [
   { ask: 'GET /v1/jobs/stored/executions/1-n0/stored-output', given: withStoredOutputs },
   { ask: 'GET /v1/jobs/none/executions/1-n0/stored-output', code: 'job_not_found' },
   { ask: 'GET /v1/jobs/ended/executions/1-n0/stored-output', code: 'stored_output_not_found' },
-  { ask: 'GET /v1/secrets', given: withSecret },
+  { ask: 'GET /v1/secrets?check=true', given: withSecret },
+  { ask: 'GET /v1/secrets?check=maybe', code: 'query_invalid' },
   { ask: 'PUT /v1/secrets/prod-db', body: '{"value":"hunter22"}' },
   { ask: 'PUT /v1/secrets/prod-db', body: '{"value":"abc"}', code: 'secret_invalid' },
   {
@@ -1162,10 +1163,12 @@ const withHeartbeat = withUrl({ heartbeat: {} });
 const withTrigger = (trigger: object) => withUrl({ executor: 'shell', trigger });
 const resultPath = `/ping/${resultToken(Buffer.alloc(24), { job: 'far', execution: '1-n0' })}`;
 
+const forSenders = writes.map((code) => (code === 'storage_full' ? 'not_stored' : code));
+
 const pingCases = (method: string, suffix: string): Case[] => {
   const ask = `${method} /ping/${uuid}${suffix}`;
   // Which of these the state returns is tested in the folder `inbound`.
-  const ofState = ['execution_not_found', 'execution_ended', 'too_many_requests', ...writes];
+  const ofState = ['execution_not_found', 'execution_ended', 'too_many_requests', ...forSenders];
   return [
     { ask, given: withHeartbeat },
     { ask, code: 'url_not_found', isRefused: true },
@@ -1187,8 +1190,8 @@ const inboundCases: readonly Case[] = [
   { ask: hook, code: 'url_not_found', isRefused: true },
   { ask: hook, given: withTrigger({ from: 'token', secret: 'prod-db' }), code: 'signature_invalid' },
   { ask: hook, given: withTrigger({ from: 'token', secret: 'none' }), code: 'secret_unavailable' },
-  { ask: hook, given: withTrigger({}), body: 'x'.repeat((1 << 20) + 1), code: 'body_too_large' },
-  ...failing(hook, ['run_invalid', 'too_many_requests', ...writes]).map(withGiven(withTrigger({}))),
+  { ask: hook, given: withTrigger({}), body: 'x'.repeat((4 << 20) + 1), code: 'body_too_large' },
+  ...failing(hook, ['run_invalid', 'too_many_requests', ...forSenders]).map(withGiven(withTrigger({}))),
   ...['POST /v1/jobs/%/url', 'GET /v1/jobs/%/inbound'].flatMap((ask) => [
     { ask: ask.replace('%', 'far'), given: withHeartbeat },
     { ask: ask.replace('%', 'none'), code: 'job_not_found' },
