@@ -174,6 +174,13 @@ export function chatText(notification: Notification, label: JobLabel, publicUrl:
   };
 }
 
+/** Returns the whole message in Slack's markup. The output of a job can't add links or mention people. */
+export function slackText({ line, output, link }: ChatText): string {
+  const shown = escapeSlack(toPlainText(output).trim().replaceAll('```', "'''"));
+  const text = shown === '' ? line : `${line}\n\`\`\`${shown}\`\`\``;
+  return link === '' ? text : `${text}\n<${link}|Open in Carillon>`;
+}
+
 /** Escapes the three characters that have a special meaning in Slack's markup. */
 export const escapeSlack = (text: string): string =>
   text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');

@@ -15,13 +15,13 @@ import type { Mail } from './mail.ts';
 import {
   type ChatText,
   chatText,
-  escapeSlack,
   headlineOf,
   type JobLabel,
   linkOf,
   mailTexts,
   shownJobs,
   shownOutput,
+  slackText,
 } from './message-texts.ts';
 import { fillWebhook, messageText, outputEnd } from './named-webhooks.ts';
 import type { Notification, NotifiedExecution } from './notification.ts';
@@ -102,6 +102,7 @@ function alertData(
     Message: `${messageText(text, list === undefined ? output : shownJobs(list, CHATTED_JOBS))}${linkText}`,
     Headline: headlineOf(notification, labelOf(job)).replaceAll('```', "'''"),
     OutputEnd: `${outputEnd(shownOutput(notification, CHATTED_JOBS))}${linkText}`.trim(),
+    SlackText: slackText(chatText(notification, labelOf(job), publicUrl)),
     Link: hasLinks ? link : '',
     AcknowledgeLink:
       hasLinks && isProblem && !isRunSummary ? `${publicUrl}ui/problems?acknowledge=${encodeURIComponent(job)}` : '',
@@ -336,17 +337,14 @@ export function createChatMessage(
   address: string,
   team: SlackTeam,
   channel: string,
-  { line, output, link }: ChatText,
+  text: ChatText,
   senders: Senders,
 ): Message {
-  const shown = escapeSlack(toPlainText(output).trim().replaceAll('```', "'''"));
-  const text = shown === '' ? line : `${line}\n\`\`\`${shown}\`\`\``;
-  const linked = link === '' ? text : `${text}\n<${link}|Open in Carillon>`;
   return {
     address,
     queue: JSON.stringify(['slack', team.webhookUrl, team.botName, channel]),
     maxConcurrent: 1,
-    send: () => senders.slack(team, { channel, text: linked }),
+    send: () => senders.slack(team, { channel, text: slackText(text) }),
   };
 }
 

@@ -39,6 +39,20 @@ const incidentId = (characters: number, format: 'json' | 'urlquery'): string => 
 /** Webhooks for common services. `docs/reference/webhooks.md` lists them, and Settings offers them. */
 export const webhookRecipes: readonly WebhookRecipe[] = [
   recipe({
+    service: 'Slack',
+    secret: 'Webhook URL',
+    hint: 'At api.slack.com/apps, create an app, turn on Incoming Webhooks, and add a webhook for your channel',
+    body: '{"text":{{json .SlackText}}}',
+  }),
+  recipe({
+    service: 'Mattermost',
+    secret: 'Webhook URL',
+    hint: 'In the menu of your team, under Integrations, Incoming Webhooks',
+    body: `{"attachments":[{"fallback":{{json .Headline}},"title":{{json .Headline}},
+"color":"{{if .IsProblem}}#d0021b{{else}}#417505{{end}}"{{if .Link}},"title_link":{{json .Link}}{{end}}{{if .OutputEnd}},
+"text":{{${markdown}}}{{end}}}]}`,
+  }),
+  recipe({
     service: 'Microsoft Teams',
     secret: 'Webhook URL',
     hint: 'In the channel, open Workflows and add "Post to a channel when a webhook request is received"',
@@ -65,14 +79,6 @@ export const webhookRecipes: readonly WebhookRecipe[] = [
     body: `{"allowed_mentions":{"parse":[]},"embeds":[{"title":{{printf "%.250s" .Headline | json}},
 "color":{{if .IsProblem}}13632027{{else}}4289797{{end}}{{if .Link}},"url":{{json .Link}}{{end}}{{if .OutputEnd}},
 "description":{{${markdown}}}{{end}}}]}`,
-  }),
-  recipe({
-    service: 'Mattermost',
-    secret: 'Webhook URL',
-    hint: 'In the menu of your team, under Integrations, Incoming Webhooks',
-    body: `{"attachments":[{"fallback":{{json .Headline}},"title":{{json .Headline}},
-"color":"{{if .IsProblem}}#d0021b{{else}}#417505{{end}}"{{if .Link}},"title_link":{{json .Link}}{{end}}{{if .OutputEnd}},
-"text":{{${markdown}}}{{end}}}]}`,
   }),
   recipe({
     service: 'DingTalk',

@@ -1,8 +1,9 @@
 import { record, text } from '../../encoding/shapes.ts';
+import { oldestLevel, release09Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import type { Overlay } from '../machine/overlay.ts';
-import { type NotifiedMark, namedWebhook, notifiedMark, runSummary, type SentSummary, sentSummary } from './records.ts';
+import { type NamedWebhook, type NotifiedMark, namedWebhook, notifiedMark, runSummary, type SentSummary, sentSummary } from './records.ts';
 
 export function recordSentSummary(overlay: Overlay, { name, dueMs }: SentSummary): void {
   const summaries = overlay.table('runSummaries');
@@ -15,10 +16,17 @@ export function setNotifiedMark(overlay: Overlay, mark: NotifiedMark): void {
   if (mark.untilMs > (overlay.single('notified')?.untilMs ?? 0)) overlay.setSingle('notified', mark);
 }
 
+/** A leader of the previous release would drop all messages to a webhook whose templates use a newer variable. */
+function webhookLevel({ url, headers, body }: NamedWebhook): number {
+  const hasNewVariable = [url, ...headers, body].some((template) => /\.SlackText\b/.test(template));
+  return hasNewVariable ? release09Level : oldestLevel;
+}
+
 export const notificationCommands = {
   setWebhook: command({
     code: 44,
     fields: record({ webhook: namedWebhook }),
+    level: ({ webhook }) => webhookLevel(webhook),
     purpose: 'change',
     audit: ({ webhook }) => ({ action: 'webhook_set', about: webhook.name }),
     apply(ledger, { webhook }) {

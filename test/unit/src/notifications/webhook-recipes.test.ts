@@ -39,6 +39,11 @@ const need = (isMet: boolean, what: string): void => {
  * request.
  */
 const services: Readonly<Record<string, (request: Received) => Response>> = {
+  Slack({ path, body: { text } }) {
+    need(path === '/secret' && count(text) >= 1 && count(text) <= 40_000, 'no_text');
+    need(!text.replace(/<https?:[^|<>]+\|Open in Carillon>$/, '').includes('<'), 'a job could mention everyone');
+    return { status: 200, text: 'ok' };
+  },
   'Microsoft Teams'({ path, bytes, body }) {
     need(path === '/secret' && bytes <= 28_000, 'a message has at most 28 KB');
     const [{ contentType, content }] = body.attachments;
