@@ -375,7 +375,7 @@ class NotifierActor implements Actor<NotifierCommand> {
 
   /** Stores what recipients have been told, if this has changed. Then calls `done`. */
   #recordTold(done: () => void): void {
-    const [recipients, jobs] = [this.#core.problems.unsaved(TOLD_PER_ENTRY), this.#core.told.unsaved(TOLD_PER_ENTRY)];
+    const [recipients, jobs] = [this.#core.recipients.unsaved(TOLD_PER_ENTRY), this.#core.told.unsaved(TOLD_PER_ENTRY)];
     if (recipients.length + jobs.length === 0) {
       done();
       return;
@@ -386,7 +386,7 @@ class NotifierActor implements Actor<NotifierCommand> {
       this.#isRecording = false;
       if (type === 'applied') {
         this.#reader.refresh();
-        this.#core.problems.saved(recipients);
+        this.#core.recipients.saved(recipients);
         this.#core.told.saved(jobs);
       }
       if (type === 'applied' && Math.max(recipients.length, jobs.length) === TOLD_PER_ENTRY) this.#recordTold(done);

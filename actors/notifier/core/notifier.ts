@@ -45,6 +45,7 @@ import { isNews, knownNameOf } from './news.ts';
 import { ProblemMessages } from './problem-messages.ts';
 import type { Audience } from './told-jobs.ts';
 import { ToldJobs } from './told-jobs.ts';
+import { ToldRecipients } from './told-recipients.ts';
 import type { NewsSources } from './untold-events.ts';
 
 /** The part of the state that the notifier reads. */
@@ -92,8 +93,9 @@ type RunEnded = Extract<Change, { type: 'launchEnded' }>;
  * trouble and its end are reported is decided by `isNews`.
  */
 export class NotifierCore {
-  readonly problems: ProblemMessages;
   readonly told: ToldJobs;
+  readonly recipients: ToldRecipients;
+  readonly #problems: ProblemMessages;
   readonly #events: EventMessages;
   readonly #listeners: Listeners;
   readonly #options: NotifierOptions;
@@ -121,6 +123,7 @@ export class NotifierCore {
     const { reads, labelOf, compareTitles } = options;
     this.#combined = new CombinedMessages({ labelOf, compareTitles });
     this.told = new ToldJobs(reads.tables);
+    this.recipients = new ToldRecipients(reads.tables);
     this.#listeners = new Listeners({
       isChat: (one) => this.#isChat(one),
       combinesOwnerMails: () => this.#combinesOwnerMails,
@@ -128,6 +131,7 @@ export class NotifierCore {
     const sources: NewsSources = {
       state: reads.tables,
       told: this.told,
+      recipients: this.recipients,
       labelOf,
       compareTitles,
       job: (name) => reads.job(name),
@@ -136,7 +140,7 @@ export class NotifierCore {
       runningExecution: (job, id) => reads.openExecutions(job).find((one) => idOf(one) === id),
       inputOf: (job, runStamp) => describeInput(reads.tables.get('runs', keyOfRun(job, runStamp))),
     };
-    this.problems = new ProblemMessages(sources);
+    this.#problems = new ProblemMessages(sources);
     this.#events = new EventMessages(sources);
   }
 
@@ -147,7 +151,7 @@ export class NotifierCore {
 
   /** Must be called when this node becomes the leader, and when it may have missed changes. */
   begin(nowMs: WallMs): void {
-    for (const { due } of [this.problems, this.#events]) due.begin(nowMs);
+    for (const { due } of [this.#problems, this.#events]) due.begin(nowMs);
   }
 
   /** Returns the messages that are due. Must be called every second. */
@@ -156,18 +160,18 @@ export class NotifierCore {
     { isLeader, isClockSettled }: { readonly isLeader: boolean; readonly isClockSettled: boolean },
   ): readonly Effect[] {
     this.#listeners.forget();
-    if (!isClockSettled) for (const { due } of [this.problems, this.#events]) due.clockChanged(nowMs);
+    if (!isClockSettled) for (const { due } of [this.#problems, this.#events]) due.clockChanged(nowMs);
     if (!isLeader) {
-      this.problems.end();
+      this.#problems.end();
       this.#events.end();
     }
-    for (const letter of this.problems.takeDue(nowMs, isClockSettled)) this.#combined.addProblem(letter);
+    for (const letter of this.#problems.takeDue(nowMs, isClockSettled)) this.#combined.addProblem(letter);
     return [...this.#notifyPeople(this.#combined.check(nowMs)), ...this.#events.takeDue(nowMs, isClockSettled)];
   }
 
   /** Returns all waiting messages now, because this node stops leading, or shuts down. */
   flush(nowMs: WallMs): readonly Effect[] {
-    for (const message of this.problems.flush(nowMs)) this.#combined.addProblem(message);
+    for (const message of this.#problems.flush(nowMs)) this.#combined.addProblem(message);
     return this.#notifyPeople(this.#combined.flush(nowMs));
   }
 
@@ -201,7 +205,7 @@ export class NotifierCore {
         this.#occurred(step, change.event);
         return;
       case 'problemChanged':
-        this.problems.due.examineAt(change.id, step.nowMs + GATHER_MS);
+        this.#problems.due.examineAt(change.id, step.nowMs + GATHER_MS);
         return;
       case 'jobDeleted':
       case 'jobRenamed':
@@ -488,10 +492,10 @@ export class NotifierCore {
   #notifyPeople(letters: readonly AddressedLetter[]): readonly Effect[] {
     return letters.map((letter) => {
       const { recipient, notification: first, current = () => first } = letter;
-      const notification = this.problems.withThread(recipient, first);
+      const notification = this.#problems.withThread(recipient, first);
       const threaded = (nowMs: WallMs): Notification | null => {
         const latest = current(nowMs);
-        return latest === first ? notification : latest && this.problems.withThread(recipient, latest);
+        return latest === first ? notification : latest && this.#problems.withThread(recipient, latest);
       };
       return { ...letter, type: 'notify', notification, current: threaded };
     });

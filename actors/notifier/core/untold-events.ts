@@ -9,10 +9,12 @@ import type { Listener } from './listeners.ts';
 import { awaitsEnd, isNews, type Knowledge, withTold } from './news.ts';
 import type { TextSources } from './problem-texts.ts';
 import type { Audience, ToldJobs } from './told-jobs.ts';
+import type { ToldRecipients } from './told-recipients.ts';
 
 export interface NewsSources extends TextSources {
   readonly state: TableReader;
   readonly told: ToldJobs;
+  readonly recipients: ToldRecipients;
   /** Also returns the listeners of a deleted job. */
   audiencesOf(job: JobName): readonly Audience[];
 }
