@@ -29,6 +29,8 @@ import { outboundAgentRoutes } from './nodes/outbound-agents.ts';
 import { registrationTokenRoutes } from './nodes/registration-tokens.ts';
 import { serverRoutes } from './nodes/servers.ts';
 import { statusRoutes } from './nodes/status.ts';
+import { channelRoutes } from './notifications/channels.ts';
+import { recipientRoutes } from './notifications/recipients.ts';
 import { runSummaryRoutes } from './notifications/run-summaries.ts';
 import { webhookRoutes } from './notifications/webhooks.ts';
 import { comparisonRoutes } from './outputs/comparison.ts';
@@ -153,6 +155,8 @@ export const routes: readonly Route[] = [
   ...schedulePauseRoutes,
   ...secretRoutes,
   ...variableRoutes,
+  ...channelRoutes,
+  ...recipientRoutes,
   ...webhookRoutes,
   ...runSummaryRoutes,
   ...jobUrlRoutes,

@@ -4,6 +4,7 @@ import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { clusterWarnings, type WarningContext } from '../../../src/state/jobs/definition/job-warnings.ts';
 import { liveTags } from '../../../src/state/nodes/live-tags.ts';
 import { isSigningKey } from '../secrets/signing-keys.ts';
+import { defaultRecipientsIn } from '../../../src/state/notifications/default-recipients.ts';
 import { route } from '../server/route.ts';
 import { findJob, type Services, untaggedRule } from '../server/services.ts';
 
@@ -26,6 +27,7 @@ export function warningContext(services: Checking, hasMailServer: boolean | unde
     hasVariable: (name) => isJobName(name) && state.get('variables', name) !== undefined,
     hasWebhook: (name) => state.get('webhooks', name) !== undefined,
     hasMailServer,
+    hasDefaultRecipients: defaultRecipientsIn(state).length > 0,
   };
 }
 

@@ -155,7 +155,7 @@ function checkSummary(summary: RunSummary, { state, rules }: Pick<Services, 'sta
         `to: ${JSON.stringify(entry)} cannot receive a summary; expected mail:ADDRESS, slack:URL or webhook:NAME`,
       );
     else if (read.recipient.type === 'namedWebhook' && state.get('webhooks', read.recipient.name) === undefined)
-      reject('to', `to: the webhook ${read.recipient.name} does not exist: add it in Settings, Webhooks`);
+      reject('to', `to: the webhook ${read.recipient.name} does not exist: add it as a channel in Settings`);
   }
   const stored = state.list('runSummaries');
   if (stored.length >= limits.runSummaries && stored.every((one) => one.name !== name))

@@ -3,7 +3,8 @@ import { hideWebhookSecrets, secretsIn } from '../../../src/notifications/named-
 import { findWebhookProblem } from '../../../src/notifications/outgoing-messages.ts';
 import { webhookRecipes } from '../../../src/notifications/webhook-recipes.ts';
 import { hasRoleFor } from '../../../src/state/access/sessions.ts';
-import { isWebhookName } from '../../../src/state/notifications/recipients.ts';
+import { defaultRecipientsIn } from '../../../src/state/notifications/default-recipients.ts';
+import { isWebhookName, webhookNamesIn } from '../../../src/state/notifications/recipients.ts';
 import type { NamedWebhook } from '../../../src/state/notifications/records.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';
@@ -42,6 +43,12 @@ const webhookNotFound = describeError(
   'webhook_not_found',
   404,
   'The webhook does not exist: GET /v1/webhooks lists all webhooks.',
+);
+
+const webhookIsDefault = describeError(
+  'webhook_is_default',
+  409,
+  'The webhook is a default recipient: remove it from the default recipients first.',
 );
 
 const listWebhooks = route('GET /v1/webhooks', {
@@ -106,9 +113,10 @@ const removeWebhook = route('DELETE /v1/webhooks/:webhook', {
   summary: 'Delete a webhook.',
   access: 'admin',
   answers: { 200: ['The deleted webhook.', schema] },
-  errors: [webhookNotFound, 'servers_too_old', ...writeCodes],
+  errors: [webhookNotFound, webhookIsDefault, 'servers_too_old', ...writeCodes],
   handle({ path: { webhook: name } }, { state, writes }: Pick<Services, 'state' | 'writes'>) {
     const webhook = (isWebhookName(name) ? state.get('webhooks', name) : undefined) ?? refuse(webhookNotFound);
+    if (webhookNamesIn(defaultRecipientsIn(state)).includes(name)) refuse(webhookIsDefault);
     return propose(writes, { type: 'deleteWebhook', name }, () => webhook);
   },
 });

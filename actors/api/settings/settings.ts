@@ -11,10 +11,12 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { clockChangeRules, isDefaultZone } from '../../../src/schedule/zone-table.ts';
 import { tokenRules } from '../../../src/state/access/records.ts';
+import { defaultRecipientsIn } from '../../../src/state/notifications/default-recipients.ts';
 import { untaggedRules } from '../../../src/state/settings/records.ts';
-import { askCodes, writeCodes } from '../server/documentation.ts';
-import { refuse, reject } from '../server/refusals.ts';
-import { propose, type Reply, route } from '../server/route.ts';
+import { checkDefaultRecipients, shownRecipients } from '../notifications/recipients.ts';
+import { writeCodes } from '../server/documentation.ts';
+import { reject } from '../server/refusals.ts';
+import { type Input, propose, type Reply, route } from '../server/route.ts';
 import { type Services, untaggedRule } from '../server/services.ts';
 
 const properties = <Rule extends string>(rules: readonly Rule[]) => ({
@@ -29,6 +31,11 @@ const properties = <Rule extends string>(rules: readonly Rule[]) => ({
   },
   timezone: { ...text, description: 'IANA time zone of schedules that do not set one.' },
   clock_change: { ...oneOf(clockChangeRules), description: 'The `clock_change` of jobs that do not set one.' },
+  default_recipients: {
+    ...listOf(text),
+    description:
+      'Who is notified about jobs without `notify.to` and `owner_email`, written as in `notify.to`. If the caller is not an admin, `***` replaces the secret parts of URLs.',
+  },
 });
 
 const settings = objectOf({
@@ -42,7 +49,7 @@ const settings = objectOf({
 type Reads = Pick<Services, 'access' | 'rules' | 'requests' | 'state' | 'cluster'>;
 
 const currentSettings =
-  (services: Reads): Reply<ValueOf<typeof settings>> =>
+  ({ caller }: Pick<Input<never>, 'caller'>, services: Reads): Reply<ValueOf<typeof settings>> =>
   ({ answer }) =>
     services.requests.hasMailServer((has) =>
       answer({
@@ -50,6 +57,7 @@ const currentSettings =
         tokens: services.access.rule(),
         timezone: services.rules.defaultTimezone(),
         clock_change: services.rules.defaultClockChange(),
+        default_recipients: shownRecipients(caller, defaultRecipientsIn(services.state)),
         ...(has === undefined ? {} : { mail_server: has }),
       }),
     );
@@ -60,7 +68,7 @@ const getSettings = route('GET /v1/settings', {
   summary: 'Get the settings of the cluster.',
   access: 'viewer',
   answers: { 200: ['The settings.', settings] },
-  handle: (_, services: Reads) => currentSettings(services),
+  handle: (input, services: Reads) => currentSettings(input, services),
 });
 
 const setSettings = route('PUT /v1/settings', {
@@ -72,14 +80,17 @@ const setSettings = route('PUT /v1/settings', {
   invalid: 'settings_invalid',
   answers: { 200: ['The settings.', settings] },
   errors: ['servers_too_old', ...writeCodes],
-  handle(
-    { body: { untagged_jobs: untagged, tokens: rule, timezone, clock_change: clockChange } },
-    services: Reads & Changing,
-  ) {
+  handle({ body, caller }, services: Reads & Changing) {
+    const { untagged_jobs: untagged, tokens: rule, timezone, clock_change: clockChange, default_recipients: to } = body;
     const { rules, nowMs, writes } = services;
-    const answer = () => currentSettings(services);
-    if ([untagged, rule, timezone, clockChange].filter((value) => value !== undefined).length !== 1)
-      reject('', 'the body must contain exactly one setting: untagged_jobs, tokens, timezone or clock_change');
+    const answer = () => currentSettings({ caller }, services);
+    if ([untagged, rule, timezone, clockChange, to].filter((value) => value !== undefined).length !== 1)
+      reject(
+        '',
+        'the body must contain exactly one setting: untagged_jobs, tokens, timezone, clock_change or default_recipients',
+      );
+    if (to !== undefined)
+      return propose(writes, { type: 'setDefaultRecipients', recipients: checkDefaultRecipients(to, services) }, answer);
     if (untagged !== undefined) return propose(writes, { type: 'setUntagged', untagged }, answer);
     if (rule !== undefined) return propose(writes, { type: 'changeAccess', change: { type: 'setRule', rule } }, answer);
     if (clockChange !== undefined)
@@ -97,61 +108,4 @@ const setSettings = route('PUT /v1/settings', {
 
 type Changing = Pick<Services, 'nowMs' | 'writes'>;
 
-/** Some channels receive notifications about all jobs, and others only if a job requests it. */
-const listChannels = route('GET /v1/notifications', {
-  id: 'getNotifications',
-  tag: 'settings',
-  summary: 'List where this server can send notifications.',
-  access: 'viewer',
-  needsCurrentState: false,
-  answers: {
-    200: [
-      'The configured mail servers, webhooks and chats.',
-      listOf(
-        objectOf({
-          kind: oneOf(['mail', 'webhook', 'pre_webhook', 'cronitor', 'slack']),
-          to: {
-            ...text,
-            description:
-              'Value of `to` for a test notification to this channel. Empty for email: use a recipient such as `mail:ann@example.com`.',
-          },
-          place: text,
-        }),
-      ),
-    ],
-  },
-  errors: askCodes,
-  handle:
-    (_, { requests }: Pick<Services, 'requests'>) =>
-    ({ whenDone }) =>
-      requests.listChannels(whenDone((channels) => channels)),
-});
-
-const sendTest = route('POST /v1/notifications/test', {
-  id: 'testNotification',
-  tag: 'settings',
-  summary: 'Send a test notification, and respond when the receiver has accepted it.',
-  access: 'admin',
-  needsCurrentState: false,
-  body: {
-    ...lenient(
-      objectOf({
-        to: { ...text, description: 'A recipient as in `notify.to`, or a channel from GET /v1/notifications.' },
-      }),
-    ),
-    example: '{"to":"mail:ann@example.com"}',
-  },
-  invalid: 'test_invalid',
-  answers: { 200: ['The notification was accepted.', objectOf({ sent: flag })] },
-  errors: ['test_failed', ...askCodes],
-  handle({ body: { to } }, { requests }: Pick<Services, 'requests'>) {
-    if (to === '') reject('to', 'to must be a recipient as in notify.to, or a channel from GET /v1/notifications');
-    return ({ whenDone }) =>
-      requests.sendTest(
-        to,
-        whenDone(({ failure }) => (failure === null ? { sent: true } : refuse('test_failed', failure))),
-      );
-  },
-});
-
-export const settingRoutes = [getSettings, setSettings, listChannels, sendTest];
+export const settingRoutes = [getSettings, setSettings];

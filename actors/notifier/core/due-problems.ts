@@ -37,6 +37,11 @@ export class DueProblems {
     this.#handoverMs = nowMs + HANDOVER_MS;
   }
 
+  /** Makes all open and recently resolved problems due, because their recipients have changed, or work again. */
+  examineAll(nowMs: WallMs): void {
+    this.#handoverMs ??= nowMs;
+  }
+
   examineAt(id: string, atMs: number): void {
     if (atMs < (this.#due.get(id) ?? Number.POSITIVE_INFINITY)) this.#due.set(id, atMs);
   }

@@ -1,4 +1,4 @@
-import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { type Addressee, recipientSourceOf } from '../../../src/state/notifications/job-recipients.ts';
 import { alarmEvents, type ReportedEvent } from '../../../src/state/notifications/notify-policy.ts';
 import {
   isMailbox,
@@ -7,14 +7,14 @@ import {
   readRecipient,
 } from '../../../src/state/notifications/recipients.ts';
 import { shortHash } from '../../../src/state/problems/causes.ts';
-import type { TroubleEvent } from '../../../src/state/problems/job-events.ts';
+import { EVENTS_PER_COMMAND, type TroubleEvent } from '../../../src/state/problems/job-events.ts';
 import { repeatMsOf } from './durations.ts';
 
-/** The part of a job that determines who is notified about it. */
-export type Addressee = Pick<JobRecord, 'ownerEmail' | 'notify'>;
-
-/** `hang`: a run of a job without `slow_after` seems to hang. `unlaunched`: no leader has launched a run in time. */
-type Topic = ReportedEvent | 'hang' | 'unlaunched';
+/**
+ * `hang`: a run of a job without `slow_after` seems to hang. `unlaunched`: no leader has launched a run in time. `absence`:
+ * like `not_run`, but only for problems.
+ */
+type Topic = ReportedEvent | 'hang' | 'unlaunched' | 'absence';
 
 /** A recipient of one job, with what it wants to hear. */
 export interface Listener {
@@ -29,12 +29,16 @@ export interface Listener {
   readonly afterFailures: number;
   /** The minimum time between two messages about failures in a row. */
   readonly repeatMs: number;
+  /** For a default recipient, the position in the log at which it was added (see `eventOrder`). Otherwise 0. */
+  readonly addedOrder: number;
 }
 
 export interface Channels {
   isChat(recipient: Recipient): boolean;
   /** Whether the owner of a job without `notify` gets its failures here. Otherwise, a template reports each run. */
   combinesOwnerMails(): boolean;
+  /** The default recipients, each with the index of the log entry that has added it. */
+  defaultRecipients(): Readonly<Record<string, number>>;
 }
 
 /** Maximum number of different settings whose listeners are kept. */
@@ -49,7 +53,7 @@ export class Listeners {
     this.#channels = channels;
   }
 
-  /** Must be called every second, because a named webhook can become a chat. */
+  /** Must be called every second, because the default recipients can change, and a webhook can become a chat. */
   forget(): void {
     this.#known.clear();
   }
@@ -67,12 +71,21 @@ export function hashOf(recipient: Recipient): string {
   return shortHash(text) + shortHash([...text].reverse().join(''));
 }
 
+/** What a recipient wants to hear because of one entry in a list. A recipient can have several entries. */
+interface Subscription {
+  readonly recipient: Recipient;
+  readonly topics: readonly Topic[];
+  readonly addedOrder: number;
+}
+
 function listenersOf(job: Addressee, channels: Channels): readonly Listener[] {
-  const all = new Map<string, { readonly recipient: Recipient; readonly topics: Set<Topic> }>();
-  for (const [given, topics] of subscriptionsOf(job, channels)) {
-    for (const recipient of eachAddressOf(given)) {
+  const all = new Map<string, Subscription>();
+  for (const subscription of subscriptionsOf(job, channels)) {
+    for (const recipient of eachAddressOf(subscription.recipient)) {
       const hash = hashOf(recipient);
-      all.set(hash, { recipient, topics: new Set([...(all.get(hash)?.topics ?? []), ...topics]) });
+      const before = all.get(hash) ?? subscription;
+      const addedOrder = Math.min(before.addedOrder, subscription.addedOrder);
+      all.set(hash, { recipient, topics: [...before.topics, ...subscription.topics], addedOrder });
     }
   }
   const { afterFailures = null, repeat = null } = job.notify ?? {};
@@ -80,28 +93,48 @@ function listenersOf(job: Addressee, channels: Channels): readonly Listener[] {
     afterFailures: afterFailures ?? 1,
     repeatMs: (repeat ?? 'each') === 'each' ? 0 : repeatMsOf(repeat),
   };
-  return [...all].map(([hash, { recipient, topics }]) => {
+  return [...all].map(([hash, { recipient, topics: wanted, addedOrder }]) => {
     const isPerson = recipient.type === 'mail' || channels.isChat(recipient);
-    // A run that hangs never fails. Programs only get the events that they know.
+    const topics = new Set(wanted);
+    // A job that hangs or doesn't start never fails. Programs only get the events that they have asked for.
     if (isPerson && topics.has('failure')) topics.add('hang');
-    return { recipient, hash, isPerson, topics, ends: new Set(endsOf(topics, isPerson)), ...limits };
+    if (!isPerson) topics.delete('absence');
+    return { recipient, hash, isPerson, topics, ends: new Set(endsOf(topics, isPerson)), addedOrder, ...limits };
   });
 }
 
-function subscriptionsOf(
-  { ownerEmail, notify }: Addressee,
-  channels: Channels,
-): readonly (readonly [Recipient, readonly Topic[]])[] {
-  const toOwner = (topics: readonly Topic[]) =>
-    ownerEmail === '' ? [] : [[{ type: 'mail', to: ownerEmail }, topics] as const];
-  if (notify === null)
-    return toOwner(channels.combinesOwnerMails() ? ['unlaunched', 'failure', 'recovery'] : ['unlaunched']);
-  const wanted = [...alarmEvents, ...notify.on];
-  if (notify.to.length === 0) return toOwner(wanted);
-  return notify.to.flatMap((text) => {
-    const read = readRecipient(text);
-    return read.ok ? [[read.recipient, read.event === null ? wanted : [read.event]] as const] : [];
-  });
+function subscriptionsOf(job: Addressee, channels: Channels): readonly Subscription[] {
+  const { on = ['failure'], to = [] } = job.notify ?? {};
+  switch (recipientSourceOf(job)) {
+    case 'job':
+      return to.flatMap((text) => readSubscription(text, on, 0));
+    case 'owner': {
+      const dkronTopics = channels.combinesOwnerMails() ? topicsOf(usualEvents) : [];
+      const topics = job.notify === null ? (['unlaunched', ...dkronTopics] as const) : topicsOf(on);
+      return [{ recipient: { type: 'mail', to: job.ownerEmail }, topics, addedOrder: 0 }];
+    }
+    case 'default': {
+      // A job that only sets an alarm has the default of `notify.on`. An on-call service must still get its recoveries.
+      const events = on.join() === 'failure' ? usualEvents : on;
+      const defaults = Object.entries(channels.defaultRecipients());
+      return defaults.flatMap(([text, index]) => readSubscription(text, events, index * EVENTS_PER_COMMAND));
+    }
+    default:
+      return [];
+  }
+}
+
+const usualEvents: readonly ReportedEvent[] = ['failure', 'recovery'];
+
+/** Returns the topics of a recipient without a prefix. */
+function topicsOf(events: readonly ReportedEvent[]): readonly Topic[] {
+  return [...alarmEvents, ...events, ...(events.includes('failure') ? (['absence'] as const) : [])];
+}
+
+function readSubscription(text: string, events: readonly ReportedEvent[], addedOrder: number): readonly Subscription[] {
+  const read = readRecipient(text);
+  if (!read.ok) return [];
+  return [{ recipient: read.recipient, topics: read.event === null ? topicsOf(events) : [read.event], addedOrder }];
 }
 
 /** People who have heard that a job is overdue always hear of its next success. */

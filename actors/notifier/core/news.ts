@@ -12,6 +12,8 @@ export interface Knowledge extends ToldJob {
 
 export function isNews(event: JobEvent, listener: Listener, told: Knowledge): boolean {
   if (event.order <= told.orders[event.type]) return false;
+  // A program gets a message for each job, so a new default recipient would be flooded with earlier events.
+  if (!listener.isPerson && event.order < listener.addedOrder) return false;
   if (event.type === 'recovery') return endsKnownTrouble(event, listener, told);
   if (!concerns(event, listener)) return false;
   if (event.type === 'failure') return !isRepeatedFailure(event, listener, told);
@@ -29,7 +31,8 @@ export function concerns(event: TroubleEvent, { topics, afterFailures }: Listene
       );
     case 'missed': {
       const code = event.evidence.reason?.code;
-      if (topics.has('unlaunched')) return code === 'not_in_time' || code === 'rolled_back';
+      if (topics.has('unlaunched') && (code === 'not_in_time' || code === 'rolled_back')) return true;
+      if (topics.has('absence') && event.problem !== undefined) return true;
       return topics.has('missed') || (topics.has('not_run') && event.isSkipped !== true);
     }
     case 'slow':
@@ -40,7 +43,8 @@ export function concerns(event: TroubleEvent, { topics, afterFailures }: Listene
 }
 
 /** While a machine is off, `missed` causes a message for each due time. `not_run` waits until the job has run again. */
-export const wantsOnlyFirstMiss = ({ topics }: Listener): boolean => topics.has('not_run') && !topics.has('missed');
+export const wantsOnlyFirstMiss = ({ topics }: Listener): boolean =>
+  (topics.has('not_run') || topics.has('absence')) && !topics.has('missed');
 
 const hasFailedEnough = ({ count, hasPaused }: Recovery['failures'], afterFailures: number): boolean =>
   hasPaused || Math.max(1, count) >= afterFailures;

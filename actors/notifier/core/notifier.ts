@@ -20,6 +20,7 @@ import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { type Change, type DroppedEnd, isFailedStatus } from '../../../src/state/machine/changes.ts';
 import type { TableReader } from '../../../src/state/machine/overlay.ts';
+import type { Addressee } from '../../../src/state/notifications/job-recipients.ts';
 import { hasNotificationFor, type NotifyPolicy } from '../../../src/state/notifications/notify-policy.ts';
 import type { Recipient } from '../../../src/state/notifications/recipients.ts';
 import type { NamedWebhook } from '../../../src/state/notifications/records.ts';
@@ -38,7 +39,6 @@ import { EventMessages } from './event-messages.ts';
 import { concernsJob, idOf, notificationOf, outputText, soleExecution, withOutput } from './executions.ts';
 import { type GeneralChannel, generalChannels } from './handed-messages.ts';
 import { GATHER_MS } from './job-lists.ts';
-import type { Addressee } from './listeners.ts';
 import { eachAddressOf, Listeners } from './listeners.ts';
 import type { Knowledge } from './news.ts';
 import { isNews, knownNameOf } from './news.ts';
@@ -116,6 +116,8 @@ export class NotifierCore {
   readonly #ephemeralIds = new Map<JobName, string>();
   readonly #combined: CombinedMessages;
   #settings: NotificationSettings;
+  /** The index of the last log entry that has added a default recipient, as far as this core has noticed. */
+  #defaultsAddedIndex = 0;
 
   constructor(options: NotifierOptions, settings: NotificationSettings) {
     this.#options = options;
@@ -127,6 +129,7 @@ export class NotifierCore {
     this.#listeners = new Listeners({
       isChat: (one) => this.#isChat(one),
       combinesOwnerMails: () => this.#combinesOwnerMails,
+      defaultRecipients: () => reads.tables.single('defaultRecipientsAdded') ?? {},
     });
     const sources: NewsSources = {
       state: reads.tables,
@@ -164,9 +167,16 @@ export class NotifierCore {
     if (!isLeader) {
       this.#problems.end();
       this.#events.end();
-    }
+    } else if (this.#hasNewDefaultRecipient()) for (const { due } of [this.#problems, this.#events]) due.examineAll(nowMs);
     for (const letter of this.#problems.takeDue(nowMs, isClockSettled)) this.#combined.addProblem(letter);
     return [...this.#notifyPeople(this.#combined.check(nowMs)), ...this.#events.takeDue(nowMs, isClockSettled)];
+  }
+
+  #hasNewDefaultRecipient(): boolean {
+    const before = this.#defaultsAddedIndex;
+    const added = this.#options.reads.tables.single('defaultRecipientsAdded') ?? {};
+    this.#defaultsAddedIndex = Math.max(before, ...Object.values(added));
+    return this.#defaultsAddedIndex > before;
   }
 
   /** Returns all waiting messages now, because this node stops leading, or shuts down. */

@@ -46,7 +46,8 @@ export function untoldEvents(
   before: Knowledge,
   nowMs: WallMs,
 ): readonly JobEvent[] {
-  const isLongOver = nowMs - (affected.end?.atMs ?? nowMs) > ENDED_MS;
+  const { atMs: endMs = nowMs, order: endOrder = Number.POSITIVE_INFINITY } = affected.end ?? {};
+  const isLongOver = nowMs - endMs > ENDED_MS || endOrder < listener.addedOrder;
   const isAwaited = (event: JobEvent): boolean =>
     event.type === 'recovery' && ['failure' as const, ...event.ended].some((type) => awaitsEnd(before, type));
   let told = before;

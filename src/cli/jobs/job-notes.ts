@@ -260,7 +260,8 @@ export async function findLocalMailProblemOf(client: ApiClient, jobs: readonly J
   return users.length === 0 ? null : await findLocalMailProblem(client, users);
 }
 
-interface KnownSettings extends Pick<WarningContext, 'untagged' | 'clockChange' | 'hasMailServer'> {
+interface KnownSettings
+  extends Pick<WarningContext, 'untagged' | 'clockChange' | 'hasMailServer' | 'hasDefaultRecipients'> {
   readonly timezone: string;
 }
 
@@ -275,13 +276,14 @@ async function settingsOf(client: ApiClient, planned: readonly Setting[]): Promi
     .filter(({ section }) => section === 'cluster')
     .map(({ name, values }) => [name, values.value]);
   const settings: JsonObject = { ...objectIn(answer), ...Object.fromEntries(changed) };
-  const { untagged_jobs: untagged, mail_server: hasMailServer, timezone } = settings;
+  const { untagged_jobs: untagged, mail_server: hasMailServer, default_recipients: recipients, timezone } = settings;
   const rule = untaggedRules.find((known) => known === untagged);
   return {
     timezone: typeof timezone === 'string' ? timezone : 'UTC',
     untagged: rule === undefined ? undefined : () => rule,
     clockChange: clockChangeRules.find((known) => known === settings.clock_change),
     hasMailServer: typeof hasMailServer === 'boolean' ? hasMailServer : undefined,
+    hasDefaultRecipients: Array.isArray(recipients) ? recipients.length > 0 : undefined,
   };
 }
 

@@ -3,6 +3,7 @@ import { amount, flag, later, listOf, nullable, record, type Static, text } from
 import { hasInboundKeysOf09 } from '../inbound/job-level.ts';
 import { job, next, wallMs } from '../machine/command-fields.ts';
 import { oldestLevel, release09Level } from '../machine/command-levels.ts';
+import { hasNotifyWithoutRecipient } from '../notifications/job-recipients.ts';
 import { moveEffects } from '../schedules/records.ts';
 import { submittedJob } from './job-codec.ts';
 import type { EncodedDefinition, SubmittedJob } from './records.ts';
@@ -65,8 +66,8 @@ export type ContinueBulkChange = Static<typeof continueBulkChangeFields>;
  * for them here.
  */
 export function jobLevel(job: SubmittedJob): number {
-  if (hasInboundKeysOf09(job)) return release09Level;
-  return job.placement === 'parent' || job.latestOnly !== null ? release09Level : oldestLevel;
+  const hasNewKey = job.placement === 'parent' || job.latestOnly !== null || hasInboundKeysOf09(job);
+  return hasNewKey || hasNotifyWithoutRecipient(job) ? release09Level : oldestLevel;
 }
 
 export const bulkChangeItemLevel = ({ definition }: BulkChangeItem): number =>

@@ -14,6 +14,7 @@ import type { CalendarRule } from '../../schedule/calendars.ts';
 import { type ClockChangeRule, clockChangeRules } from '../../schedule/zone-table.ts';
 import { encodeFieldsAfter, field, fields, type RecordCodec } from '../machine/table-row.ts';
 import { kubernetesTag } from '../nodes/targets.ts';
+import { reportingProcessors } from '../notifications/job-recipients.ts';
 import { runsOutsideNodes } from './executors.ts';
 import { definitionFields, type FieldType, jobRecordOf, namedFields, type Part } from './job-fields.ts';
 import { type ListedJob, metadataPair, timingText } from './listed-job.ts';
@@ -228,6 +229,8 @@ export const { encode: encodeJob, decode: decodeJob } = field(jobWithProgress);
 
 /** Number of definition fields up to and including `expiresAt`. */
 const FIELDS_TO_EXPIRY = 18;
+/** Number of definition fields before `notify`. */
+const FIELDS_TO_NOTIFY = ALWAYS_WRITTEN;
 /** Number of definition fields before `clockChange` and `calendars`. */
 const FIELDS_TO_DAY_RULES = 27;
 /** Number of definition fields before `pauseAfterFailures`. */
@@ -247,13 +250,14 @@ export function decodeListedJob(bytes: Uint8Array, progress: Progress): ListedJo
   const timezone = cursor.string();
   const schedule = cursor.string();
   const owner = cursor.string();
-  cursor.skip(1);
+  const hasOwnerEmail = cursor.string() !== '';
   const disabled = cursor.boolean();
   const ownTagPairs = pairsOf(cursor.raw());
   const metadataPairs = pairsOf(cursor.raw());
   cursor.skip(1);
   const parentJob = cursor.string();
-  cursor.skip(2);
+  const hasReporter = hasReportingProcessor(cursor);
+  cursor.skip(1);
   const executor = cursor.string();
   const { command, executorConfig } = readCommand(cursor);
   const isOutside = runsOutsideNodes({ executor, executorConfig });
@@ -261,7 +265,9 @@ export function decodeListedJob(bytes: Uint8Array, progress: Progress): ListedJo
   cursor.skip(1);
   const startsAt = readNullableInstant(cursor);
   const expiresAt = readNullableInstant(cursor);
-  cursor.skip(Math.min(count, FIELDS_TO_DAY_RULES) - FIELDS_TO_EXPIRY);
+  cursor.skip(FIELDS_TO_NOTIFY - FIELDS_TO_EXPIRY);
+  const hasNotifyTo = count > FIELDS_TO_NOTIFY && !cursor.isNull() && hasRecipients(cursor);
+  cursor.skip(Math.min(count, FIELDS_TO_DAY_RULES) - FIELDS_TO_NOTIFY - 1);
   const clockChange = count <= FIELDS_TO_DAY_RULES || cursor.isNull() ? null : clockChangeOf(cursor.string());
   const calendars = count <= FIELDS_TO_DAY_RULES + 1 || cursor.isNull() ? null : readCalendars(cursor);
   const hasPause = count > FIELDS_TO_PAUSE;
@@ -281,6 +287,7 @@ export function decodeListedJob(bytes: Uint8Array, progress: Progress): ListedJo
     timing,
     isPaused: isPausedByFailures({ pauseAfterFailures, failuresInRow }),
     isBlocked: progress.blocked !== null,
+    needsDefaultRecipients: !(disabled || hasOwnerEmail || hasReporter || hasNotifyTo),
     unrepeatedUntilMs: progress.unrepeated?.expiresMs ?? 0,
     command,
     successCount,
@@ -293,6 +300,25 @@ export function decodeListedJob(bytes: Uint8Array, progress: Progress): ListedJo
 }
 
 const clockChangeOf = (text: string): ClockChangeRule | null => clockChangeRules.find((rule) => rule === text) ?? null;
+
+/** Reads `notify`, and returns whether its `to` has entries. */
+function hasRecipients(cursor: PlainCursor): boolean {
+  const parts = cursor.tuple();
+  cursor.skip(1);
+  const recipients = cursor.tuple();
+  cursor.skip(recipients + parts - 2);
+  return recipients > 0;
+}
+
+function hasReportingProcessor(cursor: PlainCursor): boolean {
+  if (cursor.isNull()) return false;
+  let isFound = false;
+  for (let left = cursor.tuple(); left > 0; left -= 2) {
+    if (reportingProcessors.includes(cursor.string())) isFound = true;
+    cursor.skip(1);
+  }
+  return isFound;
+}
 
 function readCalendars(cursor: PlainCursor): CalendarRule {
   const texts = (): string[] => Array.from({ length: cursor.tuple() }, () => cursor.string());

@@ -364,8 +364,8 @@ export const jobFields: Fields = {
         to: {
           type: texts,
           default: [],
-          unset: "the job's `owner_email`",
-          about: `a list of \`mail:ADDRESS\`, \`webhook:NAME\`, \`webhook:URL\`, \`ping:URL\`, \`slack:URL\` and \`slack:TEAM\`, each optionally with an event as a prefix, such as \`failure:mail:ADDRESS\`; at most ${jobLimits.recipientsPerJob}`,
+          unset: "the job's `owner_email`, or else the default recipients of the cluster",
+          about: `a list of \`mail:ADDRESS\`, \`webhook:NAME\`, \`webhook:URL\`, \`ping:URL\`, \`slack:URL\` and \`slack:TEAM\`, each optionally with an event as a prefix, such as \`failure:mail:ADDRESS\`; at most ${jobLimits.recipientsPerJob}. With \`none\`, nobody is notified`,
         },
         repeat: {
           type: text,

@@ -154,7 +154,7 @@ export interface JobDefinition {
   readonly retry: RetryPolicy | null;
   /** How many executions are stored. By default (null), the latest `runLimits.executionsPerJob`. */
   readonly retention: RetentionPolicy | null;
-  /** Notifications about this job. Null if only the cluster's general notifications apply. */
+  /** Notifications about this job. Null if only `ownerEmail` or the settings of the cluster apply. */
   readonly notify: NotifyPolicy | null;
   /** How nodes are chosen. Null if they are chosen at random. */
   readonly placement: PlacementRule | null;

@@ -1,8 +1,9 @@
-import { record, text } from '../../encoding/shapes.ts';
+import { listOf, record, text } from '../../encoding/shapes.ts';
 import { oldestLevel, release09Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import type { Overlay } from '../machine/overlay.ts';
+import { setDefaultRecipients } from './default-recipients.ts';
 import { type NamedWebhook, type NotifiedMark, namedWebhook, notifiedMark, runSummary, type SentSummary, sentSummary } from './records.ts';
 
 export function recordSentSummary(overlay: Overlay, { name, dueMs }: SentSummary): void {
@@ -84,6 +85,28 @@ export const notificationCommands = {
     audit: ({ name }) => ({ action: 'webhook_deleted', about: name }),
     apply(ledger, { name }) {
       ledger.overlay.table('webhooks').delete(name);
+      return DONE;
+    },
+  }),
+  setDefaultRecipients: command({
+    code: 160,
+    fields: record({ recipients: listOf(text()) }),
+    level: release09Level,
+    purpose: 'change',
+    audit: () => ({ action: 'settings_changed', about: 'default_recipients' }),
+    apply(ledger, { recipients }, _, index) {
+      setDefaultRecipients(ledger.overlay, recipients, index);
+      return DONE;
+    },
+  }),
+  dismissUnheard: command({
+    code: 161,
+    fields: record({}),
+    level: release09Level,
+    purpose: 'change',
+    audit: () => ({ action: 'settings_changed', about: 'hint about jobs without recipients' }),
+    apply(ledger) {
+      ledger.overlay.setSingle('isUnheardDismissed', true);
       return DONE;
     },
   }),

@@ -22,7 +22,8 @@ export interface NotifyPolicy {
   readonly on: readonly NotifiedEvent[];
   /**
    * Recipients such as `mail:…`, `webhook:…`, `ping:…` or `slack:…`. With a prefix such as `start:`, a recipient is
-   * only notified of that event. If the list is empty, the owner gets an email.
+   * only notified of that event. If the list is empty, the owner gets an email or, without
+   * `owner_email`, the default recipients are notified.
    */
   readonly to: readonly string[];
   /**

@@ -97,3 +97,10 @@ export function readAddresses(list: string): {
     invalid: found.filter((text) => !isAddress(text)),
   };
 }
+
+/** Returns the names of the webhooks in a list of recipients. */
+export const webhookNamesIn = (recipients: readonly string[]): readonly string[] =>
+  recipients.flatMap((text) => {
+    const read = readRecipient(text);
+    return read.ok && read.recipient.type === 'namedWebhook' ? [read.recipient.name] : [];
+  });

@@ -1,4 +1,5 @@
-import { clusterInternals, fields, inBackups, single, table } from '../machine/table-row.ts';
+import { count, flag, listOf, sortedMapOf, text } from '../../encoding/shapes.ts';
+import { clusterInternals, field, fields, inBackups, notInBackups, single, table } from '../machine/table-row.ts';
 import { namedWebhook, notifiedMark, runSummary } from './records.ts';
 
 export const notificationTables = {
@@ -8,4 +9,10 @@ export const notificationTables = {
 
 export const notificationSingles = {
   notified: single(fields(notifiedMark), clusterInternals),
+  /** The recipients of jobs that have none of their own, written as in `notify.to`. */
+  defaultRecipients: single(field(listOf(text())), inBackups),
+  /** For each of them, the index of the log entry that has added it. */
+  defaultRecipientsAdded: single(field(sortedMapOf(count())), clusterInternals),
+  /** Whether an admin has dismissed the hint that some jobs notify nobody. */
+  isUnheardDismissed: single(field(flag), notInBackups('after a restore, the hint is worth reading again')),
 } as const;

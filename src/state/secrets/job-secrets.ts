@@ -187,6 +187,8 @@ const isWebhook = (recipient: string): boolean => /^(?:[a-z_]+:)?(?:webhook|ping
 export const hideRecipient = (recipient: string): string =>
   isWebhook(recipient) ? hidden(recipient, 'webhooks') : recipient;
 
+export const isHiddenRecipient = (recipient: string): boolean => isWebhook(recipient) && recipient.includes(HIDDEN);
+
 function hideRecipients<Policy extends HasRecipients>(notify: Policy | null): Policy | null {
   return notify?.to.some(isWebhook) === true ? { ...notify, to: notify.to.map(hideRecipient) } : notify;
 }
@@ -196,10 +198,9 @@ function hideRecipients<Policy extends HasRecipients>(notify: Policy | null): Po
  * is no such recipient, or if it is unclear which one is meant.
  */
 function keepRecipients<Policy extends HasRecipients>(notify: Policy, stored: HasRecipients | null): Policy | null {
-  const isMask = (recipient: string): boolean => isWebhook(recipient) && recipient.includes(HIDDEN);
-  if (!notify.to.some(isMask)) return notify;
+  if (!notify.to.some(isHiddenRecipient)) return notify;
   const entryOf = (value: string): StoredEntry => ({ label: hideRecipient(value), value });
-  const sent = notify.to.map((one) => (isMask(one) ? { label: one, value: null } : entryOf(one)));
+  const sent = notify.to.map((one) => (isHiddenRecipient(one) ? { label: one, value: null } : entryOf(one)));
   const to = restoreMasks(sent, (stored?.to ?? []).map(entryOf));
   return to === null ? null : { ...notify, to };
 }

@@ -302,6 +302,7 @@ export class JobColumns {
   /** Whether the schedule is paused after failures. */
   readonly paused = new FlagColumn();
   readonly blocked = new FlagColumn();
+  readonly needsDefaultRecipients = new FlagColumn();
   readonly unrepeated = new FlagColumn();
   readonly unrepeatedUntilMs = new NumberColumn();
   /** Whether the slot contains a job. */
@@ -323,6 +324,7 @@ export class JobColumns {
     this.disabled.set(slot, job.disabled);
     this.paused.set(slot, job.isPaused);
     this.blocked.set(slot, job.isBlocked);
+    this.needsDefaultRecipients.set(slot, job.needsDefaultRecipients);
     this.unrepeated.set(slot, job.unrepeatedUntilMs > 0);
     this.unrepeatedUntilMs.set(slot, job.unrepeatedUntilMs);
     this.alive.set(slot, true);

@@ -406,6 +406,15 @@ export class JobIndex {
     return this.#names([...this.#slots.values()].filter((slot) => owners.get(slot) === owner));
   }
 
+  /** Counts the jobs with this prefix whose failures only the default recipients would learn of. */
+  countNeedingDefaultRecipients(prefix: string): number {
+    const { needsDefaultRecipients, names } = this.#columns;
+    let count = 0;
+    for (const slot of this.#slots.values())
+      if (needsDefaultRecipients.get(slot) && (prefix === '' || names.get(slot).startsWith(prefix))) count += 1;
+    return count;
+  }
+
   /** The jobs that have run at least this often, in no particular order. */
   withRuns(runs: number): readonly JobName[] {
     const { successCounts, errorCounts } = this.#columns;

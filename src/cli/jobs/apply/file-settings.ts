@@ -1,11 +1,12 @@
 import { isJsonObject, type JsonObject } from '../../../encoding/json-object.ts';
-import { InvalidValue, readJson, type Schema } from '../../../encoding/json-schema.ts';
+import { InvalidValue, listOf, readJson, type Schema, text } from '../../../encoding/json-schema.ts';
 import { dayOfDate } from '../../../schedule/calendars.ts';
 import { IntlZones } from '../../../schedule/time-zones.ts';
 import { isDefaultZone } from '../../../schedule/zone-table.ts';
 import { roles as knownRoles } from '../../../state/access/records.ts';
 import { grantPattern, type SectionKey, sections } from '../../../state/jobs/definition/file-format.ts';
 import { isJobName } from '../../../state/jobs/definition/job-rules.ts';
+import { findDefaultRecipientsProblem } from '../../../state/notifications/default-recipients.ts';
 import { isWebhookName, readRecipient, withRecipientKind } from '../../../state/notifications/recipients.ts';
 
 /** An entry of a section, such as a variable or a pool. */
@@ -47,6 +48,7 @@ function readEntry(section: SectionKey, name: string, entry: unknown): Setting {
   if (entries !== undefined) {
     const schema = Object.hasOwn(entries, name) ? entries[name] : undefined;
     if (schema === undefined) throw new InvalidValue('name', `expected one of ${Object.keys(entries).join(', ')}`);
+    if (name === 'default_recipients') return readDefaultRecipients(readJson(listOf(text), [entry ?? []].flat(), name));
     const value = readJson(schema, entry, name);
     if (name === 'timezone' && (isDefaultZone(String(value)) || !new IntlZones('UTC').find(String(value)).ok))
       throw notAZone(value);
@@ -61,6 +63,22 @@ function readEntry(section: SectionKey, name: string, entry: unknown): Setting {
   const setting = settingOf(section, name, readJson(settings, Object.fromEntries(typed)));
   checkValues(setting.values);
   return setting;
+}
+
+function readDefaultRecipients(written: readonly string[]): Setting {
+  const value = [...new Set(written.map(withRecipientKind))];
+  const problem = findDefaultRecipientsProblem(value);
+  if (problem !== null) throw new InvalidValue('value', problem);
+  return settingOf('cluster', 'default_recipients', { value });
+}
+
+export const isDefaultRecipients = ({ section, name }: Setting): boolean =>
+  section === 'cluster' && name === 'default_recipients';
+
+/** Returns the recipients in a summary, or in the setting `default_recipients`. */
+export function recipientsIn(setting: Setting): readonly string[] {
+  const list = isDefaultRecipients(setting) ? setting.values.value : setting.values.to;
+  return Array.isArray(list) ? list.map(String) : [];
 }
 
 const notAZone = (value: unknown): InvalidValue =>

@@ -1,9 +1,10 @@
 import { visible } from '../../../encoding/visible-text.ts';
+import { webhookNamesIn } from '../../../state/notifications/recipients.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { CliError, exitCodes } from '../../program/types.ts';
 import { missingSecretLines } from '../job-notes.ts';
+import { isDefaultRecipients, recipientsIn, titleOf } from './file-settings.ts';
 import type { SettingStep } from './plan.ts';
-import { webhooksIn } from './settings-plan.ts';
 import { type CallerPermissions, storedSettings } from './stored-settings.ts';
 
 /** Throws if the server would reject a step because of the caller's role, or because something is missing. */
@@ -15,16 +16,29 @@ export async function refuseUnstorable(
   const mayChangeAll = role === '' || hasOthers || (role === 'admin' && jobs === '');
   const forbidden = mayChangeAll ? [] : steps.filter(({ setting }) => setting.section !== 'vars');
   const written = steps.filter(({ isDeletion }) => !isDeletion).map(({ setting }) => setting);
-  const summaries = written.filter(({ section }) => section === 'summaries');
-  const known = summaries.length === 0 ? [] : [...written, ...(await storedSettings(client, ['webhooks']))];
+  const notifying = written.filter((setting) => recipientsIn(setting).length > 0);
+  const known = notifying.length === 0 ? [] : [...written, ...(await storedSettings(client, ['webhooks']))];
   const problems = [
     ...forbidden.map(({ name }) => `${name}: requires the role admin for all jobs`),
     ...(await missingSecretLines(client, written)),
-    ...summaries.flatMap(({ name, values }) =>
-      webhooksIn(values.to)
+    ...notifying.flatMap((setting) =>
+      webhookNamesIn(recipientsIn(setting))
         .filter((webhook) => !known.some((one) => one.section === 'webhooks' && one.name === webhook))
-        .map((webhook) => `summary ${name}: the webhook ${webhook} does not exist: add it to "webhooks"`),
+        .map((webhook) => `${titleOf(setting)}: the webhook ${webhook} does not exist: add it to "webhooks"`),
+    ),
+    ...(await prunedDefaultRecipients(steps, client)).map(
+      (webhook) => `--prune would delete the webhook ${webhook}, which is a default recipient: add it to the files`,
     ),
   ];
   if (problems.length > 0) throw new CliError([...problems.map(visible), 'nothing was changed'], exitCodes.refused);
+}
+
+/** Returns the webhooks that the steps delete, although they are default recipients afterwards. */
+async function prunedDefaultRecipients(steps: readonly SettingStep[], client: ApiClient): Promise<readonly string[]> {
+  const deleted = steps.filter(({ isDeletion, setting }) => isDeletion && setting.section === 'webhooks');
+  if (deleted.length === 0) return [];
+  const settings = [...steps.map(({ setting }) => setting), ...(await storedSettings(client, ['cluster']))];
+  const defaults = settings.find(isDefaultRecipients);
+  const used = webhookNamesIn(defaults === undefined ? [] : recipientsIn(defaults));
+  return deleted.map(({ setting }) => setting.name).filter((name) => used.includes(name));
 }

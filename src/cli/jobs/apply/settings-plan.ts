@@ -4,12 +4,12 @@ import { hideWebhookSecrets } from '../../../notifications/named-webhooks.ts';
 import { webhookRecipes } from '../../../notifications/webhook-recipes.ts';
 import { sectionKeys, sections } from '../../../state/jobs/definition/file-format.ts';
 import { findPlaceholders } from '../../../state/jobs/params.ts';
-import { readRecipient, withRecipientKind } from '../../../state/notifications/recipients.ts';
+import { webhookNamesIn } from '../../../state/notifications/recipients.ts';
 import { hideRecipient } from '../../../state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../../state/secrets/masked-command.ts';
 import { restoreMasks, type StoredEntry } from '../../../state/secrets/masked-lists.ts';
 import { CliError, exitCodes } from '../../program/types.ts';
-import { type FiledSetting, type Setting, settingOf, titleOf } from './file-settings.ts';
+import { type FiledSetting, isDefaultRecipients, recipientsIn, type Setting, settingOf, titleOf } from './file-settings.ts';
 import type { Change, SettingStep } from './plan.ts';
 
 const recipeTexts = new Set(webhookRecipes.flatMap(({ url, headers, body }) => [url, body, ...headers]));
@@ -20,21 +20,15 @@ const isPublic = (text: string): boolean =>
 
 const textsIn = (list: unknown): readonly string[] => (Array.isArray(list) ? list.map(String) : []);
 
-/** Returns the names of the webhooks in a list of recipients. */
-export const webhooksIn = (recipients: unknown): readonly string[] =>
-  textsIn(recipients).flatMap((text) => {
-    const read = readRecipient(withRecipientKind(text));
-    return read.ok && read.recipient.type === 'namedWebhook' ? [read.recipient.name] : [];
-  });
-
 /**
  * Replaces everything that can contain a password by `***`. `isShown`: which templates of a webhook are kept. By default,
  * these are the ones that can be stored in git.
  */
 export function withoutSecrets(setting: Setting, isShown = isPublic): Setting {
   const { section, name, values } = setting;
-  if (section === 'summaries')
-    return settingOf(section, name, { ...values, to: textsIn(values.to).map(hideRecipient) });
+  const recipients = recipientsIn(setting).map(hideRecipient);
+  if (section === 'summaries') return settingOf(section, name, { ...values, to: recipients });
+  if (isDefaultRecipients(setting)) return settingOf(section, name, { value: recipients });
   if (section !== 'webhooks') return setting;
   const [url, headers, body] = [textOf(values, 'url'), textsIn(values.headers), textOf(values, 'body')];
   const hidden = hideWebhookSecrets({ name, url, headers, body, accepted: '' });
@@ -48,7 +42,7 @@ export function withoutSecrets(setting: Setting, isShown = isPublic): Setting {
 
 /** Replaces each value that an export has hidden by the stored one. Null if there is none, or if it is ambiguous. */
 function withStoredSecrets(wanted: Setting, stored: Setting | undefined): Setting | null {
-  if (wanted.section !== 'webhooks' && wanted.section !== 'summaries') return wanted;
+  if (wanted.section !== 'webhooks' && wanted.section !== 'summaries' && !isDefaultRecipients(wanted)) return wanted;
   const allHidden = (setting: Setting): JsonObject => withoutSecrets(setting, () => false).values;
   const [ownHidden, storedHidden] = [allHidden(wanted), stored === undefined ? {} : allHidden(stored)];
   const values = new Map(Object.entries(wanted.values));
@@ -177,7 +171,7 @@ export function refuseUsedDeletions(steps: readonly SettingStep[], jobs: readonl
     const calendars = Object.values(isJsonObject(job.calendars) ? job.calendars : {}).flatMap(textsIn);
     const used = [
       ...calendars.map((name) => titleOf({ section: 'calendars', name })),
-      ...webhooksIn(isJsonObject(job.notify) ? job.notify.to : []).map((name) =>
+      ...webhookNamesIn(textsIn(isJsonObject(job.notify) ? job.notify.to : [])).map((name) =>
         titleOf({ section: 'webhooks', name }),
       ),
       titleOf({ section: 'pools', name: textOf(job, 'pool') }),

@@ -49,12 +49,13 @@ export const sections: Readonly<Record<SectionKey, Section>> = {
   cluster: {
     noun: 'setting',
     only: 'value',
-    settings: objectOf({ value: text }),
+    settings: objectOf({ value: either(text, listOf(text)) }),
     entries: {
       timezone: text,
       untagged_jobs: oneOf(untaggedRules),
       tokens: oneOf(tokenRules),
       clock_change: oneOf(clockChangeRules),
+      default_recipients: listOf(text),
     },
     isOptIn: true,
   },

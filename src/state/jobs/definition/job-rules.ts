@@ -6,6 +6,7 @@ import type { ScheduleSpec } from '../../../schedule/schedule.ts';
 import type { ClockChangeRule } from '../../../schedule/zone-table.ts';
 import type { CalendarRecord } from '../../calendars/records.ts';
 import { findInboundError } from '../../inbound/job-rules.ts';
+import { NOBODY } from '../../notifications/job-recipients.ts';
 import { readRecipient } from '../../notifications/recipients.ts';
 import type { ConfigKey } from '../executor-keys.ts';
 import { executorKeys } from '../executor-keys.ts';
@@ -379,13 +380,13 @@ function afterError({ name, parentJob, after }: JobDraft): string | null {
   return `parent_job (${parentJob}) differs from the first job in after.jobs (${first}): remove parent_job`;
 }
 
-function notifyError({ notify, ownerEmail }: JobDraft, rules: OwnRules): JobError | null {
+function notifyError({ notify }: JobDraft, rules: OwnRules): JobError | null {
   if (notify === null) return null;
   if (notify.to.length > jobLimits.recipientsPerJob)
     return at('notify.to', `notify.to can have at most ${jobLimits.recipientsPerJob} recipients`);
-  if (notify.to.length === 0 && ownerEmail === '')
-    return at('notify.to', 'notify requires a recipient: set notify.to or owner_email');
-  for (const recipient of notify.to) {
+  if (notify.to.includes(NOBODY) && notify.to.length > 1)
+    return at('notify.to', `notify.to: ${NOBODY} means that nobody is notified: remove it, or the other recipients`);
+  for (const recipient of notify.to.filter((one) => one !== NOBODY)) {
     const read = readRecipient(recipient);
     if (!read.ok) return at('notify.to', `notify.to: ${read.problem}`);
   }

@@ -19,6 +19,7 @@ import {
   outboundTag,
   parseTags,
 } from '../../nodes/targets.ts';
+import { recipientSourceOf } from '../../notifications/job-recipients.ts';
 import { alarmEvents, type NotifyPolicy, type ReportedEvent } from '../../notifications/notify-policy.ts';
 import { readAddresses, readRecipient } from '../../notifications/recipients.ts';
 import { findUnusedKeys } from '../../runs/entrance/unused-keys.ts';
@@ -98,6 +99,8 @@ export interface WarningContext {
   readonly clockChange?: ClockChangeRule | undefined;
   /** Whether the servers can send email. Undefined if not known. */
   readonly hasMailServer?: boolean | undefined;
+  /** Whether the cluster has default recipients. Undefined if not known. */
+  readonly hasDefaultRecipients?: boolean | undefined;
 }
 
 /** `field`: the key that the warning is about, or empty. `secret`: a secret that doesn't exist. */
@@ -133,6 +136,7 @@ export function locateWarnings(
     untagged,
     clockChange,
     hasMailServer,
+    hasDefaultRecipients,
   }: WarningContext,
 ): readonly JobWarning[] {
   const schedule = [
@@ -161,6 +165,7 @@ export function locateWarnings(
     ...latestOnlyNotes(job),
     ...everywhere.map((text) => ({ text, field: 'tags', untagged: true })),
     ...warningsAbout('notify', recipients),
+    ...(hasDefaultRecipients === false ? nobodyWarnings(job) : []),
     ...warningsAbout(
       'pool',
       job.pool === null || hasSize === undefined || hasSize(job.pool) ? [] : [unsized(job.pool)],
@@ -282,6 +287,15 @@ function* unheardWarnings(notify: NotifyPolicy): Generator<string> {
 }
 
 type NotifiedPeople = Pick<CheckedJob, 'ownerEmail' | 'notify'>;
+
+/** Warns about jobs that are meant to notify somebody. For all other jobs together, there is one hint in `carillon status`. */
+function nobodyWarnings(job: CheckedJob): readonly JobWarning[] {
+  if (recipientSourceOf(job) !== 'default') return [];
+  const remedy = 'set notify.to, or the default recipients in Settings';
+  if (job.notify !== null) return [{ text: `notify has no recipient: ${remedy}`, field: 'notify' }];
+  if (job.heartbeat === null) return [];
+  return [{ text: `nobody is notified if a ping is missing: ${remedy}`, field: 'notify', isNote: true }];
+}
 
 /**
  * Returns the email addresses that are notified about the job: those in `notify.to` or, if it is empty, the owner's.

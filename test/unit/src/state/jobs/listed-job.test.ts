@@ -1,4 +1,5 @@
 import fc from 'fast-check';
+import { recipientSourceOf, reportingProcessors } from '../../../../../src/state/notifications/job-recipients.ts';
 import { describe, expect, it } from 'vitest';
 import { type Instant, wallMs } from '../../../../../src/common/units.ts';
 import { encodePlain } from '../../../../../src/encoding/msgpack.ts';
@@ -66,6 +67,10 @@ const listed = (job: JobRecord): ListedJob => ({
   timing: timingText(job),
   isPaused: isPausedByFailures(job),
   isBlocked: job.blocked !== null,
+  needsDefaultRecipients:
+    !job.disabled &&
+    recipientSourceOf(job) === 'default' &&
+    !reportingProcessors.some((name) => Object.hasOwn(job.processors ?? {}, name)),
   unrepeatedUntilMs: job.unrepeated?.expiresMs ?? 0,
   successCount: job.successCount,
   errorCount: job.errorCount,

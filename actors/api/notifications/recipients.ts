@@ -1,0 +1,103 @@
+import { count, flag, listOf, objectOf, oneOf, text } from '../../../src/encoding/json-schema.ts';
+import { hasRoleFor, type Permissions } from '../../../src/state/access/sessions.ts';
+import {
+  defaultRecipientsIn,
+  findDefaultRecipientsProblem,
+} from '../../../src/state/notifications/default-recipients.ts';
+import { recipientSourceOf, recipientSources, recipientsOfJob } from '../../../src/state/notifications/job-recipients.ts';
+import { readRecipient, webhookNamesIn, withRecipientKind } from '../../../src/state/notifications/recipients.ts';
+import { hideRecipient, isHiddenRecipient } from '../../../src/state/secrets/job-secrets.ts';
+import type { NotificationChannel } from '../../notifier/protocol.ts';
+import { visibleJobs } from '../access/authentication.ts';
+import { askCodes, writeCodes } from '../server/documentation.ts';
+import { reject } from '../server/refusals.ts';
+import { propose, route } from '../server/route.ts';
+import { findJob, type Services } from '../server/services.ts';
+
+/** Only admins of all jobs may read the URLs in settings of the cluster. */
+export const shownRecipients = (caller: Permissions | null, recipients: readonly string[]): readonly string[] =>
+  hasRoleFor(caller, 'admin', '') ? recipients : recipients.map(hideRecipient);
+
+/** Returns the default recipients as they are stored. Refuses the request if they are invalid. */
+export function checkDefaultRecipients(given: readonly string[], { state }: Pick<Services, 'state'>): readonly string[] {
+  const refuseBecause = (problem: string): never => reject('default_recipients', `default_recipients: ${problem}`);
+  const recipients = [...new Set(given.map((text) => withRecipientKind(text.trim())))];
+  const problem = findDefaultRecipientsProblem(recipients);
+  if (problem !== null) refuseBecause(problem);
+  if (recipients.some(isHiddenRecipient)) refuseBecause('replace *** by the real URL');
+  const missing = webhookNamesIn(recipients).find((name) => state.get('webhooks', name) === undefined);
+  if (missing !== undefined) refuseBecause(`the webhook ${missing} does not exist: add it as a channel in Settings`);
+  return recipients;
+}
+
+const listJobRecipients = route('GET /v1/jobs/:job/recipients', {
+  id: 'getJobRecipients',
+  summary: 'List who is notified about a job, including the default recipients that it inherits.',
+  access: 'viewer of the job',
+  answers: {
+    200: [
+      'The recipients. `***` replaces the secret parts of URLs.',
+      objectOf({
+        source: {
+          ...oneOf(recipientSources),
+          description:
+            'Where they come from: `notify.to` of the job, its `owner_email`, or the default recipients. `none`: the job has opted out.',
+        },
+        recipients: listOf(objectOf({ to: text })),
+      }),
+    ],
+  },
+  errors: ['job_not_found'],
+  handle({ path }, services: Pick<Services, 'state'>) {
+    const job = findJob(services, path.job);
+    const recipients = recipientsOfJob(job, defaultRecipientsIn(services.state));
+    return { source: recipientSourceOf(job), recipients: recipients.map((to) => ({ to: hideRecipient(to) })) };
+  },
+});
+
+/** Whether somebody learns of the failures of jobs that have no recipients of their own. */
+function coversAllJobs(defaults: readonly string[], configured: readonly NotificationChannel[]): boolean {
+  const has = (wanted: NotificationChannel['kind']): boolean => configured.some(({ kind }) => kind === wanted);
+  const getsFailures = (text: string): boolean => {
+    const read = readRecipient(text);
+    return read.ok && (read.event ?? 'failure') === 'failure' && (read.recipient.type !== 'mail' || has('mail'));
+  };
+  return has('webhook') || has('cronitor') || defaults.some(getsFailures);
+}
+
+const countUnheardJobs = route('GET /v1/unheard-jobs', {
+  id: 'getUnheardJobs',
+  tag: 'settings',
+  summary: 'Count the enabled jobs about whose failures nobody would be notified, unless they have opted out.',
+  access: 'viewer of their jobs',
+  answers: {
+    200: [
+      'The number of jobs.',
+      objectOf({ count, dismissed: { ...flag, description: 'Whether an admin has dismissed the hint about them.' } }),
+    ],
+  },
+  errors: askCodes,
+  handle({ caller, call }, { state, requests, jobIndex }: Pick<Services, 'state' | 'requests' | 'jobIndex'>) {
+    const prefix = visibleJobs(caller, call.request.headers);
+    const dismissed = state.single('isUnheardDismissed') === true;
+    return ({ whenDone }) =>
+      jobIndex((index) => {
+        const count = index.countNeedingDefaultRecipients(prefix);
+        requests.listChannels(
+          whenDone((channels) => ({ count: coversAllJobs(defaultRecipientsIn(state), channels) ? 0 : count, dismissed })),
+        );
+      });
+  },
+});
+
+const dismissUnheardJobs = route('PUT /v1/unheard-jobs/dismissal', {
+  id: 'dismissUnheardJobs',
+  tag: 'settings',
+  summary: 'Hide the hint about jobs that notify nobody, for all users. Setting default recipients reverts this.',
+  access: 'admin',
+  answers: { 200: ['The hint was dismissed.', objectOf({})] },
+  errors: ['servers_too_old', ...writeCodes],
+  handle: (_, { writes }: Pick<Services, 'writes'>) => propose(writes, { type: 'dismissUnheard' }, () => ({})),
+});
+
+export const recipientRoutes = [listJobRecipients, countUnheardJobs, dismissUnheardJobs];
