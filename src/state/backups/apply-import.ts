@@ -17,6 +17,7 @@ import { recordPastTroubles } from '../problems/past-troubles.ts';
 import { storeAbsence } from '../runs/absences.ts';
 import { dropSurplus } from '../runs/history/retention.ts';
 import { findPlan, type PlanLedger, type PlannedRecord, recordOfPlan, withoutStart } from '../runs/plan-ledger.ts';
+import { defaultRecipientsIn, setDefaultRecipients } from '../notifications/default-recipients.ts';
 import { because } from '../runs/reasons.ts';
 import type { Run } from '../runs/records.ts';
 import { isTrialRun } from '../runs/runs.ts';
@@ -72,6 +73,8 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
         ledger.access.restore(item);
         importHolds(ledger, command.nowMs, item, out);
         importNamed(ledger, item);
+        if (item.defaultRecipients !== undefined && defaultRecipientsIn(ledger.overlay).length === 0)
+          setDefaultRecipients(ledger.overlay, item.defaultRecipients, index);
         break;
       case 'work':
       case 'delivery':

@@ -443,6 +443,7 @@ function settingsOf(snapshot: StoredTables, { defaultUntagged }: BackupOrigin): 
     ...ifAny('acknowledgements', acknowledgementsOf(snapshot)),
     ...ifAny('formerNames', snapshot.list('formerNames')),
     ...(meta.timezone?.clockChange === 'once' ? { clockChange: 'once' } : {}),
+    ...ifAny('defaultRecipients', snapshot.single('defaultRecipients')),
   };
 }
 

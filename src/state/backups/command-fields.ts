@@ -79,5 +79,6 @@ export type Import = Static<typeof importFields>;
 
 export function importLevel(item: ImportItem): number {
   if (item.type === 'job') return jobLevel(item.job);
+  if (item.type === 'settings' && item.defaultRecipients !== undefined) return release09Level;
   return item.type === 'work' || item.type === 'delivery' || item.type === 'gap' ? release09Level : oldestLevel;
 }

@@ -1,4 +1,5 @@
 import type { JobRecord } from '../jobs/records.ts';
+import { hasNotifyWithoutRecipient } from '../notifications/job-recipients.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
 import { because, type Reason, reasonCodes } from '../runs/reasons.ts';
 import type { Run } from '../runs/records.ts';
@@ -11,6 +12,8 @@ export const jobForPreviousRelease = (job: JobRecord): JobRecord => ({
   ...job,
   placement: job.placement === 'parent' ? null : job.placement,
   latestOnly: null,
+  // Without `notify`, the owner of a job that has opted out would get an email after each run.
+  ...(hasNotifyWithoutRecipient(job) && { notify: job.ownerEmail === '' ? null : { on: [], to: [] } }),
 });
 
 export function runForPreviousRelease(run: Run): Run {

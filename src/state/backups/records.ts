@@ -50,6 +50,8 @@ export const backedUpSettings = record({
   formerNames: later(listOf(formerName)),
   /** The rule of jobs without `clock_change`. Absent if it is `wall_clock`. */
   clockChange: later(oneOf('once')),
+  /** Absent if there are none. */
+  defaultRecipients: later(listOf(text())),
 });
 export type BackedUpSettings = Static<typeof backedUpSettings>;
 
