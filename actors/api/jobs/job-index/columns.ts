@@ -341,7 +341,8 @@ export class JobColumns {
 
   #grow(capacity: number): void {
     this.#capacity = capacity;
-    for (const column of [this.disabled, this.paused, this.blocked, this.unrepeated, this.alive]) column.grow(capacity);
+    for (const column of [this.disabled, this.paused, this.blocked, this.needsDefaultRecipients]) column.grow(capacity);
+    for (const column of [this.unrepeated, this.alive]) column.grow(capacity);
     for (const column of [this.statuses, this.metadata, this.tags, this.owners, this.timings, this.commands])
       column.grow(capacity);
     for (const column of [this.successCounts, this.errorCounts, this.unrepeatedUntilMs]) column.grow(capacity);
