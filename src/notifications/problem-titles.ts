@@ -9,6 +9,13 @@ import { describeEnding } from './ending-texts.ts';
 
 export const capital = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1);
 
+/** The word with which the title of a problem with a channel begins. */
+export const UNDELIVERED_SUBJECT = 'Notifications';
+
+/** Takes the values of the cause `undelivered`, and returns a text such as `to webhook:ops`. */
+export const describeChannel = ([label = '', , job = '']: readonly string[]): string =>
+  job === '' ? `to ${label}` : `of ${job} to ${label}`;
+
 export function titleOfCause({ code, values }: ProblemCause): string {
   const [first = '', second, third, fourth = ''] = values;
   switch (code) {
@@ -97,6 +104,8 @@ export function titleOfCause({ code, values }: ProblemCause): string {
       return `A webhook for ${first} was refused, and must be sent again: ${second}`;
     case 'delivery_unverified':
       return `A webhook for ${first} could not be verified: ${second}`;
+    case 'undelivered':
+      return `${UNDELIVERED_SUBJECT} ${describeChannel(values)} are not delivered: ${second}`;
     default:
       return assertNever(code);
   }

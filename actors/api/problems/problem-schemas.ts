@@ -87,7 +87,7 @@ export const acknowledgedSchema = nullable(
 const kind = {
   ...oneOf(problemKinds),
   description:
-    'What the problem is about: an error, a node, an outage of the servers, jobs that cannot run, late starts, a slow run, an overdue job, a crontab line, or refused uploads to S3.',
+    'What the problem is about: an error, a node, an outage of the servers, jobs that cannot run, late starts, a slow run, an overdue job, a crontab line, refused uploads to S3, a full disk, or a channel that delivers no notifications.',
 };
 
 const blocked = {
@@ -168,7 +168,7 @@ export const problemsSchema = named(
         }),
       ),
       description:
-        'Problems that affect no run: of a node, or refused webhooks of a `job`. The others are in `causes`.',
+        'Problems that affect no run: of a node, of a channel, or refused webhooks of a `job`. The others are in `causes`.',
     },
     open: objectOf({
       causes: { ...count, description: 'Number of causes whose problems are not acknowledged.' },

@@ -1,5 +1,5 @@
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import { jobOfCause, nodeOfCause } from '../../../src/state/problems/causes.ts';
+import { isVisibleWithoutJobs, jobOfCause } from '../../../src/state/problems/causes.ts';
 import type { Problem } from '../../../src/state/problems/records.ts';
 
 /**
@@ -8,6 +8,6 @@ import type { Problem } from '../../../src/state/problems/records.ts';
  */
 export function isShownWithoutJobs(state: StateReads, { cause }: Problem, prefix: string, owner: string): boolean {
   const job = jobOfCause(cause);
-  if (job === undefined) return owner === '' && nodeOfCause(cause) !== undefined;
+  if (job === undefined) return owner === '' && isVisibleWithoutJobs(cause, prefix);
   return job.startsWith(prefix) && (owner === '' || state.job(job)?.owner === owner);
 }

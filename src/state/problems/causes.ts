@@ -23,6 +23,7 @@ export const problemKinds = [
   'upload',
   'disk',
   'delivery',
+  'channel',
 ] as const;
 export type ProblemKind = (typeof problemKinds)[number];
 
@@ -61,6 +62,7 @@ const kinds: Readonly<Record<CauseCode, ProblemKind>> = {
   disk_filling: 'disk',
   delivery_refused: 'delivery',
   delivery_unverified: 'delivery',
+  undelivered: 'channel',
 };
 
 export const kindOf = ({ code }: ProblemCause): ProblemKind => kinds[code];
@@ -75,6 +77,16 @@ const isOfOneNode = ({ code }: ProblemCause): boolean =>
 /** Returns the job that a problem is about, although none of its runs is affected. */
 export const jobOfCause = (cause: ProblemCause): JobName | undefined =>
   kindOf(cause) === 'delivery' ? (cause.key as JobName) : undefined;
+
+/**
+ * Whether a reader of the jobs with this prefix may see the problem, even if it affects none of them. A channel that
+ * isn't shared belongs to the team of its job.
+ */
+export function isVisibleWithoutJobs(cause: ProblemCause, prefix: string): boolean {
+  if (kindOf(cause) !== 'channel') return nodeOfCause(cause) !== undefined;
+  const [, , job = ''] = cause.values;
+  return job === '' || job.startsWith(prefix);
+}
 
 /** Returns the cause for readers who may not know all jobs. */
 export const withoutJobNames = (cause: ProblemCause): ProblemCause =>

@@ -98,6 +98,8 @@ export const causeCodes = [
   'delivery_unverified',
   /** The reason in `RefusingNode`, a node that belongs to another cluster, and the number of such nodes. */
   'other_cluster',
+  /** The label of a channel, why it doesn't deliver, and its job if it isn't shared. */
+  'undelivered',
 ] as const;
 export type CauseCode = (typeof causeCodes)[number];
 
@@ -283,7 +285,7 @@ export const affectedJob = record({
 });
 export type AffectedJob = Static<typeof affectedJob>;
 
-/** The messages that a person or chat has got about a problem. `toldJob` says what they contained. */
+/** The messages that a recipient has got about a problem. `toldJob` says what they contained. */
 export const toldRecipient = record({
   problem: text(),
   /** A hash, because the address of a chat is a secret. */
@@ -300,6 +302,9 @@ export const toldRecipient = record({
   thread: text(),
   /** The subject of the first email. Gmail and Outlook only put emails into a thread if they have the same one. */
   subject: later(text()),
+  /** The recipient without the secret part of its URL, and one of the jobs in the last message. Absent in records of 0.8. */
+  label: later(text()),
+  job: later(text<JobName>()),
 });
 export type ToldRecipient = Static<typeof toldRecipient>;
 
