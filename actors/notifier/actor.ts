@@ -33,6 +33,7 @@ import type { LogCommand } from '../log/protocol.ts';
 import type { MembershipCommand } from '../membership/protocol.ts';
 import type { StateCommand } from '../state/protocol.ts';
 import { Alarms, type RaisedAlarm } from './core/alarms.ts';
+import type { Attempt } from './core/channel-health.ts';
 import { type GeneralChannel, generalChannels } from './core/handed-messages.ts';
 import { KnownCluster } from './core/known-cluster.ts';
 import { NotifierCore } from './core/notifier.ts';
@@ -109,6 +110,8 @@ class NotifierActor implements Actor<NotifierCommand> {
   #isLeader = false;
   /** Whether a proposal is on its way that records delivered messages. */
   #isRecording = false;
+  /** Whether a proposal is on its way that records the last deliveries of channels. */
+  #isRecordingDeliveries = false;
   /** Alarms are only raised again when the state shows whether the last ones were stored. */
   #isRaising = false;
   /** The changes that `state` sends to this actor. */
@@ -167,7 +170,8 @@ class NotifierActor implements Actor<NotifierCommand> {
     this.#others = others;
     const sending = { senders: others.assist(ports.senders), ownSenders: ports.senders, others };
     this.#core = new NotifierCore({ reads, labelOf, compareTitles }, settings);
-    const shell = { post, nowMs: () => this.#nowMs, enter: (work: () => void) => context.enter(work) };
+    const attempted = (attempt: Attempt): void => this.#core.health.attempted(attempt, this.#nowMs);
+    const shell = { post, attempted, nowMs: () => this.#nowMs, enter: (work: () => void) => context.enter(work) };
     this.#deliveries = new Deliveries({ nodeName, reads, webhooks, labelOf, ...sending, ...shell }, settings);
     this.#alarms = new Alarms({
       rules,
@@ -282,7 +286,11 @@ class NotifierActor implements Actor<NotifierCommand> {
         if (token !== null) this.#context.reply(token, channelsIn(this.#settings));
         return;
       case 'sendTest':
-        this.#deliveries.test(message.to, this.#nowMs, reportDelivery);
+        this.#reader.refresh();
+        this.#deliveries.test(message.to, this.#nowMs, (failure) => {
+          reportDelivery(failure);
+          this.#context.enter(() => this.#recordDeliveries());
+        });
         return;
       default:
         assertNever(message);
@@ -328,6 +336,7 @@ class NotifierActor implements Actor<NotifierCommand> {
     this.#deliveries.perform(this.#core.check(this.#nowMs, { isLeader: this.#isLeader, isClockSettled }));
     if (this.#isLeader && this.#whenStopped === null) this.#sendDueSummaries();
     if (!this.#isRecording) this.#recordTold(() => undefined);
+    this.#recordDeliveries();
     this.#context.gauge('notifications_waiting', this.#outbox.held);
     this.#context.arm(SECOND_TIMER, monoMs(this.#context.monoNow() + 1_000));
   }
@@ -391,6 +400,21 @@ class NotifierActor implements Actor<NotifierCommand> {
       }
       if (type === 'applied' && Math.max(recipients.length, jobs.length) === TOLD_PER_ENTRY) this.#recordTold(done);
       else done();
+    });
+  }
+
+  /** If the command is refused, for example during an upgrade, the records stay in memory and are proposed again. */
+  #recordDeliveries(): void {
+    const unsaved = this.#core.health.unsaved();
+    if (this.#isRecordingDeliveries || unsaved.size === 0) return;
+    this.#isRecordingDeliveries = true;
+    const channels = [...unsaved.values()].filter((state) => state !== null);
+    const forgotten = [...unsaved].flatMap(([key, state]) => (state === null ? key : []));
+    this.#proposer.propose({ type: 'recordDeliveries', nowMs: this.#nowMs, channels, forgotten }, ({ type }) => {
+      this.#isRecordingDeliveries = false;
+      if (type !== 'applied') return;
+      this.#reader.refresh();
+      this.#core.health.saved(unsaved);
     });
   }
 

@@ -1,5 +1,6 @@
 import { assertNever } from '../../src/common/assert.ts';
 import { executionId, jobName, stamp, type WallMs, wallNsOf } from '../../src/common/units.ts';
+import { deliveryFailureOf } from '../../src/notifications/delivery-failures.ts';
 import { notificationLimits } from '../../src/notifications/limits.ts';
 import type { Notification, NotifiedExecution } from '../../src/notifications/notification.ts';
 import { runNotification } from '../../src/notifications/notifications.ts';
@@ -8,7 +9,10 @@ import { createMails, createMessages, type WebhookSource } from '../../src/notif
 import { type RunSummaryMessage, summaryNotification } from '../../src/notifications/run-summary.ts';
 import { originOf, type Senders } from '../../src/notifications/senders.ts';
 import type { NotificationSettings } from '../../src/notifications/settings.ts';
+import { channelsOf, channelsOfAllJobs } from '../../src/state/notifications/channels.ts';
 import { type Recipient, readRecipient } from '../../src/state/notifications/recipients.ts';
+import type { Attempt, MessagePurpose } from './core/channel-health.ts';
+import { channelOfSetting } from './core/channel-uses.ts';
 import type { AddressedLetter, Effect } from './core/effects.ts';
 import { soleExecution } from './core/executions.ts';
 import { generalChannels, type HandedMessage } from './core/handed-messages.ts';
@@ -16,8 +20,10 @@ import {
   cronitorDelivery,
   type DeliveryContext,
   dkronDeliveries,
+  type RoutedDelivery,
   sequenceOf,
   sizeOf,
+  through,
   webhookDelivery,
 } from './general-deliveries.ts';
 import type { OtherServers } from './other-servers.ts';
@@ -29,6 +35,7 @@ type DeliveriesOptions = DeliveryContext & {
   /** Like `senders`, but without the help of other servers. */
   readonly ownSenders: Senders;
   readonly post: (delivery: Delivery) => void;
+  readonly attempted: (attempt: Attempt) => void;
   readonly nowMs: () => WallMs;
   /** Runs a callback of the outbox like a message of the actor. */
   readonly enter: (work: () => void) => void;
@@ -49,13 +56,25 @@ export class Deliveries {
   }
 
   perform(effects: readonly Effect[]): void {
-    for (const effect of effects) for (const delivery of this.#deliveriesOf(effect)) this.#options.post(delivery);
+    for (const effect of effects) {
+      const isNotice = effect.type === 'notify' && effect.notification.subject !== undefined;
+      for (const delivery of this.#deliveriesOf(effect)) this.#options.post(this.#watched(delivery, isNotice ? 'notice' : 'job'));
+    }
   }
 
-  #deliveriesOf(effect: Effect): readonly Delivery[] {
+  #watched({ channels, ...delivery }: RoutedDelivery, purpose: MessagePurpose): Delivery {
+    const { enter, attempted } = this.#options;
+    const { job } = delivery;
+    return {
+      ...delivery,
+      attempted: (error) => enter(() => attempted({ channels, purpose, job, failure: error && deliveryFailureOf(error) })),
+    };
+  }
+
+  #deliveriesOf(effect: Effect): readonly RoutedDelivery[] {
     switch (effect.type) {
       case 'notify':
-        return [this.#deliveryOf(effect)];
+        return through(channelsOf(effect.recipient), [this.#deliveryOf(effect)]);
       case 'executionBegan':
         return dkronDeliveries.begun(effect.run, this.#settings, this.#options);
       case 'executionEnded':
@@ -65,7 +84,8 @@ export class Deliveries {
         const address = `${channel} of another server`;
         const send = (): Promise<void> => this.#options.others.send({ type: 'run', channel, ownerEmail, run });
         const about = { bytes: sizeOf(run.output), job: run.job, timeoutMs: notificationLimits.mailMs };
-        return [{ address, ...about, sequence: sequenceOf(address, run, this.#options), send }];
+        const sequence = sequenceOf(address, run, this.#options);
+        return [{ address, ...about, sequence, send, channels: [channelOfSetting[channel]] }];
       }
       default:
         return assertNever(effect);
@@ -109,22 +129,24 @@ export class Deliveries {
       // The user is waiting for the result. With a separate queue, the test message doesn't have to wait for other
       // messages.
       const queue = `test ${to}`;
-      this.#options.post({ ...message, queue, bytes: sizeOf(''), job, tries: 1, postponedMs: 0, settled: done });
+      const once = { queue, bytes: sizeOf(''), job, tries: 1, postponedMs: 0, settled: done };
+      this.#options.post(this.#watched({ ...message, ...once }, 'test'));
     }
   }
 
-  #testMessages(to: string, recipient: Recipient | null, run: NotifiedExecution): readonly Message[] {
+  #testMessages(to: string, recipient: Recipient | null, run: NotifiedExecution) {
     const { webhook, preWebhook, cronitorEndpoint } = this.#settings;
-    if (to === 'webhook') return webhookDelivery(run, webhook, this.#options);
-    if (to === 'pre_webhook') return webhookDelivery(run, preWebhook, this.#options);
-    if (to === 'cronitor') return cronitorDelivery(run, cronitorEndpoint, 'complete', this.#options);
+    if (to === 'webhook') return through([channelsOfAllJobs[to]], webhookDelivery(run, webhook, this.#options));
+    if (to === 'pre_webhook') return through([channelsOfAllJobs[to]], webhookDelivery(run, preWebhook, this.#options));
+    if (to === 'cronitor')
+      return through([channelsOfAllJobs[to]], cronitorDelivery(run, cronitorEndpoint, 'complete', this.#options));
     if (recipient === null) return [];
     // On-call services only show problems, so the test message is sent as a failure.
     const event = recipient.type === 'namedWebhook' ? 'failure' : 'success';
     const texts = { summary: testSummary, headline: () => testSummary };
     const notification: Notification = { ...runNotification('success', run), ...texts, event, isTest: true };
     const context = { ...this.#options, labelOf: () => ({ title: 'This', times: null }) };
-    return createMessages(recipient, notification, this.#settings, context);
+    return through(channelsOf(recipient), createMessages(recipient, notification, this.#settings, context));
   }
 
   /** Makes one attempt to send a message for another server. Calls `done` with null if it was delivered. */
@@ -151,15 +173,17 @@ export class Deliveries {
     const context = { ...this.#options, labelOf: () => ({ title: '', times: null }) };
     const messages = to.flatMap((text) => {
       const read = readRecipient(text);
-      return read.ok ? createMessages(read.recipient, notification, this.#settings, context) : [];
+      if (!read.ok) return [];
+      return through(channelsOf(read.recipient), createMessages(read.recipient, notification, this.#settings, context));
     });
+    const deliveries = messages.map((one) => ({
+      ...one,
+      bytes: sizeOf(message.lines.map(({ text }) => text).join()),
+      job: notification.job,
+      ...(isOnce ? { queue: `summary ${one.address}`, tries: 1, postponedMs: 0 } : {}),
+    }));
     this.#postTogether(
-      messages.map((one) => ({
-        ...one,
-        bytes: sizeOf(message.lines.map(({ text }) => text).join()),
-        job: notification.job,
-        ...(isOnce ? { queue: `summary ${one.address}`, tries: 1, postponedMs: 0 } : {}),
-      })),
+      deliveries.map((one) => this.#watched(one, isOnce ? 'test' : 'job')),
       done,
     );
   }

@@ -2,15 +2,19 @@ import type { JobName, NodeName } from '../../src/common/units.ts';
 import { type JobLabel, mailTexts } from '../../src/notifications/message-texts.ts';
 import type { NotifiedExecution } from '../../src/notifications/notification.ts';
 import { notificationJson, templateData } from '../../src/notifications/notifications.ts';
-import type { Delivery } from '../../src/notifications/outbox.ts';
+import type { Delivery, Message } from '../../src/notifications/outbox.ts';
 import { createMails, queueOfWebhook, type WebhookSource } from '../../src/notifications/outgoing-messages.ts';
 import { originOf, type Senders } from '../../src/notifications/senders.ts';
 import type { NotificationSettings, Webhook } from '../../src/notifications/settings.ts';
 import { compileTemplate, TemplateError } from '../../src/notifications/template.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
 import { maxNodesOf, neededTags } from '../../src/state/nodes/targets.ts';
+import { type Channel, channelsOfAllJobs, mailServerChannel } from '../../src/state/notifications/channels.ts';
 import type { UntaggedRule } from '../../src/state/settings/records.ts';
 import { concernsJob, notificationOf } from './core/executions.ts';
+
+/** A message with the channels that it passes, whose last delivery it becomes. */
+export type RoutedDelivery = Delivery & { readonly channels: readonly Channel[] };
 
 export interface DeliveryContext {
   readonly nodeName: NodeName;
@@ -20,15 +24,21 @@ export interface DeliveryContext {
   readonly labelOf: (job: JobName) => JobLabel;
 }
 
+export const through = <One extends Message>(channels: readonly Channel[], messages: readonly One[]) =>
+  messages.map((message) => ({ ...message, channels }));
+
 /** Notifications about all jobs, as in Dkron. They are sent when an execution starts, and after its last attempt. */
 export const dkronDeliveries = {
   begun(
     run: NotifiedExecution,
     { cronitorEndpoint, preWebhook }: NotificationSettings,
     context: DeliveryContext,
-  ): readonly Delivery[] {
+  ): readonly RoutedDelivery[] {
     const toCronitor = run.isTrial === true ? [] : cronitorDelivery(run, cronitorEndpoint, 'run', context);
-    return [...toCronitor, ...webhookDelivery(run, preWebhook, context)];
+    return [
+      ...through([channelsOfAllJobs.cronitor], toCronitor),
+      ...through([channelsOfAllJobs.pre_webhook], webhookDelivery(run, preWebhook, context)),
+    ];
   },
 
   ended(
@@ -36,13 +46,13 @@ export const dkronDeliveries = {
     ownerEmail: string,
     settings: NotificationSettings,
     context: DeliveryContext,
-  ): readonly Delivery[] {
+  ): readonly RoutedDelivery[] {
     const state = run.outcome === 'success' ? 'complete' : 'fail';
     const isNews = concernsJob(run);
     return [
-      isNews ? cronitorDelivery(run, settings.cronitorEndpoint, state, context) : [],
-      isNews && ownerEmail !== '' ? mailDeliveries(run, ownerEmail, settings.mail, context) : [],
-      webhookDelivery(run, settings.webhook, context),
+      isNews ? through([channelsOfAllJobs.cronitor], cronitorDelivery(run, settings.cronitorEndpoint, state, context)) : [],
+      isNews && ownerEmail !== '' ? through([mailServerChannel], mailDeliveries(run, ownerEmail, settings.mail, context)) : [],
+      through([channelsOfAllJobs.webhook], webhookDelivery(run, settings.webhook, context)),
     ].flat();
   },
 };

@@ -248,7 +248,7 @@ export const lateNotification = (
 
 /** Returns the request body for webhooks without a template. `publicUrl` is empty if it isn't configured. */
 export function notificationJson(
-  notification: Pick<Notification, 'job' | 'summary' | 'run' | 'problems' | 'knownAs'> & { readonly event: string },
+  notification: Pick<Notification, 'job' | 'summary' | 'run' | 'problems' | 'knownAs' | 'subject'> & { readonly event: string },
   reportingNode: NodeName,
   publicUrl = '',
 ): string {
@@ -271,7 +271,7 @@ export function notificationJson(
   return JSON.stringify({
     event,
     job,
-    text: `${job} ${summary}`,
+    text: `${notification.subject ?? job} ${summary}`,
     reporting_node: reportingNode,
     ...about,
     problem,

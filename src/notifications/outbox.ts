@@ -94,6 +94,8 @@ export interface Delivery extends Message {
   readonly job: string;
   /** Called once, with null when the message was delivered, or with the reason when it was dropped. */
   readonly settled?: (failure: string | null, end: DeliveryEnd) => void;
+  /** Called after each attempt, with null if it has succeeded. */
+  readonly attempted?: (failure: Error | null) => void;
   /** Number of attempts. Defaults to `notificationLimits.sendTries`. */
   readonly tries?: number;
   /**
@@ -243,6 +245,7 @@ export class Outbox {
     const { delivery } = entry;
     const ended = (failure: Error | null): void => {
       queue.active -= 1;
+      if (!(failure instanceof SendOutdated)) delivery.attempted?.(failure);
       if (failure === null) this.#end(queue, entry, null, 'delivered');
       else if (failure instanceof SendRefused) {
         this.#end(queue, entry, failure.message, failure instanceof SendOutdated ? 'outdated' : 'refused');

@@ -20,6 +20,13 @@ const recipe = (given: Pick<WebhookRecipe, 'service' | 'secret' | 'hint' | 'body
   ...given,
 });
 
+/** Returns the service from whose recipe a webhook was made. Empty if its body is different from all recipes. */
+export function serviceOf({ body }: Pick<NamedWebhook, 'body'>): string {
+  const fixedPartsOf = (template: string): readonly string[] => template.split(/\$\{(?:secret|target)\}/);
+  const isMadeFrom = (one: WebhookRecipe): boolean => fixedPartsOf(one.body).every((part) => body.includes(part));
+  return webhookRecipes.find(isMadeFrom)?.service ?? '';
+}
+
 /** Template for the end of the output in a Markdown code block. */
 const markdown = `printf "\`\`\`\\n%s\\n\`\`\`" .OutputEnd | json`;
 

@@ -1,5 +1,6 @@
 import { count, flag, listOf, objectOf, oneOf, text } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor, type Permissions } from '../../../src/state/access/sessions.ts';
+import { channelsOfList } from '../../../src/state/notifications/channels.ts';
 import {
   defaultRecipientsIn,
   findDefaultRecipientsProblem,
@@ -13,6 +14,7 @@ import { askCodes, writeCodes } from '../server/documentation.ts';
 import { reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
 import { findJob, type Services } from '../server/services.ts';
+import { undeliveredReason, undeliveredSchema } from './deliveries.ts';
 
 /** Only admins of all jobs may read the URLs in settings of the cluster. */
 export const shownRecipients = (caller: Permissions | null, recipients: readonly string[]): readonly string[] =>
@@ -43,15 +45,18 @@ const listJobRecipients = route('GET /v1/jobs/:job/recipients', {
           description:
             'Where they come from: `notify.to` of the job, its `owner_email`, or the default recipients. `none`: the job has opted out.',
         },
-        recipients: listOf(objectOf({ to: text })),
+        recipients: listOf(objectOf({ to: text, undelivered: undeliveredSchema })),
       }),
     ],
   },
   errors: ['job_not_found'],
   handle({ path }, services: Pick<Services, 'state'>) {
     const job = findJob(services, path.job);
-    const recipients = recipientsOfJob(job, defaultRecipientsIn(services.state));
-    return { source: recipientSourceOf(job), recipients: recipients.map((to) => ({ to: hideRecipient(to) })) };
+    const recipients = recipientsOfJob(job, defaultRecipientsIn(services.state)).map((to) => ({
+      to: hideRecipient(to),
+      undelivered: undeliveredReason(services.state, channelsOfList([to])),
+    }));
+    return { source: recipientSourceOf(job), recipients };
   },
 });
 

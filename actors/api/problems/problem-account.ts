@@ -20,6 +20,7 @@ import { unrepeatedByJob } from '../../../src/state/runs/unrepeated/unrepeated-r
 import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { visibleJobs } from '../access/authentication.ts';
 import { actionsOnJob } from '../jobs/job-actions.ts';
+import { notifiedJson } from '../notifications/notified-recipients.ts';
 import { unrepeatedJson } from '../reruns/not-repeated.ts';
 import type { DateSources } from '../reruns/repeated-params.ts';
 import { readActivity } from '../runs/activity.ts';
@@ -235,6 +236,12 @@ function* readAccount(
     log: latestLog(open) ?? latestLog(jobs),
     jobs: shown,
     blocked: cause?.blocked ?? [],
+    notified: notifiedJson(state, {
+      problem: problem.id,
+      isOpen: problem.resolvedMs === null,
+      jobs: listed.map(({ job }) => job),
+      prefix,
+    }),
     runbooks: [...runbooks].map(([runbook, names]) => ({ runbook, jobs: names })),
     actions: done
       .sort((a, b) => a.atMs - b.atMs)

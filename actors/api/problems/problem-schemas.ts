@@ -15,6 +15,7 @@ import {
 import { problemKinds } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import { causeCodes, runTroubles } from '../../../src/state/problems/records.ts';
+import { notifiedSchema } from '../notifications/notified-recipients.ts';
 import { unrepeatedSchema } from '../reruns/not-repeated.ts';
 import { endingSchema } from '../runs/execution-texts.ts';
 import { perhapsExplained } from '../runs/launch-schemas.ts';
@@ -239,6 +240,7 @@ export const accountSchema = named(
       description: 'Some of the jobs. Those that are still affected come first.',
     },
     blocked,
+    notified: notifiedSchema,
     runbooks: {
       ...listOf(objectOf({ runbook: text, jobs: listOf(text) })),
       description: 'The values of `runbook` in the `metadata` of the jobs. Those of affected jobs come first.',

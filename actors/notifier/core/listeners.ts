@@ -1,3 +1,4 @@
+import { hashOf } from '../../../src/state/notifications/channels.ts';
 import { type Addressee, recipientSourceOf } from '../../../src/state/notifications/job-recipients.ts';
 import { alarmEvents, type ReportedEvent } from '../../../src/state/notifications/notify-policy.ts';
 import {
@@ -6,7 +7,6 @@ import {
   readAddresses,
   readRecipient,
 } from '../../../src/state/notifications/recipients.ts';
-import { shortHash } from '../../../src/state/problems/causes.ts';
 import { EVENTS_PER_COMMAND, type TroubleEvent } from '../../../src/state/problems/job-events.ts';
 import { repeatMsOf } from './durations.ts';
 
@@ -64,11 +64,6 @@ export class Listeners {
     if (this.#known.size < CACHED_SETTINGS) this.#known.set(key, listeners);
     return listeners;
   }
-}
-
-export function hashOf(recipient: Recipient): string {
-  const text = JSON.stringify(recipient);
-  return shortHash(text) + shortHash([...text].reverse().join(''));
 }
 
 /** What a recipient wants to hear because of one entry in a list. A recipient can have several entries. */

@@ -1,6 +1,6 @@
 import type { JobName } from '../../../src/common/units.ts';
 import type { JobEvent, Recovery, RunEvent, TroubleEvent } from '../../../src/state/problems/job-events.ts';
-import type { ToldJob } from '../../../src/state/problems/records.ts';
+import type { Problem, ToldJob, ToldRecipient } from '../../../src/state/problems/records.ts';
 import type { Listener } from './listeners.ts';
 
 /* The only rules that decide whether a recipient hears of the trouble of a job, and of its end (guarantee P10). */
@@ -72,6 +72,15 @@ function endsKnownTrouble(recovery: Recovery, { ends, topics, afterFailures }: L
   const wasToldEarlier = (type: TroubleEvent['type']): boolean =>
     sinceMs <= told.untilMs && (topics.has(type) || (type === 'missed' && topics.has('not_run')));
   return ended.some((type) => ends.has(type) && (awaitsEnd(told, type) || wasToldEarlier(type)));
+}
+
+export type ChannelNews = 'failure' | 'recovery';
+
+/** The problem of a channel has no jobs, and so no events. A default recipient learns once of its start and its end. */
+export function newsOfChannel(problem: Problem, listener: Listener, last: ToldRecipient | undefined): ChannelNews | null {
+  const isKnown = last !== undefined && !last.isOver;
+  if (problem.resolvedMs === null) return !isKnown && listener.topics.has('failure') ? 'failure' : null;
+  return isKnown ? 'recovery' : null;
 }
 
 /** Returns the name by which the listener knows the failures of the job. */

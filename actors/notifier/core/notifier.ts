@@ -32,7 +32,11 @@ import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { hasSucceeded, isFailedResult, isStoppedResult, lastAttempts } from '../../../src/state/runs/run-results.ts';
 import { isTrialRun } from '../../../src/state/runs/runs.ts';
 import { formatDuration } from '../../../src/state/schedules/local-time.ts';
+import { ChannelHealth } from './channel-health.ts';
+import { ChannelMessages } from './channel-messages.ts';
+import { channelUses } from './channel-uses.ts';
 import { CombinedMessages } from './combined-messages.ts';
+import type { DueProblems } from './due-problems.ts';
 import { millisecondsOf } from './durations.ts';
 import type { AddressedLetter, Effect, Letter } from './effects.ts';
 import { EventMessages } from './event-messages.ts';
@@ -95,7 +99,9 @@ type RunEnded = Extract<Change, { type: 'launchEnded' }>;
 export class NotifierCore {
   readonly told: ToldJobs;
   readonly recipients: ToldRecipients;
+  readonly health: ChannelHealth;
   readonly #problems: ProblemMessages;
+  readonly #channels: ChannelMessages;
   readonly #events: EventMessages;
   readonly #listeners: Listeners;
   readonly #options: NotifierOptions;
@@ -145,6 +151,22 @@ export class NotifierCore {
     };
     this.#problems = new ProblemMessages(sources);
     this.#events = new EventMessages(sources);
+    const uses = channelUses({
+      state: reads.tables,
+      job: (name) => reads.job(name),
+      isConfigured: (setting) => hasChannel(this.#settings, setting) || reads.hasChannelElsewhere(setting),
+      hasSlackTeam: (name) => Object.hasOwn(this.#settings.slackTeams, name),
+    });
+    this.health = new ChannelHealth(reads.tables, uses);
+    this.#channels = new ChannelMessages({
+      ...sources,
+      defaultListeners: () => this.#listeners.of({ ownerEmail: '', notify: null }),
+      isBroken: (key) => this.health.last(key)?.failure != null,
+    });
+  }
+
+  get #dueProblems(): readonly DueProblems[] {
+    return [this.#problems.due, this.#events.due, this.#channels.due];
   }
 
   /** A configured template describes a single run, so these emails can't be combined. */
@@ -154,7 +176,7 @@ export class NotifierCore {
 
   /** Must be called when this node becomes the leader, and when it may have missed changes. */
   begin(nowMs: WallMs): void {
-    for (const { due } of [this.#problems, this.#events]) due.begin(nowMs);
+    for (const due of this.#dueProblems) due.begin(nowMs);
   }
 
   /** Returns the messages that are due. Must be called every second. */
@@ -163,13 +185,27 @@ export class NotifierCore {
     { isLeader, isClockSettled }: { readonly isLeader: boolean; readonly isClockSettled: boolean },
   ): readonly Effect[] {
     this.#listeners.forget();
-    if (!isClockSettled) for (const { due } of [this.#problems, this.#events]) due.clockChanged(nowMs);
-    if (!isLeader) {
+    if (!isClockSettled) for (const due of this.#dueProblems) due.clockChanged(nowMs);
+    this.health.forgetOldAttempts(nowMs);
+    if (isLeader) this.#reviewRecipients(nowMs);
+    else {
       this.#problems.end();
       this.#events.end();
-    } else if (this.#hasNewDefaultRecipient()) for (const { due } of [this.#problems, this.#events]) due.examineAll(nowMs);
+      this.#channels.due.takeAll();
+    }
     for (const letter of this.#problems.takeDue(nowMs, isClockSettled)) this.#combined.addProblem(letter);
-    return [...this.#notifyPeople(this.#combined.check(nowMs)), ...this.#events.takeDue(nowMs, isClockSettled)];
+    return [
+      ...this.#notifyPeople(this.#combined.check(nowMs)),
+      ...this.#events.takeDue(nowMs, isClockSettled),
+      ...this.#channels.takeDue(nowMs, isClockSettled).map((letter): Effect => ({ ...letter, type: 'notify' })),
+    ];
+  }
+
+  /** A new default recipient, and a channel that a user has repaired and tested, get the missing messages now. */
+  #reviewRecipients(nowMs: WallMs): void {
+    const hasPassedTest = this.health.review();
+    if (hasPassedTest) for (const { pending } of [this.#problems, this.#channels]) pending.endPauses();
+    if (this.#hasNewDefaultRecipient() || hasPassedTest) for (const due of this.#dueProblems) due.examineAll(nowMs);
   }
 
   #hasNewDefaultRecipient(): boolean {
@@ -215,7 +251,7 @@ export class NotifierCore {
         this.#occurred(step, change.event);
         return;
       case 'problemChanged':
-        this.#problems.due.examineAt(change.id, step.nowMs + GATHER_MS);
+        for (const { due } of [this.#problems, this.#channels]) due.examineAt(change.id, step.nowMs + GATHER_MS);
         return;
       case 'jobDeleted':
       case 'jobRenamed':

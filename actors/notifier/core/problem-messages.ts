@@ -2,12 +2,13 @@ import type { WallMs } from '../../../src/common/units.ts';
 import { subjectOf } from '../../../src/notifications/message-texts.ts';
 import type { Notification } from '../../../src/notifications/notification.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
+import { hashOf } from '../../../src/state/notifications/channels.ts';
 import type { Recipient } from '../../../src/state/notifications/recipients.ts';
 import { jobsOf, partKey, seenWith } from '../../../src/state/problems/problem-reads.ts';
 import type { Problem, ToldRecipient } from '../../../src/state/problems/records.ts';
 import { DueProblems, pauseAfterEndMs } from './due-problems.ts';
 import { type AddressedLetter, FRESH_MS } from './effects.ts';
-import { hashOf, type Listener } from './listeners.ts';
+import type { Listener } from './listeners.ts';
 import { beginsThread, threadOf } from './mail-threads.ts';
 import { PendingMessages } from './pending-messages.ts';
 import { type Decision, decide, messagesInRow } from './problem-news.ts';
@@ -118,7 +119,7 @@ export class ProblemMessages {
         const retryMs = nowMs + pauseAfterEndMs[end];
         this.pending.end(id, hash, retryMs, nowMs);
         this.due.examineAt(id, retryMs);
-        if (end === 'delivered' && draft.news !== null) this.#recordDelivery(draft.record, draft.news, nowMs);
+        if (end === 'delivered' && draft.news !== null) this.#recordDelivery(recipient, draft.record, draft.news, nowMs);
         return [];
       },
     };
@@ -136,7 +137,7 @@ export class ProblemMessages {
     return again.type === news.type ? again : null;
   }
 
-  #recordDelivery(record: ToldRecipient, news: News, nowMs: WallMs): void {
+  #recordDelivery(recipient: Recipient, record: ToldRecipient, news: News, nowMs: WallMs): void {
     const { told, recipients } = this.#sources;
     const isOver = news.type === 'allClear' || news.isOver;
     const isRelapse = news.type === 'news' && news.sequel === 'relapse';
@@ -146,7 +147,8 @@ export class ProblemMessages {
       told.record(item, events, nowMs);
     }
     const messages = isRelapse ? 1 : record.messages;
-    recipients.record({ ...record, messages, isOver, allClears: record.allClears + Number(isOver) });
+    const allClears = record.allClears + Number(isOver);
+    recipients.record({ ...record, messages, isOver, allClears }, recipient, news.items[0]?.job);
   }
 
   #textOf(problem: Problem, news: News): Notification {

@@ -1,15 +1,21 @@
-import { partKey, type ProblemReads } from '../../../src/state/problems/problem-reads.ts';
+import type { JobName, WallMs } from '../../../src/common/units.ts';
+import { release09Level } from '../../../src/state/machine/command-levels.ts';
+import type { TableReader } from '../../../src/state/machine/overlay.ts';
+import { labelOf } from '../../../src/state/notifications/channels.ts';
+import type { Recipient } from '../../../src/state/notifications/recipients.ts';
+import { partKey } from '../../../src/state/problems/problem-reads.ts';
 import type { ToldRecipient } from '../../../src/state/problems/records.ts';
+import type { Audience } from './told-jobs.ts';
 
 const keyOf = ({ problem, recipient }: ToldRecipient): string => partKey(problem, recipient);
 
 /** The messages that each recipient has got about each problem. The replicated state only gets what was delivered. */
 export class ToldRecipients {
-  readonly #state: ProblemReads;
+  readonly #state: TableReader;
   /** What was delivered, but the state doesn't contain yet. */
   readonly #unsaved = new Map<string, ToldRecipient>();
 
-  constructor(state: ProblemReads) {
+  constructor(state: TableReader) {
     this.#state = state;
   }
 
@@ -19,8 +25,22 @@ export class ToldRecipients {
     return own === undefined || (stored !== undefined && stored.revision > own.revision) ? stored : own;
   }
 
-  record(told: ToldRecipient): void {
-    this.#unsaved.set(keyOf(told), told);
+  /** `job`: one of the jobs in the message. */
+  record(told: ToldRecipient, recipient: Recipient, job?: JobName): void {
+    const shown = this.#hasLabels ? { label: labelOf(recipient), ...(job !== undefined && { job }) } : {};
+    this.#unsaved.set(keyOf(told), { ...told, ...shown });
+  }
+
+  /** Records a message to a program. No decision depends on this: it only lets the problem show who was notified. */
+  recordEvent(problem: string, { job, listener: { hash, recipient } }: Audience, sentMs: WallMs): void {
+    const blank = { revision: 0, messages: 0, isOver: false, allClears: 0, thread: '' };
+    if (this.#hasLabels)
+      this.record({ ...blank, ...this.last(problem, hash), problem, recipient: hash, sentMs }, recipient, job);
+  }
+
+  /** Servers of the previous release would drop the labels, and have another state after their upgrade. */
+  get #hasLabels(): boolean {
+    return (this.#state.single('ruleLevel') ?? 0) >= release09Level;
   }
 
   /** Returns what has to be stored with the command `recordTold`. */

@@ -1,10 +1,12 @@
-import { listOf, record, text } from '../../encoding/shapes.ts';
+import type { WallMs } from '../../common/units.ts';
+import { amount, listOf, record, text } from '../../encoding/shapes.ts';
 import { oldestLevel, release09Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import type { Overlay } from '../machine/overlay.ts';
+import { applyChannelState, forgetChannel } from './apply-deliveries.ts';
 import { setDefaultRecipients } from './default-recipients.ts';
-import { type NamedWebhook, type NotifiedMark, namedWebhook, notifiedMark, runSummary, type SentSummary, sentSummary } from './records.ts';
+import { channelState, type NamedWebhook, type NotifiedMark, namedWebhook, notifiedMark, runSummary, type SentSummary, sentSummary } from './records.ts';
 
 export function recordSentSummary(overlay: Overlay, { name, dueMs }: SentSummary): void {
   const summaries = overlay.table('runSummaries');
@@ -96,6 +98,19 @@ export const notificationCommands = {
     audit: () => ({ action: 'settings_changed', about: 'default_recipients' }),
     apply(ledger, { recipients }, _, index) {
       setDefaultRecipients(ledger.overlay, recipients, index);
+      return DONE;
+    },
+  }),
+  /** `forgotten`: the keys of channels that are no longer stored. */
+  recordDeliveries: command({
+    code: 162,
+    fields: record({ nowMs: amount<WallMs>(), channels: listOf(channelState), forgotten: listOf(text()) }),
+    level: release09Level,
+    purpose: 'end',
+    isRequested: false,
+    apply(ledger, { nowMs, channels, forgotten }) {
+      for (const state of channels) applyChannelState(ledger, state, nowMs);
+      for (const key of forgotten) forgetChannel(ledger, key, nowMs);
       return DONE;
     },
   }),

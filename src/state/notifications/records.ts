@@ -1,5 +1,5 @@
 import type { JobName, WallMs } from '../../common/units.ts';
-import { amount, later, listOf, record, type Static, text } from '../../encoding/shapes.ts';
+import { amount, flag, later, listOf, nullable, record, type Static, text } from '../../encoding/shapes.ts';
 
 /** A daily message about the runs of a period, such as the last night. */
 export const runSummary = record({
@@ -46,3 +46,23 @@ export const namedWebhook = record({
   sign: later(text()),
 });
 export type NamedWebhook = Static<typeof namedWebhook>;
+
+/** The last delivery of a channel. */
+export const channelState = record({
+  /** A name such as `webhook:ops`, or a hash of an address. */
+  key: text(),
+  /** Names the channel without the secret part of its URL. */
+  label: text(),
+  /** Whether it is set up for the whole cluster. Other channels are addresses and URLs in jobs, and only stored while they fail. */
+  isShared: flag,
+  atMs: amount<WallMs>(),
+  /**
+   * Null if the message has arrived. Otherwise, the channel is a problem. Everybody may read the `reason`. The `response` of the receiver is only for admins,
+   * because it may quote the URL, or the output of a job.
+   */
+  failure: nullable(record({ reason: text(), response: text() })),
+  /** The last job whose message has failed. Empty if there is none. */
+  job: text(),
+  isTest: flag,
+});
+export type ChannelState = Static<typeof channelState>;

@@ -1,10 +1,11 @@
 import { count, flag, listOf, sortedMapOf, text } from '../../encoding/shapes.ts';
-import { clusterInternals, field, fields, inBackups, notInBackups, single, table } from '../machine/table-row.ts';
-import { namedWebhook, notifiedMark, runSummary } from './records.ts';
+import { clusterInternals, field, fields, inBackups, notInBackups, pastActivity, single, table } from '../machine/table-row.ts';
+import { channelState, namedWebhook, notifiedMark, runSummary } from './records.ts';
 
 export const notificationTables = {
   webhooks: table(54, fields(namedWebhook), inBackups),
   runSummaries: table(73, fields(runSummary), inBackups),
+  channelStates: table(160, fields(channelState), pastActivity),
 } as const;
 
 export const notificationSingles = {

@@ -1,0 +1,51 @@
+import { type JobName, jobName } from '../../../src/common/units.ts';
+import { currentName } from '../../../src/state/jobs/former-names.ts';
+import type { TableReader } from '../../../src/state/machine/overlay.ts';
+import {
+  type Channel,
+  channelsOfAllJobs,
+  channelsOfList,
+  mailServerChannel,
+} from '../../../src/state/notifications/channels.ts';
+import { defaultRecipientsIn } from '../../../src/state/notifications/default-recipients.ts';
+import { type Addressee, recipientsOfJob } from '../../../src/state/notifications/job-recipients.ts';
+import { webhookNamesIn } from '../../../src/state/notifications/recipients.ts';
+import type { ChannelUses } from './channel-health.ts';
+import type { GeneralChannel } from './handed-messages.ts';
+
+export const channelOfSetting: Readonly<Record<GeneralChannel, Channel>> = {
+  'mail-host': mailServerChannel,
+  'webhook-endpoint': channelsOfAllJobs.webhook,
+  'pre-webhook-endpoint': channelsOfAllJobs.pre_webhook,
+  'cronitor-endpoint': channelsOfAllJobs.cronitor,
+};
+
+interface Sources {
+  readonly state: TableReader;
+  job(name: JobName): Addressee | undefined;
+  /** Whether this server or another one has the setting. */
+  isConfigured(setting: GeneralChannel): boolean;
+  hasSlackTeam(name: string): boolean;
+}
+
+const contains = (recipients: readonly string[], { key }: Channel): boolean =>
+  channelsOfList(recipients).some((one) => one.key === key);
+
+export function channelUses({ state, job: readJob, isConfigured, hasSlackTeam }: Sources): ChannelUses {
+  const exists = ({ key }: Channel): boolean => {
+    const setting = (Object.keys(channelOfSetting) as GeneralChannel[]).find((one) => channelOfSetting[one].key === key);
+    if (setting !== undefined) return isConfigured(setting);
+    if (key.startsWith('slack:')) return hasSlackTeam(key.slice('slack:'.length));
+    return webhookNamesIn([key]).some((name) => state.get('webhooks', name) !== undefined);
+  };
+  return {
+    isSetUp: (channel) => exists(channel) || contains(defaultRecipientsIn(state), channel),
+    isUsedBy(name, channel) {
+      const job = name === '' ? undefined : readJob(currentName(state, jobName(name)));
+      if (job === undefined) return false;
+      // In Dkron, many jobs only have `owner_email` as a contact. That there is no mail server is no problem for them.
+      if (job.notify === null && channel.key === mailServerChannel.key) return false;
+      return contains(recipientsOfJob(job, []), channel);
+    },
+  };
+}
