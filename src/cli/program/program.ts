@@ -13,6 +13,7 @@ import { addCordonCommands } from '../nodes/cordon.ts';
 import { addCertsCommand, addKeygenCommand, addKeysCommand } from '../nodes/keys.ts';
 import { addDrainCommand, addLeaveCommand, addMembersCommand, addUndrainCommand } from '../nodes/members.ts';
 import { addRaftCommand, addRecoverCommand } from '../nodes/raft.ts';
+import { addAlertsCommand } from '../notifications/alerts.ts';
 import { addSummariesCommand } from '../notifications/summaries.ts';
 import { addLogsCommand } from '../outputs/logs.ts';
 import { addPauseCommands } from '../pauses/pause.ts';
@@ -63,6 +64,7 @@ export function buildProgram(given: Omit<CliHost, keyof ServerOptions>): Command
       server = command.optsWithGlobals<ServerOptions>();
     });
   addAgentCommand(program, host);
+  addAlertsCommand(program, host);
   addApplyCommand(program, host);
   addBackupCommands(program, host);
   addCalendarsCommand(program, host);

@@ -3,6 +3,7 @@ import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { objectIn, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
+import { readUndeliveredText, readUnheardText } from '../notifications/recipient-texts.ts';
 import { incidentText } from '../problems/incident.ts';
 import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
@@ -28,7 +29,7 @@ export function addStatusCommand(program: Command, host: CliHost): void {
 async function showCluster(options: ApiOptions, host: CliHost): Promise<void> {
   if (options.json) return showTop({ ...options, once: true }, host);
   // The server reads both at the same time.
-  const [repetitions] = await Promise.all([
+  const [further] = await Promise.all([
     withApi(options.api, host, async (client) => {
       const unrepeated = await readUnrepeatedText(
         client,
@@ -36,11 +37,11 @@ async function showCluster(options: ApiOptions, host: CliHost): Promise<void> {
         await timeFormatFor(client),
         host,
       );
-      return unrepeated + (await readActiveRerunsText(client));
+      return unrepeated + (await readActiveRerunsText(client)) + (await readUnheardText(client));
     }),
     showTop({ ...options, once: true }, host, true),
   ]);
-  host.output.out(repetitions);
+  host.output.out(further);
 }
 
 const briefUnrepeated = 3;
@@ -68,6 +69,7 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
     ];
     host.output.out(lines.map((line) => `${visible(line)}\n`).join(''));
     host.output.out(await incidentText(client, job, timezone, host));
+    host.output.out(await readUndeliveredText(client, name));
     host.output.out(await readUnrepeatedText(client, { job: name }, time, host));
     if (executions.length === 0) return;
     const rows = executions.slice(0, listedExecutions).map((one) => executionRow(one, host.clock.nowMs(), time));

@@ -3,6 +3,7 @@ import { textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import type { Answer } from '../client/answer-types.ts';
 import { objectIn, objectsOf } from '../client/api-client.ts';
+import { readUndeliveredText } from '../notifications/recipient-texts.ts';
 import { incidentText } from '../problems/incident.ts';
 import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
@@ -38,6 +39,7 @@ async function explain(job: string, time: string | undefined, options: ApiOption
     host.output.out(renderTable(columns, objectsOf(explanation, 'facts').map(factRow), painter(host)));
     if (time === undefined || explanation.not_repeated !== undefined)
       host.output.out(await readUnrepeatedText(client, { job }, timesIn(textOf(explanation, 'timezone')), host));
+    host.output.out(await readUndeliveredText(client, job));
     if (time !== undefined) return;
     const current = await client.send({ method: 'GET', path: jobPath(job), about: `job ${visible(job)}` });
     if (current.status === 200)

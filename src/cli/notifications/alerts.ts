@@ -1,0 +1,88 @@
+import type { Command } from 'commander';
+import { visible } from '../../encoding/visible-text.ts';
+import { NOBODY } from '../../state/notifications/job-recipients.ts';
+import type { Listed } from '../client/answer-types.ts';
+import { objectIn, objectsIn, withApi } from '../client/api-client.ts';
+import { timeFormatFor } from '../client/time-zones.ts';
+import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts';
+import type { CliHost } from '../program/types.ts';
+import { painter, renderTable } from '../show/table.ts';
+import type { TimeFormat } from '../show/time-zone.ts';
+import { hideRecipient } from '../../state/secrets/job-secrets.ts';
+
+export function addAlertsCommand(program: Command, host: CliHost): void {
+  const alerts = program.command('alerts').description('Set who is notified by default, and check that messages arrive');
+  addApiOptions(
+    alerts
+      .command('list', { isDefault: true })
+      .description('List the channels, each with its last delivery')
+      .usage('[options]'),
+  ).action((options: ApiOptions) => listChannels(options, host));
+  addApiOptions(
+    alerts
+      .command('default <recipients...>')
+      .description(`Set who is notified about jobs without recipients, such as ann@example.com, webhook:NAME or ${NOBODY}`)
+      .usage('<recipients…> [options]'),
+  ).action((recipients: readonly string[], options: ApiOptions) => setDefault(recipients, options, host));
+  addApiOptions(
+    alerts.command('test <recipient>').description('Send a test message').usage('<recipient> [options]'),
+  ).action((to: string, options: ApiOptions) => sendTest(to, options, host));
+  addApiOptions(
+    alerts.command('dismiss').description('Hide the hint that some jobs notify nobody').usage('[options]'),
+  ).action((options: ApiOptions) => dismissHint(options, host));
+}
+
+type Channel = Listed<'GET /v1/channels'>;
+
+const kindWords: Readonly<Record<Channel['kind'], string>> = {
+  named_webhook: 'webhook',
+  mail: 'mail server',
+  webhook: 'after each run',
+  pre_webhook: 'before each run',
+  cronitor: 'Cronitor',
+  slack: 'Slack',
+  recipient: 'address',
+};
+
+function deliveryText({ last_delivery: last }: Channel, time: TimeFormat): string {
+  if (last === null) return 'none yet';
+  return last.delivered ? time(last.at) : `failed at ${time(last.at)}: ${last.response ?? last.reason}`;
+}
+
+async function listChannels(options: ApiOptions, host: CliHost): Promise<void> {
+  await showAnswer({ path: 'v1/channels', about: 'the channels' }, options, host, async (answer, client) => {
+    const time = await timeFormatFor(client);
+    const rows = objectsIn(answer).map((channel) => [
+      channel.kind === 'named_webhook' ? channel.to : channel.name,
+      channel.service || kindWords[channel.kind],
+      channel.is_default ? 'yes' : '',
+      deliveryText(channel, time),
+    ]);
+    if (rows.length === 0) host.output.error('No channels: add one in the web interface, under Settings\n');
+    else host.output.out(renderTable(['CHANNEL', 'TYPE', 'DEFAULT', 'LAST DELIVERY'], rows, painter(host)));
+  });
+}
+
+async function setDefault(given: readonly string[], { api, json }: ApiOptions, host: CliHost): Promise<void> {
+  const body = JSON.stringify({ default_recipients: given.join() === NOBODY ? [] : given });
+  await withApi(api, host, async (client) => {
+    const answer = await client.ask({ method: 'PUT', path: 'v1/settings', body, about: 'the default recipients' });
+    const recipients = objectIn(answer).default_recipients.map(hideRecipient).join(', ');
+    host.output.out(json ? `${answer.text}\n` : `Jobs without recipients now notify ${visible(recipients || 'nobody')}\n`);
+  });
+}
+
+async function sendTest(to: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
+  await withApi(api, host, async (client) => {
+    const body = JSON.stringify({ to });
+    const answer = await client.ask({ method: 'POST', path: 'v1/notifications/test', body, about: 'the test' });
+    host.output.out(json ? `${answer.text}\n` : 'Delivered\n');
+  });
+}
+
+async function dismissHint({ api, json }: ApiOptions, host: CliHost): Promise<void> {
+  await withApi(api, host, async (client) => {
+    const answer = await client.ask({ method: 'PUT', path: 'v1/unheard-jobs/dismissal', about: 'the hint' });
+    host.output.out(json ? `${answer.text}\n` : 'Dismissed\n');
+  });
+}
