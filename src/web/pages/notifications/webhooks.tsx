@@ -1,10 +1,13 @@
-import { type Dispatch, type SetStateAction, useState } from 'react';
+import { type Dispatch, type ReactNode, type SetStateAction, useState } from 'react';
 import type { Operations } from '../../../../dist/api-types.d.ts';
+import { isWebhookName, webhookNamesIn } from '../../../state/notifications/recipients.ts';
 import { request } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
+import { isWebPage } from '../../format/web-page.ts';
 import { refuseChanged, refuseExisting } from '../settings/existing-names.ts';
-import { FormDialog, type Values } from '../settings/form-dialog.tsx';
+import { FormDialog, type SettingField, type Values } from '../settings/form-dialog.tsx';
 import { Remove, RowButton } from '../settings/section.tsx';
+import { type Channel, changeDefaultRecipients, useDefaultRecipients, useRenewChannels } from './channels.ts';
 
 type Webhook = Operations['GET /v1/webhooks']['answer'][number];
 type Recipe = Operations['GET /v1/webhook-recipes']['answer'][number];
@@ -20,39 +23,48 @@ const never = { concerns: () => false };
 
 /** Returns the name of the secret that contains the URL or key of a webhook. */
 const secretOf = (webhook: string): string => `webhook-${webhook}`;
+const placeholderOf = (webhook: string): string => `\${secret.${secretOf(webhook)}}`;
 
-const placeOf = ({ url }: Webhook): string => /^https?:\/\/[^/${]+/.exec(url)?.[0] ?? 'A secret URL';
+const serverOf = ({ url }: Webhook): string => /^https?:\/\/[^/${]+/.exec(url)?.[0] ?? '';
 
-/** The rows and dialogs for webhooks of chats and on-call services. */
-export function useWebhooks(test: (to: string) => void) {
-  const { answer, error, renew } = useLiveQuery('GET /v1/webhooks', {}, never);
+/** The buttons and dialogs for the webhooks of chats and on-call services. */
+export function useWebhooks() {
+  const { answer, error } = useLiveQuery('GET /v1/webhooks', {}, never);
   const { answer: known } = useLiveQuery('GET /v1/webhook-recipes', {}, never);
+  const renew = useRenewChannels();
   const [step, setStep] = useState<Step | null>(null);
-  const rows = (answer?.body ?? []).map((webhook) => ({
-    name: webhook.name,
-    key: `webhook ${webhook.name}`,
-    cells: ['Webhook', placeOf(webhook)],
-    actions: (
+  const webhookOf = ({ kind, name }: Channel): Webhook | undefined =>
+    kind === 'named_webhook' ? answer?.body.find((one) => one.name === name) : undefined;
+  const placeOf = (channel: Channel): string => {
+    const webhook = webhookOf(channel);
+    return webhook === undefined ? '' : serverOf(webhook);
+  };
+  const actionsOf = (channel: Channel): ReactNode => {
+    const webhook = webhookOf(channel);
+    if (webhook === undefined) return null;
+    return (
       <>
-        <RowButton verb="Send a test" name={`to ${webhook.name}`} run={() => test(`webhook:${webhook.name}`)} />
         <RowButton verb="Edit" name={webhook.name} run={() => setStep({ type: 'edit', webhook })} />
-        <Remove verb="Delete" name={webhook.name} act={() => remove(webhook)} onDone={renew}>
-          Jobs that use this webhook will no longer send notifications to it.
+        <Remove verb="Delete" name={webhook.name} act={() => remove(channel)} onDone={renew}>
+          Jobs that use this channel will no longer send notifications to it.
+          {channel.is_default && ' It is also removed from the default recipients.'}
         </Remove>
       </>
-    ),
-  }));
+    );
+  };
   return {
-    rows,
+    placeOf,
+    actionsOf,
     error,
-    add: { label: 'Add webhook', run: () => setStep({ type: 'choose' }) },
+    add: { label: 'Add channel', run: () => setStep({ type: 'choose' }) },
     dialog: step !== null && (
       <StepDialog key={step.type} step={step} recipes={known?.body ?? []} go={setStep} renew={renew} />
     ),
   };
 }
 
-async function remove({ name }: Webhook): Promise<void> {
+async function remove({ name, is_default: isDefault }: Channel): Promise<void> {
+  if (isDefault) await changeDefaultRecipients((all) => all.filter((to) => !webhookNamesIn([to]).includes(name)));
   await request('DELETE /v1/webhooks/{webhook}', { path: { webhook: name } });
   // Deletes the secret that belongs to the webhook. The request fails if there is no such secret, which can be ignored.
   await request('DELETE /v1/secrets/{secret}', { path: { secret: secretOf(name) } }).catch(() => undefined);
@@ -81,7 +93,7 @@ function ChooseService({ recipes, go }: Pick<StepProps, 'recipes' | 'go'>) {
   const names = [...recipes.map(({ service }) => service), OTHER];
   return (
     <FormDialog
-      title="Add webhook"
+      title="Add channel"
       label="Continue"
       fields={[
         {
@@ -107,21 +119,43 @@ interface FormProps {
   readonly onClose: () => void;
 }
 
-const nameField = { name: 'name', label: 'Name', hint: 'Jobs refer to the webhook by this name' };
+const nameField = { name: 'name', label: 'Name', hint: 'Lower-case letters, digits, - and _' };
+
+/** A new channel can become a default recipient. This is proposed while there is none. */
+function useDefaultOffer(): SettingField {
+  const isFirst = (useDefaultRecipients() ?? []).length === 0;
+  return { name: 'isDefault', label: 'Notify it about all jobs that have no recipients', isChecked: isFirst };
+}
+
+async function checkNewName(name: string): Promise<void> {
+  if (!isWebhookName(name)) throw new Error('The name must consist of lower-case letters, digits, - and _');
+  await refuseExisting('webhook', name);
+}
+
+const makeDefault = (name: string): Promise<void> => changeDefaultRecipients((all) => [...all, `webhook:${name}`]);
+
+/** Stores the URL or key of a webhook. `url`: the template of its URL, which may consist of just this secret. */
+async function storeSecret(name: string, typed: string, url: string): Promise<void> {
+  const value = typed.trim();
+  if (url === placeholderOf(name) && !isWebPage(value)) throw new Error('The URL must begin with https:// or http://');
+  await request('PUT /v1/secrets/{secret}', { path: { secret: secretOf(name) }, body: { value } });
+}
 
 function AddWebhook({ recipe, renew, onClose }: FormProps & { readonly recipe: Recipe }) {
   const { service, secret, hint, target, url, headers, body, accepted } = recipe;
-  const add = async ({ name = '', value = '', chat = '' }: Values): Promise<string> => {
-    await refuseExisting('webhook', name);
-    await request('PUT /v1/secrets/{secret}', { path: { secret: secretOf(name) }, body: { value: value.trim() } });
+  const add = async ({ name = '', value = '', chat = '', isDefault }: Values): Promise<string> => {
+    await checkNewName(name);
     const fill = (text: string): string =>
-      text.replaceAll(`\${secret}`, `\${secret.${secretOf(name)}}`).replaceAll(`\${target}`, () => chat.trim());
+      text.replaceAll(`\${secret}`, placeholderOf(name)).replaceAll(`\${target}`, () => chat.trim());
+    await storeSecret(name, value, fill(url));
     await request('PUT /v1/webhooks/{webhook}', {
       path: { webhook: name },
       body: { url: fill(url), headers: headers.map(fill), body: fill(body), accepted },
     });
+    if (isDefault !== undefined) await makeDefault(name);
     renew();
-    return `Added. To notify ${service} about a job, add webhook:${name} to its recipients.`;
+    const use = isDefault === undefined ? 'Select it in the form of a job' : 'Jobs without recipients now notify it';
+    return `Added ${name}. ${use}. To check that messages arrive, send a test.`;
   };
   return (
     <FormDialog
@@ -131,6 +165,7 @@ function AddWebhook({ recipe, renew, onClose }: FormProps & { readonly recipe: R
         nameField,
         { name: 'value', label: secret, type: 'password', hint },
         ...(target === '' ? [] : [{ name: 'chat', label: target }]),
+        useDefaultOffer(),
       ]}
       submit={add}
       onClose={onClose}
@@ -158,23 +193,36 @@ const Lines = ({ name, rows, value }: LinesProps) => (
 const linesOf = (text: string): string[] => text.split('\n').filter((line) => line.trim() !== '');
 
 function EditWebhook({ webhook, renew, onClose }: FormProps & { readonly webhook: Webhook | null }) {
-  const save = async ({ name = '', url = '', headers = '', body = '', accepted = '' }: Values): Promise<null> => {
-    if (webhook === null) await refuseExisting('webhook', name);
+  const save = async (values: Values): Promise<null> => {
+    const { name = '', url = '', headers = '', body = '', accepted = '', secret = '', isDefault } = values;
+    if (webhook === null) await checkNewName(name);
     else await refuseChanged('webhook', webhook);
+    if (secret !== '') await storeSecret(name, secret, url);
     await request('PUT /v1/webhooks/{webhook}', {
       path: { webhook: name },
-      body: { url, headers: linesOf(headers), body, accepted },
+      body: { url, headers: linesOf(headers), body, accepted, sign: webhook?.sign ?? '' },
     });
+    if (isDefault !== undefined) await makeDefault(name);
     renew();
     return null;
   };
   const { name = '', url = '', headers = [], body = '', accepted = '' } = webhook ?? {};
+  const offer = useDefaultOffer();
+  const hasSecret = [url, ...headers, body].some((template) => template.includes(placeholderOf(name)));
+  const newSecret: SettingField = {
+    name: 'secret',
+    label: url === placeholderOf(name) ? 'New webhook URL' : 'New key',
+    type: 'password',
+    isOptional: true,
+    hint: 'Leave empty to keep the stored one',
+  };
   return (
     <FormDialog
-      title={webhook === null ? 'New webhook' : `Webhook ${name}`}
+      title={webhook === null ? 'New channel' : `Channel ${name}`}
       label="Save"
       fields={[
         { ...nameField, value: name, isFixed: webhook !== null },
+        ...(hasSecret ? [newSecret] : []),
         { name: 'url', label: 'URL', value: url, hint: `\${secret.NAME} inserts a secret, also in the other fields` },
         {
           name: 'headers',
@@ -194,6 +242,7 @@ function EditWebhook({ webhook, renew, onClose }: FormProps & { readonly webhook
           isOptional: true,
           hint: 'Only for services that report errors with status 200',
         },
+        ...(webhook === null ? [offer] : []),
       ]}
       submit={save}
       onClose={onClose}

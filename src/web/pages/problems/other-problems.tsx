@@ -45,9 +45,11 @@ const Lines = ({ title, lines }: { readonly title: string; readonly lines: reado
 /** Problems that affect no run. */
 export function NodeProblems({ nodes }: Pick<Problems, 'nodes'>) {
   const ofWebhooks = nodes.filter(({ kind }) => kind === 'delivery');
-  const ofNodes = nodes.filter(({ kind }) => kind !== 'delivery');
+  const ofChannels = nodes.filter(({ kind }) => kind === 'channel');
+  const ofNodes = nodes.filter(({ kind }) => kind !== 'delivery' && kind !== 'channel');
   return (
     <>
+      <Lines title="Problems of channels" lines={linesOf(ofChannels, 'Its recipients get no alerts')} />
       <Lines title="Refused webhooks" lines={linesOf(ofWebhooks, 'No run was started')} />
       <Lines title="Problems of nodes" lines={linesOf(ofNodes, 'No job is affected')} />
     </>
@@ -71,7 +73,7 @@ export function Resolved({ owner }: { readonly owner: string }) {
     const missing = counts[at];
     const work = missing ? `. ${countText(missing, 'run')} not done` : '';
     const state = missing === undefined ? 'fresh' : missing > 0 ? 'unrepeated' : 'succeeded';
-    return { id, title, state, detail: `${job ?? countText(count, 'job')}, ${period}${work}` };
+    return { id, title, state, detail: `${problem.kind === 'channel' ? 'A channel' : (job ?? countText(count, 'job'))}, ${period}${work}` };
   });
   return <Lines title="Recently resolved" lines={lines} />;
 }

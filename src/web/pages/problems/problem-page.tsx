@@ -11,6 +11,8 @@ import type { StateName } from '../../format/states.ts';
 import { textOf as plainText, terminalLines } from '../../format/terminal-text.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
 import { isWebPage } from '../../format/web-page.ts';
+import { notificationsPath } from '../notifications/channels.ts';
+import { recipientWords } from '../notifications/recipient-words.ts';
 import { NotRepeated, RerunButton, useAskedFor } from '../reruns/not-repeated.tsx';
 import { Acknowledge, AcknowledgeButton, UnacknowledgeButton } from './acknowledge.tsx';
 import { useProblem, useRenewProblems } from './count.tsx';
@@ -97,6 +99,11 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
                 Rerun {countText(unrepeated.total, 'run')}
               </RerunButton>
             )}
+            {problem.kind === 'channel' && (
+              <Link className="button low" href={notificationsPath}>
+                View channels
+              </Link>
+            )}
             {cause === null && node !== undefined && (
               <Link className="button low" href={`/nodes?node=${encodeURIComponent(node)}`}>
                 View node
@@ -146,6 +153,9 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
               ))}
             </Section>
           )}
+          <Section title="Notified">
+            <Notified recipients={problem.notified} />
+          </Section>
           <Section title="What happened">
             <p>
               <span className="quiet">{timeOfDay(problem.opened_at)}</span> The problem began
@@ -189,6 +199,20 @@ const Section = ({
     {children}
   </section>
 );
+
+function Notified({ recipients }: { readonly recipients: ProblemAccount['notified'] }) {
+  if (recipients.length === 0) return <p className="quiet">Nobody was notified.</p>;
+  return recipients.map(({ to, at, undelivered }) => (
+    <p key={`${to} ${at}`}>
+      {at !== null && <span className="quiet">{timeOfDay(at)}</span>} {recipientWords(to)}{' '}
+      {undelivered !== undefined && (
+        <span className="refused">
+          {at === null ? 'was not notified' : 'gets no further messages'}: {undelivered}
+        </span>
+      )}
+    </p>
+  ));
+}
 
 const Runbook = ({ url, label }: { readonly url: string; readonly label: string }) => (
   <a className="button low" href={url} target="_blank" rel="noreferrer">
@@ -263,11 +287,16 @@ function AffectedJob(props: Affected & { readonly isDone: boolean | null }) {
 }
 
 function effectOf({
+  kind,
   job_count: count,
   cause,
   runs: { failed, missed, late },
   resolved_at: resolvedAt,
 }: ProblemAccount): string {
+  if (kind === 'channel')
+    return resolvedAt === null
+      ? 'Repair the channel, and send a test. It then gets the messages about problems that it has missed.'
+      : 'The channel works again, or is no longer used.';
   if (count === 0) return resolvedAt === null ? 'No job is affected.' : 'No job was affected.';
   const open = cause?.job_count ?? 0;
   const sentences = [

@@ -16,6 +16,8 @@ export interface SettingField {
   readonly value?: string;
   readonly isOptional?: boolean;
   readonly isFixed?: boolean;
+  /** If set, the field is a checkbox. It only has a value if it is checked. */
+  readonly isChecked?: boolean;
   readonly hint?: string;
 }
 
@@ -59,11 +61,7 @@ export function FormDialog({ title, label, fields, submit, onClose }: Props) {
       {result === null ? (
         <form className="acknowledge-form" onSubmit={send}>
           {fields.map((field) => (
-            <div className="field" key={field.name}>
-              <label htmlFor={`setting-${field.name}`}>{field.label}</label>
-              {field.control ?? <Control field={field} />}
-              {field.hint !== undefined && <span className="quiet">{field.hint}</span>}
-            </div>
+            <Field key={field.name} field={field} />
           ))}
           <Problem error={error} />
           <div className="dialog-buttons">
@@ -88,6 +86,24 @@ export function FormDialog({ title, label, fields, submit, onClose }: Props) {
         </>
       )}
     </Dialog>
+  );
+}
+
+function Field({ field }: { readonly field: SettingField }) {
+  const { name, label, control, hint, isChecked } = field;
+  if (isChecked !== undefined)
+    return (
+      <label className="flag">
+        <input className="pick" type="checkbox" name={name} defaultChecked={isChecked} />
+        <span>{label}</span>
+      </label>
+    );
+  return (
+    <div className="field">
+      <label htmlFor={`setting-${name}`}>{label}</label>
+      {control ?? <Control field={field} />}
+      {hint !== undefined && <span className="quiet">{hint}</span>}
+    </div>
   );
 }
 

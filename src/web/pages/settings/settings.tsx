@@ -31,10 +31,10 @@ export default function Settings() {
   const groups = useLiveQuery('GET /v1/login/groups', {}, { concerns: () => false }).answer?.body ?? [];
   const hasGroups = useWho()?.single_sign_on === true || groups.length > 0;
   const parts = allParts.filter(([, , part]) => part !== LoginGroups || hasGroups);
-  // The sections didn't exist yet when the browser looked for the one in the address. Two former ones are now merged.
+  // The sections didn't exist yet when the browser looked for the one in the address. A former one has another name.
   const hash = useLocationProperty(() => location.hash);
   useEffect(() => {
-    document.getElementById(hash.slice(1).replace(/^(?:webhooks|summaries)$/, 'notifications'))?.scrollIntoView();
+    document.getElementById(hash.slice(1).replace(/^webhooks$/, 'notifications'))?.scrollIntoView();
   }, [hash]);
   return (
     <>

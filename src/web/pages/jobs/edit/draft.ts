@@ -3,6 +3,7 @@ import { notForHeartbeats } from '../../../../state/inbound/job-rules.ts';
 import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
 import { importKeys } from '../../../../state/jobs/import-keys.ts';
 import { keyOf } from '../../../../state/jobs/job-fields.ts';
+import { NOBODY } from '../../../../state/notifications/job-recipients.ts';
 import { readInterval } from '../../../format/schedule-text.ts';
 
 /** A job in the form. It only contains settings that differ from their defaults. */
@@ -127,11 +128,13 @@ const usualEvents = ['failure', 'not_run'];
  */
 export function withEvents(draft: Draft, before: Draft, isNew: boolean): Draft {
   const isFirst = (path: string): boolean => valueAt(before, path) === undefined && valueAt(draft, path) !== undefined;
-  const hasRecipients = (job: Draft): boolean => (valueAt(job, 'notify.to') ?? job.owner_email) !== undefined;
-  // Events without a recipient would be an error.
-  if (hasRecipients(before) && !hasRecipients(draft) && isSame(draft.notify, { on: usualEvents }))
-    return withValue(draft, 'notify', undefined);
-  const isAdded = isFirst('notify.to') || (isNew && isFirst('owner_email'));
+  const hasRecipients = (job: Draft): boolean =>
+    String(valueAt(job, 'notify.to')) !== NOBODY && (valueAt(job, 'notify.to') ?? job.owner_email) !== undefined;
+  // The events were selected for the recipients that are now removed.
+  if (hasRecipients(before) && !hasRecipients(draft) && isSame(valueAt(draft, 'notify.on'), usualEvents))
+    return withValue(draft, 'notify.on', undefined);
+  const hadRecipients = hasRecipients(before) && !isFirst('notify.to');
+  const isAdded = hasRecipients(draft) && !hadRecipients && (isNew || valueAt(draft, 'notify.to') !== undefined);
   return isAdded && valueAt(draft, 'notify.on') === undefined ? withValue(draft, 'notify.on', usualEvents) : draft;
 }
 

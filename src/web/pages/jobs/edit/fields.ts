@@ -99,8 +99,8 @@ export const recipientsField: Field = {
   label: 'Recipients, one per line',
   kind: 'lines',
   width: 'full',
-  empty: "the team's email",
-  example: 'ops@example.com, webhook:https://… or slack:TEAM#CHANNEL',
+  empty: "the team's email, or the default recipients",
+  example: 'ops@example.com',
 };
 export const exceptField: Field = { path: 'calendars.except', label: 'Skip days in', kind: 'lines', width: 'half' };
 export const ownerField: Field = {

@@ -1,31 +1,43 @@
-import { useQuery } from '@tanstack/react-query';
-import { request } from '../../../api/client.ts';
+import { NOBODY } from '../../../../state/notifications/job-recipients.ts';
+import { hideRecipient } from '../../../../state/secrets/job-secrets.ts';
 import { DocLink } from '../../../components/doc-link.tsx';
-import { valueAt } from './draft.ts';
+import { useChannels, useDefaultRecipients } from '../../notifications/channels.ts';
+import { recipientWords } from '../../notifications/recipient-words.ts';
+import { textAt, valueAt } from './draft.ts';
 import { FieldView } from './field.tsx';
 import { recipientsField } from './fields.ts';
 import type { FormState } from './form-state.ts';
 
-/** The recipients of notifications. Existing webhooks can be added with a click. */
+/** The recipients of notifications. Channels are selected with a click, and other recipients are typed. */
 export function Recipients({ form }: { readonly form: FormState }) {
-  const { data } = useQuery({
-    queryKey: ['recipients'],
-    queryFn: async ({ signal }) => (await request('GET /v1/recipients', { signal })).body,
-  });
+  const channels = (useChannels().answer?.body ?? []).filter(({ kind }) => kind === 'named_webhook' || kind === 'slack');
+  const defaults = useDefaultRecipients() ?? [];
   const { path } = recipientsField;
   const value = valueAt(form.draft, path);
-  const chosen: readonly unknown[] = Array.isArray(value) ? value : [];
-  const others = (data ?? []).filter((name) => !chosen.includes(name));
+  const chosen = Array.isArray(value) ? value.map(String) : [];
+  const toggle = (to: string): void => {
+    const others = chosen.filter((one) => one !== to && one !== NOBODY && to !== NOBODY);
+    form.set(path, chosen.includes(to) ? others : [...others, to]);
+  };
+  const mayOptOut = defaults.length > 0 || chosen.includes(NOBODY);
+  const choices = [...channels.map(({ to }) => to), ...(mayOptOut ? [NOBODY] : [])];
+  const inherited = defaults.map(hideRecipient).map(recipientWords).join(', ');
+  const fallback = defaults.length === 0 ? 'nobody' : `the default recipients: ${inherited}`;
+  const empty = textAt(form.draft, 'owner_email') === '' ? fallback : "the team's email";
   return (
-    <FieldView field={recipientsField} form={form}>
+    <FieldView field={{ ...recipientsField, empty }} form={form}>
       <p>
-        For example {recipientsField.example}. <DocLink page="reference/notifications">Set up email and chats</DocLink>
+        For example {recipientsField.example}. <DocLink page="guide/alerts">Set up chats and email</DocLink>
       </p>
-      {others.map((name) => (
-        <button key={name} className="chip" type="button" onClick={() => form.set(path, [...chosen, name])}>
-          Add {name}
-        </button>
-      ))}
+      {choices.length > 0 && (
+        <div className="channel-choices">
+          {choices.map((to) => (
+            <button key={to} className="chip" type="button" aria-pressed={chosen.includes(to)} onClick={() => toggle(to)}>
+              {recipientWords(to)}
+            </button>
+          ))}
+        </div>
+      )}
     </FieldView>
   );
 }

@@ -9,6 +9,8 @@ import { RunsOn } from '../../../components/runs-on.tsx';
 import { capital, locale } from '../../../format/formats.ts';
 import { minuteWords } from '../../../format/time-of-day.ts';
 import { isWebPage } from '../../../format/web-page.ts';
+import { useJobRecipients } from '../../notifications/channels.ts';
+import { recipientWords } from '../../notifications/recipient-words.ts';
 import { type Draft, isMap, settings, textAt, valueAt, withValue } from '../edit/draft.ts';
 import {
   exceptField,
@@ -92,33 +94,21 @@ function wordsAt(field: Field, draft: Draft): ReactNode {
   return value.map(String).map((item) => <div key={item}>{path.startsWith('notify.') ? wordsOf(item) : item}</div>);
 }
 
-const channels: Readonly<Record<string, string>> = {
-  mail: 'Email to',
-  webhook: 'Webhook',
-  ping: 'Ping to',
-  slack: 'Slack',
-};
-
-/** Describes an entry such as `failure:mail:ann@example.com`. */
-function recipientWords(recipient: string): string {
-  const [, event, channel = '', address] = /^(?:(\w+):)??(mail|webhook|ping|slack):(.*)$/.exec(recipient) ?? [];
-  if (address === undefined) return recipient;
-  return `${channels[channel]} ${address}${event === undefined ? '' : ` (only ${event.replaceAll('_', ' ')})`}`;
-}
-
 const generalChannels: Readonly<Record<string, string>> = {
   webhook: 'after each run',
   pre_webhook: 'before each run',
   cronitor: 'before and after each run',
 };
 
-/** Who is notified without being among the recipients of the job: its team, and webhooks for all jobs. */
-function useGeneralRecipients({ notify, owner_email: email }: Job): readonly Fact[] {
+/** Who is notified without being among the recipients of the job: its team, the default recipients, and webhooks for all jobs. */
+function useGeneralRecipients({ name, notify, owner_email: email }: Job): readonly Fact[] {
   const { answer } = useLiveQuery('GET /v1/notifications', {}, { concerns: () => false });
   const general = (answer?.body ?? []).filter(({ kind }) => Object.hasOwn(generalChannels, kind));
   const lines = general.map(({ kind, place }) => `${place}, ${generalChannels[kind]} of all jobs`);
   const hasOwn = (notify?.to ?? []).length > 0;
   if (!hasOwn && email !== '') lines.unshift(notify === undefined ? `${email}, about every run` : email);
+  const { source, recipients = [] } = useJobRecipients(name).answer?.body ?? {};
+  if (source === 'default') lines.unshift(...recipients.map(({ to }) => `${recipientWords(to)}, a default recipient`));
   const list = lines.map((line) => <div key={line}>{line}</div>);
   return [hasOwn ? ['Also notified', list.length > 0 && list] : ['Notified', list.length > 0 ? list : 'Nobody']];
 }

@@ -7,6 +7,7 @@ import { useRefusal } from '../../../api/session.ts';
 import { Notice } from '../../../components/notice.tsx';
 import { capital } from '../../../format/formats.ts';
 import { jobPath } from '../../../format/job-state.ts';
+import { Undelivered } from '../../notifications/undelivered.tsx';
 import { asSentence, inWordsOfForm } from '../edit/form-words.ts';
 
 /** No event reports that a mail server, a webhook or a variable was added. */
@@ -39,6 +40,7 @@ export function Warnings({ job }: { readonly job: Job }) {
           {capital(notRun.replace(/^the job was not run: /i, ''))}
         </Notice>
       )}
+      <Undelivered job={name} />
       {texts.map((text) => (
         <Notice key={text} {...(mayEdit && !text.includes('Settings') ? { action: edit } : {})}>
           {asSentence(text)}.

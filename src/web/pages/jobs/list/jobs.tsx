@@ -11,6 +11,8 @@ import { useTitle } from '../../../components/use-title.ts';
 import { locale } from '../../../format/formats.ts';
 import { useKeys } from '../../../layout/keys.ts';
 import { ActivityLink } from '../../access/activity/link.tsx';
+import { BrokenChannels } from '../../notifications/undelivered.tsx';
+import { UnheardJobs } from '../../notifications/unheard-jobs.tsx';
 import { openPauseDialog } from '../../pauses/pause-selection.ts';
 import { RerunButton } from '../../reruns/not-repeated.tsx';
 import { dialog } from '../../reruns/start.ts';
@@ -109,6 +111,8 @@ export function Jobs() {
           New job
         </FormLink>
       </div>
+      <BrokenChannels />
+      <UnheardJobs />
       <Filters filter={filter} change={change} searchBox={searchBox} loaded={loaded} />
       <Refusal refused={refused} start={start} forget={forget} />
       {listed.error !== null && total === null && (

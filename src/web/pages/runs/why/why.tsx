@@ -13,6 +13,7 @@ import { useTitle } from '../../../components/use-title.ts';
 import { healthOf, jobPath, runPath } from '../../../format/job-state.ts';
 import type { StateName } from '../../../format/states.ts';
 import { ownZone } from '../../../format/zone.ts';
+import { Undelivered } from '../../notifications/undelivered.tsx';
 import { problemPath } from '../../problems/words.ts';
 import { DismissButton } from '../../reruns/dismiss.tsx';
 import { RerunButton } from '../../reruns/not-repeated.tsx';
@@ -52,6 +53,7 @@ export default function WhyPage() {
       <div className="head why-head">
         <h1>{title}</h1>
       </div>
+      <Undelivered job={body.job} />
       <Question key={`${body.job} ${body.at}`} job={body.job} at={body.at} timezone={body.timezone} />
       <div className="columns">
         <section aria-label="Answer">
