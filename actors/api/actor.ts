@@ -457,6 +457,9 @@ class ApiActor implements Actor<ApiCommand> {
       case 'resetSockets':
         this.#agentSockets.perform(message);
         return;
+      case 'usePublicUrl':
+        this.#access.publicUrl = message.publicUrl;
+        return;
       case 'linkLost':
         return;
       case 'listInboundRequests':

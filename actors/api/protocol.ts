@@ -50,4 +50,6 @@ export type ApiCommand =
   | SocketCommand
   | ShareSecretKeys
   | ListInboundRequests
-  | DispatcherRestarted;
+  | DispatcherRestarted
+  /** The configuration was reloaded. */
+  | { readonly type: 'usePublicUrl'; readonly publicUrl: string };

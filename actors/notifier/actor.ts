@@ -107,6 +107,7 @@ class NotifierActor implements Actor<NotifierCommand> {
   /** Missed runs that are only reported if they are still in the past when the clock can be trusted. */
   readonly #unconfirmed: RunEvent[] = [];
   #settings: NotificationSettings;
+  #publicUrl: string;
   #isLeader = false;
   /** Whether a proposal is on its way that records delivered messages. */
   #isRecording = false;
@@ -125,6 +126,7 @@ class NotifierActor implements Actor<NotifierCommand> {
     const { nodeName, publicUrl, settings } = config;
     this.#context = context;
     this.#settings = settings;
+    this.#publicUrl = publicUrl;
     this.#clock = new SettledClock(context.wallNow(), context.monoNow());
     this.#proposer = new Proposer(context, nodeName, { mayForward: true });
     this.#reader = new StateReader(ports.store.open('state', 'read'));
@@ -155,10 +157,13 @@ class NotifierActor implements Actor<NotifierCommand> {
       hasChannelElsewhere: (channel: GeneralChannel) => this.#others.has(channel),
     };
     const post = (delivery: Delivery): void => this.#outbox.post(delivery);
+    const readPublicUrl = (): string => this.#publicUrl;
     const webhooks: WebhookSource = {
       find: reads.webhook,
       secretOf: (name) => this.#secretOf(name, nodeName, ports.secretKeys),
-      publicUrl,
+      get publicUrl() {
+        return readPublicUrl();
+      },
     };
     const labelOf = (name: JobName): JobLabel => {
       // A job that has recovered stays in its problem under the name that it had then.
@@ -262,6 +267,7 @@ class NotifierActor implements Actor<NotifierCommand> {
         return;
       case 'useSettings':
         this.#settings = message.settings;
+        this.#publicUrl = message.publicUrl;
         this.#core.useSettings(message.settings);
         this.#deliveries.useSettings(message.settings);
         this.#watchState();

@@ -14,7 +14,7 @@ export type NotifierCommand =
   | LeadershipEvent
   | StateEvent
   /** The configuration was reloaded. */
-  | { readonly type: 'useSettings'; readonly settings: NotificationSettings }
+  | { readonly type: 'useSettings'; readonly settings: NotificationSettings; readonly publicUrl: string }
   /** Lists the channels of this node, without secrets. */
   | ({ readonly type: 'listChannels' } & Replies<readonly NotificationChannel[]>)
   /** Sends a test message. `to` is a recipient as in `notify.to`, or the name of a channel. */

@@ -159,12 +159,14 @@ export interface AgentConfig {
   readonly accounts: Accounts;
 }
 
-/** Settings that a running node can reload. All others require a restart. */
-export const reloadableSettings = [
-  'tags',
-  'notifications',
-  'joinToken',
-] as const satisfies readonly (keyof AgentConfig)[];
+/** Returns the settings of a running node after it has reloaded them. All others only change after a restart. */
+export const withReloadedSettings = (running: AgentConfig, loaded: AgentConfig): AgentConfig => ({
+  ...running,
+  tags: loaded.tags,
+  notifications: loaded.notifications,
+  joinToken: loaded.joinToken,
+  login: { ...running.login, publicUrl: loaded.login.publicUrl },
+});
 
 /** Whether a server without a log immediately creates a cluster, because it expects no other servers and joins none. */
 export const createsClusterAlone = ({

@@ -182,7 +182,17 @@ export function readConfigFile(host: ConfigHost, explicitPath: string): ConfigFi
       message: `${directory}: no permission to search this directory for a configuration file`,
     }),
   );
-  return { ...found, notices: [...notices, ...found.notices, ...unusedFileNotices(host, found.path, candidates)] };
+  const unused = [...unusedFileNotices(host, found.path, candidates), ...misplacedFileNotices(host, found.path)];
+  return { ...found, notices: [...notices, ...found.notices, ...unused] };
+}
+
+/** Many programs read their file from the working directory, so users expect this here too. */
+function misplacedFileNotices(host: ConfigHost, used: string | null): readonly Notice[] {
+  const folder = join(host.workingDirectory, 'config');
+  const paths = used === null ? ['yaml', 'yml'].map((ending) => join(host.workingDirectory, `carillon.${ending}`)) : [];
+  return paths
+    .filter((path) => exists(host, path))
+    .map((path) => ({ level: 'warn', message: `${path} is not used: move it to ${folder}, or pass it with --config` }));
 }
 
 /**

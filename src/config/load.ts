@@ -19,7 +19,7 @@ import {
   resolveAdvertised,
   resolveBound,
 } from './addresses.ts';
-import { type AgentConfig, reloadableSettings } from './agent-config.ts';
+import { type AgentConfig, withReloadedSettings } from './agent-config.ts';
 import {
   gossipKeyOf,
   hasOtherNodes,
@@ -385,10 +385,17 @@ export async function loadConfig(given: GivenFlags, host: ConfigHost): Promise<L
 /** Reads the settings again after SIGHUP, and returns which changes require a restart. */
 export async function reloadConfig(running: AgentConfig, given: GivenFlags, host: ConfigHost): Promise<ReloadedConfig> {
   const loaded = await loadConfig(given, host);
-  const reloadable: ReadonlySet<string> = new Set(reloadableSettings);
+  const { config } = loaded;
+  const reloaded = withReloadedSettings(running, config);
   const names = Object.keys(running) as (keyof AgentConfig)[];
-  const needRestart = names.filter(
-    (name) => !reloadable.has(name) && !isDeepStrictEqual(running[name], loaded.config[name]),
-  );
-  return { ...loaded, needRestart };
+  const changed = names.filter((name) => !isDeepStrictEqual(reloaded[name], config[name]));
+  // `public-url` is also the default of `inbound-url`. Whoever only wants links in messages needs no restart.
+  const followsPublicUrl = changed.includes('inboundUrl') && config.inboundUrl === config.login.publicUrl;
+  if (!followsPublicUrl) return { ...loaded, needRestart: changed };
+  const message = 'messages now link to public-url. The URLs for pings, webhooks and agents follow at the next start';
+  return {
+    config,
+    notices: [...loaded.notices, { level: 'info', message }],
+    needRestart: changed.filter((name) => name !== 'inboundUrl' && name !== 'isInboundUrlGuessed'),
+  };
 }

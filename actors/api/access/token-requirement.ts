@@ -30,7 +30,7 @@ export class TokenRequirement implements AccessView {
   readonly isReachable: boolean;
   readonly isTls: boolean;
   readonly newSecret: () => string;
-  readonly publicUrl: string;
+  publicUrl: string;
   /**
    * Whether people can log in with single sign-on or through a proxy. Tokens are then required, because everybody would
    * otherwise have all permissions.

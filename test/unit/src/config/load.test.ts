@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { withReloadedSettings } from '../../../../src/config/agent-config.ts';
 import { describe, expect, it } from 'vitest';
 import { type LoadedConfig, loadConfig, reloadConfig } from '../../../../src/config/load.ts';
 import { tokensOnly } from '../../../../src/config/login.ts';
@@ -328,6 +329,20 @@ describe('reloading the configuration', () => {
     const again = await reloadConfig(config, given({ server: 'true' }), fakeConfigHost({ files }));
     expect(again.config.tags).toEqual({ rack: 'b2' });
     expect(again.needRestart).toEqual(['httpAddress', 'logLevel', 'ui']);
+  });
+
+  it('a mail server and a public URL need no restart', async () => {
+    const { config } = await load();
+    const files = { '/work/config/carillon.yaml': 'mail-host: mx\npublic-url: https://jobs.example.com/\n' };
+    const again = await reloadConfig(config, given({ server: 'true' }), fakeConfigHost({ files }));
+    expect(again.needRestart).toEqual([]);
+    expect(withReloadedSettings(config, again.config).login.publicUrl).toBe('https://jobs.example.com/');
+  });
+
+  it('warns about a file in the working directory, which is not read', async () => {
+    const { notices } = await load({}, { files: { '/work/carillon.yaml': 'mail-host: mx\n' } });
+    const message = '/work/carillon.yaml is not used: move it to /work/config, or pass it with --config';
+    expect(notices).toContainEqual({ level: 'warn', message });
   });
 
   it('reloading the configuration fails if the file is invalid', async () => {
