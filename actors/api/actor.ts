@@ -48,6 +48,7 @@ import { OutputSubscription } from './outputs/followers.ts';
 import { OpenOutputs } from './outputs/open-outputs.ts';
 import type { StoredOutput, StoredOutputQuery } from './outputs/output-finder.ts';
 import { OpenProblems } from './problems/open-problems.ts';
+import { InboundWatch } from './nodes/inbound-watch.ts';
 import { ProblemWatch } from './problems/problem-watch.ts';
 import type { ApiCommand } from './protocol.ts';
 import { PreparedOutcomes } from './runs/report/prepared-outcomes.ts';
@@ -281,6 +282,7 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #proposer: Proposer;
   readonly #listing: JobListing;
   readonly #problemWatch: ProblemWatch;
+  readonly #inboundWatch: InboundWatch;
   readonly #jobLoads: JobLoads;
   readonly #jobTexts = new JobJsonCache();
   readonly #waits = new RunWaiters(
@@ -390,6 +392,7 @@ class ApiActor implements Actor<ApiCommand> {
     });
     const services = this.#services(ports);
     this.#problemWatch = new ProblemWatch(services);
+    this.#inboundWatch = new InboundWatch(services, context.log);
     this.#crontabs = services.crontabs;
     this.#refusedDeliveries = services.refusedDeliveries;
     const { certificate: look } = ports;
@@ -522,6 +525,7 @@ class ApiActor implements Actor<ApiCommand> {
     this.#writes.sweep();
     this.#refusedDeliveries.store();
     this.#access.warnIfOpen();
+    this.#inboundWatch.check();
     this.#ownToken.ensure();
     this.#certificate?.look();
     this.#keySharing.look();

@@ -43,7 +43,7 @@ afterAll(async () => {
 
 /** Each document gets a new node, because its examples show numbers that a used one has given away, such as `Rerun 1`. */
 async function tryExamples(document: string): Promise<readonly Ran[]> {
-  const inbound = document.includes('--inbound-addr') ? [`--inbound-addr=127.0.0.1:${await freePorts(1)}`] : [];
+  const inbound = document.includes('inbound-addr') ? [`--inbound-addr=127.0.0.1:${await freePorts(1)}`] : [];
   const node = await NodeProcess.start({ name: 'node1', flags: [...flags, ...inbound] });
   const folder = new TemporaryFolder();
   const runner = new DocumentRunner(node, folder);

@@ -39,7 +39,7 @@ export const limits = {
 const unreachable = describeError(
   'server_unreachable',
   409,
-  "Other hosts can't connect to this server, because it only listens on loopback. Start it with --inbound-addr :8090 (in a clone: npm start -- --inbound-addr :8090). That port serves nothing of the API.",
+  "Other hosts can't connect to this server, because it only listens on loopback. Add 'inbound-addr: :8090' to its configuration file (in a clone: config/carillon.yaml), or pass --inbound-addr :8090, and restart it. That port serves nothing of the API.",
 );
 const tokenNotFound = describeError(
   'registration_token_not_found',
@@ -159,7 +159,7 @@ function readHosts(
 }
 
 /** Returns the URLs of all servers. Behind a proxy, they have the same one. */
-function connectUrls({ cluster, node }: Pick<Services, 'cluster' | 'node'>): readonly string[] {
+export function connectUrls({ cluster, node }: Pick<Services, 'cluster' | 'node'>): readonly string[] {
   const announced = cluster.regionMembers().map(({ status, tags }) => (status === 'left' ? '' : tags[inboundUrlTag]));
   const urls = [node.inboundUrl, ...announced].flatMap((url) => (url ? url.replace(/\/$/, '') : []));
   return [...new Set(urls)].sort();

@@ -18,7 +18,7 @@ export interface FileExample {
 }
 
 /** Commands that aren't run: the test has already started a node, and it is itself a part of `npm test`. */
-const commandsOfTheTest: ReadonlySet<string> = new Set(['npm start', 'npm start -- --inbound-addr :8090', 'npm test']);
+const commandsOfTheTest: ReadonlySet<string> = new Set(['npm start', 'npm test']);
 const fileMark = /^(?:#|\/\/) ([\w./-]+\.(?:ya?ml|json|sh|py|mjs))$/;
 const shownLanguages: ReadonlySet<string> = new Set(['text', 'json', 'yaml']);
 
