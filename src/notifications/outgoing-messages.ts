@@ -30,6 +30,7 @@ import { type Message, refuse, SendRefused } from './outbox.ts';
 import { originOf, type Senders } from './senders.ts';
 import type { MailAccount, NotificationSettings, SlackTeam } from './settings.ts';
 import { type TemplateData, TemplateError } from './template.ts';
+import { withCurrentIncidentId } from './webhook-recipes.ts';
 
 const words: Readonly<Record<ReportedEvent, string>> = {
   failure: 'Failed',
@@ -68,6 +69,12 @@ interface DeliveryContext {
   readonly others?: { mailElsewhere(): ((mail: Mail) => Promise<void>) | null };
 }
 
+const untilSuccess: readonly ReportedEvent[] = ['failure', 'overdue', 'deadline', 'recovery', 'success'];
+
+/** Whether the event is trouble that the next success of the job ends, or is such a success. A skipped run has no problem. */
+const endsWithSuccess = ({ event, problems = [] }: Notification): boolean =>
+  untilSuccess.includes(event) || ((event === 'missed' || event === 'not_run') && problems.length > 0);
+
 const withoutProblem: readonly ReportedEvent[] = ['recovery', 'start', 'success', 'output', 'stopped'];
 
 /**
@@ -97,6 +104,7 @@ function alertData(
     ReportingNode: nodeName,
     Event: event,
     IsProblem: isProblem,
+    EndsWithSuccess: endsWithSuccess(notification),
     Title: isRunSummary ? text : `${words[event]}: ${about}`,
     Text: text,
     Message: `${messageText(text, list === undefined ? output : shownJobs(list, CHATTED_JOBS))}${linkText}`,
@@ -121,7 +129,8 @@ function createWebhookRequest(
   areLinksRejected = false,
 ): HttpMessage {
   const data = alertData(notification, context, areLinksRejected);
-  const request = fillWebhook(webhook, data, context.webhooks.secretOf);
+  const templates = { ...webhook, url: withCurrentIncidentId(webhook.url), body: withCurrentIncidentId(webhook.body) };
+  const request = fillWebhook(templates, data, context.webhooks.secretOf);
   return webhook.body === ''
     ? { ...request, body: notificationJson(notification, context.nodeName, context.webhooks.publicUrl) }
     : request;
@@ -169,15 +178,16 @@ export function findWebhookProblem(webhook: Omit<NamedWebhook, 'name'>, nodeName
   return null;
 }
 
-const inOrder: readonly ReportedEvent[] = ['start', 'success', 'failure', 'recovery', 'stopped'];
-
 /**
  * Returns the `sequence` for a notification. If a failure has to be retried, the recovery must wait for it. Otherwise, an
  * on-call service would get the failure last, and show a problem that no longer exists. The order of other events
  * doesn't matter.
  */
-const orderOf = ({ event, job, knownAs = job }: Notification, address: string): Pick<Message, 'sequence'> =>
-  inOrder.includes(event) ? { sequence: JSON.stringify([address, knownAs]) } : {};
+function orderOf(notification: Notification, address: string): Pick<Message, 'sequence'> {
+  const { event, job, knownAs = job } = notification;
+  const isOrdered = event === 'start' || event === 'stopped' || endsWithSuccess(notification);
+  return isOrdered ? { sequence: JSON.stringify([address, knownAs]) } : {};
+}
 
 /**
  * Returns the name of the queue for a webhook. Each URL has its own, because one server often handles the webhooks of

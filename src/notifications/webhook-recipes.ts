@@ -23,7 +23,7 @@ const recipe = (given: Pick<WebhookRecipe, 'service' | 'secret' | 'hint' | 'body
 /** Returns the service from whose recipe a webhook was made. Empty if its body is different from all recipes. */
 export function serviceOf({ body }: Pick<NamedWebhook, 'body'>): string {
   const fixedPartsOf = (template: string): readonly string[] => template.split(/\$\{(?:secret|target)\}/);
-  const isMadeFrom = (one: WebhookRecipe): boolean => fixedPartsOf(one.body).every((part) => body.includes(part));
+  const isMadeFrom = (one: WebhookRecipe): boolean => fixedPartsOf(one.body).every((part) => withCurrentIncidentId(body).includes(part));
   return webhookRecipes.find(isMadeFrom)?.service ?? '';
 }
 
@@ -31,17 +31,21 @@ export function serviceOf({ body }: Pick<NamedWebhook, 'body'>): string {
 const markdown = `printf "\`\`\`\\n%s\\n\`\`\`" .OutputEnd | json`;
 
 /**
- * Returns a template for the ID of an incident. All failures of a job have the same ID, so the next success resolves
- * them. Other problems, such as missed runs, are not resolved by a success. Their IDs also contain the event, because
+ * Returns a template for the ID of an incident. All trouble that the next success ends has the ID of the job, so the
+ * recovery resolves it. Other events, such as slow runs, get no recovery. Their IDs also contain the event, because
  * an open incident hides later problems with the same ID. Job names never contain a colon, so the IDs are unique.
  */
 const incidentId = (characters: number, format: 'json' | 'urlquery'): string => {
   const name = `carillon-%.${characters}s`;
   return (
-    `{{if eq .Event "failure" "recovery" "success"}}{{printf "${name}" .JobName | ${format}}}` +
+    `{{if .EndsWithSuccess}}{{printf "${name}" .JobName | ${format}}}` +
     `{{else}}{{printf "${name}:%s" .JobName .Event | ${format}}}{{end}}`
   );
 };
+
+/** The recipes until release 0.8 opened one incident for a missed deadline, and resolved another one. They are still stored. */
+export const withCurrentIncidentId = (template: string): string =>
+  template.replaceAll('{{if eq .Event "failure" "recovery" "success"}}{{printf "carillon-', '{{if .EndsWithSuccess}}{{printf "carillon-');
 
 /** Webhooks for common services. `docs/reference/webhooks.md` lists them, and Settings offers them. */
 export const webhookRecipes: readonly WebhookRecipe[] = [

@@ -21,7 +21,7 @@ export function setNotifiedMark(overlay: Overlay, mark: NotifiedMark): void {
 
 /** A leader of the previous release would drop all messages to a webhook whose templates use a newer variable. */
 function webhookLevel({ url, headers, body }: NamedWebhook): number {
-  const hasNewVariable = [url, ...headers, body].some((template) => /\.SlackText\b/.test(template));
+  const hasNewVariable = [url, ...headers, body].some((template) => /\.(?:SlackText|EndsWithSuccess)\b/.test(template));
   return hasNewVariable ? release09Level : oldestLevel;
 }
 
