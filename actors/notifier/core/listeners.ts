@@ -1,4 +1,4 @@
-import { hashOf } from '../../../src/state/notifications/channels.ts';
+import { hashOf, labelOf } from '../../../src/state/notifications/channels.ts';
 import { type Addressee, recipientSourceOf } from '../../../src/state/notifications/job-recipients.ts';
 import { alarmEvents, type ReportedEvent } from '../../../src/state/notifications/notify-policy.ts';
 import {
@@ -137,6 +137,14 @@ function endsOf(topics: ReadonlySet<Topic>, isPerson: boolean): readonly Trouble
   const alarms = ['overdue', 'deadline'] as const;
   if (!topics.has('recovery')) return isPerson ? alarms : [];
   return ['failure', 'missed', ...alarms, ...(isPerson ? (['late'] as const) : [])];
+}
+
+/** Whether the listener is a monitor that gets the starts of runs. Monitors often have one URL for each event, on one server. */
+export function hasSeenStart(listener: Listener, all: readonly Listener[]): boolean {
+  const monitor = labelOf(listener.recipient);
+  const isSameMonitor = (other: Listener): boolean =>
+    other === listener || (listener.recipient.type === 'ping' && labelOf(other.recipient) === monitor);
+  return !listener.isPerson && all.some((other) => other.topics.has('start') && isSameMonitor(other));
 }
 
 /** Splits a list of email addresses. Invalid ones remain, so that the attempt to send to them is logged. */

@@ -43,7 +43,7 @@ import { EventMessages } from './event-messages.ts';
 import { concernsJob, idOf, notificationOf, outputText, soleExecution, withOutput } from './executions.ts';
 import { type GeneralChannel, generalChannels } from './handed-messages.ts';
 import { GATHER_MS } from './job-lists.ts';
-import { eachAddressOf, Listeners } from './listeners.ts';
+import { eachAddressOf, hasSeenStart, Listeners } from './listeners.ts';
 import type { Knowledge } from './news.ts';
 import { isNews, knownNameOf } from './news.ts';
 import { ProblemMessages } from './problem-messages.ts';
@@ -467,10 +467,12 @@ export class NotifierCore {
       return;
     }
     const recovered = this.#recovered?.event.runStamp === run.runStamp ? this.#recovered : null;
-    for (const { listener } of this.#audiencesOf(run.job)) {
+    const listeners = this.#audiencesOf(run.job).map(({ listener }) => listener);
+    for (const listener of listeners) {
+      if (hadNothingToDo && !hasSeenStart(listener, listeners)) continue;
       const told = recovered?.told.get(listener.hash);
       const getsAllClear = recovered !== null && told !== undefined && isNews(recovered.event, listener, told);
-      if (!listener.topics.has('success') || (listener.isPerson && (getsAllClear || hadNothingToDo))) continue;
+      if (!listener.topics.has('success') || (listener.isPerson && getsAllClear)) continue;
       // A success resolves an incident, too.
       const knownAs = recovered !== null && told !== undefined ? knownNameOf(recovered.event, listener, told) : run.job;
       const notification = { ...runNotification('success', run), ...(knownAs !== run.job && { knownAs }) };

@@ -205,6 +205,16 @@ describe('a monitor of a job that polls', () => {
     expect(await world.pass(4)).toContain('poll succeeded on n0 after only 5 ms, less than 1s');
   });
 
+  it('is the only recipient of the success of a run with nothing to do', async () => {
+    create('poll', { on: ['failure', 'success'], to: [...monitor(), 'webhook:http://hc/hook', 'ping:http://kuma/'] });
+    run('poll', refused);
+    await world.pass(4);
+    pings();
+    run('poll', { hadNothingToDo: true });
+    await world.pass(4);
+    expect(pings()).toEqual(['start', 'success']);
+  });
+
   it('gets no success for a run with nothing to do if it gets no starts', async () => {
     create('poll', { on: [], to: monitor().slice(1) });
     run('poll', { hadNothingToDo: true });
