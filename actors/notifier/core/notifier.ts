@@ -518,7 +518,7 @@ export class NotifierCore {
     if (listeners.length === 0) return [];
     const jobId = (deleted?.id ?? reads.tables.get('jobIds', job) ?? this.#ephemeralIds.get(job)) || job;
     if (stored?.ephemeral === true) forgetOldest(this.#ephemeralIds.set(job, jobId));
-    return listeners.map((listener) => ({ job, jobId, listener }));
+    return listeners.map((listener) => ({ job, jobId, owner: stored?.owner ?? '', listener }));
   }
 
   #isFirstStart(runStamp: Stamp): boolean {

@@ -66,6 +66,16 @@ function mainNewsOf({ untold, told }: Subscription): TroubleEvent | undefined {
 const refutesAllClear = ({ event, told }: Item, nowMs: WallMs): boolean =>
   event.type === 'failure' && told.orders.recovery > told.orders.failure && nowMs - told.sentMs < LONGEST_PAUSE_MS;
 
+/**
+ * Missing pings are one problem, although those of different teams seldom have the same cause. So if teams share a
+ * recipient, the first message about one of them doesn't wait because of another one.
+ */
+function hasSilentNewTeam(problem: Problem, items: readonly Item[], all: readonly Subscription[]): boolean {
+  if (problem.cause.code !== 'silence') return false;
+  const toldTeams = new Set(all.flatMap(({ owner, told }) => (told.sentMs >= problem.openedMs ? owner : [])));
+  return items.some(({ owner }) => !toldTeams.has(owner));
+}
+
 /** `last`: the messages about this problem so far. */
 export function decide(
   problem: Problem,
@@ -82,8 +92,8 @@ export function decide(
   });
   const afterPause = (items: readonly Item[], isOver: boolean): Decision => {
     const waitUntilMs = sentMs + pauseAfter(messages);
-    if (!ignoresPauses && waitUntilMs > nowMs && sentMs <= nowMs && !items.some((one) => refutesAllClear(one, nowMs)))
-      return { type: 'wait', waitUntilMs };
+    const isUrgent = items.some((one) => refutesAllClear(one, nowMs)) || hasSilentNewTeam(problem, items, subscriptions);
+    if (!ignoresPauses && waitUntilMs > nowMs && sentMs <= nowMs && !isUrgent) return { type: 'wait', waitUntilMs };
     return { type: 'news', items, sequel: messages === 0 ? 'first' : sequelOf(items, problem), isOver };
   };
   const open = untold.filter(({ affected, event }) => lasts(affected, event));

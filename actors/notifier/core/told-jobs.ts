@@ -13,6 +13,8 @@ export interface Audience {
   readonly job: JobName;
   /** The permanent ID of the job. */
   readonly jobId: string;
+  /** The team of the job. */
+  readonly owner: string;
   readonly listener: Listener;
 }
 

@@ -433,3 +433,22 @@ describe('the work for one job does not grow with the number of other jobs', () 
     expect(state.store.visits - before).toBeLessThan(15 * names.length);
   });
 });
+
+describe('silent heartbeats', () => {
+  const silence = failure('', { code: 'no_ping', value: '' }, 'no ping');
+
+  it.each([
+    ['another team and recipient', 'payroll', 'bob', 1],
+    ['another team with the same recipient', 'payroll', 'ann', 1],
+    ['the same team', 'shop', 'ann', 0],
+  ])('only wait for an earlier message if they belong together: %s', async (_, owner, recipient, messagesAtOnce) => {
+    create('a', { to: ['mail:ann@b.c'] }, { owner: 'shop' });
+    create('b', { to: [`mail:${recipient}@b.c`] }, { owner });
+    run('a', silence);
+    expect(await world.pass(15)).toHaveLength(1);
+    run('b', silence);
+    expect(openProblems(state.reader)).toMatchObject([{ cause: { code: 'silence' }, jobs: 2 }]);
+    expect(await world.pass(4)).toHaveLength(messagesAtOnce);
+    expect(await world.pass(60)).toHaveLength(1 - messagesAtOnce);
+  });
+});
