@@ -14,6 +14,7 @@ import { newRun, type Run } from '../runs/records.ts';
 import { isFailedResult } from '../runs/run-results.ts';
 import { isTrialRun } from '../runs/runs.ts';
 import { needsOnlyLatest } from '../runs/unrepeated/latest-only.ts';
+import { hasParentOfOtherTeam } from './blocked-jobs.ts';
 import { kindOf } from './causes.ts';
 import type { Recovery } from './job-events.ts';
 import { recoveryIn, runEventOf } from './job-events.ts';
@@ -72,7 +73,9 @@ function recordAbsence(ledger: Ledger, note: RunNote, nowMs: WallMs): void {
   const row = reasonRows[note.reason.code];
   const isUnneeded = row.givesWay === true && needsOnlyLatest(job);
   const isMissed = note.result === 'missed' && !isUnneeded;
-  const opensProblem = isMissed && row.problem !== null;
+  // The problem of a blocked job is that of its parent, unless its team wouldn't learn of that one.
+  const isBlockedByOthers = row.subject === 'parent' && hasParentOfOtherTeam(ledger, job);
+  const opensProblem = isMissed && (row.problem !== null || isBlockedByOthers);
   if (!opensProblem && (row.notification === null || note.startedBy?.how === 'ping')) return;
   const trouble = troubleOfMiss(job, note);
   // The grace time of a heartbeat can end long after the outage.

@@ -1,5 +1,7 @@
 import type { JobName, Stamp } from '../../common/units.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/state-reader.ts';
+import { recipientsOfJob } from '../notifications/job-recipients.ts';
 import { childrenOf } from '../runs/chains/after.ts';
 import type { AffectedJob } from './records.ts';
 
@@ -45,4 +47,12 @@ export function findBlockedJobs(
     }
   }
   return blocked;
+}
+
+/** Whether a parent has another owner, or doesn't notify all recipients of the child. */
+export function hasParentOfOtherTeam(state: Pick<StateReads, 'job'>, child: JobRecord): boolean {
+  const recipientsOf = (job: JobRecord): readonly string[] => recipientsOfJob(job, ['the default recipients']);
+  const isOfOtherTeam = (parent: JobRecord): boolean =>
+    parent.owner !== child.owner || recipientsOf(child).some((to) => !recipientsOf(parent).includes(to));
+  return (child.after?.jobs ?? [child.parentJob]).flatMap((name) => state.job(name as JobName) ?? []).some(isOfOtherTeam);
 }

@@ -4,9 +4,10 @@ import type { SubmittedJob } from '../../../../src/state/jobs/records.ts';
 import type { NotifyPolicy } from '../../../../src/state/notifications/notify-policy.ts';
 import { explainEnding } from '../../../../src/state/outputs/explain-ending.ts';
 import { encodeText } from '../../../../src/state/outputs/outputs.ts';
-import { openProblems } from '../../../../src/state/problems/problem-reads.ts';
+import { jobsOf, openProblems } from '../../../../src/state/problems/problem-reads.ts';
 import type { FinishItem } from '../../../../src/state/runs/command-fields.ts';
 import type { WayOfEnding } from '../../../../src/state/runs/endings.ts';
+import { newsOf } from '../../../support/mail-news.ts';
 import { NotifiedWorld } from '../../../support/state/notified-world.ts';
 import { finishItem, type StateHarness } from '../../../support/state/state-harness.ts';
 
@@ -450,5 +451,35 @@ describe('silent heartbeats', () => {
     expect(openProblems(state.reader)).toMatchObject([{ cause: { code: 'silence' }, jobs: 2 }]);
     expect(await world.pass(4)).toHaveLength(messagesAtOnce);
     expect(await world.pass(60)).toHaveLength(1 - messagesAtOnce);
+  });
+});
+
+describe('a child that is blocked by its parent', () => {
+  const child = { schedule: '', parentJob: jobName('export') };
+  const problemJobs = (): readonly string[] =>
+    openProblems(state.reader).flatMap(({ id }) => jobsOf(state.reader, id).map(({ job }) => job));
+
+  it('has a problem and gets a recovery if the parent belongs to another team', async () => {
+    create('export', { to: ['mail:data@b.c'] }, { owner: 'data' });
+    create('report', { to: ['mail:shop@b.c'] }, { ...child, owner: 'shop' });
+    run('export', failure('password of data-team rejected'));
+    await world.pass(4);
+    expect(problemJobs().toSorted()).toEqual(['export', 'report']);
+    run('export');
+    state.assignAll();
+    end('report');
+    await world.pass(4);
+    const mails = world.mails.filter(({ to }) => to === 'shop@b.c');
+    expect(mails.map(newsOf)).toEqual([expect.stringMatching(/^report did not run: .*export/), 'report succeeded again on n0']);
+    expect(JSON.stringify(mails)).not.toContain('data-team');
+    expect(problemJobs()).toEqual([]);
+  });
+
+  it('belongs to the problem and the message of a parent of its own team', async () => {
+    create('export');
+    create('report', {}, child);
+    run('export', refused);
+    expect(await world.pass(70)).toEqual([`export ${failedText}`]);
+    expect(problemJobs()).toEqual(['export']);
   });
 });
