@@ -142,9 +142,7 @@ function endsOf(topics: ReadonlySet<Topic>, isPerson: boolean): readonly Trouble
 /** Whether the listener is a monitor that gets the starts of runs. Monitors often have one URL for each event, on one server. */
 export function hasSeenStart(listener: Listener, all: readonly Listener[]): boolean {
   const monitor = labelOf(listener.recipient);
-  const isSameMonitor = (other: Listener): boolean =>
-    other === listener || (listener.recipient.type === 'ping' && labelOf(other.recipient) === monitor);
-  return !listener.isPerson && all.some((other) => other.topics.has('start') && isSameMonitor(other));
+  return !listener.isPerson && all.some(({ topics, recipient }) => topics.has('start') && labelOf(recipient) === monitor);
 }
 
 /** Splits a list of email addresses. Invalid ones remain, so that the attempt to send to them is logged. */
