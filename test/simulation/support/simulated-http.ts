@@ -78,6 +78,13 @@ export class SimulatedHttp {
     else this.#server.together(send);
   }
 
+  /** Sends a GET request with a token. */
+  getAs(token: string, target: string, ended: (end: HttpEnd) => void): void {
+    const headers = { ...noHeaders, authorization: `Bearer ${token}` };
+    if (this.#server === null) ended({ type: 'unreachable' });
+    else this.#server.accept({ method: 'GET', target, headers, body: new Uint8Array() }, ended, null);
+  }
+
   /** Opens a WebSocket. `closed` is called once, even if the WebSocket was never opened. */
   connect(target: string, client: OpeningClient): void {
     if (this.#server === null) {
