@@ -1,7 +1,10 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { type NodeProcess, withNode } from '../support/processes/node-process.ts';
+import { freePorts } from '../support/processes/free-ports.ts';
+import { fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
+import { onlyInFull } from '../support/sample.ts';
+import { MessageReceivers } from '../support/services/message-receivers.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { ThreadFaults } from './support/thread-faults.ts';
 
@@ -29,4 +32,45 @@ it('reloaded tags survive a restart of the thread that stores them', { timeout: 
   } finally {
     threadFaults.close();
   }
+});
+
+it('a mail server and the links in messages only need a reload', { timeout: 120_000, ...onlyInFull }, async () => {
+  const receivers = new MessageReceivers();
+  await receivers.start();
+  try {
+    await withNode({ flags: [fewThreads] }, async (node) => {
+      const folder = path.join(node.dataDir, 'config');
+      mkdirSync(folder);
+      const settings = `mail-host: 127.0.0.1\nmail-port: ${receivers.mailPort}\npublic-url: https://jobs.example.com/\n`;
+      writeFileSync(path.join(folder, 'carillon.yaml'), settings);
+      process.kill(node.pid, 'SIGHUP');
+      await waitUntil(() => node.log.includes('configuration reloaded'), { what: 'the node has reloaded' });
+      await node.request({ method: 'POST', path: '/v1/notifications/test', body: '{"to":"ann@example.com"}' });
+      expect(await receivers.mail('ann@example.com')).toContain('https://jobs.example.com/ui/');
+      expect(node.log).not.toContain('after a restart');
+    });
+  } finally {
+    await receivers.close();
+  }
+});
+
+it('a server that has lost its inbound address names this setting', { timeout: 120_000, ...onlyInFull }, async () => {
+  await withNode({ flags: [fewThreads] }, async (server) => {
+    const file = path.join(server.dataDir, 'config', 'carillon.yaml');
+    mkdirSync(path.dirname(file));
+    const restartWith = async (settings: string): Promise<void> => {
+      writeFileSync(file, settings);
+      await server.stop();
+      await server.boot();
+    };
+    await restartWith(`inbound-addr: "127.0.0.1:${await freePorts(1)}"\n`);
+    const created = await server.request({ method: 'POST', path: '/v1/registration-tokens', body: '{"name":"web1"}' });
+    const flags = [fewThreads, ...JSON.parse(created.text).command.split(' ').slice(2)];
+    const agent = await NodeProcess.start({ name: 'web1', isAgent: true, flags });
+    await agent.dispose();
+    const warning = /OUTBOUND AGENTS CANNOT CONNECT.* add inbound-addr/;
+    expect(server.log).not.toMatch(warning);
+    await restartWith('{}');
+    await waitUntil(() => warning.test(server.log), { what: 'the server warns', seen: () => server.log });
+  });
 });

@@ -113,14 +113,14 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
     const section = page.getByRole('region', { name: 'Notifications' });
     const dialog = page.getByRole('dialog');
     const press = (name: string): Promise<void> => dialog.getByRole('button', { name, exact: true }).click();
-    await section.getByRole('button', { name: 'Add webhook' }).click();
+    await section.getByRole('button', { name: 'Add channel' }).click();
     await dialog.getByLabel('Service').selectOption('Mattermost');
     await press('Continue');
     await dialog.getByLabel('Name').fill('ops');
     await dialog.getByLabel('Webhook URL').fill(`http://127.0.0.1:${(hook.address() as AddressInfo).port}/chat`);
     expect(await barriersOf(page, 'add webhook')).toEqual([]);
     await press('Add');
-    await dialog.getByText('add webhook:ops to its recipients').waitFor();
+    await dialog.getByText('Added ops').waitFor();
     await press('Close');
 
     await section.getByRole('button', { name: 'Send a test to ops' }).click();

@@ -114,7 +114,7 @@ describe('the Settings page', needsBrowser, () => {
       await isRefused('calendar', 'Save', { Name: 'bridge-days', 'Days, one per line': '2099-12-24' });
       await page.getByRole('button', { name: 'New pool' }).click();
       await isRefused('pool', 'Save', { Name: 'database', 'Concurrency limit': '1' });
-      await page.getByRole('button', { name: 'Add webhook' }).click();
+      await page.getByRole('button', { name: 'Add channel' }).click();
       await dialog.getByRole('button', { name: 'Continue' }).click();
       await isRefused('webhook', 'Add', { Name: 'ops', 'Webhook URL': `${node().url}/second-value` });
     });

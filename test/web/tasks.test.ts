@@ -223,7 +223,7 @@ describe('tasks of users', needsBrowser, () => {
       expect(await page.getByRole('button', { name: 'Run now' }).count()).toBe(0);
       expect(await page.getByRole('link', { name: 'Edit', exact: true }).count()).toBe(0);
       await page.goto('/ui/jobs/read-me-too');
-      await page.getByText('Webhook ops-chat').waitFor();
+      await page.getByText('Channel ops-chat').waitFor();
     });
   });
 });

@@ -20,6 +20,10 @@ export class NotifiedWorld {
   readonly requests: { readonly url: string; readonly body: string }[] = [];
   mailServer: Receiver = 'works';
   webServer: Receiver = 'works';
+  /** The error with which a URL or an email address fails. */
+  readonly errors = new Map<string, Error>();
+  /** The URLs and addresses of all attempts, including those that have failed. */
+  readonly attempts: string[] = [];
   #notifier: ActorHarness<NotifierCommand>;
   #returnedMails = 0;
 
@@ -32,6 +36,10 @@ export class NotifiedWorld {
   killLeader(): void {
     this.state.changes.length = 0;
     this.#notifier = this.#startLeader(this.#notifier.context.wallNow() + 1_000);
+  }
+
+  sendTest(to: string): void {
+    this.#notifier.deliverAsk({ type: 'sendTest', to });
   }
 
   /** Returns the news in the emails that are sent in this time. */
@@ -52,16 +60,18 @@ export class NotifiedWorld {
 
   #startLeader(atMs: number): ActorHarness<NotifierCommand> {
     const notifier = new ActorHarness<NotifierCommand>('notifier', atMs);
-    const reach = async (receiver: Receiver, receive: () => unknown): Promise<void> => {
+    const reach = async (to: string, receiver: Receiver, receive: () => unknown): Promise<void> => {
+      this.attempts.push(to);
+      if (this.errors.has(to)) throw this.errors.get(to);
       if (receiver === 'is down') throw new Error('connection refused');
       if (receiver === 'is stuck') await new Promise(() => undefined);
       receive();
     };
     const senders: Senders = {
-      http: ({ url, body }) => reach(this.webServer, () => this.requests.push({ url, body })),
-      mail: (_, mail) => reach(this.mailServer, () => this.mails.push(mail)),
+      http: ({ url, body }) => reach(url, this.webServer, () => this.requests.push({ url, body })),
+      mail: (_, mail) => reach(mail.to, this.mailServer, () => this.mails.push(mail)),
       fluent: async () => undefined,
-      slack: async (_, { text }) => void this.chats.push(text),
+      slack: ({ webhookUrl }, { text }) => reach(webhookUrl, 'works', () => this.chats.push(text)),
     };
     const account = { host: 'mx', port: 25, username: '', password: '', from: '', subjectPrefix: '' };
     const mail = { account, payload: '' };

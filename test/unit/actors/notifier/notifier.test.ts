@@ -160,7 +160,7 @@ describe('the notifier', () => {
     });
     state.setJob('backup', { ownerEmail: 'ann@b.c' });
     for (const payload of ['{{.JobName}}: {{.Success}}', '']) {
-      notifier.deliver({ type: 'useSettings', settings: { ...settings, mail: { account, payload } } });
+      notifier.deliver({ type: 'useSettings', publicUrl: '', settings: { ...settings, mail: { account, payload } } });
       state.launch('backup', texts.length + 1);
       end('backup', 'failed');
       await told();
@@ -190,7 +190,11 @@ describe('the notifier', () => {
   });
 
   it('notifies Cronitor of the start of a run only once, even if the run is reassigned', async () => {
-    notifier.deliver({ type: 'useSettings', settings: { ...settings, mail: null, cronitorEndpoint: 'http://c' } });
+    notifier.deliver({
+      type: 'useSettings',
+      publicUrl: '',
+      settings: { ...settings, mail: null, cronitorEndpoint: 'http://c' },
+    });
     state.setJob('backup');
     state.launch('backup', 10);
     const [record] = state.running('backup');
@@ -206,6 +210,7 @@ describe('the notifier', () => {
     const webhook = { endpoint: 'http://w', payload: '{{.Success}}', headers: {} };
     notifier.deliver({
       type: 'useSettings',
+      publicUrl: '',
       settings: { ...settings, mail: null, webhook, cronitorEndpoint: 'http://c' },
     });
     const received: string[] = [];
@@ -232,7 +237,7 @@ describe('the notifier', () => {
 
   it('sends webhook messages about different nodes concurrently if the job runs on several nodes', async () => {
     const webhook = { endpoint: 'http://w', payload: '{{.JobName}} {{.NodeName}}', headers: {} };
-    notifier.deliver({ type: 'useSettings', settings: { ...settings, mail: null, webhook } });
+    notifier.deliver({ type: 'useSettings', publicUrl: '', settings: { ...settings, mail: null, webhook } });
     const responses: (() => void)[] = [];
     const http = vi.spyOn(senders, 'http').mockImplementation(({ body }) => {
       sent.push(body);
@@ -354,7 +359,7 @@ describe('the notifier', () => {
   it('applies reloaded settings', async () => {
     const webhook = { endpoint: 'http://w/all', payload: '{{.JobName}}', headers: {} };
     notifier.peerStarted('state');
-    notifier.deliver({ type: 'useSettings', settings: { ...settings, mail: null, webhook } });
+    notifier.deliver({ type: 'useSettings', publicUrl: '', settings: { ...settings, mail: null, webhook } });
     const watched = notifier.messages<{ of: string }>('state').map(({ of }) => of);
     expect(watched).toEqual(['runs', 'runs']);
     state.setJob('backup', { ownerEmail: 'ann@b.c' });
@@ -416,7 +421,7 @@ describe('the notifier', () => {
   it('emails the output of a job if there is any, like cron', async () => {
     state.setJob('line', { notify: { on: ['output'], to: ['mail:root'] } });
     const account = { host: 'localhost', port: 25, username: '', password: '', from: '', subjectPrefix: '' };
-    notifier.deliver({ type: 'useSettings', settings: { ...settings, mail: { account, payload: '' } } });
+    notifier.deliver({ type: 'useSettings', publicUrl: '', settings: { ...settings, mail: { account, payload: '' } } });
     let runs = 0;
     const mailsAfter = async (outcome: 'success' | 'failed', output: string): Promise<readonly string[]> => {
       runs += 1;
@@ -431,7 +436,7 @@ describe('the notifier', () => {
       'root@localhost: line failed on n0: exit status 1 (no disk)',
     ]);
     notifier.lines.splice(0);
-    notifier.deliver({ type: 'useSettings', settings });
+    notifier.deliver({ type: 'useSettings', publicUrl: '', settings });
     expect(await mailsAfter('success', 'hi')).toEqual([]);
     const reason = 'the address has no domain, and the mail server is on another machine';
     expect(lines()).toEqual([['a message could not be delivered', reason]]);

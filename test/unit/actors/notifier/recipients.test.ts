@@ -470,7 +470,10 @@ describe('a child that is blocked by its parent', () => {
     end('report');
     await world.pass(4);
     const mails = world.mails.filter(({ to }) => to === 'shop@b.c');
-    expect(mails.map(newsOf)).toEqual([expect.stringMatching(/^report did not run: .*export/), 'report succeeded again on n0']);
+    expect(mails.map(newsOf)).toEqual([
+      expect.stringMatching(/^report did not run: .*export/),
+      'report succeeded again on n0',
+    ]);
     expect(JSON.stringify(mails)).not.toContain('data-team');
     expect(problemJobs()).toEqual([]);
   });

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { withReloadedSettings } from '../../../../src/config/agent-config.ts';
 import { describe, expect, it } from 'vitest';
+import { withReloadedSettings } from '../../../../src/config/agent-config.ts';
 import { type LoadedConfig, loadConfig, reloadConfig } from '../../../../src/config/load.ts';
 import { tokensOnly } from '../../../../src/config/login.ts';
 import { ConfigError } from '../../../../src/config/values.ts';

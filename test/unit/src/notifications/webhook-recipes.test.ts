@@ -235,27 +235,30 @@ describe('the recipes for webhooks', () => {
   const released = (template: string): string =>
     template.replaceAll('if .EndsWithSuccess', 'if eq .Event "failure" "recovery" "success"');
 
-  it.each(['PagerDuty', 'Opsgenie'])('a success resolves the incident of all trouble that it ends in %s', async (name) => {
-    const recipe = webhookRecipes.find((each) => each.service === name);
-    if (recipe === undefined) throw new Error('there is no recipe');
-    const backup = { ...run, job: jobName('backup') };
-    const skipped = { ...deadlineNotification(backup.job, '', ''), event: 'missed' } as const;
-    const ofJob = [
-      failureNotification(backup),
-      overdueNotification(backup.job, 0, '2h', ''),
-      deadlineNotification(backup.job, '07:00', ''),
-      { ...skipped, problems: ['3fff010a'] },
-      runNotification('recovery', backup),
-      runNotification('success', backup),
-    ];
-    for (const stored of [recipe, { ...recipe, url: released(recipe.url), body: released(recipe.body) }]) {
-      for (const event of [...ofJob, skipped, runNotification('start', backup)]) await send(stored, event, '');
-      const ids = received
-        .splice(0)
-        .map(({ path, body }) => body.dedup_key ?? body.alias ?? decodeURIComponent(path.split('/')[3] ?? ''));
-      expect(ids).toEqual([...ofJob.map(() => 'carillon-backup'), 'carillon-backup:missed', 'carillon-backup:start']);
-    }
-  });
+  it.each(['PagerDuty', 'Opsgenie'])(
+    'a success resolves the incident of all trouble that it ends in %s',
+    async (name) => {
+      const recipe = webhookRecipes.find((each) => each.service === name);
+      if (recipe === undefined) throw new Error('there is no recipe');
+      const backup = { ...run, job: jobName('backup') };
+      const skipped = { ...deadlineNotification(backup.job, '', ''), event: 'missed' } as const;
+      const ofJob = [
+        failureNotification(backup),
+        overdueNotification(backup.job, 0, '2h', ''),
+        deadlineNotification(backup.job, '07:00', ''),
+        { ...skipped, problems: ['3fff010a'] },
+        runNotification('recovery', backup),
+        runNotification('success', backup),
+      ];
+      for (const stored of [recipe, { ...recipe, url: released(recipe.url), body: released(recipe.body) }]) {
+        for (const event of [...ofJob, skipped, runNotification('start', backup)]) await send(stored, event, '');
+        const ids = received
+          .splice(0)
+          .map(({ path, body }) => body.dedup_key ?? body.alias ?? decodeURIComponent(path.split('/')[3] ?? ''));
+        expect(ids).toEqual([...ofJob.map(() => 'carillon-backup'), 'carillon-backup:missed', 'carillon-backup:start']);
+      }
+    },
+  );
 
   it('a message to DingTalk counts as failed if the response contains an error code', async () => {
     const recipe = webhookRecipes.find((each) => each.service === 'DingTalk');

@@ -211,6 +211,10 @@ const withStoredOutputs = (api: ApiHarness): void => {
 function withWebhook(api: ApiHarness): void {
   api.send('PUT', '/v1/webhooks/ops', { body: webhook });
 }
+function withDefaultWebhook(api: ApiHarness): void {
+  withWebhook(api);
+  api.send('PUT', '/v1/settings', { body: '{"default_recipients":["webhook:ops"]}' });
+}
 
 /** Adds a server and an agent that are offline. */
 function withFailedNodes(api: ApiHarness): void {
@@ -452,6 +456,15 @@ const nodeCases: Case[] = [
   { ask: 'GET /v1/jobs/ended/actions?timezone=Atlantis', code: 'query_invalid' },
   { ask: 'GET /v1/jobs/none/actions', code: 'job_not_found' },
   { ask: 'GET /v1/recipients', given: withWebhook },
+  { ask: 'GET /v1/channels', given: withWebhook },
+  ...failing('GET /v1/channels', asks),
+  { ask: 'GET /v1/jobs/ended/recipients' },
+  { ask: 'GET /v1/jobs/none/recipients', code: 'job_not_found' },
+  { ask: 'GET /v1/unheard-jobs' },
+  ...failing('GET /v1/unheard-jobs', asks),
+  { ask: 'PUT /v1/unheard-jobs/dismissal' },
+  ...failing('PUT /v1/unheard-jobs/dismissal', ['servers_too_old', ...writes]),
+  { ask: 'DELETE /v1/webhooks/ops', given: withDefaultWebhook, code: 'webhook_is_default' },
   { ask: 'GET /v1/webhooks', given: withWebhook },
   { ask: 'PUT /v1/webhooks/ops', body: webhook },
   { ask: 'PUT /v1/webhooks/ops', body: '{"url":"chat.example"}', code: 'webhook_invalid' },

@@ -1,5 +1,4 @@
 import fc from 'fast-check';
-import { recipientSourceOf, reportingProcessors } from '../../../../../src/state/notifications/job-recipients.ts';
 import { describe, expect, it } from 'vitest';
 import { type Instant, wallMs } from '../../../../../src/common/units.ts';
 import { encodePlain } from '../../../../../src/encoding/msgpack.ts';
@@ -8,6 +7,7 @@ import { withProgress } from '../../../../../src/state/jobs/job-fields.ts';
 import { type ListedJob, metadataPair, timingText } from '../../../../../src/state/jobs/listed-job.ts';
 import { isPausedByFailures, type JobRecord } from '../../../../../src/state/jobs/records.ts';
 import { tables } from '../../../../../src/state/machine/tables.ts';
+import { recipientSourceOf, reportingProcessors } from '../../../../../src/state/notifications/job-recipients.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
 const text = fc.oneof(
