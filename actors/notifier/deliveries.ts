@@ -58,7 +58,8 @@ export class Deliveries {
   perform(effects: readonly Effect[]): void {
     for (const effect of effects) {
       const isNotice = effect.type === 'notify' && effect.notification.subject !== undefined;
-      for (const delivery of this.#deliveriesOf(effect)) this.#options.post(this.#watched(delivery, isNotice ? 'notice' : 'job'));
+      for (const delivery of this.#deliveriesOf(effect))
+        this.#options.post(this.#watched(delivery, isNotice ? 'notice' : 'job'));
     }
   }
 
@@ -67,7 +68,8 @@ export class Deliveries {
     const { job } = delivery;
     return {
       ...delivery,
-      attempted: (error) => enter(() => attempted({ channels, purpose, job, failure: error && deliveryFailureOf(error) })),
+      attempted: (error) =>
+        enter(() => attempted({ channels, purpose, job, failure: error && deliveryFailureOf(error) })),
     };
   }
 

@@ -50,8 +50,12 @@ export const dkronDeliveries = {
     const state = run.outcome === 'success' ? 'complete' : 'fail';
     const isNews = concernsJob(run);
     return [
-      isNews ? through([channelsOfAllJobs.cronitor], cronitorDelivery(run, settings.cronitorEndpoint, state, context)) : [],
-      isNews && ownerEmail !== '' ? through([mailServerChannel], mailDeliveries(run, ownerEmail, settings.mail, context)) : [],
+      isNews
+        ? through([channelsOfAllJobs.cronitor], cronitorDelivery(run, settings.cronitorEndpoint, state, context))
+        : [],
+      isNews && ownerEmail !== ''
+        ? through([mailServerChannel], mailDeliveries(run, ownerEmail, settings.mail, context))
+        : [],
       through([channelsOfAllJobs.webhook], webhookDelivery(run, settings.webhook, context)),
     ].flat();
   },

@@ -33,7 +33,8 @@ export function hideWebhookSecrets({ url, headers, body, ...others }: NamedWebho
  * services, need each event with its job.
  */
 export const isForPeople = ({ url, headers, body }: Omit<NamedWebhook, 'name'>): boolean =>
-  /\.(?:Headline|Message|SlackText|Text|Title)\b/.test(body) && !/\.(?:JobName|Event)\b/.test([url, ...headers, body].join('\n'));
+  /\.(?:Headline|Message|SlackText|Text|Title)\b/.test(body) &&
+  !/\.(?:JobName|Event)\b/.test([url, ...headers, body].join('\n'));
 
 /**
  * Fills in the templates of a webhook. Placeholders for secrets are converted to template variables first. This way,

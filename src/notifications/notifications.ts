@@ -248,7 +248,9 @@ export const lateNotification = (
 
 /** Returns the request body for webhooks without a template. `publicUrl` is empty if it isn't configured. */
 export function notificationJson(
-  notification: Pick<Notification, 'job' | 'summary' | 'run' | 'problems' | 'knownAs' | 'subject'> & { readonly event: string },
+  notification: Pick<Notification, 'job' | 'summary' | 'run' | 'problems' | 'knownAs' | 'subject'> & {
+    readonly event: string;
+  },
   reportingNode: NodeName,
   publicUrl = '',
 ): string {

@@ -23,7 +23,8 @@ const recipe = (given: Pick<WebhookRecipe, 'service' | 'secret' | 'hint' | 'body
 /** Returns the service from whose recipe a webhook was made. Empty if its body is different from all recipes. */
 export function serviceOf({ body }: Pick<NamedWebhook, 'body'>): string {
   const fixedPartsOf = (template: string): readonly string[] => template.split(/\$\{(?:secret|target)\}/);
-  const isMadeFrom = (one: WebhookRecipe): boolean => fixedPartsOf(one.body).every((part) => withCurrentIncidentId(body).includes(part));
+  const isMadeFrom = (one: WebhookRecipe): boolean =>
+    fixedPartsOf(one.body).every((part) => withCurrentIncidentId(body).includes(part));
   return webhookRecipes.find(isMadeFrom)?.service ?? '';
 }
 
@@ -45,7 +46,10 @@ const incidentId = (characters: number, format: 'json' | 'urlquery'): string => 
 
 /** The recipes until release 0.8 opened one incident for a missed deadline, and resolved another one. They are still stored. */
 export const withCurrentIncidentId = (template: string): string =>
-  template.replaceAll('{{if eq .Event "failure" "recovery" "success"}}{{printf "carillon-', '{{if .EndsWithSuccess}}{{printf "carillon-');
+  template.replaceAll(
+    '{{if eq .Event "failure" "recovery" "success"}}{{printf "carillon-',
+    '{{if .EndsWithSuccess}}{{printf "carillon-',
+  );
 
 /** Webhooks for common services. `docs/reference/webhooks.md` lists them, and Settings offers them. */
 export const webhookRecipes: readonly WebhookRecipe[] = [

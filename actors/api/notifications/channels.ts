@@ -97,7 +97,12 @@ function allChannels(state: Services['state'], configured: readonly Notification
     const to = `webhook:${webhook.name}`;
     return { key: to, to, name: webhook.name, kind: 'named_webhook', service: serviceOf(webhook) };
   });
-  const ofServer = configured.map(({ kind, to, place }) => ({ key: to || mailServerChannel.key, to, kind, name: place }));
+  const ofServer = configured.map(({ kind, to, place }) => ({
+    key: to || mailServerChannel.key,
+    to,
+    kind,
+    name: place,
+  }));
   const all = new Map<string, ListedChannel>([...named, ...ofServer].map((channel) => [channel.key, channel]));
   for (const to of defaultRecipientsIn(state)) {
     const read = readRecipient(to);
@@ -113,18 +118,23 @@ const listChannels = route('GET /v1/channels', {
   tag: 'settings',
   summary: 'List the channels for notifications, each with its last delivery.',
   access: 'viewer',
-  answers: { 200: ['The named webhooks, the channels of this server, and the default recipients.', listOf(channelSchema)] },
+  answers: {
+    200: ['The named webhooks, the channels of this server, and the default recipients.', listOf(channelSchema)],
+  },
   errors: askCodes,
   handle({ caller }, { state, requests }: Pick<Services, 'state' | 'requests'>) {
     const jsonOf = ({ key, to, name, kind, service = '' }: ListedChannel): ValueOf<typeof channelSchema> => {
       const isDefault = kind !== 'mail' && channelsOfList(defaultRecipientsIn(state)).some((one) => one.key === key);
       // An address has no delivery of its own while the mail server fails.
-      const states = [...channelsOfList([to]).map((one) => one.key), key].flatMap((one) => state.get('channelStates', one) ?? []);
+      const states = [...channelsOfList([to]).map((one) => one.key), key].flatMap(
+        (one) => state.get('channelStates', one) ?? [],
+      );
       const last = states.find(({ failure }) => failure !== null) ?? state.get('channelStates', key);
       const [shown = ''] = shownRecipients(caller, [to]);
       return { name, to: shown, kind, service, is_default: isDefault, last_delivery: lastDeliveryJson(caller, last) };
     };
-    return ({ whenDone }) => requests.listChannels(whenDone((configured) => allChannels(state, configured).map(jsonOf)));
+    return ({ whenDone }) =>
+      requests.listChannels(whenDone((configured) => allChannels(state, configured).map(jsonOf)));
   },
 });
 

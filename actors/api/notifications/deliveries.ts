@@ -12,7 +12,10 @@ export const lastDeliverySchema = {
       delivered: flag,
       test: { ...flag, description: 'Whether the message was a test.' },
       reason: optional({ ...text, description: 'Why the message was not delivered.' }),
-      response: optional({ ...text, description: 'The whole error, with the response of the receiver. Only for admins.' }),
+      response: optional({
+        ...text,
+        description: 'The whole error, with the response of the receiver. Only for admins.',
+      }),
     }),
   ),
   description: 'Null if nothing was sent yet.',
@@ -28,7 +31,10 @@ export function lastDeliveryJson(
   return { at: timeOf(atMs), delivered: failure === null, test: isTest, reason: failure?.reason, response };
 }
 
-export const undeliveredSchema = optional({ ...text, description: 'Why messages to this recipient do not arrive now.' });
+export const undeliveredSchema = optional({
+  ...text,
+  description: 'Why messages to this recipient do not arrive now.',
+});
 
 /** Returns why one of these channels doesn't deliver. Undefined if they all work, as far as is known. */
 export const undeliveredReason = (state: Pick<StateReads, 'get'>, channels: readonly Channel[]): string | undefined =>

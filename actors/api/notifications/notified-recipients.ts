@@ -18,7 +18,10 @@ export const notifiedSchema = {
   ...listOf(
     objectOf({
       to: { ...text, description: 'The recipient as in `notify.to`, without the secret part of its URL.' },
-      at: { ...nullable(time), description: 'When its last message about the problem was sent. Null if none has arrived.' },
+      at: {
+        ...nullable(time),
+        description: 'When its last message about the problem was sent. Null if none has arrived.',
+      },
       undelivered: undeliveredSchema,
     }),
   ),
@@ -34,7 +37,10 @@ interface Scope {
   readonly prefix: string;
 }
 
-export function notifiedJson(state: StateReads, { problem, isOpen, jobs, prefix }: Scope): ValueOf<typeof notifiedSchema> {
+export function notifiedJson(
+  state: StateReads,
+  { problem, isOpen, jobs, prefix }: Scope,
+): ValueOf<typeof notifiedSchema> {
   const current = currentRecipients(state, jobs);
   const reasonOf = (hash: string): string | undefined => {
     const recipient = isOpen ? current.get(hash) : undefined;

@@ -5,7 +5,11 @@ import {
   defaultRecipientsIn,
   findDefaultRecipientsProblem,
 } from '../../../src/state/notifications/default-recipients.ts';
-import { recipientSourceOf, recipientSources, recipientsOfJob } from '../../../src/state/notifications/job-recipients.ts';
+import {
+  recipientSourceOf,
+  recipientSources,
+  recipientsOfJob,
+} from '../../../src/state/notifications/job-recipients.ts';
 import { readRecipient, webhookNamesIn, withRecipientKind } from '../../../src/state/notifications/recipients.ts';
 import { hideRecipient, isHiddenRecipient } from '../../../src/state/secrets/job-secrets.ts';
 import type { NotificationChannel } from '../../notifier/protocol.ts';
@@ -21,7 +25,10 @@ export const shownRecipients = (caller: Permissions | null, recipients: readonly
   hasRoleFor(caller, 'admin', '') ? recipients : recipients.map(hideRecipient);
 
 /** Returns the default recipients as they are stored. Refuses the request if they are invalid. */
-export function checkDefaultRecipients(given: readonly string[], { state }: Pick<Services, 'state'>): readonly string[] {
+export function checkDefaultRecipients(
+  given: readonly string[],
+  { state }: Pick<Services, 'state'>,
+): readonly string[] {
   const refuseBecause = (problem: string): never => reject('default_recipients', `default_recipients: ${problem}`);
   const recipients = [...new Set(given.map((text) => withRecipientKind(text.trim())))];
   const problem = findDefaultRecipientsProblem(recipients);
@@ -89,7 +96,10 @@ const countUnheardJobs = route('GET /v1/unheard-jobs', {
       jobIndex((index) => {
         const count = index.countNeedingDefaultRecipients(prefix);
         requests.listChannels(
-          whenDone((channels) => ({ count: coversAllJobs(defaultRecipientsIn(state), channels) ? 0 : count, dismissed })),
+          whenDone((channels) => ({
+            count: coversAllJobs(defaultRecipientsIn(state), channels) ? 0 : count,
+            dismissed,
+          })),
         );
       });
   },

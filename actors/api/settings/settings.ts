@@ -90,7 +90,11 @@ const setSettings = route('PUT /v1/settings', {
         'the body must contain exactly one setting: untagged_jobs, tokens, timezone, clock_change or default_recipients',
       );
     if (to !== undefined)
-      return propose(writes, { type: 'setDefaultRecipients', recipients: checkDefaultRecipients(to, services) }, answer);
+      return propose(
+        writes,
+        { type: 'setDefaultRecipients', recipients: checkDefaultRecipients(to, services) },
+        answer,
+      );
     if (untagged !== undefined) return propose(writes, { type: 'setUntagged', untagged }, answer);
     if (rule !== undefined) return propose(writes, { type: 'changeAccess', change: { type: 'setRule', rule } }, answer);
     if (clockChange !== undefined)

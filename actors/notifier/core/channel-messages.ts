@@ -63,12 +63,15 @@ export class ChannelMessages {
   #examine(problem: Problem, listener: Listener, nowMs: WallMs): readonly Item[] {
     const { id, cause } = problem;
     const channels = channelsOf(listener.recipient);
-    if (channels.some(({ key }) => key === cause.key) || this.pending.sending(id, listener.hash) !== undefined) return [];
+    if (channels.some(({ key }) => key === cause.key) || this.pending.sending(id, listener.hash) !== undefined)
+      return [];
     const last = this.#sources.recipients.last(id, listener.hash);
     const news = newsOfChannel(problem, listener, last);
     if (news === null) return [];
     const isBroken = channels.some(({ key }) => this.#sources.isBroken(key));
-    const waitUntilMs = isBroken ? nowMs + PERSON_PAUSE_MS : this.#endOfPauses({ problem, news }, listener, last, nowMs);
+    const waitUntilMs = isBroken
+      ? nowMs + PERSON_PAUSE_MS
+      : this.#endOfPauses({ problem, news }, listener, last, nowMs);
     if (waitUntilMs <= nowMs) return [{ problem, news }];
     this.due.examineAt(id, waitUntilMs);
     return [];
@@ -116,14 +119,17 @@ export class ChannelMessages {
 }
 
 function sentenceOf({ problem: { cause }, news }: Item): string {
-  return news === 'failure' ? titleOfCause(cause) : `${UNDELIVERED_SUBJECT} ${describeChannel(cause.values)} no longer fail`;
+  return news === 'failure'
+    ? titleOfCause(cause)
+    : `${UNDELIVERED_SUBJECT} ${describeChannel(cause.values)} no longer fail`;
 }
 
 function writeNotice(items: readonly Item[]): Notification {
   const sentences = items.map(sentenceOf);
   const [only] = items.length === 1 ? items : [];
   const failing = items.filter(({ news }) => news === 'failure').length;
-  const several = failing === 0 ? `to ${items.length} channels no longer fail` : `to ${countChannels(failing)} are not delivered`;
+  const several =
+    failing === 0 ? `to ${items.length} channels no longer fail` : `to ${countChannels(failing)} are not delivered`;
   const summary = only === undefined ? several : sentenceOf(only).slice(UNDELIVERED_SUBJECT.length + 1);
   const lines = only === undefined ? sentences : [];
   const page = only === undefined ? 'ui/problems' : pageOfProblem(only.problem.id);

@@ -33,7 +33,9 @@ const contains = (recipients: readonly string[], { key }: Channel): boolean =>
 
 export function channelUses({ state, job: readJob, isConfigured, hasSlackTeam }: Sources): ChannelUses {
   const exists = ({ key }: Channel): boolean => {
-    const setting = (Object.keys(channelOfSetting) as GeneralChannel[]).find((one) => channelOfSetting[one].key === key);
+    const setting = (Object.keys(channelOfSetting) as GeneralChannel[]).find(
+      (one) => channelOfSetting[one].key === key,
+    );
     if (setting !== undefined) return isConfigured(setting);
     if (key.startsWith('slack:')) return hasSlackTeam(key.slice('slack:'.length));
     return webhookNamesIn([key]).some((name) => state.get('webhooks', name) !== undefined);

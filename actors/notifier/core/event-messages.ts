@@ -158,7 +158,8 @@ export class EventMessages {
       current,
       settled(end, nowMs) {
         record(end, nowMs);
-        if (end === 'delivered' && event.problem !== undefined) sources.recipients.recordEvent(event.problem, audience, nowMs);
+        if (end === 'delivered' && event.problem !== undefined)
+          sources.recipients.recordEvent(event.problem, audience, nowMs);
         return [];
       },
     };

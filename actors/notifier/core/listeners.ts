@@ -142,7 +142,9 @@ function endsOf(topics: ReadonlySet<Topic>, isPerson: boolean): readonly Trouble
 /** Whether the listener is a monitor that gets the starts of runs. Monitors often have one URL for each event, on one server. */
 export function hasSeenStart(listener: Listener, all: readonly Listener[]): boolean {
   const monitor = labelOf(listener.recipient);
-  return !listener.isPerson && all.some(({ topics, recipient }) => topics.has('start') && labelOf(recipient) === monitor);
+  return (
+    !listener.isPerson && all.some(({ topics, recipient }) => topics.has('start') && labelOf(recipient) === monitor)
+  );
 }
 
 /** Splits a list of email addresses. Invalid ones remain, so that the attempt to send to them is logged. */

@@ -77,7 +77,11 @@ function endsKnownTrouble(recovery: Recovery, { ends, topics, afterFailures }: L
 export type ChannelNews = 'failure' | 'recovery';
 
 /** The problem of a channel has no jobs, and so no events. A default recipient learns once of its start and its end. */
-export function newsOfChannel(problem: Problem, listener: Listener, last: ToldRecipient | undefined): ChannelNews | null {
+export function newsOfChannel(
+  problem: Problem,
+  listener: Listener,
+  last: ToldRecipient | undefined,
+): ChannelNews | null {
   const isKnown = last !== undefined && !last.isOver;
   if (problem.resolvedMs === null) return !isKnown && listener.topics.has('failure') ? 'failure' : null;
   return isKnown ? 'recovery' : null;

@@ -119,14 +119,21 @@ export class ProblemMessages {
         const retryMs = nowMs + pauseAfterEndMs[end];
         this.pending.end(id, hash, retryMs, nowMs);
         this.due.examineAt(id, retryMs);
-        if (end === 'delivered' && draft.news !== null) this.#recordDelivery(recipient, draft.record, draft.news, nowMs);
+        if (end === 'delivered' && draft.news !== null)
+          this.#recordDelivery(recipient, draft.record, draft.news, nowMs);
         return [];
       },
     };
   }
 
   /** Returns what is still true of a message that had to wait. Null if nothing is. */
-  #decideAgain(problem: Problem, hash: string, news: News, last: ToldRecipient | undefined, nowMs: WallMs): News | null {
+  #decideAgain(
+    problem: Problem,
+    hash: string,
+    news: News,
+    last: ToldRecipient | undefined,
+    nowMs: WallMs,
+  ): News | null {
     const { state } = this.#sources;
     const parts = news.items.flatMap(
       ({ job }) => state.get('affectedJobs', partKey(problem.id, currentName(state, job))) ?? [],

@@ -92,7 +92,8 @@ export function decide(
   });
   const afterPause = (items: readonly Item[], isOver: boolean): Decision => {
     const waitUntilMs = sentMs + pauseAfter(messages);
-    const isUrgent = items.some((one) => refutesAllClear(one, nowMs)) || hasSilentNewTeam(problem, items, subscriptions);
+    const isUrgent =
+      items.some((one) => refutesAllClear(one, nowMs)) || hasSilentNewTeam(problem, items, subscriptions);
     if (!ignoresPauses && waitUntilMs > nowMs && sentMs <= nowMs && !isUrgent) return { type: 'wait', waitUntilMs };
     return { type: 'news', items, sequel: messages === 0 ? 'first' : sequelOf(items, problem), isOver };
   };

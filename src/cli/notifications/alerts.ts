@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { visible } from '../../encoding/visible-text.ts';
 import { NOBODY } from '../../state/notifications/job-recipients.ts';
+import { hideRecipient } from '../../state/secrets/job-secrets.ts';
 import type { Listed } from '../client/answer-types.ts';
 import { objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
@@ -8,10 +9,11 @@ import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts
 import type { CliHost } from '../program/types.ts';
 import { painter, renderTable } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
-import { hideRecipient } from '../../state/secrets/job-secrets.ts';
 
 export function addAlertsCommand(program: Command, host: CliHost): void {
-  const alerts = program.command('alerts').description('Set who is notified by default, and check that messages arrive');
+  const alerts = program
+    .command('alerts')
+    .description('Set who is notified by default, and check that messages arrive');
   addApiOptions(
     alerts
       .command('list', { isDefault: true })
@@ -21,7 +23,9 @@ export function addAlertsCommand(program: Command, host: CliHost): void {
   addApiOptions(
     alerts
       .command('default <recipients...>')
-      .description(`Set who is notified about jobs without recipients, such as ann@example.com, webhook:NAME or ${NOBODY}`)
+      .description(
+        `Set who is notified about jobs without recipients, such as ann@example.com, webhook:NAME or ${NOBODY}`,
+      )
       .usage('<recipients…> [options]'),
   ).action((recipients: readonly string[], options: ApiOptions) => setDefault(recipients, options, host));
   addApiOptions(
@@ -68,7 +72,9 @@ async function setDefault(given: readonly string[], { api, json }: ApiOptions, h
   await withApi(api, host, async (client) => {
     const answer = await client.ask({ method: 'PUT', path: 'v1/settings', body, about: 'the default recipients' });
     const recipients = objectIn(answer).default_recipients.map(hideRecipient).join(', ');
-    host.output.out(json ? `${answer.text}\n` : `Jobs without recipients now notify ${visible(recipients || 'nobody')}\n`);
+    host.output.out(
+      json ? `${answer.text}\n` : `Jobs without recipients now notify ${visible(recipients || 'nobody')}\n`,
+    );
   });
 }
 

@@ -58,7 +58,11 @@ function accountText(problem: Account, host: CliHost): string {
     unrepeatedText(problem.not_repeated ?? { total: 0, runs: [] }, `--problem ${id}`, time, host).trimStart(),
     table(
       ['RECIPIENT', 'LAST MESSAGE', 'NOT DELIVERED'],
-      (problem.notified ?? []).map(({ to, at, undelivered = '' }) => [to, at === null ? 'none' : time(at), undelivered]),
+      (problem.notified ?? []).map(({ to, at, undelivered = '' }) => [
+        to,
+        at === null ? 'none' : time(at),
+        undelivered,
+      ]),
     ),
     problem.notified?.length === 0 ? paragraph(['Nobody was notified.']) : '',
     table(

@@ -6,7 +6,16 @@ import { command } from '../machine/command-row.ts';
 import type { Overlay } from '../machine/overlay.ts';
 import { applyChannelState, forgetChannel } from './apply-deliveries.ts';
 import { setDefaultRecipients } from './default-recipients.ts';
-import { channelState, type NamedWebhook, type NotifiedMark, namedWebhook, notifiedMark, runSummary, type SentSummary, sentSummary } from './records.ts';
+import {
+  channelState,
+  type NamedWebhook,
+  type NotifiedMark,
+  namedWebhook,
+  notifiedMark,
+  runSummary,
+  type SentSummary,
+  sentSummary,
+} from './records.ts';
 
 export function recordSentSummary(overlay: Overlay, { name, dueMs }: SentSummary): void {
   const summaries = overlay.table('runSummaries');

@@ -1,5 +1,14 @@
 import { count, flag, listOf, sortedMapOf, text } from '../../encoding/shapes.ts';
-import { clusterInternals, field, fields, inBackups, notInBackups, pastActivity, single, table } from '../machine/table-row.ts';
+import {
+  clusterInternals,
+  field,
+  fields,
+  inBackups,
+  notInBackups,
+  pastActivity,
+  single,
+  table,
+} from '../machine/table-row.ts';
 import { channelState, namedWebhook, notifiedMark, runSummary } from './records.ts';
 
 export const notificationTables = {

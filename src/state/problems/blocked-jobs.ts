@@ -54,5 +54,7 @@ export function hasParentOfOtherTeam(state: Pick<StateReads, 'job'>, child: JobR
   const recipientsOf = (job: JobRecord): readonly string[] => recipientsOfJob(job, ['the default recipients']);
   const isOfOtherTeam = (parent: JobRecord): boolean =>
     parent.owner !== child.owner || recipientsOf(child).some((to) => !recipientsOf(parent).includes(to));
-  return (child.after?.jobs ?? [child.parentJob]).flatMap((name) => state.job(name as JobName) ?? []).some(isOfOtherTeam);
+  return (child.after?.jobs ?? [child.parentJob])
+    .flatMap((name) => state.job(name as JobName) ?? [])
+    .some(isOfOtherTeam);
 }

@@ -9,7 +9,14 @@ import { hideRecipient } from '../../../state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../../state/secrets/masked-command.ts';
 import { restoreMasks, type StoredEntry } from '../../../state/secrets/masked-lists.ts';
 import { CliError, exitCodes } from '../../program/types.ts';
-import { type FiledSetting, isDefaultRecipients, recipientsIn, type Setting, settingOf, titleOf } from './file-settings.ts';
+import {
+  type FiledSetting,
+  isDefaultRecipients,
+  recipientsIn,
+  type Setting,
+  settingOf,
+  titleOf,
+} from './file-settings.ts';
 import type { Change, SettingStep } from './plan.ts';
 
 const recipeTexts = new Set(webhookRecipes.flatMap(({ url, headers, body }) => [url, body, ...headers]));

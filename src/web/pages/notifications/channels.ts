@@ -33,7 +33,9 @@ export function useRenewChannels(): () => void {
 }
 
 /** Applies a change to the current default recipients, which someone else may have changed since the page was loaded. */
-export async function changeDefaultRecipients(change: (current: readonly string[]) => readonly string[]): Promise<void> {
+export async function changeDefaultRecipients(
+  change: (current: readonly string[]) => readonly string[],
+): Promise<void> {
   const { body } = await request('GET /v1/settings');
   await request('PUT /v1/settings', { body: { default_recipients: change(body.default_recipients) } });
 }

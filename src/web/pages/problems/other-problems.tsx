@@ -73,7 +73,12 @@ export function Resolved({ owner }: { readonly owner: string }) {
     const missing = counts[at];
     const work = missing ? `. ${countText(missing, 'run')} not done` : '';
     const state = missing === undefined ? 'fresh' : missing > 0 ? 'unrepeated' : 'succeeded';
-    return { id, title, state, detail: `${problem.kind === 'channel' ? 'A channel' : (job ?? countText(count, 'job'))}, ${period}${work}` };
+    return {
+      id,
+      title,
+      state,
+      detail: `${problem.kind === 'channel' ? 'A channel' : (job ?? countText(count, 'job'))}, ${period}${work}`,
+    };
   });
   return <Lines title="Recently resolved" lines={lines} />;
 }

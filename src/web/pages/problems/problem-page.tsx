@@ -203,7 +203,7 @@ const Section = ({
 function Notified({ recipients }: { readonly recipients: ProblemAccount['notified'] }) {
   if (recipients.length === 0) return <p className="quiet">Nobody was notified.</p>;
   return recipients.map(({ to, at, undelivered }) => (
-    <p key={`${to} ${at}`}>
+    <p key={`${to} ${at}`} className="notified">
       {at !== null && <span className="quiet">{timeOfDay(at)}</span>} {recipientWords(to)}{' '}
       {undelivered !== undefined && (
         <span className="refused">

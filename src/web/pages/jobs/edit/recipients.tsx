@@ -10,7 +10,9 @@ import type { FormState } from './form-state.ts';
 
 /** The recipients of notifications. Channels are selected with a click, and other recipients are typed. */
 export function Recipients({ form }: { readonly form: FormState }) {
-  const channels = (useChannels().answer?.body ?? []).filter(({ kind }) => kind === 'named_webhook' || kind === 'slack');
+  const channels = (useChannels().answer?.body ?? []).filter(
+    ({ kind }) => kind === 'named_webhook' || kind === 'slack',
+  );
   const defaults = useDefaultRecipients() ?? [];
   const { path } = recipientsField;
   const value = valueAt(form.draft, path);
@@ -32,7 +34,13 @@ export function Recipients({ form }: { readonly form: FormState }) {
       {choices.length > 0 && (
         <div className="channel-choices">
           {choices.map((to) => (
-            <button key={to} className="chip" type="button" aria-pressed={chosen.includes(to)} onClick={() => toggle(to)}>
+            <button
+              key={to}
+              className="chip"
+              type="button"
+              aria-pressed={chosen.includes(to)}
+              onClick={() => toggle(to)}
+            >
               {recipientWords(to)}
             </button>
           ))}
