@@ -179,7 +179,7 @@ describe('alerts in the web interface', { ...needsBrowser, timeout: 180_000 }, (
       await page.goto('/ui/problems');
       await page.getByRole('link', { name: title }).waitFor();
       await takePicture(page, 'alerts-problems');
-      await page.getByRole('link', { name: 'error: no such table' }).click();
+      await page.getByRole('link', { name: 'error: no such table', exact: true }).click();
       await page.getByText('was not notified: the server responded with 404').waitFor();
       await takePicture(page, 'alerts-problem');
       await page.goBack();

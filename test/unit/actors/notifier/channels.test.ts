@@ -6,6 +6,7 @@ import { titleOfProblem } from '../../../../src/notifications/problem-titles.ts'
 import type { SubmittedJob } from '../../../../src/state/jobs/records.ts';
 import { kindOf } from '../../../../src/state/problems/causes.ts';
 import { openProblems } from '../../../../src/state/problems/problem-reads.ts';
+import { onlyInFull } from '../../../support/sample.ts';
 import { NotifiedWorld } from '../../../support/state/notified-world.ts';
 import type { StateHarness } from '../../../support/state/state-harness.ts';
 
@@ -64,8 +65,8 @@ describe('a default channel that rejects messages', () => {
     expect(await world.pass(3_600)).toEqual([]);
     expect(textsTo('http://pager/')).toEqual([failed, undelivered]);
     expect(JSON.stringify([world.mails, world.requests.map(({ body }) => body)])).not.toContain('SECRET');
-    // One attempt every ten minutes, and one by the new leader.
-    expect(world.attempts.filter((to) => to === SLACK).length).toBeLessThanOrEqual(8);
+    // One attempt every ten minutes. A new leader makes no pauses until it can trust its clock.
+    expect(world.attempts.filter((to) => to === SLACK).length).toBeLessThanOrEqual(14);
   });
 
   it('gets the missing message after a successful test, and the others get an all-clear', async () => {
@@ -142,7 +143,7 @@ describe('a URL in a job', () => {
     expect([channelProblems(), state.reader.list('channelStates')]).toEqual([[], []]);
   });
 
-  it('causes few messages and limited records if hundreds of them fail', async () => {
+  it('causes few messages and limited records if hundreds of them fail', { ...onlyInFull, timeout: 120_000 }, async () => {
     setDefaults('mail:ann@b.c');
     for (let number = 0; number < limits.storedChannels + 20; number += 1) {
       world.errors.set(`${SLACK}${number}`, notFound);

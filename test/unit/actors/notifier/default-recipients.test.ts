@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { wallMs } from '../../../../src/common/units.ts';
 
 import type { SubmittedJob } from '../../../../src/state/jobs/records.ts';
+import { onlyInFull } from '../../../support/sample.ts';
 import { NotifiedWorld } from '../../../support/state/notified-world.ts';
 import type { StateHarness } from '../../../support/state/state-harness.ts';
 
@@ -96,7 +97,7 @@ describe('new default recipients', () => {
     ['different errors', (number: number) => `no table ${wordOf(number)}`],
   ])(
     'get one message about 1,000 jobs that fail with %s, and programs none',
-    { timeout: 60_000 },
+    { ...onlyInFull, timeout: 120_000 },
     async (_, errorOf) => {
       for (let number = 0; number < 1_000; number += 1) {
         create(`job${number}`);

@@ -295,7 +295,7 @@ describe('the notifier', () => {
   it('reports missed runs and runs without a node as `not_run`, but not runs that were skipped intentionally', async () => {
     const job = { concurrency: 'forbid' } as const;
     state.setJob('a', { ...job, notify: { on: ['not_run'], to: ['mail:a@b.c'] } });
-    state.setJob('b', { ...job, notify: { on: ['failure'], to: ['mail:b@b.c', 'not_run:mail:night@b.c'] } });
+    state.setJob('b', { ...job, notify: { on: ['failure'], to: ['failure:mail:b@b.c', 'not_run:mail:night@b.c'] } });
     state.setJob('c', { ...job, notify: { on: ['missed', 'not_run'], to: ['mail:c@b.c'] } });
     const names = ['a', 'b', 'c'];
     for (const name of names) state.launch(name, 10, []);

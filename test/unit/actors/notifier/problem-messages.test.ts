@@ -219,7 +219,8 @@ describe('runs that were missed in an outage', () => {
   });
 
   it('cause no second all-clear for a job that was also failing', async () => {
-    const [job = ''] = create(1, { notify: { on: ['failure', 'recovery'], to: ['mail:ann@b.c'] } });
+    const to = ['failure:mail:ann@b.c', 'recovery:mail:ann@b.c'];
+    const [job = ''] = create(1, { notify: { on: ['failure', 'recovery'], to } });
     end([job], 'failed');
     expect(await pass(120)).toHaveLength(1);
     catchUp(job);

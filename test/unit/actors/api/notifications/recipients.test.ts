@@ -14,7 +14,8 @@ beforeEach(() => {
 function send(method: string, path: string, body?: object, [role, jobs]: readonly [Role, string] = ['admin', '']) {
   const headers = personWithRoles(api, [role, jobs]);
   const answer = api.send(method, path, { headers, ...(body && { body: JSON.stringify(body) }) });
-  return { status: answer.status, text: textOf(answer), body: JSON.parse(textOf(answer) || '{}') };
+  const text = textOf(answer);
+  return { status: answer.status, text, body: /^[[{]/.test(text) ? JSON.parse(text) : {} };
 }
 
 const setDefaults = (...to: readonly string[]) => send('PUT', '/v1/settings', { default_recipients: to });
@@ -41,7 +42,7 @@ describe('the setting default_recipients', () => {
     create('shop-a');
     for (const path of ['/v1/settings', '/v1/channels', '/v1/jobs/shop-a/recipients']) {
       const { text } = send('GET', path, undefined, shop);
-      expect(text, path).toContain('hooks.example');
+      expect(text, path).toContain('***');
       expect(text, path).not.toMatch(/SECRET|PASSWORD/);
     }
   });
