@@ -105,11 +105,11 @@ function* checkPrivacy(history: History): Generator<Check> {
   for (const { atMs, ofTeams } of history.views) {
     for (const [team, text] of ofTeams) {
       const hidden = [SECRET, ...teams.filter((other) => other !== team).map(markOf)];
-      const isKept = hidden.every((part) => !text.includes(part));
+      const leak = text.split('\n').find((response) => hidden.some((part) => response.includes(part)));
       yield {
         rule: "a team sees no secret URL, and no other team's output or address",
-        about: `${team} at ${atMs}`,
-        isKept,
+        about: `${team} at ${atMs}: ${leak}`,
+        isKept: leak === undefined,
       };
     }
   }

@@ -1,5 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
+import { hashOf } from '../../actors/api/access/authentication.ts';
 import { assert } from '../../src/common/assert.ts';
+import { wallMs } from '../../src/common/units.ts';
 import { SendRefused } from '../../src/notifications/outbox.ts';
 import type { Senders } from '../../src/notifications/senders.ts';
 import { webhookRecipes } from '../../src/notifications/webhook-recipes.ts';
@@ -43,6 +45,8 @@ const VIEW_INTERVAL_MS = 15_000;
 /** The promises of the notifiers are settled this often. */
 const TURN_MS = 250;
 const WAY_MS = 40;
+
+const tokenOf = (team: Team): string => `carillon_${team}`;
 
 class BreakingReceivers extends Receivers {
   readonly attempts: Attempt[] = [];
@@ -93,7 +97,6 @@ class World {
   readonly #fleet: Fleet;
   readonly #receivers: BreakingReceivers;
   readonly #agenda: { readonly atMs: number; readonly act: () => void }[] = [];
-  readonly #tokens = new Map<Team, string>();
   readonly #views: View[] = [];
   readonly #runs: History['runs'][number][] = [];
   /** Whether the next run of each job fails. */
@@ -141,9 +144,11 @@ class World {
     for (const { to, address } of receivers.filter((one) => one.to === one.label && one.to.startsWith('webhook:')))
       this.#require('PUT', `/v1/webhooks/${to.slice('webhook:'.length)}`, { url: address, body });
     for (const job of this.#scenario.jobs) this.#create(job);
+    // A simulated server can't generate the secret of a token.
     for (const team of teams) {
-      const created = this.#require('POST', '/v1/tokens', { name: team, role: 'operator', jobs: `${team}-` });
-      this.#tokens.set(team, JSON.parse(created).token);
+      const access = { name: team, role: 'operator', jobs: `${team}-`, hash: hashOf(tokenOf(team)) } as const;
+      const token = { ...access, expiresAtMs: null, createdAtMs: wallMs(0) };
+      this.#fleet.leader()?.submit(0, { type: 'setToken', token });
     }
   }
 
@@ -200,7 +205,7 @@ class World {
   #readAs(team: Team, target: string): string {
     const ends: HttpEnd[] = [];
     const leader = this.#fleet.leader();
-    leader?.http.getAs(this.#tokens.get(team) ?? '', target, (end) => ends.push(end));
+    leader?.http.getAs(tokenOf(team), target, (end) => ends.push(end));
     if (leader !== null) this.#fleet.simulation.runUntil(() => ends.length > 0);
     return ends[0]?.type === 'answered' ? textOf(ends[0].answer) : '';
   }

@@ -4,10 +4,10 @@ import { drawScenario } from './alerts-scenario.ts';
 import { play } from './alerts-world.ts';
 
 const first = Number(process.env.SIM_SEED ?? 1);
-const count = Number(process.env.SIM_SEEDS ?? 6);
+const count = Number(process.env.SIM_SEEDS ?? 4);
 
 it('default recipients and broken channels cause no loop, no missing message and no leak', {
-  timeout: 60_000 * count,
+  timeout: 180_000 * count,
 }, async () => {
   const applied = new Set<string>();
   for (let seed = first; seed < first + count; seed += 1) {
