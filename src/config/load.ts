@@ -40,7 +40,7 @@ import type { ConfigHost } from './host.ts';
 import { readInbound } from './inbound.ts';
 import { jobDirectoryNotice } from './job-directory.ts';
 import { loginNotices, readLogin } from './login.ts';
-import { pluginDirectories, readPlugins } from './plugins.ts';
+import { haveSamePlugins, pluginDirectories, readPlugins } from './plugins.ts';
 import { configPath, type GivenFlags, mergeSettings, type Settings, unknownVariables } from './settings.ts';
 import { readStatsd, readTracing } from './telemetry.ts';
 import { ConfigError, type Notice } from './values.ts';
@@ -388,7 +388,9 @@ export async function reloadConfig(running: AgentConfig, given: GivenFlags, host
   const { config } = loaded;
   const reloaded = withReloadedSettings(running, config);
   const names = Object.keys(running) as (keyof AgentConfig)[];
-  const changed = names.filter((name) => !isDeepStrictEqual(reloaded[name], config[name]));
+  const isSame = (name: keyof AgentConfig): boolean =>
+    name === 'pluginDirectories' ? haveSamePlugins(running, config) : isDeepStrictEqual(reloaded[name], config[name]);
+  const changed = names.filter((name) => !isSame(name));
   // `public-url` is also the default of `inbound-url`. Whoever only wants links in messages needs no restart.
   const followsPublicUrl = changed.includes('inboundUrl') && config.inboundUrl === config.login.publicUrl;
   if (!followsPublicUrl) return { ...loaded, needRestart: changed };

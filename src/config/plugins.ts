@@ -131,6 +131,10 @@ const kinds = [
   { kind: 'processor', key: 'processors', own: new Set<string>(processorNames) },
 ] as const;
 
+/** A new configuration file adds a folder for plugins, which seldom contains any. */
+export const haveSamePlugins = (a: AgentConfig, b: AgentConfig): boolean =>
+  a.pluginDirectories.flatMap(programsIn).join() === b.pluginDirectories.flatMap(programsIn).join();
+
 /**
  * Adds plugins that are found in the plugin folders by their file names, `dkron-executor-NAME` and
  * `dkron-processor-NAME`. Configured plugins and built-in ones take precedence.

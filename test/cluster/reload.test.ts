@@ -67,6 +67,9 @@ it('a server that has lost its inbound address names this setting', { timeout: 1
     const created = await server.request({ method: 'POST', path: '/v1/registration-tokens', body: '{"name":"web1"}' });
     const flags = [fewThreads, ...JSON.parse(created.text).command.split(' ').slice(2)];
     const agent = await NodeProcess.start({ name: 'web1', isAgent: true, flags });
+    const members = async (): Promise<string> => (await server.request({ method: 'GET', path: '/v1/members' })).text;
+    await waitUntil(async () => (await members()).includes('web1'), { what: 'the agent has registered' });
+    await agent.kill();
     await agent.dispose();
     const warning = /OUTBOUND AGENTS CANNOT CONNECT.* add inbound-addr/;
     expect(server.log).not.toMatch(warning);
