@@ -1,6 +1,6 @@
 import { count, flag, listOf, objectOf, oneOf, text } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor, type Permissions } from '../../../src/state/access/sessions.ts';
-import { channelsOfList } from '../../../src/state/notifications/channels.ts';
+import { channelsOfList, withoutUrlPath } from '../../../src/state/notifications/channels.ts';
 import {
   defaultRecipientsIn,
   findDefaultRecipientsProblem,
@@ -11,7 +11,7 @@ import {
   recipientsOfJob,
 } from '../../../src/state/notifications/job-recipients.ts';
 import { readRecipient, webhookNamesIn, withRecipientKind } from '../../../src/state/notifications/recipients.ts';
-import { hideRecipient, isHiddenRecipient } from '../../../src/state/secrets/job-secrets.ts';
+import { isHiddenRecipient } from '../../../src/state/secrets/job-secrets.ts';
 import type { NotificationChannel } from '../../notifier/protocol.ts';
 import { visibleJobs } from '../access/authentication.ts';
 import { askCodes, writeCodes } from '../server/documentation.ts';
@@ -22,7 +22,7 @@ import { undeliveredReason, undeliveredSchema } from './deliveries.ts';
 
 /** Only admins of all jobs may read the URLs in settings of the cluster. */
 export const shownRecipients = (caller: Permissions | null, recipients: readonly string[]): readonly string[] =>
-  hasRoleFor(caller, 'admin', '') ? recipients : recipients.map(hideRecipient);
+  hasRoleFor(caller, 'admin', '') ? recipients : recipients.map(withoutUrlPath);
 
 /** Returns the default recipients as they are stored. Refuses the request if they are invalid. */
 export function checkDefaultRecipients(
@@ -60,7 +60,7 @@ const listJobRecipients = route('GET /v1/jobs/:job/recipients', {
   handle({ path }, services: Pick<Services, 'state'>) {
     const job = findJob(services, path.job);
     const recipients = recipientsOfJob(job, defaultRecipientsIn(services.state)).map((to) => ({
-      to: hideRecipient(to),
+      to: withoutUrlPath(to),
       undelivered: undeliveredReason(services.state, channelsOfList([to])),
     }));
     return { source: recipientSourceOf(job), recipients };

@@ -32,6 +32,14 @@ const contains = (recipients: readonly string[], { key }: Channel): boolean =>
   channelsOfList(recipients).some((one) => one.key === key);
 
 export function channelUses({ state, job: readJob, isConfigured, hasSlackTeam }: Sources): ChannelUses {
+  // Each stored channel is compared with the default recipients every second.
+  let defaults = { text: '', channels: channelsOfList([]) };
+  const isDefault = ({ key }: Channel): boolean => {
+    const recipients = defaultRecipientsIn(state);
+    const text = recipients.join('\n');
+    if (text !== defaults.text) defaults = { text, channels: channelsOfList(recipients) };
+    return defaults.channels.some((one) => one.key === key);
+  };
   const exists = ({ key }: Channel): boolean => {
     const setting = (Object.keys(channelOfSetting) as GeneralChannel[]).find(
       (one) => channelOfSetting[one].key === key,
@@ -41,7 +49,7 @@ export function channelUses({ state, job: readJob, isConfigured, hasSlackTeam }:
     return webhookNamesIn([key]).some((name) => state.get('webhooks', name) !== undefined);
   };
   return {
-    isSetUp: (channel) => exists(channel) || contains(defaultRecipientsIn(state), channel),
+    isSetUp: (channel) => exists(channel) || isDefault(channel),
     isUsedBy(name, channel) {
       const job = name === '' ? undefined : readJob(currentName(state, jobName(name)));
       if (job === undefined) return false;

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { visible } from '../../encoding/visible-text.ts';
+import { withoutUrlPath } from '../../state/notifications/channels.ts';
 import { NOBODY } from '../../state/notifications/job-recipients.ts';
-import { hideRecipient } from '../../state/secrets/job-secrets.ts';
 import type { Listed } from '../client/answer-types.ts';
 import { objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
@@ -71,7 +71,7 @@ async function setDefault(given: readonly string[], { api, json }: ApiOptions, h
   const body = JSON.stringify({ default_recipients: given.join() === NOBODY ? [] : given });
   await withApi(api, host, async (client) => {
     const answer = await client.ask({ method: 'PUT', path: 'v1/settings', body, about: 'the default recipients' });
-    const recipients = objectIn(answer).default_recipients.map(hideRecipient).join(', ');
+    const recipients = objectIn(answer).default_recipients.map(withoutUrlPath).join(', ');
     host.output.out(
       json ? `${answer.text}\n` : `Jobs without recipients now notify ${visible(recipients || 'nobody')}\n`,
     );

@@ -34,10 +34,15 @@ export function labelOf(recipient: Recipient): string {
       return `slack:${recipient.team}${recipient.channel}`;
     default: {
       const kind = recipient.type === 'slackWebhook' ? 'slack' : recipient.type;
-      return `${kind}:${URL.canParse(recipient.url) ? `${new URL(recipient.url).origin}/` : ''}${HIDDEN}`;
+      return `${kind}:${serverOf(recipient.url)}`;
     }
   }
 }
+
+const serverOf = (url: string): string => `${URL.canParse(url) ? `${new URL(url).origin}/` : ''}${HIDDEN}`;
+
+/** Returns an entry of a list of recipients with only the server of its URL, because any other part can be the secret. */
+export const withoutUrlPath = (entry: string): string => entry.replace(/(?<=:)https?:\/\/.*/s, serverOf);
 
 /** Returns the channel that leads to this recipient only. */
 export function ownChannelOf(recipient: Recipient): Channel {

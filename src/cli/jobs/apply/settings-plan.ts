@@ -4,8 +4,8 @@ import { hideWebhookSecrets } from '../../../notifications/named-webhooks.ts';
 import { webhookRecipes } from '../../../notifications/webhook-recipes.ts';
 import { sectionKeys, sections } from '../../../state/jobs/definition/file-format.ts';
 import { findPlaceholders } from '../../../state/jobs/params.ts';
+import { withoutUrlPath } from '../../../state/notifications/channels.ts';
 import { webhookNamesIn } from '../../../state/notifications/recipients.ts';
-import { hideRecipient } from '../../../state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../../state/secrets/masked-command.ts';
 import { restoreMasks, type StoredEntry } from '../../../state/secrets/masked-lists.ts';
 import { CliError, exitCodes } from '../../program/types.ts';
@@ -33,7 +33,7 @@ const textsIn = (list: unknown): readonly string[] => (Array.isArray(list) ? lis
  */
 export function withoutSecrets(setting: Setting, isShown = isPublic): Setting {
   const { section, name, values } = setting;
-  const recipients = recipientsIn(setting).map(hideRecipient);
+  const recipients = recipientsIn(setting).map(withoutUrlPath);
   if (section === 'summaries') return settingOf(section, name, { ...values, to: recipients });
   if (isDefaultRecipients(setting)) return settingOf(section, name, { value: recipients });
   if (section !== 'webhooks') return setting;

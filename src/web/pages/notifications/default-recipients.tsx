@@ -1,5 +1,5 @@
 import { useState } from 'react';
-import { hideRecipient } from '../../../state/secrets/job-secrets.ts';
+import { withoutUrlPath } from '../../../state/notifications/channels.ts';
 import { ActionButton } from '../../components/action-button.tsx';
 import { FormDialog, type Values } from '../settings/form-dialog.tsx';
 import { type Channel, changeDefaultRecipients, useDefaultRecipients, useRenewChannels } from './channels.ts';
@@ -13,7 +13,7 @@ export function DefaultRecipients({ channels }: { readonly channels: readonly Ch
   return (
     <div className="default-recipients">
       <p>
-        <b>Default recipients:</b> {recipients.map(hideRecipient).map(recipientWords).join(', ') || 'Nobody'}
+        <b>Default recipients:</b> {recipients.map(withoutUrlPath).map(recipientWords).join(', ') || 'Nobody'}
       </p>
       <ActionButton needs="admin" className="button low" onClick={() => setEditing(true)}>
         Change<span className="only-reader"> the default recipients</span>

@@ -143,7 +143,10 @@ describe('a URL in a job', () => {
     expect([channelProblems(), state.reader.list('channelStates')]).toEqual([[], []]);
   });
 
-  it('causes few messages and limited records if hundreds of them fail', { ...onlyInFull, timeout: 120_000 }, async () => {
+  it('causes few messages and limited records if hundreds of them fail', {
+    ...onlyInFull,
+    timeout: 120_000,
+  }, async () => {
     setDefaults('mail:ann@b.c');
     for (let number = 0; number < limits.storedChannels + 20; number += 1) {
       world.errors.set(`${SLACK}${number}`, notFound);

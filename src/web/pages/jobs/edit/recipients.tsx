@@ -1,5 +1,5 @@
+import { withoutUrlPath } from '../../../../state/notifications/channels.ts';
 import { NOBODY } from '../../../../state/notifications/job-recipients.ts';
-import { hideRecipient } from '../../../../state/secrets/job-secrets.ts';
 import { DocLink } from '../../../components/doc-link.tsx';
 import { useChannels, useDefaultRecipients } from '../../notifications/channels.ts';
 import { recipientWords } from '../../notifications/recipient-words.ts';
@@ -23,7 +23,7 @@ export function Recipients({ form }: { readonly form: FormState }) {
   };
   const mayOptOut = defaults.length > 0 || chosen.includes(NOBODY);
   const choices = [...channels.map(({ to }) => to), ...(mayOptOut ? [NOBODY] : [])];
-  const inherited = defaults.map(hideRecipient).map(recipientWords).join(', ');
+  const inherited = defaults.map(withoutUrlPath).map(recipientWords).join(', ');
   const fallback = defaults.length === 0 ? 'nobody' : `the default recipients: ${inherited}`;
   const empty = textAt(form.draft, 'owner_email') === '' ? fallback : "the team's email";
   return (

@@ -42,7 +42,7 @@ describe('the setting default_recipients', () => {
     create('shop-a');
     for (const path of ['/v1/settings', '/v1/channels', '/v1/jobs/shop-a/recipients']) {
       const { text } = send('GET', path, undefined, shop);
-      expect(text, path).toContain('***');
+      expect(text, path).toContain('hooks.example/***');
       expect(text, path).not.toMatch(/SECRET|PASSWORD/);
     }
   });
