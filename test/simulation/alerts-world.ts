@@ -148,7 +148,7 @@ class World {
     for (const team of teams) {
       const access = { name: team, role: 'operator', jobs: `${team}-`, hash: hashOf(tokenOf(team)) } as const;
       const token = { ...access, expiresAtMs: null, createdAtMs: wallMs(0) };
-      this.#fleet.leader()?.submit(0, { type: 'setToken', token });
+      this.#fleet.leader()?.submit(0, { type: 'changeAccess', change: { type: 'setToken', token } });
     }
   }
 
