@@ -100,7 +100,7 @@ export const notificationCommands = {
     },
   }),
   setDefaultRecipients: command({
-    code: 160,
+    code: 170,
     fields: record({ recipients: listOf(text()) }),
     level: release09Level,
     purpose: 'change',
@@ -112,7 +112,7 @@ export const notificationCommands = {
   }),
   /** `forgotten`: the keys of channels that are no longer stored. */
   recordDeliveries: command({
-    code: 162,
+    code: 172,
     fields: record({ nowMs: amount<WallMs>(), channels: listOf(channelState), forgotten: listOf(text()) }),
     level: release09Level,
     purpose: 'end',
@@ -124,7 +124,7 @@ export const notificationCommands = {
     },
   }),
   dismissUnheard: command({
-    code: 161,
+    code: 171,
     fields: record({}),
     level: release09Level,
     purpose: 'change',

@@ -14,7 +14,7 @@ import { channelState, namedWebhook, notifiedMark, runSummary } from './records.
 export const notificationTables = {
   webhooks: table(54, fields(namedWebhook), inBackups),
   runSummaries: table(73, fields(runSummary), inBackups),
-  channelStates: table(160, fields(channelState), pastActivity),
+  channelStates: table(170, fields(channelState), pastActivity),
 } as const;
 
 export const notificationSingles = {

@@ -74,7 +74,8 @@ function recordAbsence(ledger: Ledger, note: RunNote, nowMs: WallMs): void {
   const isUnneeded = row.givesWay === true && needsOnlyLatest(job);
   const isMissed = note.result === 'missed' && !isUnneeded;
   // The problem of a blocked job is that of its parent, unless its team wouldn't learn of that one.
-  const isBlockedByOthers = row.subject === 'parent' && hasParentOfOtherTeam(ledger, job);
+  const isBlockedByOthers =
+    row.subject === 'parent' && ledger.hasRules(release09Level) && hasParentOfOtherTeam(ledger, job);
   const opensProblem = isMissed && (row.problem !== null || isBlockedByOthers);
   if (!opensProblem && (row.notification === null || note.startedBy?.how === 'ping')) return;
   const trouble = troubleOfMiss(job, note);

@@ -37,5 +37,5 @@ export async function changeDefaultRecipients(
   change: (current: readonly string[]) => readonly string[],
 ): Promise<void> {
   const { body } = await request('GET /v1/settings');
-  await request('PUT /v1/settings', { body: { default_recipients: change(body.default_recipients) } });
+  await request('PUT /v1/settings', { body: { default_recipients: [...change(body.default_recipients)] } });
 }

@@ -2,7 +2,7 @@ import type { ReactNode } from 'react';
 import type { Job } from '../../../../../dist/api-types.d.ts';
 import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
 import { interpreterOf } from '../../../../state/jobs/definition/script-config.ts';
-import { allows } from '../../../api/job-actions.ts';
+import { useAllows } from '../../../api/job-actions.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { type Fact, Facts } from '../../../components/facts.tsx';
 import { RunsOn } from '../../../components/runs-on.tsx';
@@ -45,12 +45,13 @@ export function Definition({ job }: { readonly job: Job }) {
   const others = settings(draft).filter(
     ([path]) => !shownElsewhere.test(path) && !known.some((one) => path === one || path.startsWith(`${one}.`)),
   );
+  const mayRun = useAllows(job.name, 'run');
   const factOf = (field: Field): Fact => [field.label.replace(/, one per line$/, ''), wordsAt(field, draft)];
   const facts: readonly Fact[] = [
     ...main.map(factOf),
     [
       'Run on',
-      allows(job, 'run') && (job.placement === 'parent' ? whereParentRan : <RunsOn key="nodes" tags={job.tags} />),
+      mayRun && (job.placement === 'parent' ? whereParentRan : <RunsOn key="nodes" tags={job.tags} />),
     ],
     ...fields.filter(({ path }) => !shownElsewhere.test(path)).map(factOf),
     ...useGeneralRecipients(job),
