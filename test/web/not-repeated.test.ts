@@ -49,7 +49,7 @@ describe('work that was not done', needsBrowser, () => {
 
     await visit('/ui/jobs', async (page) => {
       await rowOf(page, 'report')
-        .getByRole('button', { name: /^4 runs not repeated/ })
+        .getByRole('button', { name: /^4 runs not done/ })
         .waitFor();
       await rowOf(page, 'report').getByText('Blocked by orders and prices', { exact: true }).waitFor();
       await rowOf(page, 'prices').getByRole('img', { name: 'Last 4 runs: 1 missed, 3 succeeded' }).waitFor();
@@ -60,13 +60,13 @@ describe('work that was not done', needsBrowser, () => {
       await page.getByRole('link', { name: 'report', exact: true }).click();
       await page.getByRole('heading', { level: 1, name: /Blocked by orders and prices/ }).waitFor();
       await page.getByRole('img', { name: 'Last runs: 4 blocked' }).waitFor();
-      await region(page, 'Not repeated').getByRole('button', { name: 'Rerun 4 runs' }).waitFor();
+      await region(page, 'Not done').getByRole('button', { name: 'Rerun 4 runs' }).waitFor();
       expect(await barriersOf(page, 'blocked job')).toEqual([]);
       await takePicture(page, 'unrepeated-job');
 
-      await region(page, 'Not repeated').getByRole('link', { name: /^Why/ }).last().click();
+      await region(page, 'Not done').getByRole('link', { name: /^Why/ }).last().click();
       await page.getByRole('heading', { name: /^Didn't run: orders failed/ }).waitFor();
-      await page.getByText('The job is blocked by its parents. This run was not repeated.').waitFor();
+      await page.getByText('The job is blocked by its parents. The work of this run is not done.').waitFor();
       await page.getByRole('button', { name: 'Rerun', exact: true }).click();
       const dialog = page.getByRole('dialog');
       await dialog.getByRole('list', { name: 'Jobs to start' }).getByText('orders').waitFor();
@@ -79,24 +79,24 @@ describe('work that was not done', needsBrowser, () => {
         .locator('.runs')
         .getByText(/^No server launched it in time/)
         .waitFor({ state: 'attached' });
-      await region(page, 'Not repeated').getByRole('link', { name: /^Why/ }).click();
+      await region(page, 'Not done').getByRole('link', { name: /^Why/ }).click();
       await page.getByRole('heading', { name: /^Missed: no server (?:at|from) \d\d:\d\d/ }).waitFor();
       await page.getByRole('link', { name: 'View problem' }).click();
       await page.getByRole('heading', { level: 1, name: /^No server/ }).waitFor();
 
       await page.goto('/ui/jobs/report/chain');
       await page.getByText('orders failed. report did not run.').waitFor();
-      await page.getByText('In the last 7 days, 9 runs of this chain were not repeated.').waitFor();
+      await page.getByText('In the last 7 days, 9 runs of this chain were not done.').waitFor();
       await takePicture(page, 'unrepeated-chain');
 
       await page.goto('/ui/runs?range=day');
-      await region(page, 'Summary').getByText('9runs not repeated').waitFor();
-      await region(page, 'Not repeated').getByText('9 runs of 3 jobs').waitFor();
+      await region(page, 'Summary').getByText('9runs not done').waitFor();
+      await region(page, 'Not done').getByText('9 runs of 3 jobs').waitFor();
       await takePicture(page, 'unrepeated-runs');
 
       await page.goto('/ui/problems');
       await page.getByRole('link', { name: 'error: the shop is down', exact: true }).click();
-      await region(page, 'Status').getByText('4 runs were not repeated.').waitFor();
+      await region(page, 'Status').getByText('4 runs were not done.').waitFor();
       await takePicture(page, 'unrepeated-problem');
       rmSync(broken);
       await region(page, 'Status')
@@ -113,7 +113,7 @@ describe('work that was not done', needsBrowser, () => {
       await waitUntil(() => linesOf(reports).length >= 4, { what: 'four reports' });
       for (const job of ['orders', 'prices', 'report']) await rowOf(page, job).getByTitle('Succeeded').waitFor();
       await page
-        .getByRole('button', { name: /not repeated/i })
+        .getByRole('button', { name: /not done/i })
         .first()
         .waitFor({ state: 'detached' });
       await page.goto('/ui/problems');
@@ -138,10 +138,10 @@ describe('work that was not done', needsBrowser, () => {
     for (const name of names) await run(name, '9');
     await visit('/ui/problems', async (page) => {
       const resolved = region(page, 'Recently resolved').getByRole('listitem').filter({ hasText: 'the bank is down' });
-      await resolved.getByText(/5 runs not repeated$/).waitFor();
+      await resolved.getByText(/5 runs not done$/).waitFor();
       await resolved.getByRole('link').click();
       await page.getByRole('heading', { name: /^Resolved after/ }).waitFor();
-      await region(page, 'Not repeated').getByText('order=3').waitFor();
+      await region(page, 'Not done').getByText('order=3').waitFor();
       expect(await page.getByRole('main').locator('.succeeded').count()).toBe(0);
       await takePicture(page, 'unrepeated-resolved');
       const dialog = page.getByRole('dialog');
@@ -149,7 +149,7 @@ describe('work that was not done', needsBrowser, () => {
       await dialog.getByText('All 5 runs').waitFor();
       await dialog.getByText('Latest run of each job').click();
       await page.getByRole('dialog', { name: 'Start 2 runs?' }).getByRole('button', { name: 'Start' }).click();
-      await region(page, 'Status').getByText('3 runs were not repeated.').waitFor();
+      await region(page, 'Status').getByText('3 runs were not done.').waitFor();
       expect(linesOf(done).toSorted()).toEqual(['3', '5', '9', '9']);
 
       await page.goto('/ui/runs?range=day');
@@ -170,12 +170,12 @@ describe('work that was not done', needsBrowser, () => {
       await dialog.getByRole('checkbox', { name: 'refund' }).uncheck();
       await page.getByRole('dialog', { name: 'Start 2 runs?' }).getByRole('button', { name: 'Start' }).click();
       await rowOf(page, 'pay')
-        .getByRole('button', { name: /not repeated/ })
+        .getByRole('button', { name: /not done/ })
         .waitFor({ state: 'detached' });
       expect(linesOf(done).toSorted()).toEqual(['1', '2', '3', '5', '9', '9']);
 
       await rowOf(page, 'refund')
-        .getByRole('button', { name: /^1 run not repeated/ })
+        .getByRole('button', { name: /^1 run not done/ })
         .click();
       await page
         .getByRole('dialog', { name: 'Start 1 run?' })

@@ -34,7 +34,7 @@ describe('the Runs page', needsBrowser, () => {
     await waitUntil(isShown, { what: `the list shows ${texts.join(', ')}`, seen: () => seen.join('\n') });
   };
 
-  it('summarizes last night, with the jobs that still fail and the runs that were not repeated', async () => {
+  it('summarizes last night, with the jobs that still fail and the runs that were not done', async () => {
     await visit(night, async (page) => {
       // Statistics of earlier days can't be restored.
       await page.route('**/v1/runs/summary?*', async (route) => {
@@ -46,11 +46,11 @@ describe('the Runs page', needsBrowser, () => {
       await verdict.getByText('of 112 runs succeeded, usually 99.97 %. 2 did not start').waitFor();
       await verdict.getByText('22 in the last 7 days').waitFor();
       expect(await textOf(verdict)).toBe(
-        '6 jobs still failing, 8 including other times 19 runs not repeated, 22 in the last 7 days 3 jobs failed, and work again 83.03 % of 112 runs succeeded, usually 99.97 %. 2 did not start View problems',
+        '6 jobs still failing, 8 including other times 19 runs not done, 22 in the last 7 days 3 jobs failed, and work again 83.03 % of 112 runs succeeded, usually 99.97 %. 2 did not start View problems',
       );
       await verdict.getByRole('link', { name: /did not start/ }).click();
       await shows(rows(page), [/Missed/, /Missed/]);
-      await region(page, 'Not repeated').getByRole('button', { name: 'Rerun 22 runs' }).waitFor();
+      await region(page, 'Not done').getByRole('button', { name: 'Rerun 22 runs' }).waitFor();
       await verdict.getByRole('link', { name: 'View problems' }).click();
       await page.getByRole('button', { name: 'Rerun 4 jobs' }).waitFor();
     });
@@ -229,7 +229,7 @@ describe('the Runs page', needsBrowser, () => {
       await shows(rows(page), [/Missed\s+(?:loyalty|sales-report)/, /Missed/]);
       // Three jobs have succeeded since, but nobody has repeated their failed runs.
       await choose(page, 'Missed', 'Failed');
-      await list.getByText('17 that failed, and were not repeated').waitFor();
+      await list.getByText('17 that failed, and are not done').waitFor();
     });
   });
 

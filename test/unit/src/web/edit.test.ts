@@ -340,7 +340,8 @@ describe('validation of the job form by the server', () => {
 
   const shownFields = ['shell', 'container', 'kubernetes', 'http'].flatMap((executor) =>
     [...sectionsFor({ executor }).flatMap(({ fields }) => fields), ...(mainFieldsOf({ executor }) ?? [])].map(
-      ({ path, kind }) => [executor, path, kind === 'flag' && !path.startsWith('executor_config.')] as const,
+      ({ path, kind }) =>
+        [executor, path, (kind === 'flag' && !path.startsWith('executor_config.')) || path === 'latest_only'] as const,
     ),
   );
 
@@ -361,6 +362,7 @@ describe('validation of the job form by the server', () => {
       ...{ concurrency: 'forbid', max_executions: 1, catchup: { policy: 'skip' }, retries: 1, retry: { backoff: 2 } },
       ...{ run_timeout: '1h', on_lost: 'rerun', pause_after_failures: 1, ephemeral: true, params: [{ name: 'a' }] },
       ...{ env_secrets: { A: 'a' }, processors: { log: {} }, trigger: { from: 'url' }, queue_limit: 2 },
+      latest_only: true,
     };
     const check = (job: object) => api.send('POST', '/v1/jobs?check', { body: JSON.stringify(job) });
     expect(check(heartbeat).status, textOf(check(heartbeat))).toBeLessThan(300);
@@ -368,7 +370,8 @@ describe('validation of the job form by the server', () => {
     expect(Object.keys(values).sort()).toEqual(startKeys.toSorted());
     for (const [key, value] of Object.entries(values)) {
       expect(offered).not.toContain(key);
-      if (key !== 'queue_limit') expect(check({ ...heartbeat, [key]: value }).status, key).toBeGreaterThanOrEqual(400);
+      if (key !== 'queue_limit' && key !== 'latest_only')
+        expect(check({ ...heartbeat, [key]: value }).status, key).toBeGreaterThanOrEqual(400);
     }
   });
 

@@ -442,7 +442,7 @@ jobs:
 
   it('applies, compares and prunes shared settings', async () => {
     expect(await apply(everything)).toMatchObject({
-      error: '',
+      error: 'Note: job a: calendars has no effect on manual runs\n',
       out: '+ variable version\n+ pool db\n+ calendar off\n+ webhook chat\n+ summary morning\n+ a\n6 to create, 0 to change, 0 to delete, 0 unchanged\nApplied\n',
     });
     expect((await apply('{format: carillon/v1, vars: {version: 2}, summaries: {}}', '--prune')).out).toBe(

@@ -62,7 +62,7 @@ describe('carillon jobs list', () => {
     const [, , , lastRun, status, , errors, why] = rows.find(([name]) => name === 'breaks') ?? [];
     expect([lastRun, status, errors, why]).toEqual([
       expect.stringMatching(/^2026-/),
-      'failed, 1 not repeated',
+      'failed, 1 not done',
       '1',
       expect.any(String),
     ]);

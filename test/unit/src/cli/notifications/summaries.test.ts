@@ -29,6 +29,6 @@ it('carillon summaries send prints the message as it is sent', async () => {
   api.harness.runToEnd();
   await summaries('set', 'night', '--at', '07:30', '--to', 'ops@example.com');
   expect(await summaries('send', 'night')).toMatch(
-    /^Carillon: 1 open problem, 1 job failed, 1 run not repeated\nRuns from .*\n\nOpen problems:\n- Exit code 1 \(breaks; since .*\)\n\nFailed:\n- breaks \(due at .*\): Exit code 1\n\nNot repeated:\n- breaks \(due at .*\)\n$/,
+    /^Carillon: 1 open problem, 1 job failed, 1 run not done\nRuns from .*\n\nOpen problems:\n- Exit code 1 \(breaks; since .*\)\n\nFailed:\n- breaks \(due at .*\): Exit code 1\n\nNot done:\n- breaks \(due at .*\)\n$/,
   );
 });

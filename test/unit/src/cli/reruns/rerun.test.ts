@@ -14,7 +14,7 @@ it('jobs rerun lists failed runs, repeats them with --run, shows the progress, a
   const rerun = (...more: string[]) => api.cli(['jobs', 'rerun', ...more]);
   const params = [{ name: 'day', default: 'today' }];
   api.create({ name: 'load', schedule: '@every 1h', owner: 'billing', executor_config: { command: 'false' }, params });
-  expect((await rerun()).error).toBe('There are no reruns. To plan one, use --not-repeated or --from\n');
+  expect((await rerun()).error).toBe('There are no reruns. To plan one, use --not-done or --from\n');
   for (const minutes of [1, 2]) {
     harness.state.launch('load', minutes * 60_000);
     harness.runToEnd();

@@ -27,7 +27,7 @@ it('carillon chain shows the chain of the latest run of a job, or of a run with 
   expect(error).toBe('');
   expect(out).toMatch(/^load failed\. report did not run\.\n\nJOB +STATE +STARTED +TOOK +TIME +AFTER +WHY\n/);
   expect(out).toMatch(
-    /\nreport +not started +- +- +·+ +load +load failed\n\nNOT REPEATED.*\nload .* failed .*\nreport .* blocked .*\nTo repeat these 2 runs: /,
+    /\nreport +not started +- +- +·+ +load +load failed\n\nNOT DONE.*\nload .* failed .*\nreport .* blocked .*\nTo repeat these 2 runs: /,
   );
   const { runs } = JSON.parse((await api.cli(['chain', 'load', '--json'])).out);
   expect((await api.cli(['chain', runs[1].run])).out).toBe(out);

@@ -38,7 +38,7 @@ describe('after more jobs have failed for the same reason than a list shows', ()
   it('a rerun has a short plan, shows its progress with an estimate, and its runs are left out by reason', async () => {
     const { state } = api.harness;
     const rerun = (...more: string[]) => api.cli(['jobs', 'rerun', ...more]);
-    expect(linesOf((await rerun('--not-repeated', '--run', '--at-once', '10')).out)).toEqual([
+    expect(linesOf((await rerun('--not-done', '--run', '--at-once', '10')).out)).toEqual([
       expect.stringMatching(/^OUTCOME/),
       expect.stringMatching(/^failed +520 .* customer-000, customer-001, customer-002 and 517 more$/),
     ]);
@@ -51,7 +51,7 @@ describe('after more jobs have failed for the same reason than a list shows', ()
     expect((await api.cli(['status'])).out).toContain(
       'Rerun 1 is in progress: 10 of 520 runs have ended, about 17 min',
     );
-    expect(linesOf((await rerun('--not-repeated')).out)).toEqual([
+    expect(linesOf((await rerun('--not-done')).out)).toEqual([
       expect.stringMatching(/^LEFT OUT/),
       expect.stringMatching(/ and 497 more +500 .* is part of rerun 1$/),
       expect.stringMatching(/ and 7 more +10 .* is running now$/),

@@ -42,7 +42,7 @@ it('carillon runs distinguishes blocked runs from missed ones', async () => {
 });
 
 it('carillon runs counts failed, missed and blocked runs as recovered after a rerun', async () => {
-  expect((await api.cli(['jobs', 'rerun', '--not-repeated', '--run'])).exitCode).toBe(0);
+  expect((await api.cli(['jobs', 'rerun', '--not-done', '--run'])).exitCode).toBe(0);
   const { state } = api.harness;
   for (const job of ['orders', 'report', 'orders', 'report']) {
     state.nowMs = wallMs(state.nowMs + 1_000);
@@ -59,12 +59,12 @@ it('carillon runs counts failed, missed and blocked runs as recovered after a re
 });
 
 it('the list of runs that were not repeated, the plan and the progress of a rerun show the dates of parameters', async () => {
-  for (const line of ['runs', 'status orders', 'jobs rerun --not-repeated']) {
+  for (const line of ['runs', 'status orders', 'jobs rerun --not-done']) {
     const { out } = await api.cli(line.split(' '));
     expect(out, line).toContain('day=2026-11-20');
     expect(out, line).not.toContain('${');
   }
-  await api.cli(['jobs', 'rerun', '--not-repeated', '--run']);
+  await api.cli(['jobs', 'rerun', '--not-done', '--run']);
   const { steps } = JSON.parse(textOf(api.harness.send('GET', '/v1/reruns/1')));
   expect(steps[0].params).toEqual({ day: '2026-11-20' });
 });

@@ -67,6 +67,7 @@ describe('carillon jobs import', () => {
       {
         ...common,
         name: 'belfry-100-done-mail',
+        latest_only: true,
         owner: 'ops',
         notify: { on: ['output', 'not_run'], to: ['mail:ops@example.com'] },
         metadata: { crontab: 'belfry:ann', crontab_line: line },
@@ -82,6 +83,7 @@ describe('carillon jobs import', () => {
       {
         ...common,
         name: 'belfry-echo',
+        latest_only: true,
         owner: 'ann',
         metadata: { crontab: 'belfry:ann', crontab_line: line },
         executor_config: {
