@@ -1,3 +1,7 @@
+import { isFailedResult } from '../run-results.ts';
+import { sourceOf } from '../purposes.ts';
+import type { UnrepeatedRun } from '../unrepeated/records.ts';
+import { unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 import { jobName, stampOfText, type WallMs, wallMs, wallMsOf, wallMsOfInstant, wallNs } from '../../../common/units.ts';
 import { hasDueTimes } from '../../../schedule/kinds.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
@@ -38,9 +42,12 @@ export function dueFatesOf({ state, rules }: FateReads, job: JobRecord, { fromMs
   const ranges = new StoredOutcomes(state, job.name, rules, fromMs).between(fromMs, toMs).filter(isOfDueTimes);
   const open = job.openRuns === 0 ? [] : state.openRuns(job.name).filter(({ cause }) => cause === 'schedule');
   const awaitedPings = job.heartbeat === null ? [] : (state.get('pings', job.name)?.waiting ?? []);
+  // A failed repetition takes the place of a due time's result in the history.
+  const listed = job.unrepeated === null ? [] : unrepeatedRuns(state, job.name).filter(isFailedDueTime);
   const unfinished = [
     ...open.map(({ scheduledAtMs }) => scheduledAtMs),
     ...awaitedPings.map(({ dueMs }) => dueMs),
+    ...listed.map(({ purpose }) => purpose.forMs),
     ...unlaunchedTime({ state, rules }, job, fromMs),
   ];
   const pending = unfinished.filter((atMs) => fromMs <= atMs && atMs < toMs).map(single);
@@ -49,6 +56,9 @@ export function dueFatesOf({ state, rules }: FateReads, job: JobRecord, { fromMs
     excused: ranges.filter(({ reason }) => isExcuse(reason)),
   };
 }
+
+const isFailedDueTime = ({ purpose, state }: UnrepeatedRun): boolean =>
+  sourceOf(purpose) === 'due_time' && isFailedResult(state === 'blocked' ? null : state);
 
 const isOfDueTimes = ({ runStamp, isTrial, isRequest, reason }: OutcomeRange): boolean =>
   (runStamp ?? isTrial ?? isRequest ?? reason?.request) === undefined;

@@ -184,6 +184,17 @@ describe('deadlines', () => {
     state.apply({ type: 'setDisabled', nowMs: state.nowMs, name: jobName(name), disabled, next: null });
   };
 
+  it('a failed run on the failed nodes does not hide that the deadline is missed', () => {
+    state.setJob('backup', { schedule: '@hourly', timezone: 'UTC', notify: doneBy7 });
+    run('backup', 5, 'success');
+    state.nowMs = atHour(6);
+    state.launch('backup', 0, ['a', 'b']);
+    finish('backup', 'failed', 6.1);
+    state.run('backup', ['a', 'b'], undefined, undefined, { first: state.job('backup').latestRun, succeeded: [] });
+    finish('backup', 'failed', 6.2);
+    expect(eventsAt(7.1)).toEqual(['deadline']);
+  });
+
   it('a missed deadline is not reported again when the job is disabled and enabled', () => {
     state.setJob('backup', { ...nightly, notify: doneBy7 });
     run('backup', 2, 'failed');
