@@ -1,3 +1,4 @@
+import { awaitsAll } from './after.ts';
 import { jobName, type NodeName } from '../../../common/units.ts';
 import { noNode } from '../../inbound/records.ts';
 import { currentName } from '../../jobs/former-names.ts';
@@ -37,13 +38,14 @@ function findParentRun(
   child: JobRecord,
   { startedBy, purpose }: Pick<Run, 'startedBy' | 'purpose'>,
 ): Run | undefined {
-  // The results are in the order of the parents. With `when: any`, there is only the one that has started the run.
-  const [trigger] = startedBy?.parents ?? [];
+  const [firstParent = ''] = parentsOf(child);
+  const results = startedBy?.parents ?? [];
+  // With `when: any`, there is only the result that has started the run. The rerun of a blocked job can lack some.
+  const trigger = awaitsAll(child) ? results.find(({ job }) => currentName(reads, job) === firstParent) : results[0];
   if (trigger !== undefined) {
     const job = currentName(reads, trigger.job);
     return reads.get('runs', keyOfRun(job, trigger.runStamp));
   }
-  const [firstParent = ''] = parentsOf(child);
   const parent = reads.job(jobName(firstParent));
   if (parent === undefined) return undefined;
   const isBackfill = purpose !== undefined && isBelated(purpose);
