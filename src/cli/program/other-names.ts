@@ -41,7 +41,7 @@ const guesses: Readonly<Record<string, readonly string[]>> = {
   runs: ['report', 'summary', 'night'],
   'problems list': ['failed', 'failures', 'errors', 'incidents'],
   'alerts list': ['alert', 'notify', 'notifications', 'channels'],
-  'jobs list': ['ls', 'list', 'job', 'tasks', 'task', 'cronjobs', 'dags', 'timers', 'list-timers', 'list-jobs'],
+  'jobs list': ['job', 'tasks', 'task', 'cronjobs', 'dags', 'timers', 'list-timers', 'list-jobs'],
   'jobs get JOB': ['get', 'show', 'describe', 'inspect', 'cat'],
   'apply -f FILE': ['create', 'add', 'new', 'edit', 'update', 'replace', 'deploy', 'install', 'load', 'schedule'],
   'apply -f FILE --dry-run': ['validate', 'lint', 'check', 'plan', 'test', 'verify'],
@@ -51,7 +51,7 @@ const guesses: Readonly<Record<string, readonly string[]>> = {
   'pause JOB --until TIME': ['suspend', 'hold', 'freeze', 'mute', 'silence'],
   'resume JOB': ['unpause', 'unsuspend', 'continue', 'release', 'unfreeze'],
   'jobs import --machine': ['crontab', 'cron', 'migrate', 'convert'],
-  members: ['nodes', 'node', 'agents', 'workers', 'cluster', 'hosts'],
+  members: ['node', 'agents', 'workers', 'cluster'],
   'raft list-peers': ['leader', 'peers', 'servers'],
   'agent --server': ['server', 'serve', 'daemon', 'standalone', 'up', 'standalone-server'],
   'cordon NODE': ['maintenance'],
@@ -64,6 +64,20 @@ const guesses: Readonly<Record<string, readonly string[]>> = {
 const byGuess: ReadonlyMap<string, string> = new Map(
   Object.entries(guesses).flatMap(([command, words]) => words.map((word) => [word, command])),
 );
+
+/** Words whose meaning is certain, and that only read. They run their command instead of naming it. */
+const synonyms: Readonly<Record<string, readonly string[]>> = {
+  ls: ['jobs', 'list'],
+  list: ['jobs', 'list'],
+  nodes: ['members'],
+  hosts: ['members'],
+  export: ['jobs', 'export'],
+};
+
+export function withSynonym(args: readonly string[]): readonly string[] {
+  const [first = '', ...rest] = args;
+  return Object.hasOwn(synonyms, first) ? [...(synonyms[first] ?? []), ...rest] : args;
+}
 
 /** The command that a command line selects, and the first word that isn't one of its subcommands. */
 export function findCommand(program: Command, args: readonly string[]): readonly [Command, string | undefined] {

@@ -7,7 +7,7 @@ import { type Command, CommanderError } from 'commander';
 import { type ConfigHost, systemConfigHost } from '../../config/host.ts';
 import { ConfigError } from '../../config/values.ts';
 import { bindBooleans } from './agent.ts';
-import { adviseCommand, findCommand } from './other-names.ts';
+import { adviseCommand, findCommand, withSynonym } from './other-names.ts';
 import { buildProgram } from './program.ts';
 import {
   type CliClock,
@@ -182,7 +182,7 @@ async function runOn(output: CliOutput, options: CliOptions): Promise<number> {
       return agentExitCode;
     },
   });
-  const args = options.args ?? process.argv.slice(2);
+  const args = withSynonym(options.args ?? process.argv.slice(2));
   const advice = adviseCommand(program, args);
   if (advice !== null) {
     output.error(`Error: there is no such command. Use '${advice}'\n`);

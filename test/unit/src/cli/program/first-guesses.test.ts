@@ -58,6 +58,9 @@ describe('commands', () => {
     'tokens ls',
     'why backup',
     'members',
+    'ls',
+    'nodes',
+    'export jobs',
   ])('carillon %s works', async (line) => {
     const { exitCode, error } = await type(line);
     expect([exitCode, error.replace(/^(?!Error).*\n/gm, '')]).toEqual([0, '']);
@@ -79,8 +82,6 @@ describe('commands', () => {
     ['info', 'carillon status'],
     ['report', 'carillon runs'],
     ['failed', 'carillon problems list'],
-    ['ls', 'carillon jobs list'],
-    ['list', 'carillon jobs list'],
     ['list-timers', 'carillon jobs list'],
     ['get jobs', 'carillon jobs get JOB'],
     ['show backup', 'carillon jobs get JOB'],
@@ -96,7 +97,6 @@ describe('commands', () => {
     ['suspend backup', 'carillon pause JOB --until TIME'],
     ['unpause backup', 'carillon resume JOB'],
     ['crontab -l', 'carillon jobs import --machine'],
-    ['nodes', 'carillon members'],
     ['cluster', 'carillon members'],
     ['leader', 'carillon raft list-peers'],
     ['server', 'carillon agent --server'],
@@ -107,7 +107,6 @@ describe('commands', () => {
     ['next backup', 'carillon jobs next'],
     ['history backup', 'carillon jobs history'],
     ['rerun', 'carillon jobs rerun'],
-    ['export jobs', 'carillon jobs export'],
     ['jobs logs backup', 'carillon logs'],
     ['jobs pause backup', 'carillon pause'],
     ['jobs status backup', 'carillon status'],
