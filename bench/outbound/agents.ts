@@ -1,4 +1,4 @@
-import { fork } from 'node:child_process';
+import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { Scope } from '../frame/scope.ts';
 import type { AgentEvent, AgentsOrder } from './protocol.ts';
@@ -14,18 +14,31 @@ export class Agents {
   /** The latest connection of each agent. */
   readonly connections = new Map<string, EventOf<'connected'>>();
   readonly attachments: EventOf<'attached'>[] = [];
+  /** Number of agents that are left after `killLastTenth`. */
+  readonly stayingCount: number;
+  readonly #lastTenth: ChildProcess;
   readonly #starts = new Map<string, EventOf<'started'>[]>();
 
   constructor(scope: Scope, { agents, urls }: AgentsOrder) {
     this.names = agents.map(({ name }) => name);
-    for (let number = 0; number < processes; number += 1) {
+    const stayingCount = agents.length - Math.floor(agents.length / 10);
+    const start = (own: AgentsOrder['agents']): ChildProcess => {
       const child = fork(program, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
       scope.ownProcess(child);
       child.on('message', (events: readonly AgentEvent[]) => {
         for (const event of events) this.#note(event);
       });
-      child.send({ agents: agents.filter((_, at) => at % processes === number), urls } satisfies AgentsOrder);
-    }
+      child.send({ agents: own, urls } satisfies AgentsOrder);
+      return child;
+    };
+    for (let number = 0; number < processes; number += 1)
+      start(agents.slice(0, stayingCount).filter((_, at) => at % processes === number));
+    this.#lastTenth = start(agents.slice(stayingCount));
+    this.stayingCount = stayingCount;
+  }
+
+  killLastTenth(): void {
+    this.#lastTenth.kill('SIGKILL');
   }
 
   startsOf(job: string): readonly EventOf<'started'>[] {

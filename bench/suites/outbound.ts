@@ -1,5 +1,8 @@
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
@@ -39,6 +42,7 @@ export const outboundSuite: Suite = {
       withAgents('idle', () => idle(cluster, real, effort)),
       withAgents('a job on all of them', (agents) => jobOnAll(cluster, agents)),
       withAgents('the leader is killed', (agents) => failover(cluster, agents, effort)),
+      withAgents('a tenth of them is away', (agents) => someAway(cluster, agents, effort)),
     ];
   },
 };
@@ -177,6 +181,45 @@ async function jobOnAll(cluster: Cluster, agents: Agents): Promise<readonly Read
   }
   const listedMs = await durationOf(() => call(leader, '/v1/executions?job=second&_end=10000'));
   return [...readings, reading('list its executions', 'ms', listedMs)];
+}
+
+/** Compares a scheduled job on all agents with the same job while some are away, and counts its messages. */
+async function someAway(cluster: Cluster, agents: Agents, effort: Effort): Promise<readonly Reading[]> {
+  const leader = await cluster.leader();
+  let messages = 0;
+  const receiver = createServer((_, response) => {
+    messages += 1;
+    response.end();
+  });
+  await once(receiver.listen(0, '127.0.0.1').unref(), 'listening');
+  const to = `webhook:http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`;
+  const lastStartMs = async (name: string, starts: number): Promise<number> => {
+    const dueMs = Math.ceil(Date.now() / secondMs + 3) * secondMs;
+    const job = { name, schedule: `@at ${new Date(dueMs).toISOString()}`, tags: { fleet: 'yes' }, executor: 'shell' };
+    const settings = { catchup: { policy: 'once', window: '10s' }, notify: { on: ['failure', 'missed'], to: [to] } };
+    await call(leader, '/v1/jobs', { ...job, ...settings, executor_config: { command: '0' } });
+    await until('all have succeeded', async () => (await countsOf(leader, name)).success_count === starts);
+    return Math.max(...agents.startsOf(name).map(({ atMs }) => atMs)) - dueMs;
+  };
+  const allPresentMs = await lastStartMs('all-present', agents.names.length);
+  agents.killLastTenth();
+  const awayCount = agents.names.length - agents.stayingCount;
+  await until('the agents are down', async () => {
+    const members = await call<{ statusText: string; Tags: { fleet?: string } }[]>(leader, '/v1/members');
+    return members.filter(({ statusText, Tags }) => statusText === 'failed' && Tags.fleet).length === awayCount;
+  });
+  const someAwayMs = await lastStartMs('some-away', agents.stayingCount);
+  const listed = () => call<{ runs: { nodes?: string[] }[] }>(leader, '/v1/not-repeated-runs?job=some-away');
+  await until('the missing parts are listed', async () => (await listed()).runs[0]?.nodes?.length === awayCount);
+  await pause(effort.amount(30, 2) * secondMs);
+  receiver.close();
+  return [
+    {
+      ...reading('from the due time to the last start', 'ms', someAwayMs),
+      baseline: { contender: 'all agents present', value: allPresentMs },
+    },
+    reading('messages about the job', 'count', messages, 3),
+  ];
 }
 
 /**
