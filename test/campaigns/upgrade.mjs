@@ -30,7 +30,11 @@ for (const commit of from.split(',')) {
   run(release, 'git', 'checkout', '--quiet', '--detach', commit);
   run(release, 'npm', 'run', 'build');
   const program = join(release, 'dist/bundle/actors/main.js');
-  const tests = ['test/simulation/previous-release.test.ts', 'test/cluster/upgrade.test.ts'];
+  const tests = [
+    'test/simulation/previous-release.test.ts',
+    'test/cluster/upgrade.test.ts',
+    'test/cluster/absent-hosts.test.ts',
+  ];
   const status = await runTestsOnce(tests, { UPGRADE_FROM: program });
   if (status !== 0) process.exit(status);
 }

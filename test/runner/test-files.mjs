@@ -75,6 +75,7 @@ export const runAlone = filesIn('test/cluster', ['heavy', 'overload']);
 export const notInSample = [
   ...guarantees,
   ...filesIn('test/cluster', [
+    'absent-hosts',
     'ansible-role',
     'bench-smoke',
     'brokers',

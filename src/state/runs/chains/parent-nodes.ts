@@ -1,4 +1,3 @@
-import { awaitsAll } from './after.ts';
 import { jobName, type NodeName } from '../../../common/units.ts';
 import { noNode } from '../../inbound/records.ts';
 import { currentName } from '../../jobs/former-names.ts';
@@ -10,7 +9,7 @@ import { because, type Reason } from '../reasons.ts';
 import { keyOfRun, type Run, startedRuns, type WorkRef } from '../records.ts';
 import { attemptsOf } from '../run-ledger.ts';
 import { hasSucceeded, isRunResult, lastAttempts } from '../run-results.ts';
-import { parentsOf } from './after.ts';
+import { awaitsAll, parentsOf } from './after.ts';
 
 /* `placement: parent`: a child runs where its parent has left its files. Retention keeps the runs that a child needs. */
 

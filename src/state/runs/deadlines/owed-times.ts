@@ -1,7 +1,3 @@
-import { isFailedResult } from '../run-results.ts';
-import { sourceOf } from '../purposes.ts';
-import type { UnrepeatedRun } from '../unrepeated/records.ts';
-import { unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 import { jobName, stampOfText, type WallMs, wallMs, wallMsOf, wallMsOfInstant, wallNs } from '../../../common/units.ts';
 import { hasDueTimes } from '../../../schedule/kinds.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
@@ -12,9 +8,13 @@ import { parentsOf } from '../chains/after.ts';
 import type { OutcomeRange } from '../history/history-records.ts';
 import { keyOfRunsSince, type OutcomeReads, StoredOutcomes } from '../history/stored-outcomes.ts';
 import { findPeriodReason } from '../launch-rules.ts';
+import { sourceOf } from '../purposes.ts';
 import { isExcuse } from '../reason-rows.ts';
 import { type Run, type RunNote, startedRuns } from '../records.ts';
 import type { Period } from '../report/due-times.ts';
+import { isFailedResult } from '../run-results.ts';
+import type { UnrepeatedRun } from '../unrepeated/records.ts';
+import { unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 
 /*
  * What the recorded fates of a job say about its due times. Only the next due time is computed, so an edit of the schedule
