@@ -166,7 +166,7 @@ export class Followers {
         : null;
     });
     const ends = latest.filter((end) => end !== null);
-    if (!isSameCycle(reader, job, parents)) return;
+    if (!isSameCycle(reader, job, parents) || hasSkippedCycle(parents)) return;
     const isComplete = job.after?.when === 'any' ? ends.length > 0 : ends.length === parents.length;
     if (isComplete && Math.max(...ends) - Math.min(...ends) < waitsMs)
       expect.fail(`${job.name} has not run after ${parents.map((parent) => parent.job.name).join(' and ')}`);
@@ -203,6 +203,16 @@ function isSameCycle(reader: StateReader, { name }: JobRecord, parents: readonly
     return (latest?.scheduledAtMs ?? 0) - dueMs;
   });
   return new Set(shifts).size <= 1;
+}
+
+/**
+ * Whether a parent has skipped or missed a due time between its latest run and that of another parent. Its result then
+ * belongs to an earlier cycle.
+ */
+function hasSkippedCycle(parents: readonly JobHistory[]): boolean {
+  const latestMs = ({ executions }: JobHistory): number => executions.at(-1)?.scheduledAtMs ?? 0;
+  const lastMs = Math.max(...parents.map(latestMs));
+  return parents.some((parent) => parent.notes.some(({ fromMs }) => fromMs > latestMs(parent) && fromMs <= lastMs));
 }
 
 /** Returns the latest note about a skipped run with any reason or with one of these. */
