@@ -27,9 +27,12 @@ import { decodeEntry, encodeEntry } from '../../state/machine/log-entries.ts';
 import { RecordReader } from '../../state/machine/record-reader.ts';
 import { StateReader } from '../../state/machine/state-reader.ts';
 import { stateWrites } from '../../state/machine/state-writes.ts';
+import { explainEnding } from '../../state/outputs/explain-ending.ts';
 import { problemsOfJob } from '../../state/problems/problem-reads.ts';
 import { planUnrepeated } from '../../state/reruns/plan.ts';
 import { rerunCauses } from '../../state/reruns/records.ts';
+import type { FinishItem } from '../../state/runs/command-fields.ts';
+import { plainEnding } from '../../state/runs/endings.ts';
 import { reasonText } from '../../state/runs/explanations/reason-texts.ts';
 import { because } from '../../state/runs/reasons.ts';
 import { unrepeatedRuns } from '../../state/runs/unrepeated/unrepeated-reads.ts';
@@ -53,7 +56,26 @@ interface Options {
 
 type Start = Extract<Change, { type: 'executionOpened' }>['start'];
 
+type Result = Pick<FinishItem, 'outcome' | 'output' | 'ending'>;
+
 const retryAfterMs = 10_000;
+
+const encodeLines = (lines: readonly string[]): Uint8Array => new TextEncoder().encode([...lines, ''].join('\n'));
+
+/** Returns what the node reports when the command has ended. */
+function resultOf(job: string, { lines, fails }: Behaviour): Result {
+  if (!fails) return { outcome: 'success', output: encodeLines(lines) };
+  const error = 'exit status 1';
+  const ending = explainEnding({ code: 'exit', value: '1' }, { job, error, output: encodeLines(lines) });
+  return { outcome: 'failed', output: encodeLines([error, ...lines]), ending };
+}
+
+function lossByRestart(): Result {
+  const value = 'it may have been running when its machine was restarted';
+  const error = `execution lost: ${value}`;
+  const ending = plainEnding({ code: 'lost', value }, error);
+  return { outcome: 'lost', output: new TextEncoder().encode(error), ending };
+}
 
 /**
  * A single server in virtual time. It applies the commands that its scheduler, its dispatcher and its users would
@@ -154,8 +176,7 @@ export class VirtualServer {
   restart(): void {
     const missed = this.#missed ?? [];
     this.#missed = null;
-    for (const start of [...this.#running.keys()])
-      this.#finish(start, 'lost', 'execution lost: it may have been running when its machine was restarted');
+    for (const start of [...this.#running.keys()]) this.#finish(start, lossByRestart());
     const reason = reasonText(because('not_in_time', 'all', '60s', 100));
     const items = [...missed].map(([name, times]) => ({
       ...this.#scheduleOf(name),
@@ -211,19 +232,17 @@ export class VirtualServer {
   }
 
   #begin(start: Start): void {
-    const { durationMs, lines, fails } = this.#options.behave(start.job, this.#nowMs);
-    const output = [...(fails ? ['exit status 1'] : []), ...lines, ''].join('\n');
+    const behaviour = this.#options.behave(start.job, this.#nowMs);
     this.#running.set(start, this.#nowMs);
-    this.at(Math.min(this.#options.untilMs, this.#nowMs + Math.round(durationMs)), () => {
-      if (this.#missed === null && this.#running.has(start)) this.#finish(start, fails ? 'failed' : 'success', output);
+    this.at(Math.min(this.#options.untilMs, this.#nowMs + Math.round(behaviour.durationMs)), () => {
+      if (this.#missed === null && this.#running.has(start)) this.#finish(start, resultOf(start.job, behaviour));
     });
   }
 
-  #finish(start: Start, outcome: 'success' | 'failed' | 'lost', output: string): void {
+  #finish(start: Start, result: Result): void {
     const { job, stamp, node } = start;
     const [startedAtNs, nowNs] = [wallNsOf(this.#running.get(start) ?? this.#nowMs), wallNsOf(this.#nowMs)];
     this.#running.delete(start);
-    const result = { outcome, output: new TextEncoder().encode(output), droppedBytes: 0 };
     const item = {
       job,
       stamp,
@@ -231,6 +250,7 @@ export class VirtualServer {
       startedAtNs,
       finishedAtNs: nowNs,
       retryAtMs: wallMs(this.#nowMs + retryAfterMs),
+      droppedBytes: 0,
       ...result,
     };
     this.#apply({ type: 'finish', nowNs, items: [item] });

@@ -18,6 +18,7 @@ import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import type { ExecutionRecord, PlannedRunRef, Target, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { missedReason } from '../../../src/state/schedules/catchup.ts';
+import { withEnding } from '../../support/state/endings.ts';
 import { submitted } from '../../support/state/state-harness.ts';
 import { type Entries, Replica } from './replica.ts';
 
@@ -193,7 +194,7 @@ class RandomCommands {
       retryAtMs: wallMs(this.#nowMs + 1_000),
     };
     const output = new Uint8Array(this.#pick(0, 0, 2, 300));
-    const items = [{ job, stamp, node, ...times, outcome, output, droppedBytes: 0 }];
+    const items = [withEnding({ job, stamp, node, ...times, outcome, output, droppedBytes: 0 })];
     return { type: 'finish', nowNs: wallNsOf(this.#nowMs), items };
   }
 

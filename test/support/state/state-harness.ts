@@ -32,6 +32,7 @@ import type { Measurements } from '../../../src/state/runs/execution-result.ts';
 import { upcomingPlans } from '../../../src/state/runs/planned-runs.ts';
 import type { ExecutionRecord, RunInput, RunSeries } from '../../../src/state/runs/records.ts';
 import { MemoryStore } from '../fakes/memory-store.ts';
+import { withEnding } from './endings.ts';
 
 export const NODE = nodeName('n0');
 export const T0 = wallMs(1_705_314_030_000);
@@ -68,7 +69,7 @@ export function finishItem(
 
 /**
  * The state machine with a store in memory. Each command is encoded and decoded as in the log, and committed
- * immediately.
+ * immediately. Failed and lost attempts get the ending that a node would report.
  */
 export class StateHarness {
   readonly store: MemoryStore;
@@ -100,7 +101,8 @@ export class StateHarness {
 
   apply(command: Command, origin?: Origin): CommandResult {
     this.#sequence += 1;
-    const sent = encodeEntry(origin ?? { node: NODE, actor: 'api', epoch: 1, sequence: this.#sequence }, command);
+    const complete = command.type === 'finish' ? { ...command, items: command.items.map(withEnding) } : command;
+    const sent = encodeEntry(origin ?? { node: NODE, actor: 'api', epoch: 1, sequence: this.#sequence }, complete);
     const entry = decodeEntry(sent);
     this.#index += 1;
     const index = logIndex(this.#index);

@@ -1,0 +1,28 @@
+import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
+import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
+import { plainEnding, type WayOfEnding } from '../../../src/state/runs/endings.ts';
+
+const NEWLINE = 0x0a;
+
+function wayOf(error: string): WayOfEnding {
+  const [, exitCode] = /^exit status (\d+)$/.exec(error) ?? [];
+  if (exitCode !== undefined) return { code: 'exit', value: exitCode };
+  const [, signal] = /^signal: (.+)$/.exec(error) ?? [];
+  return signal === undefined ? { code: 'error', value: '' } : { code: 'signal', value: signal };
+}
+
+/**
+ * Adds the ending that a node reports with this result, unless the test has set one. As in real results, the first line of
+ * the output is the error of the executor.
+ */
+export function withEnding(item: FinishItem): FinishItem {
+  const { job, outcome, output, droppedBytes } = item;
+  if (outcome === 'success' || item.ending !== undefined) return item;
+  const errorBytes = droppedBytes > 0 ? 0 : output.indexOf(NEWLINE) + 1;
+  const error = new TextDecoder().decode(output.subarray(0, errorBytes)).trimEnd();
+  if (outcome === 'lost') {
+    const text = new TextDecoder().decode(output).trimEnd();
+    return { ...item, ending: plainEnding({ code: 'lost', value: text.replace(/^execution lost: /, '') }, text) };
+  }
+  return { ...item, ending: explainEnding(wayOf(error), { job, error, output: output.subarray(errorBytes) }) };
+}
