@@ -116,7 +116,16 @@ export const notInSample = [
     'top',
     'unwritable-log',
   ]),
-  ...filesIn('test/simulation', ['alerts', 'boundaries', 'bursts', 'campaigns', 'fleet-storm', 'mutants', 'outbound']),
+  ...filesIn('test/simulation', [
+    'alerts',
+    'boundaries',
+    'bursts',
+    'campaigns',
+    'fleet-storm',
+    'model-sensitivity',
+    'mutants',
+    'outbound',
+  ]),
   ...filesIn('test/web', [
     'accessibility',
     'alerts',

@@ -2,23 +2,27 @@ import { expect, it, vi } from 'vitest';
 import { scheduleKinds } from '../../src/schedule/kinds.ts';
 import { configKeys } from '../../src/state/jobs/executor-keys.ts';
 import { definitionFields, keyOf } from '../../src/state/jobs/job-fields.ts';
-import { drawnKeys, drawScenario, irrelevantKeys, schedules, structuralKeys } from './model/generator.ts';
-import { findContradictions, shrink } from './model/judge.ts';
+import { runSeed } from '../support/seed.ts';
+import { drawScenario, schedules } from './model/generator.ts';
+import { contradictionsIn, findContradictions, shrink } from './model/judge.ts';
+import { drawnKeys, irrelevantKeys, structuralKeys } from './model/keys.ts';
 import { savedScenarios } from './model/scenario.ts';
+import { play } from './model/world.ts';
 
 vi.setConfig({ testTimeout: 24 * 3_600_000 });
 
-/** `npm run sim -- --model` sets these. */
-const first = Number(process.env.SIM_SEED ?? 1);
-const count = Number(process.env.SIM_SEEDS ?? 6);
+/** `npm run sim -- --model` sets these. Otherwise, each test run plays other seeds. In CI, they follow from the commit. */
+const first = Number(process.env.SIM_SEED ?? runSeed);
+const count = Number(process.env.SIM_SEEDS ?? 5);
 const isCampaign = process.env.SIM_SEED !== undefined;
 
-it('Carillon agrees with the model about drawn combinations of jobs, actions and faults', async () => {
+it(`Carillon agrees with the model about drawn jobs, actions and faults (seeds ${first} to ${first + count - 1})`, async () => {
   for (let seed = first; seed < first + count; seed += 1) {
-    const scenario = drawScenario(seed);
-    const [found] = await findContradictions(scenario);
+    const repeat = `seed ${seed}; to repeat it: npm run sim -- --model --seed ${seed}`;
+    const history = await play(drawScenario(seed)).catch((cause) => Promise.reject(new Error(repeat, { cause })));
+    const [found] = contradictionsIn(history);
     if (found !== undefined)
-      expect.fail(`seed ${seed}; save this in test/interaction/combinations:\n${await shrink(scenario, found)}`);
+      expect.fail(`${repeat}\nSave this in test/interaction/combinations:\n${await shrink(history.scenario, found)}`);
   }
 });
 

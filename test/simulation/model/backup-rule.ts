@@ -4,7 +4,7 @@ import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { backupBytes, restoreBytes } from '../../support/state/backups.ts';
 import { StateHarness } from '../../support/state/state-harness.ts';
-import type { Contradiction } from './run-rules.ts';
+import type { Contradiction } from './history.ts';
 
 /** An execution that was running during the backup is restored as lost. */
 const describe = ({ stamp, node, outcome }: ExecutionRecord): string =>

@@ -1,16 +1,25 @@
-import { type ExecutionId, executionId, jobName, nodeOf, stampOf, wallNsOf } from '../../../src/common/units.ts';
+import { type ExecutionId, jobName, nodeOf, stampOf, wallNsOf } from '../../../src/common/units.ts';
 import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
-import { runId } from '../../../src/state/runs/runs.ts';
 import type { Fleet } from '../support/fleet.ts';
 import type { Process } from './history.ts';
+import type { Scenario } from './scenario.ts';
 
 /** What the hosts and applications outside the cluster need from the world. */
 export interface Surroundings {
   readonly fleet: Fleet;
-  readonly midnightMs: number;
+  readonly pings: Scenario['pings'];
   later(atMs: number, act: () => void): void;
   /** Returns the current name of a job. */
   nameOf(job: string): string;
+  /** Called with the status of the response to each ping. */
+  answered(job: string, status: number | undefined): void;
+}
+
+interface PingedCommand {
+  readonly job: string;
+  readonly dueMs: number;
+  readonly runMs: number;
+  readonly fails: boolean;
 }
 
 const RETRY_MS = 1_000;
@@ -19,6 +28,9 @@ const START_ATTEMPTS = 3;
 
 export const uuidOf = (job: string, number = 0): string =>
   `00000000-0000-4000-8000-${job.repeat(6)}${String(number).padStart(6, '0')}`;
+
+/** The response to a ping doesn't name its run. So the command writes its own ID, which its children get as its output. */
+export const pingedProcessIn = (output: string): string | undefined => /^pinged-\d+/m.exec(output)?.[0];
 
 const outputOf = ({ job }: Pick<Process, 'job'>, fails: boolean): string =>
   fails ? `error: ${job} is broken\n` : 'fine\n';
@@ -38,51 +50,45 @@ export class Elsewhere {
     return this.#world.fleet.simulation.nowMs;
   }
 
-  /** Runs the command of a heartbeat. `begun` is called when a server has confirmed its start. */
-  runPinged(job: string, runMs: number, fails: boolean, begun: (process: Process) => void): void {
-    const { midnightMs, later, nameOf } = this.#world;
+  /** Runs the command of a heartbeat. `begun` is called when a server has confirmed its first ping. */
+  runPinged({ job, dueMs, runMs, fails }: PingedCommand, begun: (process: Process) => void): void {
+    const { later, pings } = this.#world;
     this.#requests += 1;
-    const [url, rid, startMs] = [`/ping/${uuidOf(job)}`, uuidOf(job, this.#requests), this.#nowMs];
-    this.#ping(`${url}/start?rid=${rid}`, '', START_ATTEMPTS, (server) => {
-      // The answer to a ping doesn't name its run.
-      const [state, name] = [server.read(), jobName(nameOf(job))];
-      const runStamp = state?.get('pings', name)?.recent.find((one) => one.rid === rid)?.runStamp;
-      const attempt = state?.executions(name).find((one) => one.runStamp === runStamp);
-      if (attempt === undefined) throw new Error(`a confirmed ping of ${job} has no run`);
-      const { stamp, node, cause, scheduledAtMs } = attempt;
-      const process: Process = {
-        ...{ id: executionId(stamp, node), run: runId(stamp), job, node, attempt: 1, cause, order: '', isTrial: false },
-        ...{
-          scheduledMs: scheduledAtMs - midnightMs,
-          inputs: [],
-          startMs,
-          endMs: Number.POSITIVE_INFINITY,
-          end: 'vanished',
-        },
-      };
-      begun(process);
+    const id = `pinged-${this.#requests}`;
+    const query = pings === undefined ? `?rid=${uuidOf(job, this.#requests)}` : '';
+    const process: Process = {
+      ...{ id, run: id, job, node: '', attempt: 1, cause: 'schedule', scheduledMs: dueMs },
+      ...{ order: '', isTrial: false, inputs: [], settings: [] },
+      startMs: this.#nowMs,
+      endMs: Number.POSITIVE_INFINITY,
+      end: 'vanished',
+    };
+    const end = (attempts: number, confirmed: () => void): void =>
       later(this.#nowMs + runMs, () => {
         this.#end(process, fails);
-        this.#ping(
-          `${url}/${Number(fails)}?rid=${rid}`,
-          outputOf(process, fails),
-          Number.POSITIVE_INFINITY,
-          () => undefined,
-        );
+        this.#ping(job, `${Number(fails)}${query}`, `${id}\n${outputOf(process, fails)}`, attempts, confirmed);
       });
-    });
+    if (pings === 'onlyEnd') end(1, () => begun(process));
+    else
+      this.#ping(job, `start${query}`, '', START_ATTEMPTS, () => {
+        begun(process);
+        end(Number.POSITIVE_INFINITY, () => undefined);
+      });
   }
 
-  #ping(target: string, body: string, attempts: number, confirmed: (server: Fleet['servers'][number]) => void): void {
-    const { fleet, later } = this.#world;
-    const again = (): void => {
-      if (attempts > 1) later(this.#nowMs + RETRY_MS, () => this.#ping(target, body, attempts - 1, confirmed));
+  #ping(job: string, signal: string, body: string, attempts: number, confirmed: () => void): void {
+    const { fleet, later, answered } = this.#world;
+    const ended = (status: number | undefined): void => {
+      answered(job, status);
+      if (status === 200) confirmed();
+      else if (attempts > 1 && status !== 404)
+        later(this.#nowMs + RETRY_MS, () => this.#ping(job, signal, body, attempts - 1, confirmed));
     };
     const server = fleet.leader() ?? fleet.servers.find(({ node }) => node.running);
-    if (server === undefined) again();
+    if (server === undefined) ended(undefined);
     else
-      server.http.request('POST', target, body, (end) =>
-        end.type === 'answered' && end.answer.status === 200 ? confirmed(server) : again(),
+      server.http.request('POST', `/ping/${uuidOf(job)}/${signal}`, body, (end) =>
+        ended(end.type === 'answered' ? end.answer.status : undefined),
       );
   }
 

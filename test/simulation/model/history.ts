@@ -1,6 +1,11 @@
 import type { Received } from '../support/receivers.ts';
-import type { Contradiction } from './run-rules.ts';
 import type { Action, Scenario } from './scenario.ts';
+
+/** A contradiction between the model and Carillon. `rule` is the same for all contradictions of one kind. */
+export interface Contradiction {
+  readonly rule: string;
+  readonly details: string;
+}
 
 /** One start of a command. All times are milliseconds since the simulation began. */
 export interface Process {
@@ -12,19 +17,59 @@ export interface Process {
   readonly attempt: number;
   readonly cause: 'schedule' | 'manual' | 'parent';
   readonly scheduledMs: number;
-  /** The value of the parameter that distinguishes planned runs. */
+  /** The value of the parameter that distinguishes requests. */
   readonly order: string;
   readonly isTrial: boolean;
   /** The processes whose results it got from its parents. A result that was no longer stored is empty. */
   readonly inputs: readonly string[];
+  /** The keys of `executor_config` that it got. */
+  readonly settings: readonly string[];
   readonly startMs: number;
   endMs: number;
-  /** `stopped`: it got a signal. `vanished`: its machine crashed. */
-  end: 'success' | 'idle' | 'failure' | 'stopped' | 'vanished';
+  /** `stopped`: it got a signal. `vanished`: its machine crashed, or it was still running at the end. */
+  end: 'success' | 'idle' | 'failure' | 'timeout' | 'stopped' | 'vanished';
 }
 
-/** An action that has taken place. `run`: the run that it has started, if the response names one. */
-export type Deed = Action & { readonly atMs: number; readonly untilMs: number; readonly run?: string };
+/** A run that a rerun or a backfill has promised. */
+export interface Step {
+  readonly job: string;
+  readonly scheduledMs: number;
+  readonly order: string;
+  /** Whether Carillon says in the end that it has started the step. */
+  readonly hasStarted: boolean;
+  readonly isCancelled: boolean;
+}
+
+/** What Carillon has answered to an action. */
+export interface Answer {
+  /** The run that it has started. */
+  readonly run?: string;
+  /** What it has done with a delivery, such as `duplicate`. */
+  readonly outcome?: string;
+  readonly steps?: readonly Step[];
+}
+
+/** An action that Carillon has accepted, or a fault. Its effect has lasted from `atMs` until `untilMs`. */
+export type Deed = Action & Answer & { readonly atMs: number; readonly untilMs: number };
+
+/** Carillon's record of consecutive runs that didn't start for the same reason. */
+export interface Note {
+  readonly job: string;
+  readonly state: 'missed' | 'skipped';
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly count: number;
+  /** The text for programs, which never changes. */
+  readonly reason: string;
+  readonly isManual: boolean;
+}
+
+/** An item in the list of work that wasn't done. */
+export interface Listed {
+  readonly scheduledMs: number;
+  readonly order: string;
+  readonly state: string;
+}
 
 /** What the API says about a job. */
 export interface JobView {
@@ -32,8 +77,7 @@ export interface JobView {
   /** What each open problem says about the job, such as `failed`. */
   readonly problems: readonly string[];
   readonly isPausedByFailures: boolean;
-  /** The times of the runs that it lists as not repeated. */
-  readonly notRepeatedMs: readonly number[];
+  readonly notDone: readonly Listed[];
 }
 
 export interface View {
@@ -43,15 +87,18 @@ export interface View {
 
 /** What has happened in a scenario, and what Carillon has said about it. */
 export interface History {
+  /** It contains the actions that were chosen during the simulation, so it can be played again without choices. */
   readonly scenario: Scenario;
   readonly processes: readonly Process[];
   readonly deeds: readonly Deed[];
+  readonly refused: readonly Action[];
   readonly views: readonly View[];
+  readonly notes: readonly Note[];
   readonly received: readonly Received[];
   /** From this time on, all machines work and all commands succeed, and a user repeats everything that is listed. */
   readonly repairMs: number;
   /** The model ignores commands after this time, all of which succeed. Waiting messages still arrive. */
   readonly endMs: number;
-  /** What was wrong in a new cluster that restored a backup from that time. */
-  readonly afterRestore: readonly Contradiction[];
+  /** What was wrong in single responses, and in a new cluster that restored a backup from the end. */
+  readonly incidents: readonly Contradiction[];
 }

@@ -1,14 +1,23 @@
 import { checkAlarms } from './alarm-rules.ts';
-import { type Contradiction, checkRuns } from './run-rules.ts';
+import { Books } from './books.ts';
+import { checkHealth } from './health-rules.ts';
+import type { Contradiction, History } from './history.ts';
+import { checkLists } from './list-rules.ts';
 import { formatScenario, type Job, parentsOf, type Scenario } from './scenario.ts';
-import { Work } from './work.ts';
+import { checkStarts } from './start-rules.ts';
 import { play } from './world.ts';
+
+/** Yields everything in a history that contradicts the model. */
+export function* contradictionsIn(history: History): Generator<Contradiction> {
+  const books = new Books(history);
+  yield* books.contradictions;
+  for (const check of [checkStarts, checkHealth, checkLists, checkAlarms]) yield* check(books);
+  yield* history.incidents;
+}
 
 /** Plays a scenario, and returns the first contradiction to each rule of the model. */
 export async function findContradictions(scenario: Scenario): Promise<readonly Contradiction[]> {
-  const history = await play(scenario);
-  const work = new Work(history);
-  const all = [...checkRuns(work), ...checkAlarms(work), ...history.afterRestore];
+  const all = [...contradictionsIn(await play(scenario))];
   return all.filter(({ rule }, at) => all.findIndex((other) => other.rule === rule) === at);
 }
 
@@ -33,6 +42,7 @@ function* simpler(scenario: Scenario): Generator<Scenario> {
       const isNeeded =
         ['name', 'schedule', 'parent_job', 'after', 'tags', 'heartbeat', 'trigger'].includes(key) ||
         (key === 'concurrency' && job.queue_limit !== undefined) ||
+        (key === 'params' && actions.some((action) => action.type === 'plan' || 'order' in action)) ||
         (key === 'retry' && job.retries !== undefined) ||
         (key === 'executor_config' && phases.some((phase) => phase.job === job.name && phase.does === 'idle'));
       const { [key]: _, ...rest } = job;

@@ -12,9 +12,18 @@ export interface Job {
     readonly within?: string;
   };
   readonly tags: { readonly kind: 'agent' | 'agent:1' };
-  readonly concurrency?: string;
+  readonly concurrency?: 'forbid' | 'replace' | 'queue';
+  readonly queue_limit?: number;
+  readonly latest_only?: boolean;
   readonly retries?: number;
-  readonly retry?: { readonly interval: string };
+  readonly retry?: { readonly interval: string; readonly elsewhere?: boolean };
+  readonly catchup?: { readonly policy?: 'skip' | 'once' | 'all'; readonly window?: string; readonly cap?: number };
+  readonly run_timeout?: string;
+  readonly max_executions?: number;
+  readonly rollout?: { readonly at_once?: number; readonly stop_after?: number };
+  readonly pause_after_failures?: number;
+  readonly starts_at?: string;
+  readonly expires_at?: string;
   /** Its command runs on another host, which sends pings. */
   readonly heartbeat?: { readonly grace: string; readonly timeout: string };
   readonly trigger?: object;
@@ -41,18 +50,35 @@ export interface Phase {
   readonly node?: string;
 }
 
-/** What users do, and the faults of machines. Jobs are called by their first names. */
-export type Action = { readonly atS: number } & (
-  | { readonly type: 'run' | 'runByHook' | 'trial' | 'runFailed' | 'stop' | 'resume' | 'rename'; readonly job: string }
+/** What users do. Jobs are called by their first names. */
+export type UserAction = { readonly atS: number } & (
+  | { readonly type: 'trial' | 'runFailed' | 'stop' | 'resume' | 'skip' | 'rename'; readonly job: string }
+  /** `order` is the value of a parameter. For a delivery, it is also its ID. */
+  | { readonly type: 'run'; readonly job: string; readonly order?: string }
+  | { readonly type: 'deliver' | 'deliverAgain'; readonly job: string; readonly order: string }
   | { readonly type: 'runOn'; readonly job: string; readonly node: string }
-  | { readonly type: 'plan' | 'disable'; readonly job: string; readonly forS: number }
-  | { readonly type: 'pause'; readonly job: string; readonly forS: number; readonly onResume: string }
+  /** A deletion is undone after `forS`. */
+  | { readonly type: 'plan' | 'disable' | 'delete'; readonly job: string; readonly forS: number }
+  | { readonly type: 'pause'; readonly job: string; readonly forS: number; readonly onResume: 'skip' | 'run-once' }
+  /** Without a schedule, only the owner of the job is changed. */
+  | { readonly type: 'edit'; readonly job: string; readonly schedule?: string }
   | { readonly type: 'backfill'; readonly job: string; readonly dueS: number }
-  | { readonly type: 'rerun'; readonly job?: string }
+  | { readonly type: 'rerun' | 'dismiss'; readonly job?: string }
   | { readonly type: 'acknowledge' }
-  | { readonly type: 'killLeader' | 'killServers' | 'breakReceivers'; readonly forS: number }
+  /** Makes a backup, and restores it in the same cluster after `forS`. */
+  | { readonly type: 'restore'; readonly forS: number }
+);
+
+type Fault = { readonly atS: number } & (
+  | { readonly type: 'killLeader' | 'killServers' | 'killAgents' | 'breakReceivers'; readonly forS: number }
   | { readonly type: 'killAgent' | 'cutAgent'; readonly node: string; readonly forS: number }
 );
+
+export type Action = UserAction | Fault;
+
+export const serverFaults = ['killLeader', 'killServers'] as const;
+export const agentFaults = ['killAgent', 'killAgents', 'cutAgent'] as const;
+export const nodeFaults = [...serverFaults, ...agentFaults] as const;
 
 /** Everything that happens in one simulation. Times are seconds since midnight, at which the simulation begins. */
 export interface Scenario {
@@ -60,17 +86,38 @@ export interface Scenario {
   readonly servers: number;
   /** Whether it goes on until the longest pauses between messages are over. Otherwise, a shutdown sends what is left. */
   readonly waits?: boolean;
+  /** Which pings a heartbeat sends for each run. By default, a start and an end with `rid`. */
+  readonly pings?: 'withoutRid' | 'onlyEnd';
   readonly jobs: readonly Job[];
   readonly phases: readonly Phase[];
   readonly actions: readonly Action[];
+  /** The times at which a user looks at the cluster, and chooses a further action. */
+  readonly choicesS?: readonly number[];
 }
 
 /** The jobs are created within this second. */
 export const CREATED_S = 8;
 export const agents = ['a1', 'a2'] as const;
 
+export const MIDNIGHT_MS = Date.UTC(2026, 0, 1);
+export const timeText = (ms: number): string => new Date(MIDNIGHT_MS + ms).toISOString();
+export const msOfTime = (text: string): number => Date.parse(text) - MIDNIGHT_MS;
+
 export const parentsOf = ({ after, parent_job }: Job): readonly string[] =>
   after?.jobs ?? (parent_job === undefined ? [] : [parent_job]);
+
+export const isOnAllNodes = ({ tags }: Job): boolean => tags.kind === 'agent';
+
+export const isPoll = (job: Job): boolean => job.executor_config?.nothing_to_do_codes !== undefined;
+
+/** Whether the job's work is done by a host or an application that Carillon can't stop. */
+export const runsElsewhere = (job: Job): boolean => (job.heartbeat ?? job.executor_config?.result_within) !== undefined;
+
+/** Returns the time and the parameter of the run that an action plans. */
+export const planOf = ({ atS, forS }: { readonly atS: number; readonly forS: number }) => ({
+  forMs: (Math.ceil(atS) + forS) * 1_000,
+  order: `o${atS}`,
+});
 
 /** Returns the milliseconds of a duration such as `20s`. */
 export const msOf = (duration: string): number =>

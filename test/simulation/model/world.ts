@@ -1,21 +1,18 @@
 import { setImmediate } from 'node:timers/promises';
-import { assert } from '../../../src/common/assert.ts';
 import type { ExecutionRequest } from '../../../src/state/jobs/executors.ts';
-import { textOf } from '../../support/api/api-harness.ts';
 import { complaining } from '../support/etcd-storm.ts';
 import { Fleet } from '../support/fleet.ts';
 import type { OneNode } from '../support/one-node.ts';
 import { Receivers } from '../support/receivers.ts';
 import { checkBackup } from './backup-rule.ts';
-import { Elsewhere, uuidOf } from './elsewhere.ts';
-import type { Deed, History, JobView, Process, View } from './history.ts';
-import { recipientsOf, titleOf } from './messages.ts';
-import { type Action, agents, CREATED_S, type Job, msOf, type Phase, type Scenario } from './scenario.ts';
-import { dueTimes } from './work.ts';
-
-const MIDNIGHT_MS = Date.UTC(2026, 0, 1);
-const timeText = (ms: number): string => new Date(MIDNIGHT_MS + ms).toISOString();
-const msOfText = (text: string): number => Date.parse(text) - MIDNIGHT_MS;
+import { chooseActions } from './choices.ts';
+import { Client } from './client.ts';
+import { Dice } from './dice.ts';
+import { Elsewhere, pingedProcessIn } from './elsewhere.ts';
+import type { Deed, History, Note, Process, View } from './history.ts';
+import { type Action, agents, CREATED_S, type Job, MIDNIGHT_MS, msOf, type Phase, type Scenario } from './scenario.ts';
+import { dueTimesOf } from './timeline.ts';
+import { type Effect, User } from './user.ts';
 
 const VIEW_INTERVAL_MS = 7_000;
 /** After the last fault, leases expire, slow commands end, and retries begin within this time. */
@@ -32,36 +29,46 @@ const PING_DELAY_MS = 547;
 const runMsOf = (job: string, does: string | undefined): number =>
   does === 'slow' ? 27_300 : job === 'b' ? 2_300 : 300;
 
+const endOf = (action: Action): number => action.atS + ('forS' in action ? action.forS : 0);
+
 /** Plays a scenario in a simulated cluster. Like a user, it only sees the API and what the commands do. */
 class World {
   readonly #scenario: Scenario;
   readonly #fleet: Fleet;
   readonly #receivers = new Receivers(() => this.#nowMs);
+  readonly #client: Client;
+  readonly #user: User;
   readonly #elsewhere: Elsewhere;
+  readonly #dice: Dice;
   readonly #processes: Process[] = [];
-  readonly #deeds: Deed[] = [];
+  readonly #actions: Action[] = [];
+  readonly #deeds: (Deed & Pick<Effect, 'rerun'>)[] = [];
+  readonly #refused: Action[] = [];
   readonly #views: View[] = [];
-  /** The current name of each job. */
-  readonly #names = new Map<string, string>();
+  readonly #notes = new Map<string, readonly Note[]>();
   /** What happens next, in any order. */
   readonly #agenda: { readonly atMs: number; readonly act: () => void }[] = [];
   #nextViewMs = 14_700;
 
-  constructor(scenario: Scenario) {
+  constructor(scenario: Scenario, asSent: (job: Job) => Job) {
     this.#scenario = scenario;
+    this.#dice = new Dice(scenario.seed);
     this.#fleet = new Fleet(scenario.seed, {
       servers: scenario.servers,
       agents: agents.length,
       receivers: this.#receivers,
       onEnded: (request, { type }) => type === 'applied' && this.#elsewhere.resultApplied(request),
     });
+    this.#client = new Client(this.#fleet);
+    this.#user = new User(this.#client, this.#processes, asSent);
     this.#elsewhere = new Elsewhere({
       fleet: this.#fleet,
-      midnightMs: MIDNIGHT_MS,
+      pings: scenario.pings,
       later: (atMs, act) => this.#agenda.push({ atMs, act }),
-      nameOf: (job) => this.#names.get(job) ?? job,
+      nameOf: (job) => this.#client.nameOf(job),
+      answered: (job, status) => this.#user.checkUrl(job, status),
     });
-    for (const agent of this.#fleet.agents) agent.machine.behave = (request) => this.#begin(agent, request);
+    for (const node of this.#fleet.all) node.machine.behave = (request) => this.#begin(node, request);
   }
 
   get #nowMs(): number {
@@ -69,27 +76,42 @@ class World {
   }
 
   async play(): Promise<History> {
-    const { jobs, actions, phases } = this.#scenario;
+    const { choicesS = [], ...scenario } = this.#scenario;
     this.#fleet.simulation.runFor(CREATED_S * 1_000 + 100);
-    if (jobs.some(({ pool }) => pool !== undefined)) this.#require('PUT', '/v1/pools/shared', { size: 1 });
-    for (const job of jobs) this.#create(job);
-    for (const action of actions) this.#agenda.push({ atMs: action.atS * 1_000, act: () => this.#act(action) });
-    const endsS = [...actions.map((one) => one.atS + ('forS' in one ? one.forS : 0)), ...phases.map(({ toS }) => toS)];
-    const repairMs = Math.ceil(Math.max(30, ...endsS)) * 1_000 + SETTLE_MS + 550;
-    this.#agenda.push({
-      atMs: repairMs,
-      act: () => this.#act({ atS: Math.floor(repairMs / 2_000) * 2 + 1, type: 'rerun' }),
-    });
+    if (scenario.jobs.some(({ pool }) => pool !== undefined)) this.#client.require('PUT', '/v1/pools/shared', { size: 1 });
+    for (const job of scenario.jobs) this.#create(job);
+    for (const action of scenario.actions) this.#schedule(action);
+    for (const atS of choicesS) this.#agenda.push({ atMs: atS * 1_000, act: () => this.#choose(atS) });
+    await this.#runUntil(Math.max(0, ...choicesS) * 1_000 + 1);
+
+    const lastS = Math.max(30, ...this.#actions.map(endOf), ...scenario.phases.map(({ toS }) => toS));
+    const repairMs = Math.ceil(lastS) * 1_000 + SETTLE_MS + 550;
+    // At an odd second, a rerun selects everything that is listed.
+    const repair = { atS: Math.floor(repairMs / 2_000) * 2 + 1, type: 'rerun' } as const;
+    this.#agenda.push({ atMs: repairMs, act: () => this.#act(repair) });
     await this.#runUntil(repairMs + REPAIR_MS);
-    const [endMs, processes] = [this.#nowMs, structuredClone(this.#processes)];
+
+    const endMs = this.#nowMs;
+    const deeds = this.#deeds.map(({ rerun, ...deed }) =>
+      rerun === undefined ? deed : { ...deed, steps: this.#client.stepsOf(rerun) },
+    );
+    for (const job of scenario.jobs) this.#readNotes(job);
+    const processes = structuredClone(this.#processes);
     const state = this.#fleet.leader()?.read();
-    const afterRestore = state == null ? [] : checkBackup(state, MIDNIGHT_MS + Math.ceil(endMs));
+    const afterRestore = state == null ? [] : checkBackup(state, MIDNIGHT_MS + Math.ceil(this.#nowMs));
     await this.#awaitLastMessages();
-    for (const { node } of this.#fleet.all)
-      for (const event of node.events)
-        if (event.type === 'actorFailed') throw new Error(`${complaining}: ${event.error}`);
-    const [deeds, views, received] = [this.#deeds, this.#views, this.#receivers.received];
-    return { scenario: this.#scenario, processes, deeds, views, received, repairMs, endMs, afterRestore };
+    return {
+      scenario: { ...scenario, actions: this.#actions.toSorted((a, b) => a.atS - b.atS) },
+      processes,
+      deeds,
+      refused: this.#refused.filter((action) => action !== repair),
+      views: this.#views,
+      notes: [...this.#user.formerNotes, ...[...this.#notes.values()].flat()],
+      received: this.#receivers.received,
+      repairMs,
+      endMs,
+      incidents: [...this.#user.incidents, ...afterRestore],
+    };
   }
 
   async #awaitLastMessages(): Promise<void> {
@@ -108,22 +130,16 @@ class World {
       else if (atMs === this.#nextViewMs) this.#look();
       await setImmediate();
     }
+    for (const { node } of this.#fleet.all)
+      for (const event of node.events)
+        if (event.type === 'actorFailed') throw new Error(`${complaining}: ${event.error}`);
   }
 
   #create(job: Job): void {
-    this.#names.set(job.name, job.name);
-    this.#require('POST', '/v1/jobs', {
-      ...job,
-      displayname: titleOf(job),
-      ...(job.notify && { notify: { ...job.notify, to: recipientsOf(job) } }),
-      ...(job.heartbeat === undefined
-        ? { executor: 'shell', executor_config: { ...job.executor_config, command: job.name } }
-        : { tags: undefined }),
-    });
-    if ((job.heartbeat ?? job.trigger) !== undefined)
-      this.#require('POST', `/v1/jobs/${job.name}/url`, { uuid: uuidOf(job.name) });
-    for (const dueMs of job.heartbeat === undefined ? [] : dueTimes(job, LONGEST_SCENARIO_MS))
-      this.#agenda.push({ atMs: dueMs + PING_DELAY_MS, act: () => this.#beginPinged(job.name) });
+    this.#user.create(job);
+    if (job.heartbeat === undefined) return;
+    for (const dueMs of dueTimesOf(job.schedule, CREATED_S * 1_000, LONGEST_SCENARIO_MS))
+      this.#agenda.push({ atMs: dueMs + PING_DELAY_MS, act: () => this.#beginPinged(job.name, dueMs) });
   }
 
   #phaseOf(job: string, node: string): Phase['does'] | undefined {
@@ -133,10 +149,11 @@ class World {
     )?.does;
   }
 
-  #beginPinged(job: string): void {
+  #beginPinged(job: string, dueMs: number): void {
     const does = this.#phaseOf(job, '');
-    if (does !== 'silent')
-      this.#elsewhere.runPinged(job, runMsOf(job, does), does === 'fail', (process) => this.#processes.push(process));
+    if (does === 'silent') return;
+    const command = { job, dueMs, runMs: runMsOf(job, does), fails: does === 'fail' };
+    this.#elsewhere.runPinged(command, (process) => this.#processes.push(process));
   }
 
   /** Decides what a command does, and records it. */
@@ -144,20 +161,25 @@ class World {
     const { executionId: id, attempt, config, params, parents = [] } = request;
     const { id: run = '', cause = 'manual' } = request.run ?? {};
     const [job = '', trial] = (config.command ?? '').split(' ');
-    const startMs = this.#nowMs;
     const process: Process = {
-      ...{ id, run, job, node, attempt, cause, startMs, endMs: Number.POSITIVE_INFINITY, end: 'vanished' },
+      ...{ id, run, job, node, attempt, cause },
       scheduledMs: request.scheduledAtMs - MIDNIGHT_MS,
       order: params?.order ?? '',
       isTrial: trial !== undefined,
-      inputs: parents.map(({ executions }) => executions.at(-1) ?? ''),
+      inputs: parents.map(({ executions, output }) => pingedProcessIn(output) ?? executions.at(-1) ?? ''),
+      settings: Object.keys(config),
+      startMs: this.#nowMs,
+      endMs: Number.POSITIVE_INFINITY,
+      end: 'vanished',
     };
     this.#processes.push(process);
     const does = trial ?? this.#phaseOf(job, node);
-    const [ownMs, limitMs] = [runMsOf(job, does), msOf(config.timeout ?? '1h')];
-    const exitCode = does === 'fail' || ownMs > limitMs ? 1 : does === 'idle' ? 9 : 0;
+    const ownMs = runMsOf(job, does);
+    const limitMs = msOf(config.timeout ?? '1h');
+    const ownEnd = ownMs > limitMs ? 'timeout' : does === 'fail' ? 'failure' : does === 'idle' ? 'idle' : 'success';
+    const fails = ownEnd === 'timeout' || ownEnd === 'failure';
     if (config.result_within !== undefined) {
-      this.#elsewhere.runAccepted(process, ownMs, exitCode === 1);
+      this.#elsewhere.runAccepted(process, ownMs, fails);
       // The application of the job `c` only answers the call after it has reported the result.
       const run_ms = job === 'c' ? '600' : '50';
       return { config: { run_ms, result_within_ms: String(msOf(config.result_within)) }, ended: () => undefined };
@@ -165,157 +187,106 @@ class World {
     return {
       config: {
         run_ms: String(Math.min(ownMs, limitMs)),
-        exit_code: String(exitCode),
-        output: exitCode === 1 ? `error: ${job} is broken\n` : 'fine\n',
+        exit_code: fails ? '1' : ownEnd === 'idle' ? '9' : '0',
+        output: fails ? `error: ${job} is broken\n` : 'fine\n',
       },
       ended: (how: 'exit' | 'signal' | 'crash'): void => {
-        const own = exitCode === 0 ? 'success' : exitCode === 9 ? 'idle' : 'failure';
-        process.end = how === 'exit' ? own : how === 'signal' ? 'stopped' : 'vanished';
+        process.end = how === 'exit' ? ownEnd : how === 'signal' ? 'stopped' : 'vanished';
         process.endMs = this.#nowMs;
       },
     };
   }
 
-  #act(action: Action): void {
-    const atMs = this.#nowMs;
-    const done = this.#try(action);
-    const untilMs = this.#nowMs + ('forS' in action ? action.forS * 1_000 : 0);
-    if (done !== undefined) this.#deeds.push({ ...action, atMs, untilMs, ...(done?.run && { run: done.run }) });
+  #schedule(action: Action): void {
+    this.#actions.push(action);
+    this.#agenda.push({ atMs: action.atS * 1_000, act: () => this.#act(action) });
   }
 
-  /** Returns the response, or undefined if the action was refused. */
-  #try(action: Action): { readonly run?: string } | null | undefined {
-    const name = this.#names.get(('job' in action && action.job) || '') ?? '';
-    const job = `/v1/jobs/${name}`;
-    const later = (act: () => void): null => {
-      this.#agenda.push({ atMs: this.#nowMs + ('forS' in action ? action.forS * 1_000 : 0), act });
-      return null;
+  /** Sends no request, so that playing the chosen actions again leads to the same events. */
+  #choose(atS: number): void {
+    const views = this.#views.at(-1)?.jobs ?? new Map();
+    const situation = { atS, jobs: this.#scenario.jobs, views, deeds: this.#deeds, processes: this.#processes };
+    for (const action of chooseActions(this.#dice, situation)) this.#schedule(action);
+  }
+
+  #act(action: Action): void {
+    const atMs = this.#nowMs;
+    const effect = this.#try(action);
+    if (effect === undefined) {
+      this.#refused.push(action);
+      return;
+    }
+    const { end, ...answer } = effect;
+    const deed = { ...action, ...answer, atMs, untilMs: this.#nowMs + ('forS' in action ? action.forS * 1_000 : 0) };
+    this.#deeds.push(deed);
+    // Without a leader, the user has to try again, so the action may last longer than it says.
+    const tryToEnd = (): void => {
+      const hasEnded = end?.() !== false;
+      deed.untilMs = this.#nowMs + (hasEnded ? 0 : 1_000);
+      if (!hasEnded) this.#agenda.push({ atMs: deed.untilMs, act: tryToEnd });
     };
+    if (end !== undefined) this.#agenda.push({ atMs: deed.untilMs, act: tryToEnd });
+  }
+
+  #try(action: Action): Effect | undefined {
     switch (action.type) {
-      case 'run':
-        return this.#send('POST', `${job}/runs?wait=0`);
-      case 'runByHook':
-        return this.#send('POST', `/hooks/${uuidOf(action.job)}`, { order: `h${action.atS}` });
-      case 'trial':
-        return this.#send('POST', `${job}/runs?wait=0`, {
-          command: `${action.job} ${action.atS % 2 < 1 ? 'fail' : 'ok'}`,
-        });
-      case 'runOn':
-        return this.#send('POST', `${job}/runs?wait=0`, { node: action.node });
-      case 'runFailed':
-        return this.#send('POST', `${job}/run-failed`);
-      case 'plan': {
-        const at = timeText((Math.ceil(action.atS) + action.forS) * 1_000);
-        return this.#send('POST', `${job}/planned-runs`, { at, params: { order: `o${action.atS}` } }) && null;
-      }
-      case 'backfill':
-        return this.#send('POST', `${job}/backfill`, { due_times: [timeText(action.dueS * 1_000)] });
-      case 'rerun': {
-        const which = action.atS % 2 < 1 ? { from: timeText(-3_600_000) } : { not_repeated: true };
-        const request = { ...which, ...(name !== '' && { selector: { names: [name] } }) };
-        const plan = this.#send<{ id: string }>('POST', '/v1/reruns/plan', request)?.id;
-        return this.#send('POST', '/v1/reruns', { ...request, plan, at_once: 10 });
-      }
-      case 'stop': {
-        const latest = this.#processes.findLast((one) => one.job === action.job);
-        return latest && this.#send('POST', `${job}/executions/${latest.id}/stop`) && null;
-      }
-      case 'resume':
-        return this.#send('POST', `${job}/resume`);
-      case 'pause': {
-        const pause = { selector: { names: [name] }, until: `${action.forS}s`, on_resume: action.onResume };
-        return this.#send('POST', '/v1/schedule-pauses', pause);
-      }
-      case 'disable':
-        return this.#send('POST', `${job}/toggle`) && later(() => this.#enable(action.job));
-      case 'rename':
-        if (this.#send('POST', `${job}/rename`, { name: `${name}x` }) === undefined) return undefined;
-        this.#names.set(action.job, `${name}x`);
-        return null;
-      case 'acknowledge': {
-        const [cause] = this.#send<{ causes: readonly { id: string }[] }>('GET', '/v1/problems')?.causes ?? [];
-        return cause && this.#send('PUT', `/v1/problems/${cause.id}/acknowledgement`, {});
-      }
       case 'breakReceivers':
         this.#receivers.downUntilMs = Math.max(this.#receivers.downUntilMs, this.#nowMs + action.forS * 1_000);
-        return null;
-      case 'cutAgent': {
-        const { network } = this.#fleet.simulation;
-        const links = this.#fleet.all.flatMap(({ node }): [string, string][] => [
-          [node.name, action.node],
-          [action.node, node.name],
-        ]);
-        for (const link of links) network.cut(...link);
-        return later(() => {
-          for (const link of links) network.mend(...link);
-        });
-      }
-      default: {
-        const { servers } = this.#fleet;
-        const chosen = {
-          killServers: servers,
-          killLeader: [this.#fleet.leader() ?? []].flat(),
-          killAgent: 'node' in action ? [this.#fleet.node(action.node)] : [],
-        };
-        const victims = chosen[action.type].filter(({ node }) => node.running);
-        for (const victim of victims) victim.crashMachine();
-        return later(() => {
-          for (const { node } of victims) node.start();
-        });
-      }
+        return {};
+      case 'cutAgent':
+        return this.#cut(action.node);
+      case 'killAgent':
+        return this.#kill([this.#fleet.node(action.node)]);
+      case 'killAgents':
+        return this.#kill(this.#fleet.agents);
+      case 'killLeader':
+        return this.#kill([this.#fleet.leader() ?? []].flat());
+      case 'killServers':
+        return this.#kill(this.#fleet.servers);
+      default:
+        return this.#user.try(action);
     }
   }
 
-  /** Waits until the leader responds, so the job may be disabled for longer than the action says. */
-  #enable(job: string): void {
-    const atMs = this.#nowMs;
-    if (this.#send('GET', '/v1/leader') === undefined)
-      this.#agenda.push({ atMs: atMs + 1_000, act: () => this.#enable(job) });
-    else this.#send('POST', `/v1/jobs/${this.#names.get(job)}/toggle`);
-    this.#deeds.push({ type: 'disable', job, atS: atMs / 1_000, forS: 1, atMs, untilMs: this.#nowMs + 1_000 });
+  #cut(agent: string): Effect {
+    const { network } = this.#fleet.simulation;
+    const links = this.#fleet.all.flatMap(({ node }): [string, string][] => [
+      [node.name, agent],
+      [agent, node.name],
+    ]);
+    for (const link of links) network.cut(...link);
+    const mend = (): boolean => {
+      for (const link of links) network.mend(...link);
+      return true;
+    };
+    return { end: mend };
+  }
+
+  #kill(nodes: readonly OneNode[]): Effect {
+    const victims = nodes.filter(({ node }) => node.running);
+    for (const victim of victims) victim.crashMachine();
+    const restart = (): boolean => {
+      for (const { node } of victims) node.start();
+      return true;
+    };
+    return { end: restart };
   }
 
   #look(): void {
     const atMs = this.#nowMs;
     this.#nextViewMs += VIEW_INTERVAL_MS;
-    type Listed = { readonly job: string; readonly state: string; readonly scheduled_at: string };
-    const shown = this.#send<readonly { name: string; status: string; paused_after_failures?: number }[]>(
-      'GET',
-      '/v1/jobs',
-    );
-    const problems = this.#send<{ problems: readonly Listed[] }>('GET', '/v1/problems')?.problems;
-    const notRepeated = this.#send<{ runs: readonly Listed[] }>('GET', '/v1/not-repeated-runs?limit=10000')?.runs;
-    if (shown === undefined || problems === undefined || notRepeated === undefined) return;
-    const jobs = new Map<string, JobView>();
-    for (const [first, name] of this.#names) {
-      const job = shown.find((one) => one.name === name);
-      if (job === undefined) continue;
-      jobs.set(first, {
-        isFailing: job.status.endsWith('failed'),
-        problems: problems.flatMap((one) => (one.job === name ? one.state : [])),
-        isPausedByFailures: job.paused_after_failures !== undefined,
-        notRepeatedMs: notRepeated.flatMap((one) => (one.job === name ? msOfText(one.scheduled_at) : [])),
-      });
-    }
-    this.#views.push({ atMs, jobs });
+    const jobs = this.#client.look();
+    if (jobs !== undefined) this.#views.push({ atMs, jobs });
+    // Such a job may be deleted at any time, together with its notes.
+    for (const job of this.#scenario.jobs) if (job.ephemeral === true) this.#readNotes(job);
   }
 
-  /** Returns the body of a successful response. Undefined if the request was refused, or if there is no leader. */
-  #send<Body = { readonly run?: string }>(method: string, target: string, body?: object): Body | undefined {
-    const leader = this.#fleet.leader();
-    if (leader === null) return undefined;
-    const end = this.#fleet.request(leader, method, target, body === undefined ? '' : JSON.stringify(body), 60_000);
-    if (end.type !== 'answered') return undefined;
-    this.#refusal = textOf(end.answer);
-    assert(end.answer.status !== 500, `${method} ${target} has failed: ${this.#refusal}`);
-    return end.answer.status < 300 ? JSON.parse(this.#refusal || '{}') : undefined;
-  }
-
-  #refusal = '';
-
-  #require(method: string, target: string, body: object): void {
-    assert(this.#send(method, target, body) !== undefined, `${JSON.stringify(body)} is refused: ${this.#refusal}`);
+  #readNotes({ name }: Job): void {
+    const notes = this.#client.notesOf(name);
+    if (notes !== undefined) this.#notes.set(name, notes);
   }
 }
 
-export const play = (scenario: Scenario): Promise<History> => new World(scenario).play();
+/** `asSent` can change the jobs on their way to Carillon, as if it misread them. */
+export const play = (scenario: Scenario, asSent = (job: Job): Job => job): Promise<History> =>
+  new World(scenario, asSent).play();

@@ -64,12 +64,16 @@ export class SimulatedHttp {
    * the connection.
    */
   request(method: string, target: string, body: string, ended: (end: HttpEnd) => void): () => void {
+    return this.send({ method, target, body: new TextEncoder().encode(body) }, ended);
+  }
+
+  /** Like `request`, with a binary body or with the headers of a webhook. */
+  send(request: Omit<HttpRequest, 'headers'>, ended: (end: HttpEnd) => void): () => void {
     if (this.#server === null) {
       ended({ type: 'unreachable' });
       return () => undefined;
     }
-    const bytes = new TextEncoder().encode(body);
-    return this.#server.accept({ method, target, headers: noHeaders, body: bytes }, ended, null);
+    return this.#server.accept({ ...request, headers: noHeaders }, ended, null);
   }
 
   /** The requests that `send` makes arrive in the same turn of the server's event loop. */

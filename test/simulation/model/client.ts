@@ -1,0 +1,119 @@
+import type { HttpAnswer } from '../../../actors/api/server/http.ts';
+import { assert } from '../../../src/common/assert.ts';
+import { textOf } from '../../support/api/api-harness.ts';
+import type { Fleet } from '../support/fleet.ts';
+import type { HttpEnd } from '../support/simulated-http.ts';
+import type { JobView, Listed, Note, Step } from './history.ts';
+import { msOfTime } from './scenario.ts';
+
+const RESPONSE_MS = 60_000;
+
+/** A run as the lists of the API describe it. */
+interface RunJson {
+  readonly job: string;
+  readonly state: string;
+  readonly scheduled_at: string;
+  readonly params?: { readonly order?: string };
+}
+
+interface NoteJson extends Pick<Note, 'count' | 'reason'> {
+  readonly state: Note['state'] | 'held';
+  readonly from: string;
+  readonly to: string;
+  readonly manual?: boolean;
+}
+
+const listedOf = ({ scheduled_at, params, state }: RunJson): Listed => ({
+  scheduledMs: msOfTime(scheduled_at),
+  order: params?.order ?? '',
+  state,
+});
+
+/** Sends requests to the leader, and translates the responses into the terms of a history. */
+export class Client {
+  readonly #fleet: Fleet;
+  /** The current name of each job, by its first name. */
+  readonly names = new Map<string, string>();
+  /** The latest response. Null if there was no leader to give one. */
+  answer: HttpAnswer | null = null;
+
+  constructor(fleet: Fleet) {
+    this.#fleet = fleet;
+  }
+
+  nameOf(job: string): string {
+    return this.names.get(job) ?? job;
+  }
+
+  /** Returns whether the request was accepted. */
+  exchange(method: string, target: string, body: Uint8Array, allHeaders?: ReadonlyMap<string, string>): boolean {
+    const ends: HttpEnd[] = [];
+    const leader = this.#fleet.leader();
+    leader?.http.send({ method, target, body, allHeaders }, (end) => ends.push(end));
+    this.#fleet.simulation.runUntil(() => leader === null || ends.length > 0, RESPONSE_MS);
+    const [end] = ends;
+    assert(leader === null || end !== undefined, `${method} ${target} must get a response`);
+    this.answer = end?.type === 'answered' ? end.answer : null;
+    assert(this.answer?.status !== 500, `${method} ${target} has failed: ${this.#text}`);
+    return this.answer !== null && this.answer.status < 300;
+  }
+
+  get #text(): string {
+    return this.answer === null ? '' : textOf(this.answer);
+  }
+
+  /** Returns the body of a successful response. Undefined if the request was refused, or if there is no leader. */
+  send<Body = object>(method: string, target: string, body?: object, headers?: ReadonlyMap<string, string>) {
+    const bytes = Buffer.from(body === undefined ? '' : JSON.stringify(body));
+    return this.exchange(method, target, bytes, headers) ? (JSON.parse(this.#text || '{}') as Body) : undefined;
+  }
+
+  require(method: string, target: string, body: object): void {
+    assert(this.send(method, target, body) !== undefined, `${JSON.stringify(body)} is refused: ${this.#text}`);
+  }
+
+  /** Returns what the API says about the jobs that exist. */
+  look(): ReadonlyMap<string, JobView> | undefined {
+    type JobJson = { readonly name: string; readonly status: string; readonly paused_after_failures?: number };
+    const shown = this.send<readonly JobJson[]>('GET', '/v1/jobs');
+    const problems = this.send<{ problems: readonly RunJson[] }>('GET', '/v1/problems')?.problems;
+    const notDone = this.send<{ runs: readonly RunJson[] }>('GET', '/v1/not-repeated-runs?limit=10000')?.runs;
+    if (shown === undefined || problems === undefined || notDone === undefined) return undefined;
+    const jobs = new Map<string, JobView>();
+    for (const [first, name] of this.names) {
+      const job = shown.find((one) => one.name === name);
+      if (job === undefined) continue;
+      jobs.set(first, {
+        isFailing: job.status.endsWith('failed'),
+        problems: problems.filter((one) => one.job === name).map(({ state }) => state),
+        isPausedByFailures: job.paused_after_failures !== undefined,
+        notDone: notDone.filter((one) => one.job === name).map(listedOf),
+      });
+    }
+    return jobs;
+  }
+
+  /** Undefined if the job doesn't exist. */
+  notesOf(job: string): readonly Note[] | undefined {
+    const notes = this.send<readonly NoteJson[]>('GET', `/v1/launches?job=${this.nameOf(job)}&_end=1000`);
+    return notes?.flatMap(({ state, from, to, count, reason, manual = false }) =>
+      state === 'held' ? [] : { job, state, fromMs: msOfTime(from), toMs: msOfTime(to), count, reason, isManual: manual },
+    );
+  }
+
+  /** Returns the ID of the latest rerun of a kind. */
+  latestRerun(kind: 'rerun' | 'backfill'): number | undefined {
+    const ids = this.send<readonly { id: number }[]>('GET', `/v1/reruns?kind=${kind}`)?.map(({ id }) => id);
+    return ids && Math.max(...ids);
+  }
+
+  stepsOf(rerun: number): readonly Step[] {
+    const { steps = [] } = this.send<{ steps: readonly RunJson[] }>('GET', `/v1/reruns/${rerun}`) ?? {};
+    return steps.map((step) => {
+      const { scheduledMs, order, state } = listedOf(step);
+      const isCancelled = state === 'cancelled';
+      // A rename only appends letters.
+      return { job: step.job.charAt(0), scheduledMs, order, hasStarted: !isCancelled && state !== 'waiting', isCancelled };
+    });
+  }
+}

@@ -1,0 +1,164 @@
+import type { Books, Entry } from './books.ts';
+import { followsPause, type Request } from './requests.ts';
+import { isUnidentified, may, must, type Outcome, originsOf, purposeOfCycle, type Run, type StartedRun } from './runs.ts';
+import { isPoll, type Job, msOf, parentsOf } from './scenario.ts';
+
+/* Derives from the fates of its parents' requests in which cycles a child has to run, and in which it is blocked. */
+
+const requiredOutcomes: Readonly<Record<string, readonly Outcome[]>> = {
+  success: ['success'],
+  failure: ['failure'],
+  end: ['success', 'failure', 'none'],
+};
+
+export const awaitsAll = (job: Job): boolean => parentsOf(job).length > 1 && job.after?.when !== 'any';
+
+const followsSuccess = (job: Job): boolean => (job.after?.on ?? 'success') === 'success';
+
+function cycleOf(books: Books, job: Job, inputs: readonly Run[], isCertain: boolean): Request {
+  const fromMs = Math.max(...inputs.map((one) => one.fromMs));
+  const untilMs = Math.max(...inputs.map((one) => one.untilMs));
+  const fits = (run: StartedRun): boolean =>
+    run.inputs.length === inputs.length &&
+    run.inputs.every((input) => inputs.includes(input)) &&
+    (run.first.cause === 'parent' || followsPause(books, run, fromMs));
+  return { origin: 'cycle', purpose: purposeOfCycle(job, inputs), fromMs, untilMs, isCertain, fits };
+}
+
+const blockedCycleOf = (books: Books, job: Job, inputs: readonly Run[], isCertain: boolean): Request => ({
+  ...cycleOf(books, job, inputs, isCertain),
+  origin: 'blocked',
+  fits: () => false,
+});
+
+/** Whether the parent has certainly failed or missed its run. The manual leaves open what other work that isn't done blocks. */
+const isObstacle = ({ run, reasons }: Entry): boolean =>
+  must(run, 'failure', 'absent') && !run.isPart && reasons.every(({ blocksChildren }) => blocksChildren === true);
+
+/** For a child that doesn't wait for other parents. */
+function cyclesAfterEachRun(books: Books, job: Job, parent: Job): readonly Request[] {
+  const required = requiredOutcomes[job.after?.on ?? 'success'] ?? [];
+  const entries = books.entriesOf(parent).filter(({ run }) => run.work !== '');
+  return entries.flatMap((entry) => {
+    const { run, request } = entry;
+    const others = entries.map((one) => one.run).filter((one) => one !== run && one.work === run.work);
+    // A run on some nodes, or a repetition of work that may be done, needn't start a child.
+    const isWhole = !run.isPart && !others.some((one) => one.isPart || one.mayBeLate);
+    const hasRun = run.processes.length > 0;
+    const cycles: Request[] = [];
+    const mayEnd = hasRun ? may(run, ...required) || run.mayBeLate : required.includes('failure') && may(run, 'failure');
+    if (mayEnd) {
+      const isCertain = must(run, ...required) && isWhole && (hasRun || must(run, 'failure')) && request.isCertain;
+      cycles.push(cycleOf(books, job, [run], isCertain && !(run.mayBeLate && !followsSuccess(job))));
+    }
+    const mayBlock = followsSuccess(job) ? may(run, 'failure', 'absent') || run.mayBeLate : may(run, 'absent');
+    if (mayBlock && parentsOf(job).length === 1 && job.after?.on !== 'failure') {
+      const isFirst = !others.some((one) => one.fromMs <= run.untilMs);
+      cycles.push(blockedCycleOf(books, job, [run], isObstacle(entry) && isFirst && (followsSuccess(job) || must(run, 'absent'))));
+    }
+    return cycles;
+  });
+}
+
+/** Returns the cycle of a parent's run. Undefined if it may belong to any. */
+type CycleFinder = (run: Run) => string | undefined;
+
+/** Undefined unless all runs before the job follow from one job, or from schedules with the same period that begin together. */
+export function cycleFinderOf(books: Books, job: Job): CycleFinder | undefined {
+  const { timeline } = books;
+  const line = timeline.lineOf(job);
+  if (!line.every((one) => followsSuccess(one) && one.after?.when !== 'any')) return undefined;
+  const roots = timeline.rootsOf(job);
+  if (roots.length === 1) return (run) => (isUnidentified(run) ? undefined : originsOf(run)[0]?.work);
+
+  const dueTimes = roots.map((root) => timeline.dueTimes(root));
+  const periods = new Set(dueTimes.map(([first = 0, second = 0]) => second - first));
+  const [periodMs = 0] = periods;
+  const isSteady = (one: Job): boolean =>
+    (one.starts_at ?? one.disabled) === undefined &&
+    !timeline.has(one, ['delete']) &&
+    timeline.deeds(one, ['edit']).every(({ schedule }) => schedule === undefined);
+  if (periods.size > 1 || periodMs <= 0 || !line.every(isSteady)) return undefined;
+  const numberOf = (run: Run): number | undefined => {
+    const numbers = new Set(
+      originsOf(run).map((one) =>
+        one.isRequested ? Number.NaN : (one.forMs - (timeline.dueTimes(one.job)[0] ?? 0)) / periodMs,
+      ),
+    );
+    const [number] = numbers;
+    return numbers.size === 1 && Number.isInteger(number) && !isUnidentified(run) ? number : undefined;
+  };
+  // Carillon learns from the first results which runs belong together.
+  const ofCycle = (number: number): readonly Run[] =>
+    timeline.parentsOf(job).flatMap((parent) => books.of(parent).find((run) => numberOf(run) === number) ?? []);
+  const [first, second] = [ofCycle(0), ofCycle(1)];
+  const beginsInOrder =
+    first.length === 2 &&
+    first.every((run) => must(run, 'success', 'failure') && second.every(({ fromMs }) => run.untilMs < fromMs));
+  return beginsInOrder ? (run) => numberOf(run)?.toString() : undefined;
+}
+
+/** For a child that waits for both parents. `entries`: the requests of each parent in one cycle. */
+function joinedCycles(books: Books, job: Job, entries: readonly (readonly Entry[])[], isClear: boolean): readonly Request[] {
+  const withinMs = msOf(job.after?.within ?? '12h');
+  const firsts = entries.flatMap((own) => own.slice(0, 1));
+  const firstRuns = firsts.map(({ run }) => run);
+  const successes = entries.flatMap((own) => own.find(({ run }) => may(run, 'success'))?.run ?? []);
+  const cycles: Request[] = [];
+  if (firsts.length < entries.length) return cycles;
+  const isRepair = (run: Run): boolean => originsOf(run).some((one) => !one.isRequested && one.processes[0]?.cause === 'manual');
+  const apartMs = (runs: readonly Run[], later: 'fromMs' | 'untilMs', earlier: 'fromMs' | 'untilMs'): number =>
+    Math.max(...runs.map((run) => run[later])) - Math.min(...runs.map((run) => run[earlier]));
+  if (successes.length === entries.length) {
+    const areCertain = isClear && successes.every((run) => must(run, 'success') && !run.isPart);
+    const isInTime = apartMs(successes, 'untilMs', 'fromMs') < withinMs;
+    const isTooLate = apartMs(successes, 'fromMs', 'untilMs') > withinMs;
+    const areFirst = successes.every((run) => firstRuns.includes(run) && !isRepair(run));
+    const isRepaired = firsts.some(isObstacle) && successes.some(isRepair);
+    if (!isTooLate || !areFirst) cycles.push(cycleOf(books, job, successes, areCertain && (isInTime || isRepaired)));
+    if (!isInTime) cycles.push(blockedCycleOf(books, job, successes, areCertain && isTooLate && areFirst));
+  }
+  if (firstRuns.some((run) => may(run, 'failure', 'absent') || run.mayBeLate)) {
+    const blockedMs = Math.max(...firstRuns.map(({ untilMs }) => untilMs));
+    const isRepairedEarly = entries.some((own) => own.slice(1).some(({ run }) => run.fromMs <= blockedMs));
+    const areDecided = firsts.every((entry) => isObstacle(entry) || must(entry.run, 'success'));
+    cycles.push(blockedCycleOf(books, job, firstRuns, isClear && areDecided && firsts.some(isObstacle) && !isRepairedEarly));
+  }
+  return cycles;
+}
+
+/** A result without a due time can take the place of another one that ends within this time. */
+const NEIGHBOURHOOD_MS = 50_000;
+
+function cyclesOfJoin(books: Books, job: Job): readonly Request[] {
+  const { timeline } = books;
+  const findCycle = cycleFinderOf(books, job);
+  const ofParents = timeline.parentsOf(job).map((parent) => books.entriesOf(parent).filter(({ run }) => run.work !== ''));
+  const all = ofParents.flat().map(({ run }) => run);
+  const strays = all.filter((run) => findCycle?.(run) === undefined || run.isPart);
+  // The result of a poll moves on to later cycles.
+  const hasPoll = timeline.rootsOf(job).length > 1 && timeline.lineOf(job).slice(1).some(isPoll);
+  const derived = [...new Set(all.flatMap((run) => findCycle?.(run) ?? []))].flatMap((cycle) => {
+    const entries = ofParents.map((own) => own.filter(({ run }) => findCycle?.(run) === cycle));
+    const runs = entries.flat().map(({ run }) => run);
+    const [fromMs, untilMs] = [Math.min(...runs.map((run) => run.fromMs)), Math.max(...runs.map((run) => run.untilMs))];
+    const isClear =
+      !strays.some((run) => run.fromMs < untilMs && run.untilMs > fromMs - NEIGHBOURHOOD_MS) &&
+      !timeline.has(job, ['delete'], fromMs, untilMs) &&
+      !(hasPoll && !runs.every((run) => must(run, 'success')));
+    return joinedCycles(books, job, entries, isClear);
+  });
+  // Where the manual leaves the cycles open, each combination of results may start the job once.
+  const chosen: Request[] = [];
+  for (const run of books.started.filter((one) => one.job === job && one.inputs.length > 1))
+    if (![...derived, ...chosen].some(({ fits }) => fits(run))) {
+      const cycle = cycleOf(books, job, run.inputs, false);
+      if (cycle.fits(run)) chosen.push(cycle);
+    }
+  return [...derived, ...chosen];
+}
+
+export const cyclesOf = (books: Books, job: Job): readonly Request[] =>
+  awaitsAll(job)
+    ? cyclesOfJoin(books, job)
+    : books.timeline.parentsOf(job).flatMap((parent) => cyclesAfterEachRun(books, job, parent));

@@ -1,0 +1,64 @@
+import type { History, JobView, Listed, Process } from './history.ts';
+
+/** Returns all ways in which one kind of mistake can be added to a correct history. */
+type Falsify = (history: History) => readonly History[];
+
+/** Returns the processes of each run that has ended well before the history does. The pings of a heartbeat aren't Carillon's work. */
+function runsIn({ processes, endMs }: History): readonly (readonly Process[])[] {
+  const runs = [...new Set(processes.map(({ run }) => run))].map((id) => processes.filter(({ run }) => run === id));
+  return runs.filter((run) => run.every((one) => one.endMs < endMs - 2_000 && one.node !== ''));
+}
+
+/** Removes a run, and the runs that it has started. Otherwise, their inputs would give it away. */
+function without(history: History, run: readonly Process[]): History {
+  const ids = new Set(run.map(({ id }) => id));
+  const runs = new Set(run.map((one) => one.run));
+  for (const process of history.processes)
+    if (runs.has(process.run) || process.inputs.some((input) => ids.has(input))) {
+      ids.add(process.id);
+      runs.add(process.run);
+    }
+  return { ...history, processes: history.processes.filter(({ id }) => !ids.has(id)) };
+}
+
+function withCopyOf(history: History, run: readonly Process[]): History {
+  const copyOf = (one: Process): Process => ({ ...one, id: `${one.id} again`, run: `${one.run} again` });
+  return { ...history, processes: history.processes.flatMap((one) => (run.includes(one) ? [one, copyOf(one)] : one)) };
+}
+
+/** Changes what the API says about a job, at all times or only at one. */
+const withView = (history: History, job: string, change: (view: JobView) => JobView, onlyMs?: number): History => ({
+  ...history,
+  views: history.views.map(({ atMs, jobs }) => {
+    const view = atMs === (onlyMs ?? atMs) ? jobs.get(job) : undefined;
+    return { atMs, jobs: view === undefined ? jobs : new Map(jobs).set(job, change(view)) };
+  }),
+});
+
+function withoutEachListedRun(history: History): readonly History[] {
+  const keyOf = ({ scheduledMs, order }: Listed): string => `${scheduledMs} ${order}`;
+  return history.scenario.jobs.flatMap(({ name }) => {
+    const keys = new Set(history.views.flatMap(({ jobs }) => jobs.get(name)?.notDone.map(keyOf) ?? []));
+    return [...keys].map((key) =>
+      withView(history, name, (view) => ({ ...view, notDone: view.notDone.filter((item) => keyOf(item) !== key) })),
+    );
+  });
+}
+
+export const falsifications: Readonly<Record<string, Falsify>> = {
+  // The list of work that wasn't done would give a failed run away.
+  'a run vanishes': (history) =>
+    runsIn(history)
+      .filter((run) => run.every(({ end }) => end === 'success' || end === 'idle'))
+      .map((run) => without(history, run)),
+  'a run is doubled': (history) => runsIn(history).map((run) => withCopyOf(history, run)),
+  'a red job is green': (history) =>
+    history.views.flatMap(({ atMs, jobs }) =>
+      [...jobs].flatMap(([job, { isFailing }]) =>
+        isFailing ? withView(history, job, (view) => ({ ...view, isFailing: false }), atMs) : [],
+      ),
+    ),
+  'a message is missing': (history) =>
+    history.received.map((_, at) => ({ ...history, received: history.received.toSpliced(at, 1) })),
+  'a listed run is missing': withoutEachListedRun,
+};

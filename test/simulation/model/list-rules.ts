@@ -1,0 +1,165 @@
+import { type Books, describe, type Entry } from './books.ts';
+import { awaitsAll } from './cycles.ts';
+import { type Answer, mayComplete, mayFailUnseen } from './health-rules.ts';
+import type { Contradiction, Listed } from './history.ts';
+import { unmet } from './matching.ts';
+import { isKnownDelivery } from './requests.ts';
+import { hasLimit, isUnidentified, may, must, type Run } from './runs.ts';
+import type { Job } from './scenario.ts';
+import { SLACK_MS } from './timeline.ts';
+
+/* Which work wasn't done? */
+
+const isLatestOnly = (job: Job): boolean => job.latest_only === true || job.heartbeat !== undefined;
+
+const isManual = (run: Run): boolean => run.work.startsWith('manual');
+
+/** Whether a success can do or settle the work of another run. */
+function maySettle(success: Run, open: Run): boolean {
+  if (success.work === open.work) return !success.isPart || mayComplete(success, open);
+  if (isUnidentified(success) || isUnidentified(open)) return true;
+  const isLater = success.forMs >= open.forMs - SLACK_MS;
+  return isLater && (isLatestOnly(open.job) || (isManual(open) && success.order === open.order));
+}
+
+/** Whether a success that ends after another run certainly does or settles its work. */
+function settles(success: Run, open: Run): boolean {
+  if (success.isPart || isUnidentified(success) || isUnidentified(open)) return false;
+  const isLater = success.forMs > open.forMs + SLACK_MS;
+  const isSameRequest = isManual(open) && isManual(success) && success.order === open.order;
+  // A later run only settles earlier ones on its own nodes.
+  const hasAllNodes = !success.mayBeLate && success.processes[0]?.cause !== 'manual';
+  return success.work === open.work || (isLater && ((isLatestOnly(open.job) && hasAllNodes) || isSameRequest));
+}
+
+/** Whether the work of a run that has failed or didn't start may be no longer open at this time. */
+function mayBeClosed(books: Books, run: Run, atMs: number): boolean {
+  const { job, fromMs } = run;
+  if (books.timeline.has(job, ['dismiss', 'delete'], fromMs, atMs)) return true;
+  const isDone = (success: Run): boolean =>
+    may(success, 'success', 'idle') &&
+    success.fromMs <= atMs &&
+    (success.untilMs >= fromMs || isLatestOnly(job) || success.work === run.work) &&
+    maySettle(success, run);
+  if (books.of(job).some(isDone)) return true;
+  // A cycle is no longer blocked if the parent's work is settled, or is being repeated.
+  const isBlocked = run.processes.length === 0 && run.inputs.some((input) => !must(input, 'success'));
+  return isBlocked && run.inputs.some((input) => !must(input, 'success') && mayBeClosed(books, input, atMs));
+}
+
+function isClosed(books: Books, run: Run, atMs: number): boolean {
+  const { job, untilMs } = run;
+  const isDismissed = books.timeline.deeds(job, ['dismiss']).some((deed) => deed.atMs > untilMs && deed.untilMs < atMs);
+  const isDone = (success: Run): boolean =>
+    must(success, 'success', 'idle') && success.untilMs <= atMs && success.fromMs > untilMs && settles(success, run);
+  return isDismissed || books.of(job).some(isDone);
+}
+
+/** Whether the list must have an item for this request. */
+function isListed(books: Books, { run, request }: Entry, atMs: number): Answer {
+  if (run.work === '' || run.fromMs > atMs + SLACK_MS) return false;
+  const isOver = run.untilMs <= atMs;
+  // A late success is lost if retention has deleted its attempt.
+  const mayCountAsLost = run.mayBeLate && (!isOver || run.job.retention !== undefined);
+  // The manual doesn't say whether a delivery or a cycle is done if its run was replaced.
+  const isReplaced = may(run, 'none') && run.processes.length > 0 && run.job.concurrency === 'replace' && request.origin !== 'due';
+  if (!may(run, 'failure', 'absent') && !mayCountAsLost && !isReplaced) return false;
+  if (isOver && isClosed(books, run, atMs)) return false;
+  return isOver && must(run, 'failure', 'absent') && !run.isPart && !mayBeClosed(books, run, atMs) ? true : null;
+}
+
+/** Whether an item of the list can stand for this request. */
+function standsFor({ scheduledMs, order }: Listed, { run, request }: Entry): boolean {
+  if (order !== run.order) return false;
+  if (order.length > 1 || scheduledMs === run.processes[0]?.scheduledMs) return true;
+  if (!run.isRequested && scheduledMs === run.forMs) return true;
+  const isNear = (fromMs: number, untilMs: number): boolean => fromMs - SLACK_MS <= scheduledMs && scheduledMs <= untilMs + SLACK_MS;
+  if (run.isRequested && isNear(run.forMs, run.forMs)) return true;
+  return request.origin === 'cycle' && run.processes.length === 0 && isNear(request.fromMs, request.untilMs);
+}
+
+function* checkList(books: Books, job: Job, items: readonly Listed[], atMs: number): Generator<Contradiction> {
+  const answers = new Map(books.entriesOf(job).map((entry) => [entry, isListed(books, entry, atMs)]));
+  const withAnswer = (answer: Answer): readonly Entry[] => [...answers.keys()].filter((entry) => answers.get(entry) === answer);
+  const ofSameWork = ({ run }: Entry): readonly Entry[] => books.entriesOf(job).filter((one) => one.run.work === run.work);
+  const open = withAnswer(true).filter((entry, at, all) => all.findIndex(({ run }) => run.work === entry.run.work) === at);
+  for (const { run, request, reasons } of unmet(open, items, (entry, item) => ofSameWork(entry).some((one) => standsFor(item, one)))) {
+    const why = reasons.map(({ name }) => name).join(' or ') || 'failed';
+    yield { rule: `work that wasn't done is not listed (${request.origin})`, details: `${describe(run)} (${why}) at ${Math.round(atMs)}` };
+  }
+  // The model doesn't know all requests of such jobs.
+  const hasUnknownRequests =
+    books.timeline.lineOf(job).some((one) => awaitsAll(one) || one.schedule?.endsWith('after the last run')) ||
+    books.timeline.has(job, ['backfill'], 0, atMs) ||
+    books.of(job).some(isUnidentified) ||
+    mayFailUnseen(books, job, atMs);
+  const mayBeOpen = [...withAnswer(true), ...withAnswer(null)];
+  for (const item of items) {
+    if (mayBeOpen.some((entry) => ofSameWork(entry).some((one) => standsFor(item, one)))) continue;
+    const isKnown = job.after === undefined && withAnswer(false).some((entry) => standsFor(item, entry));
+    if (isKnown ? !mayFailUnseen(books, job, atMs) && !books.timeline.lineOf(job).some(awaitsAll) : !hasUnknownRequests)
+      yield { rule: 'work that was done or skipped is listed', details: `${job.name} for ${item.scheduledMs}${item.order} at ${Math.round(atMs)}` };
+  }
+}
+
+/** Whether a later delivery has succeeded before this time, so that repeating this one would undo it. */
+const isOvertaken = (books: Books, delivery: Run, atMs: number): boolean =>
+  books.of(delivery.job).some(
+    (run) =>
+      run.order.startsWith('h') && run.forMs > delivery.forMs && must(run, 'success') && run.untilMs < atMs && run.fromMs > delivery.untilMs,
+  );
+
+const mayBeOvertaken = (books: Books, delivery: Run, atMs: number): boolean =>
+  books.of(delivery.job).some((run) => may(run, 'success', 'idle') && run.fromMs <= atMs && run.untilMs >= delivery.forMs);
+
+/** The ID of a delivery follows its work, and an old delivery only runs after a newer one if the job asks for that. */
+function* checkDeliveries(books: Books, job: Job): Generator<Contradiction> {
+  const entries = books.entriesOf(job);
+  const deliveries = entries.filter(({ request }) => request.origin === 'delivery');
+  for (const [at, { run }] of deliveries.entries())
+    if (run.processes.length > 0 && deliveries.slice(0, at).some((one) => one.run.work === run.work && one.run.processes.length > 0))
+      if (!books.timeline.has(job, ['delete'])) yield { rule: 'a delivery runs twice', details: describe(run) };
+  for (const { request, run } of entries) {
+    const original = deliveries.findLast((one) => one.run.work === run.work && one.request.fromMs < request.fromMs);
+    const isRepeated = original !== undefined && run.processes.length > 0 && !books.timeline.has(job, ['delete']);
+    if (isRepeated && job.latest_only !== false && isOvertaken(books, original.run, request.fromMs))
+      yield { rule: 'an old delivery is repeated after a later one has succeeded', details: describe(run) };
+    if (isRepeated && request.origin === 'delivery' && must(original.run, 'absent') && isClosed(books, original.run, request.fromMs))
+      yield { rule: 'a settled delivery runs when it arrives again', details: describe(run) };
+  }
+  for (const { order, outcome, atMs } of books.timeline.deeds(job, ['deliverAgain'])) {
+    const earlier = entries.filter(({ request, run }) => run.order === order && request.fromMs < atMs);
+    const hasNeverStarted = earlier.every((entry) => must(entry.run, 'absent') && isListed(books, entry, atMs) === true);
+    const isWanted = earlier.every(({ run }) => job.latest_only === false || !mayBeOvertaken(books, run, atMs));
+    if (earlier.length > 0 && hasNeverStarted && isWanted && isKnownDelivery(outcome))
+      yield { rule: 'a delivery that never started counts as a duplicate', details: `${job.name} for ${order}` };
+  }
+}
+
+/** In the end, one rerun of everything that is listed does all missing work, unless a rule or a user prevents a run. */
+function* checkRepair(books: Books): Generator<Contradiction> {
+  const { timeline } = books;
+  const { views, repairMs, processes, endMs } = books.history;
+  if (processes.some((one) => one.cause === 'manual' && one.endMs > endMs - 15_000)) return;
+  const isFree = (job: Job): boolean =>
+    !hasLimit(job) &&
+    [job.disabled, job.expires_at, job.ephemeral, job.concurrency, job.heartbeat, job.after?.within].every((key) => key === undefined) &&
+    job.placement !== 'parent' &&
+    !timeline.has(job, ['edit', 'delete']) &&
+    // A rerun leaves out the deliveries from before a later success, unless the job needs each of them.
+    (job.trigger === undefined || job.latest_only === false);
+  for (const [name, { notDone }] of views.at(-1)?.jobs ?? []) {
+    const left = notDone.map(({ scheduledMs }) => scheduledMs).filter((ms) => ms < repairMs - 10_000);
+    const line = timeline.lineOf(timeline.job(name));
+    const isParentSettled = line.slice(1).some((job) => isLatestOnly(job) || timeline.has(job, ['dismiss', 'run']));
+    if (left.length > 0 && line.every(isFree) && !isParentSettled)
+      yield { rule: 'a rerun of everything leaves work', details: `${name} for ${left}` };
+  }
+}
+
+export function* checkLists(books: Books): Generator<Contradiction> {
+  for (const job of books.timeline.jobs) yield* checkDeliveries(books, job);
+  for (const { atMs, jobs } of books.history.views)
+    for (const [name, { notDone }] of jobs) yield* checkList(books, books.timeline.job(name), notDone, atMs);
+  yield* checkRepair(books);
+}

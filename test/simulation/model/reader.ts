@@ -1,0 +1,112 @@
+import type { Books } from './books.ts';
+import { isFailing, mayHaveFailed } from './health-rules.ts';
+import { addressOf, type Channel, type Event, type Message, messagesOf } from './messages.ts';
+import { may, must, type Run } from './runs.ts';
+import { type Job, msOf, serverFaults } from './scenario.ts';
+import { SLACK_MS } from './timeline.ts';
+
+/** A message that nothing delays arrives within this time. */
+const SENDING_MS = 1_000;
+/** A new leader waits this long for the messages of the former one. */
+const HANDOVER_MS = 15_000;
+/** The longest pause between two attempts to deliver a message, and the shorter ones before it. */
+const RETRIES_MS = 170_000;
+/** Messages to people wait for more jobs with the same news, and pause for a minute after the first one. */
+export const GATHER_MS = 4_000;
+const FIRST_PAUSE_MS = 60_000;
+
+/** One recipient of one job. */
+export class Reader {
+  readonly books: Books;
+  readonly job: Job;
+  readonly channel: Channel;
+  readonly messages: readonly Message[];
+  readonly runs: readonly Run[];
+  readonly isPerson: boolean;
+  readonly afterFailures: number;
+  /** The minimum time between two messages about failures in a row. */
+  readonly repeatMs: number;
+
+  constructor(books: Books, job: Job, channel: Channel) {
+    [this.books, this.job, this.channel] = [books, job, channel];
+    this.messages = messagesOf(books.history.received, job, channel);
+    this.runs = books.of(job);
+    this.isPerson = channel === 'email' || channel === 'chat';
+    const { after_failures = 1, repeat = 'each' } = job.notify ?? {};
+    this.afterFailures = after_failures;
+    this.repeatMs = repeat === 'each' ? 0 : repeat === 'once' ? Number.POSITIVE_INFINITY : msOf(repeat);
+  }
+
+  wants(event: string): boolean {
+    return this.job.notify?.on?.includes(event) === true;
+  }
+
+  /** The model doesn't know the runs after the end of the scenario. */
+  about(event: Event, fromMs = 0, untilMs = this.books.history.endMs): readonly Message[] {
+    return this.messages.filter((one) => one.event === event && one.atMs >= fromMs - SLACK_MS && one.atMs <= untilMs);
+  }
+
+  /** Returns when a message that nothing else delays has to arrive, in spite of the faults around this time. */
+  afterFaults(atMs: number): number {
+    let dueMs = atMs + SENDING_MS + (this.isPerson ? GATHER_MS : 0);
+    for (const { type, atMs: fromMs, untilMs } of this.books.history.deeds) {
+      const overMs = type === 'breakReceivers' ? untilMs + RETRIES_MS : 0;
+      const ledMs = serverFaults.some((fault) => fault === type) ? this.books.timeline.disturbedUntil(fromMs, untilMs, serverFaults) : 0;
+      if (fromMs <= dueMs) dueMs = Math.max(dueMs, overMs, ledMs + HANDOVER_MS);
+    }
+    return dueMs;
+  }
+
+  /** Returns when news of this time has to arrive. Infinite if it may wait for the shutdown. */
+  dueMs(atMs: number): number {
+    const address = addressOf(this.job, this.channel);
+    const dueMs = this.afterFaults(atMs);
+    const earlier = this.books.history.received.filter((one) => this.isPerson && one.to === address && one.atMs < dueMs);
+    const [first, second] = earlier;
+    const latestMs = first === undefined ? dueMs : this.afterFaults(Math.max(atMs, first.atMs + FIRST_PAUSE_MS));
+    return second === undefined && latestMs < this.books.history.endMs ? latestMs : Number.POSITIVE_INFINITY;
+  }
+
+  isUndisturbed(fromMs: number, untilMs: number): boolean {
+    const faultlessMs = untilMs + SENDING_MS + (this.isPerson ? GATHER_MS : 0);
+    return this.afterFaults(untilMs) === faultlessMs && !this.books.timeline.isDisturbed(fromMs, untilMs);
+  }
+
+  /** Whether it may lack news on purpose, because a user has acknowledged a problem, or has deleted the job. */
+  isSilenced(untilMs: number): boolean {
+    const { timeline } = this.books;
+    return (this.isPerson && timeline.has(this.job, ['acknowledge'], 0, untilMs)) || timeline.has(this.job, ['delete'], 0, untilMs);
+  }
+
+  /** How many messages may arrive twice, because their leader was killed before it had stored their delivery. */
+  doubles(event: Event): number {
+    const kills = this.books.timeline.deeds(this.job, serverFaults);
+    return this.about(event).filter(({ atMs }) => kills.some((kill) => Math.abs(kill.atMs - atMs) < 2_500)).length;
+  }
+
+  maySucceed(fromMs: number, untilMs: number): boolean {
+    return this.runs.some((run) => may(run, 'success', 'idle') && run.untilMs >= fromMs && run.fromMs <= untilMs);
+  }
+
+  get possibleFailures(): readonly Run[] {
+    return this.runs.filter(mayHaveFailed);
+  }
+
+  /** The runs that have certainly failed, and after enough others that the recipient has to know. */
+  get reportableFailures(): readonly Run[] {
+    const failures = this.runs.filter((run) => must(run, 'failure') && !run.mayBeLate && Number.isFinite(run.untilMs));
+    const isOwn = (run: Run): boolean => run.processes[0]?.cause === 'schedule';
+    const inRow = (last: Run): readonly Run[] =>
+      failures.filter((run) => isOwn(run) && run.untilMs <= last.untilMs && !this.maySucceed(run.fromMs, last.untilMs));
+    return failures.filter((run) => this.afterFailures === 1 || inRow(run).length >= this.afterFailures);
+  }
+
+  /** Returns the latest time before this one at which the job has certainly worked. */
+  workedUntil(atMs: number): number {
+    const times = this.runs.map(({ untilMs }) => untilMs + 1).filter((ms) => ms < atMs);
+    return Math.max(0, ...times.filter((ms) => isFailing(this.books, this.job, ms) === false)) - 2_000;
+  }
+}
+
+/** The rule that is broken, and the time. */
+export type Finding = readonly [rule: string, atMs: number];

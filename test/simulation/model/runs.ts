@@ -1,0 +1,211 @@
+import type { Process } from './history.ts';
+import { agentFaults, agents, isOnAllNodes, type Job, msOf } from './scenario.ts';
+import { SLACK_MS, type Timeline } from './timeline.ts';
+
+/** `none`: the run says nothing about its job, for example because it was stopped. `absent`: it should have started. */
+export type Outcome = 'success' | 'idle' | 'failure' | 'none' | 'absent';
+
+/** What a run is for. */
+export interface Purpose {
+  readonly job: Job;
+  /** Runs that repeat each other have the same text. Empty for trials. With `?` if a parent's run is unknown. */
+  readonly work: string;
+  /** The time that it is for. */
+  readonly forMs: number;
+  /** The value of its parameter. */
+  readonly order: string;
+  /** The runs of its parents. */
+  readonly inputs: readonly Run[];
+  /** Whether it follows from a request for this very run, and not from a due time. */
+  readonly isRequested: boolean;
+}
+
+/**
+ * The model doesn't know exactly when Carillon learns of a result, and during a fault not even which result it records.
+ * So it only requires what is true for all possible outcomes and times.
+ */
+export interface Result {
+  readonly outcomes: readonly Outcome[];
+  /** Whether it may have counted as lost before its real result arrived. */
+  readonly mayBeLate: boolean;
+  /** Carillon learns of the result between these times. */
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
+/** A run, or a request that has led to none. */
+export interface Run extends Purpose, Result {
+  /** Empty if it didn't start. */
+  readonly processes: readonly Process[];
+  /** Whether it only ran on some nodes of a job that runs on several. */
+  readonly isPart: boolean;
+}
+
+export interface StartedRun extends Run {
+  readonly first: Process;
+}
+
+export const may = (run: Run, ...outcomes: readonly Outcome[]): boolean =>
+  run.outcomes.some((one) => outcomes.includes(one));
+export const must = (run: Run, ...outcomes: readonly Outcome[]): boolean =>
+  run.outcomes.every((one) => outcomes.includes(one));
+
+export const isUnidentified = ({ work }: Purpose): boolean => work.includes('?');
+
+/** Returns the runs of jobs without parents from which a run follows. */
+export const originsOf = (run: Run): readonly Run[] => (run.inputs.length === 0 ? [run] : run.inputs.flatMap(originsOf));
+
+export const purposeOfDueTime = (job: Job, forMs: number): Purpose => ({
+  ...{ job, forMs, work: String(forMs) },
+  ...{ order: '', inputs: [], isRequested: false },
+});
+
+/** Deliveries and planned runs have unique parameters. Other requests differ in their times. */
+export const purposeOfRequest = (job: Job, forMs: number, order: string): Purpose => ({
+  ...{ job, forMs, order, inputs: [], isRequested: true },
+  work: order.length > 1 ? order : `manual ${Math.round(forMs)}`,
+});
+
+/** A cycle is for the earliest due time among the runs of the parents. */
+export function purposeOfCycle(job: Job, inputs: readonly Run[]): Purpose {
+  const isRequested = inputs.every((one) => one.isRequested);
+  const forMs = Math.min(...inputs.filter((one) => one.isRequested === isRequested).map((one) => one.forMs));
+  const work = inputs.map((one) => `${one.job.name}(${one.work})`).join('+');
+  return { job, work, forMs, order: '', inputs, isRequested };
+}
+
+/** Whether executions of the job can wait for capacity. */
+export const hasLimit = (job: Job): boolean => (job.pool ?? job.max_executions ?? job.rollout) !== undefined;
+
+/** Returns the last attempt on each node of a run. */
+export const lastAttempts = (job: Job, processes: readonly Process[]): readonly Process[] =>
+  processes.filter(
+    (one) => !processes.some((other) => other.attempt > one.attempt && (!isOnAllNodes(job) || other.node === one.node)),
+  );
+
+/** Whether the job's settings allow another attempt after this one. */
+export const mayBeRetried = (job: Job, { end, attempt }: Process): boolean =>
+  attempt <= (job.retries ?? 0) &&
+  (end === 'vanished' || ((end === 'failure' || end === 'timeout') && job.executor_config?.no_retry_codes === undefined));
+
+/** The longest time for which the model expects a part of a run to wait for capacity. */
+const LONGEST_WAIT_MS = 60_000;
+/** A request to stop a process that ends within this time may or may not count. */
+const RACE_MS = 100;
+
+/** Derives what each run was for, and how it has ended, from the commands that ran and from the actions of users. */
+class RunReader {
+  readonly runs: StartedRun[] = [];
+  readonly #timeline: Timeline;
+
+  constructor(timeline: Timeline) {
+    this.#timeline = timeline;
+  }
+
+  add(first: Process, processes: readonly Process[]): void {
+    const job = this.#timeline.job(first.job);
+    const earlier = this.runs.filter((run) => run.job === job && run.work !== '');
+    const latest = earlier.findLast((run) => !run.isPart);
+    const request = this.#timeline.history.deeds.find(({ run }) => run === first.run);
+    // If the latest run has only had this node, a run on it is the whole work.
+    const isOnlyNode = latest?.processes.every(
+      ({ node, scheduledMs }) => node === first.node && scheduledMs !== first.scheduledMs,
+    );
+    const isPart = request?.type === 'runOn' && isOnAllNodes(job) && isOnlyNode !== true;
+    const continued = isPart || request?.type === 'runFailed' ? latest : undefined;
+    const { work, forMs, order, inputs, isRequested } = continued ?? this.#purposeOf(job, first, earlier);
+    const purpose = { job, work: first.isTrial ? '' : work, forMs, order, inputs, isRequested };
+    const isOnSomeNodes = first.cause === 'manual' && !this.#timeline.isDisturbed(first.startMs, first.startMs);
+    this.runs.push({ ...purpose, first, processes, isPart, ...this.#resultOf(job, first, processes, isOnSomeNodes) });
+  }
+
+  #purposeOf(job: Job, first: Process, earlier: readonly StartedRun[]): Purpose {
+    const { scheduledMs, order } = first;
+    const inputs = first.inputs.flatMap((id) => this.runs.find((run) => run.processes.some((one) => one.id === id)) ?? []);
+    if (inputs.length > 0 && inputs.length === first.inputs.length) return purposeOfCycle(job, inputs);
+    const repeated = earlier.find((run) => run.first.scheduledMs === scheduledMs && run.first.order === order);
+    if (repeated !== undefined && first.cause === 'manual') return repeated;
+    const request = this.#timeline
+      .deeds(job, ['run', 'runOn', 'deliver'])
+      .find((deed) =>
+        deed.type === 'deliver' ? deed.order === order : deed.atMs - 1 <= scheduledMs && scheduledMs <= deed.untilMs + 1,
+      );
+    if (request !== undefined && first.inputs.length === 0) return purposeOfRequest(job, request.atMs, order);
+    if (order !== '') return purposeOfRequest(job, scheduledMs, order);
+    const purpose = purposeOfDueTime(job, scheduledMs);
+    return this.#timeline.parentsOf(job).length === 0 ? purpose : { ...purpose, inputs, work: `?${scheduledMs}` };
+  }
+
+  #resultOf(job: Job, first: Process, processes: readonly Process[], isOnSomeNodes: boolean): Result {
+    const timeline = this.#timeline;
+    const isOnAll = isOnAllNodes(job);
+    const last = lastAttempts(job, processes);
+    const endMs = Math.max(...processes.map((one) => one.endMs));
+    const outcomes = new Set([outcomeOf(last)]);
+
+    // The run may have waited for a retry or for another node, and may have been cancelled meanwhile.
+    const mayRetry = last.some((one) => mayBeRetried(job, one));
+    const isRolloutOver = last.filter(hasFailed).length >= (job.rollout?.stop_after ?? agents.length);
+    const lacksNode = isOnAll && last.length < agents.length && !isRolloutOver && !(isOnSomeNodes && job.pool === undefined && job.max_executions === undefined);
+    const retryMs = mayRetry ? msOf(job.retry?.interval ?? '1s') : 0;
+    const overMs = endMs + retryMs + (hasLimit(job) && (mayRetry || lacksNode) ? LONGEST_WAIT_MS : 0);
+
+    const mayHaveWaited = first.cause !== 'manual' || hasLimit(job) || job.concurrency !== undefined;
+    const beganMs = mayHaveWaited ? Math.max(first.startMs - LONGEST_WAIT_MS, first.scheduledMs) : first.startMs;
+    const calmMs = timeline.disturbedUntil(Math.min(beganMs, first.startMs), overMs);
+    const isCutOff = timeline.isDisturbed(Math.min(beganMs, first.startMs), overMs, agentFaults);
+    const isDisturbed = calmMs > 0;
+
+    // A stop may have come too late for the process, or may have concerned a node on which it hadn't started.
+    const isStoppable = job.concurrency === 'replace' || timeline.has(job, ['stop'], first.startMs, Math.max(overMs, calmMs));
+    if (isStoppable && (isDisturbed || lacksNode || this.#endsNearStop(job, last))) outcomes.add('none');
+    // A deleted job has no results, and a disabled heartbeat ignores pings.
+    if (timeline.has(job, job.heartbeat ? ['delete', 'disable'] : ['delete'], beganMs, overMs)) outcomes.add('none');
+    // An attempt may have been lost before it started, and nodes stop limited jobs if they lose contact.
+    const isLimited = hasLimit(job) || job.concurrency !== undefined;
+    const mayLose = (isDisturbed && (isLimited || isOnAll)) || (isCutOff && job.on_lost !== undefined);
+    if (mayLose || (lacksNode && hasLimit(job))) outcomes.add('failure');
+    // A retry moves to another node if its own is away, or hasn't reported to a new leader yet.
+    if ((isCutOff && job.on_lost !== undefined) || (isDisturbed && isOnAll && mayRetry)) outcomes.add('success').add('idle');
+    return {
+      outcomes: [...outcomes],
+      mayBeLate: isDisturbed,
+      fromMs: isDisturbed ? first.startMs : endMs,
+      untilMs: Math.max(overMs + SLACK_MS, calmMs),
+    };
+  }
+
+  #endsNearStop(job: Job, last: readonly Process[]): boolean {
+    const timeline = this.#timeline;
+    const parents = timeline.parentsOf(job).map(({ name }) => name);
+    const stopsMs = [
+      ...timeline.deeds(job, ['stop', 'deliver', 'deliverAgain', 'pause']).flatMap(({ atMs, untilMs }) => [atMs, untilMs]),
+      ...timeline.dueTimes(job),
+      ...timeline.history.processes.flatMap((one) => (parents.includes(one.job) ? one.endMs : [])),
+    ];
+    return last.some(({ end, endMs }) => end !== 'stopped' && stopsMs.some((atMs) => Math.abs(endMs - atMs) < RACE_MS));
+  }
+}
+
+/** A stopped attempt says nothing, but it doesn't erase the failure of the attempt before it. */
+export const hasFailed = ({ end, attempt }: Process): boolean =>
+  end === 'failure' || end === 'timeout' || end === 'vanished' || (end === 'stopped' && attempt > 1);
+
+function outcomeOf(lastAttempts: readonly Process[]): Outcome {
+  if (lastAttempts.some(hasFailed)) return 'failure';
+  if (lastAttempts.some(({ end }) => end === 'stopped')) return 'none';
+  return lastAttempts.every(({ end }) => end === 'idle') ? 'idle' : 'success';
+}
+
+/** Returns the runs whose commands have started, in the order of their starts. */
+export function readRuns(timeline: Timeline): readonly StartedRun[] {
+  const byRun = new Map<string, [Process, ...Process[]]>();
+  for (const process of timeline.history.processes) {
+    const known = byRun.get(process.run);
+    if (known === undefined) byRun.set(process.run, [process]);
+    else known.push(process);
+  }
+  const reader = new RunReader(timeline);
+  for (const processes of byRun.values()) reader.add(processes[0], processes);
+  return reader.runs;
+}
