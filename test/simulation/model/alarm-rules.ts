@@ -1,17 +1,15 @@
 import type { Books } from './books.ts';
 import { awaitsAll } from './cycles.ts';
-import { checkDeadline } from './deadline-rules.ts';
+import { checkDeadline, checkOverdue } from './deadline-rules.ts';
 import { isFailing, mayFailUnseen } from './health-rules.ts';
 import type { Contradiction } from './history.ts';
 import { addressOf, channels, type Message } from './messages.ts';
 import { checkOwedMessages } from './owed-messages.ts';
-import { type Finding, GATHER_MS, Reader } from './reader.ts';
+import { type Finding, FIRST_ALARM_MS, GATHER_MS, Reader } from './reader.ts';
 import { hasLimit, may, must, type Run } from './runs.ts';
-import { agentFaults, agents, CREATED_S, msOf, parentsOf, serverFaults } from './scenario.ts';
+import { agentFaults, agents, msOf, serverFaults } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
-/** A server raises no alarms until its clock has been steady for 30 s. */
-const FIRST_ALARM_MS = 32_000;
 
 
 /** Whether a message about a failure names the error of this run, and the nodes on which it has failed. */
@@ -91,7 +89,7 @@ function* checkRecoveries(reader: Reader): Generator<Finding> {
     )
       yield ['the last message says that a failing job works', dueMs];
   }
-  if (!reader.wants('recovery')) return;
+  if (!reader.wants('recovery') || books.timeline.has(job, ['delete'])) return;
   for (const { atMs } of isPerson ? views.slice(-1) : views) {
     const troubles = reader.runs.filter((run) => run.fromMs <= atMs + SLACK_MS && !must(run, 'success', 'idle'));
     const sinceMs = Math.max(...troubles.map(({ untilMs }) => untilMs), 0);
@@ -107,12 +105,6 @@ function* checkRecoveries(reader: Reader): Generator<Finding> {
     if (last?.event === 'failure' && !last.isOver) yield ['a reported failure gets no all-clear', atMs];
   }
 }
-
-/** Whether nothing suspends the job's alarms. */
-const isWatched = ({ books, job }: Reader): boolean =>
-  [job.disabled, job.starts_at, job.expires_at, job.ephemeral].every((key) => key === undefined) &&
-  !books.timeline.has(job, ['disable', 'delete']) &&
-  books.timeline.lineOf(job).every((one) => !books.timeline.has(one, ['pause']));
 
 function* checkSlowRuns(reader: Reader): Generator<Finding> {
   const { books, job } = reader;
@@ -133,42 +125,6 @@ function* checkSlowRuns(reader: Reader): Generator<Finding> {
   if (messages.length > slow.length) yield ['a slow run is reported twice', messages.at(-1)?.atMs ?? 0];
 }
 
-function* checkOverdue(reader: Reader): Generator<Finding> {
-  const { books, job, runs } = reader;
-  const limitMs = msOf(job.notify?.overdue_after ?? '1h');
-  const successes = runs.filter((run) => may(run, 'success', 'idle'));
-  const isExpected = isWatched(reader) && !/^@a(t|fter) /.test(job.schedule ?? '');
-  const roots = books.timeline.lineOf(job).filter((one) => parentsOf(one).length === 0);
-  const beginsLater = roots.filter((one) => one.starts_at !== undefined || /^@a(t|fter) /.test(one.schedule ?? ''));
-  // A child is due with its chain. These roots are first due within one period after 50 s.
-  const firstMs = Math.max(0, ...beginsLater.map((one) => books.timeline.dueTimes(one).find((ms) => ms > 50_000) ?? 80_000));
-  for (const sinceMs of isExpected ? [(CREATED_S + 1) * 1_000, ...successes.map(({ untilMs }) => untilMs)] : []) {
-    const dueMs = reader.dueMs(Math.max(sinceMs, firstMs) + limitMs + SLACK_MS);
-    if (dueMs > books.history.endMs || reader.maySucceed(sinceMs + 1, dueMs) || reader.isSilenced(dueMs)) continue;
-    const news = reader.isPerson ? reader.messages.filter(({ atMs }) => atMs > sinceMs + limitMs - GATHER_MS) : [];
-    if (reader.about('overdue', 0, dueMs).length + news.length === 0) yield ['an overdue job is not reported', dueMs];
-  }
-  const messages = reader.about('overdue');
-  for (const [at, { atMs }] of messages.entries()) {
-    const isRecent = (run: Run): boolean => run.fromMs > atMs - limitMs + GATHER_MS && run.untilMs < atMs - GATHER_MS;
-    // A success for an earlier time than another one doesn't count.
-    const isOwn = ({ processes: [first], forMs }: Run): boolean =>
-      first?.cause === 'schedule' && !successes.some((other) => other.forMs > forMs && other.fromMs < atMs);
-    if (atMs < limitMs || successes.some((run) => must(run, 'success', 'idle') && isOwn(run) && isRecent(run)))
-      yield ['a job that works is reported as overdue', atMs];
-    const beforeMs = messages[at - 1]?.atMs ?? Number.NEGATIVE_INFINITY;
-    const mayRemind = atMs - beforeMs >= (reader.repeatMs || Number.POSITIVE_INFINITY) - SLACK_MS;
-    const isDelayed = reader.isPerson || !reader.isUndisturbed(0, atMs);
-    if (
-      !mayRemind &&
-      isWatched(reader) &&
-      reader.doubles('overdue') === 0 &&
-      !(isDelayed && reader.repeatMs === 45_000)
-    )
-      if (!reader.maySucceed(beforeMs - GATHER_MS, atMs)) yield ['an overdue job is reported twice', atMs];
-  }
-}
-
 function* checkMisses(reader: Reader): Generator<Finding> {
   const { books, job, runs } = reader;
   const messages = reader.about('missed');
@@ -176,8 +132,7 @@ function* checkMisses(reader: Reader): Generator<Finding> {
     if (messages.length > 0) yield ['a message about a missed run is not wanted', messages[0]?.atMs ?? 0];
     return;
   }
-  const absences = runs.filter((run) => may(run, 'absent'));
-  const dueTimes = books.entriesOf(job).filter(({ request, reasons }) => request.origin === 'due' && reasons.every(({ blocksChildren }) => blocksChildren));
+  const dueTimes = books.entriesOf(job).filter(({ request, reasons }) => request.origin === 'due' && reasons.every(({ name }) => name !== 'paused by failures'));
   for (const { forMs, untilMs } of dueTimes.map(({ run }) => run).filter((run) => may(run, 'absent') && must(run, 'absent', 'failure'))) {
     const dueMs = reader.dueMs(untilMs);
     const news = reader.messages.filter(({ atMs }) => atMs >= forMs && atMs <= dueMs);
@@ -190,11 +145,11 @@ function* checkMisses(reader: Reader): Generator<Finding> {
       yield ["a run that didn't start is not reported", forMs];
   }
   // `missed` also reports skipped runs.
-  const notStarted = reader.wants('missed') ? runs.filter(({ processes }) => processes.length === 0) : absences;
+  const notStarted = runs.filter((run) => may(run, 'absent') || (may(run, 'none') && (reader.wants('missed') || job.concurrency === 'replace')));
   const mayMissUnseen =
     books.timeline.lineOf(job).some((one) => awaitsAll(one) || one.schedule?.endsWith('after the last run')) ||
     hasLimit(job) ||
-    books.history.deeds.some(({ steps = [] }) => steps.some((step) => step.job === job.name && step.isCancelled)) ||
+    books.history.deeds.some(({ steps = [] }) => steps.some((step) => step.job === job.name && step.state === 'cancelled')) ||
     !reader.isUndisturbed(0, books.history.endMs);
   for (const [at, { atMs }] of messages.entries()) {
     if (!mayMissUnseen && !notStarted.some(({ fromMs }) => fromMs <= atMs)) yield ['a missed run is invented', atMs];

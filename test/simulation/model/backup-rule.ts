@@ -18,13 +18,14 @@ export function checkBackup(original: StateReader, atMs: number): readonly Contr
   copy.nowMs = wallMs(atMs);
   restoreBytes(copy, backupBytes({ reader: original, nowMs: copy.nowMs }), (command) => copy.apply(command));
   const found: Contradiction[] = [];
-  original.eachJob(({ name, status, openRuns, latestRun, retention }) => {
+  original.eachJob(({ name, status, openRuns, retention }) => {
     const demand = (isMet: boolean, rule: string, details: string): void => {
       if (!isMet) found.push({ rule, details: `${name}: ${details}` });
     };
     const [before, after] = [original.executions(name), copy.reader.executions(name)];
     const [had, has] = [before.map(describe), after.map(describe)];
     const lists = `${had.join(', ')} became ${has.join(', ')}`;
+    const latestRun = before.reduce((latest, { runStamp }) => (runStamp > latest ? runStamp : latest), 0n);
     const ofLatestRun = before.filter(({ runStamp }) => runStamp === latestRun).map(describe);
     // A restore deletes the executions that the retention of the job doesn't keep.
     const kept = Math.min(had.length, retention?.count ?? runLimits.executionsPerJob);

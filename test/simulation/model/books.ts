@@ -3,7 +3,7 @@ import { mayBePausedByFailures } from './health-rules.ts';
 import type { Contradiction, History, Note } from './history.ts';
 import { type Case, type Reason, type Rival, reasons } from './reasons.ts';
 import { type Request, requestsFor } from './requests.ts';
-import { isUnidentified, type Outcome, type Purpose, type Run, readRuns, type StartedRun } from './runs.ts';
+import { followsUser, isUnidentified, type Outcome, type Purpose, type Run, readRuns, type StartedRun } from './runs.ts';
 import { isOnAllNodes, type Job } from './scenario.ts';
 import { SLACK_MS, Timeline } from './timeline.ts';
 
@@ -22,7 +22,7 @@ export const describe = ({ job, work }: Purpose): string => `${job.name} for ${w
 
 /** Notes about runs that have started, or about cycles, which the list of work that wasn't done accounts for. */
 const isRemark = ({ reason }: Note): boolean =>
-  /not started on \d+ more|blocked by|its parents ended more than|nothing to do/.test(reason);
+  /not started on \d+ more|blocked by|its parents ended more than|nothing to do|before it had ended|were replaced|(was|were) away/.test(reason);
 
 /**
  * Enters everything that has asked for a run: due times, plans, accepted deliveries, cycles, manual runs and the steps of
@@ -110,15 +110,17 @@ export class Books {
   }
 
   /** Returns until when other runs, faults and pauses may have kept a request waiting. */
-  #waitsUntil({ purpose: { job }, origin, fromMs, untilMs }: Request, own: StartedRun | undefined): number {
+  #waitsUntil({ purpose: { job, inputs }, origin, fromMs, untilMs }: Request, own: StartedRun | undefined): number {
     const { timeline } = this;
     const isInLine = job.concurrency !== undefined && origin !== 'manual' && origin !== 'plan';
+    // Like the steps of a rerun, the children that it starts wait for their turn.
+    const isRepair = inputs.some((input) => followsUser(input) || input.mayBeLate);
     const isHeld = (atMs: number): boolean => timeline.has(job, ['pause'], fromMs, atMs) || job.pause_after_failures !== undefined;
     const isRival = (run: StartedRun, atMs: number): boolean => {
       if (run === own || run.first.startMs > atMs + SLACK_MS) return false;
       if (job.pool !== undefined && run.job.pool !== undefined) return true;
-      const waitsForOthers = (isInLine && job.concurrency !== 'forbid') || (origin !== 'manual' && isHeld(atMs) && (isInLine || origin === 'delivery'));
-      return run.job === job && (job.max_executions !== undefined || waitsForOthers);
+      const waitsForOthers = (isInLine && (job.concurrency !== 'forbid' || isRepair)) || (origin !== 'manual' && isHeld(atMs) && (isInLine || origin === 'delivery'));
+      return run.job === job && ((job.max_executions ?? job.rollout) !== undefined || waitsForOthers);
     };
     let lastMs = untilMs;
     for (let beforeMs = -1; origin !== 'blocked' && beforeMs < lastMs && lastMs < this.history.endMs; ) {
@@ -139,8 +141,8 @@ export class Books {
   #explain(given: Case, notes: readonly Note[]): Entry | undefined {
     const { request, job, untilMs } = given;
     const { origin, purpose, isCertain } = request;
-    const possible = reasons.filter((reason) => reason.fates[origin] !== undefined && reason.wasTrue(given));
-    const own = notes.filter((note) => origin === 'due' && isAbout(note, given));
+    const possible = reasons.filter((reason) => reason.fates[origin] !== undefined && request.hasSucceeded !== true && reason.wasTrue(given));
+    const own = notes.filter((note) => origin === 'due' && covers(note, purpose.forMs));
     const noted = possible.filter(({ text }) => own.some((note) => text?.test(note.reason)));
     const found = noted.length > 0 ? noted : possible.filter(({ needsNoNote }) => needsNoNote === true || origin !== 'due');
     if (found.length === 0) {
@@ -175,7 +177,7 @@ export class Books {
     const isExplained = (given: Case): boolean => {
       const run = runs.get(given.request);
       // After a pause, a run is made up for. During a fault, a note may be about one of its nodes or attempts.
-      const mayAlsoRun = run === undefined || /^paused/.test(reason.name) || given.request.origin === 'delivery' || run.mayBeLate || isOnAllNodes(job) || (job.retries ?? 0) > 0;
+      const mayAlsoRun = run === undefined || /^paused/.test(reason.name) || given.request.origin === 'delivery' || run.mayBeLate || job.heartbeat !== undefined || isOnAllNodes(job) || (job.retries ?? 0) > 0;
       return mayAlsoRun && isAbout(note, given) && reason.wasTrue(given);
     };
     const hasUnknownCycles = this.timeline.lineOf(job).slice(1).some((one) => awaitsAll(one) || this.timeline.isDisturbed(0, note.toMs));
@@ -188,9 +190,8 @@ export class Books {
   }
 }
 
-function isAbout({ fromMs, toMs }: Note, { request, untilMs }: Case): boolean {
-  const { forMs } = request.purpose;
-  const hasItsTime = fromMs <= forMs && forMs <= toMs;
-  if (request.origin === 'due') return hasItsTime;
-  return hasItsTime || (fromMs <= untilMs + SLACK_MS && toMs >= request.fromMs - SLACK_MS);
-}
+const covers = ({ fromMs, toMs }: Note, atMs: number): boolean => fromMs <= atMs && atMs <= toMs;
+
+/** A note has the time that a request is for, or the time at which it was dropped. */
+const isAbout = (note: Note, { request, fromMs, untilMs }: Case): boolean =>
+  covers(note, request.purpose.forMs) || (note.fromMs <= untilMs + SLACK_MS && note.toMs >= fromMs - SLACK_MS);

@@ -109,11 +109,7 @@ export class Client {
 
   stepsOf(rerun: number): readonly Step[] {
     const { steps = [] } = this.send<{ steps: readonly RunJson[] }>('GET', `/v1/reruns/${rerun}`) ?? {};
-    return steps.map((step) => {
-      const { scheduledMs, order, state } = listedOf(step);
-      const isCancelled = state === 'cancelled';
-      // A rename only appends letters.
-      return { job: step.job.charAt(0), scheduledMs, order, hasStarted: !isCancelled && state !== 'waiting', isCancelled };
-    });
+    // A rename only appends letters.
+    return steps.map((step) => ({ ...listedOf(step), job: step.job.charAt(0) }));
   }
 }

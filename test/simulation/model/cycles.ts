@@ -1,6 +1,7 @@
 import type { Books, Entry } from './books.ts';
+import { maySettle } from './list-rules.ts';
 import { followsPause, type Request } from './requests.ts';
-import { isUnidentified, may, must, type Outcome, originsOf, purposeOfCycle, type Run, type StartedRun } from './runs.ts';
+import { followsUser, isUnidentified, may, must, type Outcome, originsOf, purposeOfCycle, type Run, type StartedRun } from './runs.ts';
 import { isPoll, type Job, msOf, parentsOf } from './scenario.ts';
 
 /* Derives from the fates of its parents' requests in which cycles a child has to run, and in which it is blocked. */
@@ -31,9 +32,18 @@ const blockedCycleOf = (books: Books, job: Job, inputs: readonly Run[], isCertai
   fits: () => false,
 });
 
-/** Whether the parent has certainly failed or missed its run. The manual leaves open what other work that isn't done blocks. */
-const isObstacle = ({ run, reasons }: Entry): boolean =>
-  must(run, 'failure', 'absent') && !run.isPart && reasons.every(({ blocksChildren }) => blocksChildren === true);
+/** Whether the parent's work has certainly failed, or wasn't done. */
+const isObstacle = ({ run }: Entry): boolean => must(run, 'failure', 'absent') && !run.isPart;
+
+/** Whether the work of a repetition may have been done, settled or dismissed while it was under way. */
+function mayBeRedundant(books: Books, { request, run }: Entry): boolean {
+  const isMeanwhile = (other: Run): boolean =>
+    other !== run && may(other, 'success', 'idle') && other.untilMs >= request.fromMs && other.fromMs <= run.untilMs;
+  const isRepetition = request.origin === 'step' || run.processes[0]?.cause === 'manual' || run.inputs.some(followsUser);
+  const isFirst = !books.of(run.job).some((other) => other.work === run.work && other.fromMs < run.fromMs);
+  const isSettled = books.of(run.job).some((other) => isMeanwhile(other) && maySettle(other, run));
+  return isRepetition && !isFirst && (isSettled || books.timeline.has(run.job, ['dismiss'], 0, run.untilMs) || (run.job.latest_only === true && request.origin !== 'step'));
+}
 
 /** For a child that doesn't wait for other parents. */
 function cyclesAfterEachRun(books: Books, job: Job, parent: Job): readonly Request[] {
@@ -43,12 +53,12 @@ function cyclesAfterEachRun(books: Books, job: Job, parent: Job): readonly Reque
     const { run, request } = entry;
     const others = entries.map((one) => one.run).filter((one) => one !== run && one.work === run.work);
     // A run on some nodes, or a repetition of work that may be done, needn't start a child.
-    const isWhole = !run.isPart && !others.some((one) => one.isPart || one.mayBeLate);
+    const isWhole = !run.isPart && !others.some((one) => (one.isPart || one.mayBeLate) && one.fromMs <= run.untilMs) && !mayBeRedundant(books, entry);
     const hasRun = run.processes.length > 0;
     const cycles: Request[] = [];
     const mayEnd = hasRun ? may(run, ...required) || run.mayBeLate : required.includes('failure') && may(run, 'failure');
     if (mayEnd) {
-      const isCertain = must(run, ...required) && isWhole && (hasRun || must(run, 'failure')) && request.isCertain;
+      const isCertain = must(run, ...required) && isWhole && (hasRun || (must(run, 'failure') && request.isCertain));
       cycles.push(cycleOf(books, job, [run], isCertain && !(run.mayBeLate && !followsSuccess(job))));
     }
     const mayBlock = followsSuccess(job) ? may(run, 'failure', 'absent') || run.mayBeLate : may(run, 'absent');
@@ -67,7 +77,7 @@ type CycleFinder = (run: Run) => string | undefined;
 export function cycleFinderOf(books: Books, job: Job): CycleFinder | undefined {
   const { timeline } = books;
   const line = timeline.lineOf(job);
-  if (!line.every((one) => followsSuccess(one) && one.after?.when !== 'any')) return undefined;
+  if (job.after?.on === 'failure' || !line.slice(1).every((one) => followsSuccess(one) && one.after?.when !== 'any')) return undefined;
   const roots = timeline.rootsOf(job);
   if (roots.length === 1) return (run) => (isUnidentified(run) ? undefined : originsOf(run)[0]?.work);
 
@@ -103,28 +113,60 @@ function joinedCycles(books: Books, job: Job, entries: readonly (readonly Entry[
   const withinMs = msOf(job.after?.within ?? '12h');
   const firsts = entries.flatMap((own) => own.slice(0, 1));
   const firstRuns = firsts.map(({ run }) => run);
-  const successes = entries.flatMap((own) => own.find(({ run }) => may(run, 'success'))?.run ?? []);
+  const required = requiredOutcomes[job.after?.on ?? 'success'] ?? [];
+  const mayCount = (run: Run): boolean => (run.processes.length > 0 ? may(run, ...required) : required.includes('failure') && may(run, 'failure'));
+  const blocks = (entry: Entry): boolean => isObstacle(entry) && !mayCount(entry.run);
+  const successes = entries.flatMap((own) => own.find(({ run }) => mayCount(run))?.run ?? []);
   const cycles: Request[] = [];
   if (firsts.length < entries.length) return cycles;
   const isRepair = (run: Run): boolean => originsOf(run).some((one) => !one.isRequested && one.processes[0]?.cause === 'manual');
   const apartMs = (runs: readonly Run[], later: 'fromMs' | 'untilMs', earlier: 'fromMs' | 'untilMs'): number =>
     Math.max(...runs.map((run) => run[later])) - Math.min(...runs.map((run) => run[earlier]));
   if (successes.length === entries.length) {
-    const areCertain = isClear && successes.every((run) => must(run, 'success') && !run.isPart);
+    const areCertain = isClear && successes.every((run) => must(run, ...required) && !run.isPart && run.processes.length > 0) && !entries.flat().some((entry) => mayBeRedundant(books, entry));
     const isInTime = apartMs(successes, 'untilMs', 'fromMs') < withinMs;
     const isTooLate = apartMs(successes, 'fromMs', 'untilMs') > withinMs;
     const areFirst = successes.every((run) => firstRuns.includes(run) && !isRepair(run));
-    const isRepaired = firsts.some(isObstacle) && successes.some(isRepair);
+    const isRepaired = firsts.some(blocks) && successes.some(isRepair);
     if (!isTooLate || !areFirst) cycles.push(cycleOf(books, job, successes, areCertain && (isInTime || isRepaired)));
     if (!isInTime) cycles.push(blockedCycleOf(books, job, successes, areCertain && isTooLate && areFirst));
   }
   if (firstRuns.some((run) => may(run, 'failure', 'absent') || run.mayBeLate)) {
     const blockedMs = Math.max(...firstRuns.map(({ untilMs }) => untilMs));
     const isRepairedEarly = entries.some((own) => own.slice(1).some(({ run }) => run.fromMs <= blockedMs));
-    const areDecided = firsts.every((entry) => isObstacle(entry) || must(entry.run, 'success'));
-    cycles.push(blockedCycleOf(books, job, firstRuns, isClear && areDecided && firsts.some(isObstacle) && !isRepairedEarly));
+    const areDecided = firsts.every((entry) => blocks(entry) || (entry.run.processes.length > 0 && must(entry.run, 'success')));
+    cycles.push(blockedCycleOf(books, job, firstRuns, isClear && areDecided && firsts.some(blocks) && !isRepairedEarly));
   }
   return cycles;
+}
+
+/**
+ * If one parent is due far more often than the other, the manual leaves open which of its results the job gets. But if all of
+ * them succeed around a due time of the rare parent, the job has to run with that parent's result.
+ */
+function cyclesOfRareParent(books: Books, job: Job): readonly Request[] {
+  const { timeline } = books;
+  const periodOf = (parent: Job): number => {
+    const [root, other] = timeline.rootsOf(parent);
+    const [first = 0, second = Number.NaN] = root === undefined || other !== undefined ? [] : timeline.dueTimes(root);
+    return second - first;
+  };
+  const [frequent, rare] = timeline.parentsOf(job).toSorted((a, b) => periodOf(a) - periodOf(b));
+  const isPlain = (one: Job): boolean =>
+    followsSuccess(one) && one.after?.when !== 'any' && (one === job || !isPoll(one)) && !timeline.has(one, ['edit', 'delete']);
+  if (frequent === undefined || rare === undefined || !(2 * periodOf(frequent) <= periodOf(rare))) return [];
+  if (!timeline.lineOf(job).every(isPlain)) return [];
+  const all = [...books.of(frequent), ...books.of(rare)];
+  const isPrompt = (run: Run): boolean => must(run, 'success') && !followsUser(run) && run.untilMs < run.forMs + 3_500;
+  return books.of(rare).filter((run) => isPrompt(run) && !run.isRequested).flatMap((result) => {
+    const near = books.of(frequent).filter(({ forMs }) => Math.abs(forMs - result.forMs) <= periodOf(frequent));
+    const hasStrays = all.some((run) => followsUser(run) && run.fromMs < result.untilMs + 10_000 && run.untilMs > result.forMs - NEIGHBOURHOOD_MS);
+    if (near.length < 2 || !near.every(isPrompt) || hasStrays || job.after?.within === '9s') return [];
+    const cycle = cycleOf(books, job, [result], true);
+    const fits = (run: StartedRun): boolean => run.inputs.includes(result) && (run.first.cause === 'parent' || followsPause(books, run, result.fromMs));
+    const untilMs = Math.max(result.untilMs, ...near.map((run) => run.untilMs));
+    return { ...cycle, purpose: { ...cycle.purpose, work: `?${cycle.purpose.work}` }, untilMs, fits };
+  });
 }
 
 /** A result without a due time can take the place of another one that ends within this time. */
@@ -148,6 +190,7 @@ function cyclesOfJoin(books: Books, job: Job): readonly Request[] {
       !(hasPoll && !runs.every((run) => must(run, 'success')));
     return joinedCycles(books, job, entries, isClear);
   });
+  if (findCycle === undefined) derived.push(...cyclesOfRareParent(books, job));
   // Where the manual leaves the cycles open, each combination of results may start the job once.
   const chosen: Request[] = [];
   for (const run of books.started.filter((one) => one.job === job && one.inputs.length > 1))

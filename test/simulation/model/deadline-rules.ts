@@ -1,25 +1,76 @@
-import type { Books } from './books.ts';
-import type { Finding, Reader } from './reader.ts';
-import { isUnidentified, may, must, originsOf, type Run } from './runs.ts';
-import { isPoll, type Job } from './scenario.ts';
+import type { Books, Entry } from './books.ts';
+import { type Finding, GATHER_MS, type Reader } from './reader.ts';
+import { isEphemeral } from './reasons.ts';
+import { followsUser, isUnidentified, may, must, originsOf, type Run } from './runs.ts';
+import { CREATED_S, isPoll, type Job, msOf, msOfTime } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
-/** Whether a person's choice may excuse the deadline. Overlaps and edits don't. */
-function mayBeExcused(books: Books, job: Job, dueMs: number, deadlineMs: number): boolean {
+/** Whether a person's choice may excuse the due times in a period from a deadline at its end. Overlaps and edits don't. */
+function mayBeExcused(books: Books, job: Job, fromMs: number, deadlineMs: number): boolean {
   const { timeline } = books;
-  const isChosen = (one: Job): boolean =>
-    books
-      .entriesOf(one)
-      .some(({ request, reasons }) => request.untilMs >= dueMs && request.fromMs < deadlineMs && reasons.some(({ isChoice }) => isChoice));
-  return timeline
-    .lineOf(job)
-    .some(
-      (one) =>
-        isChosen(one) ||
-        (one.disabled ?? one.ephemeral ?? one.starts_at ?? one.expires_at) !== undefined ||
-        timeline.has(one, ['pause', 'disable'], deadlineMs, timeline.disturbedUntil(deadlineMs, deadlineMs) || deadlineMs + 2_000) ||
-        timeline.has(one, ['delete'], 0, deadlineMs + 2_000),
-    );
+  const untilMs = Math.max(timeline.disturbedUntil(deadlineMs, deadlineMs), deadlineMs + 2_000);
+  const isChosen = ({ request, reasons }: Entry): boolean =>
+    request.untilMs >= fromMs && request.fromMs < untilMs && reasons.some(({ isChoice }) => isChoice);
+  const isExcused = (one: Job): boolean =>
+    books.entriesOf(one).some(isChosen) ||
+    one.disabled === true || isEphemeral(timeline, one) ||
+    (one.expires_at !== undefined && msOfTime(one.expires_at) <= untilMs) ||
+    timeline.has(one, ['pause'], deadlineMs, untilMs) ||
+    // The pings of a heartbeat are recorded although its due time is skipped.
+    timeline.has(one, one.heartbeat === undefined ? ['disable', 'delete'] : ['disable', 'delete', 'pause', 'skip'], fromMs - 20_000 * Number(one.heartbeat !== undefined), untilMs);
+  return timeline.lineOf(job).some(isExcused);
+}
+
+/** Yields the periods without a success after which the job must have been reported as overdue. */
+function* overduePeriods(reader: Reader, limitMs: number): Generator<readonly [fromMs: number, untilMs: number]> {
+  const { books, job, runs } = reader;
+  const { timeline } = books;
+  const roots = timeline.rootsOf(job);
+  const endsMs = [
+    (CREATED_S + 1) * 1_000,
+    ...runs.filter((run) => may(run, 'success', 'idle')).map(({ untilMs }) => untilMs),
+    ...timeline.lineOf(job).flatMap((one) => timeline.deeds(one, ['pause', 'disable', 'delete', 'skip']).map(({ untilMs }) => untilMs + 1_000)),
+    ...roots.flatMap(({ starts_at }) => (starts_at === undefined ? [] : msOfTime(starts_at) + 1_000)),
+  ];
+  for (const fromMs of endsMs) {
+    // If the job isn't due for a while, the time counts from its next due time. If it has none, it is never overdue.
+    const nextMs = roots.map((root) => books.entriesOf(root).find(({ request }) => request.origin === 'due' && request.fromMs > fromMs)?.request.fromMs);
+    const isFirst = fromMs === endsMs[0] || runs.some(({ untilMs }) => untilMs === fromMs);
+    const hasSchedule = ({ schedule = '@manually' }: Job): boolean => schedule !== '@manually';
+    if (roots.some((root, at) => hasSchedule(root) && nextMs[at] === undefined)) continue;
+    const dueMs = Math.max(fromMs, ...nextMs.flatMap((ms) => ms ?? []));
+    const isRegular = isFirst && dueMs < fromMs + limitMs - 10_000 && !roots.some(({ schedule }) => /^@a(t|fter) /.test(schedule ?? ''));
+    yield [fromMs, (isRegular ? fromMs : dueMs) + limitMs + SLACK_MS];
+  }
+}
+
+export function* checkOverdue(reader: Reader): Generator<Finding> {
+  const { books, job, runs } = reader;
+  const limitMs = msOf(job.notify?.overdue_after ?? '1h');
+  const successes = runs.filter((run) => may(run, 'success', 'idle'));
+  for (const [fromMs, alarmMs] of overduePeriods(reader, limitMs)) {
+    const dueMs = reader.dueMs(alarmMs);
+    const isEarly = job.starts_at !== undefined && fromMs < msOfTime(job.starts_at);
+    if (dueMs > books.history.endMs || reader.maySucceed(fromMs + 1, dueMs) || reader.isSilenced(dueMs)) continue;
+    // Paused time doesn't count.
+    const isPaused = books.timeline.lineOf(job).some((one) => books.timeline.has(one, ['pause'], fromMs, alarmMs));
+    if (isEarly || isPaused || mayBeExcused(books, job, fromMs, alarmMs)) continue;
+    // Only a success for the latest time ends an earlier alarm.
+    const endedMs = Math.max(0, ...successes.filter((run) => run.untilMs <= fromMs && reader.isCurrentSuccess(run)).map((run) => run.fromMs));
+    const news = reader.isPerson ? reader.messages.filter(({ atMs }) => atMs > endedMs + limitMs - GATHER_MS) : [];
+    if (reader.about('overdue', endedMs, dueMs).length + news.length === 0) yield ['an overdue job is not reported', dueMs];
+  }
+  const messages = reader.about('overdue');
+  for (const [at, { atMs }] of messages.entries()) {
+    const isRecent = (run: Run): boolean => run.fromMs > atMs - limitMs + GATHER_MS && run.untilMs < atMs - GATHER_MS;
+    const hasWorked = successes.some((run) => isRecent(run) && !followsUser(run) && reader.isCurrentSuccess(run));
+    if (atMs < limitMs || hasWorked) yield ['a job that works is reported as overdue', atMs];
+    const beforeMs = messages[at - 1]?.atMs ?? Number.NEGATIVE_INFINITY;
+    const isDelayed = reader.isPerson || !reader.isUndisturbed(0, atMs);
+    const mayRemind = reader.repeatMs > 0 && Number.isFinite(reader.repeatMs) && (isDelayed || atMs - beforeMs >= reader.repeatMs - 1_000);
+    const mayBeNew = at === 0 || reader.maySucceed(beforeMs - GATHER_MS, atMs) || books.timeline.has(job, ['disable', 'delete', 'pause'], 0, atMs);
+    if (!mayRemind && !mayBeNew && reader.doubles('overdue') === 0) yield ['an overdue job is reported twice', atMs];
+  }
 }
 
 /**
@@ -35,12 +86,14 @@ export function* checkDeadline(reader: Reader): Generator<Finding> {
   if (messages.length > 1 + reader.doubles('deadline') && [0, Number.POSITIVE_INFINITY].includes(reader.repeatMs))
     yield ['a deadline is reported twice', deadlineMs];
   const line = timeline.lineOf(job);
-  const hasOtherRules = (one: Job): boolean =>
-    (one.after?.on ?? one.after?.when) !== undefined || (one !== job && isPoll(one)) || one.schedule?.endsWith('last run') === true;
-  if (deadlineMs >= books.history.endMs || line.some(hasOtherRules)) return;
+  if (deadlineMs >= books.history.endMs || line.some(({ after }) => after?.on === 'failure')) return;
+  // After a poll, or after any of several parents, an earlier success can be enough.
+  const needsLastCycle = line.every(
+    (one) => one.after?.when !== 'any' && (one === job || !isPoll(one)) && !one.schedule?.endsWith('after the last run'),
+  );
   const lastDue = timeline.rootsOf(job).flatMap((root) => {
-    const dueMs = timeline.dueTimes(root).findLast((one) => one < deadlineMs);
-    return books.entriesOf(root).find(({ request }) => request.origin === 'due' && request.fromMs === dueMs) ?? [];
+    const due = books.entriesOf(root).filter(({ request }) => request.origin === 'due' && request.fromMs < deadlineMs);
+    return due.sort((a, b) => a.request.fromMs - b.request.fromMs).slice(-1);
   });
   if (lastDue.length === 0) return;
 
@@ -49,11 +102,11 @@ export function* checkDeadline(reader: Reader): Generator<Finding> {
   const isDone = (run: Run): boolean =>
     must(run, 'success', 'idle') && !run.isPart && !isUnidentified(run) && run.untilMs < deadlineMs && isForLastCycle(run);
   const isEdited = line.some((one) => timeline.has(one, ['delete'], 0, deadlineMs));
-  if (messages.length > 0 && runs.some(isDone) && !isEdited) yield ['a job that was done in time is reported', deadlineMs];
+  if (messages.length > 0 && runs.some(isDone) && !isEdited && needsLastCycle) yield ['a job that was done in time is reported', deadlineMs];
   const isSkipped = lastDue.every(({ reasons }) => reasons.length > 0 && reasons.every(({ name }) => name === 'skipped by a user'));
   if (messages.length > 0 && isSkipped) yield ['a deadline is reported although a user has skipped the run', deadlineMs];
 
-  const firstMs = Math.min(...lastDue.map(({ request }) => request.fromMs));
+  const firstMs = !needsLastCycle ? 0 : Math.min(...lastDue.map(({ request }) => request.fromMs));
   const dueMs = reader.dueMs(deadlineMs + SLACK_MS);
   const mayBeDone = (run: Run): boolean =>
     may(run, 'success', 'idle') && run.fromMs < reader.afterFaults(deadlineMs) && originsOf(run).some(({ forMs }) => forMs >= firstMs);

@@ -58,7 +58,10 @@ export const falsifications: Readonly<Record<string, Falsify>> = {
         isFailing ? withView(history, job, (view) => ({ ...view, isFailing: false }), atMs) : [],
       ),
     ),
+  // The model doesn't know the runs that later messages are about.
   'a message is missing': (history) =>
-    history.received.map((_, at) => ({ ...history, received: history.received.toSpliced(at, 1) })),
+    history.received
+      .filter(({ atMs }) => atMs < history.endMs)
+      .map((_, at) => ({ ...history, received: history.received.toSpliced(at, 1) })),
   'a listed run is missing': withoutEachListedRun,
 };

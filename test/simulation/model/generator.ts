@@ -46,7 +46,8 @@ function drawJob(dice: Dice, name: string, earlier: readonly string[], periodS: 
     if (value !== undefined) keys[key] = inner === undefined ? value : { ...(keys[key] as object), [inner]: value };
   }
   const job = tidy(keys);
-  const hasNoParent = job.placement === 'parent' && parentsOf(job).length === 0;
+  // With `when: any`, the model wouldn't know on how many nodes the job runs.
+  const hasNoParent = job.placement === 'parent' && (parentsOf(job).length === 0 || job.after?.when === 'any');
   return tidy({
     ...job,
     queue_limit: job.concurrency === 'queue' ? job.queue_limit : undefined,

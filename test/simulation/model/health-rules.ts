@@ -31,7 +31,7 @@ export function isFailing(books: Books, job: Job, atMs: number): Answer {
     may(success, 'success', 'idle') &&
     success.fromMs <= atMs &&
     success.untilMs >= failure.fromMs &&
-    (success.forMs >= failure.forMs || isUnidentified(success) || isUnidentified(failure)) &&
+    (success.forMs >= failure.forMs || books.timeline.has(job, ['delete'], failure.fromMs, atMs) || isUnidentified(success) || isUnidentified(failure)) &&
     (!success.isPart ||
       runs.some((run) => run.work === success.work && (mayHaveFailed(run) || may(run, 'absent')) && mayComplete(success, run)));
   const hasEnded = (success: Run, failure: Run): boolean =>
@@ -42,7 +42,6 @@ export function isFailing(books: Books, job: Job, atMs: number): Answer {
   const isOpen = (failure: Run): boolean =>
     must(failure, 'failure') &&
     failure.untilMs <= atMs &&
-    !books.timeline.has(job, ['delete'], failure.fromMs, atMs) &&
     !runs.some((run) => mayEnd(run, failure));
   const isOver = (failure: Run): boolean =>
     failure.fromMs > atMs + SLACK_MS ||
@@ -90,7 +89,9 @@ function* checkStates(books: Books): Generator<Contradiction> {
       if (view.isFailing !== expected) yield { rule: expected ? 'a failing job is green' : 'a working job is red', details };
       const isDisabled = job.disabled === true || timeline.has(job, ['disable'], atMs, atMs);
       const hasProblem = view.problems.some((state) => /failed|lost/.test(state));
-      if (expected && !hasProblem && !isDisabled) yield { rule: 'a failing job has no problem', details };
+      // Only the most severe problem of a job is listed, which may be a node that is away.
+      const mayBeHidden = view.problems.length > 0 && timeline.isDisturbed(atMs, atMs, agentFaults);
+      if (expected && !hasProblem && !isDisabled && !mayBeHidden) yield { rule: 'a failing job has no problem', details };
       if (!expected && (hasProblem || view.isPausedByFailures)) yield { rule: 'a working job has a problem', details };
     }
 }
@@ -102,6 +103,7 @@ function* checkProblems(books: Books, job: Job): Generator<Contradiction> {
     const begun = books.entriesOf(job).filter(({ request }) => request.fromMs <= atMs + SLACK_MS).map(({ run }) => run);
     const last = begun.findLast(({ processes: [first] }) => first?.cause === 'schedule');
     if (problems.length === 0 || last === undefined || !must(last, 'success', 'idle') || last.untilMs > atMs) continue;
+    if (books.timeline.isDisturbed(last.untilMs, atMs, agentFaults)) continue;
     const isOnTime = last.untilMs - last.forMs < 5_000 && atMs - last.forMs < 25_000;
     const isAlone = begun.every((run) => run === last || run.untilMs < last.forMs);
     // The model doesn't know which due times such a job has missed.

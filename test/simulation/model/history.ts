@@ -35,9 +35,8 @@ export interface Step {
   readonly job: string;
   readonly scheduledMs: number;
   readonly order: string;
-  /** Whether Carillon says in the end that it has started the step. */
-  readonly hasStarted: boolean;
-  readonly isCancelled: boolean;
+  /** What Carillon says about it in the end, such as `waiting` or `cancelled`. */
+  readonly state: string;
 }
 
 /** What Carillon has answered to an action. */

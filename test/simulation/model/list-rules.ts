@@ -4,8 +4,8 @@ import { type Answer, mayComplete, mayFailUnseen } from './health-rules.ts';
 import type { Contradiction, Listed } from './history.ts';
 import { unmet } from './matching.ts';
 import { isKnownDelivery } from './requests.ts';
-import { hasLimit, isUnidentified, may, must, type Run } from './runs.ts';
-import type { Job } from './scenario.ts';
+import { followsUser, hasLimit, isUnidentified, may, must, type Run } from './runs.ts';
+import { isPoll, type Job } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
 /* Which work wasn't done? */
@@ -15,7 +15,7 @@ const isLatestOnly = (job: Job): boolean => job.latest_only === true || job.hear
 const isManual = (run: Run): boolean => run.work.startsWith('manual');
 
 /** Whether a success can do or settle the work of another run. */
-function maySettle(success: Run, open: Run): boolean {
+export function maySettle(success: Run, open: Run): boolean {
   if (success.work === open.work) return !success.isPart || mayComplete(success, open);
   if (isUnidentified(success) || isUnidentified(open)) return true;
   const isLater = success.forMs >= open.forMs - SLACK_MS;
@@ -55,17 +55,25 @@ function isClosed(books: Books, run: Run, atMs: number): boolean {
   return isDismissed || books.of(job).some(isDone);
 }
 
+/** Whether a newer run has certainly stopped that of a delivery, a cycle or a plan, whose work is then not done. */
+export const isCutShort = ({ timeline }: Books, { request, run }: Entry): boolean =>
+  ['delivery', 'cycle', 'plan'].includes(request.origin) &&
+  run.processes.length > 0 &&
+  must(run, 'none') &&
+  !(request.origin === 'cycle' && run.isRequested && followsUser(run) && run.work.includes('manual')) &&
+  !timeline.has(run.job, ['stop', 'delete'], request.fromMs, run.untilMs);
+
 /** Whether the list must have an item for this request. */
-function isListed(books: Books, { run, request }: Entry, atMs: number): Answer {
+function isListed(books: Books, entry: Entry, atMs: number): Answer {
+  const { run, request } = entry;
   if (run.work === '' || run.fromMs > atMs + SLACK_MS) return false;
   const isOver = run.untilMs <= atMs;
   // A late success is lost if retention has deleted its attempt.
   const mayCountAsLost = run.mayBeLate && (!isOver || run.job.retention !== undefined);
-  // The manual doesn't say whether a delivery or a cycle is done if its run was replaced.
   const isReplaced = may(run, 'none') && run.processes.length > 0 && run.job.concurrency === 'replace' && request.origin !== 'due';
   if (!may(run, 'failure', 'absent') && !mayCountAsLost && !isReplaced) return false;
   if (isOver && isClosed(books, run, atMs)) return false;
-  return isOver && must(run, 'failure', 'absent') && !run.isPart && !mayBeClosed(books, run, atMs) ? true : null;
+  return isOver && (must(run, 'failure', 'absent') || isCutShort(books, entry)) && !run.isPart && !mayBeClosed(books, run, atMs) ? true : null;
 }
 
 /** Whether an item of the list can stand for this request. */
@@ -74,6 +82,7 @@ function standsFor({ scheduledMs, order }: Listed, { run, request }: Entry): boo
   if (order.length > 1 || scheduledMs === run.processes[0]?.scheduledMs) return true;
   if (!run.isRequested && scheduledMs === run.forMs) return true;
   const isNear = (fromMs: number, untilMs: number): boolean => fromMs - SLACK_MS <= scheduledMs && scheduledMs <= untilMs + SLACK_MS;
+  if (run.job.heartbeat !== undefined) return isNear(request.fromMs, request.untilMs);
   if (run.isRequested && isNear(run.forMs, run.forMs)) return true;
   return request.origin === 'cycle' && run.processes.length === 0 && isNear(request.fromMs, request.untilMs);
 }
@@ -96,9 +105,28 @@ function* checkList(books: Books, job: Job, items: readonly Listed[], atMs: numb
   const mayBeOpen = [...withAnswer(true), ...withAnswer(null)];
   for (const item of items) {
     if (mayBeOpen.some((entry) => ofSameWork(entry).some((one) => standsFor(item, one)))) continue;
-    const isKnown = job.after === undefined && withAnswer(false).some((entry) => standsFor(item, entry));
+    const isKnown = job.after === undefined && !job.schedule?.endsWith('after the last run') && withAnswer(false).some((entry) => standsFor(item, entry));
     if (isKnown ? !mayFailUnseen(books, job, atMs) && !books.timeline.lineOf(job).some(awaitsAll) : !hasUnknownRequests)
       yield { rule: 'work that was done or skipped is listed', details: `${job.name} for ${item.scheduledMs}${item.order} at ${Math.round(atMs)}` };
+  }
+}
+
+/** The model doesn't know all cycles of a job with several parents, but those that Carillon has noted as missed must be listed. */
+function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
+  const { timeline } = books;
+  const { notes, views, repairMs } = books.history;
+  const line = timeline.lineOf(job);
+  const view = views.findLast(({ atMs }) => atMs < repairMs);
+  const items = view?.jobs.get(job.name)?.notDone;
+  if (view === undefined || items === undefined || !line.some(awaitsAll) || line.slice(1).some(isPoll)) return;
+  // In a job with several roots, a result without a due time can unblock a cycle.
+  const mayClose = (run: Run): boolean =>
+    isLatestOnly(run.job) || followsUser(run) || run.mayBeLate || (run.isRequested && timeline.rootsOf(job).length > 1);
+  for (const { fromMs, reason } of notes.filter((note) => note.job === job.name && note.state === 'missed' && !note.isManual)) {
+    const isSince = (run: Run): boolean => may(run, 'success', 'idle') && run.untilMs >= fromMs && run.fromMs <= view.atMs;
+    const mayBeOver = line.some((one) => timeline.has(one, ['dismiss', 'delete', 'edit'], fromMs) || books.of(one).some((run) => isSince(run) && mayClose(run)));
+    if (fromMs < view.atMs - 60_000 && !mayBeOver && !items.some(({ scheduledMs }) => scheduledMs === fromMs))
+      yield { rule: 'a cycle that was missed is not listed', details: `${job.name} at ${fromMs}: ${reason}` };
   }
 }
 
@@ -158,7 +186,10 @@ function* checkRepair(books: Books): Generator<Contradiction> {
 }
 
 export function* checkLists(books: Books): Generator<Contradiction> {
-  for (const job of books.timeline.jobs) yield* checkDeliveries(books, job);
+  for (const job of books.timeline.jobs) {
+ yield* checkDeliveries(books, job);
+ yield* checkNotedCycles(books, job);
+}
   for (const { atMs, jobs } of books.history.views)
     for (const [name, { notDone }] of jobs) yield* checkList(books, books.timeline.job(name), notDone, atMs);
   yield* checkRepair(books);

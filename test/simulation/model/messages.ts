@@ -22,7 +22,8 @@ export interface Message {
   /** Whether it adds that the job has succeeded since. */
   readonly isOver: boolean;
   readonly text: string;
-  /** Only webhooks name the execution, and the stamp of its run. */
+  /** Only webhooks name the problem, the execution, and the stamp of its run. */
+  readonly problem?: string;
   readonly execution?: string;
   readonly group?: string;
 }
@@ -70,7 +71,7 @@ export function messagesOf(received: readonly Received[], job: Job, channel: Cha
     if (address !== addressOf(job, channel)) return [];
     if (channel === 'ping') return [{ atMs: one.atMs, event: eventOf(query), isOver: false, text: '' }];
     if (channel !== 'webhook') return readForPeople(one, job);
-    const { event, text, execution, group } = JSON.parse(one.text);
-    return [{ atMs: one.atMs, event: eventOf(event), isOver: /succeeded since$/.test(text), text, execution, group }];
+    const { event, text, problem, execution, group } = JSON.parse(one.text);
+    return [{ atMs: one.atMs, event: eventOf(event), isOver: /succeeded since$/.test(text), text, problem, execution, group }];
   });
 }

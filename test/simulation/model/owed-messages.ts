@@ -1,74 +1,205 @@
-import { isFailing, isPausedByFailures, mayBePausedByFailures } from './health-rules.ts';
+import type { Entry } from './books.ts';
+import { isPausedByFailures, mayBePausedByFailures } from './health-rules.ts';
+import { isCutShort } from './list-rules.ts';
 import { unmet } from './matching.ts';
 import { addressOf, type Event, type Message, messagesOf } from './messages.ts';
-import { type Finding, GATHER_MS, type Reader } from './reader.ts';
+import { type Finding, FIRST_ALARM_MS, FIRST_PAUSE_MS, GATHER_MS, Reader } from './reader.ts';
 import { may, must, type Run } from './runs.ts';
-import { msOf } from './scenario.ts';
+import { type Job, msOf } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
 /* While no fault interferes, the manual says exactly which messages a recipient gets. Each of them must arrive. */
 
-/** An event that must be reported by a message of its own. It occurs between the two times. */
+/** An event that must be reported. It occurs between the two times. */
 interface Owed {
   readonly event: Event;
   readonly fromMs: number;
   readonly untilMs: number;
 }
 
-/** The leader looks for alarms this often. */
+/** The leader notices within this time that an alarm is due. */
 const ALARM_MS = 2_000;
 
 function failures(reader: Reader): readonly Owed[] {
   const { books, job } = reader;
-  const pausesJob = ({ fromMs, untilMs }: Run): boolean =>
-    isPausedByFailures(books, job, untilMs + 1) && !mayBePausedByFailures(books, job, fromMs - 1_000, fromMs - 1_000);
-  const owed = reader.repeatMs === 0 ? reader.reportableFailures : [];
-  return [...new Set([...owed, ...reader.runs.filter((run) => must(run, 'failure') && pausesJob(run))])].map(({ fromMs, untilMs }) => ({
-    event: 'failure',
-    fromMs,
-    untilMs,
-  }));
+  const pausesJob = (run: Run): boolean =>
+    must(run, 'failure') &&
+    isPausedByFailures(books, job, run.untilMs + 1) &&
+    !mayBePausedByFailures(books, job, run.fromMs - 1_000, run.fromMs - 1_000);
+  const runs = new Set([...(reader.repeatMs === 0 ? reader.reportableFailures : []), ...reader.runs.filter(pausesJob)]);
+  return [...runs].map(({ fromMs, untilMs }) => ({ event: 'failure', fromMs, untilMs }));
 }
 
 /** The first success after a reported trouble is a recovery. */
 function recoveries(reader: Reader): readonly Owed[] {
   const { books, job, runs } = reader;
   if (!reader.wants('recovery')) return [];
-  const successAfter = ({ atMs }: Message): Run | undefined =>
-    runs.find(
-      (run) =>
-        must(run, 'success', 'idle') &&
-        run.fromMs > atMs &&
-        !run.isPart &&
-        runs.every((other) => other.forMs <= run.forMs || other.fromMs > run.untilMs) &&
-        isFailing(books, job, run.untilMs) === false,
-    );
-  const troubles = reader.messages.filter(({ event }) => ['failure', 'overdue', 'deadline'].includes(event));
+  // Each URL for pings only gets one event, so the one for recoveries doesn't know of alarms.
+  const events = reader.channel === 'ping' ? ['failure'] : ['failure', 'overdue', 'deadline'];
   const owed = new Map<Run, Owed>();
-  for (const trouble of troubles) {
-    const success = successAfter(trouble);
-    if (success !== undefined && !books.timeline.has(job, ['disable'], trouble.atMs, success.untilMs))
-      owed.set(success, { event: 'recovery', fromMs: trouble.atMs, untilMs: success.untilMs });
+  for (const { atMs, event, problem } of reader.messages) {
+    const isTrouble = events.includes(event) || (event === 'missed' && problem !== undefined);
+    const success = runs.find((run) => run.fromMs > atMs && isTrouble && reader.isCurrentSuccess(run));
+    if (success !== undefined && !books.timeline.has(job, ['disable', 'delete'], atMs, success.untilMs))
+      owed.set(success, { event: 'recovery', fromMs: atMs, untilMs: success.untilMs });
   }
   return [...owed.values()];
 }
 
+/** `missed` reports each run that doesn't start. `not_run` only reports needed ones, and only the first since a run. */
 function misses(reader: Reader): readonly Owed[] {
-  if (!reader.wants('missed') || reader.repeatMs !== 0) return [];
-  const isReported = (name: string): boolean => ['overlap', 'full queue'].includes(name);
-  return reader.books
-    .entriesOf(reader.job)
-    .filter(({ request, reasons }) => request.isCertain && reasons.length > 0 && reasons.every(({ name }) => isReported(name)))
+  const { books, job } = reader;
+  const isReported = ({ request, run, reasons }: Entry): boolean =>
+    request.isCertain &&
+    reasons.length > 0 &&
+    reasons.every(({ reportedFor = [] }) => reportedFor.includes(request.origin)) &&
+    (request.origin !== 'blocked' || must(run, 'absent'));
+  const isFirstSinceRun = ({ run: { fromMs } }: Entry): boolean => {
+    const toldMs = reader.about('missed', 0, fromMs - SLACK_MS).at(-1)?.atMs;
+    return toldMs === undefined || books.started.some((run) => run.job === job && run.work !== '' && run.first.startMs > toldMs && run.untilMs < fromMs);
+  };
+  const entries = books.entriesOf(job).filter((entry) => isReported(entry) || isCutShort(books, entry));
+  const needed = entries.filter((entry) => must(entry.run, 'absent') || isCutShort(books, entry)).filter(isFirstSinceRun);
+  const firsts = needed.filter(({ run }, at) => run.fromMs > (needed[at - 1]?.run.untilMs ?? 0));
+  return (reader.wants('missed') ? entries : reader.wants('not_run') ? firsts : [])
     .map(({ run: { fromMs, untilMs } }) => ({ event: 'missed', fromMs, untilMs }));
 }
 
+function slowRuns({ books, job }: Reader): readonly Owed[] {
+  const limitMs = msOf(job.notify?.slow_after ?? '1h');
+  const processes = books.history.processes.filter((one) => one.job === job.name && !one.isTrial);
+  return processes.flatMap(({ startMs, endMs }) => {
+    const fromMs = Math.max(startMs + limitMs, FIRST_ALARM_MS - ALARM_MS);
+    const slow = processes.filter((one) => one.startMs <= startMs + SLACK_MS && one.endMs > fromMs);
+    return endMs > fromMs + 2 * ALARM_MS && slow.length < 4 && !books.timeline.has(job, ['delete'], startMs, fromMs) ? { event: 'slow', fromMs, untilMs: fromMs + 2 * ALARM_MS } : [];
+  });
+}
+
+/** If `repeat` is a duration, alarms are repeated until the job succeeds. */
+function reminders(reader: Reader): readonly Owed[] {
+  const { books, job, repeatMs } = reader;
+  if (repeatMs === 0 || !Number.isFinite(repeatMs)) return [];
+  return [...reader.about('overdue'), ...reader.about('deadline')].flatMap(({ event, atMs }) => {
+    const untilMs = atMs + repeatMs + ALARM_MS;
+    const mayBeOver = reader.maySucceed(atMs, untilMs) || books.timeline.has(job, ['disable', 'delete', 'pause', 'edit'], atMs, untilMs);
+    return mayBeOver || (job.expires_at ?? job.ephemeral) !== undefined ? [] : { event, fromMs: atMs + repeatMs - ALARM_MS, untilMs };
+  });
+}
+
+/** The model doesn't know all cycles of a job with several parents, but each of Carillon's notes is an event too. */
+function notedMisses(reader: Reader): readonly Owed[] {
+  const { notes, endMs } = reader.books.history;
+  const own = notes.filter(({ job, reason }) => job === reader.job.name && /^blocked|ended more than|forbid|queue/.test(reason));
+  return reader.wants('missed') ? own.map(({ fromMs }) => ({ event: 'missed', fromMs, untilMs: endMs })) : [];
+}
+
+/** The same rules apply to all recipients, so a webhook and the URLs for pings get the same events. */
+function eventsOfOtherProgram({ books, job, channel }: Reader): readonly Owed[] {
+  const other = messagesOf(books.history.received, job, channel === 'ping' ? 'webhook' : 'ping');
+  return other.flatMap(({ event, atMs }) => (event === 'recovery' && channel === 'ping' ? [] : { event, fromMs: atMs, untilMs: atMs }));
+}
+
+interface TeamEvent {
+  readonly job: Job;
+  /** `success`: the job works again, whether or not it reports this. `unclear`: it may do so. */
+  readonly event: Event | 'success' | 'unclear';
+  readonly atMs: number;
+}
+
+/** The first message about a problem is sent after two to three seconds. */
+const FIRST_DELAY_MS = 3_000;
+
+/**
+ * People get the same events as a webhook, but combined by problem. Yields the events of one problem that must reach them,
+ * and when the message is begun, as far as the manual says.
+ */
+function* newsOfProblem(events: readonly TeamEvent[], hasEnd: boolean): Generator<readonly [TeamEvent, beginMs: number]> {
+  const troubled = new Set<Job>();
+  const told = new Set<Job>();
+  let sentMs: readonly number[] = [];
+  let isRelapse = false;
+  for (const one of events) {
+    const { event, job, atMs } = one;
+    if (event === 'unclear' && troubled.has(job)) return;
+    if (event === 'unclear') continue;
+    if (event === 'success') {
+      if (!troubled.delete(job) || troubled.size > 0) continue;
+      // After a relapse, the next end has to wait for five minutes.
+      if (isRelapse || !hasEnd || (sentMs[0] ?? 0) > atMs) return;
+      if (job.notify?.on?.includes('recovery') || told.has(job)) yield [one, atMs];
+      else if (sentMs.some((ms) => ms > atMs)) return;
+      [isRelapse, sentMs] = [true, []];
+      continue;
+    }
+    const isKnown = troubled.has(job);
+    troubled.add(job);
+    const [first, second] = sentMs;
+    // After a relapse, the pauses between messages don't begin anew.
+    if ((isRelapse && first !== undefined) || (event === 'slow' && isKnown)) continue;
+    if (first === undefined) sentMs = [atMs + FIRST_DELAY_MS];
+    else if (second === undefined && atMs > first - 1_000) sentMs = [first, Math.max(atMs + FIRST_DELAY_MS, first + FIRST_PAUSE_MS)];
+    const nextMs = sentMs.find((ms) => ms > atMs + 1_000);
+    // An alarm that is outdated by then is dropped.
+    const isOutdated = (other: TeamEvent): boolean =>
+      other.job === job && ['success', 'unclear'].includes(other.event) && other.atMs > atMs && other.atMs < (nextMs ?? 0);
+    if (nextMs === undefined || ((event === 'overdue' || event === 'slow') && events.some(isOutdated))) continue;
+    if (event === 'overdue' || event === 'deadline') told.add(job);
+    yield [one, nextMs - FIRST_DELAY_MS];
+  }
+}
+
+/** Returns the events that end a job's part in a problem, or may do so. */
+function endsOfTrouble(hook: Reader, problem: string): readonly TeamEvent[] {
+  const { books, job, runs } = hook;
+  const recoveries = hook.about('recovery').filter((message) => message.problem === problem);
+  const endsProblem = (run: Run): boolean =>
+    hook.isCurrentSuccess(run) || recoveries.some(({ atMs }) => !run.mayBeLate && atMs > run.fromMs && atMs < run.fromMs + 100);
+  return [
+    ...runs.filter((run) => may(run, 'success', 'idle')).map((run): TeamEvent => ({ job, event: endsProblem(run) ? 'success' : 'unclear', atMs: run.fromMs })),
+    ...books.timeline.deeds(job, ['acknowledge', 'delete', 'disable', 'dismiss']).map(({ atMs }): TeamEvent => ({ job, event: 'unclear', atMs })),
+  ];
+}
+
+function news(reader: Reader): readonly Owed[] {
+  const { books, job, channel } = reader;
+  const team = books.timeline.jobs.filter((one) => addressOf(one, channel) === addressOf(job, channel));
+  const hooks = team.map((one) => new Reader(books, one, 'webhook'));
+  const troubles = hooks.flatMap((hook) =>
+    hook.messages
+      .filter(({ event }) => event !== 'recovery')
+      .map(({ event, atMs, text, problem: given }) => {
+        // The problem of a blocked job is that of its parent.
+        const problem = /blocked by|ended more than/.test(text) ? undefined : given;
+        return { job: hook.job, event, atMs, problem, key: problem ?? `${hook.job.name} ${event}` };
+      }),
+  );
+  return [...new Set(troubles.map(({ key }) => key))].flatMap((key) => {
+    const own = troubles.filter((one) => one.key === key);
+    // A run that was skipped, or that took long, gets no recovery.
+    const hasEnd = own.every(({ problem, event }) => problem !== undefined && event !== 'slow');
+    const events = [...own, ...hooks.flatMap((hook) => endsOfTrouble(hook, key))].sort((a, b) => a.atMs - b.atMs);
+    const owed = [...newsOfProblem(events, hasEnd)].filter(([one]) => one.job === job);
+    // One message stands for all events that have waited for it, and for those that wait when the problem ends.
+    const isCovered = ([one, beginMs]: (typeof owed)[number]): boolean =>
+      owed.some(([other]) => other.atMs > one.atMs && other.atMs <= beginMs + FIRST_DELAY_MS);
+    return owed
+      .filter((one) => !isCovered(one))
+      .map(([{ event, atMs }, untilMs]) => ({ event: event === 'success' || event === 'unclear' ? 'recovery' : event, fromMs: atMs, untilMs }));
+  });
+}
+
 export function* checkOwedMessages(reader: Reader): Generator<Finding> {
-  if (reader.isPerson) return;
-  const { endMs } = reader.books.history;
-  const owed = [failures, recoveries, misses]
-    .flatMap((find) => find(reader))
-    .filter(({ fromMs, untilMs }) => untilMs < endMs && reader.isUndisturbed(fromMs, untilMs) && !reader.isSilenced(untilMs));
+  const { isPerson, messages, books, job } = reader;
+  const isCertain = ({ fromMs, untilMs }: Owed): boolean =>
+    fromMs < books.history.endMs - 1_000 &&
+    reader.isUndisturbed(isPerson ? 0 : fromMs, untilMs) &&
+    (isPerson ? !books.timeline.has(job, ['acknowledge', 'delete'], fromMs - 5_000, untilMs + GATHER_MS) : !reader.isSilenced(untilMs));
+  // A message to people only names one event of each job.
   const reports = ({ event, fromMs, untilMs }: Owed, message: Message): boolean =>
-    message.event === event && message.atMs >= fromMs - SLACK_MS && message.atMs <= reader.afterFaults(untilMs);
-  for (const { event, untilMs } of unmet(owed, reader.messages, reports)) yield [`a message is missing (${event})`, untilMs];
+    (isPerson || message.event === event) && message.atMs >= fromMs - SLACK_MS && message.atMs <= reader.afterFaults(untilMs);
+  const groups = isPerson ? [[news]] : [[failures, recoveries, misses, slowRuns, reminders], [notedMisses], [eventsOfOtherProgram]];
+  for (const group of groups) {
+    const owed = group.flatMap((find) => find(reader)).filter(isCertain);
+    for (const { event, fromMs } of unmet(owed, messages, reports)) yield [`a message is missing (${event}${isPerson ? ', people' : ''})`, fromMs];
+  }
 }

@@ -1,7 +1,7 @@
 import type { Books } from './books.ts';
 import { isFailing, mayHaveFailed } from './health-rules.ts';
 import { addressOf, type Channel, type Event, type Message, messagesOf } from './messages.ts';
-import { may, must, type Run } from './runs.ts';
+import { followsUser, isUnidentified, may, must, type Run } from './runs.ts';
 import { type Job, msOf, serverFaults } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
@@ -13,7 +13,9 @@ const HANDOVER_MS = 15_000;
 const RETRIES_MS = 170_000;
 /** Messages to people wait for more jobs with the same news, and pause for a minute after the first one. */
 export const GATHER_MS = 4_000;
-const FIRST_PAUSE_MS = 60_000;
+export const FIRST_PAUSE_MS = 60_000;
+/** A server raises no alarms until its clock has been steady for 30 s. */
+export const FIRST_ALARM_MS = 32_000;
 
 /** One recipient of one job. */
 export class Reader {
@@ -75,7 +77,9 @@ export class Reader {
   /** Whether it may lack news on purpose, because a user has acknowledged a problem, or has deleted the job. */
   isSilenced(untilMs: number): boolean {
     const { timeline } = this.books;
-    return (this.isPerson && timeline.has(this.job, ['acknowledge'], 0, untilMs)) || timeline.has(this.job, ['delete'], 0, untilMs);
+    const isRecent = !this.isPerson && this.isUndisturbed(0, untilMs) && Number.isFinite(untilMs);
+    const isAcknowledged = this.isPerson && timeline.has(this.job, ['acknowledge'], 0, untilMs);
+    return isAcknowledged || timeline.has(this.job, ['delete'], isRecent ? untilMs - 10_000 : 0, untilMs);
   }
 
   /** How many messages may arrive twice, because their leader was killed before it had stored their delivery. */
@@ -88,6 +92,17 @@ export class Reader {
     return this.runs.some((run) => may(run, 'success', 'idle') && run.untilMs >= fromMs && run.fromMs <= untilMs);
   }
 
+  /** Whether a run has certainly succeeded, and no other one for a later time had a result before. */
+  isCurrentSuccess(run: Run): boolean {
+    return (
+      must(run, 'success', 'idle') &&
+      !run.isPart &&
+      !isUnidentified(run) &&
+      this.runs.every((other) => other.forMs <= run.forMs || other.fromMs > run.untilMs) &&
+      isFailing(this.books, this.job, run.untilMs) === false
+    );
+  }
+
   get possibleFailures(): readonly Run[] {
     return this.runs.filter(mayHaveFailed);
   }
@@ -95,9 +110,12 @@ export class Reader {
   /** The runs that have certainly failed, and after enough others that the recipient has to know. */
   get reportableFailures(): readonly Run[] {
     const failures = this.runs.filter((run) => must(run, 'failure') && !run.mayBeLate && Number.isFinite(run.untilMs));
-    const isOwn = (run: Run): boolean => run.processes[0]?.cause === 'schedule';
+    // A backfill of earlier times doesn't extend the row.
+    const isOwn = (run: Run): boolean => !followsUser(run) || run.isRequested;
+    const mayBeReset = (fromMs: number, untilMs: number): boolean =>
+      this.maySucceed(fromMs, untilMs) || this.books.timeline.has(this.job, ['delete', 'disable', 'resume'], fromMs, untilMs);
     const inRow = (last: Run): readonly Run[] =>
-      failures.filter((run) => isOwn(run) && run.untilMs <= last.untilMs && !this.maySucceed(run.fromMs, last.untilMs));
+      failures.filter((run) => isOwn(run) && run.untilMs <= last.untilMs && !mayBeReset(run.fromMs, last.untilMs));
     return failures.filter((run) => this.afterFailures === 1 || inRow(run).length >= this.afterFailures);
   }
 

@@ -34,7 +34,8 @@ export interface Reason {
   readonly needsNoNote?: boolean;
   /** Whether a person has chosen it, so that it excuses a deadline. */
   readonly isChoice?: boolean;
-  readonly blocksChildren?: boolean;
+  /** The origins for which the event `missed` reports it at once. */
+  readonly reportedFor?: readonly Origin[];
   /** The origins to which it applies, and what it means for each. */
   readonly fates: Partial<Record<Origin, readonly Outcome[]>>;
   readonly wasTrue: (given: Case) => boolean;
@@ -53,6 +54,10 @@ const ofInactiveJob = {
 /** A tick that overlaps isn't needed, but each delivery and each cycle has its own input. */
 const ofOverlap = { due: skipped, cycle: notDone, delivery: notDone };
 const ofObstacle = { due: notDone, cycle: notDone, delivery: notDone, plan: notDone, manual: notDone, step: notDone };
+
+/** A job isn't deleted while another one depends on it. */
+export const isEphemeral = (timeline: Timeline, job: Job): boolean =>
+  job.ephemeral === true && timeline.jobs.every((one) => !timeline.parentsOf(one).includes(job) || isEphemeral(timeline, one));
 
 export const hasOwnInput = ({ origin }: Request): boolean => origin === 'cycle' || origin === 'delivery';
 
@@ -108,7 +113,7 @@ const isHeldForCertain = ({ timeline, job, request }: Case): boolean =>
 /** Every reason that the manual gives for a run that doesn't start. */
 export const reasons: readonly Reason[] = [
   {
-    name: 'disabled',
+    name: 'disabled', reportedFor: ['cycle', 'delivery'],
     text: /job (\w+ )?is disabled/,
     needsNoNote: true,
     isChoice: true,
@@ -123,10 +128,10 @@ export const reasons: readonly Reason[] = [
     fates: { ...ofInactiveJob, plan: skippedOrNotDone },
     wasTrue: ({ books, job, timeline, fromMs, untilMs }) =>
       timeline.has(job, ['delete'], fromMs, untilMs) ||
-      (job.ephemeral === true && books.started.some((run) => run.job === job && may(run, 'success') && run.fromMs <= untilMs)),
+      (isEphemeral(timeline, job) && books.started.some((run) => run.job === job && may(run, 'success') && run.fromMs <= untilMs)),
   },
   {
-    name: 'outside its period',
+    name: 'outside its period', reportedFor: ['cycle', 'delivery'],
     text: /not due to start yet|job is expired/,
     needsNoNote: true,
     isChoice: true,
@@ -156,7 +161,7 @@ export const reasons: readonly Reason[] = [
     wasTrue: ({ books, job, fromMs, untilMs }) => mayBePausedByFailures(books, job, fromMs, untilMs),
   },
   {
-    name: 'skipped by a user',
+    name: 'skipped by a user', reportedFor: ['due'],
     text: /a user skipped/,
     isChoice: true,
     fates: { due: skipped },
@@ -180,19 +185,19 @@ export const reasons: readonly Reason[] = [
       given.rivals.some(({ request }) => request.origin === 'delivery' && request.fromMs > given.fromMs),
   },
   {
-    name: 'overlap',
+    name: 'overlap', reportedFor: ['due', 'cycle', 'delivery'],
     text: /concurrent execution \(forbid\)/,
     fates: ofOverlap,
     wasTrue: (given) => given.job.concurrency === 'forbid' && isOverlapping(given) && !isHeldForCertain(given),
   },
   {
-    name: 'full queue',
+    name: 'full queue', reportedFor: ['due', 'cycle', 'delivery'],
     text: /as many launches wait as may|took its place in the queue/,
     fates: ofOverlap,
     wasTrue: (given) => given.job.concurrency === 'queue' && hasLostPlaceInQueue(given) && !isHeldForCertain(given),
   },
   {
-    name: 'replaced',
+    name: 'replaced', reportedFor: ['due', 'cycle', 'delivery'],
     text: /a newer launch takes its place/,
     fates: { ...ofOverlap, plan: skippedOrNotDone, manual: skipped, step: skipped },
     wasTrue: ({ job, rivals, fromMs, untilMs }) =>
@@ -202,7 +207,6 @@ export const reasons: readonly Reason[] = [
   {
     name: 'too late',
     text: /not launched in time/,
-    blocksChildren: true,
     fates: { due: notDone },
     wasTrue: isBeyondCatchUp,
   },
@@ -210,7 +214,6 @@ export const reasons: readonly Reason[] = [
     // A new leader doesn't know all nodes at once.
     name: 'no node',
     text: /no target nodes|on which its parent ran/,
-    blocksChildren: true,
     fates: ofObstacle,
     wasTrue: ({ timeline, fromMs, untilMs }) => timeline.isDisturbed(fromMs, untilMs),
   },
@@ -223,14 +226,12 @@ export const reasons: readonly Reason[] = [
   {
     name: 'lost before its command started',
     needsNoNote: true,
-    blocksChildren: true,
     fates: Object.fromEntries(Object.keys(ofObstacle).map((origin) => [origin, ['failure', 'absent']])),
     wasTrue: ({ job, timeline, fromMs, untilMs }) => job.heartbeat === undefined && timeline.isDisturbed(fromMs, untilMs, agentFaults),
   },
   {
     name: 'no ping',
     needsNoNote: true,
-    blocksChildren: true,
     fates: { due: ['failure'] },
     wasTrue: ({ job }) => job.heartbeat !== undefined,
   },
@@ -238,7 +239,6 @@ export const reasons: readonly Reason[] = [
     name: 'no server heard its ping',
     text: /no server could receive|later run began within/,
     needsNoNote: true,
-    blocksChildren: true,
     fates: { due: notDone },
     wasTrue: ({ job, timeline, fromMs, untilMs }) => job.heartbeat !== undefined && timeline.isDisturbed(fromMs, untilMs, serverFaults),
   },
@@ -248,7 +248,7 @@ export const reasons: readonly Reason[] = [
     fates: { due: skipped },
     wasTrue: ({ job, timeline, fromMs, untilMs }) => timeline.has(job, ['disable', 'delete'], fromMs, untilMs),
   },
-  { name: 'blocked', blocksChildren: true, fates: { blocked: notDone }, wasTrue: () => true },
+  { name: 'blocked', reportedFor: ['blocked'], fates: { blocked: notDone }, wasTrue: () => true },
   {
     name: 'still waits',
     needsNoNote: true,

@@ -16,6 +16,8 @@ export interface Request {
   readonly untilMs: number;
   /** False if it may not have been made at all, for example because the result of a parent is unknown. */
   readonly isCertain: boolean;
+  /** Set if Carillon says that its run has succeeded, so that no reason can explain its absence. */
+  readonly hasSucceeded?: boolean;
   /** Whether this can be its run. */
   readonly fits: (run: StartedRun) => boolean;
 }
@@ -102,9 +104,10 @@ function deliveries({ timeline }: Books, job: Job): readonly Request[] {
 const steps = ({ timeline }: Books, job: Job): readonly Request[] =>
   timeline.history.deeds.flatMap(({ atMs, steps = [] }) =>
     steps
-      .filter((step) => step.job === job.name && step.hasStarted)
-      .map(({ scheduledMs, order }): Request => ({
+      .filter((step) => step.job === job.name && step.state !== 'waiting' && step.state !== 'cancelled')
+      .map(({ scheduledMs, order, state }): Request => ({
         origin: 'step',
+ hasSucceeded: state === 'succeeded',
         purpose: order === '' ? purposeOfDueTime(job, scheduledMs) : purposeOfRequest(job, scheduledMs, order),
         fromMs: atMs,
         untilMs: timeline.history.endMs,

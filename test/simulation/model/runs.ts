@@ -55,6 +55,10 @@ export const isUnidentified = ({ work }: Purpose): boolean => work.includes('?')
 /** Returns the runs of jobs without parents from which a run follows. */
 export const originsOf = (run: Run): readonly Run[] => (run.inputs.length === 0 ? [run] : run.inputs.flatMap(originsOf));
 
+/** Whether a user has started this run, or one of those before it. */
+export const followsUser = (run: Pick<Run, 'inputs' | 'processes'>): boolean =>
+  run.processes[0]?.cause === 'manual' || run.inputs.some(followsUser);
+
 export const purposeOfDueTime = (job: Job, forMs: number): Purpose => ({
   ...{ job, forMs, work: String(forMs) },
   ...{ order: '', inputs: [], isRequested: false },
@@ -144,10 +148,12 @@ class RunReader {
     const outcomes = new Set([outcomeOf(last)]);
 
     // The run may have waited for a retry or for another node, and may have been cancelled meanwhile.
-    const mayRetry = last.some((one) => mayBeRetried(job, one));
+    const intervalMs = msOf(job.retry?.interval ?? '1s');
+    const hasTimeLeft = hasLimit(job) || Math.min(...last.map((one) => one.endMs)) + 0.9 * intervalMs < first.startMs + msOf(job.run_timeout ?? '1h') + 1_000;
+    const mayRetry = hasTimeLeft && last.some((one) => mayBeRetried(job, one));
     const isRolloutOver = last.filter(hasFailed).length >= (job.rollout?.stop_after ?? agents.length);
     const lacksNode = isOnAll && last.length < agents.length && !isRolloutOver && !(isOnSomeNodes && job.pool === undefined && job.max_executions === undefined);
-    const retryMs = mayRetry ? msOf(job.retry?.interval ?? '1s') : 0;
+    const retryMs = mayRetry ? intervalMs : 0;
     const overMs = endMs + retryMs + (hasLimit(job) && (mayRetry || lacksNode) ? LONGEST_WAIT_MS : 0);
 
     const mayHaveWaited = first.cause !== 'manual' || hasLimit(job) || job.concurrency !== undefined;

@@ -3,7 +3,7 @@ import { awaitsAll, cycleFinderOf } from './cycles.ts';
 import { isPausedByFailures, mayComplete } from './health-rules.ts';
 import type { Contradiction, Process } from './history.ts';
 import { followsPause } from './requests.ts';
-import { hasFailed, hasLimit, lastAttempts, may, mayBeRetried, must, originsOf, type Run, type StartedRun } from './runs.ts';
+import { followsUser, hasFailed, hasLimit, isUnidentified, lastAttempts, may, mayBeRetried, must, type Run, type StartedRun } from './runs.ts';
 import { agentFaults, agents, isOnAllNodes, isPoll, type Job, msOf, msOfTime, runsElsewhere, serverFaults } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
@@ -28,15 +28,17 @@ function* checkPermission(books: Books, job: Job, start: Start): Generator<strin
   const { startMs } = run.first;
   if (job.heartbeat !== undefined) return;
   if (startMs < request.fromMs - 1) yield 'a run starts early';
-  if (request.origin !== 'step' && startMs > start.waitsUntilMs + 1_000 && startMs < books.history.endMs - 1_000)
+  // Only a later run of a poll may show that its result belongs to this cycle.
+  const mayWait = request.origin === 'step' || (awaitsAll(job) && timeline.lineOf(job).some(isPoll));
+  if (!mayWait && startMs > start.waitsUntilMs + 1_000 && startMs < books.history.endMs - 1_000)
     yield 'a run starts late without a reason';
   if (!isAutomatic(start)) return;
   // A node that is cut off starts what it has already received.
   const sinceMs = run.mayBeLate ? request.fromMs : startMs;
   if (job.disabled === true || timeline.covering(job, ['disable', 'delete'], sinceMs, startMs).length > 0)
     yield 'a disabled or deleted job runs';
-  const followsUser = request.origin === 'cycle' && originsOf(run).some(({ processes: [one] }) => one?.cause !== 'schedule');
-  if (!followsUser && timeline.covering(job, ['pause'], sinceMs, startMs).length > 0) yield 'a paused job runs';
+  const ignoresPauses = request.origin === 'cycle' && (followsUser(run) || isUnidentified(run));
+  if (!ignoresPauses && timeline.covering(job, ['pause'], sinceMs, startMs).length > 0) yield 'a paused job runs';
   if (request.origin !== 'due') return;
   const dueMs = request.fromMs;
   const isTooEarly = job.starts_at !== undefined && dueMs < msOfTime(job.starts_at);
@@ -92,7 +94,8 @@ function* checkNodes(books: Books, job: Job, start: Start): Generator<string> {
   if (job.heartbeat !== undefined) return;
   const firsts = run.processes.filter(({ attempt }) => attempt === 1);
   if (run.processes.some(({ node }) => !agents.some((agent) => agent === node))) yield 'a job runs on a node without its tags';
-  if (!isOnAllNodes(job) && firsts.length > 1) yield 'a job runs on too many nodes';
+  const hasNodesOfOther = job.placement === 'parent' && run.inputs[0]?.job !== timeline.parentsOf(job)[0];
+  if (!isOnAllNodes(job) && firsts.length > 1 && !hasNodesOfOther) yield 'a job runs on too many nodes';
   if (!Object.keys(job.executor_config ?? {}).every((key) => run.first.settings.includes(key))) yield 'a command lacks a setting';
   if (timeline.isDisturbed(0, run.untilMs)) return;
   const [one, other] = firsts;
@@ -173,16 +176,16 @@ function* checkPauses(books: Books, job: Job): Generator<Contradiction> {
     if (!isCalm || job.heartbeat !== undefined) continue;
     if (startsMs.some((ms, at) => ms < (startsMs[at - 1] ?? 0) - SLACK_MS)) yield { rule: 'deliveries run out of order', details };
     if (job.latest_only === true && startsMs.length > 1) yield { rule: 'more than the last delivery of a pause runs', details };
-    const ticks = held.filter(({ request }) => request.origin === 'due');
-    const madeUp = ticks.filter(isStart);
+    const ticks = held.filter(({ request, run }) => request.origin === 'due' || (request.origin === 'cycle' && !followsUser({ ...run, processes: [] })));
+    const madeUp = ticks.filter(isStart).filter(({ run }) => !isUnidentified(run) || run.first.startMs > pause.untilMs);
     if (madeUp.length > (pause.onResume === 'skip' ? 0 : 1)) yield { rule: 'a pause is made up for too often', details };
     const mayBeSkipped =
       (job.expires_at ?? job.ephemeral ?? job.pause_after_failures) !== undefined ||
-      timeline.has(job, ['disable', 'delete', 'edit', 'skip'], 0, pause.untilMs + 60_000) ||
+      timeline.has(job, ['disable', 'delete', 'skip'], pause.atMs - 20_000, pause.untilMs + 60_000) ||
       timeline.dueTimes(job).some((dueMs) => Math.abs(dueMs - pause.untilMs) < 1_000);
     const last = ticks.at(-1);
-    const isOwed = last?.reasons.every(({ name }) => name === 'paused') === true && pause.onResume === 'run-once' && !mayBeSkipped;
-    if (isOwed && !isStart(last) && last.waitsUntilMs < books.history.endMs && job.concurrency === undefined)
+    const isOwed = last?.request.isCertain === true && last.reasons.every(({ name }) => name === 'paused') && madeUp.length === 0 && pause.onResume === 'run-once' && !mayBeSkipped;
+    if (isOwed && !isStart(last) && last.waitsUntilMs < books.history.endMs && job.concurrency !== 'replace')
       yield { rule: 'a job that was due during a pause does not run afterwards', details };
   }
 }

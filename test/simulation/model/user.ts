@@ -98,7 +98,7 @@ export class User {
         return rerun && { rerun: rerun.id };
       }
       case 'dismiss':
-        return client.send('POST', '/v1/not-repeated/dismiss', { not_repeated: true, ...selection }) && {};
+        return client.send('POST', '/v1/not-repeated-runs/dismiss', { selector: {}, ...selection }) && {};
       case 'stop': {
         const latest = this.#processes.findLast((one) => one.job === action.job);
         return latest && post(`executions/${latest.id}/stop`) && {};
