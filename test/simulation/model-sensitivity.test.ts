@@ -32,17 +32,25 @@ describe(`in ${SEEDS} drawn scenarios`, () => {
     }
   });
 
-  it.each(Object.entries(falsifications))('the model notices in 95 of 100 cases without faults that %s', (kind, falsify) => {
-    expect(withoutFaults.filter(isNoticed).map(({ scenario }) => scenario.seed), 'seeds that disagree anyway').toEqual([]);
-    const tried = withoutFaults.flatMap(falsify).filter((_, at) => at % (1 / TRIED_SHARE) === 0);
-    const noticed = tried.filter(isNoticed).length;
-    console.log(`${kind}: noticed in ${noticed} of ${tried.length} cases`);
-    expect(tried.length).toBeGreaterThan(50);
-    expect(noticed / tried.length).toBeGreaterThanOrEqual(0.95);
-  });
+  it.each(Object.entries(falsifications))(
+    'the model notices in 95 of 100 cases without faults that %s',
+    (kind, falsify) => {
+      expect(
+        withoutFaults.filter(isNoticed).map(({ scenario }) => scenario.seed),
+        'seeds that disagree anyway',
+      ).toEqual([]);
+      const tried = withoutFaults.flatMap(falsify).filter((_, at) => at % (1 / TRIED_SHARE) === 0);
+      const noticed = tried.filter(isNoticed).length;
+      console.log(`${kind}: noticed in ${noticed} of ${tried.length} cases`);
+      expect(tried.length).toBeGreaterThan(50);
+      expect(noticed / tried.length).toBeGreaterThanOrEqual(0.95);
+    },
+  );
 
   it.each(Object.keys(choices))('Carillon accepts the action %s at least half the time', (kind) => {
-    const accepted = histories.flatMap(({ deeds, repairMs }) => deeds.filter(({ type, atMs }) => type === kind && atMs < repairMs));
+    const accepted = histories.flatMap(({ deeds, repairMs }) =>
+      deeds.filter(({ type, atMs }) => type === kind && atMs < repairMs),
+    );
     const refused = histories.flatMap((history) => history.refused.filter(({ type }) => type === kind));
     expect(accepted.length).toBeGreaterThanOrEqual(Math.max(1, refused.length));
   });

@@ -5,23 +5,30 @@ import { isFailing, mayFailUnseen } from './health-rules.ts';
 import type { Contradiction } from './history.ts';
 import { addressOf, channels, type Message } from './messages.ts';
 import { checkOwedMessages } from './owed-messages.ts';
-import { type Finding, FIRST_ALARM_MS, GATHER_MS, Reader } from './reader.ts';
+import { FIRST_ALARM_MS, type Finding, GATHER_MS, Reader } from './reader.ts';
 import { hasLimit, may, must, type Run } from './runs.ts';
 import { agentFaults, agents, msOf, serverFaults } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
-
-
 
 /** Whether a message about a failure names the error of this run, and the nodes on which it has failed. */
 function describes({ text, execution }: Message, run: Run): boolean {
   const { processes, job, mayBeLate } = run;
   if (job.heartbeat !== undefined && processes.length === 0) return text === '' || /no ping/i.test(text);
-  if (execution !== undefined && job.heartbeat === undefined && !mayBeLate && processes.length > 0 && !processes.some(({ id }) => id === execution)) return false;
+  if (
+    execution !== undefined &&
+    job.heartbeat === undefined &&
+    !mayBeLate &&
+    processes.length > 0 &&
+    !processes.some(({ id }) => id === execution)
+  )
+    return false;
   if (mayBeLate || processes.length === 0 || processes.some(({ end }) => end === 'stopped') || text === '') return true;
   if (text.includes('not succeed on all nodes')) return !must(run, 'failure');
   const named = agents.filter((node) => text.includes(node));
   const last = job.tags.kind === 'agent' ? agents.map((node) => processes.findLast((one) => one.node === node)) : [];
-  const failed = [...last, processes.at(-1)].flatMap((one) => (one?.end === 'failure' || one?.end === 'timeout' ? one.node : []));
+  const failed = [...last, processes.at(-1)].flatMap((one) =>
+    one?.end === 'failure' || one?.end === 'timeout' ? one.node : [],
+  );
   const hasNodes = named.length === 0 || agents.every((node) => named.includes(node) === failed.includes(node));
   return hasNodes && (text.includes(`${job.name} is broken`) || /similar errors/.test(text));
 }
@@ -56,8 +63,12 @@ function* checkFailures(reader: Reader): Generator<Finding> {
   const times = possibleFailures.flatMap(({ fromMs, untilMs }) => [fromMs, untilMs]);
   const spanMs = times.length === 0 ? 0 : Math.max(...times) - Math.min(...times);
   const reminders = repeatMs === 0 ? times.length : Math.floor(spanMs / repeatMs);
-  const pauses = job.pause_after_failures === undefined ? 0 : 1 + rows.length + books.timeline.deeds(job, ['resume']).length;
-  const allowed = Math.min(possibleFailures.length, rows.length + reminders + pauses + books.timeline.deeds(job, ['delete']).length);
+  const pauses =
+    job.pause_after_failures === undefined ? 0 : 1 + rows.length + books.timeline.deeds(job, ['resume']).length;
+  const allowed = Math.min(
+    possibleFailures.length,
+    rows.length + reminders + pauses + books.timeline.deeds(job, ['delete']).length,
+  );
   // An error that contains the job's name is another one after a rename.
   const renames = reader.isPerson ? books.timeline.deeds(job, ['rename']).length : 0;
   if (messages.length > allowed + renames + reader.doubles('failure'))
@@ -132,24 +143,41 @@ function* checkMisses(reader: Reader): Generator<Finding> {
     if (messages.length > 0) yield ['a message about a missed run is not wanted', messages[0]?.atMs ?? 0];
     return;
   }
-  const dueTimes = books.entriesOf(job).filter(({ request, reasons }) => request.origin === 'due' && reasons.every(({ name }) => name !== 'paused by failures'));
-  for (const { forMs, untilMs } of dueTimes.map(({ run }) => run).filter((run) => may(run, 'absent') && must(run, 'absent', 'failure'))) {
+  const dueTimes = books
+    .entriesOf(job)
+    .filter(
+      ({ request, reasons }) => request.origin === 'due' && reasons.every(({ name }) => name !== 'paused by failures'),
+    );
+  for (const { forMs, untilMs } of dueTimes
+    .map(({ run }) => run)
+    .filter((run) => may(run, 'absent') && must(run, 'absent', 'failure'))) {
     const dueMs = reader.dueMs(untilMs);
     const news = reader.messages.filter(({ atMs }) => atMs >= forMs && atMs <= dueMs);
     const mayBeKnown = reader.wants('not_run') && messages.some(({ atMs }) => atMs < forMs);
     // A start ping may have been stored although the leader was killed before its answer. That run then fails.
     const mayHaveBegun =
-      job.heartbeat !== undefined && books.timeline.deeds(job, serverFaults, forMs, forMs).some(({ atMs }) => atMs > forMs);
+      job.heartbeat !== undefined &&
+      books.timeline.deeds(job, serverFaults, forMs, forMs).some(({ atMs }) => atMs > forMs);
     const mayHaveFailed = mayHaveBegun || books.timeline.isDisturbed(forMs, untilMs, agentFaults);
-    if (news.length === 0 && !mayBeKnown && !mayHaveFailed && untilMs < books.history.endMs && !reader.isSilenced(dueMs))
+    if (
+      news.length === 0 &&
+      !mayBeKnown &&
+      !mayHaveFailed &&
+      untilMs < books.history.endMs &&
+      !reader.isSilenced(dueMs)
+    )
       yield ["a run that didn't start is not reported", forMs];
   }
   // `missed` also reports skipped runs.
-  const notStarted = runs.filter((run) => may(run, 'absent') || (may(run, 'none') && (reader.wants('missed') || job.concurrency === 'replace')));
+  const notStarted = runs.filter(
+    (run) => may(run, 'absent') || (may(run, 'none') && (reader.wants('missed') || job.concurrency === 'replace')),
+  );
   const mayMissUnseen =
     books.timeline.lineOf(job).some((one) => awaitsAll(one) || one.schedule?.endsWith('after the last run')) ||
     hasLimit(job) ||
-    books.history.deeds.some(({ steps = [] }) => steps.some((step) => step.job === job.name && step.state === 'cancelled')) ||
+    books.history.deeds.some(({ steps = [] }) =>
+      steps.some((step) => step.job === job.name && step.state === 'cancelled'),
+    ) ||
     !reader.isUndisturbed(0, books.history.endMs);
   for (const [at, { atMs }] of messages.entries()) {
     if (!mayMissUnseen && !notStarted.some(({ fromMs }) => fromMs <= atMs)) yield ['a missed run is invented', atMs];
@@ -168,7 +196,15 @@ function* checkMisses(reader: Reader): Generator<Finding> {
   }
 }
 
-const checks = [checkFailures, checkRecoveries, checkSlowRuns, checkOverdue, checkDeadline, checkMisses, checkOwedMessages];
+const checks = [
+  checkFailures,
+  checkRecoveries,
+  checkSlowRuns,
+  checkOverdue,
+  checkDeadline,
+  checkMisses,
+  checkOwedMessages,
+];
 
 export function* checkAlarms(books: Books): Generator<Contradiction> {
   for (const job of books.history.scenario.jobs) {

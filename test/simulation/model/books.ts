@@ -3,7 +3,15 @@ import { mayBePausedByFailures } from './health-rules.ts';
 import type { Contradiction, History, Note } from './history.ts';
 import { type Case, type Reason, type Rival, reasons } from './reasons.ts';
 import { type Request, requestsFor } from './requests.ts';
-import { followsUser, isUnidentified, type Outcome, type Purpose, type Run, readRuns, type StartedRun } from './runs.ts';
+import {
+  followsUser,
+  isUnidentified,
+  type Outcome,
+  type Purpose,
+  type Run,
+  readRuns,
+  type StartedRun,
+} from './runs.ts';
 import { isOnAllNodes, type Job } from './scenario.ts';
 import { SLACK_MS, Timeline } from './timeline.ts';
 
@@ -22,7 +30,9 @@ export const describe = ({ job, work }: Purpose): string => `${job.name} for ${w
 
 /** Notes about runs that have started, or about cycles, which the list of work that wasn't done accounts for. */
 const isRemark = ({ reason }: Note): boolean =>
-  /not started on \d+ more|blocked by|its parents ended more than|nothing to do|before it had ended|were replaced|(was|were) away/.test(reason);
+  /not started on \d+ more|blocked by|its parents ended more than|nothing to do|before it had ended|were replaced|(was|were) away/.test(
+    reason,
+  );
 
 /**
  * Enters everything that has asked for a run: due times, plans, accepted deliveries, cycles, manual runs and the steps of
@@ -78,10 +88,16 @@ export class Books {
       if (run === undefined) return this.#explain(given, notes) ?? [];
       return { request: given.request, run, reasons: [], waitsUntilMs: given.untilMs };
     });
-    this.#entries.set(job, entries.toSorted((a, b) => a.run.fromMs - b.run.fromMs || 0));
+    this.#entries.set(
+      job,
+      entries.toSorted((a, b) => a.run.fromMs - b.run.fromMs || 0),
+    );
     const unclaimed = this.started.filter((run) => run.job === job && !entries.some((entry) => entry.run === run));
     const all = [...entries.map(({ run }) => run), ...unclaimed].filter(({ work }) => work !== '');
-    this.#runs.set(job, all.toSorted((a, b) => a.fromMs - b.fromMs || 0));
+    this.#runs.set(
+      job,
+      all.toSorted((a, b) => a.fromMs - b.fromMs || 0),
+    );
     for (const note of notes) this.#checkNote(job, note, cases, runs);
   }
 
@@ -96,7 +112,8 @@ export class Books {
     for (const request of requests) assign(request, [...free].find(request.fits));
     for (const run of free) {
       // Without the results of its parents, a run can only be recognized by its time.
-      const isOpen = (one: Request): boolean => one.origin === 'cycle' && !runs.has(one) && one.fromMs <= run.first.startMs;
+      const isOpen = (one: Request): boolean =>
+        one.origin === 'cycle' && !runs.has(one) && one.fromMs <= run.first.startMs;
       const open = requests.filter(isOpen).sort((a, b) => b.fromMs - a.fromMs);
       const isAtItsTime = ({ fromMs, untilMs }: Request): boolean =>
         fromMs - SLACK_MS <= run.first.scheduledMs && run.first.scheduledMs <= untilMs;
@@ -104,7 +121,10 @@ export class Books {
       const isUnknown = run.first.inputs.length > run.inputs.length || (run.inputs.length === 0 && isUnidentified(run));
       if (isUnknown) assign(request, run);
       if (!isUnknown || (request === undefined && !awaitsAll(job) && !this.timeline.isDisturbed(0, run.fromMs)))
-        this.#contradict('a run has no request, or is the second one for it', `${describe(run)} at ${Math.round(run.first.startMs)}`);
+        this.#contradict(
+          'a run has no request, or is the second one for it',
+          `${describe(run)} at ${Math.round(run.first.startMs)}`,
+        );
     }
     return runs;
   }
@@ -115,18 +135,26 @@ export class Books {
     const isInLine = job.concurrency !== undefined && origin !== 'manual' && origin !== 'plan';
     // Like the steps of a rerun, the children that it starts wait for their turn.
     const isRepair = inputs.some((input) => followsUser(input) || input.mayBeLate);
-    const isHeld = (atMs: number): boolean => timeline.has(job, ['pause'], fromMs, atMs) || job.pause_after_failures !== undefined;
+    const isHeld = (atMs: number): boolean =>
+      timeline.has(job, ['pause'], fromMs, atMs) || job.pause_after_failures !== undefined;
     const isRival = (run: StartedRun, atMs: number): boolean => {
       if (run === own || run.first.startMs > atMs + SLACK_MS) return false;
       if (job.pool !== undefined && run.job.pool !== undefined) return true;
-      const waitsForOthers = (isInLine && (job.concurrency !== 'forbid' || isRepair)) || (origin !== 'manual' && isHeld(atMs) && (isInLine || origin === 'delivery'));
+      const waitsForOthers =
+        (isInLine && (job.concurrency !== 'forbid' || isRepair)) ||
+        (origin !== 'manual' && isHeld(atMs) && (isInLine || origin === 'delivery'));
       return run.job === job && ((job.max_executions ?? job.rollout) !== undefined || waitsForOthers);
     };
     let lastMs = untilMs;
     for (let beforeMs = -1; origin !== 'blocked' && beforeMs < lastMs && lastMs < this.history.endMs; ) {
       beforeMs = lastMs;
       const rivals = this.started.filter((run) => run.untilMs > beforeMs && isRival(run, beforeMs));
-      const delays = timeline.deeds(job, origin === 'plan' ? ['delete'] : origin === 'manual' ? [] : ['pause'], fromMs, lastMs);
+      const delays = timeline.deeds(
+        job,
+        origin === 'plan' ? ['delete'] : origin === 'manual' ? [] : ['pause'],
+        fromMs,
+        lastMs,
+      );
       const isPausedByFailures = origin === 'delivery' && mayBePausedByFailures(this, job, lastMs, lastMs);
       lastMs = Math.max(
         lastMs + (isPausedByFailures ? 1_000 : 0),
@@ -141,10 +169,13 @@ export class Books {
   #explain(given: Case, notes: readonly Note[]): Entry | undefined {
     const { request, job, untilMs } = given;
     const { origin, purpose, isCertain } = request;
-    const possible = reasons.filter((reason) => reason.fates[origin] !== undefined && request.hasSucceeded !== true && reason.wasTrue(given));
+    const possible = reasons.filter(
+      (reason) => reason.fates[origin] !== undefined && request.hasSucceeded !== true && reason.wasTrue(given),
+    );
     const own = notes.filter((note) => origin === 'due' && covers(note, purpose.forMs));
     const noted = possible.filter(({ text }) => own.some((note) => text?.test(note.reason)));
-    const found = noted.length > 0 ? noted : possible.filter(({ needsNoNote }) => needsNoNote === true || origin !== 'due');
+    const found =
+      noted.length > 0 ? noted : possible.filter(({ needsNoNote }) => needsNoNote === true || origin !== 'due');
     if (found.length === 0) {
       const what = { due: 'a due time', cycle: 'a cycle', delivery: 'an accepted delivery', plan: 'a planned run' };
       const rule = `${what[origin as keyof typeof what] ?? 'a requested run'} has no run, and no reason that was true`;
@@ -167,7 +198,13 @@ export class Books {
   /** A note must be about as many requests as it says, with a reason that was true for them. */
   #checkNote(job: Job, note: Note, cases: readonly Case[], runs: ReadonlyMap<Request, StartedRun>): void {
     // The model doesn't know all requests of such jobs. A rerun also has notes about the steps that it has cancelled.
-    if (note.isManual || awaitsAll(job) || job.schedule?.endsWith('after the last run') || note.toMs > this.history.endMs - 1_000) return;
+    if (
+      note.isManual ||
+      awaitsAll(job) ||
+      job.schedule?.endsWith('after the last run') ||
+      note.toMs > this.history.endMs - 1_000
+    )
+      return;
     const reason = reasons.find(({ text }) => text?.test(note.reason));
     const details = `${job.name} at ${note.fromMs}: ${note.reason}`;
     if (reason === undefined) {
@@ -177,10 +214,20 @@ export class Books {
     const isExplained = (given: Case): boolean => {
       const run = runs.get(given.request);
       // After a pause, a run is made up for. During a fault, a note may be about one of its nodes or attempts.
-      const mayAlsoRun = run === undefined || /^paused/.test(reason.name) || given.request.origin === 'delivery' || run.mayBeLate || job.heartbeat !== undefined || isOnAllNodes(job) || (job.retries ?? 0) > 0;
+      const mayAlsoRun =
+        run === undefined ||
+        /^paused/.test(reason.name) ||
+        given.request.origin === 'delivery' ||
+        run.mayBeLate ||
+        job.heartbeat !== undefined ||
+        isOnAllNodes(job) ||
+        (job.retries ?? 0) > 0;
       return mayAlsoRun && isAbout(note, given) && reason.wasTrue(given);
     };
-    const hasUnknownCycles = this.timeline.lineOf(job).slice(1).some((one) => awaitsAll(one) || this.timeline.isDisturbed(0, note.toMs));
+    const hasUnknownCycles = this.timeline
+      .lineOf(job)
+      .slice(1)
+      .some((one) => awaitsAll(one) || this.timeline.isDisturbed(0, note.toMs));
     if (cases.filter(isExplained).length < note.count && !hasUnknownCycles)
       this.#contradict('a note is about a run that has started, or its reason was not true', details);
   }

@@ -97,7 +97,9 @@ export class Client {
   notesOf(job: string): readonly Note[] | undefined {
     const notes = this.send<readonly NoteJson[]>('GET', `/v1/launches?job=${this.nameOf(job)}&_end=1000`);
     return notes?.flatMap(({ state, from, to, count, reason, manual = false }) =>
-      state === 'held' ? [] : { job, state, fromMs: msOfTime(from), toMs: msOfTime(to), count, reason, isManual: manual },
+      state === 'held'
+        ? []
+        : { job, state, fromMs: msOfTime(from), toMs: msOfTime(to), count, reason, isManual: manual },
     );
   }
 

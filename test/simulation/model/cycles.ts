@@ -1,7 +1,17 @@
 import type { Books, Entry } from './books.ts';
 import { maySettle } from './list-rules.ts';
 import { followsPause, type Request } from './requests.ts';
-import { followsUser, isUnidentified, may, must, type Outcome, originsOf, purposeOfCycle, type Run, type StartedRun } from './runs.ts';
+import {
+  followsUser,
+  isUnidentified,
+  may,
+  must,
+  type Outcome,
+  originsOf,
+  purposeOfCycle,
+  type Run,
+  type StartedRun,
+} from './runs.ts';
 import { isPoll, type Job, msOf, parentsOf } from './scenario.ts';
 
 /* Derives from the fates of its parents' requests in which cycles a child has to run, and in which it is blocked. */
@@ -19,9 +29,11 @@ const followsSuccess = (job: Job): boolean => (job.after?.on ?? 'success') === '
 function cycleOf(books: Books, job: Job, inputs: readonly Run[], isCertain: boolean): Request {
   const fromMs = Math.max(...inputs.map((one) => one.fromMs));
   const untilMs = Math.max(...inputs.map((one) => one.untilMs));
+  // If a parent is repeated while the job waits for the other one, either result may count.
+  const isInput = (run: Run): boolean =>
+    inputs.some((input) => input === run || (isCertain && awaitsAll(job) && input.job === run.job && input.work === run.work));
   const fits = (run: StartedRun): boolean =>
-    run.inputs.length === inputs.length &&
-    run.inputs.every((input) => inputs.includes(input)) &&
+ run.inputs.length === inputs.length && run.inputs.every(isInput) &&
     (run.first.cause === 'parent' || followsPause(books, run, fromMs));
   return { origin: 'cycle', purpose: purposeOfCycle(job, inputs), fromMs, untilMs, isCertain, fits };
 }
@@ -39,10 +51,17 @@ const isObstacle = ({ run }: Entry): boolean => must(run, 'failure', 'absent') &
 function mayBeRedundant(books: Books, { request, run }: Entry): boolean {
   const isMeanwhile = (other: Run): boolean =>
     other !== run && may(other, 'success', 'idle') && other.untilMs >= request.fromMs && other.fromMs <= run.untilMs;
-  const isRepetition = request.origin === 'step' || run.processes[0]?.cause === 'manual' || run.inputs.some(followsUser);
+  const isRepetition =
+    request.origin === 'step' || run.processes[0]?.cause === 'manual' || run.inputs.some(followsUser);
   const isFirst = !books.of(run.job).some((other) => other.work === run.work && other.fromMs < run.fromMs);
   const isSettled = books.of(run.job).some((other) => isMeanwhile(other) && maySettle(other, run));
-  return isRepetition && !isFirst && (isSettled || books.timeline.has(run.job, ['dismiss'], 0, run.untilMs) || (run.job.latest_only === true && request.origin !== 'step'));
+  return (
+    isRepetition &&
+    !isFirst &&
+    (isSettled ||
+      books.timeline.has(run.job, ['dismiss'], 0, run.untilMs) ||
+      (run.job.latest_only === true && request.origin !== 'step'))
+  );
 }
 
 /** For a child that doesn't wait for other parents. */
@@ -53,10 +72,15 @@ function cyclesAfterEachRun(books: Books, job: Job, parent: Job): readonly Reque
     const { run, request } = entry;
     const others = entries.map((one) => one.run).filter((one) => one !== run && one.work === run.work);
     // A run on some nodes, or a repetition of work that may be done, needn't start a child.
-    const isWhole = !run.isPart && !others.some((one) => (one.isPart || one.mayBeLate) && one.fromMs <= run.untilMs) && !mayBeRedundant(books, entry);
+    const isWhole =
+      !run.isPart &&
+      !others.some((one) => (one.isPart || one.mayBeLate) && one.fromMs <= run.untilMs) &&
+      !mayBeRedundant(books, entry);
     const hasRun = run.processes.length > 0;
     const cycles: Request[] = [];
-    const mayEnd = hasRun ? may(run, ...required) || run.mayBeLate : required.includes('failure') && may(run, 'failure');
+    const mayEnd = hasRun
+      ? may(run, ...required) || run.mayBeLate
+      : required.includes('failure') && may(run, 'failure');
     if (mayEnd) {
       const isCertain = must(run, ...required) && isWhole && (hasRun || (must(run, 'failure') && request.isCertain));
       cycles.push(cycleOf(books, job, [run], isCertain && !(run.mayBeLate && !followsSuccess(job))));
@@ -64,7 +88,9 @@ function cyclesAfterEachRun(books: Books, job: Job, parent: Job): readonly Reque
     const mayBlock = followsSuccess(job) ? may(run, 'failure', 'absent') || run.mayBeLate : may(run, 'absent');
     if (mayBlock && parentsOf(job).length === 1 && job.after?.on !== 'failure') {
       const isFirst = !others.some((one) => one.fromMs <= run.untilMs);
-      cycles.push(blockedCycleOf(books, job, [run], isObstacle(entry) && isFirst && (followsSuccess(job) || must(run, 'absent'))));
+      cycles.push(
+        blockedCycleOf(books, job, [run], isObstacle(entry) && isFirst && (followsSuccess(job) || must(run, 'absent'))),
+      );
     }
     return cycles;
   });
@@ -77,9 +103,14 @@ type CycleFinder = (run: Run) => string | undefined;
 export function cycleFinderOf(books: Books, job: Job): CycleFinder | undefined {
   const { timeline } = books;
   const line = timeline.lineOf(job);
-  if (job.after?.on === 'failure' || !line.slice(1).every((one) => followsSuccess(one) && one.after?.when !== 'any')) return undefined;
+  if (job.after?.on === 'failure' || !line.slice(1).every((one) => followsSuccess(one) && one.after?.when !== 'any'))
+    return undefined;
   const roots = timeline.rootsOf(job);
-  if (roots.length === 1) return (run) => (isUnidentified(run) ? undefined : originsOf(run)[0]?.work);
+  if (roots.length === 1)
+    return (run) => {
+      const works = new Set(originsOf(run).map((origin) => (origin.job === roots[0] ? origin.work : undefined)));
+      return works.size === 1 && !isUnidentified(run) ? [...works][0] : undefined;
+    };
 
   const dueTimes = roots.map((root) => timeline.dueTimes(root));
   const periods = new Set(dueTimes.map(([first = 0, second = 0]) => second - first));
@@ -109,21 +140,31 @@ export function cycleFinderOf(books: Books, job: Job): CycleFinder | undefined {
 }
 
 /** For a child that waits for both parents. `entries`: the requests of each parent in one cycle. */
-function joinedCycles(books: Books, job: Job, entries: readonly (readonly Entry[])[], isClear: boolean): readonly Request[] {
+function joinedCycles(
+  books: Books,
+  job: Job,
+  entries: readonly (readonly Entry[])[],
+  isClear: boolean,
+): readonly Request[] {
   const withinMs = msOf(job.after?.within ?? '12h');
   const firsts = entries.flatMap((own) => own.slice(0, 1));
   const firstRuns = firsts.map(({ run }) => run);
   const required = requiredOutcomes[job.after?.on ?? 'success'] ?? [];
-  const mayCount = (run: Run): boolean => (run.processes.length > 0 ? may(run, ...required) : required.includes('failure') && may(run, 'failure'));
+  const mayCount = (run: Run): boolean =>
+    run.processes.length > 0 ? may(run, ...required) : required.includes('failure') && may(run, 'failure');
   const blocks = (entry: Entry): boolean => isObstacle(entry) && !mayCount(entry.run);
   const successes = entries.flatMap((own) => own.find(({ run }) => mayCount(run))?.run ?? []);
   const cycles: Request[] = [];
   if (firsts.length < entries.length) return cycles;
-  const isRepair = (run: Run): boolean => originsOf(run).some((one) => !one.isRequested && one.processes[0]?.cause === 'manual');
+  const isRepair = (run: Run): boolean =>
+    originsOf(run).some((one) => !one.isRequested && one.processes[0]?.cause === 'manual');
   const apartMs = (runs: readonly Run[], later: 'fromMs' | 'untilMs', earlier: 'fromMs' | 'untilMs'): number =>
     Math.max(...runs.map((run) => run[later])) - Math.min(...runs.map((run) => run[earlier]));
   if (successes.length === entries.length) {
-    const areCertain = isClear && successes.every((run) => must(run, ...required) && !run.isPart && run.processes.length > 0) && !entries.flat().some((entry) => mayBeRedundant(books, entry));
+    const areCertain =
+      isClear &&
+      successes.every((run) => must(run, ...required) && !run.isPart && run.processes.length > 0) &&
+      !entries.flat().some((entry) => mayBeRedundant(books, entry));
     const isInTime = apartMs(successes, 'untilMs', 'fromMs') < withinMs;
     const isTooLate = apartMs(successes, 'fromMs', 'untilMs') > withinMs;
     const areFirst = successes.every((run) => firstRuns.includes(run) && !isRepair(run));
@@ -134,8 +175,12 @@ function joinedCycles(books: Books, job: Job, entries: readonly (readonly Entry[
   if (firstRuns.some((run) => may(run, 'failure', 'absent') || run.mayBeLate)) {
     const blockedMs = Math.max(...firstRuns.map(({ untilMs }) => untilMs));
     const isRepairedEarly = entries.some((own) => own.slice(1).some(({ run }) => run.fromMs <= blockedMs));
-    const areDecided = firsts.every((entry) => blocks(entry) || (entry.run.processes.length > 0 && must(entry.run, 'success')));
-    cycles.push(blockedCycleOf(books, job, firstRuns, isClear && areDecided && firsts.some(blocks) && !isRepairedEarly));
+    const areDecided = firsts.every(
+      (entry) => blocks(entry) || (entry.run.processes.length > 0 && must(entry.run, 'success')),
+    );
+    cycles.push(
+      blockedCycleOf(books, job, firstRuns, isClear && areDecided && firsts.some(blocks) && !isRepairedEarly),
+    );
   }
   return cycles;
 }
@@ -153,20 +198,30 @@ function cyclesOfRareParent(books: Books, job: Job): readonly Request[] {
   };
   const [frequent, rare] = timeline.parentsOf(job).toSorted((a, b) => periodOf(a) - periodOf(b));
   const isPlain = (one: Job): boolean =>
-    followsSuccess(one) && one.after?.when !== 'any' && (one === job || !isPoll(one)) && !timeline.has(one, ['edit', 'delete']);
+    followsSuccess(one) &&
+    one.after?.when !== 'any' &&
+    (one === job || !isPoll(one)) &&
+    !timeline.has(one, ['edit', 'delete']);
   if (frequent === undefined || rare === undefined || !(2 * periodOf(frequent) <= periodOf(rare))) return [];
   if (!timeline.lineOf(job).every(isPlain)) return [];
   const all = [...books.of(frequent), ...books.of(rare)];
   const isPrompt = (run: Run): boolean => must(run, 'success') && !followsUser(run) && run.untilMs < run.forMs + 3_500;
-  return books.of(rare).filter((run) => isPrompt(run) && !run.isRequested).flatMap((result) => {
-    const near = books.of(frequent).filter(({ forMs }) => Math.abs(forMs - result.forMs) <= periodOf(frequent));
-    const hasStrays = all.some((run) => followsUser(run) && run.fromMs < result.untilMs + 10_000 && run.untilMs > result.forMs - NEIGHBOURHOOD_MS);
-    if (near.length < 2 || !near.every(isPrompt) || hasStrays || job.after?.within === '9s') return [];
-    const cycle = cycleOf(books, job, [result], true);
-    const fits = (run: StartedRun): boolean => run.inputs.includes(result) && (run.first.cause === 'parent' || followsPause(books, run, result.fromMs));
-    const untilMs = Math.max(result.untilMs, ...near.map((run) => run.untilMs));
-    return { ...cycle, purpose: { ...cycle.purpose, work: `?${cycle.purpose.work}` }, untilMs, fits };
-  });
+  return books
+    .of(rare)
+    .filter((run) => isPrompt(run) && !run.isRequested)
+    .flatMap((result) => {
+      const near = books.of(frequent).filter(({ forMs }) => Math.abs(forMs - result.forMs) <= periodOf(frequent));
+      const hasStrays = all.some(
+        (run) =>
+          followsUser(run) && run.fromMs < result.untilMs + 10_000 && run.untilMs > result.forMs - NEIGHBOURHOOD_MS,
+      );
+      if (near.length < 2 || !near.every(isPrompt) || hasStrays || job.after?.within === '9s') return [];
+      const cycle = cycleOf(books, job, [result], true);
+      const fits = (run: StartedRun): boolean =>
+        run.inputs.includes(result) && (run.first.cause === 'parent' || followsPause(books, run, result.fromMs));
+      const untilMs = Math.max(result.untilMs, ...near.map((run) => run.untilMs));
+      return { ...cycle, purpose: { ...cycle.purpose, work: `?${cycle.purpose.work}` }, untilMs, fits };
+    });
 }
 
 /** A result without a due time can take the place of another one that ends within this time. */
@@ -175,7 +230,9 @@ const NEIGHBOURHOOD_MS = 50_000;
 function cyclesOfJoin(books: Books, job: Job): readonly Request[] {
   const { timeline } = books;
   const findCycle = cycleFinderOf(books, job);
-  const ofParents = timeline.parentsOf(job).map((parent) => books.entriesOf(parent).filter(({ run }) => run.work !== ''));
+  const ofParents = timeline
+    .parentsOf(job)
+    .map((parent) => books.entriesOf(parent).filter(({ run }) => run.work !== ''));
   const all = ofParents.flat().map(({ run }) => run);
   const strays = all.filter((run) => findCycle?.(run) === undefined || run.isPart);
   // The result of a poll moves on to later cycles.
@@ -193,11 +250,14 @@ function cyclesOfJoin(books: Books, job: Job): readonly Request[] {
   if (findCycle === undefined) derived.push(...cyclesOfRareParent(books, job));
   // Where the manual leaves the cycles open, each combination of results may start the job once.
   const chosen: Request[] = [];
-  for (const run of books.started.filter((one) => one.job === job && one.inputs.length > 1))
-    if (![...derived, ...chosen].some(({ fits }) => fits(run))) {
-      const cycle = cycleOf(books, job, run.inputs, false);
-      if (cycle.fits(run)) chosen.push(cycle);
-    }
+  const unused = new Set(derived);
+  const runs = books.started.filter((run) => run.job === job && run.inputs.length > 1);
+  for (const [at, run] of runs.entries()) {
+    const expected = [...unused].find(({ fits }) => fits(run));
+    const cycle = cycleOf(books, job, run.inputs, false);
+    if (expected !== undefined) unused.delete(expected);
+    else if (cycle.fits(run) && !runs.slice(0, at).some(cycle.fits)) chosen.push(cycle);
+  }
   return [...derived, ...chosen];
 }
 

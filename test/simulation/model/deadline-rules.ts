@@ -13,11 +13,17 @@ function mayBeExcused(books: Books, job: Job, fromMs: number, deadlineMs: number
     request.untilMs >= fromMs && request.fromMs < untilMs && reasons.some(({ isChoice }) => isChoice);
   const isExcused = (one: Job): boolean =>
     books.entriesOf(one).some(isChosen) ||
-    one.disabled === true || isEphemeral(timeline, one) ||
+    one.disabled === true ||
+    isEphemeral(timeline, one) ||
     (one.expires_at !== undefined && msOfTime(one.expires_at) <= untilMs) ||
     timeline.has(one, ['pause'], deadlineMs, untilMs) ||
     // The pings of a heartbeat are recorded although its due time is skipped.
-    timeline.has(one, one.heartbeat === undefined ? ['disable', 'delete'] : ['disable', 'delete', 'pause', 'skip'], fromMs - 20_000 * Number(one.heartbeat !== undefined), untilMs);
+    timeline.has(
+      one,
+      one.heartbeat === undefined ? ['disable', 'delete'] : ['disable', 'delete', 'pause', 'skip'],
+      fromMs - 20_000 * Number(one.heartbeat !== undefined),
+      untilMs,
+    );
   return timeline.lineOf(job).some(isExcused);
 }
 
@@ -29,17 +35,28 @@ function* overduePeriods(reader: Reader, limitMs: number): Generator<readonly [f
   const endsMs = [
     (CREATED_S + 1) * 1_000,
     ...runs.filter((run) => may(run, 'success', 'idle')).map(({ untilMs }) => untilMs),
-    ...timeline.lineOf(job).flatMap((one) => timeline.deeds(one, ['pause', 'disable', 'delete', 'skip']).map(({ untilMs }) => untilMs + 1_000)),
+    ...timeline
+      .lineOf(job)
+      .flatMap((one) =>
+        timeline.deeds(one, ['pause', 'disable', 'delete', 'skip']).map(({ untilMs }) => untilMs + 1_000),
+      ),
     ...roots.flatMap(({ starts_at }) => (starts_at === undefined ? [] : msOfTime(starts_at) + 1_000)),
   ];
   for (const fromMs of endsMs) {
     // If the job isn't due for a while, the time counts from its next due time. If it has none, it is never overdue.
-    const nextMs = roots.map((root) => books.entriesOf(root).find(({ request }) => request.origin === 'due' && request.fromMs > fromMs)?.request.fromMs);
+    const nextMs = roots.map(
+      (root) =>
+        books.entriesOf(root).find(({ request }) => request.origin === 'due' && request.fromMs > fromMs)?.request
+          .fromMs,
+    );
     const isFirst = fromMs === endsMs[0] || runs.some(({ untilMs }) => untilMs === fromMs);
     const hasSchedule = ({ schedule = '@manually' }: Job): boolean => schedule !== '@manually';
     if (roots.some((root, at) => hasSchedule(root) && nextMs[at] === undefined)) continue;
     const dueMs = Math.max(fromMs, ...nextMs.flatMap((ms) => ms ?? []));
-    const isRegular = isFirst && dueMs < fromMs + limitMs - 10_000 && !roots.some(({ schedule }) => /^@a(t|fter) /.test(schedule ?? ''));
+    const isRegular =
+      isFirst &&
+      dueMs < fromMs + limitMs - 10_000 &&
+      !roots.some(({ schedule }) => /^@a(t|fter) /.test(schedule ?? ''));
     yield [fromMs, (isRegular ? fromMs : dueMs) + limitMs + SLACK_MS];
   }
 }
@@ -56,9 +73,13 @@ export function* checkOverdue(reader: Reader): Generator<Finding> {
     const isPaused = books.timeline.lineOf(job).some((one) => books.timeline.has(one, ['pause'], fromMs, alarmMs));
     if (isEarly || isPaused || mayBeExcused(books, job, fromMs, alarmMs)) continue;
     // Only a success for the latest time ends an earlier alarm.
-    const endedMs = Math.max(0, ...successes.filter((run) => run.untilMs <= fromMs && reader.isCurrentSuccess(run)).map((run) => run.fromMs));
+    const endedMs = Math.max(
+      0,
+      ...successes.filter((run) => run.untilMs <= fromMs && reader.isCurrentSuccess(run)).map((run) => run.fromMs),
+    );
     const news = reader.isPerson ? reader.messages.filter(({ atMs }) => atMs > endedMs + limitMs - GATHER_MS) : [];
-    if (reader.about('overdue', endedMs, dueMs).length + news.length === 0) yield ['an overdue job is not reported', dueMs];
+    if (reader.about('overdue', endedMs, dueMs).length + news.length === 0)
+      yield ['an overdue job is not reported', dueMs];
   }
   const messages = reader.about('overdue');
   for (const [at, { atMs }] of messages.entries()) {
@@ -67,8 +88,14 @@ export function* checkOverdue(reader: Reader): Generator<Finding> {
     if (atMs < limitMs || hasWorked) yield ['a job that works is reported as overdue', atMs];
     const beforeMs = messages[at - 1]?.atMs ?? Number.NEGATIVE_INFINITY;
     const isDelayed = reader.isPerson || !reader.isUndisturbed(0, atMs);
-    const mayRemind = reader.repeatMs > 0 && Number.isFinite(reader.repeatMs) && (isDelayed || atMs - beforeMs >= reader.repeatMs - 1_000);
-    const mayBeNew = at === 0 || reader.maySucceed(beforeMs - GATHER_MS, atMs) || books.timeline.has(job, ['disable', 'delete', 'pause'], 0, atMs);
+    const mayRemind =
+      reader.repeatMs > 0 &&
+      Number.isFinite(reader.repeatMs) &&
+      (isDelayed || atMs - beforeMs >= reader.repeatMs - 1_000);
+    const mayBeNew =
+      at === 0 ||
+      reader.maySucceed(beforeMs - GATHER_MS, atMs) ||
+      books.timeline.has(job, ['disable', 'delete', 'pause'], 0, atMs);
     if (!mayRemind && !mayBeNew && reader.doubles('overdue') === 0) yield ['an overdue job is reported twice', atMs];
   }
 }
@@ -89,7 +116,8 @@ export function* checkDeadline(reader: Reader): Generator<Finding> {
   if (deadlineMs >= books.history.endMs || line.some(({ after }) => after?.on === 'failure')) return;
   // After a poll, or after any of several parents, an earlier success can be enough.
   const needsLastCycle = line.every(
-    (one) => one.after?.when !== 'any' && (one === job || !isPoll(one)) && !one.schedule?.endsWith('after the last run'),
+    (one) =>
+      one.after?.when !== 'any' && (one === job || !isPoll(one)) && !one.schedule?.endsWith('after the last run'),
   );
   const lastDue = timeline.rootsOf(job).flatMap((root) => {
     const due = books.entriesOf(root).filter(({ request }) => request.origin === 'due' && request.fromMs < deadlineMs);
@@ -98,18 +126,30 @@ export function* checkDeadline(reader: Reader): Generator<Finding> {
   if (lastDue.length === 0) return;
 
   const isForLastCycle = (run: Run): boolean =>
-    lastDue.every(({ request: { purpose } }) => originsOf(run).some((one) => one.job === purpose.job && one.forMs >= purpose.forMs));
+    lastDue.every(({ request: { purpose } }) =>
+      originsOf(run).some((one) => one.job === purpose.job && one.forMs >= purpose.forMs),
+    );
   const isDone = (run: Run): boolean =>
-    must(run, 'success', 'idle') && !run.isPart && !isUnidentified(run) && run.untilMs < deadlineMs && isForLastCycle(run);
+    must(run, 'success', 'idle') &&
+    !run.isPart &&
+    !isUnidentified(run) &&
+    run.untilMs < deadlineMs &&
+    isForLastCycle(run);
   const isEdited = line.some((one) => timeline.has(one, ['delete'], 0, deadlineMs));
-  if (messages.length > 0 && runs.some(isDone) && !isEdited && needsLastCycle) yield ['a job that was done in time is reported', deadlineMs];
-  const isSkipped = lastDue.every(({ reasons }) => reasons.length > 0 && reasons.every(({ name }) => name === 'skipped by a user'));
-  if (messages.length > 0 && isSkipped) yield ['a deadline is reported although a user has skipped the run', deadlineMs];
+  if (messages.length > 0 && runs.some(isDone) && !isEdited && needsLastCycle)
+    yield ['a job that was done in time is reported', deadlineMs];
+  const isSkipped = lastDue.every(
+    ({ reasons }) => reasons.length > 0 && reasons.every(({ name }) => name === 'skipped by a user'),
+  );
+  if (messages.length > 0 && isSkipped)
+    yield ['a deadline is reported although a user has skipped the run', deadlineMs];
 
   const firstMs = !needsLastCycle ? 0 : Math.min(...lastDue.map(({ request }) => request.fromMs));
   const dueMs = reader.dueMs(deadlineMs + SLACK_MS);
   const mayBeDone = (run: Run): boolean =>
-    may(run, 'success', 'idle') && run.fromMs < reader.afterFaults(deadlineMs) && originsOf(run).some(({ forMs }) => forMs >= firstMs);
+    may(run, 'success', 'idle') &&
+    run.fromMs < reader.afterFaults(deadlineMs) &&
+    originsOf(run).some(({ forMs }) => forMs >= firstMs);
   if (runs.some(mayBeDone) || mayBeExcused(books, job, firstMs, deadlineMs) || reader.isSilenced(dueMs)) return;
   const news = reader.isPerson ? reader.messages.filter(({ atMs }) => atMs > deadlineMs) : [];
   if (reader.about('deadline', 0, dueMs).length + news.length === 0) yield ['a missed deadline is not reported', dueMs];

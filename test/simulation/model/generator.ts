@@ -124,7 +124,9 @@ export function drawScenario(seed: number): Scenario {
 /** Changes one job. Children can't run on its node if it runs elsewhere. */
 function replaceJob({ jobs }: Scenario, job: Job): readonly Job[] {
   const isWithoutNode = (child: Job): boolean => job.heartbeat !== undefined && parentsOf(child)[0] === job.name;
-  return jobs.map((one) => tidy(one.name === job.name ? job : isWithoutNode(one) ? { ...one, placement: undefined } : one));
+  return jobs.map((one) =>
+    tidy(one.name === job.name ? job : isWithoutNode(one) ? { ...one, placement: undefined } : one),
+  );
 }
 
 const rootsIn = ({ jobs }: Scenario): readonly Job[] => jobs.filter((job) => parentsOf(job).length === 0);
@@ -132,7 +134,10 @@ const rootsIn = ({ jobs }: Scenario): readonly Job[] => jobs.filter((job) => par
 function withWebhook(dice: Dice, scenario: Scenario): Scenario {
   const job = dice.pick(...rootsIn(scenario));
   const schedule = dice.pick(job.schedule, undefined);
-  return { ...scenario, jobs: replaceJob(scenario, tidy({ ...job, schedule, trigger: { params: { order: 'order' } } })) };
+  return {
+    ...scenario,
+    jobs: replaceJob(scenario, tidy({ ...job, schedule, trigger: { params: { order: 'order' } } })),
+  };
 }
 
 /** Carillon learns no exit code with a meaning from what runs elsewhere, and there is only one host. */
@@ -157,7 +162,14 @@ function withLateResults(dice: Dice, scenario: Scenario): Scenario {
 function withHeartbeat(dice: Dice, scenario: Scenario, periodS: number): Scenario {
   const { name, notify, retention } = dice.pick(...rootsIn(scenario));
   const heartbeat = { grace: '4s', timeout: '40s' };
-  const job = tidy({ name, schedule: `0/${periodS} * * * * *`, tags: { kind: 'agent:1' }, heartbeat, notify, retention });
+  const job = tidy({
+    name,
+    schedule: `0/${periodS} * * * * *`,
+    tags: { kind: 'agent:1' },
+    heartbeat,
+    notify,
+    retention,
+  });
   // The manual requires `rid` if runs can overlap. They do if they are slow, or if an outage delays their last ping.
   const isServerKilled = scenario.actions.some(({ type }) => type === 'killLeader' || type === 'killServers');
   const pings = isServerKilled ? undefined : dice.pick(undefined, 'withoutRid', 'onlyEnd');

@@ -31,18 +31,24 @@ export function isFailing(books: Books, job: Job, atMs: number): Answer {
     may(success, 'success', 'idle') &&
     success.fromMs <= atMs &&
     success.untilMs >= failure.fromMs &&
-    (success.forMs >= failure.forMs || books.timeline.has(job, ['delete'], failure.fromMs, atMs) || isUnidentified(success) || isUnidentified(failure)) &&
+    (success.forMs >= failure.forMs ||
+      books.timeline.has(job, ['delete'], failure.fromMs, atMs) ||
+      isUnidentified(success) ||
+      isUnidentified(failure)) &&
     (!success.isPart ||
-      runs.some((run) => run.work === success.work && (mayHaveFailed(run) || may(run, 'absent')) && mayComplete(success, run)));
+      runs.some(
+        (run) => run.work === success.work && (mayHaveFailed(run) || may(run, 'absent')) && mayComplete(success, run),
+      ));
   const hasEnded = (success: Run, failure: Run): boolean =>
     must(success, 'success', 'idle') &&
     success.untilMs <= atMs &&
     (success === failure ||
-      (!success.isPart && success.fromMs > failure.untilMs && success.forMs >= failure.forMs && !isUnidentified(success)));
+      (!success.isPart &&
+        success.fromMs > failure.untilMs &&
+        success.forMs >= failure.forMs &&
+        !isUnidentified(success)));
   const isOpen = (failure: Run): boolean =>
-    must(failure, 'failure') &&
-    failure.untilMs <= atMs &&
-    !runs.some((run) => mayEnd(run, failure));
+    must(failure, 'failure') && failure.untilMs <= atMs && !runs.some((run) => mayEnd(run, failure));
   const isOver = (failure: Run): boolean =>
     failure.fromMs > atMs + SLACK_MS ||
     (failure.untilMs <= atMs && !may(failure, 'failure')) ||
@@ -75,7 +81,10 @@ export function isPausedByFailures(books: Books, job: Job, atMs: number): boolea
   const sinceMs = Math.max(0, ...[...resumes, ...successes].map(({ untilMs }) => untilMs));
   const isInRow = ({ first, fromMs, untilMs }: (typeof runs)[number]): boolean =>
     first.cause === 'schedule' && fromMs > sinceMs && untilMs < atMs;
-  return runs.filter((run) => must(run, 'failure') && isInRow(run)).length >= (job.pause_after_failures ?? Number.POSITIVE_INFINITY);
+  return (
+    runs.filter((run) => must(run, 'failure') && isInRow(run)).length >=
+    (job.pause_after_failures ?? Number.POSITIVE_INFINITY)
+  );
 }
 
 function* checkStates(books: Books): Generator<Contradiction> {
@@ -86,12 +95,14 @@ function* checkStates(books: Books): Generator<Contradiction> {
       const expected = isFailing(books, job, atMs);
       const details = `${name} at ${Math.round(atMs)}`;
       if (expected === null) continue;
-      if (view.isFailing !== expected) yield { rule: expected ? 'a failing job is green' : 'a working job is red', details };
+      if (view.isFailing !== expected)
+        yield { rule: expected ? 'a failing job is green' : 'a working job is red', details };
       const isDisabled = job.disabled === true || timeline.has(job, ['disable'], atMs, atMs);
       const hasProblem = view.problems.some((state) => /failed|lost/.test(state));
       // Only the most severe problem of a job is listed, which may be a node that is away.
       const mayBeHidden = view.problems.length > 0 && timeline.isDisturbed(atMs, atMs, agentFaults);
-      if (expected && !hasProblem && !isDisabled && !mayBeHidden) yield { rule: 'a failing job has no problem', details };
+      if (expected && !hasProblem && !isDisabled && !mayBeHidden)
+        yield { rule: 'a failing job has no problem', details };
       if (!expected && (hasProblem || view.isPausedByFailures)) yield { rule: 'a working job has a problem', details };
     }
 }
@@ -100,7 +111,10 @@ function* checkStates(books: Books): Generator<Contradiction> {
 function* checkProblems(books: Books, job: Job): Generator<Contradiction> {
   for (const { atMs, jobs } of books.history.views) {
     const { problems = [] } = jobs.get(job.name) ?? {};
-    const begun = books.entriesOf(job).filter(({ request }) => request.fromMs <= atMs + SLACK_MS).map(({ run }) => run);
+    const begun = books
+      .entriesOf(job)
+      .filter(({ request }) => request.fromMs <= atMs + SLACK_MS)
+      .map(({ run }) => run);
     const last = begun.findLast(({ processes: [first] }) => first?.cause === 'schedule');
     if (problems.length === 0 || last === undefined || !must(last, 'success', 'idle') || last.untilMs > atMs) continue;
     if (books.timeline.isDisturbed(last.untilMs, atMs, agentFaults)) continue;

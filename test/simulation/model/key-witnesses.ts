@@ -95,6 +95,9 @@ export const testsOfKeys: Readonly<Record<string, readonly [file: string, text: 
   params: ['test/unit/src/state/runs/run-placeholders.test.ts', 'params'],
   'heartbeat.timeout': ['test/unit/actors/api/inbound/pings.test.ts', 'arrives after the timeout'],
   'executor_config.interpreter': ['test/unit/src/executors/shell/scripts.test.ts', 'names the missing interpreter'],
-  'executor_config.env_json': ['test/unit/src/executors/shell/scripts.test.ts', 'variables whose values contain commas'],
+  'executor_config.env_json': [
+    'test/unit/src/executors/shell/scripts.test.ts',
+    'variables whose values contain commas',
+  ],
   'executor_config.redirects': ['test/unit/src/executors/http/http.test.ts', 'if redirects are off'],
 };

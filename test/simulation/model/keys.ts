@@ -90,4 +90,3 @@ export const irrelevantKeys: Readonly<Record<string, readonly string[]>> = {
       message.delivery_mode message.messageId project data attributes sign proxy`),
   ],
 };
-

@@ -42,6 +42,9 @@ function mayBeClosed(books: Books, run: Run, atMs: number): boolean {
     (success.untilMs >= fromMs || isLatestOnly(job) || success.work === run.work) &&
     maySettle(success, run);
   if (books.of(job).some(isDone)) return true;
+  // A manual run of one parent can complete a cycle.
+  const sharesInput = (other: Run): boolean => other !== run && other.inputs.some((input) => run.inputs.includes(input));
+  if (run.processes.length === 0 && books.started.some((one) => one.job === job && one.first.startMs <= atMs && one.work !== run.work && sharesInput(one))) return true;
   // A cycle is no longer blocked if the parent's work is settled, or is being repeated.
   const isBlocked = run.processes.length === 0 && run.inputs.some((input) => !must(input, 'success'));
   return isBlocked && run.inputs.some((input) => !must(input, 'success') && mayBeClosed(books, input, atMs));
@@ -70,10 +73,16 @@ function isListed(books: Books, entry: Entry, atMs: number): Answer {
   const isOver = run.untilMs <= atMs;
   // A late success is lost if retention has deleted its attempt.
   const mayCountAsLost = run.mayBeLate && (!isOver || run.job.retention !== undefined);
-  const isReplaced = may(run, 'none') && run.processes.length > 0 && run.job.concurrency === 'replace' && request.origin !== 'due';
+  const isReplaced =
+    may(run, 'none') && run.processes.length > 0 && run.job.concurrency === 'replace' && request.origin !== 'due';
   if (!may(run, 'failure', 'absent') && !mayCountAsLost && !isReplaced) return false;
   if (isOver && isClosed(books, run, atMs)) return false;
-  return isOver && (must(run, 'failure', 'absent') || isCutShort(books, entry)) && !run.isPart && !mayBeClosed(books, run, atMs) ? true : null;
+  return isOver &&
+    (must(run, 'failure', 'absent') || isCutShort(books, entry)) &&
+    !run.isPart &&
+    !mayBeClosed(books, run, atMs)
+    ? true
+    : null;
 }
 
 /** Whether an item of the list can stand for this request. */
@@ -81,20 +90,30 @@ function standsFor({ scheduledMs, order }: Listed, { run, request }: Entry): boo
   if (order !== run.order) return false;
   if (order.length > 1 || scheduledMs === run.processes[0]?.scheduledMs) return true;
   if (!run.isRequested && scheduledMs === run.forMs) return true;
-  const isNear = (fromMs: number, untilMs: number): boolean => fromMs - SLACK_MS <= scheduledMs && scheduledMs <= untilMs + SLACK_MS;
+  const isNear = (fromMs: number, untilMs: number): boolean =>
+    fromMs - SLACK_MS <= scheduledMs && scheduledMs <= untilMs + SLACK_MS;
   if (run.job.heartbeat !== undefined) return isNear(request.fromMs, request.untilMs);
-  if (run.isRequested && isNear(run.forMs, run.forMs)) return true;
+  if (run.isRequested && [run, ...run.inputs].some(({ forMs }) => isNear(forMs, forMs))) return true;
   return request.origin === 'cycle' && run.processes.length === 0 && isNear(request.fromMs, request.untilMs);
 }
 
 function* checkList(books: Books, job: Job, items: readonly Listed[], atMs: number): Generator<Contradiction> {
   const answers = new Map(books.entriesOf(job).map((entry) => [entry, isListed(books, entry, atMs)]));
-  const withAnswer = (answer: Answer): readonly Entry[] => [...answers.keys()].filter((entry) => answers.get(entry) === answer);
-  const ofSameWork = ({ run }: Entry): readonly Entry[] => books.entriesOf(job).filter((one) => one.run.work === run.work);
-  const open = withAnswer(true).filter((entry, at, all) => all.findIndex(({ run }) => run.work === entry.run.work) === at);
-  for (const { run, request, reasons } of unmet(open, items, (entry, item) => ofSameWork(entry).some((one) => standsFor(item, one)))) {
+  const withAnswer = (answer: Answer): readonly Entry[] =>
+    [...answers.keys()].filter((entry) => answers.get(entry) === answer);
+  const ofSameWork = ({ run }: Entry): readonly Entry[] =>
+    books.entriesOf(job).filter((one) => one.run.work === run.work);
+  const open = withAnswer(true).filter(
+    (entry, at, all) => all.findIndex(({ run }) => run.work === entry.run.work) === at,
+  );
+  for (const { run, request, reasons } of unmet(open, items, (entry, item) =>
+    ofSameWork(entry).some((one) => standsFor(item, one)),
+  )) {
     const why = reasons.map(({ name }) => name).join(' or ') || 'failed';
-    yield { rule: `work that wasn't done is not listed (${request.origin})`, details: `${describe(run)} (${why}) at ${Math.round(atMs)}` };
+    yield {
+      rule: `work that wasn't done is not listed (${request.origin})`,
+      details: `${describe(run)} (${why}) at ${Math.round(atMs)}`,
+    };
   }
   // The model doesn't know all requests of such jobs.
   const hasUnknownRequests =
@@ -105,9 +124,15 @@ function* checkList(books: Books, job: Job, items: readonly Listed[], atMs: numb
   const mayBeOpen = [...withAnswer(true), ...withAnswer(null)];
   for (const item of items) {
     if (mayBeOpen.some((entry) => ofSameWork(entry).some((one) => standsFor(item, one)))) continue;
-    const isKnown = job.after === undefined && !job.schedule?.endsWith('after the last run') && withAnswer(false).some((entry) => standsFor(item, entry));
+    const isKnown =
+      job.after === undefined &&
+      !job.schedule?.endsWith('after the last run') &&
+      withAnswer(false).some((entry) => standsFor(item, entry));
     if (isKnown ? !mayFailUnseen(books, job, atMs) && !books.timeline.lineOf(job).some(awaitsAll) : !hasUnknownRequests)
-      yield { rule: 'work that was done or skipped is listed', details: `${job.name} for ${item.scheduledMs}${item.order} at ${Math.round(atMs)}` };
+      yield {
+        rule: 'work that was done or skipped is listed',
+        details: `${job.name} for ${item.scheduledMs}${item.order} at ${Math.round(atMs)}`,
+      };
   }
 }
 
@@ -122,9 +147,16 @@ function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
   // In a job with several roots, a result without a due time can unblock a cycle.
   const mayClose = (run: Run): boolean =>
     isLatestOnly(run.job) || followsUser(run) || run.mayBeLate || (run.isRequested && timeline.rootsOf(job).length > 1);
-  for (const { fromMs, reason } of notes.filter((note) => note.job === job.name && note.state === 'missed' && !note.isManual)) {
-    const isSince = (run: Run): boolean => may(run, 'success', 'idle') && run.untilMs >= fromMs && run.fromMs <= view.atMs;
-    const mayBeOver = line.some((one) => timeline.has(one, ['dismiss', 'delete', 'edit'], fromMs) || books.of(one).some((run) => isSince(run) && mayClose(run)));
+  for (const { fromMs, reason } of notes.filter(
+    (note) => note.job === job.name && note.state === 'missed' && !note.isManual,
+  )) {
+    const isSince = (run: Run): boolean =>
+      may(run, 'success', 'idle') && run.untilMs >= fromMs && run.fromMs <= view.atMs;
+    const mayBeOver = line.some(
+      (one) =>
+        timeline.has(one, ['dismiss', 'delete', 'edit'], fromMs) ||
+        books.of(one).some((run) => isSince(run) && mayClose(run)),
+    );
     if (fromMs < view.atMs - 60_000 && !mayBeOver && !items.some(({ scheduledMs }) => scheduledMs === fromMs))
       yield { rule: 'a cycle that was missed is not listed', details: `${job.name} at ${fromMs}: ${reason}` };
   }
@@ -132,32 +164,50 @@ function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
 
 /** Whether a later delivery has succeeded before this time, so that repeating this one would undo it. */
 const isOvertaken = (books: Books, delivery: Run, atMs: number): boolean =>
-  books.of(delivery.job).some(
-    (run) =>
-      run.order.startsWith('h') && run.forMs > delivery.forMs && must(run, 'success') && run.untilMs < atMs && run.fromMs > delivery.untilMs,
-  );
+  books
+    .of(delivery.job)
+    .some(
+      (run) =>
+        run.order.startsWith('h') &&
+        run.forMs > delivery.forMs &&
+        must(run, 'success') &&
+        run.untilMs < atMs &&
+        run.fromMs > delivery.untilMs,
+    );
 
 const mayBeOvertaken = (books: Books, delivery: Run, atMs: number): boolean =>
-  books.of(delivery.job).some((run) => may(run, 'success', 'idle') && run.fromMs <= atMs && run.untilMs >= delivery.forMs);
+  books
+    .of(delivery.job)
+    .some((run) => may(run, 'success', 'idle') && run.fromMs <= atMs && run.untilMs >= delivery.forMs);
 
 /** The ID of a delivery follows its work, and an old delivery only runs after a newer one if the job asks for that. */
 function* checkDeliveries(books: Books, job: Job): Generator<Contradiction> {
   const entries = books.entriesOf(job);
   const deliveries = entries.filter(({ request }) => request.origin === 'delivery');
   for (const [at, { run }] of deliveries.entries())
-    if (run.processes.length > 0 && deliveries.slice(0, at).some((one) => one.run.work === run.work && one.run.processes.length > 0))
+    if (
+      run.processes.length > 0 &&
+      deliveries.slice(0, at).some((one) => one.run.work === run.work && one.run.processes.length > 0)
+    )
       if (!books.timeline.has(job, ['delete'])) yield { rule: 'a delivery runs twice', details: describe(run) };
   for (const { request, run } of entries) {
     const original = deliveries.findLast((one) => one.run.work === run.work && one.request.fromMs < request.fromMs);
     const isRepeated = original !== undefined && run.processes.length > 0 && !books.timeline.has(job, ['delete']);
     if (isRepeated && job.latest_only !== false && isOvertaken(books, original.run, request.fromMs))
       yield { rule: 'an old delivery is repeated after a later one has succeeded', details: describe(run) };
-    if (isRepeated && request.origin === 'delivery' && must(original.run, 'absent') && isClosed(books, original.run, request.fromMs))
+    if (
+      isRepeated &&
+      request.origin === 'delivery' &&
+      must(original.run, 'absent') &&
+      isClosed(books, original.run, request.fromMs)
+    )
       yield { rule: 'a settled delivery runs when it arrives again', details: describe(run) };
   }
   for (const { order, outcome, atMs } of books.timeline.deeds(job, ['deliverAgain'])) {
     const earlier = entries.filter(({ request, run }) => run.order === order && request.fromMs < atMs);
-    const hasNeverStarted = earlier.every((entry) => must(entry.run, 'absent') && isListed(books, entry, atMs) === true);
+    const hasNeverStarted = earlier.every(
+      (entry) => must(entry.run, 'absent') && isListed(books, entry, atMs) === true,
+    );
     const isWanted = earlier.every(({ run }) => job.latest_only === false || !mayBeOvertaken(books, run, atMs));
     if (earlier.length > 0 && hasNeverStarted && isWanted && isKnownDelivery(outcome))
       yield { rule: 'a delivery that never started counts as a duplicate', details: `${job.name} for ${order}` };
@@ -171,7 +221,9 @@ function* checkRepair(books: Books): Generator<Contradiction> {
   if (processes.some((one) => one.cause === 'manual' && one.endMs > endMs - 15_000)) return;
   const isFree = (job: Job): boolean =>
     !hasLimit(job) &&
-    [job.disabled, job.expires_at, job.ephemeral, job.concurrency, job.heartbeat, job.after?.within].every((key) => key === undefined) &&
+    [job.disabled, job.expires_at, job.ephemeral, job.concurrency, job.heartbeat, job.after?.within].every(
+      (key) => key === undefined,
+    ) &&
     job.placement !== 'parent' &&
     !timeline.has(job, ['edit', 'delete']) &&
     // A rerun leaves out the deliveries from before a later success, unless the job needs each of them.
@@ -187,9 +239,9 @@ function* checkRepair(books: Books): Generator<Contradiction> {
 
 export function* checkLists(books: Books): Generator<Contradiction> {
   for (const job of books.timeline.jobs) {
- yield* checkDeliveries(books, job);
- yield* checkNotedCycles(books, job);
-}
+    yield* checkDeliveries(books, job);
+    yield* checkNotedCycles(books, job);
+  }
   for (const { atMs, jobs } of books.history.views)
     for (const [name, { notDone }] of jobs) yield* checkList(books, books.timeline.job(name), notDone, atMs);
   yield* checkRepair(books);

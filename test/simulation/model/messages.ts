@@ -72,6 +72,8 @@ export function messagesOf(received: readonly Received[], job: Job, channel: Cha
     if (channel === 'ping') return [{ atMs: one.atMs, event: eventOf(query), isOver: false, text: '' }];
     if (channel !== 'webhook') return readForPeople(one, job);
     const { event, text, problem, execution, group } = JSON.parse(one.text);
-    return [{ atMs: one.atMs, event: eventOf(event), isOver: /succeeded since$/.test(text), text, problem, execution, group }];
+    return [
+      { atMs: one.atMs, event: eventOf(event), isOver: /succeeded since$/.test(text), text, problem, execution, group },
+    ];
   });
 }

@@ -3,7 +3,7 @@ import { isPausedByFailures, mayBePausedByFailures } from './health-rules.ts';
 import { isCutShort } from './list-rules.ts';
 import { unmet } from './matching.ts';
 import { addressOf, type Event, type Message, messagesOf } from './messages.ts';
-import { type Finding, FIRST_ALARM_MS, FIRST_PAUSE_MS, GATHER_MS, Reader } from './reader.ts';
+import { FIRST_ALARM_MS, FIRST_PAUSE_MS, type Finding, GATHER_MS, Reader } from './reader.ts';
 import { may, must, type Run } from './runs.ts';
 import { type Job, msOf } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
@@ -56,13 +56,21 @@ function misses(reader: Reader): readonly Owed[] {
     (request.origin !== 'blocked' || must(run, 'absent'));
   const isFirstSinceRun = ({ run: { fromMs } }: Entry): boolean => {
     const toldMs = reader.about('missed', 0, fromMs - SLACK_MS).at(-1)?.atMs;
-    return toldMs === undefined || books.started.some((run) => run.job === job && run.work !== '' && run.first.startMs > toldMs && run.untilMs < fromMs);
+    return (
+      toldMs === undefined ||
+      books.started.some(
+        (run) => run.job === job && run.work !== '' && run.first.startMs > toldMs && run.untilMs < fromMs,
+      )
+    );
   };
   const entries = books.entriesOf(job).filter((entry) => isReported(entry) || isCutShort(books, entry));
-  const needed = entries.filter((entry) => must(entry.run, 'absent') || isCutShort(books, entry)).filter(isFirstSinceRun);
+  const needed = entries
+    .filter((entry) => must(entry.run, 'absent') || isCutShort(books, entry))
+    .filter(isFirstSinceRun);
   const firsts = needed.filter(({ run }, at) => run.fromMs > (needed[at - 1]?.run.untilMs ?? 0));
-  return (reader.wants('missed') ? entries : reader.wants('not_run') ? firsts : [])
-    .map(({ run: { fromMs, untilMs } }) => ({ event: 'missed', fromMs, untilMs }));
+  return (reader.wants('missed') ? entries : reader.wants('not_run') ? firsts : []).map(
+    ({ run: { fromMs, untilMs } }) => ({ event: 'missed', fromMs, untilMs }),
+  );
 }
 
 function slowRuns({ books, job }: Reader): readonly Owed[] {
@@ -71,7 +79,9 @@ function slowRuns({ books, job }: Reader): readonly Owed[] {
   return processes.flatMap(({ startMs, endMs }) => {
     const fromMs = Math.max(startMs + limitMs, FIRST_ALARM_MS - ALARM_MS);
     const slow = processes.filter((one) => one.startMs <= startMs + SLACK_MS && one.endMs > fromMs);
-    return endMs > fromMs + 2 * ALARM_MS && slow.length < 4 && !books.timeline.has(job, ['delete'], startMs, fromMs) ? { event: 'slow', fromMs, untilMs: fromMs + 2 * ALARM_MS } : [];
+    return endMs > fromMs + 2 * ALARM_MS && slow.length < 4 && !books.timeline.has(job, ['delete'], startMs, fromMs)
+      ? { event: 'slow', fromMs, untilMs: fromMs + 2 * ALARM_MS }
+      : [];
   });
 }
 
@@ -81,22 +91,30 @@ function reminders(reader: Reader): readonly Owed[] {
   if (repeatMs === 0 || !Number.isFinite(repeatMs)) return [];
   return [...reader.about('overdue'), ...reader.about('deadline')].flatMap(({ event, atMs }) => {
     const untilMs = atMs + repeatMs + ALARM_MS;
-    const mayBeOver = reader.maySucceed(atMs, untilMs) || books.timeline.has(job, ['disable', 'delete', 'pause', 'edit'], atMs, untilMs);
-    return mayBeOver || (job.expires_at ?? job.ephemeral) !== undefined ? [] : { event, fromMs: atMs + repeatMs - ALARM_MS, untilMs };
+    const mayBeOver =
+      reader.maySucceed(atMs, untilMs) ||
+      books.timeline.has(job, ['disable', 'delete', 'pause', 'edit'], atMs, untilMs);
+    return mayBeOver || (job.expires_at ?? job.ephemeral) !== undefined
+      ? []
+      : { event, fromMs: atMs + repeatMs - ALARM_MS, untilMs };
   });
 }
 
 /** The model doesn't know all cycles of a job with several parents, but each of Carillon's notes is an event too. */
 function notedMisses(reader: Reader): readonly Owed[] {
   const { notes, endMs } = reader.books.history;
-  const own = notes.filter(({ job, reason }) => job === reader.job.name && /^blocked|ended more than|forbid|queue/.test(reason));
+  const own = notes.filter(
+    ({ job, reason }) => job === reader.job.name && /^blocked|ended more than|forbid|queue/.test(reason),
+  );
   return reader.wants('missed') ? own.map(({ fromMs }) => ({ event: 'missed', fromMs, untilMs: endMs })) : [];
 }
 
 /** The same rules apply to all recipients, so a webhook and the URLs for pings get the same events. */
 function eventsOfOtherProgram({ books, job, channel }: Reader): readonly Owed[] {
   const other = messagesOf(books.history.received, job, channel === 'ping' ? 'webhook' : 'ping');
-  return other.flatMap(({ event, atMs }) => (event === 'recovery' && channel === 'ping' ? [] : { event, fromMs: atMs, untilMs: atMs }));
+  return other.flatMap(({ event, atMs }) =>
+    event === 'recovery' && channel === 'ping' ? [] : { event, fromMs: atMs, untilMs: atMs },
+  );
 }
 
 interface TeamEvent {
@@ -113,7 +131,10 @@ const FIRST_DELAY_MS = 3_000;
  * People get the same events as a webhook, but combined by problem. Yields the events of one problem that must reach them,
  * and when the message is begun, as far as the manual says.
  */
-function* newsOfProblem(events: readonly TeamEvent[], hasEnd: boolean): Generator<readonly [TeamEvent, beginMs: number]> {
+function* newsOfProblem(
+  events: readonly TeamEvent[],
+  hasEnd: boolean,
+): Generator<readonly [TeamEvent, beginMs: number]> {
   const troubled = new Set<Job>();
   const told = new Set<Job>();
   let sentMs: readonly number[] = [];
@@ -137,11 +158,15 @@ function* newsOfProblem(events: readonly TeamEvent[], hasEnd: boolean): Generato
     // After a relapse, the pauses between messages don't begin anew.
     if ((isRelapse && first !== undefined) || (event === 'slow' && isKnown)) continue;
     if (first === undefined) sentMs = [atMs + FIRST_DELAY_MS];
-    else if (second === undefined && atMs > first - 1_000) sentMs = [first, Math.max(atMs + FIRST_DELAY_MS, first + FIRST_PAUSE_MS)];
+    else if (second === undefined && atMs > first - 1_000)
+      sentMs = [first, Math.max(atMs + FIRST_DELAY_MS, first + FIRST_PAUSE_MS)];
     const nextMs = sentMs.find((ms) => ms > atMs + 1_000);
     // An alarm that is outdated by then is dropped.
     const isOutdated = (other: TeamEvent): boolean =>
-      other.job === job && ['success', 'unclear'].includes(other.event) && other.atMs > atMs && other.atMs < (nextMs ?? 0);
+      other.job === job &&
+      ['success', 'unclear'].includes(other.event) &&
+      other.atMs > atMs &&
+      other.atMs < (nextMs ?? 0);
     if (nextMs === undefined || ((event === 'overdue' || event === 'slow') && events.some(isOutdated))) continue;
     if (event === 'overdue' || event === 'deadline') told.add(job);
     yield [one, nextMs - FIRST_DELAY_MS];
@@ -153,10 +178,15 @@ function endsOfTrouble(hook: Reader, problem: string): readonly TeamEvent[] {
   const { books, job, runs } = hook;
   const recoveries = hook.about('recovery').filter((message) => message.problem === problem);
   const endsProblem = (run: Run): boolean =>
-    hook.isCurrentSuccess(run) || recoveries.some(({ atMs }) => !run.mayBeLate && atMs > run.fromMs && atMs < run.fromMs + 100);
+    hook.isCurrentSuccess(run) ||
+    recoveries.some(({ atMs }) => !run.mayBeLate && atMs > run.fromMs && atMs < run.fromMs + 100);
   return [
-    ...runs.filter((run) => may(run, 'success', 'idle')).map((run): TeamEvent => ({ job, event: endsProblem(run) ? 'success' : 'unclear', atMs: run.fromMs })),
-    ...books.timeline.deeds(job, ['acknowledge', 'delete', 'disable', 'dismiss']).map(({ atMs }): TeamEvent => ({ job, event: 'unclear', atMs })),
+    ...runs
+      .filter((run) => may(run, 'success', 'idle'))
+      .map((run): TeamEvent => ({ job, event: endsProblem(run) ? 'success' : 'unclear', atMs: run.fromMs })),
+    ...books.timeline
+      .deeds(job, ['acknowledge', 'delete', 'disable', 'dismiss'])
+      .map(({ atMs }): TeamEvent => ({ job, event: 'unclear', atMs })),
   ];
 }
 
@@ -173,7 +203,7 @@ function news(reader: Reader): readonly Owed[] {
         return { job: hook.job, event, atMs, problem, key: problem ?? `${hook.job.name} ${event}` };
       }),
   );
-  return [...new Set(troubles.map(({ key }) => key))].flatMap((key) => {
+  const all = [...new Set(troubles.map(({ key }) => key))].flatMap((key): readonly Owed[] => {
     const own = troubles.filter((one) => one.key === key);
     // A run that was skipped, or that took long, gets no recovery.
     const hasEnd = own.every(({ problem, event }) => problem !== undefined && event !== 'slow');
@@ -184,8 +214,14 @@ function news(reader: Reader): readonly Owed[] {
       owed.some(([other]) => other.atMs > one.atMs && other.atMs <= beginMs + FIRST_DELAY_MS);
     return owed
       .filter((one) => !isCovered(one))
-      .map(([{ event, atMs }, untilMs]) => ({ event: event === 'success' || event === 'unclear' ? 'recovery' : event, fromMs: atMs, untilMs }));
+      .map(([{ event, atMs }, untilMs]) => ({
+        event: event === 'success' || event === 'unclear' ? 'recovery' : event,
+        fromMs: atMs,
+        untilMs,
+      }));
   });
+  // One success can end several problems.
+  return all.filter((one, at) => !all.slice(0, at).some(({ event, fromMs }) => event === 'recovery' && fromMs === one.fromMs));
 }
 
 export function* checkOwedMessages(reader: Reader): Generator<Finding> {
@@ -193,13 +229,20 @@ export function* checkOwedMessages(reader: Reader): Generator<Finding> {
   const isCertain = ({ fromMs, untilMs }: Owed): boolean =>
     fromMs < books.history.endMs - 1_000 &&
     reader.isUndisturbed(isPerson ? 0 : fromMs, untilMs) &&
-    (isPerson ? !books.timeline.has(job, ['acknowledge', 'delete'], fromMs - 5_000, untilMs + GATHER_MS) : !reader.isSilenced(untilMs));
+    (isPerson
+      ? !books.timeline.has(job, ['acknowledge', 'delete'], fromMs - 5_000, untilMs + GATHER_MS)
+      : !reader.isSilenced(untilMs));
   // A message to people only names one event of each job.
   const reports = ({ event, fromMs, untilMs }: Owed, message: Message): boolean =>
-    (isPerson || message.event === event) && message.atMs >= fromMs - SLACK_MS && message.atMs <= reader.afterFaults(untilMs);
-  const groups = isPerson ? [[news]] : [[failures, recoveries, misses, slowRuns, reminders], [notedMisses], [eventsOfOtherProgram]];
+    (isPerson || message.event === event) &&
+    message.atMs >= fromMs - SLACK_MS &&
+    message.atMs <= reader.afterFaults(untilMs);
+  const groups = isPerson
+    ? [[news]]
+    : [[failures, recoveries, misses, slowRuns, reminders], [notedMisses], [eventsOfOtherProgram]];
   for (const group of groups) {
     const owed = group.flatMap((find) => find(reader)).filter(isCertain);
-    for (const { event, fromMs } of unmet(owed, messages, reports)) yield [`a message is missing (${event}${isPerson ? ', people' : ''})`, fromMs];
+    for (const { event, fromMs } of unmet(owed, messages, reports))
+      yield [`a message is missing (${event}${isPerson ? ', people' : ''})`, fromMs];
   }
 }

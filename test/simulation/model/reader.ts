@@ -53,7 +53,9 @@ export class Reader {
     let dueMs = atMs + SENDING_MS + (this.isPerson ? GATHER_MS : 0);
     for (const { type, atMs: fromMs, untilMs } of this.books.history.deeds) {
       const overMs = type === 'breakReceivers' ? untilMs + RETRIES_MS : 0;
-      const ledMs = serverFaults.some((fault) => fault === type) ? this.books.timeline.disturbedUntil(fromMs, untilMs, serverFaults) : 0;
+      const ledMs = serverFaults.some((fault) => fault === type)
+        ? this.books.timeline.disturbedUntil(fromMs, untilMs, serverFaults)
+        : 0;
       if (fromMs <= dueMs) dueMs = Math.max(dueMs, overMs, ledMs + HANDOVER_MS);
     }
     return dueMs;
@@ -63,7 +65,9 @@ export class Reader {
   dueMs(atMs: number): number {
     const address = addressOf(this.job, this.channel);
     const dueMs = this.afterFaults(atMs);
-    const earlier = this.books.history.received.filter((one) => this.isPerson && one.to === address && one.atMs < dueMs);
+    const earlier = this.books.history.received.filter(
+      (one) => this.isPerson && one.to === address && one.atMs < dueMs,
+    );
     const [first, second] = earlier;
     const latestMs = first === undefined ? dueMs : this.afterFaults(Math.max(atMs, first.atMs + FIRST_PAUSE_MS));
     return second === undefined && latestMs < this.books.history.endMs ? latestMs : Number.POSITIVE_INFINITY;
@@ -113,7 +117,8 @@ export class Reader {
     // A backfill of earlier times doesn't extend the row.
     const isOwn = (run: Run): boolean => !followsUser(run) || run.isRequested;
     const mayBeReset = (fromMs: number, untilMs: number): boolean =>
-      this.maySucceed(fromMs, untilMs) || this.books.timeline.has(this.job, ['delete', 'disable', 'resume'], fromMs, untilMs);
+      this.maySucceed(fromMs, untilMs) ||
+      this.books.timeline.has(this.job, ['delete', 'disable', 'resume'], fromMs, untilMs);
     const inRow = (last: Run): readonly Run[] =>
       failures.filter((run) => isOwn(run) && run.untilMs <= last.untilMs && !mayBeReset(run.fromMs, last.untilMs));
     return failures.filter((run) => this.afterFailures === 1 || inRow(run).length >= this.afterFailures);

@@ -57,7 +57,8 @@ const ofObstacle = { due: notDone, cycle: notDone, delivery: notDone, plan: notD
 
 /** A job isn't deleted while another one depends on it. */
 export const isEphemeral = (timeline: Timeline, job: Job): boolean =>
-  job.ephemeral === true && timeline.jobs.every((one) => !timeline.parentsOf(one).includes(job) || isEphemeral(timeline, one));
+  job.ephemeral === true &&
+  timeline.jobs.every((one) => !timeline.parentsOf(one).includes(job) || isEphemeral(timeline, one));
 
 export const hasOwnInput = ({ origin }: Request): boolean => origin === 'cycle' || origin === 'delivery';
 
@@ -71,7 +72,8 @@ function isOverlapping(given: Case): boolean {
   const mayHaveWaited = hasLimit(job) || timeline.isDisturbed(0, decidedMs);
   return given.rivals.some(
     ({ request: other, run, waitsUntilMs }) =>
-      other.fromMs <= decidedMs + SLACK_MS && (run === undefined ? mayHaveWaited && waitsUntilMs >= fromMs : run.untilMs >= fromMs),
+      other.fromMs <= decidedMs + SLACK_MS &&
+      (run === undefined ? mayHaveWaited && waitsUntilMs >= fromMs : run.untilMs >= fromMs),
   );
 }
 
@@ -113,12 +115,14 @@ const isHeldForCertain = ({ timeline, job, request }: Case): boolean =>
 /** Every reason that the manual gives for a run that doesn't start. */
 export const reasons: readonly Reason[] = [
   {
-    name: 'disabled', reportedFor: ['cycle', 'delivery'],
+    name: 'disabled',
+    reportedFor: ['cycle', 'delivery'],
     text: /job (\w+ )?is disabled/,
     needsNoNote: true,
     isChoice: true,
     fates: ofInactiveJob,
-    wasTrue: ({ job, timeline, fromMs, untilMs }) => job.disabled === true || timeline.has(job, ['disable'], fromMs, untilMs),
+    wasTrue: ({ job, timeline, fromMs, untilMs }) =>
+      job.disabled === true || timeline.has(job, ['disable'], fromMs, untilMs),
   },
   {
     name: 'deleted',
@@ -128,16 +132,19 @@ export const reasons: readonly Reason[] = [
     fates: { ...ofInactiveJob, plan: skippedOrNotDone },
     wasTrue: ({ books, job, timeline, fromMs, untilMs }) =>
       timeline.has(job, ['delete'], fromMs, untilMs) ||
-      (isEphemeral(timeline, job) && books.started.some((run) => run.job === job && may(run, 'success') && run.fromMs <= untilMs)),
+      (isEphemeral(timeline, job) &&
+        books.started.some((run) => run.job === job && may(run, 'success') && run.fromMs <= untilMs)),
   },
   {
-    name: 'outside its period', reportedFor: ['cycle', 'delivery'],
+    name: 'outside its period',
+    reportedFor: ['cycle', 'delivery'],
     text: /not due to start yet|job is expired/,
     needsNoNote: true,
     isChoice: true,
     fates: ofInactiveJob,
     wasTrue: ({ job: { starts_at, expires_at }, fromMs, untilMs }) =>
-      (starts_at !== undefined && fromMs < msOfTime(starts_at)) || (expires_at !== undefined && untilMs >= msOfTime(expires_at)),
+      (starts_at !== undefined && fromMs < msOfTime(starts_at)) ||
+      (expires_at !== undefined && untilMs >= msOfTime(expires_at)),
   },
   {
     // The guarantee P1 has this exception.
@@ -145,7 +152,8 @@ export const reasons: readonly Reason[] = [
     needsNoNote: true,
     fates: { due: skipped },
     wasTrue: ({ job, timeline, fromMs }) =>
-      timeline.isDisturbed(fromMs, fromMs) && timeline.has(job, ['edit'], fromMs, timeline.disturbedUntil(fromMs, fromMs)),
+      timeline.isDisturbed(fromMs, fromMs) &&
+      timeline.has(job, ['edit'], fromMs, timeline.disturbedUntil(fromMs, fromMs)),
   },
   {
     name: 'paused',
@@ -161,13 +169,16 @@ export const reasons: readonly Reason[] = [
     wasTrue: ({ books, job, fromMs, untilMs }) => mayBePausedByFailures(books, job, fromMs, untilMs),
   },
   {
-    name: 'skipped by a user', reportedFor: ['due'],
+    name: 'skipped by a user',
+    reportedFor: ['due'],
     text: /a user skipped/,
     isChoice: true,
     fates: { due: skipped },
     wasTrue: ({ job, timeline, fromMs }) =>
       timeline.deeds(job, ['skip'], 0, fromMs).some(({ atMs }) => {
-        const isPassedOver = timeline.has(job, ['disable', 'pause', 'delete', 'skip'], atMs + 1_000, fromMs) || job.starts_at !== undefined;
+        const isPassedOver =
+          timeline.has(job, ['disable', 'pause', 'delete', 'skip'], atMs + 1_000, fromMs) ||
+          job.starts_at !== undefined;
         return isPassedOver || timeline.dueTimes(job).find((dueMs) => dueMs > atMs) === fromMs;
       }),
   },
@@ -185,19 +196,22 @@ export const reasons: readonly Reason[] = [
       given.rivals.some(({ request }) => request.origin === 'delivery' && request.fromMs > given.fromMs),
   },
   {
-    name: 'overlap', reportedFor: ['due', 'cycle', 'delivery'],
+    name: 'overlap',
+    reportedFor: ['due', 'cycle', 'delivery'],
     text: /concurrent execution \(forbid\)/,
     fates: ofOverlap,
     wasTrue: (given) => given.job.concurrency === 'forbid' && isOverlapping(given) && !isHeldForCertain(given),
   },
   {
-    name: 'full queue', reportedFor: ['due', 'cycle', 'delivery'],
+    name: 'full queue',
+    reportedFor: ['due', 'cycle', 'delivery'],
     text: /as many launches wait as may|took its place in the queue/,
     fates: ofOverlap,
     wasTrue: (given) => given.job.concurrency === 'queue' && hasLostPlaceInQueue(given) && !isHeldForCertain(given),
   },
   {
-    name: 'replaced', reportedFor: ['due', 'cycle', 'delivery'],
+    name: 'replaced',
+    reportedFor: ['due', 'cycle', 'delivery'],
     text: /a newer launch takes its place/,
     fates: { ...ofOverlap, plan: skippedOrNotDone, manual: skipped, step: skipped },
     wasTrue: ({ job, rivals, fromMs, untilMs }) =>
@@ -221,13 +235,15 @@ export const reasons: readonly Reason[] = [
     name: "the parent's node is unknown",
     text: /no such run is stored/,
     fates: { manual: notDone, plan: notDone, step: notDone, cycle: notDone },
-    wasTrue: ({ job, request }) => job.placement === 'parent' && (request.origin !== 'cycle' || job.after !== undefined),
+    wasTrue: ({ job, request }) =>
+      job.placement === 'parent' && (request.origin !== 'cycle' || job.after !== undefined),
   },
   {
     name: 'lost before its command started',
     needsNoNote: true,
     fates: Object.fromEntries(Object.keys(ofObstacle).map((origin) => [origin, ['failure', 'absent']])),
-    wasTrue: ({ job, timeline, fromMs, untilMs }) => job.heartbeat === undefined && timeline.isDisturbed(fromMs, untilMs, agentFaults),
+    wasTrue: ({ job, timeline, fromMs, untilMs }) =>
+      job.heartbeat === undefined && timeline.isDisturbed(fromMs, untilMs, agentFaults),
   },
   {
     name: 'no ping',
@@ -240,7 +256,8 @@ export const reasons: readonly Reason[] = [
     text: /no server could receive|later run began within/,
     needsNoNote: true,
     fates: { due: notDone },
-    wasTrue: ({ job, timeline, fromMs, untilMs }) => job.heartbeat !== undefined && timeline.isDisturbed(fromMs, untilMs, serverFaults),
+    wasTrue: ({ job, timeline, fromMs, untilMs }) =>
+      job.heartbeat !== undefined && timeline.isDisturbed(fromMs, untilMs, serverFaults),
   },
   {
     name: 'changed while it waited for its ping',

@@ -77,7 +77,14 @@ const plans = ({ timeline }: Books, job: Job): readonly Request[] =>
   timeline.deeds(job, ['plan']).map((deed) => {
     const { forMs, order } = planOf(deed);
     const fits = (run: StartedRun): boolean => run.order === order;
-    return { origin: 'plan', purpose: purposeOfRequest(job, forMs, order), fromMs: forMs, untilMs: forMs, isCertain: true, fits };
+    return {
+      origin: 'plan',
+      purpose: purposeOfRequest(job, forMs, order),
+      fromMs: forMs,
+      untilMs: forMs,
+      isCertain: true,
+      fits,
+    };
   });
 
 /** The answers with which Carillon says that it already has a delivery. */
@@ -96,7 +103,10 @@ function deliveries({ timeline }: Books, job: Job): readonly Request[] {
       fits: ({ first }) =>
         first.order === deed.order &&
         first.startMs >= deed.atMs &&
-        (deed.run === undefined || deed.run === first.run || timeline.has(job, ['pause'], deed.atMs, first.startMs) || job.pause_after_failures !== undefined),
+        (deed.run === undefined ||
+          deed.run === first.run ||
+          timeline.has(job, ['pause'], deed.atMs, first.startMs) ||
+          job.pause_after_failures !== undefined),
     }));
 }
 
@@ -105,16 +115,21 @@ const steps = ({ timeline }: Books, job: Job): readonly Request[] =>
   timeline.history.deeds.flatMap(({ atMs, steps = [] }) =>
     steps
       .filter((step) => step.job === job.name && step.state !== 'waiting' && step.state !== 'cancelled')
-      .map(({ scheduledMs, order, state }): Request => ({
-        origin: 'step',
- hasSucceeded: state === 'succeeded',
-        purpose: order === '' ? purposeOfDueTime(job, scheduledMs) : purposeOfRequest(job, scheduledMs, order),
-        fromMs: atMs,
-        untilMs: timeline.history.endMs,
-        isCertain: true,
-        fits: ({ first }) =>
-          first.cause === 'manual' && first.startMs >= atMs && first.order === order && first.scheduledMs === scheduledMs,
-      })),
+      .map(
+        ({ scheduledMs, order, state }): Request => ({
+          origin: 'step',
+          hasSucceeded: state === 'succeeded',
+          purpose: order === '' ? purposeOfDueTime(job, scheduledMs) : purposeOfRequest(job, scheduledMs, order),
+          fromMs: atMs,
+          untilMs: timeline.history.endMs,
+          isCertain: true,
+          fits: ({ first }) =>
+            first.cause === 'manual' &&
+            first.startMs >= atMs &&
+            first.order === order &&
+            first.scheduledMs === scheduledMs,
+        }),
+      ),
   );
 
 /**

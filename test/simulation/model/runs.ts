@@ -53,7 +53,8 @@ export const must = (run: Run, ...outcomes: readonly Outcome[]): boolean =>
 export const isUnidentified = ({ work }: Purpose): boolean => work.includes('?');
 
 /** Returns the runs of jobs without parents from which a run follows. */
-export const originsOf = (run: Run): readonly Run[] => (run.inputs.length === 0 ? [run] : run.inputs.flatMap(originsOf));
+export const originsOf = (run: Run): readonly Run[] =>
+  run.inputs.length === 0 ? [run] : run.inputs.flatMap(originsOf);
 
 /** Whether a user has started this run, or one of those before it. */
 export const followsUser = (run: Pick<Run, 'inputs' | 'processes'>): boolean =>
@@ -90,7 +91,8 @@ export const lastAttempts = (job: Job, processes: readonly Process[]): readonly 
 /** Whether the job's settings allow another attempt after this one. */
 export const mayBeRetried = (job: Job, { end, attempt }: Process): boolean =>
   attempt <= (job.retries ?? 0) &&
-  (end === 'vanished' || ((end === 'failure' || end === 'timeout') && job.executor_config?.no_retry_codes === undefined));
+  (end === 'vanished' ||
+    ((end === 'failure' || end === 'timeout') && job.executor_config?.no_retry_codes === undefined));
 
 /** The longest time for which the model expects a part of a run to wait for capacity. */
 const LONGEST_WAIT_MS = 60_000;
@@ -125,14 +127,18 @@ class RunReader {
 
   #purposeOf(job: Job, first: Process, earlier: readonly StartedRun[]): Purpose {
     const { scheduledMs, order } = first;
-    const inputs = first.inputs.flatMap((id) => this.runs.find((run) => run.processes.some((one) => one.id === id)) ?? []);
+    const inputs = first.inputs.flatMap(
+      (id) => this.runs.find((run) => run.processes.some((one) => one.id === id)) ?? [],
+    );
     if (inputs.length > 0 && inputs.length === first.inputs.length) return purposeOfCycle(job, inputs);
     const repeated = earlier.find((run) => run.first.scheduledMs === scheduledMs && run.first.order === order);
     if (repeated !== undefined && first.cause === 'manual') return repeated;
     const request = this.#timeline
       .deeds(job, ['run', 'runOn', 'deliver'])
       .find((deed) =>
-        deed.type === 'deliver' ? deed.order === order : deed.atMs - 1 <= scheduledMs && scheduledMs <= deed.untilMs + 1,
+        deed.type === 'deliver'
+          ? deed.order === order
+          : deed.atMs - 1 <= scheduledMs && scheduledMs <= deed.untilMs + 1,
       );
     if (request !== undefined && first.inputs.length === 0) return purposeOfRequest(job, request.atMs, order);
     if (order !== '') return purposeOfRequest(job, scheduledMs, order);
@@ -149,10 +155,17 @@ class RunReader {
 
     // The run may have waited for a retry or for another node, and may have been cancelled meanwhile.
     const intervalMs = msOf(job.retry?.interval ?? '1s');
-    const hasTimeLeft = hasLimit(job) || Math.min(...last.map((one) => one.endMs)) + 0.9 * intervalMs < first.startMs + msOf(job.run_timeout ?? '1h') + 1_000;
+    const hasTimeLeft =
+      hasLimit(job) ||
+      Math.min(...last.map((one) => one.endMs)) + 0.9 * intervalMs <
+        first.startMs + msOf(job.run_timeout ?? '1h') + 1_000;
     const mayRetry = hasTimeLeft && last.some((one) => mayBeRetried(job, one));
     const isRolloutOver = last.filter(hasFailed).length >= (job.rollout?.stop_after ?? agents.length);
-    const lacksNode = isOnAll && last.length < agents.length && !isRolloutOver && !(isOnSomeNodes && job.pool === undefined && job.max_executions === undefined);
+    const lacksNode =
+      isOnAll &&
+      last.length < agents.length &&
+      !isRolloutOver &&
+      !(isOnSomeNodes && job.pool === undefined && job.max_executions === undefined);
     const retryMs = mayRetry ? intervalMs : 0;
     const overMs = endMs + retryMs + (hasLimit(job) && (mayRetry || lacksNode) ? LONGEST_WAIT_MS : 0);
 
@@ -163,7 +176,8 @@ class RunReader {
     const isDisturbed = calmMs > 0;
 
     // A stop may have come too late for the process, or may have concerned a node on which it hadn't started.
-    const isStoppable = job.concurrency === 'replace' || timeline.has(job, ['stop'], first.startMs, Math.max(overMs, calmMs));
+    const isStoppable =
+      job.concurrency === 'replace' || timeline.has(job, ['stop'], first.startMs, Math.max(overMs, calmMs));
     if (isStoppable && (isDisturbed || lacksNode || this.#endsNearStop(job, last))) outcomes.add('none');
     // A deleted job has no results, and a disabled heartbeat ignores pings.
     if (timeline.has(job, job.heartbeat ? ['delete', 'disable'] : ['delete'], beganMs, overMs)) outcomes.add('none');
@@ -172,7 +186,8 @@ class RunReader {
     const mayLose = (isDisturbed && (isLimited || isOnAll)) || (isCutOff && job.on_lost !== undefined);
     if (mayLose || (lacksNode && hasLimit(job))) outcomes.add('failure');
     // A retry moves to another node if its own is away, or hasn't reported to a new leader yet.
-    if ((isCutOff && job.on_lost !== undefined) || (isDisturbed && isOnAll && mayRetry)) outcomes.add('success').add('idle');
+    if ((isCutOff && job.on_lost !== undefined) || (isDisturbed && isOnAll && mayRetry))
+      outcomes.add('success').add('idle');
     return {
       outcomes: [...outcomes],
       mayBeLate: isDisturbed,
@@ -185,7 +200,9 @@ class RunReader {
     const timeline = this.#timeline;
     const parents = timeline.parentsOf(job).map(({ name }) => name);
     const stopsMs = [
-      ...timeline.deeds(job, ['stop', 'deliver', 'deliverAgain', 'pause']).flatMap(({ atMs, untilMs }) => [atMs, untilMs]),
+      ...timeline
+        .deeds(job, ['stop', 'deliver', 'deliverAgain', 'pause'])
+        .flatMap(({ atMs, untilMs }) => [atMs, untilMs]),
       ...timeline.dueTimes(job),
       ...timeline.history.processes.flatMap((one) => (parents.includes(one.job) ? one.endMs : [])),
     ];

@@ -67,7 +67,8 @@ export class User {
   try(action: UserAction): Effect | undefined {
     const client = this.#client;
     const name = client.nameOf(('job' in action && action.job) || '');
-    const post = (path: string, body?: object) => client.send<Pick<Answer, 'run'>>('POST', `/v1/jobs/${name}/${path}`, body);
+    const post = (path: string, body?: object) =>
+      client.send<Pick<Answer, 'run'>>('POST', `/v1/jobs/${name}/${path}`, body);
     const start = (path: string, body?: object): Effect | undefined => {
       const answer = post(path, body);
       return answer && (answer.run === undefined ? {} : { run: answer.run });
@@ -90,7 +91,9 @@ export class User {
         return post('planned-runs', { at: timeText(forMs), params: { order } }) && {};
       }
       case 'backfill':
-        return post('backfill', { due_times: [timeText(action.dueS * 1_000)] }) && { rerun: client.latestRerun('backfill') };
+        return (
+          post('backfill', { due_times: [timeText(action.dueS * 1_000)] }) && { rerun: client.latestRerun('backfill') }
+        );
       case 'rerun': {
         const which = action.atS % 2 < 1 ? { from: timeText(-3_600_000) } : { not_repeated: true };
         const plan = client.send<{ id: string }>('POST', '/v1/reruns/plan', { ...which, ...selection })?.id;
@@ -113,7 +116,10 @@ export class User {
       case 'disable':
         return this.#setDisabled(action.job, true) ? { end: () => this.#setDisabled(action.job, false) } : undefined;
       case 'edit':
-        return this.#edit(action.job, { owner: `team-${Math.floor(action.atS)}`, ...(action.schedule && { schedule: action.schedule }) });
+        return this.#edit(action.job, {
+          owner: `team-${Math.floor(action.atS)}`,
+          ...(action.schedule && { schedule: action.schedule }),
+        });
       case 'delete':
         return this.#delete(action.job);
       case 'restore':
@@ -134,7 +140,12 @@ export class User {
 
   #deliver(job: string, order: string): Effect | undefined {
     const headers = new Map([['idempotency-key', order]]);
-    const answer = this.#client.send<Pick<Answer, 'run' | 'outcome'>>('POST', `/hooks/${uuidOf(job)}`, { order }, headers);
+    const answer = this.#client.send<Pick<Answer, 'run' | 'outcome'>>(
+      'POST',
+      `/hooks/${uuidOf(job)}`,
+      { order },
+      headers,
+    );
     this.checkUrl(job, this.#client.answer?.status);
     return answer;
   }
@@ -157,7 +168,8 @@ export class User {
     const job = this.#jobs.get(name);
     const exists = this.#client.send('GET', `/v1/jobs/${this.#client.nameOf(name)}`) !== undefined;
     if (job === undefined || !exists) return undefined;
-    if (this.#client.send('POST', '/v1/jobs', this.#definitionOf({ ...job, ...changes })) === undefined) return undefined;
+    if (this.#client.send('POST', '/v1/jobs', this.#definitionOf({ ...job, ...changes })) === undefined)
+      return undefined;
     this.#change({ ...job, ...changes });
     return {};
   }
@@ -172,7 +184,8 @@ export class User {
     this.#changes += 1;
     const undo = (): boolean => {
       const [deletion] = client.send<readonly { id: string }[]>('GET', `${path}/changes`) ?? [];
-      if (deletion === undefined || client.send('POST', `${path}/changes/${deletion.id}/undo`) === undefined) return false;
+      if (deletion === undefined || client.send('POST', `${path}/changes/${deletion.id}/undo`) === undefined)
+        return false;
       this.#changes += 1;
       return this.#deleted.delete(job);
     };

@@ -78,7 +78,8 @@ class World {
   async play(): Promise<History> {
     const { choicesS = [], ...scenario } = this.#scenario;
     this.#fleet.simulation.runFor(CREATED_S * 1_000 + 100);
-    if (scenario.jobs.some(({ pool }) => pool !== undefined)) this.#client.require('PUT', '/v1/pools/shared', { size: 1 });
+    if (scenario.jobs.some(({ pool }) => pool !== undefined))
+      this.#client.require('PUT', '/v1/pools/shared', { size: 1 });
     for (const job of scenario.jobs) this.#create(job);
     for (const action of scenario.actions) this.#schedule(action);
     for (const atS of choicesS) this.#agenda.push({ atMs: atS * 1_000, act: () => this.#choose(atS) });
