@@ -67,7 +67,7 @@ function* checkFailures(reader: Reader): Generator<Finding> {
     job.pause_after_failures === undefined ? 0 : 1 + rows.length + books.timeline.deeds(job, ['resume']).length;
   const allowed = Math.min(
     possibleFailures.length,
-    rows.length + reminders + pauses + books.timeline.deeds(job, ['delete']).length,
+    rows.length + reminders + pauses + books.timeline.deeds(job, ['delete', 'restore']).length,
   );
   // An error that contains the job's name is another one after a rename.
   const renames = reader.isPerson ? books.timeline.deeds(job, ['rename']).length : 0;

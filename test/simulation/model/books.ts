@@ -151,7 +151,7 @@ export class Books {
       const rivals = this.started.filter((run) => run.untilMs > beforeMs && isRival(run, beforeMs));
       const delays = timeline.deeds(
         job,
-        origin === 'plan' ? ['delete'] : origin === 'manual' ? [] : ['pause'],
+        origin === 'plan' ? ['delete'] : origin === 'manual' ? [] : origin === 'delivery' ? ['pause', 'disable'] : ['pause'],
         fromMs,
         lastMs,
       );

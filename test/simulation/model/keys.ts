@@ -80,6 +80,7 @@ export const irrelevantKeys: Readonly<Record<string, readonly string[]>> = {
     'trigger.when',
   ],
   'it only decides what a process does, and whether it fails': [
+    'heartbeat.success_codes',
     'processors',
     'env_secrets',
     ...ofExecutors(`shell env cwd payload timeout mem_limit success_codes su image entrypoint user mounts network cpus pull

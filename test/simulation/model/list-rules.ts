@@ -178,7 +178,7 @@ const isOvertaken = (books: Books, delivery: Run, atMs: number): boolean =>
 const mayBeOvertaken = (books: Books, delivery: Run, atMs: number): boolean =>
   books
     .of(delivery.job)
-    .some((run) => may(run, 'success', 'idle') && run.fromMs <= atMs && run.untilMs >= delivery.forMs);
+    .some((run) => run.processes.length > 0 && run.forMs <= atMs && (run.untilMs > atMs || may(run, 'success', 'idle')) && run.untilMs >= delivery.forMs);
 
 /** The ID of a delivery follows its work, and an old delivery only runs after a newer one if the job asks for that. */
 function* checkDeliveries(books: Books, job: Job): Generator<Contradiction> {
