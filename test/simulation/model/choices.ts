@@ -48,6 +48,10 @@ class Chooser {
     return job === undefined ? [] : [act(job.name, job)].flat();
   }
 
+  pause(job: string): Action {
+    return { atS: this.atS, type: 'pause', job, forS: this.forS, onResume: this.dice.pick('skip', 'run-once', 'run-once') };
+  }
+
   /** Returns deliveries that arrive almost at once, or a second apart. */
   deliveries(job: string, firstS: number): readonly Action[] {
     const gapS = this.dice.pick(0.06, 0.06, 1);
@@ -159,10 +163,7 @@ export const choices: Readonly<Record<UserAction['type'], Choice>> = {
   pause: [
     4,
     (chooser, atS) =>
-      chooser.forJob(anyJob, (job, definition) => [
-        { atS, type: 'pause', job, forS: chooser.forS, onResume: chooser.dice.pick('skip', 'run-once', 'run-once') },
-        ...(hasWebhook(definition) ? chooser.deliveries(job, atS + 1) : []),
-      ]),
+      chooser.forJob(anyJob, (job) => chooser.pause(job)),
   ],
   disable: [2, (chooser, atS) => chooser.forJob(anyJob, (job) => ({ atS, type: 'disable', job, forS: chooser.forS }))],
   rename: [1, (chooser, atS) => chooser.forJob(anyJob, (job) => ({ atS, type: 'rename', job }))],
@@ -190,7 +191,7 @@ export const choices: Readonly<Record<UserAction['type'], Choice>> = {
       // A restore would bring back an ephemeral job that has been deleted since the backup.
       situation.jobs.some(({ ephemeral }) => ephemeral) ? [] : [{ atS, type: 'restore', forS: dice.pick(1, 6, 15) }],
   ],
-  deliver: [20, (chooser, atS) => chooser.forJob(hasWebhook, (job) => chooser.deliveries(job, atS))],
+  deliver: [20, (chooser, atS) => chooser.forJob(hasWebhook, (job) => chooser.dice.oneIn(3, [chooser.pause(job), ...chooser.deliveries(job, atS + 1)]) ?? chooser.deliveries(job, atS))],
   deliverAgain: [
     20,
     ({ situation, dice }, atS) => {

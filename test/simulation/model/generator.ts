@@ -13,6 +13,7 @@ import {
 } from './scenario.ts';
 
 const names = ['a', 'b', 'c', 'd', 'e'];
+const trigger = { params: { order: 'order' } };
 const [FIRST_ACTION_S, LAST_ACTION_S] = [25, 130];
 
 /** How to draw each kind of schedule, and how often. Most jobs of a scenario have the same period. */
@@ -116,6 +117,7 @@ export function drawScenario(seed: number): Scenario {
     [4, () => scenario],
     [4, () => withWebhook(dice, scenario)],
     [2, () => withHeartbeat(dice, scenario, periodS)],
+    [2, () => withDeadlineOfJoin(dice, scenario, periodS)],
     [1, () => withLateResults(dice, scenario)],
   ])();
   return { ...varied, jobs: withTagsOfParents(varied.jobs) };
@@ -136,8 +138,23 @@ function withWebhook(dice: Dice, scenario: Scenario): Scenario {
   const schedule = dice.pick(job.schedule, undefined);
   return {
     ...scenario,
-    jobs: replaceJob(scenario, tidy({ ...job, schedule, trigger: { params: { order: 'order' } } })),
+    jobs: replaceJob(scenario, tidy({ ...job, schedule, trigger })),
   };
+}
+
+/** Lets the third job wait for two independent ones, and gives it a deadline. Chance alone rarely leads to this. */
+function withDeadlineOfJoin(dice: Dice, scenario: Scenario, periodS: number): Scenario {
+  const starts = [
+    { schedule: `0/${periodS} * * * * *` },
+    dice.pick<object>({ schedule: `5/${periodS} * * * * *` }, { schedule: `@every ${periodS}s` }, { trigger }),
+    { after: { jobs: dice.pick(['a', 'b'], ['b', 'a']) } },
+  ];
+  const jobs = scenario.jobs.map((job, at): Job => {
+    const keys = { ...job, schedule: undefined, parent_job: undefined, after: undefined, placement: undefined };
+    const notify = at === 2 ? { ...job.notify, done_by: dice.pick('00:01', '00:02') } : job.notify;
+    return at < starts.length ? tidy({ ...keys, ...starts[at], notify }) : job;
+  });
+  return { ...scenario, jobs };
 }
 
 /** Carillon learns no exit code with a meaning from what runs elsewhere, and there is only one host. */
@@ -149,9 +166,12 @@ const phasesElsewhere = ({ phases }: Scenario, job: string, change: (does: Phase
 
 /** Lets an application report the results of one job. */
 function withLateResults(dice: Dice, scenario: Scenario): Scenario {
-  const { run_timeout: _, on_lost: __, placement: ___, concurrency, ...chosen } = dice.pick(...scenario.jobs);
+  const { concurrency, ...chosen } = dice.pick(...scenario.jobs);
   const job = tidy({
     ...chosen,
+    run_timeout: undefined,
+ on_lost: undefined,
+ placement: undefined,
     tags: { kind: 'agent:1' },
     concurrency: concurrency === 'replace' ? undefined : concurrency,
     executor_config: { result_within: '40s' },

@@ -5,7 +5,7 @@ import type { Contradiction, Listed } from './history.ts';
 import { unmet } from './matching.ts';
 import { isKnownDelivery } from './requests.ts';
 import { followsUser, hasLimit, isUnidentified, may, must, type Run } from './runs.ts';
-import { isPoll, type Job } from './scenario.ts';
+import { isOnAllNodes, isPoll, type Job, serverFaults } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
 /* Which work wasn't done? */
@@ -162,6 +162,23 @@ function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
   }
 }
 
+/** If a job for all nodes sets `catchup`, a host that is away either catches up, or its part is listed. */
+function* checkAbsentHosts(books: Books, job: Job): Generator<Contradiction> {
+  const { timeline } = books;
+  if (!isOnAllNodes(job) || job.catchup === undefined || isLatestOnly(job) || job.concurrency === 'replace') return;
+  for (const { request, run } of books.entriesOf(job)) {
+    const nodes = new Set(run.processes.map(({ node }) => node));
+    const view = books.history.views.find(({ atMs }) => atMs > Math.max(run.untilMs, run.forMs + 65_000));
+    const items = view?.jobs.get(job.name)?.notDone;
+    if (request.origin !== 'due' || nodes.size !== 1 || view === undefined || items === undefined) continue;
+    const mayBeOver = timeline.has(job, ['rerun', 'backfill', 'runOn', 'runFailed', 'dismiss', 'delete', 'disable', 'pause', 'stop'], run.forMs, view.atMs);
+    const isAway = timeline.covering(job, ['killAgent', 'cutAgent'], run.forMs).length > 0;
+    const mayForget = timeline.isDisturbed(0, view.atMs, serverFaults);
+    if (isAway && !mayBeOver && !mayForget && !items.some(({ scheduledMs }) => scheduledMs === run.forMs))
+      yield { rule: 'the part of an absent host is neither caught up nor listed', details: describe(run) };
+  }
+}
+
 /** Whether a later delivery has succeeded before this time, so that repeating this one would undo it. */
 const isOvertaken = (books: Books, delivery: Run, atMs: number): boolean =>
   books
@@ -241,6 +258,7 @@ export function* checkLists(books: Books): Generator<Contradiction> {
   for (const job of books.timeline.jobs) {
     yield* checkDeliveries(books, job);
     yield* checkNotedCycles(books, job);
+    yield* checkAbsentHosts(books, job);
   }
   for (const { atMs, jobs } of books.history.views)
     for (const [name, { notDone }] of jobs) yield* checkList(books, books.timeline.job(name), notDone, atMs);
