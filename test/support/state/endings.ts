@@ -1,10 +1,15 @@
+import { goDurationMs } from '../../../src/encoding/go-text.ts';
 import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
 import { plainEnding, type WayOfEnding } from '../../../src/state/runs/endings.ts';
 
 const NEWLINE = 0x0a;
 
-function wayOf(error: string): WayOfEnding {
+/** `remark`: the line that the shell executor adds if the job has exceeded a limit. */
+function wayOf(error: string, remark = ''): WayOfEnding {
+  const [, timeout] = /defined timeout (\S+)\. /.exec(remark) ?? [];
+  if (timeout !== undefined) return { code: 'time_limit', value: String(goDurationMs(timeout)) };
+  if (remark !== '') return { code: 'memory_limit', value: '' };
   const [, exitCode] = /^exit status (\d+)$/.exec(error) ?? [];
   if (exitCode !== undefined) return { code: 'exit', value: exitCode };
   const [, signal] = /^signal: (.+)$/.exec(error) ?? [];
@@ -21,8 +26,10 @@ export function withEnding(item: FinishItem): FinishItem {
   const errorBytes = droppedBytes > 0 ? 0 : output.indexOf(NEWLINE) + 1;
   const error = new TextDecoder().decode(output.subarray(0, errorBytes)).trimEnd();
   if (outcome === 'lost') {
-    const text = new TextDecoder().decode(output).trimEnd();
+    const [text = ''] = new TextDecoder().decode(output).split('\n');
     return { ...item, ending: plainEnding({ code: 'lost', value: text.replace(/^execution lost: /, '') }, text) };
   }
-  return { ...item, ending: explainEnding(wayOf(error), { job, error, output: output.subarray(errorBytes) }) };
+  const written = output.subarray(errorBytes);
+  const [remark] = /^shell: Job .* exceeding defined .*$/m.exec(new TextDecoder().decode(written)) ?? [];
+  return { ...item, ending: explainEnding(wayOf(error, remark), { job, error, output: written, remark }) };
 }

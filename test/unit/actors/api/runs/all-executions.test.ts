@@ -214,11 +214,11 @@ describe('the list of executions of all jobs', () => {
   it('shows why executions failed, without control characters from their output', () => {
     run('a', 'failed', 'exit status 1\nfirst\n<b>"\u001b[31mlast\n\n');
     run('b', 'failed', 'exit status 2\n');
-    run('c', 'lost', `the node died\n${'x'.repeat(5_000)}`);
+    run('c', 'failed', `no such file\n${'x'.repeat(5_000)}`);
     const [c, b, a] = ask().rows;
     expect([a?.error, a?.last_line]).toEqual(['exit status 1', '<b>"last']);
     expect([b?.error, b?.last_line]).toEqual(['exit status 2', undefined]);
-    expect([c?.error, c?.last_line]).toEqual(['the node died', 'x'.repeat(300)]);
+    expect([c?.error, c?.last_line]).toEqual(['no such file', 'x'.repeat(300)]);
   });
 
   it('shows the usual duration of running executions', () => {
