@@ -117,16 +117,7 @@ export const notInSample = [
     'unwritable-log',
   ]),
   ...filesIn('test/simulation', [
-  ...filesIn('test/simulation', [
     'alerts',
-    'boundaries',
-    'bursts',
-    'campaigns',
-    'fleet-storm',
-    'model-sensitivity',
-    'mutants',
-    'outbound',
-  ]),
     'boundaries',
     'bursts',
     'campaigns',

@@ -40,7 +40,9 @@ export class Reader {
   }
 
   wants(event: string): boolean {
-    return this.job.notify?.on?.includes(event) === true;
+    const { on = [] } = this.job.notify ?? {};
+    // People who get failures are also told if the job doesn't run.
+    return on.includes(event) || (event === 'not_run' && this.isPerson && on.includes('failure') && !on.includes('missed'));
   }
 
   /** The model doesn't know the runs after the end of the scenario. */

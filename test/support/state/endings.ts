@@ -1,5 +1,6 @@
 import { goDurationMs } from '../../../src/encoding/go-text.ts';
 import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
+import type { Command } from '../../../src/state/machine/commands.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
 import { plainEnding, type WayOfEnding } from '../../../src/state/runs/endings.ts';
 
@@ -33,3 +34,6 @@ export function withEnding(item: FinishItem): FinishItem {
   const [remark] = /^shell: Job .* exceeding defined .*$/m.exec(new TextDecoder().decode(written)) ?? [];
   return { ...item, ending: explainEnding(wayOf(error, remark), { job, error, output: written, remark }) };
 }
+
+export const withEndings = (command: Command): Command =>
+  command.type === 'finish' ? { ...command, items: command.items.map(withEnding) } : command;

@@ -32,7 +32,7 @@ import type { Measurements } from '../../../src/state/runs/execution-result.ts';
 import { upcomingPlans } from '../../../src/state/runs/planned-runs.ts';
 import type { ExecutionRecord, RunInput, RunSeries } from '../../../src/state/runs/records.ts';
 import { MemoryStore } from '../fakes/memory-store.ts';
-import { withEnding } from './endings.ts';
+import { withEndings } from './endings.ts';
 
 export const NODE = nodeName('n0');
 export const T0 = wallMs(1_705_314_030_000);
@@ -101,8 +101,7 @@ export class StateHarness {
 
   apply(command: Command, origin?: Origin): CommandResult {
     this.#sequence += 1;
-    const complete = command.type === 'finish' ? { ...command, items: command.items.map(withEnding) } : command;
-    const sent = encodeEntry(origin ?? { node: NODE, actor: 'api', epoch: 1, sequence: this.#sequence }, complete);
+    const sent = encodeEntry(origin ?? { node: NODE, actor: 'api', epoch: 1, sequence: this.#sequence }, withEndings(command));
     const entry = decodeEntry(sent);
     this.#index += 1;
     const index = logIndex(this.#index);

@@ -12,6 +12,7 @@ import { StateReader } from '../../../../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
 import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
 import { MemoryStore } from '../../../../support/fakes/memory-store.ts';
+import { withEndings } from '../../../../support/state/endings.ts';
 import { NODE, StateHarness } from '../../../../support/state/state-harness.ts';
 import { readTimeline, runLists } from '../../../../support/state/timeline.ts';
 
@@ -34,7 +35,7 @@ class World extends StateHarness {
   readonly commands: Command[] = [];
 
   override apply(command: Command): CommandResult {
-    this.commands.push(command);
+    this.commands.push(withEndings(command));
     return super.apply(command);
   }
 
