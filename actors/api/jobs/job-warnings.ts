@@ -3,8 +3,8 @@ import { listOf, objectOf, optional, text } from '../../../src/encoding/json-sch
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { clusterWarnings, type WarningContext } from '../../../src/state/jobs/definition/job-warnings.ts';
 import { liveTags } from '../../../src/state/nodes/live-tags.ts';
-import { isSigningKey } from '../secrets/signing-keys.ts';
 import { defaultRecipientsIn } from '../../../src/state/notifications/default-recipients.ts';
+import { isSigningKey } from '../secrets/signing-keys.ts';
 import { route } from '../server/route.ts';
 import { findJob, type Services, untaggedRule } from '../server/services.ts';
 

@@ -49,10 +49,7 @@ export function Definition({ job }: { readonly job: Job }) {
   const factOf = (field: Field): Fact => [field.label.replace(/, one per line$/, ''), wordsAt(field, draft)];
   const facts: readonly Fact[] = [
     ...main.map(factOf),
-    [
-      'Run on',
-      mayRun && (job.placement === 'parent' ? whereParentRan : <RunsOn key="nodes" tags={job.tags} />),
-    ],
+    ['Run on', mayRun && (job.placement === 'parent' ? whereParentRan : <RunsOn key="nodes" tags={job.tags} />)],
     ...fields.filter(({ path }) => !shownElsewhere.test(path)).map(factOf),
     ...useGeneralRecipients(job),
     ['Metadata', job.metadata && <Tags tags={job.metadata} />],
