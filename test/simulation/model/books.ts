@@ -151,7 +151,13 @@ export class Books {
       const rivals = this.started.filter((run) => run.untilMs > beforeMs && isRival(run, beforeMs));
       const delays = timeline.deeds(
         job,
-        origin === 'plan' ? ['delete'] : origin === 'manual' ? [] : origin === 'delivery' ? ['pause', 'disable'] : ['pause'],
+        origin === 'plan'
+          ? ['delete']
+          : origin === 'manual'
+            ? []
+            : origin === 'delivery'
+              ? ['pause', 'disable']
+              : ['pause'],
         fromMs,
         lastMs,
       );
@@ -205,9 +211,9 @@ export class Books {
       note.toMs > this.history.endMs - 1_000
     )
       return;
-    const reason = reasons.find(({ text }) => text?.test(note.reason));
+    const meant = reasons.filter(({ text }) => text?.test(note.reason));
     const details = `${job.name} at ${note.fromMs}: ${note.reason}`;
-    if (reason === undefined) {
+    if (meant.length === 0) {
       this.#contradict('a note has a reason that the model does not know', details);
       return;
     }
@@ -216,13 +222,13 @@ export class Books {
       // After a pause, a run is made up for. During a fault, a note may be about one of its nodes or attempts.
       const mayAlsoRun =
         run === undefined ||
-        /^paused/.test(reason.name) ||
+        note.reason.includes('paused') ||
         given.request.origin === 'delivery' ||
         run.mayBeLate ||
         job.heartbeat !== undefined ||
         isOnAllNodes(job) ||
         (job.retries ?? 0) > 0;
-      return mayAlsoRun && isAbout(note, given) && reason.wasTrue(given);
+      return mayAlsoRun && isAbout(note, given) && meant.some((reason) => reason.wasTrue(given));
     };
     const hasUnknownCycles = this.timeline
       .lineOf(job)

@@ -49,7 +49,13 @@ class Chooser {
   }
 
   pause(job: string): Action {
-    return { atS: this.atS, type: 'pause', job, forS: this.forS, onResume: this.dice.pick('skip', 'run-once', 'run-once') };
+    return {
+      atS: this.atS,
+      type: 'pause',
+      job,
+      forS: this.forS,
+      onResume: this.dice.pick('skip', 'run-once', 'run-once'),
+    };
   }
 
   /** Returns deliveries that arrive almost at once, or a second apart. */
@@ -160,11 +166,7 @@ export const choices: Readonly<Record<UserAction['type'], Choice>> = {
         () => ({ atS, type: 'acknowledge' }),
       ),
   ],
-  pause: [
-    4,
-    (chooser, atS) =>
-      chooser.forJob(anyJob, (job) => chooser.pause(job)),
-  ],
+  pause: [4, (chooser, atS) => chooser.forJob(anyJob, (job) => chooser.pause(job))],
   disable: [2, (chooser, atS) => chooser.forJob(anyJob, (job) => ({ atS, type: 'disable', job, forS: chooser.forS }))],
   rename: [1, (chooser, atS) => chooser.forJob(anyJob, (job) => ({ atS, type: 'rename', job }))],
   edit: [
@@ -191,7 +193,16 @@ export const choices: Readonly<Record<UserAction['type'], Choice>> = {
       // A restore would bring back an ephemeral job that has been deleted since the backup.
       situation.jobs.some(({ ephemeral }) => ephemeral) ? [] : [{ atS, type: 'restore', forS: dice.pick(1, 6, 15) }],
   ],
-  deliver: [20, (chooser, atS) => chooser.forJob(hasWebhook, (job) => chooser.dice.oneIn(3, [chooser.pause(job), ...chooser.deliveries(job, atS + 1)]) ?? chooser.deliveries(job, atS))],
+  deliver: [
+    20,
+    (chooser, atS) =>
+      chooser.forJob(
+        hasWebhook,
+        (job) =>
+          chooser.dice.oneIn(3, [chooser.pause(job), ...chooser.deliveries(job, atS + 1)]) ??
+          chooser.deliveries(job, atS),
+      ),
+  ],
   deliverAgain: [
     20,
     ({ situation, dice }, atS) => {

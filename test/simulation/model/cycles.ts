@@ -31,9 +31,12 @@ function cycleOf(books: Books, job: Job, inputs: readonly Run[], isCertain: bool
   const untilMs = Math.max(...inputs.map((one) => one.untilMs));
   // If a parent is repeated while the job waits for the other one, either result may count.
   const isInput = (run: Run): boolean =>
-    inputs.some((input) => input === run || (isCertain && awaitsAll(job) && input.job === run.job && input.work === run.work));
+    inputs.some(
+      (input) => input === run || (isCertain && awaitsAll(job) && input.job === run.job && input.work === run.work),
+    );
   const fits = (run: StartedRun): boolean =>
- run.inputs.length === inputs.length && run.inputs.every(isInput) &&
+    run.inputs.length === inputs.length &&
+    run.inputs.every(isInput) &&
     (run.first.cause === 'parent' || followsPause(books, run, fromMs));
   return { origin: 'cycle', purpose: purposeOfCycle(job, inputs), fromMs, untilMs, isCertain, fits };
 }
@@ -136,7 +139,25 @@ export function cycleFinderOf(books: Books, job: Job): CycleFinder | undefined {
   const beginsInOrder =
     first.length === 2 &&
     first.every((run) => must(run, 'success', 'failure') && second.every(({ fromMs }) => run.untilMs < fromMs));
-  return beginsInOrder ? (run) => numberOf(run)?.toString() : undefined;
+  if (beginsInOrder) return (run) => numberOf(run)?.toString();
+  // Otherwise, the first run of the job shows what Carillon has learned.
+  const shown = books.started
+    .filter(
+      (run) =>
+        run.job === job &&
+        run.inputs.length === 2 &&
+        !followsUser(run) &&
+        !run.inputs.some(({ mayBeLate }) => mayBeLate),
+    )
+    .map((run) => run.inputs.map(numberOf))
+    .find((numbers) => !numbers.includes(undefined));
+  if (shown === undefined) return undefined;
+  return (run) => {
+    const at = timeline.parentsOf(job).indexOf(run.job);
+    const number = (numberOf(run) ?? Number.NaN) - (shown[at] ?? 0);
+    if (Number.isNaN(number)) return undefined;
+    return number < 0 ? `${run.job.name} before the first cycle` : String(number);
+  };
 }
 
 /** For a child that waits for both parents. `entries`: the requests of each parent in one cycle. */
@@ -212,8 +233,7 @@ function cyclesOfRareParent(books: Books, job: Job): readonly Request[] {
     .flatMap((result) => {
       const near = books.of(frequent).filter(({ forMs }) => Math.abs(forMs - result.forMs) <= periodOf(frequent));
       const hasStrays = all.some(
-        (run) =>
-          followsUser(run) && run.fromMs < result.untilMs + 10_000 && run.untilMs > result.forMs - NEIGHBOURHOOD_MS,
+        (run) => followsUser(run) && mayInterfere(books, run, result.forMs, result.untilMs + 10_000),
       );
       if (near.length < 2 || !near.every(isPrompt) || hasStrays || job.after?.within === '9s') return [];
       const cycle = cycleOf(books, job, [result], true);
@@ -226,6 +246,14 @@ function cyclesOfRareParent(books: Books, job: Job): readonly Request[] {
 
 /** A result without a due time can take the place of another one that ends within this time. */
 const NEIGHBOURHOOD_MS = 50_000;
+
+/** Whether such a result may be used in this period. It waits for the other parent until its own job has another one. */
+function mayInterfere(books: Books, stray: Run, fromMs: number, untilMs: number): boolean {
+  const isOutdated = books
+    .of(stray.job)
+    .some((run) => must(run, 'success') && run.fromMs > stray.untilMs && run.untilMs < fromMs);
+  return stray.fromMs < untilMs && (stray.untilMs > fromMs - NEIGHBOURHOOD_MS || !isOutdated);
+}
 
 function cyclesOfJoin(books: Books, job: Job): readonly Request[] {
   const { timeline } = books;
@@ -242,7 +270,7 @@ function cyclesOfJoin(books: Books, job: Job): readonly Request[] {
     const runs = entries.flat().map(({ run }) => run);
     const [fromMs, untilMs] = [Math.min(...runs.map((run) => run.fromMs)), Math.max(...runs.map((run) => run.untilMs))];
     const isClear =
-      !strays.some((run) => run.fromMs < untilMs && run.untilMs > fromMs - NEIGHBOURHOOD_MS) &&
+      !strays.some((run) => mayInterfere(books, run, fromMs, untilMs)) &&
       !timeline.has(job, ['delete'], fromMs, untilMs) &&
       !(hasPoll && !runs.every((run) => must(run, 'success')));
     return joinedCycles(books, job, entries, isClear);

@@ -146,10 +146,10 @@ export function* checkDeadline(reader: Reader): Generator<Finding> {
 
   const firstMs = !needsLastCycle ? 0 : Math.min(...lastDue.map(({ request }) => request.fromMs));
   const dueMs = reader.dueMs(deadlineMs + SLACK_MS);
+  // A success just after the deadline prevents the alarm, unless the leader has already noticed it.
+  const noticedMs = reader.isUndisturbed(0, deadlineMs) ? deadlineMs + 200 : reader.afterFaults(deadlineMs);
   const mayBeDone = (run: Run): boolean =>
-    may(run, 'success', 'idle') &&
-    run.fromMs < reader.afterFaults(deadlineMs) &&
-    originsOf(run).some(({ forMs }) => forMs >= firstMs);
+    may(run, 'success', 'idle') && run.fromMs < noticedMs && originsOf(run).some(({ forMs }) => forMs >= firstMs);
   if (runs.some(mayBeDone) || mayBeExcused(books, job, firstMs, deadlineMs) || reader.isSilenced(dueMs)) return;
   const news = reader.isPerson ? reader.messages.filter(({ atMs }) => atMs > deadlineMs) : [];
   if (reader.about('deadline', 0, dueMs).length + news.length === 0) yield ['a missed deadline is not reported', dueMs];

@@ -170,8 +170,8 @@ function withLateResults(dice: Dice, scenario: Scenario): Scenario {
   const job = tidy({
     ...chosen,
     run_timeout: undefined,
- on_lost: undefined,
- placement: undefined,
+    on_lost: undefined,
+    placement: undefined,
     tags: { kind: 'agent:1' },
     concurrency: concurrency === 'replace' ? undefined : concurrency,
     executor_config: { result_within: '40s' },

@@ -43,8 +43,15 @@ function mayBeClosed(books: Books, run: Run, atMs: number): boolean {
     maySettle(success, run);
   if (books.of(job).some(isDone)) return true;
   // A manual run of one parent can complete a cycle.
-  const sharesInput = (other: Run): boolean => other !== run && other.inputs.some((input) => run.inputs.includes(input));
-  if (run.processes.length === 0 && books.started.some((one) => one.job === job && one.first.startMs <= atMs && one.work !== run.work && sharesInput(one))) return true;
+  const sharesInput = (other: Run): boolean =>
+    other !== run && other.inputs.some((input) => run.inputs.includes(input));
+  if (
+    run.processes.length === 0 &&
+    books.started.some(
+      (one) => one.job === job && one.first.startMs <= atMs && one.work !== run.work && sharesInput(one),
+    )
+  )
+    return true;
   // A cycle is no longer blocked if the parent's work is settled, or is being repeated.
   const isBlocked = run.processes.length === 0 && run.inputs.some((input) => !must(input, 'success'));
   return isBlocked && run.inputs.some((input) => !must(input, 'success') && mayBeClosed(books, input, atMs));
@@ -171,7 +178,12 @@ function* checkAbsentHosts(books: Books, job: Job): Generator<Contradiction> {
     const view = books.history.views.find(({ atMs }) => atMs > Math.max(run.untilMs, run.forMs + 65_000));
     const items = view?.jobs.get(job.name)?.notDone;
     if (request.origin !== 'due' || nodes.size !== 1 || view === undefined || items === undefined) continue;
-    const mayBeOver = timeline.has(job, ['rerun', 'backfill', 'runOn', 'runFailed', 'dismiss', 'delete', 'disable', 'pause', 'stop'], run.forMs, view.atMs);
+    const mayBeOver = timeline.has(
+      job,
+      ['rerun', 'backfill', 'runOn', 'runFailed', 'dismiss', 'delete', 'disable', 'pause', 'stop'],
+      run.forMs,
+      view.atMs,
+    );
     const isAway = timeline.covering(job, ['killAgent', 'cutAgent'], run.forMs).length > 0;
     const mayForget = timeline.isDisturbed(0, view.atMs, serverFaults);
     if (isAway && !mayBeOver && !mayForget && !items.some(({ scheduledMs }) => scheduledMs === run.forMs))
@@ -195,7 +207,13 @@ const isOvertaken = (books: Books, delivery: Run, atMs: number): boolean =>
 const mayBeOvertaken = (books: Books, delivery: Run, atMs: number): boolean =>
   books
     .of(delivery.job)
-    .some((run) => run.processes.length > 0 && run.forMs <= atMs && (run.untilMs > atMs || may(run, 'success', 'idle')) && run.untilMs >= delivery.forMs);
+    .some(
+      (run) =>
+        run.processes.length > 0 &&
+        run.forMs <= atMs &&
+        (run.untilMs > atMs || may(run, 'success', 'idle')) &&
+        run.untilMs >= delivery.forMs,
+    );
 
 /** The ID of a delivery follows its work, and an old delivery only runs after a newer one if the job asks for that. */
 function* checkDeliveries(books: Books, job: Job): Generator<Contradiction> {

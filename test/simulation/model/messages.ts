@@ -2,7 +2,8 @@ import type { Received } from '../support/receivers.ts';
 import type { Job } from './scenario.ts';
 
 export const channels = ['email', 'chat', 'webhook', 'ping'] as const;
-export type Channel = (typeof channels)[number];
+/** People are told of runs that don't start, even if the job doesn't ask for that. The webhook `observer` gets these events. */
+export type Channel = (typeof channels)[number] | 'observer';
 
 /** What emails and chat messages call each event. The first pattern that matches counts. */
 const words = {
@@ -42,6 +43,7 @@ export function recipientsOf(job: Job): readonly string[] {
     `mail:${addressOf(job, 'email')}`,
     `slack:${addressOf(job, 'chat')}`,
     `webhook:${addressOf(job, 'webhook')}`,
+    ...(on.includes('missed') || on.includes('not_run') ? [] : [`not_run:webhook:${addressOf(job, 'observer')}`]),
     ...[...on, 'slow', 'overdue', 'deadline'].map((event) => `${event}:ping:${addressOf(job, 'ping')}?${event}`),
   ];
 }
@@ -70,7 +72,7 @@ export function messagesOf(received: readonly Received[], job: Job, channel: Cha
     const [address, query = ''] = one.to.split('?');
     if (address !== addressOf(job, channel)) return [];
     if (channel === 'ping') return [{ atMs: one.atMs, event: eventOf(query), isOver: false, text: '' }];
-    if (channel !== 'webhook') return readForPeople(one, job);
+    if (channel === 'email' || channel === 'chat') return readForPeople(one, job);
     const { event, text, problem, execution, group } = JSON.parse(one.text);
     return [
       { atMs: one.atMs, event: eventOf(event), isOver: /succeeded since$/.test(text), text, problem, execution, group },

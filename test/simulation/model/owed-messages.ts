@@ -195,7 +195,7 @@ function news(reader: Reader): readonly Owed[] {
   const team = books.timeline.jobs.filter((one) => addressOf(one, channel) === addressOf(job, channel));
   const hooks = team.map((one) => new Reader(books, one, 'webhook'));
   const troubles = hooks.flatMap((hook) =>
-    hook.messages
+    [...hook.messages, ...messagesOf(books.history.received, hook.job, 'observer')]
       .filter(({ event }) => event !== 'recovery')
       .map(({ event, atMs, text, problem: given }) => {
         // The problem of a blocked job is that of its parent.
@@ -221,7 +221,9 @@ function news(reader: Reader): readonly Owed[] {
       }));
   });
   // One success can end several problems.
-  return all.filter((one, at) => !all.slice(0, at).some(({ event, fromMs }) => event === 'recovery' && fromMs === one.fromMs));
+  return all.filter(
+    (one, at) => !all.slice(0, at).some(({ event, fromMs }) => event === 'recovery' && fromMs === one.fromMs),
+  );
 }
 
 export function* checkOwedMessages(reader: Reader): Generator<Finding> {

@@ -42,7 +42,9 @@ export class Reader {
   wants(event: string): boolean {
     const { on = [] } = this.job.notify ?? {};
     // People who get failures are also told if the job doesn't run.
-    return on.includes(event) || (event === 'not_run' && this.isPerson && on.includes('failure') && !on.includes('missed'));
+    return (
+      on.includes(event) || (event === 'not_run' && this.isPerson && on.includes('failure') && !on.includes('missed'))
+    );
   }
 
   /** The model doesn't know the runs after the end of the scenario. */

@@ -189,6 +189,7 @@ export const reasons: readonly Reason[] = [
   },
   {
     name: 'a later delivery in the pause',
+    text: /later delivery took its place/,
     fates: { delivery: skippedOrNotDone },
     wasTrue: (given) =>
       given.job.latest_only === true &&

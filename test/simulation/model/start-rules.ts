@@ -224,10 +224,14 @@ function* checkInputs(books: Books, job: Job, { request, run }: Start): Generato
   if (run.inputs.some((input) => input.isPart && !completes(input))) yield 'a run on one node starts a child';
   const line = timeline.lineOf(job);
   if (!awaitsAll(job) || line.some(({ after }) => after?.on !== undefined || after?.when === 'any')) return;
+  const apartMs = Math.max(...run.inputs.map((one) => one.fromMs)) - Math.min(...run.inputs.map((one) => one.untilMs));
+  const mayBeRepair = followsUser(run) || run.inputs.some(({ mayBeLate }) => mayBeLate);
+  if (apartMs > msOf(job.after?.within ?? '12h') && !mayBeRepair) yield 'a child uses a result that has expired';
   const findCycle = cycleFinderOf(books, job);
   const cycles = new Set(run.inputs.flatMap((input) => (input.isPart ? [] : (findCycle?.(input) ?? []))));
   if (
     cycles.size > 1 &&
+    ![...cycles].some((cycle) => cycle.includes('before')) &&
     !line
       .slice(1)
       .some((one) => isPoll(one) || (timeline.has(one, ['run', 'runOn', 'plan']) && one.schedule === undefined))

@@ -101,7 +101,10 @@ export class StateHarness {
 
   apply(command: Command, origin?: Origin): CommandResult {
     this.#sequence += 1;
-    const sent = encodeEntry(origin ?? { node: NODE, actor: 'api', epoch: 1, sequence: this.#sequence }, withEndings(command));
+    const sent = encodeEntry(
+      origin ?? { node: NODE, actor: 'api', epoch: 1, sequence: this.#sequence },
+      withEndings(command),
+    );
     const entry = decodeEntry(sent);
     this.#index += 1;
     const index = logIndex(this.#index);
