@@ -166,7 +166,7 @@ export const choices: Readonly<Record<UserAction['type'], Choice>> = {
         () => ({ atS, type: 'acknowledge' }),
       ),
   ],
-  pause: [4, (chooser, atS) => chooser.forJob(anyJob, (job) => chooser.pause(job))],
+  pause: [4, (chooser) => chooser.forJob(anyJob, (job) => chooser.pause(job))],
   disable: [2, (chooser, atS) => chooser.forJob(anyJob, (job) => ({ atS, type: 'disable', job, forS: chooser.forS }))],
   rename: [1, (chooser, atS) => chooser.forJob(anyJob, (job) => ({ atS, type: 'rename', job }))],
   edit: [
