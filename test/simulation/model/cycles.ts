@@ -12,7 +12,7 @@ import {
   type Run,
   type StartedRun,
 } from './runs.ts';
-import { isPoll, type Job, msOf, parentsOf } from './scenario.ts';
+import { isOnAllNodes, isPoll, type Job, msOf, parentsOf } from './scenario.ts';
 
 /* Derives from the fates of its parents' requests in which cycles a child has to run, and in which it is blocked. */
 
@@ -86,7 +86,9 @@ function cyclesAfterEachRun(books: Books, job: Job, parent: Job): readonly Reque
       : required.includes('failure') && may(run, 'failure');
     if (mayEnd) {
       const isCertain = must(run, ...required) && isWhole && (hasRun || (must(run, 'failure') && request.isCertain));
-      cycles.push(cycleOf(books, job, [run], isCertain && !(run.mayBeLate && !followsSuccess(job))));
+      // A rerun only repeats the parts that have failed, and another failure of these isn't passed on.
+      const mayBeUntold = run.mayBeLate || (isOnAllNodes(parent) && others.some((one) => one.fromMs < run.fromMs));
+      cycles.push(cycleOf(books, job, [run], isCertain && (followsSuccess(job) || !mayBeUntold)));
     }
     const mayBlock = followsSuccess(job) ? may(run, 'failure', 'absent') || run.mayBeLate : may(run, 'absent');
     if (mayBlock && parentsOf(job).length === 1 && job.after?.on !== 'failure') {

@@ -2,7 +2,7 @@ import type { Books, Entry } from './books.ts';
 import { type Finding, GATHER_MS, type Reader } from './reader.ts';
 import { isEphemeral } from './reasons.ts';
 import { followsUser, isUnidentified, may, must, originsOf, type Run } from './runs.ts';
-import { CREATED_S, isPoll, type Job, msOf, msOfTime } from './scenario.ts';
+import { CREATED_S, deadlineOf, isPoll, type Job, msOf, msOfTime } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
 /** Whether a person's choice may excuse the due times in a period from a deadline at its end. Overlaps and edits don't. */
@@ -107,7 +107,7 @@ export function* checkOverdue(reader: Reader): Generator<Finding> {
 export function* checkDeadline(reader: Reader): Generator<Finding> {
   const { books, job, runs } = reader;
   const { timeline } = books;
-  const deadlineMs = Number(job.notify?.done_by?.slice(3) ?? 60) * 60_000;
+  const deadlineMs = deadlineOf(job);
   const messages = reader.about('deadline');
   if (messages.some(({ atMs }) => atMs < deadlineMs)) yield ['a deadline is reported too early', deadlineMs];
   if (messages.length > 1 + reader.doubles('deadline') && [0, Number.POSITIVE_INFINITY].includes(reader.repeatMs))

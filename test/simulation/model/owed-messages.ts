@@ -147,6 +147,8 @@ function* newsOfProblem(
       if (!troubled.delete(job) || troubled.size > 0) continue;
       // After a relapse, the next end has to wait for five minutes.
       if (isRelapse || !hasEnd || (sentMs[0] ?? 0) > atMs) return;
+      // News about another job may take the place of the end.
+      if (sentMs.some((ms) => ms > atMs) && events.some((other) => other.job !== job && other.atMs < atMs && other.event !== 'success')) return;
       if (job.notify?.on?.includes('recovery') || told.has(job)) yield [one, atMs];
       else if (sentMs.some((ms) => ms > atMs)) return;
       [isRelapse, sentMs] = [true, []];

@@ -1,8 +1,8 @@
 import type { Books } from './books.ts';
 import { isFailing, mayHaveFailed } from './health-rules.ts';
 import { addressOf, type Channel, type Event, type Message, messagesOf } from './messages.ts';
-import { followsUser, isUnidentified, may, must, type Run } from './runs.ts';
-import { type Job, msOf, serverFaults } from './scenario.ts';
+import { followsUser, isUnidentified, may, must, originsOf, type Run } from './runs.ts';
+import { deadlineOf, type Job, msOf, serverFaults } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
 /** A message that nothing delays arrives within this time. */
@@ -106,9 +106,19 @@ export class Reader {
       must(run, 'success', 'idle') &&
       !run.isPart &&
       !isUnidentified(run) &&
+ !this.#isBeforeLastCycle(run) &&
       this.runs.every((other) => other.forMs <= run.forMs || other.fromMs > run.untilMs) &&
       isFailing(this.books, this.job, run.untilMs) === false
     );
+  }
+
+  /** Whether a run ends after the job's deadline, and is for an earlier time than the one that the deadline is about. */
+  #isBeforeLastCycle(run: Run): boolean {
+    const { timeline } = this.books;
+    const deadlineMs = deadlineOf(this.job);
+    const isNewer = (root: Job): boolean =>
+      timeline.dueTimes(root).some((dueMs) => dueMs < deadlineMs && originsOf(run).every((one) => one.job !== root || one.forMs < dueMs));
+    return run.untilMs > deadlineMs && timeline.rootsOf(this.job).some(isNewer);
   }
 
   get possibleFailures(): readonly Run[] {

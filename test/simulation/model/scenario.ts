@@ -113,6 +113,9 @@ export const isPoll = (job: Job): boolean => job.executor_config?.nothing_to_do_
 /** Whether the job's work is done by a host or an application that Carillon can't stop. */
 export const runsElsewhere = (job: Job): boolean => (job.heartbeat ?? job.executor_config?.result_within) !== undefined;
 
+/** Returns the time of `done_by`, which is in the first hour. */
+export const deadlineOf = ({ notify }: Job): number => Number(notify?.done_by?.slice(3) ?? 60) * 60_000;
+
 /** Returns the time and the parameter of the run that an action plans. */
 export const planOf = ({ atS, forS }: { readonly atS: number; readonly forS: number }) => ({
   forMs: (Math.ceil(atS) + forS) * 1_000,
