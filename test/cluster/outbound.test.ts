@@ -76,7 +76,7 @@ describe('a server with an outbound agent behind a proxy', { timeout: 180_000 },
     agent = await kept(NodeProcess.start({ name: 'web1', isAgent: true, flags }));
     await untilStatus(server, 'web1', 'alive');
     expect((await carillon('members')).out).toMatch(
-      /^web1 +\S+ +alive +outbound +kind=web max_executions=2 region=global$/m,
+      /^web1 +\S+ +alive +outbound +\d\S+ +\d{4}-\S+ +kind=web max_executions=2 region=global$/m,
     );
     expect(agent.log).toContain('ignoring the configured tags');
     expect(statSync(path.join(agent.dataDir, 'data/registration.json')).mode & 0o777).toBe(0o600);

@@ -332,7 +332,7 @@ describe('a copy of the data directory', () => {
     simulation.runUntil(() => !agent.node.running);
 
     const clone = cluster.clone({ ...copied, serial: 1_000 });
-    simulation.runUntil(() => linesOf(clone, "can't connect") > 0);
+    simulation.runUntil(() => clone.node.exitCode === exitCodes.agentRefused);
     agent.node.start();
     simulation.runFor(10_000);
     cluster.begin('one', 10);

@@ -91,7 +91,7 @@ describe('jobs that run elsewhere, or that webhooks start', needsBrowser, () => 
     await visit('/ui/new', async (page) => {
       await commandIn(page).fill('printenv PARAM_COMMIT');
       await select(page, 'By a webhook');
-      await page.getByLabel('Only if').fill('ref=main');
+      await page.getByLabel('Only if').fill('ref=["main", "v*"]');
       await page.getByLabel('Parameters from the delivery').fill('commit=after');
       await takePicture(page, 'webhook-form');
       await save(page, 'deploy');
@@ -100,11 +100,26 @@ describe('jobs that run elsewhere, or that webhooks start', needsBrowser, () => 
       for (const ref of ['dev', 'main'])
         await fetch(url, { method: 'POST', headers, body: JSON.stringify({ ref, after: 'a1b2' }) });
       const deliveries = page.getByRole('list', { name: 'Latest deliveries' });
-      await deliveries.getByText('ref is "dev", but the job requires "main"').waitFor();
+      await deliveries.getByText('ref is "dev", but the job requires "main" or "v*"').waitFor();
       await deliveries.getByRole('link', { name: 'Show run' }).waitFor();
       await page.locator('.log-frame').getByText('a1b2').waitFor();
       await takePicture(page, 'webhook');
       expect(await barriersOf(page, 'webhook')).toEqual([]);
+    });
+  });
+
+  it('a wrong signature is a problem with a page, and can be acknowledged', async () => {
+    await ask('PUT', '/v1/secrets/hook', { value: 'the right secret' });
+    const work = { executor: 'shell', executor_config: { command: 'true' } };
+    await ask('POST', '/v1/jobs', { name: 'site', trigger: { from: 'github', secret: 'hook' }, ...work });
+    await fetch((await ask('POST', '/v1/jobs/site/url')).url, { method: 'POST' });
+    await visit('/ui/problems', async (page) => {
+      await page.getByRole('heading', { name: 'Refused webhooks' }).waitFor();
+      await takePicture(page, 'refused-webhooks');
+      await page.getByRole('link', { name: /A webhook for site could not be verified/ }).click();
+      await page.getByRole('button', { name: /^Acknowledge/ }).waitFor();
+      await page.getByRole('link', { name: 'View job' }).click();
+      await page.getByRole('list', { name: 'Latest deliveries' }).getByText('X-Hub-Signature-256 is missing').waitFor();
     });
   });
 

@@ -109,6 +109,11 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
                 View node
               </Link>
             )}
+            {problem.kind === 'delivery' && problem.job !== undefined && (
+              <Link className="button low" href={jobPath(problem.job)}>
+                View job
+              </Link>
+            )}
           </div>
         </div>
       </section>
@@ -297,6 +302,7 @@ function effectOf({
     return resolvedAt === null
       ? 'Repair the channel, and send a test. It then gets the messages about problems that it has missed.'
       : 'The channel works again, or is no longer used.';
+  if (kind === 'delivery') return 'Refused webhooks start no run, and most senders do not repeat them.';
   if (count === 0) return resolvedAt === null ? 'No job is affected.' : 'No job was affected.';
   const open = cause?.job_count ?? 0;
   const sentences = [

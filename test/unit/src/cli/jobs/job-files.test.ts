@@ -238,6 +238,18 @@ describe('with a server', () => {
   };
   const manual = 'schedule: "@manually", command: date';
 
+  it('warns if the secret for Standard Webhooks is not a key', async () => {
+    const applyWith = (value: string) => {
+      api.harness.send('PUT', '/v1/secrets/hook', { body: JSON.stringify({ value }) });
+      return apply('{name: a, command: date, trigger: {from: standard, secret: hook, when: {type: [paid, FALSE]}}}');
+    };
+    expect(await applyWith('a long password')).toMatchObject({
+      exitCode: 1,
+      error: expect.stringContaining('must be whsec_'),
+    });
+    expect(await applyWith(`whsec_${Buffer.alloc(24).toString('base64')}`)).toMatchObject({ exitCode: 0 });
+  });
+
   it('shows the difference if a file now means something else than its stored job', async () => {
     api.create({ name: 'a', executor_config: { command: 'rm *.tmp' } });
     expect((await apply('{name: a, schedule: "@manually", command: rm *.tmp}')).out).toContain(
