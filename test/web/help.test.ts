@@ -29,7 +29,7 @@ describe('the documentation in the web interface', needsBrowser, () => {
     await visit('/ui/jobs', async (page) => {
       await page.getByRole('heading', { level: 1 }).waitFor();
       await page.keyboard.press('Control+k');
-      await page.getByRole('combobox', { name: 'Job, page or action' }).fill('nginx');
+      await page.getByRole('combobox', { name: 'Job, page or action' }).fill('load balancer');
       await page.getByRole('option', { name: /^Reverse proxy(?!:)/ }).click();
       await page.getByRole('heading', { level: 1, name: 'Reverse proxy' }).waitFor();
     });

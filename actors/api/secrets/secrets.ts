@@ -106,7 +106,6 @@ const listSecrets = route('GET /v1/secrets', {
   access: 'viewer of their jobs',
   query: { check: { ...flag, description: 'Add `is_signing_key`.' } },
   answers: { 200: ['The secrets, by name.', listOf(secretSchema)] },
-  errors: ['query_invalid'],
   handle: ({ caller, query }, services: Reads & Pick<Services, 'secretKeys'>) =>
     services.state
       .list('secrets')

@@ -488,7 +488,6 @@ const nodeCases: Case[] = [
   { ask: 'GET /v1/jobs/none/executions/1-n0/stored-output', code: 'job_not_found' },
   { ask: 'GET /v1/jobs/ended/executions/1-n0/stored-output', code: 'stored_output_not_found' },
   { ask: 'GET /v1/secrets?check=true', given: withSecret },
-  { ask: 'GET /v1/secrets?check=maybe', code: 'query_invalid' },
   { ask: 'PUT /v1/secrets/prod-db', body: '{"value":"hunter22"}' },
   { ask: 'PUT /v1/secrets/prod-db', body: '{"value":"abc"}', code: 'secret_invalid' },
   {
