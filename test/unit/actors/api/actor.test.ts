@@ -269,7 +269,8 @@ class Api {
 
   /** The latest request to another actor. */
   ask(): MadeAsk {
-    const ask = this.actor.asks.at(-1);
+    // The leader sends this one by itself, when it looks for problems.
+    const ask = this.actor.asks.findLast(({ message }) => (message as { type: string }).type !== 'listRefusing');
     if (ask === undefined) throw new Error('no request was sent');
     return ask;
   }

@@ -244,7 +244,7 @@ describe('with a server', () => {
       return apply('{name: a, command: date, trigger: {from: standard, secret: hook, when: {type: [paid, FALSE]}}}');
     };
     expect(await applyWith('a long password')).toMatchObject({
-      exitCode: 1,
+      exitCode: 3,
       error: expect.stringContaining('must be whsec_'),
     });
     expect(await applyWith(`whsec_${Buffer.alloc(24).toString('base64')}`)).toMatchObject({ exitCode: 0 });
