@@ -369,7 +369,8 @@ describe('carillon executions', () => {
     api.create({ name: 'a', executor_config: { command: 'echo \x1b[2Jone' } });
     await api.cli(['jobs', 'run', 'a']);
     api.harness.runToEnd();
-    expect((await api.cli(['logs', 'a', ...options], { ...noTerminal, isOutputTty: true })).out).toBe('one\n');
+    const [{ id }] = JSON.parse((await api.cli(['executions', 'list', 'a', '--json'])).out);
+    expect((await api.cli(['logs', 'a', id, ...options], { ...noTerminal, isOutputTty: true })).out).toBe('one\n');
   });
 
   it('executions logs prints the output of the latest execution, or of the given one', async () => {
