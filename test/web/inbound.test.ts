@@ -39,7 +39,8 @@ describe('jobs that run elsewhere, or that webhooks start', needsBrowser, () => 
         await page.getByLabel('Grace time').fill('5 min');
         await page.getByLabel('Only accept POST').check();
         await page.getByLabel('Name', { exact: true }).fill('nas');
-        await page.getByText('Valid', { exact: true }).waitFor();
+        // Nobody would be notified of a missing ping.
+        await page.getByRole('button', { name: '1 warning' }).waitFor();
         await takePicture(page, 'heartbeat-form');
         await save(page, 'nas');
         expect(await ask('GET', '/v1/jobs/nas')).toMatchObject({

@@ -288,7 +288,7 @@ describe('a heartbeat', () => {
 
   it('gets no warning that it has no executor', () => {
     const body = '{"name":"b","schedule":"@daily","heartbeat":{}}';
-    expect(header(heartbeat().send('POST', '/v1/jobs', { body }), 'Carillon-Warning')).toBeNull();
+    expect(header(heartbeat().send('POST', '/v1/jobs', { body }), 'Carillon-Warning')).not.toContain('executor');
   });
 
   it('records a ping during a pause, which stays', () => {
