@@ -1,6 +1,5 @@
 import { Pool } from 'undici';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { createJobs } from '../../bench/support/jobs.ts';
 import { NodeProcess } from '../support/processes/node-process.ts';
 import { MessageReceivers } from '../support/services/message-receivers.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -56,10 +55,16 @@ async function delaysSince(sinceMs: number): Promise<readonly number[]> {
 
 it('new default recipients of many jobs get one message about those that fail', { timeout: 4 * PHASE_MS }, async () => {
   const jobs = Array.from({ length: JOBS }, (_, at) => calling(`job-${at}`, at < FAILING ? '/status/500' : '/'));
+  const form = new FormData();
+  form.set('file', new Blob([JSON.stringify(jobs)]));
+  expect(await (await fetch(`${node.url}/v1/restore`, { method: 'POST', body: form })).text()).not.toContain('error');
   const pool = new Pool(node.url, { connections: 16 });
-  await createJobs(pool, jobs);
+  const start = async ({ name }: { readonly name: string }): Promise<void> => {
+    const { body } = await pool.request({ method: 'POST', path: `/v1/jobs/${name}/runs?wait=0` });
+    await body.dump();
+  };
+  await Promise.all(jobs.slice(0, FAILING).map(start));
   await pool.close();
-  for (const { name } of jobs.slice(0, FAILING)) await ask('POST', `/v1/jobs/${name}/runs?wait=0`);
   await until('the jobs are failing', async () => (await ask('GET', '/v1/problems?_end=0')).counts.failed === FAILING);
   expect(await ask('GET', '/v1/unheard-jobs')).toMatchObject({ count: JOBS });
   await ask('POST', '/v1/jobs', calling('tick', '/tick', '* * * * * *'));
