@@ -1,3 +1,4 @@
+import { release09Level } from '../machine/command-levels.ts';
 import { executionId, type JobName, nodeOf, type Stamp, stampOf, type WallNs } from '../../common/units.ts';
 import { stopRequester } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
@@ -31,7 +32,8 @@ export function dropWork(
   }
   const outcome = work.reason === 'rerun' ? 'lost' : 'failed';
   const last = repeatedBy(ledger, work) ?? { outcome, late: null, stop: null, attempt: 1 };
-  nodeEnded(ledger, run, last, out);
+  const reported = ledger.hasRules(release09Level) ? last.late : null;
+  nodeEnded(ledger, run, { ...last, outcome: reported ?? last.outcome }, out);
 }
 
 /** The attempt itself has failed without a stop. */

@@ -1,3 +1,5 @@
+import { isLost } from './run-model.ts';
+import { release09Level } from '../../../src/state/machine/command-levels.ts';
 import { expect } from 'vitest';
 import { localRules } from '../../../actors/local-rules.ts';
 import { executionId, type JobName, type Stamp, wallMs } from '../../../src/common/units.ts';
@@ -120,7 +122,8 @@ class RunJudge {
     this.#takeCommand(applied);
     for (const { runStamp, id, outcome } of late) {
       const attempt = this.#runs.get(runStamp)?.attempts.get(id);
-      if (attempt !== undefined) attempt.late = outcome;
+      const hasLastWord = (this.#reader.single('ruleLevel') ?? 0) >= release09Level;
+      if (attempt !== undefined) Object.assign(attempt, { late: outcome, hasLastWord });
     }
     for (const [at, change] of changes.entries()) {
       this.#takeChange(change);
@@ -241,7 +244,7 @@ class RunJudge {
     if (model.result == null || stored === undefined || model.hasLostJob) return;
     const result = this.#expectedResult(model, stored, model.result);
     this.#expect(stored.result, result, `the result of run ${runStamp} of ${model.job} after a late success`);
-    const lost = model.last.filter(({ outcome, late }) => outcome === 'lost' && late !== 'success');
+    const lost = model.last.filter(isLost);
     this.#expect(stored.lost, lost.length, `the number of lost nodes of run ${runStamp} after a late success`);
     this.#count('result corrected');
     model.result = result;

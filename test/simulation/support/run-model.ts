@@ -6,11 +6,16 @@ interface Attempt {
   outcome: 'running' | 'success' | 'failed' | 'lost';
   /** What its node has reported after it was recorded as lost. */
   late: 'success' | 'failed' | null;
+  /** Whether that report has the last word. In release 0.8, only the success of the last attempt counts. */
+  hasLastWord?: boolean;
   /** The stamp of the work that repeats it. Null if none was planned. */
   next: Stamp | null;
   /** Whether it was told to stop, and doesn't repeat a failed attempt. */
   isExcused: boolean;
 }
+
+export const isLost = ({ outcome, late, hasLastWord }: Attempt): boolean =>
+  outcome === 'lost' && (hasLastWord === true ? late === null : late !== 'success');
 
 /** What has happened in a run, as far as commands and changes show it. This doesn't use the records of the product. */
 export class RunModel {
@@ -65,7 +70,16 @@ export class RunModel {
 
   /** The attempts that no other one has repeated. */
   get last(): readonly Attempt[] {
-    return [...this.attempts.values()].filter(({ next }) => next === null || this.unstarted.has(next));
+    return [...this.attempts].flatMap(([id, attempt]) =>
+      attempt.next === null || this.unstarted.has(attempt.next) ? this.#counting(id, attempt) : [],
+    );
+  }
+
+  /** A success of any attempt settles its part of the run. */
+  #counting(id: string, last: Attempt): Attempt {
+    const before = [...this.attempts].find(([, { next }]) => next !== null && id.startsWith(`${next}-`));
+    const earlier = before && this.#counting(...before);
+    return earlier?.late === 'success' && earlier.hasLastWord === true && last.outcome !== 'running' ? earlier : last;
   }
 
   /** The result according to docs/reference/guarantees.md. `leavesOutNodes`: whether a rollout has ended early. */
@@ -77,6 +91,6 @@ export class RunModel {
       return this.stops.has('replaced') ? 'replaced' : 'stopped';
     if (bad.length === 0 && !leavesOutNodes) return 'succeeded';
     if (bad.length < last.length) return 'partially_failed';
-    return bad.every(({ outcome }) => outcome === 'lost') && !leavesOutNodes ? 'lost' : 'failed';
+    return bad.every(isLost) && !leavesOutNodes ? 'lost' : 'failed';
   }
 }
