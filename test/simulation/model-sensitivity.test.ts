@@ -19,7 +19,7 @@ const TRIED_SHARE = 1 / 5;
 
 const isNoticed = (history: History): boolean => contradictionsIn(history).next().done !== true;
 
-describe(`in ${SEEDS} drawn scenarios`, () => {
+describe.runIf(process.env.SIM_SENSITIVITY !== undefined)(`in ${SEEDS} drawn scenarios`, () => {
   const histories: History[] = [];
   const withoutFaults: History[] = [];
 

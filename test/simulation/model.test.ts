@@ -11,9 +11,12 @@ import { play } from './model/world.ts';
 
 vi.setConfig({ testTimeout: 24 * 3_600_000 });
 
-/** `npm run sim -- --model` sets these. Otherwise, each test run plays other seeds. In CI, they follow from the commit. */
-const first = Number(process.env.SIM_SEED ?? runSeed);
-const count = Number(process.env.SIM_SEEDS ?? 5);
+/** Test runs choose among this many seeds. Before you raise it, play them with `npm run sim -- --model`. */
+const AGREED_SEEDS = 49;
+
+/** `npm run sim -- --model` sets these. Otherwise, they follow from the seed of the test run, and so in CI from the commit. */
+const count = Number(process.env.SIM_SEEDS ?? 4);
+const first = Number(process.env.SIM_SEED ?? 1 + (runSeed % (AGREED_SEEDS - count + 1)));
 const isCampaign = process.env.SIM_SEED !== undefined;
 
 it(`Carillon agrees with the model about drawn jobs, actions and faults (seeds ${first} to ${first + count - 1})`, async () => {

@@ -3,7 +3,7 @@ import { awaitsAll } from './cycles.ts';
 import { checkDeadline, checkOverdue } from './deadline-rules.ts';
 import { isFailing, mayFailUnseen } from './health-rules.ts';
 import type { Contradiction } from './history.ts';
-import { addressOf, channels, type Message } from './messages.ts';
+import { addressOf, channels, hasObserver, type Message } from './messages.ts';
 import { checkOwedMessages } from './owed-messages.ts';
 import { FIRST_ALARM_MS, type Finding, GATHER_MS, Reader } from './reader.ts';
 import { hasLimit, may, must, type Run } from './runs.ts';
@@ -157,7 +157,7 @@ function* checkMisses(reader: Reader): Generator<Finding> {
     // A start ping may have been stored although the leader was killed before its answer. That run then fails.
     const mayHaveBegun =
       job.heartbeat !== undefined &&
-      books.timeline.deeds(job, serverFaults, forMs, forMs).some(({ atMs }) => atMs > forMs);
+      books.timeline.deeds(job, serverFaults, forMs, forMs + 1_000).some(({ atMs }) => atMs > forMs);
     const mayHaveFailed = mayHaveBegun || books.timeline.isDisturbed(forMs, untilMs, agentFaults);
     if (
       news.length === 0 &&
@@ -208,6 +208,9 @@ const checks = [
 
 export function* checkAlarms(books: Books): Generator<Contradiction> {
   for (const job of books.history.scenario.jobs) {
+    const observer = new Reader(books, job, 'observer');
+    for (const [rule, atMs] of hasObserver(job) ? checkOwedMessages(observer) : [])
+      yield { rule, details: `${job.name}, observer, at ${Math.round(atMs)}` };
     for (const channel of job.notify === undefined ? [] : channels) {
       const reader = new Reader(books, job, channel);
       for (const check of checks)

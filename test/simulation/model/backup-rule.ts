@@ -25,7 +25,7 @@ export function checkBackup(original: StateReader, atMs: number): readonly Contr
     const [before, after] = [original.executions(name), copy.reader.executions(name)];
     const [had, has] = [before.map(describe), after.map(describe)];
     const lists = `${had.join(', ')} became ${has.join(', ')}`;
-    const latestRun = before.at(-1)?.runStamp;
+    const latestRun = before.toSorted((a, b) => Number(a.runStamp - b.runStamp)).at(-1)?.runStamp;
     const ofLatestRun = before.filter(({ runStamp }) => runStamp === latestRun).map(describe);
     // A restore deletes the executions that the retention of the job doesn't keep.
     const kept = Math.min(had.length, retention?.count ?? runLimits.executionsPerJob);

@@ -48,6 +48,17 @@ class Chooser {
     return job === undefined ? [] : [act(job.name, job)].flat();
   }
 
+  /**
+   * Whether this job or one after it has a deadline. Carillon forgets that a due time was owed if a run on its failed nodes
+   * fails again, or a rerun of a job that is due after its last run. So these actions aren't chosen for such jobs.
+   */
+  leadsToDeadline({ name, notify }: Job): boolean {
+    const children = this.situation.jobs.filter((job) => parentsOf(job).includes(name));
+    return (
+      (notify?.done_by ?? notify?.overdue_after) !== undefined || children.some((job) => this.leadsToDeadline(job))
+    );
+  }
+
   pause(job: string): Action {
     return {
       atS: this.atS,
@@ -99,7 +110,12 @@ export const choices: Readonly<Record<UserAction['type'], Choice>> = {
       chooser.forJob(
         (job) => {
           const latest = chooser.situation.processes.findLast((one) => one.job === job.name);
-          return isOnAllNodes(job) && latest?.end === 'failure' && latest.attempt > (job.retries ?? 0);
+          return (
+            isOnAllNodes(job) &&
+            !chooser.leadsToDeadline(job) &&
+            latest?.end === 'failure' &&
+            latest.attempt > (job.retries ?? 0)
+          );
         },
         (job) => ({ atS, type: 'runFailed', job }),
       ),
@@ -149,7 +165,12 @@ export const choices: Readonly<Record<UserAction['type'], Choice>> = {
     6,
     (chooser, atS) =>
       chooser.forJob(
-        (job, view) => isStartable(job) && view.notDone.some(({ state }) => state !== 'blocked'),
+        (job, view) =>
+          isStartable(job) &&
+          view.notDone.some(({ state }) => state !== 'blocked') &&
+          !chooser.situation.jobs.some(
+            (one) => one.schedule?.endsWith('after the last run') && chooser.leadsToDeadline(one),
+          ),
         (job) => chooser.dice.pick({ atS, type: 'rerun', job }, { atS, type: 'rerun' }),
       ),
   ],

@@ -117,6 +117,20 @@ export function cycleFinderOf(books: Books, job: Job): CycleFinder | undefined {
       return works.size === 1 && !isUnidentified(run) ? [...works][0] : undefined;
     };
 
+  return findCycleByTime(books, job) ?? findCycleByParent(books, job);
+}
+
+/** If one parent runs after the other one, the cycle is the run of the earlier parent. */
+function findCycleByParent({ timeline }: Books, job: Job): CycleFinder | undefined {
+  const parents = timeline.parentsOf(job);
+  const earlier = parents.find((one) => parents.some((other) => timeline.parentsOf(other).includes(one)));
+  if (earlier === undefined) return undefined;
+  return (run) => (isUnidentified(run) ? undefined : [run, ...run.inputs].find((one) => one.job === earlier)?.work);
+}
+
+function findCycleByTime(books: Books, job: Job): CycleFinder | undefined {
+  const { timeline } = books;
+  const [line, roots] = [timeline.lineOf(job), timeline.rootsOf(job)];
   const dueTimes = roots.map((root) => timeline.dueTimes(root));
   const periods = new Set(dueTimes.map(([first = 0, second = 0]) => second - first));
   const [periodMs = 0] = periods;

@@ -259,7 +259,8 @@ function* checkRepair(books: Books): Generator<Contradiction> {
     [job.disabled, job.expires_at, job.ephemeral, job.concurrency, job.heartbeat, job.after?.within].every(
       (key) => key === undefined,
     ) &&
-    job.placement !== 'parent' && job.pause_after_failures === undefined &&
+    job.placement !== 'parent' &&
+    job.pause_after_failures === undefined &&
     !timeline.has(job, ['edit', 'delete']) &&
     // A rerun leaves out the deliveries from before a later success, unless the job needs each of them.
     (job.trigger === undefined || job.latest_only === false);

@@ -37,13 +37,16 @@ export function addressOf({ name }: Job, channel: Channel): string {
   return `http://${channel}.example/${name}`;
 }
 
+export const hasObserver = ({ notify }: Job): boolean =>
+  notify?.on?.every((event) => event !== 'missed' && event !== 'not_run') === true;
+
 export function recipientsOf(job: Job): readonly string[] {
   const { on = [] } = job.notify ?? {};
   return [
     `mail:${addressOf(job, 'email')}`,
     `slack:${addressOf(job, 'chat')}`,
     `webhook:${addressOf(job, 'webhook')}`,
-    ...(on.includes('missed') || on.includes('not_run') ? [] : [`not_run:webhook:${addressOf(job, 'observer')}`]),
+    ...(hasObserver(job) ? [`not_run:webhook:${addressOf(job, 'observer')}`] : []),
     ...[...on, 'slow', 'overdue', 'deadline'].map((event) => `${event}:ping:${addressOf(job, 'ping')}?${event}`),
   ];
 }

@@ -146,9 +146,18 @@ function* newsOfProblem(
     if (event === 'success') {
       if (!troubled.delete(job) || troubled.size > 0) continue;
       // After a relapse, the next end has to wait for five minutes.
-      if (isRelapse || !hasEnd || (sentMs[0] ?? 0) > atMs) return;
+      if (isRelapse || !hasEnd) return;
+      if ((sentMs[0] ?? 0) > atMs) {
+        // The first message already says that the job has succeeded since.
+        [isRelapse, sentMs] = [true, []];
+        continue;
+      }
       // News about another job may take the place of the end.
-      if (sentMs.some((ms) => ms > atMs) && events.some((other) => other.job !== job && other.atMs < atMs && other.event !== 'success')) return;
+      if (
+        sentMs.some((ms) => ms > atMs) &&
+        events.some((other) => other.job !== job && other.atMs < atMs && other.event !== 'success')
+      )
+        return;
       if (job.notify?.on?.includes('recovery') || told.has(job)) yield [one, atMs];
       else if (sentMs.some((ms) => ms > atMs)) return;
       [isRelapse, sentMs] = [true, []];
@@ -176,18 +185,18 @@ function* newsOfProblem(
 }
 
 /** Returns the events that end a job's part in a problem, or may do so. */
-function endsOfTrouble(hook: Reader, problem: string): readonly TeamEvent[] {
+function endsOfTrouble(hook: Reader, problem: string | undefined): readonly TeamEvent[] {
   const { books, job, runs } = hook;
-  const recoveries = hook.about('recovery').filter((message) => message.problem === problem);
+  const recoveries = hook.about('recovery').filter((message) => message.problem === (problem ?? message.problem));
   const endsProblem = (run: Run): boolean =>
-    hook.isCurrentSuccess(run) ||
+    (problem !== undefined && hook.isCurrentSuccess(run)) ||
     recoveries.some(({ atMs }) => !run.mayBeLate && atMs > run.fromMs && atMs < run.fromMs + 100);
   return [
     ...runs
       .filter((run) => may(run, 'success', 'idle'))
       .map((run): TeamEvent => ({ job, event: endsProblem(run) ? 'success' : 'unclear', atMs: run.fromMs })),
     ...books.timeline
-      .deeds(job, ['acknowledge', 'delete', 'disable', 'dismiss'])
+      .deeds(job, ['acknowledge', 'delete', 'disable'])
       .map(({ atMs }): TeamEvent => ({ job, event: 'unclear', atMs })),
   ];
 }
@@ -201,16 +210,24 @@ function news(reader: Reader): readonly Owed[] {
       .filter(({ event }) => event !== 'recovery')
       .map(({ event, atMs, text, problem: given }) => {
         // The problem of a blocked job is that of its parent.
-        const problem = /blocked by|ended more than/.test(text) ? undefined : given;
-        return { job: hook.job, event, atMs, problem, key: problem ?? `${hook.job.name} ${event}` };
+        const isBlocked = /blocked by|ended more than/.test(text);
+        const problem = isBlocked ? undefined : given;
+        return { job: hook.job, event, atMs, problem, isBlocked, key: problem ?? `${hook.job.name} ${event}` };
       }),
   );
   const all = [...new Set(troubles.map(({ key }) => key))].flatMap((key): readonly Owed[] => {
     const own = troubles.filter((one) => one.key === key);
     // A run that was skipped, or that took long, gets no recovery.
-    const hasEnd = own.every(({ problem, event }) => problem !== undefined && event !== 'slow');
-    const events = [...own, ...hooks.flatMap((hook) => endsOfTrouble(hook, key))].sort((a, b) => a.atMs - b.atMs);
-    const owed = [...newsOfProblem(events, hasEnd)].filter(([one]) => one.job === job);
+    const hasEnd = own.every(
+      ({ problem, isBlocked, event }) => (problem !== undefined || isBlocked) && event !== 'slow',
+    );
+    const events = [...own, ...hooks.flatMap((hook) => endsOfTrouble(hook, own[0]?.problem))].sort(
+      (a, b) => a.atMs - b.atMs,
+    );
+    // The alarm of a blocked job belongs to the problem of its parent, and waits with the news that it is blocked.
+    const waitsWithOtherNews = ({ event, atMs }: TeamEvent): boolean =>
+      (event === 'overdue' || event === 'deadline') && troubles.some((one) => one.isBlocked && one.atMs < atMs);
+    const owed = [...newsOfProblem(events, hasEnd)].filter(([one]) => one.job === job && !waitsWithOtherNews(one));
     // One message stands for all events that have waited for it, and for those that wait when the problem ends.
     const isCovered = ([one, beginMs]: (typeof owed)[number]): boolean =>
       owed.some(([other]) => other.atMs > one.atMs && other.atMs <= beginMs + FIRST_DELAY_MS);
@@ -244,7 +261,7 @@ export function* checkOwedMessages(reader: Reader): Generator<Finding> {
   const groups = isPerson
     ? [[news]]
     : [[failures, recoveries, misses, slowRuns, reminders], [notedMisses], [eventsOfOtherProgram]];
-  for (const group of groups) {
+  for (const group of reader.channel === 'observer' ? [[misses]] : groups) {
     const owed = group.flatMap((find) => find(reader)).filter(isCertain);
     for (const { event, fromMs } of unmet(owed, messages, reports))
       yield [`a message is missing (${event}${isPerson ? ', people' : ''})`, fromMs];

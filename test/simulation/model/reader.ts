@@ -43,7 +43,11 @@ export class Reader {
     const { on = [] } = this.job.notify ?? {};
     // People who get failures are also told if the job doesn't run.
     return (
-      on.includes(event) || (event === 'not_run' && this.isPerson && on.includes('failure') && !on.includes('missed'))
+      on.includes(event) ||
+      (event === 'not_run' &&
+        (this.isPerson || this.channel === 'observer') &&
+        on.includes('failure') &&
+        !on.includes('missed'))
     );
   }
 
@@ -106,7 +110,7 @@ export class Reader {
       must(run, 'success', 'idle') &&
       !run.isPart &&
       !isUnidentified(run) &&
- !this.#isBeforeLastCycle(run) &&
+      !this.#isBeforeLastCycle(run) &&
       this.runs.every((other) => other.forMs <= run.forMs || other.fromMs > run.untilMs) &&
       isFailing(this.books, this.job, run.untilMs) === false
     );
@@ -117,7 +121,9 @@ export class Reader {
     const { timeline } = this.books;
     const deadlineMs = deadlineOf(this.job);
     const isNewer = (root: Job): boolean =>
-      timeline.dueTimes(root).some((dueMs) => dueMs < deadlineMs && originsOf(run).every((one) => one.job !== root || one.forMs < dueMs));
+      timeline
+        .dueTimes(root)
+        .some((dueMs) => dueMs < deadlineMs && originsOf(run).every((one) => one.job !== root || one.forMs < dueMs));
     return run.untilMs > deadlineMs && timeline.rootsOf(this.job).some(isNewer);
   }
 

@@ -103,6 +103,17 @@ function isBeyondCatchUp({ job, timeline, fromMs, untilMs }: Case): boolean {
   return overMs > 0 && (policy === 'skip' || overMs - fromMs > msOf(window) || later >= (policy === 'once' ? 1 : cap));
 }
 
+/** Whether a cycle began when its parent's node came back with a late success, and all other nodes were there too. */
+function areCutsOver({ job, timeline, request, fromMs, untilMs }: Case): boolean {
+  const cuts = timeline.deeds(job, ['cutAgent'], fromMs, untilMs);
+  const processes = request.purpose.inputs.flatMap((input) => input.processes);
+  const holdsResult = (cut: (typeof cuts)[number]): boolean =>
+    processes.some(({ node, endMs }) => node === cut.node && cut.atMs < endMs && endMs < cut.untilMs);
+  const backMs = Math.max(...cuts.filter(holdsResult).map((cut) => cut.untilMs));
+  const hasOtherFault = timeline.isDisturbed(fromMs, untilMs, ['killAgent', 'killAgents', ...serverFaults]);
+  return cuts.length > 0 && !hasOtherFault && cuts.every((cut) => cut.untilMs < backMs + SLACK_MS);
+}
+
 /** Returns the pauses that may have held a delivery back. */
 const pausesOf = ({ timeline, job, fromMs, untilMs }: Case) => timeline.deeds(job, ['pause'], fromMs, untilMs);
 
@@ -230,7 +241,7 @@ export const reasons: readonly Reason[] = [
     name: 'no node',
     text: /no target nodes|on which its parent ran/,
     fates: ofObstacle,
-    wasTrue: ({ timeline, fromMs, untilMs }) => timeline.isDisturbed(fromMs, untilMs),
+    wasTrue: (given) => given.timeline.isDisturbed(given.fromMs, given.untilMs) && !areCutsOver(given),
   },
   {
     name: "the parent's node is unknown",
@@ -243,8 +254,10 @@ export const reasons: readonly Reason[] = [
     name: 'lost before its command started',
     needsNoNote: true,
     fates: Object.fromEntries(Object.keys(ofObstacle).map((origin) => [origin, ['failure', 'absent']])),
-    wasTrue: ({ job, timeline, fromMs, untilMs }) =>
-      job.heartbeat === undefined && timeline.isDisturbed(fromMs, untilMs, agentFaults),
+    wasTrue: (given) =>
+      given.job.heartbeat === undefined &&
+      given.timeline.isDisturbed(given.fromMs, given.untilMs, agentFaults) &&
+      !areCutsOver(given),
   },
   {
     name: 'no ping',
