@@ -1,7 +1,7 @@
-import { release09Level } from '../machine/command-levels.ts';
 import { executionId, type JobName, nodeOf, type Stamp, stampOf, type WallNs } from '../../common/units.ts';
 import { stopRequester } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
+import { release09Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { recordAbsence, recordDroppedWork, skippedAt } from './absences.ts';
 import { isFirstAttempt } from './launch-rules.ts';

@@ -1,12 +1,10 @@
-import { isLost } from './run-model.ts';
-import { release09Level } from '../../../src/state/machine/command-levels.ts';
 import { expect } from 'vitest';
 import { localRules } from '../../../actors/local-rules.ts';
 import { executionId, type JobName, type Stamp, wallMs } from '../../../src/common/units.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
-import { release08Level } from '../../../src/state/machine/command-levels.ts';
+import { release08Level, release09Level } from '../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { decodeEntry, splitEntry } from '../../../src/state/machine/log-entries.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
@@ -17,7 +15,7 @@ import { reportRuns } from '../../../src/state/runs/report/report.ts';
 import { isRepetition, isTrialRun } from '../../../src/state/runs/runs.ts';
 import { StoredCalendars } from '../../../src/state/schedules/schedule-sources.ts';
 import { type Applied, type Entries, Replica } from './replica.ts';
-import { RunModel } from './run-model.ts';
+import { isLost, RunModel } from './run-model.ts';
 import { checkTimeline } from './timeline-invariant.ts';
 
 /** What the judge counts, because a check that never had anything to check proves nothing. */
@@ -250,9 +248,18 @@ class RunJudge {
     model.result = result;
   }
 
-  #judgeAbsence({ job, reason, result }: RunNote): void {
-    // Somebody counts on a planned run, so it is missed if its job was disabled.
-    const wanted = reason.request === 'plan' && reason.code === 'disabled' ? 'missed' : absenceResults[reason.code];
+  #judgeAbsence({ job, reason, result, startedBy }: RunNote): void {
+    // Somebody counts on a planned run, so it is missed if its job was disabled. Nothing takes the place of a cycle either.
+    const isOverlap = ['overlap', 'queue_limit', 'replaced'].includes(reason.code);
+    const hasNewRules = (this.#reader.single('ruleLevel') ?? 0) >= release09Level;
+    const isOwed =
+      reason.request === 'plan'
+        ? reason.code === 'disabled' || (isOverlap && hasNewRules)
+        : isOverlap &&
+          hasNewRules &&
+          (startedBy?.how === 'parents' || reason.request !== undefined) &&
+          reason.isOwed === true;
+    const wanted = isOwed ? 'missed' : absenceResults[reason.code];
     this.#expect(result, wanted ?? result, `the result of a run of ${job} (${reason.code})`);
     this.#count(result);
   }

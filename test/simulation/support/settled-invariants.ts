@@ -104,6 +104,8 @@ export function checkRetried(reader: StateReader, nowMs: WallMs, tally: Tally): 
       if (Number(finishedAtNs / 1_000_000n) > nowMs - retriedWithinMs) continue;
       const hasNext = executions.some((one) => one.runStamp === runStamp && one.attempt === attempt + 1);
       if (withoutNode.some(({ fromMs, toMs }) => fromMs <= scheduledAtMs && scheduledAtMs <= toMs)) continue;
+      // A late success cancels the repetition, also that of a later attempt.
+      if (executions.some((one) => one.runStamp === runStamp && one.late === 'success')) continue;
       // The retry may be waiting for capacity.
       const waits = workOf(reader, name).some((work) => work.runStamp === runStamp && work.attempt === attempt + 1);
       expect(hasNext || waits, `P4: attempt ${attempt} of ${name}, ${outcome}, must be retried`).toBe(true);
