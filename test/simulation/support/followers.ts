@@ -206,13 +206,14 @@ function isSameCycle(reader: StateReader, { name }: JobRecord, parents: readonly
 }
 
 /**
- * Whether a parent has skipped or missed a due time between its latest run and that of another parent. Its result then
+ * Whether a parent has skipped or missed a due time that is closer to the latest run of another parent. Its result then
  * belongs to an earlier cycle.
  */
 function hasSkippedCycle(parents: readonly JobHistory[]): boolean {
   const latestMs = ({ executions }: JobHistory): number => executions.at(-1)?.scheduledAtMs ?? 0;
   const lastMs = Math.max(...parents.map(latestMs));
-  return parents.some((parent) => parent.notes.some(({ fromMs }) => fromMs > latestMs(parent) && fromMs <= lastMs));
+  const isCloser = (atMs: number, ownMs: number): boolean => atMs > ownMs && atMs - lastMs <= lastMs - ownMs;
+  return parents.some((parent) => parent.notes.some(({ fromMs }) => isCloser(fromMs, latestMs(parent))));
 }
 
 /** Returns the latest note about a skipped run with any reason or with one of these. */
