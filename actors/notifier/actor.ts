@@ -76,8 +76,8 @@ const SEND_MS = 4 * notificationLimits.sendMs;
  */
 const LAST_CHANGES_MS = 2 * runtimeLimits.sendSoonMs;
 
-/** Maximum number of delivered messages that one log entry records. */
-const TOLD_PER_ENTRY = 1_000;
+/** Maximum number of delivered messages that one log entry records. Launches have to wait while it is applied. */
+const TOLD_PER_ENTRY = 200;
 
 /** Maximum number of missed runs that wait until the clock can be trusted. They need about 15 MB. */
 const MAX_UNCONFIRMED = 65_536;
