@@ -60,7 +60,7 @@ describe('work that was not done', needsBrowser, () => {
       await page.getByRole('link', { name: 'report', exact: true }).click();
       await page.getByRole('heading', { level: 1, name: /Blocked by orders and prices/ }).waitFor();
       await page.getByRole('img', { name: 'Last runs: 4 blocked' }).waitFor();
-      await region(page, 'Not done').getByRole('button', { name: 'Rerun 4 runs' }).waitFor();
+      await region(page, 'Not done').getByRole('button', { name: 'Rerun…' }).waitFor();
       expect(await barriersOf(page, 'blocked job')).toEqual([]);
       await takePicture(page, 'unrepeated-job');
 
@@ -129,7 +129,8 @@ describe('work that was not done', needsBrowser, () => {
     const [broken, done] = [`${node().dataDir}/bank-is-down`, `${node().dataDir}/paid`];
     const command = `if [ -e ${broken} ]; then echo 'error: the bank is down'; exit 1; fi; echo $PARAM_ORDER >> ${done}`;
     const names = ['pay', 'refund'];
-    await create(...names.map((name) => ({ name, params: [{ name: 'order' }], executor_config: shell(command) })));
+    const payment = { params: [{ name: 'order' }], latest_only: false, executor_config: shell(command) };
+    await create(...names.map((name) => ({ name, ...payment })));
     const run = (name: string, order: string) => post(`/v1/jobs/${name}/run?wait`, { params: { order } });
     writeFileSync(broken, '');
     for (const order of ['1', '2', '3']) await run('pay', order);
@@ -160,7 +161,7 @@ describe('work that was not done', needsBrowser, () => {
         .poll(() => list.locator('.state').allTextContents())
         .toEqual(['Repeated', 'Failed', 'Repeated', 'Failed', 'Failed']);
 
-      await create({ name: 'pay', params: [{ name: 'order' }], retries: 1, executor_config: shell(command) });
+      await create({ name: 'pay', ...payment, retries: 1 });
       await page.goto('/ui/jobs?work=not_repeated');
       await page.getByRole('button', { name: 'Rerun all…' }).click();
       await dialog
