@@ -48,20 +48,24 @@ export function unrepeatedText(
 ): string {
   if (total === 0) return '';
   const dismiss = ['carillon jobs dismiss', visible(selection).replace('--not-done', '').trim()].join(' ').trim();
+  const plan = `carillon jobs rerun ${visible(selection)}`;
   const aboutEarlier =
     earlier === 0
       ? ''
       : `${quantity(earlier, 'earlier run')} not done, from before a success. If a later run makes earlier ones unnecessary, set latest_only: true in the job\n`;
   const current = runs.filter((run) => run.is_earlier !== true);
-  if (current.length === 0 && earlier > 0) return `\n${aboutEarlier}`;
-  const table = unrepeatedTable(current, time, host) + aboutEarlier;
+  if (current.length === 0 && earlier > 0) return `\n${aboutEarlier}To see what can be repeated: ${plan}\n`;
+  const unlisted = total - earlier - Math.min(current.length, listedUnrepeated);
+  const aboutUnlisted = unlisted > 0 ? `and ${unlisted} more\n` : '';
+  const table = unrepeatedTable(current, time, host) + aboutUnlisted + aboutEarlier;
   const repeatable = runs.filter(mayRerun).length;
-  if (repeatable === 0)
+  // The command dismisses all runs, also those that the list leaves out and that a rerun could repeat.
+  if (repeatable === 0 && runs.length === total)
     return `\n${table}Carillon can't repeat ${total === 1 ? 'this run' : 'these runs'}. To remove ${total === 1 ? 'it' : 'them'} from the list: ${dismiss}\n`;
   const all =
     total === 1 ? 'this run' : `${total > Math.min(current.length, listedUnrepeated) ? 'all' : 'these'} ${total} runs`;
   const which = repeatable === runs.length ? all : 'the runs that Carillon can start';
-  return `\n${table}To repeat ${which}: carillon jobs rerun ${visible(selection)} --run\n`;
+  return `\n${table}To repeat ${which}: ${plan} --run\n`;
 }
 
 /** The same for a job, an owner or the whole cluster. Empty if the server doesn't list such runs, like Dkron. */

@@ -1,6 +1,7 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { wallMs } from '../../../../../src/common/units.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
+import { jsonIn } from '../../../../support/api/inbound-world.ts';
 
 const namesOf = (count: number): readonly string[] =>
   Array.from({ length: count }, (_, at) => `customer-${String(at).padStart(3, '0')}`);
@@ -82,4 +83,21 @@ it('during a burst, status says how many runs wait for each pool, and for how lo
   } finally {
     await api.close();
   }
+});
+
+it('status does not suggest dismissing all runs if it only lists those that cannot be repeated', async () => {
+  const api = await HttpApi.start();
+  onTestFinished(() => api.close());
+  const { state } = api.harness;
+  state.setJob('pay');
+  state.launch('pay', 1);
+  for (const execution of state.running('pay')) state.finish(execution, 'failed', 'exit status 1');
+  for (const name of namesOf(3)) {
+    state.nowMs = wallMs(state.nowMs + 1_000);
+    api.create({ name, schedule: '@every 1h', executor: undefined, heartbeat: {} });
+    const { url } = jsonIn(api.harness.send('POST', `/v1/jobs/${name}/url`, { body: '{}' }));
+    api.harness.send('POST', `${new URL(url).pathname}/fail`);
+  }
+  const { out } = await api.cli(['status']);
+  expect(out).toContain('\nand 1 more\nTo repeat the runs that Carillon can start: carillon jobs rerun --not-done --run');
 });
