@@ -56,14 +56,17 @@ export function judgeRepetition(reads: Reads, job: JobRecord, { state, work, run
 }
 
 function judgeListed(reads: Reads, job: JobRecord, listed: UnrepeatedRun | undefined): Repetition {
-  // A run that has begun may have done a part of its work, so only a person can decide to repeat it.
-  if (listed?.state !== 'missed' || listed.nodes !== undefined)
-    return duplicate(
-      `the run of the same delivery has failed; to repeat it: carillon jobs rerun --not-done --job ${job.name}`,
-    );
-  const isOvertaken = job.latestOnly !== false && hasLaterOpenRun(reads, job, listed.purpose);
-  if (!isOvertaken && findOutdatedReason(job, listed) === null) return { type: 'second_chance', listed };
   const advice = job.latestOnly === null ? '; to run earlier deliveries anyway, set latest_only: false in the job' : '';
+  const isOutdated = listed !== undefined && findOutdatedReason(job, listed) !== null;
+  // A run that has begun may have done a part of its work, so only a person can decide to repeat it.
+  if (listed?.state !== 'missed' || listed.nodes !== undefined) {
+    const rest = isOutdated
+      ? `, but a later one has succeeded${advice}`
+      : `; to repeat it: carillon jobs rerun --not-done --job ${job.name}`;
+    return duplicate(`the run of the same delivery has failed${rest}`);
+  }
+  const isOvertaken = job.latestOnly !== false && hasLaterOpenRun(reads, job, listed.purpose);
+  if (!isOvertaken && !isOutdated) return { type: 'second_chance', listed };
   return duplicate(`the same delivery never started, but a later one has${advice}`);
 }
 

@@ -197,6 +197,16 @@ it('a backfill of old days neither pauses the schedule, nor counts as the last s
   expect([world.read('').last_success, world.notDone()]).toEqual([lastSuccess, ['failed', 'failed']]);
 });
 
+it('the answer to a failed delivery that is sent again only suggests a rerun that would run it', () => {
+  const world = new FateWorld();
+  world.deliver(1);
+  world.end('failed');
+  expect(JSON.stringify(world.deliver(1))).toContain('to repeat it: carillon jobs rerun --not-done --job a');
+  world.deliver(2);
+  world.end('success');
+  expect(JSON.stringify(world.deliver(1))).toContain('a later one has succeeded; to run earlier deliveries anyway');
+});
+
 describe('dismissing work', () => {
   function withDroppedPayments(): FateWorld {
     const world = new FateWorld({ concurrency: 'forbid', latest_only: false });
