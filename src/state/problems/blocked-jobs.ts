@@ -1,6 +1,8 @@
 import type { JobName, Stamp } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
+import type { Ledger } from '../machine/ledger.ts';
 import type { StateReads } from '../machine/state-reader.ts';
+import { defaultRecipientsIn } from '../notifications/default-recipients.ts';
 import { recipientsOfJob } from '../notifications/job-recipients.ts';
 import { childrenOf } from '../runs/chains/after.ts';
 import type { AffectedJob } from './records.ts';
@@ -49,11 +51,13 @@ export function findBlockedJobs(
   return blocked;
 }
 
-/** Whether a parent has another owner, or doesn't notify all recipients of the child. */
-export function hasParentOfOtherTeam(state: Pick<StateReads, 'job'>, child: JobRecord): boolean {
-  const recipientsOf = (job: JobRecord): readonly string[] => recipientsOfJob(job, ['the default recipients']);
+/** Whether a parent has another owner, or doesn't notify all recipients of the child. A child may have neither. */
+export function hasParentOfOtherTeam(state: Pick<Ledger, 'job' | 'overlay'>, child: JobRecord): boolean {
+  const defaults = defaultRecipientsIn(state.overlay);
+  const recipientsOf = (job: JobRecord): readonly string[] => recipientsOfJob(job, defaults);
   const isOfOtherTeam = (parent: JobRecord): boolean =>
-    parent.owner !== child.owner || recipientsOf(child).some((to) => !recipientsOf(parent).includes(to));
+    (child.owner !== '' && parent.owner !== child.owner) ||
+    recipientsOf(child).some((to) => !recipientsOf(parent).includes(to));
   return (child.after?.jobs ?? [child.parentJob])
     .flatMap((name) => state.job(name as JobName) ?? [])
     .some(isOfOtherTeam);
