@@ -125,7 +125,7 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
       await page.getByRole('button', { name: 'Acknowledge', exact: true }).click();
       await page.getByText(/^Mira is working on it since/).waitFor();
       rmSync(broken);
-      await rerun(page, 'Rerun 2 jobs');
+      await rerun(page, 'Rerun 3 runs');
       await page
         .getByRole('region', { name: 'What happened' })
         .getByText(/orders: Rerun/)
@@ -194,7 +194,7 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
         await takePicture(page, 'problem-outage');
         // A busy machine could make this job miss further runs.
         await node().request({ method: 'DELETE', path: '/v1/jobs/heartbeat' });
-        await rerun(page, 'Rerun 2 jobs');
+        await rerun(page, /^Rerun 2 (?:jobs|runs)$/);
       },
       phone,
     );

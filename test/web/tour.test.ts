@@ -454,7 +454,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     const outage = outages.first();
     await outage.getByText(/^\d+ jobs missed a run/).click();
     await look('now outage');
-    await outage.getByRole('button', { name: /^(?:Run|Rerun) \d+ jobs/ }).click();
+    await outage.getByRole('button', { name: /^(?:Run|Rerun) \d+ (?:jobs|runs)/ }).click();
     await dialogOf(page).getByRole('button', { name: 'Start', disabled: false }).waitFor();
     await look('rerun');
     await dialogOf(page).getByRole('button', { name: 'Start' }).click();

@@ -116,6 +116,7 @@ function Rerun({ cause, owner, renew, onRefusal }: Props) {
   };
   // The button must name what the dialog will list.
   const runs = listed?.repeatable ?? 0;
+  const countsRuns = runs > 1 && runs !== idle;
   const single = state === 'partially_failed' ? 'Rerun on failed nodes' : 'Rerun';
   return (
     <ActionButton
@@ -126,7 +127,7 @@ function Rerun({ cause, owner, renew, onRefusal }: Props) {
       onClick={click}
       {...(count === 1 ? { job: latest.job } : {})}
     >
-      {runs > 1 ? `Rerun ${countText(runs, 'run')}` : count === 1 ? single : `Rerun ${countText(idle, 'job')}`}
+      {countsRuns ? `Rerun ${countText(runs, 'run')}` : count === 1 ? single : `Rerun ${countText(idle, 'job')}`}
     </ActionButton>
   );
 }
