@@ -1,4 +1,5 @@
 import { isJsonObject, type JsonObject } from '../../../encoding/json-object.ts';
+import { shownKeys } from '../definition/defined-part.ts';
 import { configKeys, placeholderModeKey } from '../executor-keys.ts';
 import { resolveConfigKey } from '../executors.ts';
 import { confusedRetryKeys, describeUnknownKey, meaningOf, ownName, plain } from './foreign-keys.ts';
@@ -40,7 +41,9 @@ export function readJob(given: JsonObject): ReadJob {
   }
   problems.push(...confusedRetryKeys(Object.fromEntries(job)));
   const long = job.get('executor_config');
-  const others = Object.entries(given).filter(([key]) => ownName(key) === undefined);
+  // A job from the API has read-only keys. In a job that a person wrote, a key such as `runs` is a mistake.
+  const isShown = (key: string): boolean => 'success_count' in given && shownKeys.has(key);
+  const others = Object.entries(given).filter(([key]) => ownName(key) === undefined && !isShown(key));
   const isInferred = others.length > 0 && !job.has('executor');
   const undecided: [string, unknown][] = [];
   const decided: [string, JsonObject][] = [];
