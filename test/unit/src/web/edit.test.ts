@@ -321,7 +321,6 @@ describe('validation of the job form by the server', () => {
     ['pool', { pool: 'X' }],
     ['notify.on', { notify: { on: ['x'] } }],
     ['notify.to', { notify: { to: ['x'] } }],
-    ['notify.to', { notify: {} }],
     ['executor_config.timeout', { executor_config: { timeout: 'x' } }],
     ['executor_config.mem_limit', { executor_config: { mem_limit: 'x' } }],
     ['executor_config.cpus', { executor: 'container', executor_config: { image: 'a', cpus: 'x' } }],
@@ -355,7 +354,7 @@ describe('validation of the job form by the server', () => {
   });
 
   it('the form of a heartbeat puts aside exactly the settings that a heartbeat cannot have', () => {
-    const heartbeat = { name: 'new', schedule: '@daily', heartbeat: {} };
+    const heartbeat = { name: 'new', schedule: '@daily', heartbeat: {}, notify: { to: ['https://chat.example.com/a'] } };
     const offered = sectionsFor(heartbeat).flatMap(({ fields }) => fields.map(({ path }) => path.replace(/\..*/, '')));
     const values = {
       ...{ tags: { a: 'b' }, placement: 'sticky', rollout: { at_once: 1 }, pool: 'p', priority: 'high' },

@@ -145,6 +145,7 @@ describe('a backup', () => {
       timezone: 'UTC',
       clock_change: 'wall_clock',
       mail_server: true,
+      default_recipients: [],
     };
     expect(JSON.parse(textOf(target.send('GET', '/v1/settings')))).toEqual(settings);
     revoke(target, 'ann');

@@ -30,7 +30,7 @@ describe('registration tokens', () => {
   it('a server that other hosts cannot reach names the setting that it needs', () => {
     const harness = new ApiHarness();
     Object.assign(harness.services.node, { inboundUrl: '' });
-    expect(textOf(post(harness, { name: 'web1' }))).toContain('Start it with --inbound-addr :8090');
+    expect(textOf(post(harness, { name: 'web1' }))).toContain('pass --inbound-addr :8090');
   });
 
   it('a server that has guessed its URL names the setting for containers', () => {

@@ -160,6 +160,8 @@ const clusterCases: readonly (readonly [Keys, Cluster, Cluster, ((warning: strin
   [{ pool: 'db' }, { hasSize: no }, { hasSize: yes }],
   [{ calendars: { except: 'off' } }, { calendarDays: () => undefined }, { calendarDays: () => ({ '2099-01-01': '' }) }],
   [{ notify: { to: 'webhook:chat' } }, { hasWebhook: no }, { hasWebhook: yes }],
+  [{ notify: { on: ['failure'] } }, { hasDefaultRecipients: false }, { hasDefaultRecipients: true }],
+  [{ command: undefined, heartbeat: {} }, { hasDefaultRecipients: false }, { hasDefaultRecipients: true }],
   [{ owner_email: 'ann@example.com' }, { hasMailServer: false }, { hasMailServer: true }],
   [{ tags: { role: 'web' } }, twoNodes, { nodes: [{ role: 'web' }] }],
   [{ tags: { role: 'web' } }, { nodes: [{ role: 'web' }, { role: 'Web' }] }, { nodes: [{ role: 'web' }] }],

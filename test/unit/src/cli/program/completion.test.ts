@@ -24,7 +24,7 @@ describe('bash completion', () => {
   it.each<[string[], string[]]>([
     [
       ['carillon', 'a'],
-      ['agent', 'apply'],
+      ['agent', 'alerts', 'apply'],
     ],
     [['carillon', 'raft', 'l'], ['list-peers']],
     [['carillon', 'why', 's'], ['some-jobs']],
