@@ -354,7 +354,12 @@ describe('validation of the job form by the server', () => {
   });
 
   it('the form of a heartbeat puts aside exactly the settings that a heartbeat cannot have', () => {
-    const heartbeat = { name: 'new', schedule: '@daily', heartbeat: {}, notify: { to: ['https://chat.example.com/a'] } };
+    const heartbeat = {
+      name: 'new',
+      schedule: '@daily',
+      heartbeat: {},
+      notify: { to: ['webhook:https://chat.example.com/a'] },
+    };
     const offered = sectionsFor(heartbeat).flatMap(({ fields }) => fields.map(({ path }) => path.replace(/\..*/, '')));
     const values = {
       ...{ tags: { a: 'b' }, placement: 'sticky', rollout: { at_once: 1 }, pool: 'p', priority: 'high' },
