@@ -50,7 +50,8 @@ describe('the Runs page', needsBrowser, () => {
       );
       await verdict.getByRole('link', { name: /did not start/ }).click();
       await shows(rows(page), [/Missed/, /Missed/]);
-      await region(page, 'Not done').getByRole('button', { name: 'Rerun 22 runs' }).waitFor();
+      await region(page, 'Not done').getByRole('button', { name: 'Rerun 13 runs' }).waitFor();
+      await page.getByRole('button', { name: '9 earlier runs' }).waitFor();
       await verdict.getByRole('link', { name: 'View problems' }).click();
       await page.getByRole('button', { name: 'Rerun 4 jobs' }).waitFor();
     });
