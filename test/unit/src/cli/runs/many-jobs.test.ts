@@ -1,7 +1,7 @@
+import { randomUUID } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { wallMs } from '../../../../../src/common/units.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
-import { jsonIn } from '../../../../support/api/inbound-world.ts';
 
 const namesOf = (count: number): readonly string[] =>
   Array.from({ length: count }, (_, at) => `customer-${String(at).padStart(3, '0')}`);
@@ -95,8 +95,9 @@ it('status does not suggest dismissing all runs if it only lists those that cann
   for (const name of namesOf(3)) {
     state.nowMs = wallMs(state.nowMs + 1_000);
     api.create({ name, schedule: '@every 1h', executor: undefined, heartbeat: {} });
-    const { url } = jsonIn(api.harness.send('POST', `/v1/jobs/${name}/url`, { body: '{}' }));
-    api.harness.send('POST', `${new URL(url).pathname}/fail`);
+    const uuid = randomUUID();
+    api.harness.send('POST', `/v1/jobs/${name}/url`, { body: JSON.stringify({ uuid }) });
+    api.harness.send('POST', `/ping/${uuid}/fail`);
   }
   const { out } = await api.cli(['status']);
   expect(out).toContain(
