@@ -18,6 +18,7 @@ import { Tally } from './support/tally.ts';
 const usualSeeds = sampleOf([23, 24, 21, 15, 7, runSeed]);
 /** Seeds that are added one by one if the usual ones no longer cover everything. */
 const furtherSeeds = [4, 25, 18, 19, 8, 9, 11, 3];
+const seedWithCrashInFlush = 4;
 const isCampaign = process.env.SIM_SEEDS !== undefined;
 const count = Number(process.env.SIM_SEEDS ?? usualSeeds.length);
 const drawn = isCampaign
@@ -47,7 +48,7 @@ describe('a single node in a chaos test', () => {
     if (isCampaign && traceHashes.size === 0) console.log(`begins with seed ${seed}`);
     const storm = new Storm(seed);
     try {
-      storm.run();
+      storm.run({ crashesInFlush: seed === seedWithCrashInFlush });
     } catch (error) {
       console.error(`replay: npm run sim -- --seed ${seed}`);
       throw error;

@@ -153,9 +153,11 @@ export class Storm {
     this.beginHash = this.simulation.traceHash();
   }
 
-  run(): void {
+  /** A flush of the journal is so short that few random crashes hit one. `crashesInFlush` adds a crash that does. */
+  run({ crashesInFlush = false } = {}): void {
     this.begin();
     this.#runChaos(this.#endMs);
+    if (crashesInFlush) this.#crashInJournalFlush();
     this.#disk.free();
     this.#disturbFollower();
     this.#calm(calmMs - punctualMs);
@@ -190,6 +192,14 @@ export class Storm {
       this.#check(this.#under.node.wallNow() - recordedWithinMs);
     }
     this.#settle();
+  }
+
+  #crashInJournalFlush(): void {
+    this.#disk.free();
+    this.simulation.runUntil(() => this.#under.node.disk.journal.isFlushing, recordedWithinMs);
+    this.#crashes.crashNode();
+    this.#keepRunning();
+    this.#check(null);
   }
 
   #runChaos(endMs: number): void {
