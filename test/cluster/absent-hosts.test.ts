@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -54,7 +55,7 @@ it('each due time runs once on each host or is listed, and one rerun does the re
   const addressOf = (server: string): string => `${network.ownAddress}:${ports[Number(server.slice(1)) - 1]}`;
   const servers = await NodeProcess.startCluster({
     servers: 3,
-    flags: [fewThreads],
+    flags: [fewThreads, `--encrypt=${randomBytes(32).toString('base64')}`],
     servesWithinMs: 180_000,
     ownOptions: (name) => ({ program: install(name, earlier), flags: [`--inbound-addr=${addressOf(name)}`] }),
   });

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -22,7 +23,7 @@ beforeAll(async () => {
   nodes = await NodeProcess.startCluster({
     servers: 3,
     agents: 1,
-    flags: [fewThreads],
+    flags: [fewThreads, `--encrypt=${randomBytes(32).toString('base64')}`],
     ownOptions: (name) => (name === 'a1' ? { flags: ['--tag=role=worker'] } : {}),
   });
 }, 120_000);
@@ -96,7 +97,10 @@ it('each accepted payment is processed once, despite a pause, a full queue and a
   const isIdle = async (): Promise<boolean> => {
     const job = await ask(follower, 'GET', '/v1/jobs/pay?consistent=true');
     const reruns: { readonly state: string }[] = await ask(follower, 'GET', '/v1/reruns');
-    const open = await ask(follower, 'GET', '/v1/executions?state=running,waiting&job=pay');
+    const open = [
+      ...(await ask(follower, 'GET', '/v1/executions?state=waiting&job=pay')),
+      ...(await ask(follower, 'GET', '/v1/executions?state=running&job=pay')),
+    ];
     return (
       job.waiting_deliveries === undefined && open.length === 0 && reruns.every(({ state }) => state !== 'running')
     );
