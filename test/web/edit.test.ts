@@ -64,6 +64,7 @@ describe('the job form', needsBrowser, () => {
         'What should happen?',
         'When?',
         'Where?',
+        'If a run is not done',
         'Who is notified?',
         'More settings',
       ]);

@@ -472,7 +472,7 @@ describe('a job in the web UI', needsBrowser, () => {
           'Retry interval|10m',
           'If the previous run is active|Skip the new run',
           'Notify when|A run fails after all retries|The job succeeds again',
-          'Recipients|Email to ops@example.com|Webhook chat (only late)',
+          'Recipients|Email to ops@example.com|Channel chat (only late)',
           'Processors, log|Yes',
         ]),
       );
