@@ -244,24 +244,32 @@ export const struct = <Value extends object>(fields: Fields<Value>): Shape<Value
 export const record = <const Given extends AnyFields>(fields: Given): Shape<StaticFields<Given>> =>
   shapeOf<StaticFields<Given>>(fields);
 
-function shapeOf<Value>(fields: AnyFields): Shape<Value> {
+/**
+ * Like `record`, for dozens of fields of which none can be absent. If they were added to an empty object one by one, V8
+ * would turn it into a hash table, which is ten times as large.
+ */
+export function largeRecord<const Given extends AnyFields>(fields: Given): Shape<StaticFields<Given>> {
+  const template = Object.fromEntries(Object.keys(fields).map((name) => [name, undefined]));
+  return shapeOf<StaticFields<Given>>(fields, () => ({ ...template }));
+}
+
+function shapeOf<Value>(fields: AnyFields, create = (): Record<string, unknown> => ({})): Shape<Value> {
   const known = Object.entries(fields).map(fieldOf);
   return {
     write: (value, here) => {
-      const plain: Plain[] = [];
-      let length = 0;
-      for (const field of known) {
+      const isWritten = (field: Field): boolean =>
+        field.isAlwaysWritten === true || !isUnset(field, value[field.name as keyof Value]);
+      const plain = new Array<Plain>(known.findLastIndex(isWritten) + 1);
+      for (let at = 0; at < plain.length; at += 1) {
+        const field = known[at] as Field;
         const own: unknown = value[field.name as keyof Value];
-        const isUnset = field.kind === 'later' && own === field.unset;
-        plain.push(isUnset ? (field.filler ?? null) : writeField(field, own, here));
-        if (!isUnset || field.isAlwaysWritten === true) length = plain.length;
+        plain[at] = isUnset(field, own) ? (field.filler ?? null) : writeField(field, own, here);
       }
-      plain.length = length;
       return plain;
     },
     read: (plain, here) => {
       if (!Array.isArray(plain)) return wrong('an object', plain);
-      const value: Record<string, unknown> = {};
+      const value = create();
       for (let at = 0; at < known.length; at += 1) {
         const field = known[at] as Field;
         const own = readField(field, plain, at, here);
@@ -271,6 +279,8 @@ function shapeOf<Value>(fields: AnyFields): Shape<Value> {
     },
   };
 }
+
+const isUnset = ({ kind, unset }: Field, value: unknown): boolean => kind === 'later' && value === unset;
 
 function writeField({ shape, kind }: Field, value: unknown, here: string): Plain {
   if (kind !== 'optional') return shape.write(value, here);

@@ -16,7 +16,7 @@ import { encodeFieldsAfter, field, fields, type RecordCodec } from '../machine/t
 import { kubernetesTag } from '../nodes/targets.ts';
 import { reportingProcessors } from '../notifications/job-recipients.ts';
 import { runsOutsideNodes } from './executors.ts';
-import { definitionFields, type FieldType, jobRecordOf, namedFields, type Part } from './job-fields.ts';
+import { definitionFields, type FieldType, jobRecordOf, namedFields, type Part, settingNames } from './job-fields.ts';
 import { type ListedJob, metadataPair, timingText } from './listed-job.ts';
 import {
   derivedProgress,
@@ -144,8 +144,16 @@ function plainDefinition(job: JobDefinition): Plain {
   return plain;
 }
 
-function readDefinition(reader: FieldReader): JobDefinition {
-  const definition: Record<string, unknown> = {};
+type Unfilled = Record<string, unknown>;
+
+/** Copying a template preserves V8's fast object layout. Adding the fields one by one would lose it. */
+const templateOf = (names: readonly string[]): Unfilled => Object.fromEntries(names.map((name) => [name, null]));
+
+const unfilledSettings = templateOf(settingNames);
+const unfilledSubmission = templateOf(namedFields.map(({ property }) => property));
+
+function readDefinition(reader: FieldReader, template: Unfilled): JobDefinition {
+  const definition = { ...template };
   for (const { property, isOwn, isNullable, read } of codecs) {
     // The record may have been written by an older release that didn't have the field.
     const isMissing = isOwn && reader.remaining === 0;
@@ -156,6 +164,7 @@ function readDefinition(reader: FieldReader): JobDefinition {
 
 /** Describes a job as its definition, followed by these fields. `join` makes one object of both parts. */
 function withDefinition<Others, Job extends JobDefinition & Others>(
+  template: Unfilled,
   others: Shape<Others>,
   join: (definition: JobDefinition, others: Others) => Job,
 ): Shape<Job> {
@@ -163,7 +172,7 @@ function withDefinition<Others, Job extends JobDefinition & Others>(
     write: (job, here) => [plainDefinition(job), ...(others.write(job, here) as readonly Plain[])],
     read: (plain, here) => {
       const reader = new FieldReader(plain, 'job');
-      return join(readDefinition(reader.tuple('definition')), others.read(reader.rest(), here));
+      return join(readDefinition(reader.tuple('definition'), template), others.read(reader.rest(), here));
     },
   };
 }
@@ -176,16 +185,15 @@ const all = { ...serverSettings, ...progressFields };
 const { successCount, errorCount, lastSuccess, lastError, status, next, dependentJobs } = all;
 const computed = { successCount, errorCount, lastSuccess, lastError, status, next, dependentJobs };
 
-/** Copying this template preserves V8's fast object layout. Adding the fields one by one would lose it. */
-const unfilled: object = Object.fromEntries(namedFields.map(({ property }) => [property, null]));
-
-export const submittedJob: Shape<SubmittedJob> = withDefinition(record({ ...computed, id: text() }), (job, others) =>
-  Object.assign({ ...unfilled }, job, others),
+export const submittedJob: Shape<SubmittedJob> = withDefinition(
+  unfilledSubmission,
+  record({ ...computed, id: text() }),
+  (job, others) => Object.assign(job, others),
 );
 
 const settingsOfServer = record(serverSettings);
 const wholeSettings = fields(
-  withDefinition(settingsOfServer, (job, others): JobSettings => Object.assign(job, others)),
+  withDefinition(unfilledSettings, settingsOfServer, (job, others): JobSettings => Object.assign(job, others)),
 );
 
 /** The record of a job: its definition, followed by the server's settings. */
@@ -201,6 +209,7 @@ const addedCount = added(amount(), () => 0);
 
 /** A job together with its progress, as backups contain it. */
 export const jobWithProgress: Shape<JobRecord> = withDefinition(
+  unfilledSettings,
   record({
     ...computed,
     scheduleRevision: all.scheduleRevision,

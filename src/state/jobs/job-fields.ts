@@ -726,7 +726,7 @@ export const changedJob = (job: JobRecord, changes: Partial<JobRecord>): JobReco
 export const withProgress = (settings: JobSettings, progress: Progress): JobRecord =>
   jobRecordOf(settings, settings, progress);
 
-const settingNames = [
+export const settingNames = [
   ...definitionFields.map(({ property }) => property),
   ...(Object.keys(serverSettings) as (keyof ServerSettings)[]),
 ];

@@ -1,5 +1,5 @@
 import type { JobName } from '../../common/units.ts';
-import { record, text } from '../../encoding/shapes.ts';
+import { largeRecord, text } from '../../encoding/shapes.ts';
 import {
   derivedData,
   field,
@@ -20,7 +20,7 @@ import { progressFields } from './records.ts';
 
 export const jobTables = {
   jobs: table(100, withChecksum(jobSettings), inBackups),
-  progress: table(101, withChecksum(fields(record(progressFields))), inBackups),
+  progress: table(101, withChecksum(fields(largeRecord(progressFields))), inBackups),
   /** The permanent ID of each job, which will not change if the job is renamed. */
   jobIds: table(56, field(text()), inBackups),
   /** Former names of renamed jobs. */
