@@ -191,7 +191,7 @@ export class OverlayTable<Value> {
    * The records that this batch has read or changed, so that a job that starts and ends in the same batch is decoded only
    * once.
    */
-  readonly #used = new Map<string, UsedRecord<Value>>();
+  #used = new Map<string, UsedRecord<Value>>();
   /** The keys of all records that this batch has added or replaced. */
   readonly #written = new SortedKeys();
   /** Recently written records, oldest first. Most reads are for one of these. */
@@ -342,9 +342,10 @@ export class OverlayTable<Value> {
       if (after !== null && this.#isKept(after)) this.#kept.set(key, after);
     }
     dropOldest(this.#kept, limits.keptRecords);
-    this.#used.clear();
+    // After `clear`, the map's former table would keep all records of the batch alive until the next full collection.
+    this.#used = new Map();
     this.#written.clear();
-    this.#deletedUpTo.clear();
+    if (this.#deletedUpTo.size > 0) this.#deletedUpTo.clear();
     this.#hasCommitted = null;
     return changes;
   }
