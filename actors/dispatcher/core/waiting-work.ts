@@ -7,6 +7,7 @@ import {
   wallMsOf,
   wallNs,
 } from '../../../src/common/units.ts';
+import { withFields } from '../../../src/common/with-fields.ts';
 import type { Priority } from '../../../src/state/jobs/records.ts';
 import { advantageMsOf } from '../../../src/state/runs/launch-rules.ts';
 import { longestRetryPauseMs } from '../../../src/state/runs/retry-pauses.ts';
@@ -50,14 +51,14 @@ export class WaitingWork {
    */
   wake(now: Now, input: WaitingWorkInput, before?: WaitingWorkItem): void {
     const absence = { nodeUntilMs: before?.nodeUntilMs ?? null, hasGivenUpCapacity: before !== undefined };
-    this.#waiting.set(input.work.stamp, { ...input, dueMs: now.monoMs, proposal: null, ...absence });
+    this.#waiting.set(input.work.stamp, withFields(input, { dueMs: now.monoMs, proposal: null, ...absence }));
     this.#nextMs = Math.min(this.#nextMs, now.monoMs);
   }
 
   /** Like `wake` and `takeDue` together, for work whose nodes are chosen immediately. */
   takeNow(input: WaitingWorkInput): WaitingWorkItem {
     const dueMs = Number.POSITIVE_INFINITY;
-    const waiting = { ...input, dueMs, proposal: null, nodeUntilMs: null, hasGivenUpCapacity: false };
+    const waiting = withFields(input, { dueMs, proposal: null, nodeUntilMs: null, hasGivenUpCapacity: false });
     this.#waiting.set(input.work.stamp, waiting);
     return waiting;
   }

@@ -10,6 +10,7 @@ import {
   monoMs,
   type WallNs,
 } from '../../../src/common/units.ts';
+import { withFields } from '../../../src/common/with-fields.ts';
 import { decodeUtf8 } from '../../../src/encoding/json-reader.ts';
 import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
@@ -135,7 +136,7 @@ export function createWorkEnd(
     output: joined,
     droppedBytes,
     ...(result.isFinal === true ? { isFinal: true } : {}),
-    ...detailsOf({ ...result, ending: endingOf(job, result, stop) }),
+    ...detailsOf(withFields(result, { ending: endingOf(job, result, stop) })),
   };
   if (droppedBytes === 0) return ending;
   const cut = result.output.subarray(0, Math.max(0, cutBytes - before.length));

@@ -1,6 +1,7 @@
 import { assert, assertNever } from '../../../src/common/assert.ts';
 import { FairQueue } from '../../../src/common/fair-queue.ts';
 import { instantOfMs, type JobName, type MonoMs, monoMs, type WallMs, wallMs } from '../../../src/common/units.ts';
+import { withFields } from '../../../src/common/with-fields.ts';
 import type { Schedule } from '../../../src/schedule/compiled-schedule.ts';
 import { isDueAfterEnd } from '../../../src/schedule/kinds.ts';
 import { nextDueMs, nextInstant, type ScheduleInterner } from '../../../src/schedule/schedule.ts';
@@ -429,13 +430,12 @@ export class Planner {
     const { schedule, job } = entry;
     assert(schedule !== null && entry.plannedMs === 0, 'a due job must have a schedule and no pending launch');
     const { name, scheduleRevision, anchorMs, catchup } = job;
-    const bounds = {
-      ...boundsOf(entry, schedule),
+    const bounds = withFields(boundsOf(entry, schedule), {
       unknownUntilMs: this.#unknownUntilMs,
       pauseLimitsMs: this.#pauseLimitsMs,
       shutdownWait: this.shutdownWait,
       isSkipped: (atMs: WallMs) => this.#isSkipped(name, atMs),
-    };
+    });
     const plan = isDueAfterEnd(job.schedule) ? planDueAfterEnd : planDue;
     const decidedAtMs = wallMs(Math.min(nowMs, Math.max(entry.noticedAtMs, entry.dueMs, this.#activeSinceMs)));
     const { missed, launches: all } = plan({ schedule, anchorMs }, bounds, catchup, decidedAtMs);

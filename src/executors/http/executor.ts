@@ -1,5 +1,6 @@
 import { RE2JS, RE2JSSyntaxException } from 're2js';
 import { joinTail, TailBuffer } from '../../common/tail-buffer.ts';
+import { withFields } from '../../common/with-fields.ts';
 import { sortedKeys } from '../../encoding/bytes.ts';
 import { quoteAsGo } from '../../encoding/go-text.ts';
 import { HttpClients, type PemFiles } from '../../http/client.ts';
@@ -232,7 +233,7 @@ class HttpRun {
       if (resultWithinMs !== null) return { ...this.#resultOf('', false, outputLimitBytes), resultWithinMs };
       const objection = this.#findObjection(this.#response);
       const result = this.#resultOf(objection ?? '', false, outputLimitBytes);
-      return objection === null ? result : { ...result, way: this.#wayOf(null) };
+      return objection === null ? result : withFields(result, { way: this.#wayOf(null) });
     } catch (thrown) {
       const error = thrown instanceof BodyBroken ? this.#describeBroken(thrown) : thrown;
       const text = error instanceof Error ? error.message : String(error);
@@ -309,7 +310,7 @@ class HttpRun {
       droppedBytes: preamble.length + totalBytes - output.length,
       ...(response === null ? {} : { values: { [STATUS_VALUE]: String(response.status) } }),
       ...(isFinal ? { isFinal } : {}),
-      ...(this.#requestText === '' ? {} : { measured: { ...this.#measured(totalBytes), ...waited } }),
+      ...(this.#requestText === '' ? {} : { measured: Object.assign(this.#measured(totalBytes), waited) }),
     };
   }
 

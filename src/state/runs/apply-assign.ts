@@ -1,4 +1,5 @@
 import { type NodeName, type WallNs, wallMsOf } from '../../common/units.ts';
+import { withFields } from '../../common/with-fields.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import { release09Level } from '../machine/command-levels.ts';
@@ -168,7 +169,7 @@ function place(
   // After an outage, many runs start together and wait briefly for each other. The longer delay is the reason.
   const launchedMs = waited?.sinceMs ?? dueAtMs;
   const wasLaunchedLate = run.waitedFor === 'launch' && launchedMs - work.scheduledAtMs >= wallMsOf(nowNs) - launchedMs;
-  ledger.runs.put(hasWaited && !wasLaunchedLate ? { ...placed, waitedFor: waited?.for ?? 'nodes' } : placed);
+  ledger.runs.put(hasWaited && !wasLaunchedLate ? withFields(placed, { waitedFor: waited?.for ?? 'nodes' }) : placed);
   const [only, ...others] = targets;
   if (only !== undefined && others.length === 0) placeOne(ledger, work, only, nowNs, out);
   else for (const target of targets) openOrQueue(ledger, opening, target, nowNs, out);

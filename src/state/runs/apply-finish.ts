@@ -1,4 +1,5 @@
 import { executionId, type WallNs, wallMs, wallMsOf } from '../../common/units.ts';
+import { withFields } from '../../common/with-fields.ts';
 import { awaitResult, dropDeadline, withMoreOutput } from '../inbound/deadlines.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
@@ -143,16 +144,16 @@ function withoutProgress(running: ExecutionRecord, { outcome }: FinishItem): Exe
 }
 
 /** Returns the record of an execution that has ended. */
-const endOf = (record: ExecutionRecord, item: FinishItem): ExecutionRecord => ({
-  ...(record.awaitsUntilMs === undefined ? withoutProgress(record, item) : withoutWait(record)),
-  startedAtNs: item.startedAtNs,
-  finishedAtNs: item.finishedAtNs,
-  outcome: item.outcome,
-  outputBytes: item.output.length,
-  droppedBytes: item.droppedBytes,
-  wiped: false,
-  ...detailsOf(item),
-});
+const endOf = (record: ExecutionRecord, item: FinishItem): ExecutionRecord =>
+  withFields(record.awaitsUntilMs === undefined ? withoutProgress(record, item) : withoutWait(record), {
+    startedAtNs: item.startedAtNs,
+    finishedAtNs: item.finishedAtNs,
+    outcome: item.outcome,
+    outputBytes: item.output.length,
+    droppedBytes: item.droppedBytes,
+    wiped: false,
+    ...detailsOf(item),
+  });
 
 /**
  * Returns the attempt that follows an ended execution, or null if there is none. Failures are retried as in Dkron. Lost

@@ -107,13 +107,13 @@ function endOfRun(job: JobRecord, run: Run, result: RunResult | null): Extract<C
   const isWanted = !hadNothingToDo(run) || hasNotificationFor(job.notify, 'start');
   const isReported = status === 'success' && isWanted && hasNotificationFor(job.notify, 'success');
   return {
-    ...(hadNothingToDo(run) && { hadNothingToDo: true }),
     type: 'launchEnded',
     job: job.name,
     runStamp: run.runStamp,
     status,
     before: job.status,
     result,
+    ...(hadNothingToDo(run) && { hadNothingToDo: true }),
     ...(isReported && { isReported }),
   };
 }

@@ -37,6 +37,7 @@ function withAbsentNodes(run: Run): Run {
 
 /** While a run is open, `failedNodes` only has the nodes that it has left out. */
 function withFailedNodes({ runs }: Ledger, run: Run): Run {
+  if (run.failed === 0 && run.failedNodes === undefined) return run;
   const { failedNodes: known = [], ...rest } = run;
   if (run.failed === 0 || run.failed > limits.failedNodesPerRun) return rest;
   const { absentNodes = [] } = run;

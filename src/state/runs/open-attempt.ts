@@ -1,5 +1,6 @@
 import { assert } from '../../common/assert.ts';
 import { laterStamp, type WallNs, wallMsOf, wallNs } from '../../common/units.ts';
+import { withFields } from '../../common/with-fields.ts';
 import { noNode } from '../inbound/records.ts';
 import { changedJob } from '../jobs/job-fields.ts';
 import type { JobRecord } from '../jobs/records.ts';
@@ -40,10 +41,10 @@ export function openOrQueue(
   }
   const sinceMs = wallMsOf(nowNs);
   const stamp = keepsStamp && waitsFor.for !== 'job' ? opening.stamp : ledger.allotStamp(nowNs);
-  const waits: WorkWait = { ...waitsFor, sinceMs };
+  const waits: WorkWait = withFields(waitsFor, { sinceMs });
   openUnplacedWork(
     ledger,
-    { ...opening, stamp, reason: 'start', dueAtMs: sinceMs, node: target.node, waits },
+    withFields(opening, { stamp, reason: 'start', dueAtMs: sinceMs, node: target.node, waits }),
     job,
     out,
   );

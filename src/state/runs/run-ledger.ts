@@ -1,5 +1,6 @@
 import { assert } from '../../common/assert.ts';
 import type { JobName, NodeName, Stamp } from '../../common/units.ts';
+import { withFields } from '../../common/with-fields.ts';
 import { compareBytewise } from '../../encoding/bytes.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Overlay, OverlayTable, TableReader } from '../machine/overlay.ts';
@@ -240,7 +241,7 @@ export class RunLedger {
   /** Stores a long output. Returns the record, which contains a short one. */
   withOutput(record: ExecutionRecord, output: Uint8Array): ExecutionRecord {
     if (output.length > limits.shortOutputBytes) this.#outputs.put(outputKey(record), output);
-    else if (output.length > 0) return { ...record, shortOutput: output };
+    else if (output.length > 0) return withFields(record, { shortOutput: output });
     return record;
   }
 

@@ -178,7 +178,7 @@ function storeRun(
   const purpose = choosePurpose(job, given, runStamp);
   const details = { input, startedBy, purpose, ignoresPauses, rerun, plan, series, waitedFor };
   const set = Object.entries(details).filter(([, value]) => value !== undefined);
-  const run = set.length === 0 ? plain : { ...plain, ...Object.fromEntries(set) };
+  const run = set.length === 0 ? plain : Object.assign(plain, Object.fromEntries(set));
   ledger.runs.add(run);
   if (isPlanned(run)) ledger.runs.plans.begun(run);
   const counted = ledger.changeProgress(job, {
