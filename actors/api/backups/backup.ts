@@ -346,7 +346,9 @@ export class BackupRestore {
       case 'job':
         return this.#jobItem(record);
       case 'execution':
-        return record.record.outcome === 'running' ? lost(record.record, header) : record;
+        if (record.record.outcome !== 'running') return record;
+        // A job that is already here has seen the real end of the attempt, even if retention has deleted it since.
+        return this.#gaps.isKept(record.record.job) ? null : lost(record.record, header);
       case 'work':
         return this.#hasCurrentRules() ? this.#gaps.addWork(record) : null;
       case 'delivery':

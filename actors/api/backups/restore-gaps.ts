@@ -26,6 +26,10 @@ export class RestoreGaps {
     this.#kept.add(name);
   }
 
+  isKept(name: JobName): boolean {
+    return this.#kept.has(name);
+  }
+
   /** Returns the item that restores work, or null if its job keeps its own list. */
   addWork(work: BackedUpWork): ImportItem | null {
     const { job, runs, isFirst } = work;
