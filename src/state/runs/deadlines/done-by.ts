@@ -62,7 +62,7 @@ class Expectations {
   }
 
   of(job: JobRecord, period: Period): Expectation {
-    const key = `${period.toMs} ${job.name}`;
+    const key = `${period.fromMs} ${period.toMs} ${job.name}`;
     const expected = this.#known.get(key) ?? this.#find(job, period);
     this.#known.set(key, expected);
     return expected;
@@ -110,7 +110,9 @@ class Expectations {
     const [earliest] = all;
     if (earliest === undefined || all.length < scheduled.length) return NOTHING;
     // A cycle has the earliest due time among its results. That of a more frequent parent can be a little earlier still.
-    return { ...earliest, enoughMs: Math.min(earliest.enoughMs, earliest.dueMs - earliest.gapMs / 2) };
+    const before = { fromMs: wallMs(Math.floor(earliest.dueMs - earliest.gapMs / 2)), toMs: earliest.dueMs };
+    const earlier = parents.map((parent) => this.of(parent, before)).filter(isOwed);
+    return { ...earliest, enoughMs: Math.min(earliest.enoughMs, ...earlier.map(({ enoughMs }) => enoughMs)) };
   }
 }
 
