@@ -30,6 +30,7 @@ import type { ExecutorCommand, RunningCount } from '../executor/protocol.ts';
 import type { LogCommand, RemovalReply } from '../log/protocol.ts';
 import type { TransportCommand } from '../transport/protocol.ts';
 import { ClusterKeys } from './cluster-keys.ts';
+import { findFormerAgents, type SavedMembers } from './core/former-agents.ts';
 import { isLive, isRemoved, type MemberState } from './core/member-table.ts';
 import type { ProfileName } from './core/profile.ts';
 import type { Endpoint, NodeDetails } from './core/types.ts';
@@ -499,8 +500,17 @@ class MembershipActor implements Actor<MembershipCommand> {
   }
 
   #tried(): void {
+    if (!this.#hasTried) this.#addFormerAgents();
     this.#hasTried = true;
     this.#becomeReady();
+  }
+
+  #addFormerAgents(): void {
+    const saved = this.#config.server ? this.#known?.readList() : null;
+    if (saved == null) return;
+    const known = this.#gossip.core.knownNodes(this.#context.monoNow());
+    const agents = findFormerAgents(saved, known, this.#context.wallNow());
+    if (agents.length > 0) this.#gossip.merge(agents);
   }
 
   /** This actor is ready when its first attempt to join has ended and no other node has the same name. */
@@ -669,13 +679,21 @@ class MembershipActor implements Actor<MembershipCommand> {
 
   #remember(others: readonly Endpoint[]): void {
     const text = JSON.stringify(others);
-    if (this.#known === null || text === this.#remembered) return;
+    if (this.#known === null) return;
     try {
-      this.#known.write(others);
+      if (text !== this.#remembered) this.#known.write(others);
       this.#remembered = text;
+      // Before the first attempt to join has ended, the list lacks the former agents.
+      if (this.#config.server && this.#hasTried) this.#known.writeList(this.#listToSave());
     } catch (error) {
       this.#context.log.debug("the list of other nodes can't be saved", { error: String(error) });
     }
+  }
+
+  #listToSave(): SavedMembers {
+    const { core } = this.#gossip;
+    const nodes = core.self.stage === 'leaving' ? [] : core.knownNodes(this.#context.monoNow());
+    return { savedAtMs: this.#context.wallNow(), nodes };
   }
 
   #notify(watcher: Ref<MembersEvent>, members: readonly Member[]): void {

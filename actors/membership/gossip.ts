@@ -116,6 +116,10 @@ export class Gossip implements GossipHandler {
     this.#step((now, out) => this.core.joined(now, ...told, out));
   }
 
+  merge(nodes: readonly KnownNode[]): void {
+    this.#step((now, out) => this.core.merge(now, nodes, out));
+  }
+
   timer(): void {
     this.#step((now, out) => this.core.tick(now, out));
   }
@@ -137,7 +141,7 @@ export class Gossip implements GossipHandler {
       }
       // The received member list is merged before this node replies. If the other node suspects this one, the reply
       // then already refutes the suspicion.
-      if (question.type === 'sync') this.#step((now, out) => this.core.merge(now, question.known, out));
+      if (question.type === 'sync') this.merge(question.known);
       answer(encodeAnswer(this.core.knownNodes(this.#context.monoNow())));
     });
   }
@@ -189,7 +193,7 @@ export class Gossip implements GossipHandler {
             this.#context.count('gossip_sync_failed');
             return;
           }
-          this.#step((now, out) => this.core.merge(now, answer, out));
+          this.merge(answer);
           if (effect.name !== undefined) this.#warnOfBlockedUdp(effect.name, effect.with);
         });
         return;

@@ -5,6 +5,7 @@ import { connect, createServer, isIPv6, type Server, type Socket } from 'node:ne
 import { crc32c } from '../../src/encoding/crc32c.ts';
 import { type ClusterKey, KEY_ID_BYTES, type Keyring } from '../../src/security/keyring.ts';
 import { HANDSHAKE_RANDOM_BYTES, StreamSeal } from '../../src/security/sealing.ts';
+import type { SavedMembers } from './core/former-agents.ts';
 import type { Endpoint } from './core/types.ts';
 import { DatagramSeal, SENDER_ID_BYTES } from './datagram-seal.ts';
 import { openDatagram, packDatagram } from './packets.ts';
@@ -433,4 +434,7 @@ export interface KnownMembers {
   read(): readonly Endpoint[];
   /** Stores the addresses. If that fails, throws and keeps the previous ones. */
   write(members: readonly Endpoint[]): void;
+  /** Servers also store the whole member list. Null if there is none, or if it is damaged. */
+  readList(): SavedMembers | null;
+  writeList(list: SavedMembers): void;
 }

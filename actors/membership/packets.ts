@@ -11,6 +11,7 @@ import {
   plainStringMap,
 } from '../../src/encoding/msgpack.ts';
 import { type ClusterKey, isClusterKey } from '../../src/security/keyring.ts';
+import type { SavedMembers } from './core/former-agents.ts';
 import {
   type Announcement,
   type Datagram,
@@ -300,4 +301,12 @@ function readKnown(reader: FieldReader): KnownNode {
   const health = healths[reader.number()];
   if (health === undefined) throw new DecodeError('a node has an unknown health');
   return { announcement, health, ageMs: readCount(reader) };
+}
+
+export const encodeSavedMembers = ({ savedAtMs, nodes }: SavedMembers): Uint8Array =>
+  encodePlain([savedAtMs, encodeAnswer(nodes)]);
+
+export function decodeSavedMembers(bytes: Uint8Array): SavedMembers {
+  const reader = new FieldReader(decodePlain(bytes), 'member list');
+  return { savedAtMs: reader.number(), nodes: decodeAnswer(reader.bytes()) };
 }

@@ -6,6 +6,7 @@ import type { MembershipConfig, MembershipPorts } from './actor.ts';
 import { swimProfiles } from './core/profile.ts';
 import type { Endpoint } from './core/types.ts';
 import { gossipNetworks, type KnownMembers } from './network.ts';
+import { decodeSavedMembers, encodeSavedMembers } from './packets.ts';
 
 /**
  * File in the data directory that contains the keys set by `carillon keys`. They are valid until the value of
@@ -41,9 +42,16 @@ const idsOf = (keys: readonly ClusterKey[]): string => keys.map(keyIdText).join(
 
 /** File in the data directory with the last known addresses of the other nodes, one per line. */
 const MEMBERS_FILE = 'members';
+const MEMBER_LIST_FILE = 'member-list';
+
+function replaceFile(path: string, content: string | Uint8Array): void {
+  writeFileSync(`${path}.part`, content, { mode: 0o640 });
+  renameSync(`${path}.part`, path);
+}
 
 function knownMembersIn(directory: string): KnownMembers {
   const path = join(directory, MEMBERS_FILE);
+  const listPath = join(directory, MEMBER_LIST_FILE);
   return {
     read: () => {
       try {
@@ -55,9 +63,17 @@ function knownMembersIn(directory: string): KnownMembers {
     },
     write: (members) => {
       const lines = members.map(({ address, port }) => `${formatAddress({ host: address, port })}\n`);
-      writeFileSync(`${path}.part`, lines.join(''), { mode: 0o640 });
-      renameSync(`${path}.part`, path);
+      replaceFile(path, lines.join(''));
     },
+    readList: () => {
+      try {
+        return decodeSavedMembers(readFileSync(listPath));
+      } catch {
+        // The agents are listed again when they return.
+        return null;
+      }
+    },
+    writeList: (list) => replaceFile(listPath, encodeSavedMembers(list)),
   };
 }
 

@@ -391,3 +391,43 @@ describe('a gossip port that is already in use', () => {
     expect(seenBy(alone)).toBe('n3 alive');
   });
 });
+
+describe('a server that restarts', () => {
+  function startWithAgents(): readonly [SimulatedNode, SimulatedNode, SimulatedNode] {
+    const server = start('s', { host: '10.0.0.1' });
+    simulation.runFor(100);
+    const agent = { join: join('10.0.0.1'), isServer: false, tags: { role: 'web' } };
+    const first = start('a', { host: '10.0.0.2', ...agent });
+    const second = start('b', { host: '10.0.0.3', ...agent });
+    simulation.runFor(3_000);
+    return [server, first, second];
+  }
+
+  it('lists its agents with their tags after a power failure, until they return or are removed', () => {
+    const [server, first, second] = startWithAgents();
+    for (const node of [server, first, second]) node.crash();
+    server.start();
+    simulation.runUntil(() => server.runs('membership'));
+    simulation.runFor(3_000);
+    expect(seenBy(server)).toBe('a failed, b failed, s alive');
+    expect(membersOf(server)[0]?.tags.role).toBe('web');
+    first.start();
+    simulation.runFor(3_000);
+    expect(seenBy(server)).toBe('a alive, b failed, s alive');
+    expect(remove(server, 'b')).toBe(true);
+    simulation.runFor(3_000);
+    for (const node of [server, first]) node.crash();
+    server.start();
+    simulation.runFor(3_000);
+    expect(seenBy(server)).toBe('a failed, s alive');
+  });
+
+  it('does not list an agent again that the others have forgotten in the meantime', () => {
+    const [server, , second] = startWithAgents();
+    for (const node of [server, second]) node.crash();
+    simulation.runFor(2 * 3_600_000);
+    server.start();
+    simulation.runFor(3_000);
+    expect(seenBy(server)).toBe('a alive, s alive');
+  });
+});

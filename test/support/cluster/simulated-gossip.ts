@@ -1,3 +1,4 @@
+import type { SavedMembers } from '../../../actors/membership/core/former-agents.ts';
 import type { Endpoint } from '../../../actors/membership/core/types.ts';
 import type {
   GossipHandler,
@@ -27,6 +28,8 @@ export class SimulatedGossip {
   /** Members that each node has stored. They are preserved when the node restarts. */
   readonly #remembered = new Map<string, readonly Endpoint[]>();
 
+  readonly #lists = new Map<string, SavedMembers>();
+
   constructor(net: FaultyNet) {
     this.net = net;
   }
@@ -40,6 +43,8 @@ export class SimulatedGossip {
     return {
       read: () => this.#remembered.get(node) ?? [],
       write: (members) => void this.#remembered.set(node, members),
+      readList: () => this.#lists.get(node) ?? null,
+      writeList: (list) => void this.#lists.set(node, list),
     };
   }
 
