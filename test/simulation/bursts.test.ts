@@ -214,6 +214,25 @@ it('under lasting overload, each job keeps running, the waiting work is bounded,
   ]);
 });
 
+it('a burst of quick calls is launched at the pace of the nodes, so that few runs are recorded as waiting', () => {
+  Object.assign(plannerLimits, { maxPendingLaunches: RESERVE });
+  const cluster = new Cluster(1);
+  const jobs = Array.from({ length: 100 }, (_, at) => `job-${at}`);
+  for (const job of jobs) cluster.addJob(job, cluster.midnight, 'app', 80, { tags: { node: 'a1' } });
+  cluster.simulation.runUntil(() => cluster.starts.length >= jobs.length / 2, 60_000);
+  expect(cluster.state.list('work').length).toBeLessThan(10);
+  cluster.simulation.runFor(10_000);
+  expect(jobs.filter((job) => cluster.startsOf(job).length !== 1)).toEqual([]);
+});
+
+it('a burst of slow calls is recorded at once', () => {
+  const cluster = new Cluster(1);
+  for (let at = 0; at < 100; at += 1) cluster.addJob(`job-${at}`, cluster.midnight, 'app', 5_000);
+  cluster.simulation.runUntil(() => cluster.starts.length > 0, 60_000);
+  cluster.simulation.runFor(1_000);
+  expect(cluster.state.list('work').length + cluster.starts.length).toBe(100);
+});
+
 it('those who have asked for late starts hear of them', () => {
   const cluster = new Cluster(1);
   const notify = { on: ['late'], to: ['mail:ann@example.com'] };

@@ -14,6 +14,8 @@ import type { Effect, Proposal } from './types.ts';
 export const limits = {
   /** Longest time that a launch waits until the previous batch of launches is appended to the log. */
   batchWaitMs: 20,
+  /** Longest time that launches wait until the nodes have room for them, see `BurstPace`. */
+  pacedWaitMs: 150,
   /** Longest time that a result waits if it isn't urgent. */
   resultWaitMs: 250,
   /** More results than this would delay the launch with which they are written. */
@@ -99,8 +101,9 @@ export class Batcher<Item> {
 export class LaunchBatches<Item> {
   readonly #underWay = new Set<number>();
   #waiting: Item[] = [];
-  /** Latest time to send the next batch, even if the previous one is still pending. Null if nothing is waiting. */
-  #dueMs: MonoMs | null = null;
+  /** When the first of the waiting items was added. Null if nothing is waiting. */
+  #sinceMs: MonoMs | null = null;
+  #maxWaitMs: number = limits.batchWaitMs;
 
   get size(): number {
     return this.#waiting.length;
@@ -109,7 +112,7 @@ export class LaunchBatches<Item> {
   add(nowMs: MonoMs, items: readonly Item[]): void {
     if (items.length === 0) return;
     for (const item of items) this.#waiting.push(item);
-    this.#dueMs ??= monoMs(nowMs + limits.batchWaitMs);
+    this.#sinceMs ??= nowMs;
   }
 
   proposed(proposal: number): void {
@@ -120,9 +123,13 @@ export class LaunchBatches<Item> {
     this.#underWay.delete(proposal);
   }
 
-  /** Returns the next batch, or nothing if the previous one is still pending. */
-  take(nowMs: MonoMs): readonly Item[] {
-    if (this.#dueMs === null || (this.#underWay.size > 0 && nowMs < this.#dueMs)) return [];
+  /** Returns the next batch, or nothing if the previous one is still pending, or if it would be ahead of the nodes. */
+  take(nowMs: MonoMs, isAhead: (items: readonly Item[]) => boolean = () => false): readonly Item[] {
+    if (this.#sinceMs === null) return [];
+    const isPaced = isAhead(this.#waiting);
+    this.#maxWaitMs = isPaced ? limits.pacedWaitMs : limits.batchWaitMs;
+    const shouldWait = isPaced || this.#underWay.size > 0;
+    if (shouldWait && nowMs < this.#sinceMs + this.#maxWaitMs) return [];
     return this.takeAll();
   }
 
@@ -130,12 +137,13 @@ export class LaunchBatches<Item> {
   takeAll(): readonly Item[] {
     const batch = this.#waiting;
     this.#waiting = [];
-    this.#dueMs = null;
+    this.#sinceMs = null;
+    this.#maxWaitMs = limits.batchWaitMs;
     return batch;
   }
 
   nextDeadline(): MonoMs | null {
-    return this.#dueMs;
+    return this.#sinceMs === null ? null : monoMs(this.#sinceMs + this.#maxWaitMs);
   }
 
   clear(): void {

@@ -59,7 +59,7 @@ export class NodeCapacity {
   freeCalls(name: NodeName, host: string): number {
     const worker = this.#nodes.available(name);
     if (worker === undefined) return Number.POSITIVE_INFINITY;
-    return connectionsOf(worker) + this.#callReserve(worker, host) - this.#nodes.of(name).load.callsTo(host);
+    return connectionsOf(worker) + this.callReserve(worker, host) - this.#nodes.of(name).load.callsTo(host);
   }
 
   /**
@@ -69,11 +69,12 @@ export class NodeCapacity {
   refillSize(name: NodeName, host: string | undefined): number {
     const worker = this.#nodes.available(name);
     if (worker === undefined || worker.maxExecutions !== undefined) return 1;
-    const reserve = host === undefined ? limits.startsPerNode : this.#callReserve(worker, host);
+    const reserve = host === undefined ? limits.startsPerNode : this.callReserve(worker, host);
     return Math.ceil(Math.min(reserve, limits.startsPerNode) / 2);
   }
 
-  #callReserve(worker: Worker, host: string): number {
+  /** How many calls to this host the node gets besides those in progress. */
+  callReserve(worker: Worker, host: string): number {
     // The reserve would occupy slots that other jobs need.
     if (worker.maxExecutions !== undefined) return 0;
     const durationMs = this.#nodes.of(worker.node).load.callDurationMs(host, this.#nodes.nowMs);
@@ -94,7 +95,8 @@ export class NodeCapacity {
       const { node } = target;
       if (host !== undefined && (this.freeCalls(node, host) <= 0 || queues.hasHostQueue(node, host)))
         return { node, epoch: target.epoch, waits: true, host };
-      if (this.freeSlots(node, host) <= 0 || queues.hasNodeQueue(node, host)) return { ...target, waits: true };
+      if (this.freeSlots(node, host) <= 0 || queues.hasNodeQueue(node, host))
+        return { node, epoch: target.epoch, waits: true };
       const reservation = { node, host };
       this.#count(reservation, 1);
       reservations.push(reservation);

@@ -33,6 +33,7 @@ import {
   type PendingProposals,
   splitIntoChunks,
 } from './batching.ts';
+import { BurstPace } from './burst-pace.ts';
 import { calledHost } from './called-hosts.ts';
 import { dispatcherLimits } from './limits.ts';
 import { NodeCapacity, type Queues } from './node-capacity.ts';
@@ -106,6 +107,7 @@ export class Placement {
   readonly #queued = new QueuedWork();
   readonly #capacity: NodeCapacity;
   readonly #nodeQueues: NodeQueues;
+  readonly #pace: BurstPace;
   /** The pending proposals of `assign` commands. */
   readonly #assigning = new Set<number>();
   /** Due launches that wait until the nodes have reported to the new leader. */
@@ -126,6 +128,7 @@ export class Placement {
     this.#proposals = proposals;
     this.#capacity = new NodeCapacity(nodes);
     this.#nodeQueues = new NodeQueues(nodes, this.#capacity, this.#queued);
+    this.#pace = new BurstPace(nodes, this.#capacity, this.#queued, stored);
     this.#rules = new PlacementRules(nodes);
   }
 
@@ -306,7 +309,7 @@ export class Placement {
     const isOverNow = this.#registration.tryEnd(now.monoMs, this.#nodes.unreportedCount);
     if (!this.#registration.isOver) return;
     if (isOverNow) for (const launches of this.#earlyLaunches.splice(0)) this.#launches.add(now.monoMs, launches);
-    const due = this.#launches.take(now.monoMs);
+    const due = this.#launches.take(now.monoMs, (launches) => this.#pace.isAhead(now, launches));
     const isPaused = this.isPaused || this.#nodes.areAllStopping;
     // While launches are paused, due ones are dropped here. The scheduler sends them again until they are recorded.
     if (!isPaused) this.#launch(now, this.#splitBurst(now, due), out);
@@ -421,8 +424,8 @@ export class Placement {
       const awaitsNode = isWaiting && now.monoMs < this.#returnUntilMs(due.name, tags);
       const placed = this.#capacity.take(targets, host, this.#queued);
       const item = {
-        ...launch,
         targets: placed,
+        ...launch,
         ...(this.#nodeQueues.isOverloaded(due.name, host, placed) ? { isOverloaded: true as const } : {}),
         ...(awaitsNode ? { awaitsNode } : {}),
         ...(absentNodes.length > 0 ? { absentNodes } : {}),
