@@ -5,6 +5,7 @@ import {
   EPOCH_INSTANT,
   type Instant,
   instantOfMs,
+  type JobName,
   wallNsOf,
   ZERO_INSTANT,
 } from '../../../src/common/units.ts';
@@ -186,6 +187,7 @@ export interface FailedJob {
 type RestoreServices = Pick<Services, 'rules' | 'nowMs' | 'after'> & {
   readonly state: Pick<Services['state'], 'get' | 'single' | 'job' | 'jobsNaming' | 'access'>;
   readonly writes: Pick<Writes, 'importRecords' | 'propose'>;
+  readonly cluster: Pick<Services['cluster'], 'id'>;
   readonly secretKeys: Pick<Services['secretKeys'], 'ids' | 'look'>;
 };
 
@@ -347,8 +349,7 @@ export class BackupRestore {
         return this.#jobItem(record);
       case 'execution':
         if (record.record.outcome !== 'running') return record;
-        // A job that is already here has seen the real end of the attempt, even if retention has deleted it since.
-        return this.#gaps.isKept(record.record.job) ? null : lost(record.record, header);
+        return this.#knowsRunsOf(record.record.job, header) ? null : lost(record.record, header);
       case 'work':
         return this.#hasCurrentRules() ? this.#gaps.addWork(record) : null;
       case 'delivery':
@@ -363,6 +364,11 @@ export class BackupRestore {
       default:
         return assertNever(record);
     }
+  }
+
+  /** The cluster that made the backup has seen the real end of each attempt, even if retention has deleted it since. */
+  #knowsRunsOf(job: JobName, { clusterId }: BackupHeader): boolean {
+    return clusterId !== null && clusterId === this.#services.cluster.id() && this.#gaps.isKept(job);
   }
 
   #hasCurrentRules(): boolean {

@@ -32,6 +32,7 @@ export function restoreBytes(harness: StateHarness, bytes: Uint8Array, apply: (c
     {
       rules: new ScheduleRules(new IntlZones('UTC'), cronExtensions),
       state: harness.reader,
+      cluster: { id: () => null },
       secretKeys: { ids: [], look: () => null },
       nowMs: () => harness.nowMs,
       after: (_, turn) => {
