@@ -1,5 +1,6 @@
 import { runInSlices } from '../../../src/common/time-slices.ts';
 import { type JobName, type NodeName, wallMs } from '../../../src/common/units.ts';
+import type { MetricsSource } from '../../../src/runtime/counters.ts';
 import { release09Level } from '../../../src/state/machine/command-levels.ts';
 import { tagsWithName, uploadErrorTag } from '../../../src/state/nodes/targets.ts';
 import { hasExpired, waitsForNode } from '../../../src/state/problems/apply-findings.ts';
@@ -41,6 +42,8 @@ const REST_FACTOR = 50;
 const MAX_REST_MS = 30_000;
 /** A new leader first records the due times of the outage, and waits for nodes to join. Until then, all jobs seem stuck. */
 const SETTLING_SECONDS = 5;
+/** A search waits this long for the launches of a burst, because it would read each job that is about to start. */
+const BURST_SECONDS = 20;
 
 interface Findings {
   readonly nodes: readonly NodeFinding[];
@@ -52,6 +55,7 @@ interface Findings {
 
 type Sources = ConditionSources & {
   readonly problems: Pick<OpenProblems, 'read'>;
+  readonly metrics: Pick<MetricsSource, 'readGauges'>;
   readonly node: { readonly name: NodeName };
   readonly writes: Pick<Writes, 'propose'>;
   readonly requests: Pick<ClusterRequests, 'listRefusing'>;
@@ -67,6 +71,7 @@ export class ProblemWatch {
   readonly #refusing: RefusingNodes;
   #isSearching = false;
   #secondsAsLeader = 0;
+  #secondsInBurst = 0;
   #endedMs = 0;
   #restMs = 0;
 
@@ -78,10 +83,12 @@ export class ProblemWatch {
 
   /** Must be called every second. */
   check(): void {
-    const { cluster, node, nowMs } = this.#sources;
+    const { cluster, node, metrics, nowMs } = this.#sources;
     // That jobs don't start during a shutdown is expected, and they catch up afterwards.
     if (isStopping(cluster, node.name)) return;
     this.#secondsAsLeader = cluster.isLeader() && cluster.isReady() ? this.#secondsAsLeader + 1 : 0;
+    this.#secondsInBurst = metrics.readGauges().get('scheduler_due_held') === 1 ? this.#secondsInBurst + 1 : 0;
+    if (this.#secondsInBurst > 0 && this.#secondsInBurst <= BURST_SECONDS) return;
     // The clock may have been set back.
     if (this.#isSearching || Math.abs(nowMs() - this.#endedMs) < this.#restMs) return;
     if (this.#secondsAsLeader > SETTLING_SECONDS) this.search();
