@@ -184,13 +184,16 @@ export class StateReader extends StoredTables {
     const due: (readonly [second: number, job: JobName])[] = [];
     for (let after = ''; ; yield) {
       let read = 0;
-      this.store.range({ ...rangeAfter('progress', after), limit: limits.jobsPerSlice }, (key, bytes) => {
-        const second = nextSecondOf(bytes);
-        if (isDueBy(second, untilMs)) due.push([second, jobName(keyText(key))]);
-        read += 1;
-        if (read === limits.jobsPerSlice) after = keyText(key);
-        return true;
-      });
+      this.store.range(
+        { ...rangeAfter('progress', after), limit: limits.jobsPerSlice, isBorrowed: true },
+        (key, bytes) => {
+          const second = nextSecondOf(bytes);
+          if (isDueBy(second, untilMs)) due.push([second, jobName(keyText(key))]);
+          read += 1;
+          if (read === limits.jobsPerSlice) after = keyText(key);
+          return true;
+        },
+      );
       if (read < limits.jobsPerSlice) return due.sort(([a], [b]) => a - b).map(([, name]) => name);
     }
   }

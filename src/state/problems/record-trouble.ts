@@ -1,5 +1,6 @@
 import type { JobName, Stamp, WallMs } from '../../common/units.ts';
 import { wallMs, wallMsOfInstant } from '../../common/units.ts';
+import { withFields } from '../../common/with-fields.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Run } from '../runs/records.ts';
 import { formerId, kindOf } from './causes.ts';
@@ -40,12 +41,11 @@ export function asEvent(problems: ProblemLedger, job: JobRecord, evidence: RunEv
     const lastEndMs = Math.max(...[lastSuccess, lastError].map((at) => (at === null ? 0 : wallMsOfInstant(at))));
     return { ...evidence, order, lastEndMs };
   }
-  return {
-    ...evidence,
+  return withFields(evidence, {
     order,
     // The failure of a backfill doesn't extend the row.
     row: { count: Math.max(1, count), sinceMs: failure?.sinceMs ?? atMs, hasPaused: count === pauseAfterFailures },
-  };
+  });
 }
 
 /** Adds a run from a backup or an earlier release, or from before its job was disabled. Recipients already know it. */
@@ -105,9 +105,7 @@ function withRun(
   const before = recovery === undefined ? part : { ...part, failures: 0, misses: 0 };
   const endsWithSuccess = total !== 'late' || ['outage', 'node'].includes(kindOf(problem.cause));
   const failingSinceMs = before.failingSinceMs ?? job.failure?.sinceMs;
-  const counted: AffectedJob = {
-    ...before,
-    ...(failingSinceMs !== undefined && { failingSinceMs }),
+  const counted: AffectedJob = withFields(before, {
     // The runs of an outage aren't recorded in the order of their due times.
     sinceMs: kindOf(cause) === 'outage' ? wallMs(Math.min(before.sinceMs, sinceMs)) : before.sinceMs,
     awaits: endsWithSuccess ? 'success' : (before.awaits ?? 'punctual_run'),
@@ -115,7 +113,8 @@ function withRun(
     failures: before.failures + Number(total === 'failed'),
     misses: before.misses + (total === 'missed' ? run.count : 0),
     runs: [...before.runs, run].slice(-limits.runsPerAffectedJob),
-  };
+    ...(failingSinceMs !== undefined && { failingSinceMs }),
+  });
   // After a failed or missed run, a late start is only a side effect.
   if (total === 'late' && before.failures + before.misses > 0) return counted;
   const hasPaused = total === 'failed' && job.failuresInRow === job.pauseAfterFailures;
