@@ -7,7 +7,7 @@ import type { JobEvent } from '../../../src/state/problems/job-events.ts';
 import { jobsOf, partKey } from '../../../src/state/problems/problem-reads.ts';
 import { DueProblems, pauseAfterEndMs } from './due-problems.ts';
 import { type Effect, FRESH_MS, type Letter } from './effects.ts';
-import { isNews, knownNameOf, wantsOnlyFirstMiss } from './news.ts';
+import { belongsToIncident, isNews, knownNameOf, wantsOnlyFirstMiss } from './news.ts';
 import { writeEvent } from './problem-texts.ts';
 import type { Audience } from './told-jobs.ts';
 import { isOutdated, type NewsSources, untoldEvents } from './untold-events.ts';
@@ -139,7 +139,7 @@ export class EventMessages {
       ...written,
       ...(isNotRun &&
         ({ event: 'not_run', hint: 'Further ones are not reported until the job has run again.' } as const)),
-      ...(knownAs !== job && (event.type === 'failure' || event.type === 'recovery') && { knownAs }),
+      ...(knownAs !== job && belongsToIncident(event, listener) && { knownAs }),
     };
     const current = (nowMs: WallMs): Notification | null => {
       // A program that gets a failure, its recovery and the next failure within a moment still ends with the truth.

@@ -87,24 +87,34 @@ export function newsOfChannel(
   return isKnown ? 'recovery' : null;
 }
 
-/** Returns the name by which the listener knows the failures of the job. */
-export function knownNameOf(event: JobEvent, listener: Listener, told: Knowledge): JobName {
-  const isOpen = awaitsEnd(told, 'failure');
-  const continues =
-    event.type === 'failure'
-      ? isKnownRow(event, listener, told) || (isOpen && listener.ends.has('failure'))
-      : event.type === 'recovery' && isOpen;
-  return (continues ? told.knownAs : null) ?? event.job;
+/** On-call services have one incident for all this trouble of a job, and a recovery resolves it. */
+const incidentTypes = ['failure', 'missed', 'overdue', 'deadline'] as const;
+
+/** Whether the event opens, continues or resolves an incident of the listener. */
+export function belongsToIncident(event: JobEvent, { ends }: Listener): boolean {
+  if (event.type === 'failure' || event.type === 'recovery') return true;
+  return event.problem !== undefined && incidentTypes.some((type) => type === event.type && ends.has(type));
 }
+
+function continuesIncident(event: JobEvent, listener: Listener, told: Knowledge): boolean {
+  if (incidentTypes.some((type) => listener.ends.has(type) && awaitsEnd(told, type))) return true;
+  if (event.type === 'failure') return isKnownRow(event, listener, told);
+  return event.type === 'recovery' && awaitsEnd(told, 'failure');
+}
+
+/** Returns the name by which the listener knows the incident of the job. */
+export const knownNameOf = (event: JobEvent, listener: Listener, told: Knowledge): JobName =>
+  continuesIncident(event, listener, told) ? (told.knownAs ?? event.job) : event.job;
 
 /** Returns what the listener knows when it has been told of the event. */
 export function withTold(told: Knowledge, event: JobEvent, listener: Listener): Knowledge {
   const orders = { ...told.orders, [event.type]: Math.max(event.order, told.orders[event.type]) };
+  const knownAs = belongsToIncident(event, listener) ? knownNameOf(event, listener, told) : told.knownAs;
   if (event.type === 'missed') {
     const { run, lastEndMs = 0 } = event.evidence;
-    return event.isSkipped ? told : { ...told, orders, notRunMs: Math.max(run.atMs, lastEndMs) };
+    return event.isSkipped ? told : { ...told, orders, knownAs, notRunMs: Math.max(run.atMs, lastEndMs) };
   }
-  if (event.type !== 'failure') return { ...told, orders };
+  if (event.type !== 'failure') return { ...told, orders, knownAs };
   const { run, row } = event.evidence;
   return {
     ...told,
@@ -112,6 +122,6 @@ export function withTold(told: Knowledge, event: JobEvent, listener: Listener): 
     orders: event.order < orders.recovery ? { ...orders, recovery: event.order - 1 } : orders,
     failedMs: run.atMs,
     failingSinceMs: row?.sinceMs ?? run.atMs,
-    knownAs: knownNameOf(event, listener, told),
+    knownAs,
   };
 }

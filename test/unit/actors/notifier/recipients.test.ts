@@ -300,6 +300,26 @@ describe('a job that is renamed', () => {
     ]);
   });
 
+  it.each(['deadline', 'overdue'] as const)(
+    'after the alarm `%s` continues and resolves that incident',
+    async (event) => {
+      const raise = (job: string): unknown => {
+        const alarm = { event, sinceMs: state.nowMs, raisedMs: state.nowMs, limit: '', explanation: '', execution: '' };
+        return state.apply({ type: 'raiseAlarms', alarms: [{ job: jobName(job), alarm }] });
+      };
+      create('a', { doneBy: '07:00', overdueAfter: '26h' });
+      raise('a');
+      await world.pass(4);
+      rename('a', 'b');
+      for (const happen of [raise, run, raise]) {
+        happen('b');
+        await world.pass(2);
+      }
+      const incidents = posts().map((post) => `${post.event} ${post.known_as ?? post.job}`);
+      expect(incidents).toEqual([`${event} a`, `${event} a`, 'recovery a', `${event} b`]);
+    },
+  );
+
   it('has its former name in the templates of on-call services until it has recovered', async () => {
     const templates = { url: 'http://pager/', headers: [], accepted: '', body: '{{.Event}} {{.JobName}}' };
     state.apply({ type: 'setWebhook', webhook: { name: 'pager', ...templates } });
