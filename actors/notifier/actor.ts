@@ -176,7 +176,13 @@ class NotifierActor implements Actor<NotifierCommand> {
     const sending = { senders: others.assist(ports.senders), ownSenders: ports.senders, others };
     this.#core = new NotifierCore({ reads, labelOf, compareTitles }, settings);
     const attempted = (attempt: Attempt): void => this.#core.health.attempted(attempt, this.#nowMs);
-    const shell = { post, attempted, nowMs: () => this.#nowMs, enter: (work: () => void) => context.enter(work) };
+    const shell = {
+      post,
+      retryNow: () => this.#outbox.retryNow(),
+      attempted,
+      nowMs: () => this.#nowMs,
+      enter: (work: () => void) => context.enter(work),
+    };
     this.#deliveries = new Deliveries({ nodeName, reads, webhooks, labelOf, ...sending, ...shell }, settings);
     this.#alarms = new Alarms({
       rules,

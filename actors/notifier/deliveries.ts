@@ -35,6 +35,7 @@ type DeliveriesOptions = DeliveryContext & {
   /** Like `senders`, but without the help of other servers. */
   readonly ownSenders: Senders;
   readonly post: (delivery: Delivery) => void;
+  readonly retryNow: () => void;
   readonly attempted: (attempt: Attempt) => void;
   readonly nowMs: () => WallMs;
   /** Runs a callback of the outbox like a message of the actor. */
@@ -57,6 +58,10 @@ export class Deliveries {
 
   perform(effects: readonly Effect[]): void {
     for (const effect of effects) {
+      if (effect.type === 'retryNow') {
+        this.#options.retryNow();
+        continue;
+      }
       const isNotice = effect.type === 'notify' && effect.notification.subject !== undefined;
       for (const delivery of this.#deliveriesOf(effect))
         this.#options.post(this.#watched(delivery, isNotice ? 'notice' : 'job'));
@@ -73,7 +78,7 @@ export class Deliveries {
     };
   }
 
-  #deliveriesOf(effect: Effect): readonly RoutedDelivery[] {
+  #deliveriesOf(effect: Exclude<Effect, { type: 'retryNow' }>): readonly RoutedDelivery[] {
     switch (effect.type) {
       case 'notify':
         return through(channelsOf(effect.recipient), [this.#deliveryOf(effect)]);

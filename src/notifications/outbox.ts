@@ -202,6 +202,14 @@ export class Outbox {
     this.#next(queue);
   }
 
+  /** Makes an additional attempt for the messages that are in a pause, except for those that may have arrived. */
+  retryNow(): void {
+    for (const queue of [...this.#queues.values()]) {
+      for (const entry of queue.entries) if (!entry.mayHaveArrived) endPause(entry);
+      this.#next(queue);
+    }
+  }
+
   /**
    * Calls `done` as soon as there are no messages left. The node is stopping, so messages that are in a pause between two
    * attempts are tried immediately.

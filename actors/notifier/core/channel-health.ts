@@ -17,6 +17,19 @@ const SAME_RESULT_MS = 10_000;
 /** Failed attempts belong together if they are at most this far apart, which is longer than any pause between retries. */
 const SERIES_MS = 15 * 60_000;
 
+/** Minimum time between two early retries, because a channel may always accept some messages and reject others. */
+const EARLY_RETRY_MS = 30_000;
+/** The time in which the messages of an early retry are written and sent. */
+const CONFIRMATION_MS = 10_000;
+
+/** A broken channel has delivered a message. Its problem only ends if the messages that wait for it don't fail again. */
+interface Comeback {
+  readonly channel: Channel;
+  readonly deliveredMs: WallMs;
+  /** When the waiting messages were released. Null until then. */
+  retriedMs: WallMs | null;
+}
+
 /** `notice`: a message about a channel. */
 export type MessagePurpose = 'job' | 'test' | 'notice';
 
@@ -28,9 +41,11 @@ export interface Attempt {
 }
 
 export interface ChannelUses {
-  /** Whether the channel is set up in the cluster or on a server, or is a default recipient. */
+  /** Whether the channel is set up in the cluster or on a server, is a default recipient, or gets a summary. */
   isSetUp(channel: Channel): boolean;
   isUsedBy(job: string, channel: Channel): boolean;
+  /** Must be called every second, because the recipients of summaries can change. */
+  forget(): void;
 }
 
 /** What has to be stored with the command `recordDeliveries`, by the keys of the channels. Null deletes a record. */
@@ -45,7 +60,9 @@ export class ChannelHealth {
   readonly #failing = new Map<string, { readonly firstMs: WallMs; readonly lastMs: WallMs }>();
   /** The keys of the stored channels at the last review, with those that were added since. */
   #known = new Set<string>();
+  readonly #comebacks = new Map<string, Comeback>();
   #lastPassedTestMs = 0;
+  #lastRetryMs = 0;
 
   constructor(state: TableReader, uses: ChannelUses) {
     this.#state = state;
@@ -66,21 +83,31 @@ export class ChannelHealth {
     if (purpose === 'notice') return;
     const failed = failure.isOfAddress ? channels.find((one) => one !== mailServerChannel) : channels[0];
     if (failed === undefined) return;
+    this.#comebacks.delete(failed.key);
     const isBroken = this.#hasFailedForLong(failed, nowMs) || failure.isFinal || purpose === 'test';
     if (isBroken) this.#failed(failed, attempt, failure, nowMs);
   }
 
   #delivered(channel: Channel, purpose: MessagePurpose, nowMs: WallMs): void {
     const { key } = channel;
-    const last = this.last(key);
     this.#failing.delete(key);
+    const isBroken = this.last(key)?.failure != null;
+    // A user waits for the result of a test.
+    if (!isBroken || purpose === 'test') this.#storeDelivery(channel, purpose, nowMs);
+    else if (!this.#comebacks.has(key)) this.#comebacks.set(key, { channel, deliveredMs: nowMs, retriedMs: null });
+  }
+
+  #storeDelivery(channel: Channel, purpose: MessagePurpose, atMs: WallMs): void {
+    const { key } = channel;
+    const last = this.last(key);
+    this.#comebacks.delete(key);
     if (!this.#uses.isSetUp(channel)) {
       if (last !== undefined) this.#unsaved.set(key, null);
       return;
     }
     const isTest = purpose === 'test';
-    const isRecent = last?.failure === null && !last.isTest && Math.abs(nowMs - last.atMs) < SAME_RESULT_MS;
-    if (isTest || !isRecent) this.#put({ ...channel, atMs: nowMs, failure: null, job: '', isTest });
+    const isRecent = last?.failure === null && !last.isTest && Math.abs(atMs - last.atMs) < SAME_RESULT_MS;
+    if (isTest || !isRecent) this.#put({ ...channel, atMs, failure: null, job: '', isTest });
   }
 
   #hasFailedForLong({ key }: Channel, nowMs: WallMs): boolean {
@@ -113,25 +140,54 @@ export class ChannelHealth {
   }
 
   /**
-   * Forgets the channels that nothing uses any more, which ends their problems. Returns whether a test has succeeded since
-   * the last call, on any server. Must be called every second while this node leads.
+   * Returns whether the messages that wait for a retry should be sent now, because a channel works again. Must be called
+   * every second while this node leads.
    */
-  review(): boolean {
+  review(nowMs: WallMs): boolean {
     const stored: ChannelState[] = [];
-    this.#state.scan('channelStates', '', (_, state) => stored.push(state) > 0);
+    this.#state.scan('channelStates', '', (_, state) => {
+      stored.push(state);
+      return true;
+    });
+    this.#forgetUnused(stored);
+    const hasPassedTest = this.#noticePassedTest(stored);
+    const hasComeback = this.#beginEarlyRetry(nowMs);
+    return hasPassedTest || hasComeback;
+  }
+
+  /** This ends the problems of these channels. */
+  #forgetUnused(stored: readonly ChannelState[]): void {
     this.#known = new Set([...stored.map(({ key }) => key), ...this.#unsaved.keys()]);
     for (const state of stored) {
       const isUsed = this.#uses.isSetUp(state) || this.#uses.isUsedBy(state.job, state);
       if (!isUsed && !this.#unsaved.has(state.key)) this.#unsaved.set(state.key, null);
     }
+  }
+
+  /** Returns whether a test has succeeded since the last call, on any server. */
+  #noticePassedTest(stored: readonly ChannelState[]): boolean {
     const passedMs = Math.max(0, ...stored.flatMap((one) => (one.isTest && one.failure === null ? one.atMs : [])));
     const hasPassed = passedMs > this.#lastPassedTestMs;
     this.#lastPassedTestMs = Math.max(passedMs, this.#lastPassedTestMs);
     return hasPassed;
   }
 
+  #beginEarlyRetry(nowMs: WallMs): boolean {
+    const waiting = [...this.#comebacks.values()].filter(({ retriedMs }) => retriedMs === null);
+    if (waiting.length === 0 || Math.abs(nowMs - this.#lastRetryMs) < EARLY_RETRY_MS) return false;
+    for (const comeback of waiting) comeback.retriedMs = nowMs;
+    this.#lastRetryMs = nowMs;
+    return true;
+  }
+
   /** Must be called every second. */
-  forgetOldAttempts(nowMs: WallMs): void {
+  advance(nowMs: WallMs, isLeader: boolean): void {
+    this.#uses.forget();
+    for (const { channel, deliveredMs, retriedMs } of this.#comebacks.values()) {
+      const isConfirmed = retriedMs !== null && Math.abs(nowMs - retriedMs) >= CONFIRMATION_MS;
+      // The next leader sends the waiting messages, and opens the problem again if they fail.
+      if (isConfirmed || !isLeader) this.#storeDelivery(channel, 'job', deliveredMs);
+    }
     for (const [key, { lastMs }] of this.#failing) if (Math.abs(nowMs - lastMs) > SERIES_MS) this.#failing.delete(key);
   }
 

@@ -31,6 +31,15 @@ interface Sources {
 const contains = (recipients: readonly string[], { key }: Channel): boolean =>
   channelsOfList(recipients).some((one) => one.key === key);
 
+function keysOfSummaryChannels(state: TableReader): ReadonlySet<string> {
+  const keys = new Set<string>();
+  state.scan('runSummaries', '', (_, { to }) => {
+    for (const { key } of channelsOfList(to)) keys.add(key);
+    return true;
+  });
+  return keys;
+}
+
 export function channelUses({ state, job: readJob, isConfigured, hasSlackTeam }: Sources): ChannelUses {
   // Each stored channel is compared with the default recipients every second.
   let defaults = { text: '', channels: channelsOfList([]) };
@@ -39,6 +48,11 @@ export function channelUses({ state, job: readJob, isConfigured, hasSlackTeam }:
     const text = recipients.join('\n');
     if (text !== defaults.text) defaults = { text, channels: channelsOfList(recipients) };
     return defaults.channels.some((one) => one.key === key);
+  };
+  let summaryKeys: ReadonlySet<string> | null = null;
+  const getsSummary = ({ key }: Channel): boolean => {
+    summaryKeys ??= keysOfSummaryChannels(state);
+    return summaryKeys.has(key);
   };
   const exists = ({ key }: Channel): boolean => {
     const setting = (Object.keys(channelOfSetting) as GeneralChannel[]).find(
@@ -49,7 +63,10 @@ export function channelUses({ state, job: readJob, isConfigured, hasSlackTeam }:
     return webhookNamesIn([key]).some((name) => state.get('webhooks', name) !== undefined);
   };
   return {
-    isSetUp: (channel) => exists(channel) || isDefault(channel),
+    isSetUp: (channel) => exists(channel) || isDefault(channel) || getsSummary(channel),
+    forget() {
+      summaryKeys = null;
+    },
     isUsedBy(name, channel) {
       const job = name === '' ? undefined : readJob(currentName(state, jobName(name)));
       if (job === undefined) return false;

@@ -23,6 +23,8 @@ export const FRESH_MS = 1_000;
 /** What the shell has to send. */
 export type Effect =
   | ({ readonly type: 'notify' } & AddressedLetter)
+  /** Makes an additional attempt for the messages in the outbox. */
+  | { readonly type: 'retryNow' }
   /** Notifies the channels for all jobs that an execution has begun or ended. */
   | { readonly type: 'executionBegan'; readonly run: NotifiedExecution }
   | { readonly type: 'executionEnded'; readonly run: NotifiedExecution; readonly ownerEmail: string }

@@ -186,26 +186,28 @@ export class NotifierCore {
   ): readonly Effect[] {
     this.#listeners.forget();
     if (!isClockSettled) for (const due of this.#dueProblems) due.clockChanged(nowMs);
-    this.health.forgetOldAttempts(nowMs);
-    if (isLeader) this.#reviewRecipients(nowMs);
-    else {
+    this.health.advance(nowMs, isLeader);
+    const retries = isLeader ? this.#reviewRecipients(nowMs) : [];
+    if (!isLeader) {
       this.#problems.end();
       this.#events.end();
       this.#channels.due.takeAll();
     }
     for (const letter of this.#problems.takeDue(nowMs, isClockSettled)) this.#combined.addProblem(letter);
     return [
+      ...retries,
       ...this.#notifyPeople(this.#combined.check(nowMs)),
       ...this.#events.takeDue(nowMs, isClockSettled),
       ...this.#channels.takeDue(nowMs, isClockSettled).map((letter): Effect => ({ ...letter, type: 'notify' })),
     ];
   }
 
-  /** A new default recipient, and a channel that a user has repaired and tested, get the missing messages now. */
-  #reviewRecipients(nowMs: WallMs): void {
-    const hasPassedTest = this.health.review();
-    if (hasPassedTest) for (const { pending } of [this.#problems, this.#channels]) pending.endPauses();
-    if (this.#hasNewDefaultRecipient() || hasPassedTest) for (const due of this.#dueProblems) due.examineAll(nowMs);
+  /** A new default recipient, and a channel that works again, get the missing messages now. */
+  #reviewRecipients(nowMs: WallMs): readonly Effect[] {
+    const worksAgain = this.health.review(nowMs);
+    if (worksAgain) for (const { pending } of [this.#problems, this.#channels]) pending.endPauses();
+    if (this.#hasNewDefaultRecipient() || worksAgain) for (const due of this.#dueProblems) due.examineAll(nowMs);
+    return worksAgain ? [{ type: 'retryNow' }] : [];
   }
 
   #hasNewDefaultRecipient(): boolean {

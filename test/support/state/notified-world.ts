@@ -22,6 +22,8 @@ export class NotifiedWorld {
   webServer: Receiver = 'works';
   /** The error with which a URL or an email address fails. */
   readonly errors = new Map<string, Error>();
+  /** The error with which requests fail if their body contains a text. */
+  readonly errorsByText = new Map<string, Error>();
   /** The URLs and addresses of all attempts, including those that have failed. */
   readonly attempts: string[] = [];
   #notifier: ActorHarness<NotifierCommand>;
@@ -68,7 +70,11 @@ export class NotifiedWorld {
       receive();
     };
     const senders: Senders = {
-      http: ({ url, body }) => reach(url, this.webServer, () => this.requests.push({ url, body })),
+      http: ({ url, body }) =>
+        reach(url, this.webServer, () => {
+          for (const [text, error] of this.errorsByText) if (body.includes(text)) throw error;
+          this.requests.push({ url, body });
+        }),
       mail: (_, mail) => reach(mail.to, this.mailServer, () => this.mails.push(mail)),
       fluent: async () => undefined,
       slack: ({ webhookUrl }, { text }) => reach(webhookUrl, 'works', () => this.chats.push(text)),

@@ -128,6 +128,51 @@ describe('a receiver that may work again soon', () => {
   });
 });
 
+describe.each([notFound, new Error('the server responded with 500')])('an alert that has failed with %s', (error) => {
+  beforeEach(async () => {
+    addChat('ops', SLACK);
+    setDefaults('webhook:ops');
+    create('a');
+    create('b');
+    await world.pass(1);
+    world.errorsByText.set('disk full', error);
+    run('a');
+    await world.pass(45);
+    expect(channelProblems()).toHaveLength(1);
+  });
+
+  it('is sent as soon as its channel has delivered another one', async () => {
+    world.errorsByText.clear();
+    run('b', 'no such table');
+    await world.pass(8);
+    expect(textsTo(SLACK)).toEqual([expect.stringMatching(/^\*b\* failed/), expect.stringMatching(/^\*a\* failed/)]);
+    await world.pass(10);
+    expect(channelProblems()).toEqual([]);
+  });
+
+  it('keeps the problem of its channel open if it fails again', async () => {
+    run('b', 'no such table');
+    await world.pass(60);
+    expect(textsTo(SLACK)).toHaveLength(1);
+    const problems = openProblems(state.reader).filter(({ cause }) => kindOf(cause) === 'channel');
+    expect(problems).toMatchObject([{ events: [] }]);
+  });
+});
+
+it('a URL that rejects a summary is a problem until the summary has another one', async () => {
+  const at = new Date(state.nowMs + 60_000).toISOString().slice(11, 16);
+  const night = { name: 'night', at, since: '', timezone: 'UTC', owner: '', sentMs: state.nowMs };
+  world.errors.set(SLACK, notFound);
+  setDefaults('mail:ann@b.c');
+  state.apply({ type: 'setRunSummary', summary: { ...night, to: [`slack:${SLACK}`] } });
+  const title = 'Notifications to slack:http://slack/*** are not delivered: the server responded with 404';
+  expect(await world.pass(90)).toEqual([title]);
+  expect(channelProblems()).toEqual([title]);
+  state.apply({ type: 'setRunSummary', summary: { ...night, to: ['slack:http://slack/other'] } });
+  await world.pass(3);
+  expect(channelProblems()).toEqual([]);
+});
+
 describe('a URL in a job', () => {
   const notifying = (url: string): Partial<SubmittedJob> => ({ notify: { on: ['failure'], to: [`slack:${url}`] } });
 

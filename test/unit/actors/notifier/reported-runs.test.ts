@@ -74,6 +74,7 @@ function createNotifier(): Notifier {
         void send();
         settled?.(null, 'delivered');
       },
+      retryNow: () => undefined,
       attempted: () => undefined,
       nowMs: () => state.nowMs,
       enter: (work) => work(),
