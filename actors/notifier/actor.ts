@@ -396,7 +396,8 @@ class NotifierActor implements Actor<NotifierCommand> {
 
   /** Stores what recipients have been told, if this has changed. Then calls `done`. */
   #recordTold(done: () => void): void {
-    const [recipients, jobs] = [this.#core.recipients.unsaved(TOLD_PER_ENTRY), this.#core.told.unsaved(TOLD_PER_ENTRY)];
+    const recipients = this.#core.recipients.unsaved(TOLD_PER_ENTRY);
+    const jobs = this.#core.told.unsaved(TOLD_PER_ENTRY);
     if (recipients.length + jobs.length === 0) {
       done();
       return;

@@ -65,9 +65,10 @@ export class DueProblems {
     let jobs = 0;
     for (const [id, atMs] of this.#due) {
       if (jobs >= JOBS_PER_SECOND) break;
-      const problem = atMs <= nowMs && !this.#resting.has(id) ? this.#state.get('problems', id) : null;
+      if (atMs > nowMs || this.#resting.has(id)) continue;
+      const problem = this.#state.get('problems', id);
       // The scheduler records runs as missed while the clock is ahead, and starts them after it was corrected.
-      if (problem === null || (problem?.cause.code === 'no_server' && !isClockSettled)) continue;
+      if (problem?.cause.code === 'no_server' && !isClockSettled) continue;
       this.#due.delete(id);
       if (problem === undefined || nowMs - (problem.resolvedMs ?? nowMs) > ENDED_MS) continue;
       due.push(problem);

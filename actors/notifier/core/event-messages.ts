@@ -83,11 +83,14 @@ export class EventMessages {
   }
 
   #add(candidate: Candidate): void {
-    const [{ hash }, { problem }] = [candidate.audience.listener, candidate.event];
-    const backlog = this.#backlogs.get(hash) ?? { waiting: new Map(), size: 0, active: 0 };
+    const { hash } = candidate.audience.listener;
+    const { problem } = candidate.event;
+    const backlog: Backlog = this.#backlogs.get(hash) ?? { waiting: new Map(), size: 0, active: 0 };
     this.#backlogs.set(hash, backlog);
     if (backlog.size >= WAITING_PER_RECIPIENT) this.#postpone(backlog, 0);
-    if (backlog.waiting.get(problem)?.push(candidate) === undefined) backlog.waiting.set(problem, [candidate]);
+    const candidates = backlog.waiting.get(problem) ?? [];
+    candidates.push(candidate);
+    backlog.waiting.set(problem, candidates);
     backlog.size += 1;
   }
 
@@ -103,7 +106,8 @@ export class EventMessages {
     if (backlog === undefined) return [];
     const effects: Effect[] = [];
     for (const [problem, candidates] of backlog.waiting) {
-      const candidate = backlog.active < ACTIVE_PER_RECIPIENT ? candidates.shift() : undefined;
+      if (backlog.active >= ACTIVE_PER_RECIPIENT) break;
+      const candidate = candidates.shift();
       if (candidate === undefined) break;
       backlog.size -= 1;
       // The loop gets to this problem again after the others.
@@ -132,7 +136,8 @@ export class EventMessages {
     const { listener } = audience;
     const told = sources.told.expected(audience);
     if (!isNews(event, listener, told)) return null;
-    const [job, knownAs] = [currentName(sources.state, event.job), knownNameOf(event, listener, told)];
+    const job = currentName(sources.state, event.job);
+    const knownAs = knownNameOf(event, listener, told);
     const written = writeEvent(sources, { ...event, job });
     const isNotRun = event.type === 'missed' && wantsOnlyFirstMiss(listener);
     const notification = {

@@ -36,14 +36,20 @@ export class ToldJobs {
 
   delivered(audience: Audience): Knowledge {
     const { job, jobId, listener } = audience;
-    const key = keyOf(audience);
-    const [own, stored] = [this.#unsaved.get(key), this.#state.get('toldJobs', key)];
-    const told = own === undefined || (stored !== undefined && stored.sentMs > own.sentMs) ? stored : own;
+    const told = this.#latest(keyOf(audience));
     const { order, atMs: untilMs } = this.#state.single('toldBefore') ?? { order: 0, atMs: 0 };
     const orders: Record<JobEvent['type'], number> = { ...noOrders, ...told?.orders };
     for (const type of Object.keys(orders) as JobEvent['type'][]) orders[type] = Math.max(order, orders[type]);
     const blank = { sentMs: wallMs(0), failedMs: 0, failingSinceMs: 0, notRunMs: 0, knownAs: null };
     return { ...blank, ...told, job, jobId, recipient: listener.hash, orders, untilMs };
+  }
+
+  /** Another leader may have stored a later record. */
+  #latest(key: string): ToldJob | undefined {
+    const own = this.#unsaved.get(key);
+    const stored = this.#state.get('toldJobs', key);
+    if (own === undefined || stored === undefined) return own ?? stored;
+    return stored.sentMs > own.sentMs ? stored : own;
   }
 
   /** Returns what the listener will know when the messages that are on their way have arrived. */
@@ -68,21 +74,28 @@ export class ToldJobs {
   record(audience: Audience, events: readonly JobEvent[], nowMs: WallMs): void {
     const before = this.delivered(audience);
     const after = events.reduce((told, event) => withTold(told, event, audience.listener), before);
+    if (after === before) return;
     const { untilMs: _, ...told } = after;
     // The clock may have been set back, but the later record must replace the earlier one.
-    if (after !== before)
-      this.#unsaved.set(keyOf(audience), { ...told, sentMs: wallMs(Math.max(nowMs, before.sentMs + 1)) });
+    const sentMs = wallMs(Math.max(nowMs, before.sentMs + 1));
+    this.#unsaved.set(keyOf(audience), { ...told, sentMs });
   }
 
   /** Returns what has to be stored with the command `recordTold`. */
   unsaved(limit: number): readonly ToldJob[] {
     const records: ToldJob[] = [];
-    for (const told of this.#unsaved.values()) if (records.push(told) >= limit) break;
+    for (const told of this.#unsaved.values()) {
+      if (records.length === limit) break;
+      records.push(told);
+    }
     return records;
   }
 
   /** Must be called when the state contains these records. */
   saved(records: readonly ToldJob[]): void {
-    for (const told of records) if (this.#unsaved.get(toldKey(told)) === told) this.#unsaved.delete(toldKey(told));
+    for (const told of records) {
+      const key = toldKey(told);
+      if (this.#unsaved.get(key) === told) this.#unsaved.delete(key);
+    }
   }
 }

@@ -21,8 +21,10 @@ export class ToldRecipients {
 
   last(problem: string, hash: string): ToldRecipient | undefined {
     const key = partKey(problem, hash);
-    const [own, stored] = [this.#unsaved.get(key), this.#state.get('toldRecipients', key)];
-    return own === undefined || (stored !== undefined && stored.revision > own.revision) ? stored : own;
+    const own = this.#unsaved.get(key);
+    const stored = this.#state.get('toldRecipients', key);
+    if (own === undefined || stored === undefined) return own ?? stored;
+    return stored.revision > own.revision ? stored : own;
   }
 
   /** `job`: one of the jobs in the message. */
@@ -33,9 +35,10 @@ export class ToldRecipients {
 
   /** Records a message to a program. No decision depends on this: it only lets the problem show who was notified. */
   recordEvent(problem: string, { job, listener: { hash, recipient } }: Audience, sentMs: WallMs): void {
+    if (!this.#hasLabels) return;
     const blank = { revision: 0, messages: 0, isOver: false, allClears: 0, thread: '' };
-    if (this.#hasLabels)
-      this.record({ ...blank, ...this.last(problem, hash), problem, recipient: hash, sentMs }, recipient, job);
+    const last = this.last(problem, hash) ?? blank;
+    this.record({ ...last, problem, recipient: hash, sentMs }, recipient, job);
   }
 
   /** Servers of the previous release would drop the labels, and have another state after their upgrade. */
@@ -50,6 +53,9 @@ export class ToldRecipients {
 
   /** Must be called when the state contains these records. */
   saved(records: readonly ToldRecipient[]): void {
-    for (const told of records) if (this.#unsaved.get(keyOf(told)) === told) this.#unsaved.delete(keyOf(told));
+    for (const told of records) {
+      const key = keyOf(told);
+      if (this.#unsaved.get(key) === told) this.#unsaved.delete(key);
+    }
   }
 }
