@@ -62,9 +62,9 @@ export class Deliveries {
         this.#options.retryNow();
         continue;
       }
-      const isNotice = effect.type === 'notify' && effect.notification.subject !== undefined;
+      const isAboutChannel = effect.type === 'notify' && effect.isAboutChannel === true;
       for (const delivery of this.#deliveriesOf(effect))
-        this.#options.post(this.#watched(delivery, isNotice ? 'notice' : 'job'));
+        this.#options.post(this.#watched(delivery, isAboutChannel ? 'channel' : 'job'));
     }
   }
 

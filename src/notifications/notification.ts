@@ -53,7 +53,7 @@ export interface Notification {
   readonly knownAs?: JobName;
   /** Whether this is a test message, whose job doesn't exist. */
   readonly isTest?: true;
-  /** Set if the message is about a channel, so that its job doesn't exist. It replaces the name of the job in texts. */
+  /** Set if the message is about a problem that affects no run. It replaces the name of the job in texts. */
   readonly subject?: string;
   /** The jobs that a combined message is about. */
   readonly list?: JobList;

@@ -71,9 +71,12 @@ interface DeliveryContext {
 
 const untilSuccess: readonly ReportedEvent[] = ['failure', 'overdue', 'deadline', 'recovery', 'success'];
 
-/** Whether the event is trouble that the next success of the job ends, or is such a success. A skipped run has no problem. */
-const endsWithSuccess = ({ event, problems = [] }: Notification): boolean =>
-  untilSuccess.includes(event) || ((event === 'missed' || event === 'not_run') && problems.length > 0);
+/** Whether the event is trouble that the next success of the job ends, or is such a success. */
+function endsWithSuccess({ event, problems = [], subject }: Notification): boolean {
+  if (event !== 'missed' && event !== 'not_run') return untilSuccess.includes(event);
+  // A skipped run has no problem, and no success ends that of a refused webhook.
+  return problems.length > 0 && subject === undefined;
+}
 
 const withoutProblem: readonly ReportedEvent[] = ['recovery', 'start', 'success', 'output', 'stopped'];
 

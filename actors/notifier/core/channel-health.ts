@@ -30,8 +30,8 @@ interface Comeback {
   retriedMs: WallMs | null;
 }
 
-/** `notice`: a message about a channel. */
-export type MessagePurpose = 'job' | 'test' | 'notice';
+/** `channel`: a message about a channel. */
+export type MessagePurpose = 'job' | 'test' | 'channel';
 
 export interface Attempt {
   readonly channels: readonly Channel[];
@@ -80,7 +80,7 @@ export class ChannelHealth {
       return;
     }
     // If a message about one channel could make another one a problem, two unreliable channels would never stop.
-    if (purpose === 'notice') return;
+    if (purpose === 'channel') return;
     const failed = failure.isOfAddress ? channels.find((one) => one !== mailServerChannel) : channels[0];
     if (failed === undefined) return;
     this.#comebacks.delete(failed.key);

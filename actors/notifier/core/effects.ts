@@ -15,6 +15,7 @@ export interface Letter {
 
 export interface AddressedLetter extends Letter {
   readonly recipient: Recipient;
+  readonly isAboutChannel?: boolean;
 }
 
 /** A message that is sent within this time still says what is true, so it isn't checked again. */

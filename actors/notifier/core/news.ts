@@ -1,5 +1,6 @@
 import type { JobName } from '../../../src/common/units.ts';
 import type { JobEvent, Recovery, RunEvent, TroubleEvent } from '../../../src/state/problems/job-events.ts';
+import { openSince } from '../../../src/state/problems/problem-reads.ts';
 import type { Problem, ToldJob, ToldRecipient } from '../../../src/state/problems/records.ts';
 import type { Listener } from './listeners.ts';
 
@@ -74,17 +75,33 @@ function endsKnownTrouble(recovery: Recovery, { ends, topics, afterFailures }: L
   return ended.some((type) => ends.has(type) && (awaitsEnd(told, type) || wasToldEarlier(type)));
 }
 
-export type ChannelNews = 'failure' | 'recovery';
+/** Problems with these causes affect no run, and so have no events. A message about such a problem is a notice. */
+export const noticeCauses = ['undelivered', 'other_cluster', 'delivery_refused'] as const;
+export type NoticeCause = (typeof noticeCauses)[number];
+export type NoticeEvent = 'failure' | 'recovery' | 'missed' | 'not_run';
 
-/** The problem of a channel has no jobs, and so no events. A default recipient learns once of its start and its end. */
-export function newsOfChannel(
+/** Like `isNews`, for notices. `last`: the listener's last message about the problem. */
+export function newsOfProblem(
   problem: Problem,
   listener: Listener,
   last: ToldRecipient | undefined,
-): ChannelNews | null {
+): NoticeEvent | null {
+  if (problem.cause.code === 'delivery_refused') return newsOfRefusal(problem, listener, last);
   const isKnown = last !== undefined && !last.isOver;
   if (problem.resolvedMs === null) return !isKnown && listener.topics.has('failure') ? 'failure' : null;
   return isKnown ? 'recovery' : null;
+}
+
+/**
+ * A refused webhook is a run that didn't take place. There is no all-clear, because the problem expires whether or not the
+ * webhook was sent again.
+ */
+function newsOfRefusal(problem: Problem, listener: Listener, last: ToldRecipient | undefined): NoticeEvent | null {
+  if (problem.resolvedMs !== null) return null;
+  const isKnown = last !== undefined && last.sentMs >= openSince(problem);
+  if (isKnown && problem.lastMs - last.sentMs <= listener.repeatMs) return null;
+  if (listener.topics.has('missed')) return 'missed';
+  return wantsOnlyFirstMiss(listener) ? 'not_run' : null;
 }
 
 /** On-call services have one incident for all this trouble of a job, and a recovery resolves it. */

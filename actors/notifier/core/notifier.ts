@@ -33,7 +33,6 @@ import { hasSucceeded, isFailedResult, isStoppedResult, lastAttempts } from '../
 import { isTrialRun } from '../../../src/state/runs/runs.ts';
 import { formatDuration } from '../../../src/state/schedules/local-time.ts';
 import { ChannelHealth } from './channel-health.ts';
-import { ChannelMessages } from './channel-messages.ts';
 import { channelUses } from './channel-uses.ts';
 import { CombinedMessages } from './combined-messages.ts';
 import type { DueProblems } from './due-problems.ts';
@@ -46,6 +45,7 @@ import { GATHER_MS } from './job-lists.ts';
 import { eachAddressOf, hasSeenStart, Listeners } from './listeners.ts';
 import type { Knowledge } from './news.ts';
 import { isNews, knownNameOf } from './news.ts';
+import { NoticeMessages } from './notice-messages.ts';
 import { ProblemMessages } from './problem-messages.ts';
 import type { Audience } from './told-jobs.ts';
 import { ToldJobs } from './told-jobs.ts';
@@ -101,7 +101,7 @@ export class NotifierCore {
   readonly recipients: ToldRecipients;
   readonly health: ChannelHealth;
   readonly #problems: ProblemMessages;
-  readonly #channels: ChannelMessages;
+  readonly #notices: NoticeMessages;
   readonly #events: EventMessages;
   readonly #listeners: Listeners;
   readonly #options: NotifierOptions;
@@ -158,7 +158,7 @@ export class NotifierCore {
       hasSlackTeam: (name) => Object.hasOwn(this.#settings.slackTeams, name),
     });
     this.health = new ChannelHealth(reads.tables, uses);
-    this.#channels = new ChannelMessages({
+    this.#notices = new NoticeMessages({
       ...sources,
       defaultListeners: () => this.#listeners.of({ ownerEmail: '', notify: null }),
       isBroken: (key) => this.health.last(key)?.failure != null,
@@ -166,7 +166,7 @@ export class NotifierCore {
   }
 
   get #dueProblems(): readonly DueProblems[] {
-    return [this.#problems.due, this.#events.due, this.#channels.due];
+    return [this.#problems.due, this.#events.due, this.#notices.due];
   }
 
   /** A configured template describes a single run, so these emails can't be combined. */
@@ -191,21 +191,21 @@ export class NotifierCore {
     if (!isLeader) {
       this.#problems.end();
       this.#events.end();
-      this.#channels.due.takeAll();
+      this.#notices.due.takeAll();
     }
     for (const letter of this.#problems.takeDue(nowMs, isClockSettled)) this.#combined.addProblem(letter);
     return [
       ...retries,
       ...this.#notifyPeople(this.#combined.check(nowMs)),
       ...this.#events.takeDue(nowMs, isClockSettled),
-      ...this.#channels.takeDue(nowMs, isClockSettled).map((letter): Effect => ({ ...letter, type: 'notify' })),
+      ...this.#notices.takeDue(nowMs, isClockSettled).map((letter): Effect => ({ ...letter, type: 'notify' })),
     ];
   }
 
   /** A new default recipient, and a channel that works again, get the missing messages now. */
   #reviewRecipients(nowMs: WallMs): readonly Effect[] {
     const worksAgain = this.health.review(nowMs);
-    if (worksAgain) for (const { pending } of [this.#problems, this.#channels]) pending.endPauses();
+    if (worksAgain) for (const { pending } of [this.#problems, this.#notices]) pending.endPauses();
     if (this.#hasNewDefaultRecipient() || worksAgain) for (const due of this.#dueProblems) due.examineAll(nowMs);
     return worksAgain ? [{ type: 'retryNow' }] : [];
   }
@@ -253,7 +253,7 @@ export class NotifierCore {
         this.#occurred(step, change.event);
         return;
       case 'problemChanged':
-        for (const { due } of [this.#problems, this.#channels]) due.examineAt(change.id, step.nowMs + GATHER_MS);
+        for (const { due } of [this.#problems, this.#notices]) due.examineAt(change.id, step.nowMs + GATHER_MS);
         return;
       case 'jobDeleted':
       case 'jobRenamed':

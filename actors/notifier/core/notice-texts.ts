@@ -1,0 +1,71 @@
+import { assert, assertNever } from '../../../src/common/assert.ts';
+import { type JobName, jobName } from '../../../src/common/units.ts';
+import type { Notification } from '../../../src/notifications/notification.ts';
+import {
+  describeChannel,
+  pageOfProblem,
+  titleOfCause,
+  UNDELIVERED_SUBJECT,
+} from '../../../src/notifications/problem-titles.ts';
+import { jobOfCause, shortHash } from '../../../src/state/problems/causes.ts';
+import type { Problem, ProblemCause } from '../../../src/state/problems/records.ts';
+import type { NoticeCause, NoticeEvent } from './news.ts';
+
+export interface Notice {
+  readonly code: NoticeCause;
+  readonly problem: Problem;
+  readonly event: NoticeEvent;
+}
+
+/** Returns one message for notices with the same code. */
+export function writeNotices(notices: readonly Notice[]): Notification {
+  const troubles = notices.filter(({ event }) => event !== 'recovery');
+  const first = troubles[0] ?? notices[0];
+  assert(first !== undefined, 'a message must have a notice');
+  const isSingle = notices.length === 1;
+  const sentence = isSingle ? sentenceOf(first) : sentenceOfSeveral(first, troubles.length || notices.length);
+  // Messages begin with the name of their job. Here, the first noun of the sentence takes its place.
+  const [subject = ''] = /^(?:A |All |\d+ )?\S+/.exec(sentence) ?? [];
+  const summary = sentence.slice(subject.length + 1);
+  const lines = isSingle ? [] : notices.map(sentenceOf);
+  const page = isSingle ? pageOfProblem(first.problem.id) : 'ui/problems';
+  return {
+    event: first.event,
+    job: jobOf(first.problem.cause),
+    subject,
+    summary,
+    headline: () => summary,
+    output: '',
+    run: null,
+    problems: notices.map(({ problem }) => problem.id),
+    list: { title: subject, jobs: [], lines, headlines: [], count: lines.length, page },
+  };
+}
+
+/** On-call services have one incident for each job, so each problem without a job needs another name. */
+function jobOf(cause: ProblemCause): JobName {
+  if (cause.code === 'other_cluster') return jobName('nodes-of-another-cluster');
+  return jobOfCause(cause) ?? jobName(`channel-${shortHash(cause.key)}`);
+}
+
+function sentenceOf({ code, problem: { cause }, event }: Notice): string {
+  if (event !== 'recovery') return titleOfCause(cause);
+  if (code === 'other_cluster') return 'All nodes that are online belong to this cluster again';
+  return `${UNDELIVERED_SUBJECT} ${describeChannel(cause.values)} no longer fail`;
+}
+
+/** `count`: the number of notices that are like the first one. */
+function sentenceOfSeveral(first: Notice, count: number): string {
+  switch (first.code) {
+    case 'undelivered': {
+      const channels = count === 1 ? '1 channel' : `${count} channels`;
+      return `${UNDELIVERED_SUBJECT} to ${channels} ${first.event === 'recovery' ? 'no longer fail' : 'are not delivered'}`;
+    }
+    case 'delivery_refused':
+      return `Webhooks for ${count} jobs were refused, and must be sent again`;
+    case 'other_cluster':
+      return sentenceOf(first);
+    default:
+      return assertNever(first.code);
+  }
+}
