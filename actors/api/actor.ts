@@ -278,6 +278,8 @@ const GAUGES_MS = 1_000;
 class ApiActor implements Actor<ApiCommand> {
   readonly #context: Context<ApiCommand>;
   readonly #config: ApiConfig;
+  /** Its URL changes when the configuration is reloaded. */
+  readonly #node: { -readonly [Key in keyof Services['node']]: Services['node'][Key] };
   readonly #state: StateReads;
   readonly #proposer: Proposer;
   readonly #listing: JobListing;
@@ -321,6 +323,8 @@ class ApiActor implements Actor<ApiCommand> {
   constructor(context: Context<ApiCommand>, config: ApiConfig, ports: ApiPorts) {
     this.#context = context;
     this.#config = config;
+    const { nodeName, version, region, encrypted, ui, inboundUrl = '', isInboundUrlGuessed = false } = config;
+    this.#node = { name: nodeName, version, region, encrypted, ui, inboundUrl, isInboundUrlGuessed };
     this.#standstill = new Standstill(context.monoNow());
     this.#state = ports.state();
     this.#agentSockets = new AgentSockets(context);
@@ -460,8 +464,10 @@ class ApiActor implements Actor<ApiCommand> {
       case 'resetSockets':
         this.#agentSockets.perform(message);
         return;
-      case 'usePublicUrl':
+      case 'useUrls':
         this.#access.publicUrl = message.publicUrl;
+        this.#node.inboundUrl = message.inboundUrl;
+        this.#node.isInboundUrlGuessed = message.isInboundUrlGuessed;
         return;
       case 'linkLost':
         return;
@@ -659,7 +665,6 @@ class ApiActor implements Actor<ApiCommand> {
   }
 
   #services(ports: ApiPorts): Services {
-    const { nodeName, version, region, encrypted, ui, inboundUrl = '', isInboundUrlGuessed = false } = this.#config;
     const context = this.#context;
     const clock = {
       nowMs: () => context.wallNow(),
@@ -673,7 +678,7 @@ class ApiActor implements Actor<ApiCommand> {
     const rules = ports.rules(calendars, () => this.#defaultZone.read());
     return {
       ...clock,
-      node: { name: nodeName, version, region, encrypted, ui, inboundUrl, isInboundUrlGuessed },
+      node: this.#node,
       state: this.#state,
       jobPage: (query, done) => this.#listing.page(query, done),
       jobIndex: (done) => this.#listing.index(done),

@@ -52,4 +52,9 @@ export type ApiCommand =
   | ListInboundRequests
   | DispatcherRestarted
   /** The configuration was reloaded. */
-  | { readonly type: 'usePublicUrl'; readonly publicUrl: string };
+  | {
+      readonly type: 'useUrls';
+      readonly publicUrl: string;
+      readonly inboundUrl: string;
+      readonly isInboundUrlGuessed: boolean;
+    };

@@ -408,6 +408,8 @@ class MembershipActor implements Actor<MembershipCommand> {
       }
       case 'replaceUserTags':
         if (message.sharedSettings !== undefined) this.#tags.with(sharedSettingsTag, message.sharedSettings);
+        if (message.inboundUrl === '') this.#tags.without(inboundUrlTag);
+        else if (message.inboundUrl !== undefined) this.#tags.with(inboundUrlTag, message.inboundUrl);
         this.#announce({ tags: this.#tags.ofUser(message.tags) });
         return;
       case 'announceStop':

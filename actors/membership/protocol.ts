@@ -61,9 +61,14 @@ export type MembershipCommand =
   | { readonly type: 'announceUploadError'; readonly reason: string }
   /**
    * Sent after SIGHUP: replaces the tags set by the user, and the description of the settings that must be the same on
-   * all servers. The other tags that the node sets itself remain.
+   * all servers, and the inbound URL. The other tags that the node sets itself remain.
    */
-  | { readonly type: 'replaceUserTags'; readonly tags: StringMap; readonly sharedSettings?: string }
+  | {
+      readonly type: 'replaceUserTags';
+      readonly tags: StringMap;
+      readonly sharedSettings?: string;
+      readonly inboundUrl?: string;
+    }
   /** Changes the encryption keys of all nodes, or lists them. */
   | ({ readonly type: 'changeKeys'; readonly change: KeyChange } & Replies<KeyReport>)
   /** Removes the server from the Raft cluster, replies, and stops the node when its executions have ended. */

@@ -6,7 +6,7 @@ import { outputLimits } from '../../src/state/outputs/limits.ts';
 import { isLogProcessor } from '../../src/state/outputs/outputs.ts';
 import type { NotifierCommand } from '../notifier/protocol.ts';
 import type { ProcessorRun } from '../tracer/protocol.ts';
-import type { ProcessorCommand } from './protocol.ts';
+import type { ProcessorCommand, ProcessorMessage } from './protocol.ts';
 import type { NotifyChat } from './sending.ts';
 import type { Processor } from './types.ts';
 
@@ -63,8 +63,8 @@ interface Pipeline {
  * the output stays unchanged and the next processor is called. If too many outputs are waiting, further ones are stored
  * without being processed.
  */
-class ProcessorActor implements Actor<ProcessorCommand> {
-  readonly #context: Context<ProcessorCommand>;
+class ProcessorActor implements Actor<ProcessorMessage> {
+  readonly #context: Context<ProcessorMessage>;
   readonly #config: ProcessorConfig;
   readonly #processors: Processors;
   readonly #active = new Map<string, Pipeline>();
@@ -73,7 +73,7 @@ class ProcessorActor implements Actor<ProcessorCommand> {
   #lastKey = 0;
   #whenIdle: (() => void) | null = null;
 
-  constructor(context: Context<ProcessorCommand>, config: ProcessorConfig, ports: ProcessorPorts) {
+  constructor(context: Context<ProcessorMessage>, config: ProcessorConfig, ports: ProcessorPorts) {
     this.#context = context;
     this.#config = config;
     this.#processors = ports.open(context.log, (recipient, run) =>
@@ -82,7 +82,12 @@ class ProcessorActor implements Actor<ProcessorCommand> {
     context.ready();
   }
 
-  receive(command: ProcessorCommand): void {
+  receive(message: ProcessorMessage): void {
+    if (message.type === 'process') this.#accept(message);
+    else for (const processor of this.#processors.byName.values()) processor.useMailSettings?.(message.settings);
+  }
+
+  #accept(command: ProcessorCommand): void {
     if (this.#active.size < limits.maxOutputsInProcessing) this.#begin(command);
     else if (this.#waiting.length < limits.maxPendingOutputs && this.#waitingBytes < limits.maxPendingOutputBytes) {
       this.#waiting.push(command);
@@ -226,7 +231,7 @@ class ProcessorActor implements Actor<ProcessorCommand> {
   }
 }
 
-export const processorActor: ActorDefinition<ProcessorCommand, ProcessorConfig, ProcessorPorts> = {
+export const processorActor: ActorDefinition<ProcessorMessage, ProcessorConfig, ProcessorPorts> = {
   mailbox: { capacity: limits.maxPendingOutputs, overflow: { policy: 'credit' } },
   start: (context, config, ports) => new ProcessorActor(context, config, ports),
 };

@@ -1,5 +1,6 @@
 import type { StringMap } from '../../src/common/string-map.ts';
 import type { ExecutionId, JobName, NodeName, Stamp, WallMs, WallNs } from '../../src/common/units.ts';
+import type { MailAccount } from '../../src/notifications/settings.ts';
 import type { Ref } from '../../src/runtime/types.ts';
 
 /** A finished attempt, as it is passed to processors. */
@@ -19,7 +20,17 @@ export interface ProcessedExecution {
   readonly droppedBytes?: number;
 }
 
-/** Messages that `processor` accepts. Each contains the output of a finished attempt. */
+/** The settings of the processor `email` that change when the configuration is reloaded. */
+export interface MailSettings {
+  /** The URL of the web interface for links, ending in a slash. Empty if it isn't configured. */
+  readonly publicUrl: string;
+  readonly defaultMail: MailAccount | null;
+}
+
+/** Messages that `processor` accepts. */
+export type ProcessorMessage = ProcessorCommand | { readonly type: 'useMailSettings'; readonly settings: MailSettings };
+
+/** Contains the output of a finished attempt. */
 export type ProcessorCommand = ProcessedExecution & {
   readonly type: 'process';
   readonly processors: Readonly<Record<string, StringMap>>;

@@ -12,7 +12,7 @@ import type { ElasticCluster, MailAccount, SlackTeam } from '../../src/notificat
 import type { Logger } from '../../src/runtime/types.ts';
 import type { Recipient } from '../../src/state/notifications/recipients.ts';
 import { encodeText } from '../../src/state/outputs/outputs.ts';
-import type { ProcessedExecution } from './protocol.ts';
+import type { MailSettings, ProcessedExecution } from './protocol.ts';
 import { isForwarded, type Processor } from './types.ts';
 
 /** The servers and accounts that processors use to send messages. */
@@ -132,11 +132,13 @@ const notificationOf = (execution: ProcessedExecution): Notification =>
 const labelOf = ({ job: title }: ProcessedExecution): JobLabel => ({ title, times: null });
 
 export function createEmailProcessor(options: SendingOptions): Processor {
-  const { accounts, senders, publicUrl } = options;
-  return createSendingProcessor('email', options, (execution, config) => {
+  const { accounts, senders } = options;
+  let settings: MailSettings = { publicUrl: options.publicUrl, defaultMail: accounts.defaultMail };
+  const processor = createSendingProcessor('email', options, (execution, config) => {
+    const { publicUrl, defaultMail } = settings;
     if (!isWanted(execution, config)) return null;
     const { provider = '', emails = '' } = config;
-    const account = provider === '' ? accounts.defaultMail : own(accounts.mail, provider);
+    const account = provider === '' ? defaultMail : own(accounts.mail, provider);
     if (account === undefined) {
       return { problem: `carillon-processor-email.yml has no provider ${JSON.stringify(provider)}` };
     }
@@ -147,6 +149,12 @@ export function createEmailProcessor(options: SendingOptions): Processor {
     const texts = mailTexts(notification, labelOf(execution), { prefix: account.subjectPrefix, publicUrl });
     return { messages: createMails(emails, texts, account, senders), note: null };
   });
+  return {
+    ...processor,
+    useMailSettings(reloaded) {
+      settings = reloaded;
+    },
+  };
 }
 
 export function createSlackProcessor(options: SendingOptions): Processor {

@@ -1,10 +1,11 @@
 import type { StringMap } from '../../src/common/string-map.ts';
 import { parseGoBool } from '../../src/encoding/go-text.ts';
 import type { Logger } from '../../src/runtime/types.ts';
-import type { ProcessedExecution } from './protocol.ts';
+import type { MailSettings, ProcessedExecution } from './protocol.ts';
 
 /** An output processor such as `log` or `email`. It calls `done` once with the output to store, and never throws. */
 export interface Processor {
+  useMailSettings?(settings: MailSettings): void;
   /** Default: `outputLimits.processorMs`. */
   readonly timeoutMs?: number;
   process(execution: ProcessedExecution, config: StringMap, done: (output: Uint8Array) => void): void;

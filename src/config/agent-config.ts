@@ -160,13 +160,23 @@ export interface AgentConfig {
 }
 
 /** Returns the settings of a running node after it has reloaded them. All others only change after a restart. */
-export const withReloadedSettings = (running: AgentConfig, loaded: AgentConfig): AgentConfig => ({
-  ...running,
-  tags: loaded.tags,
-  notifications: loaded.notifications,
-  joinToken: loaded.joinToken,
-  login: { ...running.login, publicUrl: loaded.login.publicUrl },
-});
+export function withReloadedSettings(running: AgentConfig, loaded: AgentConfig): AgentConfig {
+  // The URL may follow from an address at which the node only listens after a restart.
+  const { inboundUrl, isInboundUrlGuessed } =
+    describeListeners(running) === describeListeners(loaded) ? loaded : running;
+  return {
+    ...running,
+    tags: loaded.tags,
+    notifications: loaded.notifications,
+    joinToken: loaded.joinToken,
+    login: { ...running.login, publicUrl: loaded.login.publicUrl },
+    inboundUrl,
+    isInboundUrlGuessed,
+  };
+}
+
+const describeListeners = ({ httpAddress, inboundAddress, httpTls }: AgentConfig): string =>
+  JSON.stringify([httpAddress, inboundAddress, httpTls !== null]);
 
 /** Whether a server without a log immediately creates a cluster, because it expects no other servers and joins none. */
 export const createsClusterAlone = ({

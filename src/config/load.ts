@@ -390,14 +390,5 @@ export async function reloadConfig(running: AgentConfig, given: GivenFlags, host
   const names = Object.keys(running) as (keyof AgentConfig)[];
   const isSame = (name: keyof AgentConfig): boolean =>
     name === 'pluginDirectories' ? haveSamePlugins(running, config) : isDeepStrictEqual(reloaded[name], config[name]);
-  const changed = names.filter((name) => !isSame(name));
-  // `public-url` is also the default of `inbound-url`. Whoever only wants links in messages needs no restart.
-  const followsPublicUrl = changed.includes('inboundUrl') && config.inboundUrl === config.login.publicUrl;
-  if (!followsPublicUrl) return { ...loaded, needRestart: changed };
-  const message = 'messages now link to public-url. The URLs for pings, webhooks and agents follow at the next start';
-  return {
-    config,
-    notices: [...loaded.notices, { level: 'info', message }],
-    needRestart: changed.filter((name) => name !== 'inboundUrl' && name !== 'isInboundUrlGuessed'),
-  };
+  return { ...loaded, needRestart: names.filter((name) => !isSame(name)) };
 }

@@ -34,7 +34,7 @@ it('reloaded tags survive a restart of the thread that stores them', { timeout: 
   }
 });
 
-it('a mail server and the links in messages only need a reload', { timeout: 120_000, ...onlyInFull }, async () => {
+it('a mail server and the public URL only need a reload', { timeout: 120_000, ...onlyInFull }, async () => {
   const receivers = new MessageReceivers();
   await receivers.start();
   try {
@@ -47,6 +47,17 @@ it('a mail server and the links in messages only need a reload', { timeout: 120_
       await waitUntil(() => node.log.includes('configuration reloaded'), { what: 'the node has reloaded' });
       await node.request({ method: 'POST', path: '/v1/notifications/test', body: '{"to":"ann@example.com"}' });
       expect(await receivers.mail('ann@example.com')).toContain('https://jobs.example.com/ui/');
+      const post = (path: string, body: object) => node.request({ method: 'POST', path, body: JSON.stringify(body) });
+      const token = await post('/v1/registration-tokens', { name: 'web1' });
+      expect(JSON.parse(token.text).urls).toEqual(['https://jobs.example.com']);
+      await post('/v1/jobs', { name: 'beat', schedule: '@daily', heartbeat: { grace: '1h' } });
+      const url = await post('/v1/jobs/beat/url', {});
+      expect(url.text).toContain('https://jobs.example.com/ping/');
+      const command = { executor: 'shell', executor_config: { command: 'false' } };
+      const processors = { email: { emails: 'bob@example.com' } };
+      await post('/v1/jobs', { name: 'mailed', schedule: '@manually', ...command, processors });
+      await post('/v1/jobs/mailed/run', {});
+      expect(await receivers.mail('bob@example.com')).toContain('https://jobs.example.com/ui/jobs/mailed');
       expect(node.log).not.toContain('after a restart');
     });
   } finally {

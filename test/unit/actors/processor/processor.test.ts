@@ -4,7 +4,12 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { limits, processorActor } from '../../../../actors/processor/actor.ts';
 import { createProcessors } from '../../../../actors/processor/processors.ts';
-import type { ProcessedExecution, ProcessorCommand, ProcessorEvent } from '../../../../actors/processor/protocol.ts';
+import type {
+  ProcessedExecution,
+  ProcessorCommand,
+  ProcessorEvent,
+  ProcessorMessage,
+} from '../../../../actors/processor/protocol.ts';
 import type { Processor } from '../../../../actors/processor/types.ts';
 import {
   type ExecutionId,
@@ -67,8 +72,8 @@ const throwing: Processor = {
   },
 };
 
-function startActor(processors: Record<string, Processor>): ActorHarness<ProcessorCommand> {
-  const harness = new ActorHarness<ProcessorCommand>('processor');
+function startActor(processors: Record<string, Processor>): ActorHarness<ProcessorMessage> {
+  const harness = new ActorHarness<ProcessorMessage>('processor');
   harness.start(
     processorActor,
     { nodeName: nodeName('leader') },
@@ -78,7 +83,7 @@ function startActor(processors: Record<string, Processor>): ActorHarness<Process
   return harness;
 }
 
-const answers = (harness: ActorHarness<ProcessorCommand>): [ExecutionId, string][] =>
+const answers = (harness: ActorHarness<ProcessorMessage>): [ExecutionId, string][] =>
   harness.messages<ProcessorEvent>('dispatcher').map(({ id, output }) => [id, text(output)]);
 
 describe('the output of a run', () => {
@@ -241,7 +246,7 @@ describe('output processing recorded from Dkron', () => {
     const write = (block: Uint8Array): void => {
       printed.push(text(block));
     };
-    const harness = new ActorHarness<ProcessorCommand>('processor');
+    const harness = new ActorHarness<ProcessorMessage>('processor');
     harness.start(
       processorActor,
       { nodeName: nodeName('n0') },

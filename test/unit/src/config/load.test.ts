@@ -339,6 +339,14 @@ describe('reloading the configuration', () => {
     expect(withReloadedSettings(config, again.config).login.publicUrl).toBe('https://jobs.example.com/');
   });
 
+  it('keeps the inbound URL until the node listens at its new address', async () => {
+    const { config } = await load();
+    const files = { '/work/config/carillon.yaml': 'inbound-addr: 10.0.0.7:8090\n' };
+    const again = await reloadConfig(config, given({ server: 'true' }), fakeConfigHost({ files }));
+    expect(again.needRestart).toContain('inboundAddress');
+    expect(withReloadedSettings(config, again.config).inboundUrl).toBe(config.inboundUrl);
+  });
+
   it('warns about a file in the working directory, which is not read', async () => {
     const { notices } = await load({}, { files: { '/work/carillon.yaml': 'mail-host: mx\n' } });
     const message = '/work/carillon.yaml is not used: move it to /work/config, or pass it with --config';
