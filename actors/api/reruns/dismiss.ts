@@ -16,13 +16,15 @@ import { proposeInOrder } from './reruns.ts';
 
 /** Number of runs that one command dismisses, so that it takes only some milliseconds. */
 const RUNS_PER_COMMAND = 500;
+const JOBS_PER_SLICE = 100;
 
 const wish = {
   ...objectOf({
     runs: optional({
-      ...listOf(objectOf({ job: text, scheduled_at: moment, id: optional(text) })),
+      ...listOf(objectOf({ job: optional(text), scheduled_at: optional(moment), id: optional(text) })),
       maxItems: RUNS_PER_COMMAND,
-      description: 'These runs from `GET /v1/not-repeated-runs`. Without `id`, all runs with this time.',
+      description:
+        'These runs from `GET /v1/not-repeated-runs`, each with its `id`, or with `job` and `scheduled_at`. Without `id`, all runs with this time.',
     }),
     selector: optional({ ...givenSelector, description: 'All runs of these jobs. `{}` selects all jobs.' }),
     problem: optional({ ...text, description: 'Only runs of the problem with this ID.' }),
@@ -35,6 +37,7 @@ const wish = {
   example: '{"selector":{"names":["report"]}}',
 };
 type Wish = ValueOf<typeof wish>;
+type ChosenRun = NonNullable<Wish['runs']>[number];
 
 const dismissRuns = route('POST /v1/not-repeated-runs/dismiss', {
   id: 'dismissRuns',
@@ -63,7 +66,10 @@ const dismissRuns = route('POST /v1/not-repeated-runs/dismiss', {
             code: 'plan_changed',
             message: `${runs} runs are selected now: check the list, and try again`,
           });
-        reply(() => proposeInOrder(writes, commandsOf(items, nowMs()), () => ({ runs, jobs })));
+        reply(() => {
+          rejectSharedIds(body.runs ?? [], items);
+          return proposeInOrder(writes, commandsOf(items, nowMs()), () => ({ runs, jobs }));
+        });
       });
   },
 });
@@ -77,19 +83,34 @@ function selectorOf({ runs, selector, problem, earlier }: Wish) {
   }
   if ((selector ?? problem ?? earlier) !== undefined) reject('runs', 'runs can only be combined with expected');
   if (runs.length === 0) reject('runs', 'runs must contain at least one run');
-  return { ...everyJob, names: [...new Set(runs.map(({ job }) => jobName(job)))] };
+  if (!runs.every(isIdentified)) reject('runs', 'each run needs an id that is not empty, or job and scheduled_at');
+  const names = runs.flatMap(({ job }) => (job === undefined ? [] : jobName(job)));
+  return names.length < runs.length ? everyJob : { ...everyJob, names: [...new Set(names)] };
+}
+
+const isIdentified = ({ job, scheduled_at: atMs, id = '' }: ChosenRun): boolean =>
+  id !== '' || (job !== undefined && atMs !== undefined);
+
+const matches = (chosen: ChosenRun, { job, atMs, purpose: { id } }: UnrepeatedRun): boolean =>
+  (chosen.job ?? job) === job && (chosen.scheduled_at ?? atMs) === atMs && (chosen.id ?? id) === id;
+
+/** The jobs of a chain share an ID, and the planned runs of unrelated jobs may do so. */
+function rejectSharedIds(chosen: readonly ChosenRun[], items: readonly DismissItem[]): void {
+  for (const { id } of chosen.filter(({ job }) => job === undefined)) {
+    const owners = items.filter(({ works }) => works.some((work) => work.id === id));
+    if (owners.length > 1) reject('runs', `several jobs have a run with the id "${id}": add job`);
+  }
 }
 
 function* itemsOf(
   selected: Iterable<readonly UnrepeatedRun[]>,
   { runs: chosen, problem, earlier }: Wish,
 ): TimeSliced<readonly DismissItem[]> {
-  const isChosen = ({ job, atMs, purpose }: UnrepeatedRun): boolean =>
-    chosen?.some((one) => one.job === job && one.scheduled_at === atMs && (one.id ?? purpose.id) === purpose.id) ??
-    true;
+  const isChosen = (run: UnrepeatedRun): boolean => chosen?.some((one) => matches(one, run)) ?? true;
   // The runs that are only counted are older than all listed ones.
   const includesCounted = (chosen ?? problem) === undefined && earlier !== false;
   const items: DismissItem[] = [];
+  let readJobs = 0;
   for (const all of selected) {
     const runs = all.filter(isChosen);
     for (let at = 0; at < runs.length; at += RUNS_PER_COMMAND) {
@@ -97,7 +118,8 @@ function* itemsOf(
       const works = part.map(({ purpose: { forMs, id } }) => ({ forMs, id }));
       if (part[0] !== undefined) items.push({ job: part[0].job, works, includesCounted });
     }
-    if (runs.length > 0 && items.length % 100 === 0) yield;
+    readJobs += 1;
+    if (readJobs % JOBS_PER_SLICE === 0) yield;
   }
   return items;
 }

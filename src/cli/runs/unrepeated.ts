@@ -16,7 +16,7 @@ export function healthText(job: AnyJob): string {
   return parents.length === 0 ? 'blocked' : `blocked by ${parents.join(' and ')}`;
 }
 
-type Unrepeated = Answer<'GET /v1/not-repeated-runs'>['runs'][number];
+export type Unrepeated = Answer<'GET /v1/not-repeated-runs'>['runs'][number];
 
 /** Number of runs that are listed below other information. */
 export const listedUnrepeated = 10;
