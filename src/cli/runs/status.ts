@@ -1,16 +1,18 @@
 import type { Command } from 'commander';
 import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import { objectIn, withApi } from '../client/api-client.ts';
+import type { AnyJob } from '../client/answer-types.ts';
+import { type ApiClient, objectIn, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { readUndeliveredText, readUnheardText } from '../notifications/recipient-texts.ts';
+import { readPauseEnds } from '../pauses/paused-jobs.ts';
 import { incidentText } from '../problems/incident.ts';
 import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
 import { readActiveRerunsText } from '../reruns/rerun.ts';
 import { nextText } from '../schedules/next.ts';
 import { painter, renderTable } from '../show/table.ts';
-import { timesIn } from '../show/time-zone.ts';
+import { type TimeFormat, timesIn } from '../show/time-zone.ts';
 import { executionsOf, isRunning, jobPath } from './execution-requests.ts';
 import { executionColumns, executionRow } from './executions.ts';
 import { showTop } from './top.ts';
@@ -63,6 +65,7 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
     const state = isWaiting ? 'waiting' : healthText(job) || 'not run yet';
     const lines = [
       `${name}: ${job.disabled === true ? 'disabled' : isActive ? 'running' : state}`,
+      ...(await readWaitLines(client, job, time)),
       `Latest run: ${textOf(latest, 'answer')}`,
       await nextText(client, job, time),
       `Runs: ${numberOf(job, 'success_count')} succeeded, ${numberOf(job, 'error_count')} failed`,
@@ -75,4 +78,14 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
     const rows = executions.slice(0, listedExecutions).map((one) => executionRow(one, host.clock.nowMs(), time));
     host.output.out(`\n${renderTable(executionColumns, rows, painter(host))}`);
   });
+}
+
+async function readWaitLines(client: ApiClient, job: AnyJob, time: TimeFormat): Promise<readonly string[]> {
+  const pauseEnds = await readPauseEnds(client);
+  const until = pauseEnds(job);
+  const deliveries = numberOf(job, 'waiting_deliveries');
+  return [
+    ...(until === '' ? [] : [`Paused until ${time(until)}`]),
+    ...(deliveries === 0 ? [] : [`Waiting deliveries: ${deliveries}`]),
+  ];
 }

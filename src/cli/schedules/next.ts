@@ -71,7 +71,7 @@ async function showNext(name: string, { api, json, count }: NextOptions, host: C
 /** Says when the job runs next, or why it doesn't. */
 export async function nextText(client: ApiClient, job: AnyJob, time: TimeFormat): Promise<string> {
   const name = textOf(job, 'name');
-  if (isOnWebhook(job) && job.disabled !== true) return `Next run: ${timingText(job)}`;
+  if (isOnWebhook(job) && job.disabled !== true && !isPaused(job)) return `Next run: ${timingText(job)}`;
   const idle = reasonWithoutTimes(job, time);
   if (idle !== null) return `${name} ${idle}`;
   const query = new URLSearchParams({ at: nextDue(job) });

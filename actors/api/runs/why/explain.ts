@@ -220,7 +220,8 @@ function clusterFacts({
   }
   if (nodeProblem === null && caseMismatch !== null)
     facts.push(fact('nodes', `The job doesn't run on each node: ${caseMismatch}. Tags are case-sensitive`, null));
-  if (outcome?.kind === 'missed' && !isBlocked(outcome.reason)) {
+  // Requests have no due times. They only share a range if they happen to be evenly spaced.
+  if (outcome?.kind === 'missed' && outcome.isRequest !== true && !isBlocked(outcome.reason)) {
     const { firstMs, lastMs, count } = outcome;
     const range =
       count === 1 ? '1 due time was' : `${count} due times from ${times.at(firstMs)} to ${times.at(lastMs)} were`;
