@@ -33,6 +33,8 @@ const limits = {
 } as const;
 
 const RUNS_PER_SLICE = 1_000;
+/** Even during a burst, results are usually recorded within this time. */
+const RESULT_DELAY_MS = 2_000;
 
 type WaitCode = (typeof waitCodes)[number];
 
@@ -189,12 +191,16 @@ class RecentRates {
     if (isOwn === undefined) return undefined;
     this.#ends ??= this.#readEnds();
     const msOf = (end: RunEntry | undefined): number => Number(end?.at ?? 0n) / 1e6;
-    // A full sample covers so little time that the delay with which results are recorded would distort the rate.
     const isFull = this.#ends.length === limits.sampledEnds;
-    const toMs = isFull ? msOf(this.#ends[0]) : this.#nowMs;
     const fromMs = Math.max(sinceMs, isFull ? msOf(this.#ends.at(-1)) : this.#nowMs - limits.sampledMs);
     const own = this.#ends.filter((end) => msOf(end) >= fromMs && isOwn(name, () => this.#jobOf(end.job), end));
-    return own.length === 0 || toMs <= fromMs ? undefined : Math.round((runs * (toMs - fromMs)) / own.length);
+    if (own.length === 0) return undefined;
+    // The time since the last end belongs to runs that are still in progress, or whose results aren't recorded yet. It
+    // only counts if the queue seems to stand still.
+    const lastMs = msOf(own[0]);
+    const isStalled = this.#nowMs - lastMs > lastMs - fromMs + RESULT_DELAY_MS;
+    const toMs = isStalled ? this.#nowMs : lastMs;
+    return toMs <= fromMs ? undefined : Math.round((runs * (toMs - fromMs)) / own.length);
   }
 
   #readEnds(): readonly RunEntry[] {

@@ -120,9 +120,11 @@ function headOf({ api, nowMs, snapshot, problem, isBrief }: Frame, paint: Paint)
   const leads = leader === null ? paint('red', `no leader${since}`) : `leader ${visible(leader)}`;
   const count = (number: number, what: string, style: StyleName): string =>
     number > 0 ? paint(style, `${number} ${what}`) : `${number} ${what}`;
+  // A node holds a few calls in reserve, and doesn't report when each of them gets its connection.
+  const hasReserve = snapshot.queues.some((queue) => queue.waits_for === 'connection');
   const counts = [
     quantity(jobs, 'job'),
-    count(totals.running, 'running', 'cyan'),
+    count(totals.running, hasReserve ? 'running or about to start' : 'running', 'cyan'),
     ...(waiting === null ? [] : [count(totals.waiting, 'waiting', 'yellow')]),
     count(totals.failing, 'failing', 'red'),
   ];

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { wallMs } from '../../../../../src/common/units.ts';
+import { epoch, jobName, nodeName, wallMs, wallNsOf, ZERO_INSTANT } from '../../../../../src/common/units.ts';
+import { hostOf } from '../../../../../src/state/runs/hosts.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 
 const namesOf = (count: number): readonly string[] =>
@@ -83,6 +84,34 @@ it('during a burst, status says how many runs wait for each pool, and for how lo
   } finally {
     await api.close();
   }
+});
+
+it('the estimate for a host does not grow while calls are in progress, and the reserve is not called running', async () => {
+  const api = await HttpApi.start();
+  onTestFinished(() => api.close());
+  const { state } = api.harness;
+  const names = namesOf(12);
+  const items = names.map((name, at) => {
+    state.setJob(name, { executor: 'http', executorConfig: { method: 'GET', url: 'http://app:8000/' } });
+    const target = { node: nodeName('n0'), epoch: epoch(1) };
+    const targets = [at < 4 ? target : ({ ...target, waits: true, host: hostOf(state.job(name)) ?? '' } as const)];
+    const { scheduleRevision } = state.job(name);
+    return {
+      name: jobName(name),
+      scheduleRevision,
+      scheduledAtMs: wallMs(state.nowMs + 1),
+      targets,
+      next: ZERO_INSTANT,
+    };
+  });
+  state.apply({ type: 'launch', nowNs: wallNsOf(state.nowMs), items });
+  state.nowMs = wallMs(state.nowMs + 10_000);
+  for (const execution of names.slice(0, 2).flatMap((name) => state.running(name)))
+    state.finish({ ...execution, startedAtNs: wallNsOf(state.nowMs) }, 'success');
+  state.nowMs = wallMs(state.nowMs + 9_000);
+  const { out } = await api.cli(['status']);
+  expect(out).toMatch(/ 8 +a connection to .* about 40 s left\n/);
+  expect(out).toContain(' running or about to start ');
 });
 
 it('status does not suggest dismissing all runs if it only lists those that cannot be repeated', async () => {
