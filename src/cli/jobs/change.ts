@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { type FieldType, keyOf, namedFields, type Part } from '../../state/jobs/job-fields.ts';
+import { renamedFromKey, shortKeys } from '../../state/jobs/spelling/short-keys.ts';
 import type { Answer } from '../client/answer-types.ts';
 import { listOf, objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import {
@@ -147,11 +148,18 @@ interface Setting {
 
 const text: FieldType = { kind: 'text' };
 
+/** The other short keys have the same name in `executor_config`. */
+const fullPaths: Readonly<Record<string, string>> = { node: 'tags.node', script: 'executor_config.command' };
+
 /** Finds the setting for a path such as `tags.zone`. Keys of tags can contain dots themselves. */
 function settingAt(path: string, option: string): Setting {
   const [key = '', ...rest] = path.split('.');
   const field = namedFields.find((one) => one.key === key);
   if (field === undefined) {
+    if (Object.hasOwn(shortKeys, key) && key !== renamedFromKey)
+      throw new CliError(
+        `${option}: "${key}" is the short form for job files; here, write ${fullPaths[key] ?? `executor_config.${key}`}`,
+      );
     const known = namedFields
       .filter(({ isComputed, key }) => isComputed !== true && key !== 'name')
       .map(({ key }) => key);

@@ -5,6 +5,7 @@ import type { Listed } from '../client/answer-types.ts';
 import { objectIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, addTag, parseCount, parseDurationMs, showList } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
+import { shownTime } from '../show/table.ts';
 import { quantity } from '../show/words.ts';
 
 type Tags = ReadonlyMap<string, string>;
@@ -60,7 +61,7 @@ async function addHosts(name: string, { api, json, tag, count, expires }: AddOpt
     const { command, expires_at: until, hint } = objectIn(answer);
     if (hint !== undefined) host.output.error(`${visible(hint)}\n`);
     const where = count === undefined ? `on ${visible(name)}` : `on up to ${quantity(count, 'host')}`;
-    host.output.error(`Run this ${where}. The token is valid until ${until}, and cannot be shown again:\n`);
+    host.output.error(`Run this ${where}. The token is valid until ${shownTime(until)}, and cannot be shown again:\n`);
     host.output.out(`${visible(command)}\n`);
   });
 }

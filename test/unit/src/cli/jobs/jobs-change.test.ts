@@ -37,6 +37,7 @@ it.each([
   [['--set', 'retries=3'], 'give either names of jobs, or options that select jobs'],
   [['a'], 'give at least one setting'],
   [['a', '--set', 'retries=3'], "can't ask for confirmation without a terminal"],
+  [['a', '--yes', '--set', 'cwd=/x'], 'write executor_config.cwd'],
   [['a', '--yes', '--set', 'retrys=3'], 'unknown setting "retrys"'],
   [['a', '--yes', '--set', 'retry.delay=3s'], 'retry has no setting "delay"'],
   [['a', '--yes', '--set', 'retries=many'], 'retries'],
