@@ -104,6 +104,7 @@ export function mailTexts(
     event === 'output' && output.trim() !== '' ? '' : headlineOf(notification, label),
     `${isTooLong ? '[The beginning was not stored, because the output exceeded --output-limit]\n' : begin}${output.slice(-whole).trimEnd()}`,
     [
+      ...describeUndone(notification),
       ...(hint === undefined ? [] : [hint]),
       ...(run === null || label.times === null ? [] : [describeRun(run, label.times)]),
       ...(label.title === job || list !== undefined || notification.isTest ? [] : [`Job: ${job}`]),
@@ -162,8 +163,14 @@ export interface ChatText {
   readonly link: string;
 }
 
+/** A job that works again hasn't done the work of its failed runs. Returns one sentence, or none. */
+export function describeUndone({ undoneRuns: runs = 0 }: Notification): readonly string[] {
+  if (runs === 0) return [];
+  return [`${runs === 1 ? '1 failed or missed run was' : `${runs} failed or missed runs were`} not done.`];
+}
+
 export function chatText(notification: Notification, label: JobLabel, publicUrl: string): ChatText {
-  const line = headlineOf(notification, label);
+  const line = [headlineOf(notification, label), ...describeUndone(notification)].join('\n');
   const title = notification.list?.title ?? label.title;
   // An asterisk in the title, for example in a command, would end the bold text.
   const isBold = line.startsWith(title) && !title.includes('*');

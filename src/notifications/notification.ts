@@ -40,6 +40,8 @@ export interface Notification {
   readonly headline: (tell: TellTime) => string;
   /** An additional sentence at the end of emails. */
   readonly hint?: string;
+  /** If the message says that jobs work again: the number of their runs whose work is still not done. */
+  readonly undoneRuns?: number;
   /** The output of the job. */
   readonly output: string;
   /** The execution that the event is about, or null if there is none. */

@@ -15,6 +15,7 @@ import type { Mail } from './mail.ts';
 import {
   type ChatText,
   chatText,
+  describeUndone,
   headlineOf,
   type JobLabel,
   linkOf,
@@ -99,7 +100,8 @@ function alertData(
       ? { Report: '', StartTime: timeOf(0n), FinishedAt: timeOf(0n), Success: 'false', NodeName: '', Output: '' }
       : templateData(run, nodeName);
   const link = linkOf(notification, publicUrl);
-  const linkText = areLinksRejected ? `\n\n${link}` : '';
+  const remarks = [...describeUndone(notification), ...(areLinksRejected ? [link] : [])];
+  const footer = remarks.map((remark) => `\n\n${remark}`).join('');
   const hasLinks = publicUrl !== '' && !areLinksRejected;
   return {
     ...ofRun,
@@ -110,9 +112,9 @@ function alertData(
     EndsWithSuccess: endsWithSuccess(notification),
     Title: isRunSummary ? text : `${words[event]}: ${about}`,
     Text: text,
-    Message: `${messageText(text, list === undefined ? output : shownJobs(list, CHATTED_JOBS))}${linkText}`,
+    Message: `${messageText(text, list === undefined ? output : shownJobs(list, CHATTED_JOBS))}${footer}`,
     Headline: headlineOf(notification, labelOf(job)).replaceAll('```', "'''"),
-    OutputEnd: `${outputEnd(shownOutput(notification, CHATTED_JOBS))}${linkText}`.trim(),
+    OutputEnd: `${outputEnd(shownOutput(notification, CHATTED_JOBS))}${footer}`.trim(),
     SlackText: slackText(chatText(notification, labelOf(job), publicUrl)),
     Link: hasLinks ? link : '',
     AcknowledgeLink:

@@ -92,6 +92,10 @@ export const planSchema = objectOf({
     ...listOf(
       objectOf({
         ...step,
+        missing_nodes: optional({
+          ...listOf(text),
+          description: 'The nodes on which the work is missing, if the job ran on several.',
+        }),
         triggers: { ...listOf(text), description: 'Jobs that start one after the other when this step has succeeded.' },
       }),
     ),
@@ -229,13 +233,14 @@ const leftOutFields = ({ job, fromMs, toMs, count, reason }: LeftOutRuns) => ({
 export const planJson = (
   sources: DateSources,
   request: RerunRequest,
-  { id, steps, leftOut, triggered, notes }: RerunPlan,
+  { id, steps, leftOut, triggered, missingNodesOf, notes }: RerunPlan,
   mayAccessJob: (job: string) => boolean,
 ): Omit<ValueOf<typeof planSchema>, 'jobs'> => ({
   id,
   ...requestFields(request),
   steps: steps.map((step) => ({
     ...plannedFields(sources, step),
+    missing_nodes: missingNodesOf(step),
     triggers: (triggered.get(step.job) ?? []).filter(mayAccessJob),
   })),
   notes: notes.filter(({ job }) => mayAccessJob(job)),

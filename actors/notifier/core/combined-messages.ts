@@ -230,7 +230,12 @@ export class CombinedMessages {
     const title = `${news.length + hidden} ${adverb}jobs`;
     const problems = messages.flatMap((message) => message.problems ?? []);
     const pages = news.filter(({ line }) => line !== '').map(({ page }) => page);
-    return { ...listOf(news, { title, summary: listVerbs(news), shown: 'line', unlisted: hidden, pages }), problems };
+    const undoneRuns = messages.reduce((sum, message) => sum + (message.undoneRuns ?? 0), 0);
+    return {
+      ...listOf(news, { title, summary: listVerbs(news), shown: 'line', unlisted: hidden, pages }),
+      problems,
+      undoneRuns,
+    };
   }
 
   #takeDue(inbox: Inbox, nowMs: WallMs): readonly AddressedLetter[] {

@@ -176,18 +176,19 @@ export function writeNews(
   );
   const hints = [
     ...(times === null ? [] : describeTimes(problem, items, sequel, times)),
-    ...(isOver
-      ? describeUnrepeated(
-          sources,
-          items.map(({ affected }) => affected),
-        )
-      : [...describeRecovered(items), ...describeBlocked(sources, items)]),
+    ...(isOver ? [] : [...describeRecovered(items), ...describeBlocked(sources, items)]),
     ...[...runbooks].slice(0, LISTED_RUNBOOKS).map((runbook) => `Runbook: ${runbook}`),
   ];
   const whole = { ...message, problems: [problem.id], ...(hints.length === 0 ? {} : { hint: hints.join('\n') }) };
-  return isOver
-    ? withRemark(whole, message.list === undefined ? 'it has succeeded since' : 'all have succeeded since')
-    : whole;
+  if (!isOver) return whole;
+  const undoneRuns = countUndone(
+    sources,
+    items.map(({ affected }) => affected),
+  );
+  return withRemark(
+    { ...whole, undoneRuns },
+    message.list === undefined ? 'it has succeeded since' : 'all have succeeded since',
+  );
 }
 
 const LISTED_RUNBOOKS = 5;
@@ -276,12 +277,8 @@ function errorsOf(items: readonly NewsItem[]): readonly string[] {
   return [...new Set(errors)];
 }
 
-/** A job that works again hasn't done the work of its failed runs. */
-function describeUnrepeated(sources: TextSources, jobs: readonly AffectedJob[]): readonly string[] {
-  const runs = jobs.reduce((sum, { job }) => sum + countUnrepeated(sources.job(job) ?? { unrepeated: null }), 0);
-  if (runs === 0) return [];
-  return [`${runs === 1 ? '1 failed or missed run was' : `${runs} failed or missed runs were`} not done.`];
-}
+const countUndone = (sources: TextSources, jobs: readonly AffectedJob[]): number =>
+  jobs.reduce((sum, { job }) => sum + countUnrepeated(sources.job(job) ?? { unrepeated: null }), 0);
 
 /** The verb already says that the jobs started late. */
 function lateCauseOf({ cause: { code, values } }: Problem, title: string): string {
@@ -300,8 +297,7 @@ export function writeAllClear(
 ): Notification {
   const [first] = jobs;
   const run = first?.end && jobs.length === 1 ? sources.run(first.job, first.end.runStamp) : null;
-  const [hint] = describeUnrepeated(sources, jobs);
-  const about = { problems: [problem.id], ...(hint !== undefined && { hint }) };
+  const about = { problems: [problem.id], undoneRuns: countUndone(sources, jobs) };
   if (run !== null) return { ...runNotification('recovery', run), ...about };
   const news = jobs.map(({ job }, at): JobNews => {
     const title = at < LISTED_JOBS ? sources.labelOf(job).title : '';

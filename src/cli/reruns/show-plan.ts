@@ -4,7 +4,7 @@ import type { Answer } from '../client/answer-types.ts';
 import { listOf, objectsOf } from '../client/api-client.ts';
 import type { CliHost } from '../program/types.ts';
 import { shownParams } from '../runs/params.ts';
-import { largestGroups, singleRows, someJobs } from '../show/groups.ts';
+import { largestGroups, singleRows, someJobs, someNames } from '../show/groups.ts';
 import { type Column, type Paint, painter, renderTable, shownTime } from '../show/table.ts';
 import { quantity } from '../show/words.ts';
 
@@ -26,7 +26,7 @@ export function showPlan(plan: Plan, host: CliHost): void {
 }
 
 /** The last columns are omitted if they would be empty. */
-const stepColumns: readonly Column[] = ['SCHEDULED', 'JOB', 'OUTCOME', 'PARAMETERS', 'TRIGGERS'];
+const stepColumns: readonly Column[] = ['SCHEDULED', 'JOB', 'OUTCOME', 'NOT DONE ON', 'PARAMETERS', 'TRIGGERS'];
 
 function stepsText(steps: Readonly<Plan['steps']>, paint: Paint): string {
   if (steps.length === 0) return '';
@@ -41,6 +41,7 @@ function stepsText(steps: Readonly<Plan['steps']>, paint: Paint): string {
     shownTime(textOf(step, 'scheduled_at')),
     textOf(step, 'job'),
     textOf(step, 'outcome'),
+    someNames(step.missing_nodes ?? []),
     shownParams(step.params),
     listOf(step, 'triggers').join(' '),
   ]);

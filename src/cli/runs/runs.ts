@@ -8,6 +8,7 @@ import { timeFormatFor } from '../client/time-zones.ts';
 import { reasonOf } from '../jobs/job-notes.ts';
 import { type ApiOptions, addApiOptions, nonEmpty, parseCount } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
+import { someNames } from '../show/groups.ts';
 import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
 import { nestedText } from './execution-requests.ts';
@@ -56,6 +57,7 @@ const styles: Readonly<Record<string, StyleName>> = {
   missed: 'red',
   blocked: 'red',
   succeeded: 'green',
+  'partly done': 'yellow',
 };
 /** The server returns at most this number of runs per request. */
 const pageLength = 100;
@@ -94,6 +96,10 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
     }
     const counts = summary.statuses;
     host.output.out(`${isJsonObject(counts) ? summaryOf(counts) : ''}\n`);
+    if (summary.partly_done !== undefined)
+      host.output.out(
+        `Of the successful runs, ${summary.partly_done} ${summary.partly_done === 1 ? 'is' : 'are'} not done on all nodes\n`,
+      );
     const time = await timeFormatFor(client, job);
     const rows = runs.map((run) => rowOf(run, time));
     if (rows.length > 0) host.output.out(`\n${renderTable(columns, rows, painter(host))}`);
@@ -113,14 +119,20 @@ function summaryOf(counts: Partial<Answer<'GET /v1/runs/summary'>['statuses']>):
   return parts.length === 0 ? 'No runs have ended in this period' : parts.join(', ');
 }
 
+function statusOf(run: Listed<'GET /v1/runs'>): string {
+  if (run.missing_nodes !== undefined) return 'partly done';
+  return run.status === 'missed' && run.blocked ? 'blocked' : textOf(run, 'status');
+}
+
 function rowOf(run: Listed<'GET /v1/runs'>, time: TimeFormat): readonly Cell[] {
-  const status = run.status === 'missed' && run.blocked ? 'blocked' : textOf(run, 'status');
+  const status = statusOf(run);
+  const missing = run.missing_nodes === undefined ? '' : `not done on ${someNames(run.missing_nodes)}`;
   const repeated = nestedText(run, 'repeated_by', 'text');
   return [
     textOf(run, 'job'),
     time(textOf(run, 'scheduled_at')),
     { text: status, style: styles[status] },
     textOf(run, 'run'),
-    visible([textOf(run, 'reason') || reasonOf(run), repeated].filter((part) => part !== '').join('; ')),
+    visible([textOf(run, 'reason') || reasonOf(run), missing, repeated].filter((part) => part !== '').join('; ')),
   ];
 }

@@ -1,7 +1,7 @@
 /** Up to this number of rows, a list shows each of them. Longer ones are shown as groups. */
 export const singleRows = 20;
 const listedGroups = 10;
-const namedJobs = 3;
+const listedNames = 3;
 
 /** Items with the same key. */
 export interface Group<Item> {
@@ -24,9 +24,11 @@ export function largestGroups<Item>(
   return { groups: all.slice(0, listedGroups), more: Math.max(0, all.length - listedGroups) };
 }
 
-/** Names some jobs, such as `a, b, c and 17 more`. */
-export function someJobs(items: readonly { readonly job: string }[]): string {
-  const names = [...new Set(items.map(({ job }) => job))];
-  const more = names.length - namedJobs;
-  return `${names.slice(0, namedJobs).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+export const someJobs = (items: readonly { readonly job: string }[]): string =>
+  someNames([...new Set(items.map(({ job }) => job))]);
+
+/** For example `a, b, c and 17 more`. */
+export function someNames(names: readonly string[]): string {
+  const more = names.length - listedNames;
+  return `${names.slice(0, listedNames).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }

@@ -60,6 +60,8 @@ export interface RerunPlan {
   readonly leftOut: readonly LeftOutRuns[];
   /** For the job of each step, the jobs that start after it has succeeded, one after the other. */
   readonly triggered: ReadonlyMap<JobName, readonly JobName[]>;
+  /** Returns the nodes that lack the work of a step. Undefined if it is missing as a whole. */
+  readonly missingNodesOf: (step: PlannedStep) => UnrepeatedRun['nodes'];
   /** What users should know before they start the rerun, such as that a job was changed. */
   readonly notes: readonly { readonly job: JobName; readonly message: string }[];
 }
@@ -179,6 +181,8 @@ class PlanDraft {
   readonly #steps: PastRun[] = [];
   /** The blocked runs that start by themselves when the steps have succeeded. */
   readonly #blocked: UnrepeatedRun[] = [];
+  /** By `workKey`. */
+  readonly #missingNodes = new Map<string, UnrepeatedRun['nodes']>();
   readonly #seen = new Set<string>();
   /** The jobs of the steps. Reading them again would take seconds in a large plan. */
   readonly #jobs = new Map<JobName, JobRecord>();
@@ -216,13 +220,14 @@ class PlanDraft {
   #addRun(job: JobRecord, run: PastRun): void {
     const { name } = job;
     const { scheduledAtMs, purpose } = run;
-    const key = `${runKey(name, purpose.forMs)}\0${purpose.id}`;
+    const key = workKey(name, purpose);
     if (this.#seen.has(key)) return;
     this.#seen.add(key);
     const verdict = this.#judge(job, run);
     if (verdict.type === 'step') {
       this.#steps.push(run);
       this.#jobs.set(name, job);
+      if (run.missingNodes !== undefined) this.#missingNodes.set(key, run.missingNodes);
     } else {
       if (verdict.type === 'blocked') this.#addBlockers(job, run, verdict.by);
       this.leftOut.add(name, scheduledAtMs, describeVerdict(verdict));
@@ -270,7 +275,7 @@ class PlanDraft {
   *complete(): TimeSliced<RerunPlan | string> {
     const { state } = this.sources;
     if (this.size > rerunLimits.rerunSteps) return tooMany;
-    const separate = this.#withoutTriggered().map(({ blockedBy, isInputLost, settled, ...step }) => step);
+    const separate = this.#withoutTriggered().map(({ blockedBy, missingNodes, isInputLost, settled, ...step }) => step);
     yield;
     const steps = orderSteps(separate, (name) => this.#jobs.get(name) ?? state.job(name));
     assert(steps.length === separate.length, 'ordering must keep each step');
@@ -301,22 +306,21 @@ class PlanDraft {
       steps,
       leftOut: this.leftOut.all,
       triggered,
+      missingNodesOf: ({ job, purpose }) => purpose && this.#missingNodes.get(workKey(job, purpose)),
       notes: [...notes, ...this.#warnings(steps)],
     };
   }
 
   /** Leaves out the runs of a child that a step of its parent starts anyway, because they would run twice. */
   #withoutTriggered(): readonly PastRun[] {
-    const works = new Set(this.#steps.map(({ job, purpose }) => `${runKey(job, purpose.forMs)}\0${purpose.id}`));
+    const works = new Set(this.#steps.map(({ job, purpose }) => workKey(job, purpose)));
     const ancestors = oncePerKey((name: JobName) =>
       lineOf({ job: (one) => this.#jobs.get(one) ?? this.sources.state.job(one) }, name),
     );
     return this.#steps.filter(({ job, purpose, scheduledAtMs }) => {
       const line = ancestors(job);
       const isSimple = line.every((one) => parentsOf(one).length < 2 && one.after?.on !== 'failure');
-      const parent = isSimple
-        ? line.slice(1).find(({ name }) => works.has(`${runKey(name, purpose.forMs)}\0${purpose.id}`))
-        : undefined;
+      const parent = isSimple ? line.slice(1).find(({ name }) => works.has(workKey(name, purpose))) : undefined;
       if (parent !== undefined) this.leftOut.add(job, scheduledAtMs, `starts when ${parent.name} has succeeded`);
       return parent === undefined;
     });
@@ -382,6 +386,7 @@ const chunksOf = <Item>(items: readonly Item[], size: number): readonly (readonl
 const withBigIntsAsText = (_: string, value: unknown): unknown => (typeof value === 'bigint' ? String(value) : value);
 
 const runKey = (job: JobName, atMs: WallMs): string => `${job}\0${atMs}`;
+const workKey = (job: JobName, { forMs, id }: WorkRef): string => `${runKey(job, forMs)}\0${id}`;
 
 /**
  * Returns which active rerun or backfill repeats a run. A rerun is found by the job, because no other rerun may include

@@ -29,9 +29,9 @@ export class FateWorld extends InboundWorld {
     this.ask('POST', '/v1/jobs', { name, ...job });
   }
 
-  /** Sends a payment a second after the last event, and returns the response. */
-  deliver(order: number | string) {
-    this.pass(1_000);
+  /** Sends a payment some time after the last event, and returns the response. */
+  deliver(order: number | string, afterMs = 1_000) {
+    this.pass(afterMs);
     const headers = { authorization: 'Bearer token', 'idempotency-key': `order-${order}` };
     const answer = this.post('', JSON.stringify({ order: String(order) }), headers);
     return { status: answer.status, ...jsonIn(answer) };

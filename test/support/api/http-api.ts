@@ -5,7 +5,7 @@ import { ApiHarness } from './api-harness.ts';
 
 /** The API with the real state machine in memory, on a real socket. It is used to test the command line. */
 export class HttpApi {
-  readonly harness = new ApiHarness();
+  readonly harness: ApiHarness;
   /** `METHOD /target` of each request. */
   readonly requests: string[] = [];
   /**
@@ -16,6 +16,16 @@ export class HttpApi {
   #makeServer: HttpServerFactory = (handler) => new NodeServer(handler);
   #server: HttpServer | null = null;
   url = '';
+
+  constructor(harness = new ApiHarness()) {
+    this.harness = harness;
+  }
+
+  static async serve(harness: ApiHarness): Promise<HttpApi> {
+    const api = new HttpApi(harness);
+    await api.#listen();
+    return api;
+  }
 
   static async start(makeServer?: HttpServerFactory): Promise<HttpApi> {
     const api = new HttpApi();

@@ -97,6 +97,7 @@ function summaryJson(
     jobs: { failing: countJobs('failed'), missed: countJobs('missed'), recovered: countJobs('recovered') },
     jobs_with_missed_runs: report.jobsWithMissedRuns,
     not_repeated: { total: report.unrepeated.total, jobs: report.unrepeated.jobs },
+    partly_done: report.partlyDone || undefined,
     stored_since: fromMs < storedSinceMs ? timeOf(storedSinceMs) : null,
     is_current: report.begunMs >= askedMs,
     incomplete_jobs: incompleteJobs,
@@ -226,7 +227,7 @@ function* runsJson(
   const { state } = services;
   const shown: ValueOf<typeof reportedRun>[] = [];
   const repetitions = oncePerKey((job: JobName) => repetitionsOf(services, job));
-  for (const { job, owner, atMs, result, status, reason, obstacle, runStamp } of runs) {
+  for (const { job, owner, atMs, result, status, reason, obstacle, runStamp, missingNodes } of runs) {
     if (shown.length > 0 && shown.length % RUNS_PER_SLICE === 0) yield;
     const record =
       result === 'missed' || result === 'skipped'
@@ -248,6 +249,7 @@ function* runsJson(
       status,
       ...execution,
       reason: text || undefined,
+      missing_nodes: missingNodes,
       ...(obstacle && explainedJson(obstacle)),
       repeated_by: repetitions(job)(atMs, requested),
     });

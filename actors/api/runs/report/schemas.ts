@@ -96,6 +96,10 @@ export const reportSummary = objectOf({
     ...objectOf({ total: count, jobs: count }),
     description: 'Number of runs of the period whose work is still missing, and number of their jobs.',
   },
+  partly_done: optional({
+    ...count,
+    description: 'Number of successful runs with `missing_nodes`. Omitted if it is 0.',
+  }),
   stored_since: {
     ...nullable(time),
     description: 'Runs before this time are no longer stored. Null if the whole period is stored.',
@@ -135,6 +139,10 @@ export const reportedRun = objectOf({
   last_line: optional({ ...text, description: 'The line of the output that best explains the failure.' }),
   ending: optional(endingSchema),
   reason: optional({ ...text, description: 'Why the run was stopped, missed or skipped.' }),
+  missing_nodes: optional({
+    ...listOf(text),
+    description: 'For a successful run: the nodes that were away, and whose parts are still not done.',
+  }),
   ...perhapsExplained,
   repeated_by: optional(repeatedBy),
 });

@@ -1,5 +1,5 @@
 import type { TimeSliced } from '../../../common/time-slices.ts';
-import { type JobName, jobName, type Stamp, type WallMs, wallMs } from '../../../common/units.ts';
+import { type JobName, jobName, type NodeName, type Stamp, type WallMs, wallMs } from '../../../common/units.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
 import { exactRanges } from '../../schedules/exact-ranges.ts';
@@ -58,6 +58,8 @@ export interface ReportedRun {
   readonly obstacle: Reason | undefined;
   /** Only known for stored runs that weren't scheduled. */
   readonly runStamp: Stamp | undefined;
+  /** For a successful run: the nodes whose parts are still not done. */
+  readonly missingNodes: readonly NodeName[] | undefined;
 }
 
 /** A job that had failed or missed runs in the period. */
@@ -99,6 +101,8 @@ export interface RunReport {
   readonly runs: ReadonlyMap<RunStatus, readonly ReportedRun[]>;
   /** Number of jobs that have run so often that some results in this period are no longer stored. */
   readonly incompleteJobs: number;
+  /** Number of successful runs with `missingNodes`. */
+  readonly partlyDone: number;
   /** Number of jobs that missed a run in this period, even if they have run since. */
   readonly jobsWithMissedRuns: number;
   /** The runs of this period whose work wasn't done. `named`: some of their jobs. */
@@ -188,6 +192,7 @@ const noRuns: Readonly<StepTotals> = { succeeded: 0, failed: 0, lost: 0, stopped
 
 class ReportBuilder {
   incompleteJobs = 0;
+  #partlyDone = 0;
   readonly #query: ReportQuery;
   readonly #weekBefore: Period;
   readonly #stepMs: number;
@@ -218,6 +223,7 @@ class ReportBuilder {
       jobs: this.#jobs,
       runs: new Map([...this.#runs].map(([status, runs]) => [status, runs.finish()])),
       incompleteJobs: this.incompleteJobs,
+      partlyDone: this.#partlyDone,
       jobsWithMissedRuns: this.#withMissedRuns.size,
       unrepeated: this.#unrepeated,
     };
@@ -234,6 +240,8 @@ class ReportBuilder {
     const latestMs = unrepeated.at(-1)?.atMs;
     if (latestMs !== undefined && this.#unrepeated.named.length < NAMED_JOBS)
       this.#unrepeated.named.push({ job: name, runs: unrepeated.length, latestMs });
+    const parts = missedPartsOf(unrepeated, successes);
+    this.#partlyDone += parts.length;
     const team = this.#teams.get(owner) ?? { runs: 0, failed: 0, missed: 0, recovered: 0 };
     const troubles: { failed?: Trouble; missed?: Trouble } = {};
     let isActive = false;
@@ -264,6 +272,7 @@ class ReportBuilder {
         { job: name, owner, result, reason: reasonOf(range), obstacle, runStamp: range.runStamp },
         range,
         this.#repeatedTimes(range, repetitions, unrepeated),
+        result === 'succeeded' ? parts : [],
       );
     }
     if (!isActive) return;
@@ -312,11 +321,19 @@ class ReportBuilder {
   }
 
   /** Counts the runs of a range by status, and adds the latest ones to the lists. */
-  #list(run: Omit<ReportedRun, 'atMs' | 'status'>, range: OutcomeRange, repeated: ReadonlySet<WallMs>): void {
+  #list(
+    run: Omit<ReportedRun, 'atMs' | 'status' | 'missingNodes'>,
+    range: OutcomeRange,
+    repeated: ReadonlySet<WallMs>,
+    parts: readonly UnrepeatedRun[],
+  ): void {
+    const missingAt = (atMs: WallMs) => parts.find((part) => part.atMs === atMs)?.nodes;
     const add = (status: RunStatus, times: OutcomeRange, isLeftOut?: ReadonlySet<WallMs>): void => {
       const runs = this.#runs.get(status) ?? new LatestRuns();
       this.#runs.set(status, runs);
-      runs.add(times, this.#query, (atMs) => (isLeftOut?.has(atMs) ? null : { atMs, status, ...run }));
+      runs.add(times, this.#query, (atMs) =>
+        isLeftOut?.has(atMs) ? null : { atMs, status, missingNodes: missingAt(atMs), ...run },
+      );
     };
     const status = isFailedResult(run.result) ? 'failed' : run.result;
     const isBlockedRun = status === 'missed' && isBlocked(range.reason);
@@ -342,6 +359,13 @@ class ReportBuilder {
     }
   }
 }
+
+/** Returns the work that is only missing on some nodes, while its run has succeeded on the others. */
+const missedPartsOf = (
+  unrepeated: readonly UnrepeatedRun[],
+  successes: readonly OutcomeRange[],
+): readonly UnrepeatedRun[] =>
+  unrepeated.filter(({ nodes, atMs }) => nodes !== undefined && successes.some((range) => includesTime(range, atMs)));
 
 /** The failed and missed runs of a job. */
 class Trouble {

@@ -1,5 +1,6 @@
 import { countText, pairTexts } from '../../format/formats.ts';
 import { timeOfDay, whenWords } from '../../format/time-of-day.ts';
+import { hostNames } from '../crontabs/groups.ts';
 import { type Asked, newRunsOf, type Plan } from './start.ts';
 
 /** A job that the user can leave out of a rerun. */
@@ -62,6 +63,10 @@ export function detailsOf(asked: Asked, { steps, left_out: leftOut }: Plan): Rea
     const shown = [...distinct.slice(0, shownParams), ...(distinct.length > shownParams ? ['…'] : [])];
     if (shown.length > 0) details.set(job, `${details.get(job)}, with ${shown.join('; ')}`);
   }
+  const nodesOf = new Map<string, ReadonlySet<string>>();
+  for (const { job, missing_nodes: nodes } of steps)
+    if (nodes !== undefined) nodesOf.set(job, new Set([...(nodesOf.get(job) ?? []), ...nodes]));
+  for (const [job, nodes] of nodesOf) details.set(job, `${details.get(job)}, not done on ${hostNames([...nodes])}`);
   for (const { job, runs, reason } of leftOut) {
     const sentence = runs === 1 ? `${times.has(job) ? 'One' : 'The'} run ${reason}` : `Each of ${runs} runs ${reason}`;
     details.set(job, [details.get(job) ?? [], sentence].flat().join('. '));

@@ -11,6 +11,7 @@ import { runPath, whyPath } from '../../../format/job-state.ts';
 import { endWords } from '../../../format/problem.ts';
 import { shownRunStates } from '../../../format/states.ts';
 import { reasonWords, triggerWords } from '../../../format/trigger.ts';
+import { hostNames } from '../../crontabs/groups.ts';
 import { Pages, pageLength } from './pages.tsx';
 import { RunTable } from './run-table.tsx';
 import { type RunSummary, sumOf, timeFormatOf } from './summary.ts';
@@ -147,18 +148,14 @@ interface RowProps {
 }
 
 const Row = memo(function Row({ run, time }: RowProps) {
-  const { job, owner, scheduled_at: at, execution, duration_ms: duration, result, status } = run;
+  const { job, owner, scheduled_at: at, execution, duration_ms: duration } = run;
   const reason = [run.started_by ? triggerWords(run) : '', reasonOf(run)].filter((part) => part !== '').join(': ');
   const repetition = repetitionWords(run);
   const why = [reason, repetition].filter((text) => text !== '').join('. ');
   return (
     <tr data-row>
       <td>
-        {status === 'recovered' ? (
-          <State state="succeeded" label="Repeated" />
-        ) : (
-          <State state={run.blocked ? 'blocked' : shownRunStates[result]} />
-        )}
+        <RunState run={run} />
       </td>
       <td className="name one-line">
         <Link href={execution === undefined ? whyPath(job, at) : runPath(job, execution)}>{job}</Link>
@@ -174,8 +171,15 @@ const Row = memo(function Row({ run, time }: RowProps) {
   );
 });
 
+function RunState({ run }: Pick<RowProps, 'run'>) {
+  if (run.status === 'recovered') return <State state="succeeded" label="Repeated" />;
+  if (run.missing_nodes !== undefined) return <State state="missed" label="Partly done" />;
+  return <State state={run.blocked ? 'blocked' : shownRunStates[run.result]} />;
+}
+
 function reasonOf(run: Run): string {
   const { result, error, last_line: lastLine, reason = '' } = run;
+  if (run.missing_nodes !== undefined) return `Not done on ${hostNames(run.missing_nodes)}`;
   if (result === 'succeeded') return '';
   if (reason !== '') return reasonWords({ explanation: reason, ...run });
   if (lastLine !== undefined) return lastLine;

@@ -1,0 +1,114 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { FateWorld } from '../../../../support/api/fate-world.ts';
+import { Fleet } from '../../../../support/api/fleet-of-parts.ts';
+import { HttpApi } from '../../../../support/api/http-api.ts';
+import { NotifiedWorld } from '../../../../support/state/notified-world.ts';
+
+async function commandLineOf(world: FateWorld) {
+  const api = await HttpApi.serve(world);
+  onTestFinished(() => api.close());
+  return (...words: readonly string[]) => api.cli(words);
+}
+
+describe('status of a job', () => {
+  it('shows its pause and its waiting deliveries', async () => {
+    const world = new FateWorld();
+    const cli = await commandLineOf(world);
+    const resume = world.pause();
+    for (const order of [1, 2]) world.deliver(order);
+    expect((await cli('status', 'a')).out).toContain('\nPaused until 2026-11-21T19:05:00Z\nWaiting deliveries: 2\n');
+    resume();
+    world.drain();
+    expect((await cli('status', 'a')).out).not.toMatch(/Paused|Waiting/);
+  });
+
+  it('shows that failures have paused it, although it has no schedule', async () => {
+    const world = new FateWorld({ pause_after_failures: 1 });
+    const cli = await commandLineOf(world);
+    world.deliver(1);
+    world.end('failed');
+    expect((await cli('status', 'a')).out).toContain('\na is paused ');
+  });
+});
+
+describe('four deliveries that got no run', () => {
+  /** The last two arrive in the same second. */
+  function dropDeliveries(): FateWorld {
+    const world = new FateWorld({ concurrency: 'forbid', latest_only: false });
+    for (const order of [1, 2, 3, 4]) world.deliver(order);
+    world.deliver(5, 10);
+    return world;
+  }
+
+  it('each appear once in why, and not as due times', async () => {
+    const cli = await commandLineOf(dropDeliveries());
+    const { out } = await cli('why', 'a');
+    expect(out.match(/A webhook got no run/g)).toHaveLength(4);
+    expect(out).not.toContain('due time');
+  });
+
+  it('can be dismissed one by one, by time or ID', async () => {
+    const world = dropDeliveries();
+    const cli = await commandLineOf(world);
+    const dismiss = (run: string) => cli('jobs', 'dismiss', '--job', 'a', '--run', run, '--yes');
+    expect((await dismiss('2026-11-21T08:05:02+01:00')).out).toMatch(/order=2.*\nDismissed 1 run\n$/);
+    const { error } = await dismiss('2026-11-21T07:05:04Z');
+    const [, id = ''] = /--run '(.+)' +order=5/.exec(error) ?? [];
+    expect((await dismiss(id)).exitCode).toBe(0);
+    for (const wrong of [id, '']) expect((await dismiss(wrong)).exitCode).toBe(1);
+    expect(world.notDone()).toEqual(['missed 3', 'missed 4']);
+  });
+
+  it('can be dismissed in the API by their ID alone, unless another job shares it', () => {
+    const world = dropDeliveries();
+    const dismiss = (run: object): number =>
+      world.send('POST', '/v1/not-repeated-runs/dismiss', { body: JSON.stringify({ runs: [run] }) }).status;
+    const latestId = (): string => world.ask('GET', '/v1/not-repeated-runs?job=a').runs[0].id;
+    expect([{}, { id: '' }, { job: 'a' }, { id: latestId() }].map(dismiss)).toEqual([400, 400, 400, 200]);
+    world.end();
+    world.save('child', { parent_job: 'a' });
+    world.deliver(6);
+    world.end('failed');
+    expect([{ id: latestId() }, { job: 'a', id: latestId() }].map(dismiss)).toEqual([400, 200]);
+    expect(world.notDone()).toEqual(['missed 2', 'missed 3', 'missed 4']);
+  });
+});
+
+describe('after a node has missed its parts of two runs', () => {
+  function missParts(fleet: Fleet): void {
+    for (let runs = 0; runs < 2; runs += 1) {
+      fleet.due(['a'], ['b']);
+      fleet.finish();
+      fleet.assign();
+    }
+  }
+
+  it('runs and the plan of a rerun name it, until the parts are done', async () => {
+    const fleet = new Fleet();
+    const cli = await commandLineOf(fleet);
+    missParts(fleet);
+    fleet.due(['a', 'b'], []);
+    fleet.finish();
+    const { out } = await cli('runs', 'p');
+    expect(out).toMatch(/^3 succeeded\nOf the successful runs, 2 are not done on all nodes\n/);
+    expect(out.match(/ partly done .* not done on b\n/g)).toHaveLength(2);
+    expect((await cli('jobs', 'rerun', '--not-done')).out).toMatch(/ NOT DONE ON\n(?:.* missed +b\n){2}$/);
+    fleet.rerun('p');
+    for (let runs = 0; runs < 2; runs += 1) {
+      fleet.assign('a', 'b');
+      fleet.finish();
+    }
+    expect((await cli('runs', 'p')).out).not.toContain('done');
+  });
+
+  it('the all-clear in a chat says that they are not done', async () => {
+    const fleet = new Fleet({ notify: { on: ['failure', 'recovery'], to: ['slack:http://slack/x'] } });
+    missParts(fleet);
+    const world = new NotifiedWorld(fleet.state);
+    await world.pass(200);
+    fleet.due(['a', 'b'], []);
+    fleet.finish();
+    await world.pass(200);
+    expect(world.chats.at(-1)).toMatch(/succeeded again.*\n2 failed or missed runs were not done/);
+  });
+});
