@@ -236,6 +236,9 @@ class DispatcherActor implements Actor<DispatcherCommand> {
       case 'listBusy':
         if (reply !== null) this.#context.reply(reply, busyOf(this.#core.running()));
         break;
+      case 'useResultsUrl':
+        this.#inbound.useBaseUrl(message.url);
+        break;
       case 'listRefusing':
         if (reply !== null) this.#context.reply(reply, this.#core.refusingNodes());
         break;

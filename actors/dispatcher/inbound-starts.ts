@@ -11,13 +11,17 @@ const failed = (start: ExecutionStart, problem: string): ExecutionStart => ({
 
 /** Adds what a node needs to sign a call, or to run a command for a webhook. If it can't, the execution fails with the reason. */
 export class InboundStarts {
-  readonly #baseUrl: string;
+  #baseUrl: string;
   readonly #findBody: (delivery: string) => Uint8Array | undefined;
 
   /** `baseUrl`: where applications reach the servers. */
   constructor(baseUrl: string, findBody: (delivery: string) => Uint8Array | undefined) {
     this.#baseUrl = baseUrl;
     this.#findBody = findBody;
+  }
+
+  useBaseUrl(baseUrl: string): void {
+    this.#baseUrl = baseUrl;
   }
 
   /** `start` must already contain its secrets. */

@@ -26,6 +26,8 @@ export type DispatcherCommand =
   | ({ readonly type: 'takeOver'; readonly clusterId: string } & Replies<TakeOverReport>)
   | ({ readonly type: 'listBusy' } & Replies<readonly BusyExecution[]>)
   | ({ readonly type: 'listRefusing' } & Replies<readonly RefusingNode[]>)
+  /** The configuration was reloaded. */
+  | { readonly type: 'useResultsUrl'; readonly url: string }
   | OutputSubscription
   | LeadershipEvent
   | StateEvent
