@@ -1,4 +1,5 @@
 import { executionId } from '../../../src/common/units.ts';
+import { withFields } from '../../../src/common/with-fields.ts';
 import type { Notification, NotifiedExecution } from '../../../src/notifications/notification.ts';
 import {
   failureNotification,
@@ -32,7 +33,7 @@ export const withOutput = (
   record: ExecutionRecord,
   output: string,
   executions: readonly ExecutionRecord[] = [record],
-): NotifiedExecution => ({ ...record, id: idOf(record), executions, output, isTrial: isTrialRun(record) });
+): NotifiedExecution => withFields(record, { id: idOf(record), executions, output, isTrial: isTrialRun(record) });
 
 /** Completes an execution that isn't read from its record. It counts as the only one of its run. */
 export function soleExecution(known: Omit<NotifiedExecution, 'executions'>): NotifiedExecution {

@@ -1,5 +1,6 @@
 import { assertNever } from '../../../src/common/assert.ts';
 import { type JobName, type Stamp, type WallMs, wallNs } from '../../../src/common/units.ts';
+import { withFields } from '../../../src/common/with-fields.ts';
 import { ownOutputOf } from '../../../src/notifications/failure-reason.ts';
 import type { JobLabel } from '../../../src/notifications/message-texts.ts';
 import { isForPeople } from '../../../src/notifications/named-webhooks.ts';
@@ -290,7 +291,8 @@ export class NotifierCore {
   #runOf(record: ExecutionRecord, executions: readonly ExecutionRecord[]): NotifiedExecution {
     const output = this.#options.reads.output(record);
     const ending = readFailure({ outputPart: (_, start, end) => output.subarray(start, end) }, record);
-    return { ...withOutput(record, outputText(output), executions), ...(ending && { ending }) };
+    const run = withOutput(record, outputText(output), executions);
+    return ending ? withFields(run, { ending }) : run;
   }
 
   /** Returns the execution that has made a run succeed. Null if it is no longer stored. */
@@ -449,6 +451,8 @@ export class NotifierCore {
     if (result === null || (isCorrection && result !== 'succeeded')) return;
     const executions = change.dropped === undefined ? this.#options.reads.executions(name, runStamp) : [change.dropped];
     if (isFailedStatus(status)) this.#reportDroppedRetries(step, name, executions);
+    // The failure of a job that still exists is reported as an event of its problem.
+    if (isFailedResult(result) && change.dropped === undefined) return;
     // A correction is about the execution whose success was reported late, even if others have succeeded before.
     const corrected = isCorrection ? executions.findLast(({ late }) => late === 'success') : undefined;
     const record = corrected ?? decisiveExecution(executions, result);
