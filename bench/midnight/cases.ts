@@ -27,7 +27,7 @@ export interface MidnightCase {
   readonly burst: Omit<Burst, 'jobs'>;
   /** Returns a second burst that figures compare with. */
   readonly reference?: (jobs: number) => Burst;
-  /** Systems that lack a feature of the case, or can't store its jobs. */
+  /** Systems that lack a feature of the case, can't store its jobs, or would add nothing to its ratio. */
   readonly without?: readonly SystemKey[];
   readonly figures: readonly Figure[];
 }
@@ -124,7 +124,7 @@ export const midnightCases: readonly MidnightCase[] = [
     about: `${slowAnswerMs} ms, in a pool of 20`,
     jobs: defaultJobs,
     burst: { work: 'slow', poolSize: 20 },
-    without: ['dkron'],
+    without: ['previous', 'dkron'],
     figures: [...allSucceed, usesLimit(20), cpuTime, memory],
   },
   {
@@ -155,7 +155,7 @@ export const midnightCases: readonly MidnightCase[] = [
     jobs: 100_000,
     burst: { work: 'instant' },
     reference: (jobs) => ({ jobs: Math.ceil(jobs / 10), work: 'instant' }),
-    without: ['dkron'],
+    without: ['previous', 'dkron'],
     figures: [
       ...allSucceed,
       ratioFigure('last call / that of a tenth of the jobs', (outcome) => outcome.lastCallMs, 12),
