@@ -333,12 +333,12 @@ export const flagTable = [
   int(
     'output-limit',
     256_000,
-    'Maximum size of the stored output per execution, in bytes; only the end of a longer output is stored. Not in Dkron.',
+    'Maximum size of the stored output per attempt, in bytes; only the end of a longer output is stored. Not in Dkron.',
   ),
   int(
     'max-executions',
     0,
-    'Maximum number of concurrent executions on this node; further ones wait. `0` means no limit. Not in Dkron.',
+    'Maximum number of concurrent attempts on this node; further ones wait. `0` means no limit. Not in Dkron.',
   ),
   int(
     'http-connections-per-host',
@@ -351,11 +351,11 @@ export const flagTable = [
     'path',
     'Directory in which shell jobs start, and at which a relative `cwd` begins. It is created if necessary. Default: the working directory of the node. Not in Dkron.',
   ),
-  duration('stop-grace', '10s', 'Time between SIGTERM and SIGKILL when an execution is stopped. Not in Dkron.'),
+  duration('stop-grace', '10s', 'Time between SIGTERM and SIGKILL when an attempt is stopped. Not in Dkron.'),
   duration(
     'drain-timeout',
     '3h',
-    'How long a stopping node waits for its running executions to end. With `0s`, it does not wait. Not in Dkron.',
+    'How long a stopping node waits for its running jobs to end. With `0s`, it does not wait. Not in Dkron.',
   ),
   choice(
     'executor-mode',

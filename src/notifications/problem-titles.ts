@@ -47,9 +47,7 @@ export function titleOfCause({ code, values }: ProblemCause): string {
     case 'no_contact':
       return `Node ${first} lost contact with the leader`;
     case 'no_server':
-      return values.length === 0
-        ? 'Runs were launched late, after an outage or under high load'
-        : 'No server was available';
+      return values.length === 0 ? 'Runs started late, after an outage or under high load' : 'No server was available';
     case 'no_node':
       if (second === undefined) return first === '' ? 'No node was available' : `No node matches ${first}`;
       return capital(second);

@@ -59,7 +59,7 @@ describe('a long-running job', needsProc, () => {
         expect(processesWith(marker)).toEqual([]);
         const followed = await follower.ended;
         expect([followed.code, followed.out]).toEqual([5, expect.stringMatching(/^begun\n.*stopped/s)]);
-        expect(followed.error).toMatch(/^Error: execution \d+-n0 failed\n$/);
+        expect(followed.error).toMatch(/^Error: attempt \d+-n0 failed\n$/);
         // Stopped executions aren't retried.
         const executions = await dkron.executions('long');
         expect(executions.map(({ success, attempt }) => [success, attempt])).toEqual([[false, 1]]);
@@ -154,7 +154,7 @@ describe('a long-running job, on two terminals', needsProc, () => {
           });
           expect(processesWith(marker)).toEqual([]);
           expect(await follower.ended).toEqual({ code: 5, isRestored: true });
-          expect(follower.screen.text).toMatch(/\nbegun\n.*stopped.*\nError: execution \d+-n0 failed$/s);
+          expect(follower.screen.text).toMatch(/\nbegun\n.*stopped.*\nError: attempt \d+-n0 failed$/s);
         });
       } finally {
         endProcesses(processesWith(marker));

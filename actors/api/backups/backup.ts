@@ -194,7 +194,7 @@ type RestoreServices = Pick<Services, 'rules' | 'nowMs' | 'after'> & {
 const GAPS_PER_COMMAND = 100;
 
 const lostOutput = new TextEncoder().encode(
-  'carillon: this execution was running when the backup was made, so its result is unknown\n',
+  'carillon: this attempt was running when the backup was made, so its result is unknown\n',
 );
 
 /** Restores a backup that was made by Carillon. The whole file is checked first, and then it is imported in batches. */
@@ -428,7 +428,7 @@ export class BackupRestore {
 
   #failureMessage({ message }: Failure): string {
     const { jobs, executions, notes } = this.#counts;
-    const done = `restored ${jobs} jobs, ${executions} executions and ${notes} records of missed or skipped runs`;
+    const done = `restored ${jobs} jobs, ${executions} attempts and ${notes} records of missed or skipped runs`;
     return `${done}, but not the rest. Repeat the restore: it only restores what is missing. ${message}`.trim();
   }
 }

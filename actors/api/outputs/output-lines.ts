@@ -146,7 +146,7 @@ const readLines =
         lines === null
           ? refuse(
               'output_not_stored',
-              `Node ${execution.node} has not sent the output of the running execution yet: try again.`,
+              `Node ${execution.node} has not sent the output of the running attempt yet: try again.`,
             )
           : make(lines),
       ),

@@ -45,8 +45,7 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
     const options = { from, isTimed };
     if (outcome !== 'running')
       return () => new OutputFollower(call.stream(outputHead), options).ended(() => storedOutput(state, job, id));
-    if (outputs.isFull)
-      refuse('overloaded', 'Too many clients are following the output of executions: try again later.');
+    if (outputs.isFull) refuse('overloaded', 'Too many clients are following the output of jobs: try again later.');
     // The execution may have ended already. This makes a follower apply its result now.
     services.whenConsistent(() => undefined);
     const isInState = isElsewhere || Boolean(state.job(job)?.executorConfig?.result_within);

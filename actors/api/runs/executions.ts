@@ -177,7 +177,7 @@ export function findExecution(services: Pick<Services, 'state'>, path: Execution
 }
 
 const refuseExecution = ({ job, execution }: ExecutionPath): never =>
-  refuse('execution_not_found', `job ${job} has no execution ${execution}`);
+  refuse('execution_not_found', `job ${job} has no attempt ${execution}`);
 
 const stoppedSchema = either(executionSchema, waitingExecutionSchema);
 

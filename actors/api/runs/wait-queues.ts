@@ -60,7 +60,7 @@ const awaited: Readonly<Record<WaitCode, (name: string) => string>> = {
   start: () => 'a node',
   offline_node: () => 'a node that is offline',
   leader: () => 'a leader',
-  launch: () => 'the leader to launch them',
+  launch: () => 'the leader to start them',
 };
 
 /** The values of placeholders in the URL of an ended run aren't known here, so such a job may have called any host. */

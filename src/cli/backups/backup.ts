@@ -87,7 +87,7 @@ async function restoreFile(file: string, options: RestoreOptions, host: CliHost)
     if (json) host.output.out(`${JSON.stringify(result)}\n`);
     else
       host.output.out(
-        `Restored ${jobs} jobs, ${executions} executions, and ${notes} records of missed or skipped runs\n`,
+        `Restored ${jobs} jobs, ${executions} attempts, and ${notes} records of missed or skipped runs\n`,
       );
     if (restored.gap !== undefined)
       host.output.error(

@@ -105,9 +105,9 @@ export function addJobsCommand(program: Command, host: CliHost): void {
   addApiOptions(
     jobs
       .command('delete <names...>')
-      .description('Delete jobs and their executions')
+      .description('Delete jobs and their runs')
       .usage('<names...> [options]')
-      .option('--stop', 'Also stop their running executions'),
+      .option('--stop', 'Also stop their active runs'),
   ).action((names: readonly string[], options: DeleteOptions) => deleteJobs(names, options, host));
   addRunCommand(jobs, host);
   addPlannedCommand(jobs, host);

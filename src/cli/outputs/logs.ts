@@ -16,10 +16,10 @@ interface LogsOptions extends ApiOptions {
 export function addLogsCommand(parent: Command, host: CliHost): void {
   addApiOptions(
     parent
-      .command('logs <job> [execution]')
-      .description('Show the output of an execution (default: the latest one)')
-      .usage('<job> [execution] [options]')
-      .option('-f, --follow', 'Show new output until the execution ends. The exit code is 5 if it fails'),
+      .command('logs <job> [attempt]')
+      .description('Show the output of an attempt (default: the latest one)')
+      .usage('<job> [attempt] [options]')
+      .option('-f, --follow', 'Show new output until the attempt ends. The exit code is 5 if it fails'),
   ).action((job: string, execution: string | undefined, options: LogsOptions) =>
     showOutput(job, execution, options, host),
   );
@@ -41,7 +41,7 @@ async function showOutput(
     const answer = await client.ask({
       method: 'GET',
       path: executionPath(job, id),
-      about: `execution ${visible(id)} of job ${visible(job)}`,
+      about: `attempt ${visible(id)} of job ${visible(job)}`,
     });
     const found = objectIn(answer);
     if (json) {
@@ -85,5 +85,5 @@ async function newestExecution(client: ApiClient, job: string): Promise<string> 
   const [newest] = await executionsOf(client, job);
   if (newest !== undefined) return idOf(newest);
   const shown = visible(job);
-  throw new CliError(`job ${shown} has no executions yet. To run it: carillon jobs run ${shown}`, exitCodes.notFound);
+  throw new CliError(`job ${shown} has no runs yet. To run it: carillon jobs run ${shown}`, exitCodes.notFound);
 }

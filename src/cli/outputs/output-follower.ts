@@ -39,7 +39,7 @@ export async function followOutput(
       const id = execution ?? (await runningExecution(client, job, host, signal));
       const ended = id === null ? null : await new Follower(client, job, id, host, signal).untilEnd();
       if (id === null || ended === null) throw new CliError([], exitCodes.interrupted);
-      if (ended.success !== true) throw new CliError(`execution ${visible(id)} failed`, exitCodes.jobFailed);
+      if (ended.success !== true) throw new CliError(`attempt ${visible(id)} failed`, exitCodes.jobFailed);
     } catch (error) {
       // An ephemeral job is deleted after its success, together with its executions.
       const isNotFound = error instanceof CliError && error.exitCode === exitCodes.notFound;
@@ -111,7 +111,7 @@ async function runningExecution(
   const atFirst = await executionsOf(client, job);
   const running = atFirst.find(isRunning);
   if (running !== undefined) return idOf(running);
-  host.output.error(`${visible(job)} is not running; waiting for the next execution (Ctrl-C to exit)\n`);
+  host.output.error(`${visible(job)} is not running; waiting for the next run (Ctrl-C to exit)\n`);
   const known = new Set(atFirst.map(idOf));
   const retries = new Retries(host);
   while (!signal.aborted) {
@@ -176,7 +176,7 @@ class Follower {
     this.#client = client;
     this.#job = job;
     this.#path = executionPath(job, id);
-    this.#about = `execution ${visible(id)} of job ${visible(job)}`;
+    this.#about = `attempt ${visible(id)} of job ${visible(job)}`;
     this.#query = (from) => executionPath(job, id, `/output?follow&from=${from}`);
     this.#host = host;
     this.#signal = signal;

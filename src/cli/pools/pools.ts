@@ -16,14 +16,14 @@ const columns: readonly Column[] = [
 ];
 
 export function addPoolsCommand(program: Command, host: CliHost): void {
-  const pools = program.command('pools').description('Limit the number of concurrent executions across several jobs');
+  const pools = program.command('pools').description('Limit the number of concurrent attempts across several jobs');
   addApiOptions(
-    pools.command('list').description('List the pools with their running and waiting executions').usage('[options]'),
+    pools.command('list').description('List the pools with their running and waiting attempts').usage('[options]'),
   ).action((options: ApiOptions) => showList({ path: 'v1/pools', about: 'the pools', columns, rowOf }, options, host));
   addApiOptions(
     pools
       .command('set <pool> <size>')
-      .description('Set the maximum number of concurrent executions in a pool')
+      .description('Set the maximum number of concurrent attempts in a pool')
       .usage('<pool> <size> [options]'),
   ).action((pool: string, size: string, options: ApiOptions) => {
     if (!/^\d+$/.test(size))
@@ -58,7 +58,7 @@ async function changePool(
     const body = size === null ? {} : { body: `{"size":${Number(size)}}` };
     const answer = await client.ask({ method, path, about: `the pool ${name}`, ...body });
     const pool = objectIn(answer);
-    const most = size === null ? 'no limit on concurrent executions' : `at most ${sizeOf(pool)} concurrent executions`;
+    const most = size === null ? 'no limit on concurrent attempts' : `at most ${sizeOf(pool)} concurrent attempts`;
     host.output.out(json ? `${answer.text}\n` : `The pool ${visible(name)} has ${most}\n`);
   });
 }

@@ -42,7 +42,7 @@ async function runBackfill(name: string, options: BackfillOptions, host: CliHost
   await withApi(options.api, host, async (client) => {
     if (options.stop) {
       await client.ask({ method: 'DELETE', path, about });
-      host.output.out(`Stopped the backfill of ${visible(name)}; its running executions continue\n`);
+      host.output.out(`Stopped the backfill of ${visible(name)}; its active runs continue\n`);
     } else if (options.from === undefined) await showProgress(client, name, options, host);
     else await listOrRun(client, name, options, host);
   });

@@ -33,14 +33,11 @@ function addListCommand(executions: Command, host: CliHost): void {
   addApiOptions(
     executions
       .command('list [job]')
-      .description('List the executions of a job, or the latest executions of all jobs, newest first')
+      .description('List the attempts of a job, or the latest attempts of all jobs, newest first')
       .usage('[job] [options]')
-      .option('--failed', 'Show failed and lost executions first')
-      .option(
-        '--since <time>',
-        'Only executions that ended after this time, such as 22:00, 12h or 2026-12-24T22:00:00Z',
-      )
-      .option('--before <time>', 'Only executions that ended before this time'),
+      .option('--failed', 'Show failed and lost attempts first')
+      .option('--since <time>', 'Only attempts that ended after this time, such as 22:00, 12h or 2026-12-24T22:00:00Z')
+      .option('--before <time>', 'Only attempts that ended before this time'),
   ).action((job: string | undefined, options: ListOptions) =>
     job === undefined || options.since !== undefined || options.before !== undefined
       ? listAll(job, options, host)
@@ -55,7 +52,7 @@ async function listOfJob(job: string, { api, json, failed }: ListOptions, host: 
     const answer = await client.ask({ method: 'GET', path, about: `job ${visible(job)}` });
     const executions = objectsIn(answer);
     if (json) host.output.out(`${answer.text}\n`);
-    else if (executions.length === 0) host.output.error(`${visible(job)} has no executions yet\n`);
+    else if (executions.length === 0) host.output.error(`${visible(job)} has no runs yet\n`);
     else {
       const hasFailed = (execution: AnyExecution): boolean =>
         !isRunning(execution) && memberOf(execution, 'success') !== true;
@@ -87,7 +84,7 @@ async function listAll(job: string | undefined, options: ListOptions, host: CliH
     const lists = [];
     for (const query of queries) {
       const path = `v1/executions?${new URLSearchParams(query)}` as const;
-      lists.push(await client.ask({ method: 'GET', path, about: 'list of executions' }));
+      lists.push(await client.ask({ method: 'GET', path, about: 'list of attempts' }));
     }
     const executions = lists.flatMap((answer) => objectsIn(answer));
     if (json) {
@@ -96,7 +93,7 @@ async function listAll(job: string | undefined, options: ListOptions, host: CliH
       const members = lists.map(({ text }) => text.trim().slice(1, -1).trim()).filter((text) => text !== '');
       host.output.out(`[${members.join(',')}]\n`);
     } else if (executions.length === 0)
-      host.output.error(isPeriod ? 'No execution ended in this period\n' : 'No job has run yet\n');
+      host.output.error(isPeriod ? 'No attempt ended in this period\n' : 'No job has run yet\n');
     else {
       const nowMs = host.clock.nowMs();
       const time = await timeFormatFor(client, job);
@@ -201,12 +198,12 @@ interface StopOptions extends ApiOptions {
 
 export function addStopCommand(parent: Command, host: CliHost): void {
   const stop = parent
-    .command('stop <job> [execution]')
+    .command('stop <job> [attempt]')
     .description(
-      'Stop an execution and all of its processes, or a run that waits. The id is optional if there is only one',
+      'Stop an attempt and all of its processes, or a run that waits. The id is optional if there is only one',
     )
-    .usage('<job> [execution] [options]')
-    .option('--all', 'Stop all running executions of the job or, if there are none, all waiting runs')
+    .usage('<job> [attempt] [options]')
+    .option('--all', 'Stop all running attempts of the job or, if there are none, all waiting runs')
     .option('--wait', 'Wait until all processes have ended');
   addApiOptions(stop).action((job: string, execution: string | undefined, options: StopOptions) =>
     stopExecutions(job, execution, options, host),
@@ -221,7 +218,9 @@ async function stopExecutions(
 ): Promise<void> {
   const { api, all, wait, json } = options;
   if (all && execution !== undefined)
-    throw new CliError("--all stops every running execution of the job, so it can't be combined with an execution id");
+    throw new CliError(
+      "--all stops every running attempt of the job, so it can't be combined with the id of an attempt",
+    );
   await withApi(api, host, async (client) => {
     const ids = execution !== undefined ? [execution] : await activeIds(client, job, all === true);
     const stopped = await Promise.all(ids.map((id) => stopOne(client, job, id, options)));
@@ -241,10 +240,10 @@ function stopMessage(id: string, hadEnded: boolean, wait: boolean): string {
 async function activeIds(client: ApiClient, job: string, all: boolean): Promise<readonly string[]> {
   const running = (await executionsOf(client, job)).filter((one) => isRunning(one) || 'running_at' in one).map(idOf);
   const ids = running.length > 0 ? running : await waitingRuns(client, job);
-  if (ids.length === 0) throw new CliError(`job ${visible(job)} has no running executions`, exitCodes.notFound);
+  if (ids.length === 0) throw new CliError(`job ${visible(job)} has no running attempts`, exitCodes.notFound);
   if (ids.length > 1 && !all) {
     const list = ids.map((id) => `  ${visible(id)}`).join('\n');
-    const what = running.length > 0 ? 'running executions' : 'waiting runs';
+    const what = running.length > 0 ? 'running attempts' : 'waiting runs';
     throw new CliError(
       `job ${visible(job)} has ${ids.length} ${what}. Pass the id of one, or use --all to stop all of them\n${list}`,
     );
@@ -261,7 +260,7 @@ async function waitingRuns(client: ApiClient, job: string): Promise<readonly str
 
 /** Stops an execution. If it has already ended, this is an error, except with `--all`. */
 async function stopOne(client: ApiClient, job: string, id: string, { wait, all }: StopOptions) {
-  const about = `execution ${visible(id)} of job ${visible(job)}`;
+  const about = `attempt ${visible(id)} of job ${visible(job)}`;
   const path = executionPath(job, id, wait ? '/stop?wait' : '/stop');
   const answer = await client.send({ method: 'POST', path, about, ...(wait ? { timeoutMs: 0 } : {}) });
   const hadEnded = all === true && codeOf(answer) === 'execution_ended';
@@ -272,7 +271,7 @@ async function stopOne(client: ApiClient, job: string, id: string, { wait, all }
 export function addExecutionsCommand(program: Command, host: CliHost): void {
   const executions = program
     .command('executions')
-    .description('List executions, show and search their output, and stop them');
+    .description('List attempts, show and search their output, and stop them');
   addListCommand(executions, host);
   addLogsCommand(executions, host);
   addShowCommand(executions, host);

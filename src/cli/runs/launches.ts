@@ -46,7 +46,7 @@ async function listLaunches(
   if (state !== undefined) query.set('state', state);
   if (job !== null) query.set('job', job);
   await withApi(api, host, async (client) => {
-    const about = job === null ? 'the launches' : `job ${visible(job)}`;
+    const about = job === null ? 'the runs' : `job ${visible(job)}`;
     const answer = await client.ask({ method: 'GET', path: `v1/launches?${query}`, about });
     const launches = objectsIn(answer);
     if (json) host.output.out(`${answer.text}\n`);

@@ -47,7 +47,7 @@ export function addRunCommand(parent: Command, host: CliHost): void {
       '--at <time>',
       "Run the job at this time: 22:00 or '2026-12-24 22:00' in its time zone, or 2026-12-24T22:00:00Z",
     )
-    .option('--again <execution>', 'Use the parameters of this earlier execution')
+    .option('--again <attempt>', 'Use the parameters of this earlier attempt')
     .option('--command <text>', "Command for this run instead of the job's command")
     .option('--env <text>', "Environment for this run instead of the job's env, written as KEY=value,KEY2=value2")
     .option('--node <name>', "Run the job on this node, regardless of the job's tags")
@@ -73,7 +73,7 @@ async function inputOf(client: ApiClient, name: string, options: RunOptions): Pr
 }
 
 async function inputOfExecution(client: ApiClient, name: string, id: string): Promise<JsonObject> {
-  const about = `execution ${visible(id)}`;
+  const about = `attempt ${visible(id)}`;
   const { input } = objectIn(await client.ask({ method: 'GET', path: executionPath(name, id), about }));
   return isJsonObject(input) ? input : {};
 }

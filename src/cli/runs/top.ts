@@ -81,7 +81,7 @@ const runningColumns: readonly Column[] = [
   { title: 'FOR', align: 'right' },
   'NODE',
   { title: 'ATTEMPT', align: 'right' },
-  'EXECUTION',
+  'ID',
   'WRITES',
 ];
 const waitingColumns: readonly Column[] = ['JOB', 'DUE', 'REASON'];

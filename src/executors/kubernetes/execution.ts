@@ -246,7 +246,7 @@ export class KubernetesExecution implements ExecutionHandle {
     const found = created ?? (await job.read(unavailable));
     if (found === null) return;
     if (found.metadata.annotations?.[executionKey] !== executionId)
-      throw new Error(`the Kubernetes Job ${job.name} already exists, but doesn't belong to this execution`);
+      throw new Error(`the Kubernetes Job ${job.name} already exists, but doesn't belong to this attempt`);
     if (manifests.secret === null || found.spec?.suspend !== true) return;
     // From here on, the Job must be removed even if the run fails. A suspended Job would never expire.
     this.#job = job;

@@ -58,7 +58,7 @@ class ModuleHost implements PluginRunner {
       response.take(result);
       events.ended(response.end(''));
     });
-    return { stop: () => stopping.abort(new Error('the execution is being stopped')) };
+    return { stop: () => stopping.abort(new Error('the attempt is being stopped')) };
   }
 
   /** The process that runs the module is about to be ended, so nothing has to be closed here. */

@@ -167,7 +167,7 @@ function start(runner: PluginRunner, request: ExecutionRequest, events: Executio
   return runner.run({ id, jobName, scheduledAtMs, attempt, message, outputLimitBytes }, events);
 }
 
-const STOPPED = 'the execution was stopped';
+const STOPPED = 'the attempt was stopped';
 
 /**
  * Runs calls of a plugin that is a JavaScript module. A process runs only one call at a time, so that a call that

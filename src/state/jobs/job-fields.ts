@@ -242,7 +242,7 @@ export const jobFields: Fields = {
   metadata: { type: map, about: 'custom data, to find jobs with `GET /v1/jobs?metadata[key]=value`' },
   retries: {
     type: { kind: 'integer', go: 'uint' },
-    about: 'how often a failed execution is retried; truncated to 32 bits',
+    about: 'how often a failed attempt is retried; truncated to 32 bits',
   },
   dependentJobs: { type: texts, isComputed: true, about: 'jobs that run after this one' },
   parentJob: {
@@ -274,28 +274,28 @@ export const jobFields: Fields = {
           type: oneOf(['skip', 'once', 'all']),
           default: 'all',
           about:
-            'which missed runs are launched late; `all`: the latest ones, up to `cap`; `once`: only the latest one; `skip`: none',
+            'which missed runs are started late; `all`: the latest ones, up to `cap`; `once`: only the latest one; `skip`: none',
         },
         window: {
           type: duration(0),
           default: `${scheduleLimits.catchupWindowMs / 1000}s`,
-          about: 'how long after its due time a missed run may still be launched, such as `90s` or `1h30m`',
+          about: 'how long after its due time a missed run may still be started, such as `90s` or `1h30m`',
         },
         cap: {
           type: upTo(scheduleLimits.maxCatchupCap),
           default: scheduleLimits.catchupCap,
-          about: 'maximum number of missed runs that are launched late',
+          about: 'maximum number of missed runs that are started late',
         },
       },
     },
     unset: '',
-    about: 'which runs are launched late if they were missed, for example during an outage',
+    about: 'which runs are started late if they were missed, for example during an outage',
   },
   onLost: {
     type: oneOf(['record', 'rerun']),
     unset: '`record`',
     about:
-      'what happens if the node of an execution fails; `record`: the execution is recorded as lost; `rerun`: it is also repeated',
+      'what happens if the node of an attempt fails; `record`: the attempt is recorded as lost; `rerun`: it is also repeated',
   },
   queueLimit: {
     type: upTo(limits.maxQueueLimit),
@@ -305,7 +305,7 @@ export const jobFields: Fields = {
   maxExecutions: {
     type: upTo(limits.maxExecutionsCeiling),
     unset: 'any number',
-    about: 'maximum number of concurrent executions of this job',
+    about: 'maximum number of concurrent attempts of this job',
   },
   retry: {
     type: {
@@ -330,7 +330,7 @@ export const jobFields: Fields = {
       },
     },
     unset: '[half a second or more](#retry); the defaults below only apply if `retry` is set',
-    about: 'delays before failed executions are retried',
+    about: 'delays before failed attempts are retried',
   },
   retention: {
     type: {
@@ -339,17 +339,17 @@ export const jobFields: Fields = {
         count: {
           type: upTo(jobLimits.maxRetentionCount),
           default: runLimits.executionsPerJob,
-          about: 'how many of the latest executions are stored',
+          about: 'how many of the latest attempts are stored',
         },
         age: {
           type: duration(limits.minRetentionAgeMs),
           default: null,
-          about: 'how long an execution is stored after it has ended',
+          about: 'how long an attempt is stored after it has ended',
         },
       },
     },
     unset: '',
-    about: 'how many executions are stored, and for how long',
+    about: 'how many attempts are stored, and for how long',
   },
   notify: {
     type: {
@@ -434,13 +434,13 @@ export const jobFields: Fields = {
     type: oneOf(placementRules),
     unset: 'at random',
     about:
-      'how nodes are chosen if more of them match `tags` than are needed; `least_loaded`: those with the fewest executions; `round_robin`: each in turn; `sticky`: always the same ones while they are online; `parent`: the nodes on which the first parent ran, regardless of `tags`',
+      'how nodes are chosen if more of them match `tags` than are needed; `least_loaded`: those with the fewest running attempts; `round_robin`: each in turn; `sticky`: always the same ones while they are online; `parent`: the nodes on which the first parent ran, regardless of `tags`',
   },
   pool: {
     type: text,
     unset: 'none',
     about:
-      'name of a pool; all jobs in a pool share a limit on concurrent executions; the name may contain the same characters as job names',
+      'name of a pool; all jobs in a pool share a limit on concurrent attempts; the name may contain the same characters as job names',
   },
   clockChange: {
     type: oneOf(clockChangeRules),

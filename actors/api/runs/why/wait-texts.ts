@@ -53,8 +53,8 @@ export const waitTexts: Readonly<Record<LateStartCause, WaitText>> = {
   },
   job: {
     kind: 'limit',
-    present: (situation) => `too many executions of the job are running (${limitOfJob(situation)})`,
-    past: (situation) => `too many executions of the job were running (${limitOfJob(situation)})`,
+    present: (situation) => `too many attempts of the job are running (${limitOfJob(situation)})`,
+    past: (situation) => `too many attempts of the job were running (${limitOfJob(situation)})`,
   },
   pool: {
     kind: 'limit',
@@ -63,8 +63,8 @@ export const waitTexts: Readonly<Record<LateStartCause, WaitText>> = {
   },
   node: {
     kind: 'limit',
-    present: () => 'its node is busy starting other runs, or has reached its limit of concurrent executions',
-    past: () => 'its node was busy starting other runs, or had reached its limit of concurrent executions',
+    present: () => 'its node is busy starting other runs, or has reached its limit of concurrent attempts',
+    past: () => 'its node was busy starting other runs, or had reached its limit of concurrent attempts',
   },
   connection: {
     kind: 'limit',
@@ -84,6 +84,6 @@ export const waitTexts: Readonly<Record<LateStartCause, WaitText>> = {
   launch: {
     kind: 'leader',
     present: () => 'waiting for a leader',
-    past: () => 'the servers launched it late, after an outage or under high load',
+    past: () => 'the servers started it late, after an outage or under high load',
   },
 };

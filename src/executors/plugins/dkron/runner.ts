@@ -62,7 +62,7 @@ export class DkronRunner implements PluginRunner {
         clearTimeout(timer);
         events.ended(answer.end(''));
       });
-    return { stop: () => stopping.abort(new Error('the execution was stopped')) };
+    return { stop: () => stopping.abort(new Error('the attempt was stopped')) };
   }
 
   close(done: () => void): void {

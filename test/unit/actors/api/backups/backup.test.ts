@@ -402,7 +402,7 @@ describe('a backup', () => {
     const answer = restore(target, backupOf(source));
     expect([answer.status, header(answer, 'Carillon-Error')]).toEqual([
       507,
-      expect.stringContaining('storage_full; restored 0 jobs, 0 executions and 0 records of missed or skipped runs'),
+      expect.stringContaining('storage_full; restored 0 jobs, 0 attempts and 0 records of missed or skipped runs'),
     ]);
   });
 

@@ -109,7 +109,7 @@ describe('GET /v1/runs/:run', () => {
     world.launch('report', '2027-03-22T02:00:00+01:00', { lateMs: 30_000 });
     world.finish('report');
     const { waited } = get(`/v1/runs/${latest().run}`);
-    expect(waited).toBe('the servers launched it late, after an outage or under high load');
+    expect(waited).toBe('the servers started it late, after an outage or under high load');
   });
 
   it('returns a result that arrived after the run was recorded as lost', () => {

@@ -89,7 +89,7 @@ const states: readonly (readonly [state: string, outcome: string, answer: string
   [
     'running after a late launch',
     'running',
-    'Still running on n0 since 12:00:30, but started 30 s late: the servers launched it late, after an outage or under high load',
+    'Still running on n0 since 12:00:30, but started 30 s late: the servers started it late, after an outage or under high load',
     () => launch({ lateMs: 30_000 }),
   ],
   [
@@ -144,7 +144,7 @@ const states: readonly (readonly [state: string, outcome: string, answer: string
   [
     'waiting because of max_executions',
     'waiting',
-    'Not started yet: too many executions of the job are running (max_executions: 1)',
+    'Not started yet: too many attempts of the job are running (max_executions: 1)',
     () => {
       set({ max_executions: 1 });
       startEarlier();
@@ -154,7 +154,7 @@ const states: readonly (readonly [state: string, outcome: string, answer: string
   [
     'waiting because of the size of a rollout',
     'waiting',
-    'Not started yet: too many executions of the job are running (rollout.at_once: 1)',
+    'Not started yet: too many attempts of the job are running (rollout.at_once: 1)',
     () => {
       set({ nodes: 'all', rollout: { at_once: 1 } });
       startEarlier();
@@ -175,7 +175,7 @@ const states: readonly (readonly [state: string, outcome: string, answer: string
   [
     'waiting for capacity of its node',
     'waiting',
-    'Not started yet: its node is busy starting other runs, or has reached its limit of concurrent executions',
+    'Not started yet: its node is busy starting other runs, or has reached its limit of concurrent attempts',
     () => launch({ waits: true }),
   ],
   [
@@ -329,7 +329,7 @@ const lateStarts: readonly (readonly [cause: string, reason: string, prepare: Pr
   ],
   [
     'max_executions',
-    'too many executions of the job were running (max_executions: 1)',
+    'too many attempts of the job were running (max_executions: 1)',
     () => {
       set({ max_executions: 1 });
       startEarlier();
@@ -339,7 +339,7 @@ const lateStarts: readonly (readonly [cause: string, reason: string, prepare: Pr
   ],
   [
     'the capacity of its node',
-    'its node was busy starting other runs, or had reached its limit of concurrent executions',
+    'its node was busy starting other runs, or had reached its limit of concurrent attempts',
     () => launch({ waits: true }),
   ],
   [

@@ -56,7 +56,7 @@ describe('carillon backup and restore', () => {
     const restored = await restore('x.backup');
     expect(restored).toMatchObject({
       exitCode: 0,
-      out: 'Restored 4 jobs, 1 executions, and 0 records of missed or skipped runs\n',
+      out: 'Restored 4 jobs, 1 attempts, and 0 records of missed or skipped runs\n',
     });
     expect(restored.error).toContain('100% 4/4');
     expect(target.names()).toEqual(['a', 'b', 'c', 'child']);
@@ -70,7 +70,7 @@ describe('carillon backup and restore', () => {
     const restored = await restore('--disabled', 'x.backup');
     expect(restored).toMatchObject({
       exitCode: 0,
-      out: 'Restored 5 jobs, 1 executions, and 0 records of missed or skipped runs\n',
+      out: 'Restored 5 jobs, 1 attempts, and 0 records of missed or skipped runs\n',
       error: expect.stringContaining('carillon jobs enable --backup x.backup\n'),
     });
     expect(restored.error).toContain('carillon restore --take-over --disabled x.backup\n');

@@ -237,7 +237,7 @@ describe('carillon jobs run and backfill', () => {
     expect((await backfill(...range, '--run')).exitCode).toBe(0);
     expect((await backfill()).out).toBe('Backfill of 2 runs: 1 running, 1 waiting\n');
     expect(JSON.parse((await backfill('--json')).out).under_way).toEqual({ total: 2, left: 1, running: 1 });
-    expect((await backfill('--stop')).out).toBe('Stopped the backfill of a; its running executions continue\n');
+    expect((await backfill('--stop')).out).toBe('Stopped the backfill of a; its active runs continue\n');
     expect((await backfill('--stop')).exitCode).toBe(3);
     expect((await backfill('--from', '2024-01-14T11:00:00Z', '--to', '2024-01-14')).error).toContain(
       'a was not scheduled to run in this period',
@@ -394,7 +394,7 @@ describe('carillon executions', () => {
 
   it('executions list reports that a job has no executions', async () => {
     api.create({ name: 'a' });
-    expect((await api.cli(['executions', 'list', 'a'])).error).toBe('a has no executions yet\n');
+    expect((await api.cli(['executions', 'list', 'a'])).error).toBe('a has no runs yet\n');
     expect((await api.cli(['executions', 'list', 'b'])).exitCode).toBe(2);
   });
 });

@@ -9,7 +9,7 @@ afterEach(() => api.close());
 
 it('carillon pools sets, lists and removes the size of a pool', async () => {
   expect((await api.cli(['pools', 'set', 'disks', '1'])).out).toBe(
-    'The pool disks has at most 1 concurrent executions\n',
+    'The pool disks has at most 1 concurrent attempts\n',
   );
   api.harness.state.setJob('a', { pool: 'disks' });
   api.harness.state.run('a', ['n0', 'n1', 'n2']);
@@ -20,7 +20,7 @@ it('carillon pools sets, lists and removes the size of a pool', async () => {
     { name: 'disks', size: 1, jobs: 1, running: 1, waiting: 2 },
   ]);
   expect((await api.cli(['pools', 'remove', 'disks'])).out).toBe(
-    'The pool disks has no limit on concurrent executions\n',
+    'The pool disks has no limit on concurrent attempts\n',
   );
   expect(api.harness.state.reader.get('pools', 'disks')).toMatchObject({ size: null, jobs: 1 });
 });

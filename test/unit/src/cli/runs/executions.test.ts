@@ -133,7 +133,7 @@ describe('carillon executions list', () => {
     expect(await jobsIn('--since', '2h', '--failed')).toEqual(['breaks', 'a']);
     expect(await jobsIn('breaks', '--since', '2h')).toEqual(['breaks']);
     const { exitCode, error } = await api.cli(['executions', 'list', 'a', '--before', '30m']);
-    expect([exitCode, error]).toEqual([0, 'No execution ended in this period\n']);
+    expect([exitCode, error]).toEqual([0, 'No attempt ended in this period\n']);
   });
 
   it('executions list shows the next attempt of a failed execution', async () => {
@@ -244,7 +244,7 @@ describe('carillon executions logs -f', () => {
     follow = (stream) => endWith(stream, '');
     const [id] = await ids();
     const { exitCode, error } = await api.cli(['executions', 'logs', '-f', 'a']);
-    expect([exitCode, error]).toEqual([5, `Error: execution ${id} failed\n`]);
+    expect([exitCode, error]).toEqual([5, `Error: attempt ${id} failed\n`]);
   });
 
   it('logs -f waits for the next execution if none is running, and prints its output even if it ends immediately', async () => {
@@ -260,7 +260,7 @@ describe('carillon executions logs -f', () => {
     };
     const { exitCode, out, error } = await api.cli(['executions', 'logs', '-f', 'a']);
     expect([exitCode, out]).toEqual([0, 'next\n']);
-    expect(error).toBe('a is not running; waiting for the next execution (Ctrl-C to exit)\n');
+    expect(error).toBe('a is not running; waiting for the next run (Ctrl-C to exit)\n');
   });
 
   it('logs -f keeps waiting for the next execution even if the connection is lost for up to a minute', async () => {
@@ -390,7 +390,7 @@ describe('carillon executions stop', () => {
 
   it('executions stop reports if no execution is running', async () => {
     const none = await api.cli(['executions', 'stop', 'a']);
-    expect([none.exitCode, none.error]).toEqual([2, 'Error: job a has no running executions\n']);
+    expect([none.exitCode, none.error]).toEqual([2, 'Error: job a has no running attempts\n']);
     stops = () => [409, '', 'execution_ended; the execution has ended'];
     const [ended] = [await api.cli(['executions', 'stop', 'a', '1-n0'])];
     expect([ended.exitCode, ended.error]).toEqual([3, expect.stringContaining('the execution has ended')]);

@@ -45,7 +45,7 @@ describe('a Dkron executor plugin', () => {
     const hanging = execute({ act: 'hang' });
     await hanging.saw('begun\n');
     hanging.handle.stop(1);
-    expect(await hanging.ended).toMatchObject({ success: false, error: 'the execution was stopped' });
+    expect(await hanging.ended).toMatchObject({ success: false, error: 'the attempt was stopped' });
     const next = pidIn((await execute({}).ended).text);
     expect(next).not.toBe(before);
     expect(await execute({ act: 'exit' }).ended).toMatchObject({

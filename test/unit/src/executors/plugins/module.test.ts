@@ -77,7 +77,7 @@ describe('a module plugin', () => {
     const hanging = callPlugin(runner, { act: 'hang' });
     await Promise.all([other.saw('waiting'), hanging.saw('hanging')]);
     hanging.handle.stop(1);
-    expect(await hanging.ended).toMatchObject({ success: false, error: 'the execution was stopped', text: 'hanging' });
+    expect(await hanging.ended).toMatchObject({ success: false, error: 'the attempt was stopped', text: 'hanging' });
     other.handle.stop(60_000);
     expect(await other.ended).toMatchObject({ success: true, text: 'waitingstopped' });
   });
