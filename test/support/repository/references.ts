@@ -49,26 +49,15 @@ export const documentedProgram = (): Command =>
     recover: async () => undefined,
   });
 
-interface Parameter {
-  readonly name: string;
-  readonly in: string;
-}
-
-/** Parameters for pages. They are documented once for all lists. */
-const isPagingParameter = (name: string): boolean => name === '_start' || name === '_end';
-
 /** Lists all routes. Those with the same description are combined. */
 function routeList(): string {
   const { paths } = JSON.parse(openApiText(routes));
   const names = new Map<string, string[]>();
   for (const { method, pattern } of routes) {
     const path = pattern.replace(/:([a-z]+)/g, '{$1}').replace(/\*$/, '{path}');
-    const { summary, parameters = [] } = paths[path][method.toLowerCase()];
-    const taken = parameters
-      .filter((parameter: Parameter) => parameter.in === 'query' && !isPagingParameter(parameter.name))
-      .map(({ name }: Parameter) => code(name));
-    // The OpenAPI document has the further sentences.
-    const about = `${cell(summary.split('. ')[0])}${taken.length === 0 ? '' : `. Takes ${taken.join(', ')}`}`;
+    const { summary } = paths[path][method.toLowerCase()];
+    // The OpenAPI document has the further sentences, and the parameters.
+    const about = cell(summary.split('. ')[0]);
     names.set(about, [...(names.get(about) ?? []), code(`${method} ${pattern}`)]);
   }
   return list([...names].map(([about, group]) => [group.join(', '), about]));
@@ -124,19 +113,9 @@ const jobKeyList = (): string =>
 
 const shortKeyList = (): string => list(Object.entries(shortKeys).map(([key, { about }]) => [code(key), about]));
 
-/** Lists all services for webhooks, with the settings that they need and the request that they receive. */
+/** Lists all services for webhooks, with the setting that they need and where to find it. */
 const recipeList = (): string =>
-  webhookRecipes
-    .map(({ service, secret, hint, target, url, headers, body, accepted }) => {
-      const facts = [
-        ...[`- ${secret}: ${hint}`, ...(target === '' ? [] : [`- ${target}`])],
-        `- URL: ${code(url)}`,
-        ...headers.map((header) => `- Header: ${code(header)}`),
-        ...(accepted === '' ? [] : [`- Response contains: ${code(accepted)}`]),
-      ];
-      return `### ${service}\n\n${facts.join('\n')}\n\n\`\`\`text\n${body}\n\`\`\``;
-    })
-    .join('\n\n');
+  list(webhookRecipes.map(({ service, secret, hint }) => [`**${service}** (${secret})`, hint]));
 
 /** Origins that users can't tell apart share a column. */
 const originColumns: readonly (readonly [title: string, origins: readonly OriginType[]])[] = [
