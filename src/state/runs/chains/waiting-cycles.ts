@@ -188,11 +188,18 @@ export class WaitingCycles {
     return Math.ceil(Math.min(...expiring.map(({ endedAtMs }) => endedAtMs)) + this.#withinMs);
   }
 
+  /** Such a cycle is blocked when its result expires, so it keeps its deadline after the next cycle has begun. */
+  #awaitsDisabledParent(cycle: Cycle): boolean {
+    if (!this.#ledger.hasRules(release09Level)) return false;
+    return Number.isFinite(this.#expiryOf(cycle)) && this.disabledParents(cycle).length > 0;
+  }
+
   #waitsFor(): Progress['waitsFor'] {
     const hasGivenUp = (one: Cycle): boolean => one.blocked !== undefined && !this.isComplete(one);
-    const cycle = this.#cycles.findLast(
+    const current = this.#cycles.findLast(
       (one) => this.#isCurrent(one) && !hasGivenUp(one) && one.results.some((result) => this.isWanted(result)),
     );
+    const cycle = current ?? this.#cycles.findLast((one) => this.#awaitsDisabledParent(one));
     const parents = [...this.#lines.keys()].filter(
       (parent) => cycle !== undefined && !this.isWanted(resultOf(cycle, parent)),
     );
