@@ -19,7 +19,7 @@ export function applyStop(ledger: Ledger, command: Stop, out: Change[]): Command
   const record = ledger.runs.execution(job, stamp, node);
   if (record === undefined && ledger.job(job) === undefined) return refused('job_not_found', `there is no job ${job}`);
   const id = executionId(stamp, node);
-  if (record === undefined) return refused('execution_not_found', `job ${job} has no execution ${id}`);
+  if (record === undefined) return refused('execution_not_found', `job ${job} has no attempt ${id}`);
   if (record.outcome === 'running') {
     stopExecution(ledger, record, 'request', out);
     return DONE;
@@ -29,7 +29,7 @@ export function applyStop(ledger: Ledger, command: Stop, out: Change[]): Command
     stopExecution(ledger, record, 'request', out);
     if (next === null) return DONE;
   }
-  if (next === null) return refused('execution_ended', `execution ${id} has ended, and nothing follows it`);
+  if (next === null) return refused('execution_ended', `attempt ${id} has ended, and nothing follows it`);
   if (!isRunningAgain(record)) markRetryCancelled(ledger, record, 'request');
   ledger.runs.change(record, (run) => withStop(run, 'request'));
   // The dispatcher needs this too, because other executions of the job may have waited for the capacity of the retry.

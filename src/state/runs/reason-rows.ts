@@ -61,7 +61,7 @@ function describeOverload(cause = '', name = ''): string {
     case 'job':
       return 'too many runs were waiting for others of the same job (max_executions)';
     default:
-      return `more than ${runLimits.queuedExecutionsPerJob} executions of the job would have been waiting`;
+      return `more than ${runLimits.queuedExecutionsPerJob} attempts of the job would have been waiting`;
   }
 }
 
