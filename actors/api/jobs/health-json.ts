@@ -8,12 +8,20 @@ import { blockingParents } from '../../../src/state/runs/chains/after.ts';
 import { countUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import type { Services } from '../server/services.ts';
 
-/** Returns what Dkron's fields don't say about a job. Clients have to ask for it, so that Dkron's responses stay the same. */
-export function healthJson({ state, rules }: Pick<Services, 'state' | 'rules'>, name: JobName, json: string) {
-  const progress = state.get('progress', name);
+/**
+ * Returns what Dkron's fields don't say about a job. Clients have to ask for it, so that Dkron's responses stay the same.
+ * `known`: the job, if the caller has just read it.
+ */
+export function healthJson(
+  { state, rules }: Pick<Services, 'state' | 'rules'>,
+  name: JobName,
+  json: string,
+  known?: JobRecord,
+) {
+  const progress = known ?? state.get('progress', name);
   // Reading the definition takes much longer, and most jobs don't need it.
   const isSpecial = progress?.blocked != null || json.includes('"starts_at":"') || json.includes('"heartbeat":{');
-  const job = isSpecial ? state.job(name) : undefined;
+  const job = isSpecial ? (known ?? state.job(name)) : undefined;
   const { unrepeated = null, lastDone = null } = progress ?? {};
   const isBehindSuccess = unrepeated !== null && unrepeated.latestMs < (lastDone?.forMs ?? 0);
   const isUndecided = isBehindSuccess && job?.heartbeat == null && !/"latest_only":(?:true|false)/.test(json);

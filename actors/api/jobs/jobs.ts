@@ -241,8 +241,8 @@ class JobTexts {
     const wantsSecrets = this.#wantsSecrets;
     const { jobJsonCache, secrets, state } = this.#services;
     let text = wantsSecrets ? undefined : jobJsonCache.get(name);
+    const job = text === undefined ? state.job(name) : undefined;
     if (text === undefined) {
-      const job = state.job(name);
       if (job === undefined) return undefined;
       text = { json: jobJson(wantsSecrets ? job : secrets.hide(job)), id: state.get('jobIds', name) };
       // A job of an earlier release gets its ID later, without another change.
@@ -251,7 +251,10 @@ class JobTexts {
     this.#hideSecrets ||= !wantsSecrets && text.json.includes(HIDDEN) && this.#hasSecrets(name);
     if (!this.#wantsHealth) return text;
     const runs = this.#runs > 0 ? latestRunsJson(state, name, this.#runs) : {};
-    return { ...text, json: withProperties(text.json, { ...healthJson(this.#services, name, text.json), ...runs }) };
+    return {
+      ...text,
+      json: withProperties(text.json, { ...healthJson(this.#services, name, text.json, job), ...runs }),
+    };
   }
 
   /** Whether the job has secrets. Its JSON can also contain `***` for other reasons, so that isn't sufficient. */

@@ -73,13 +73,15 @@ function isSelected(state: Reads, selector: JobSelector, name: JobName): boolean
   return job !== undefined && selectsJob(selector, job);
 }
 
+const progressOf = (state: Reads, [first]: readonly UnrepeatedRun[]) => first && state.get('progress', first.job);
+
 /** Separates the runs of one job that a later success may have made unnecessary. */
 function splitByAge(
   state: Reads,
   runs: readonly UnrepeatedRun[],
+  progress = progressOf(state, runs),
 ): Readonly<Record<'earlier' | 'current', readonly UnrepeatedRun[]>> {
   const [first] = runs;
-  const progress = first && state.get('progress', first.job);
   const hasSucceededSince = progress !== undefined && runs.some(({ purpose }) => isBeforeSuccess(progress, purpose));
   const job = first && hasSucceededSince ? state.job(first.job) : undefined;
   if (job === undefined) return { earlier: [], current: runs };
@@ -223,11 +225,12 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
       const cut = (): UnrepeatedRun[] => latest.sort((a, b) => b.atMs - a.atMs).slice(0, limit);
       let read = 0;
       for (const all of selected) {
-        const byAge = splitByAge(state, all);
+        const progress = progressOf(state, all);
+        const byAge = splitByAge(state, all, progress);
         const runs = earlier === undefined ? all : byAge[earlier ? 'earlier' : 'current'];
         counts.earlier += byAge.earlier.length;
         counts.repeatable += countRepeatable(state, runs);
-        const own = runs[0] && problem === undefined ? state.get('progress', runs[0].job) : undefined;
+        const own = runs[0] && problem === undefined ? progress : undefined;
         counts.total += runs.length;
         counts.jobs += Number(runs.length > 0);
         counts.older += own === undefined ? 0 : countUnrepeated(own) - all.length;

@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander';
+import { oncePerKey } from '../../common/caches.ts';
 import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { jobSortFields } from '../../state/machine/reads.ts';
@@ -169,11 +170,13 @@ async function listJobs(options: ListOptions, host: CliHost): Promise<void> {
     if (options.json) host.output.out(`${answer.text}\n`);
     else if (jobs.length === 0) host.output.error('No jobs found\n');
     else {
-      const [notes, time, pauseEnds] = await Promise.all([
+      const [notes, timeFormat, pauseEnds] = await Promise.all([
         jobNotes(client),
         timeFormatFor(client),
         readPauseEnds(client),
       ]);
+      // Thousands of jobs are often due at the same time.
+      const time = oncePerKey(timeFormat);
       const isTold = jobs.some((job) => notes.has(textOf(job, 'name')));
       // The last column is omitted if there are no notes, so that the other columns have more space.
       const rows = jobs.map((job) => [

@@ -39,7 +39,8 @@ function pad({ text, style }: StyledText, width: number, isRight: boolean, paint
   return isRight ? blanks + painted : painted + blanks;
 }
 
-const lengthOf = (text: string): number => [...text].length;
+/** Splitting a text into characters is slow, and only needed if one of them takes two code units. */
+const lengthOf = (text: string): number => (/[\ud800-\udbff]/.test(text) ? [...text].length : text.length);
 
 const codes = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, cyan: 36 } as const;
 

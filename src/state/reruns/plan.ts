@@ -4,7 +4,8 @@ import type { TimeSliced } from '../../common/time-slices.ts';
 import { type JobName, jobName, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import { formatInstant } from '../../encoding/json-time.ts';
 import { byWhom } from '../access/access.ts';
-import { definitionChecksum, readVersion } from '../jobs/job-changes.ts';
+import { readVersion } from '../jobs/job-changes.ts';
+import { definitionFields } from '../jobs/job-fields.ts';
 import { everyJob, selectsJob } from '../jobs/job-selector.ts';
 import { jobLimits } from '../jobs/limits.ts';
 import type { JobRecord } from '../jobs/records.ts';
@@ -117,6 +118,9 @@ export function* planChosenRuns(
   return yield* draft.complete();
 }
 
+/** Number of listed runs to plan in one time slice. A job without selected runs counts as one. */
+const LISTED_PER_SLICE = 50;
+
 /** Plans a rerun of listed runs, and of whatever else the jobs that they have blocked are waiting for. */
 export function* planUnrepeated(
   given: PlanSources,
@@ -124,9 +128,13 @@ export function* planUnrepeated(
   planner: Planner,
 ): TimeSliced<RerunPlan | string> {
   const draft = new PlanDraft(given, planner, yield* readPlannedSteps(given.state), true);
+  let inSlice = 0;
   for (const runs of runsByJob) {
     for (const run of runs) if (mayRun(planner, run.job)) draft.addListed(run.job, run);
     if (draft.size > rerunLimits.rerunSteps) return tooMany;
+    inSlice += Math.max(1, runs.length);
+    if (inSlice < LISTED_PER_SLICE) continue;
+    inSlice = 0;
     yield;
   }
   return yield* draft.complete();
@@ -211,7 +219,7 @@ class PlanDraft {
   }
 
   addListed(name: JobName, run: UnrepeatedRun): void {
-    const job = this.sources.state.job(name);
+    const job = this.#jobs.get(name) ?? this.sources.state.job(name);
     if (job === undefined) return;
     if (mayRun(this.#planner, name)) this.#addRun(job, pastRunOf(this.sources, job, run, { skipsRecovered: false }));
     else this.leftOut.add(name, run.atMs, notFound);
@@ -297,7 +305,8 @@ class PlanDraft {
         if (purpose !== undefined) works.push(purpose);
       }
       const jobs = [...new Set(ofNewJobs.map(({ job }) => job))].flatMap((name) => this.#jobs.get(name) ?? []);
-      checksum = shortHash(checksum + JSON.stringify([part, jobs.map(definitionChecksum)], withBigIntsAsText));
+      const definitions = JSON.stringify(jobs.map(definedValuesOf));
+      checksum = shortHash(checksum + JSON.stringify(part, withBigIntsAsText) + definitions);
     }
     yield;
     const triggered = new Map([...worksByJob].map(([name, works]) => [name, this.#triggeredBy(name, works)]));
@@ -382,6 +391,9 @@ function byJob<Item extends { readonly job: JobName }>(items: readonly Item[]): 
 
 const chunksOf = <Item>(items: readonly Item[], size: number): readonly (readonly Item[])[] =>
   Array.from({ length: Math.ceil(items.length / size) }, (_, at) => items.slice(at * size, (at + 1) * size));
+
+/** All servers store the keys of a map in the same order, so the values needn't be sorted for a checksum. */
+const definedValuesOf = (job: JobRecord): readonly unknown[] => definitionFields.map(({ property }) => job[property]);
 
 const withBigIntsAsText = (_: string, value: unknown): unknown => (typeof value === 'bigint' ? String(value) : value);
 

@@ -127,6 +127,10 @@ export interface StepTotals {
 
 /** Number of stored runs and jobs to read in one slice, which takes a few milliseconds. */
 const RECORDS_PER_SLICE = 1_000;
+const RECORDS_PER_JOB = 4;
+
+const countStoredRuns = (ranges: readonly OutcomeRange[]): number =>
+  ranges.reduce((sum, { count }) => sum + Math.min(count, runLimits.executionsPerJob), 0);
 
 const MINUTE_MS = 60_000;
 /** A report compares its period with this time before it. */
@@ -156,11 +160,12 @@ export function* reportRuns(sources: Sources, index: JobOwners, query: ReportQue
     const job = index.find(name);
     if (!name.startsWith(prefix) || (owner !== '' && job?.owner !== owner)) continue;
     const sinceMs = query.fromMs - WEEK_MS;
+    const isCached = outcomes?.has(name, sinceMs) === true;
     const found = outcomes?.read(state, name, sinceMs) ?? readJobOutcomes(state, name, sinceMs);
     const { ranges, isCut } = found;
     if (ranges.length > 0) builder.add(name, job, exactRanges(rules, name, ranges, query), found);
     if (isCut && !ranges.some(({ firstMs }) => firstMs <= query.fromMs)) builder.incompleteJobs += 1;
-    read += ranges.reduce((sum, { count }) => sum + Math.min(count, runLimits.executionsPerJob), 4);
+    read += RECORDS_PER_JOB + (isCached ? ranges.length : countStoredRuns(ranges));
     // Computing the due times of a long outage can take a few milliseconds.
     if (read < RECORDS_PER_SLICE && !ranges.some(({ schedule }) => schedule !== undefined)) continue;
     read = 0;
