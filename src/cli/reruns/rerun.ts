@@ -16,6 +16,7 @@ import { shownReason } from '../runs/execution-requests.ts';
 import { singleRows } from '../show/groups.ts';
 import { type Column, Progress, painter, renderTable, shownTime } from '../show/table.ts';
 import { remainingText } from '../show/words.ts';
+import { onlyOption, readChosenRun, selectionOf } from './chosen-run.ts';
 import { showPlan } from './show-plan.ts';
 
 interface RerunOptions extends ApiOptions, SelectorOptions {
@@ -27,6 +28,7 @@ interface RerunOptions extends ApiOptions, SelectorOptions {
   readonly notDone?: true;
   readonly problem?: string;
   readonly latest?: true;
+  readonly only?: string;
   /** Value of `--run [plan]`: the ID of a plan, or true if the option has no value. */
   readonly run?: string | true;
   readonly atOnce: string;
@@ -52,6 +54,7 @@ export function addRerunCommand(jobs: Command, host: CliHost): void {
     .option('--problem <id>', 'Instead of a period: the runs of this problem whose work was not done')
     .option('--latest', 'With --not-done or --problem: only the latest run of each job')
     .option('--job <name>', 'Only this job; can be repeated', (name, names: readonly string[] = []) => [...names, name])
+    .option(...onlyOption)
     .option(
       '--state <states>',
       'Results of the runs to repeat: failed, lost, missed, skipped (default: failed,lost,missed)',
@@ -75,7 +78,7 @@ export function addRerunCommand(jobs: Command, host: CliHost): void {
 async function runRerun(id: string | undefined, options: RerunOptions, host: CliHost): Promise<void> {
   await withApi(options.api, host, async (client) => {
     if (options.stop) await stopRerun(client, id, options, host);
-    else if ((options.from ?? options.notDone ?? options.problem ?? options.latest) !== undefined)
+    else if ((options.from ?? options.notDone ?? options.problem ?? options.latest ?? options.only) !== undefined)
       await planOrRun(client, options, host);
     else if (id === undefined) await listReruns(client, options, host);
     else if (options.wait) await awaitRerun(client, id, options.json, host);
@@ -95,10 +98,15 @@ const readRerun = (client: ApiClient, id: string, steps: 'all' | 'notable' | 'no
 type Rerun = Listed<'GET /v1/reruns'>;
 type Step = Answer<'GET /v1/reruns/{rerun}'>['steps'][number];
 
-async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost): Promise<void> {
-  const { from, to, state, skipRecovered, run, atOnce, json, wait } = options;
-  const about = 'the rerun';
-  const wish = {
+async function readSelection(client: ApiClient, options: RerunOptions): Promise<object> {
+  const { from, to, state, skipRecovered, only } = options;
+  if (only !== undefined) {
+    const [job = '', ...others] = options.job ?? [];
+    if (only === '' || job === '' || others.length > 0 || (from ?? to) !== undefined)
+      throw new CliError('jobs rerun: --only requires a run and one --job, and no period');
+    return selectionOf(await readChosenRun(client, { job }, only));
+  }
+  return {
     from,
     to,
     states: state?.split(','),
@@ -107,8 +115,13 @@ async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost
     not_repeated: options.notDone,
     problem: options.problem,
     latest: options.latest,
-    at_once: Number(atOnce),
   };
+}
+
+async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost): Promise<void> {
+  const { from, run, atOnce, json, wait } = options;
+  const about = 'the rerun';
+  const wish = { ...(await readSelection(client, options)), at_once: Number(atOnce) };
   const answer = await client.ask({ method: 'POST', path: 'v1/reruns/plan', about, body: JSON.stringify(wish) });
   const plan = objectIn(answer);
   const steps = objectsOf(plan, 'steps');
