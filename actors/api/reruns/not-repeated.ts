@@ -19,6 +19,7 @@ import { prefixesFor } from '../../../src/state/access/sessions.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { JobSelector } from '../../../src/state/jobs/job-selector.ts';
 import { everyJob, selectsJob } from '../../../src/state/jobs/job-selector.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { findProblem, partKey } from '../../../src/state/problems/problem-reads.ts';
 import { unrepeatedInProblem } from '../../../src/state/problems/unrepeated-work.ts';
@@ -32,6 +33,7 @@ import { unrepeatedStates } from '../../../src/state/runs/unrepeated/records.ts'
 import {
   countUnrepeated,
   expiryOf,
+  findUnrepeated,
   unrepeatedByJob,
   unrepeatedRuns,
 } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
@@ -75,6 +77,14 @@ function isSelected(state: Reads, selector: JobSelector, name: JobName): boolean
 
 const progressOf = (state: Reads, [first]: readonly UnrepeatedRun[]) => first && state.get('progress', first.job);
 
+/** While a node is away, the successes of the other nodes don't make its parts less urgent. */
+function isSetApart(state: Reads, job: JobRecord, { purpose, nodes = [] }: UnrepeatedRun): boolean {
+  if (job.lastDone === null || !isEarlierRun(job, purpose)) return false;
+  if (nodes.length === 0) return true;
+  const stillMissing = new Set(findUnrepeated(state, job, { forMs: job.lastDone.forMs, id: '' })?.nodes);
+  return !nodes.some((node) => stillMissing.has(node));
+}
+
 /** Separates the runs of one job that a later success may have made unnecessary. */
 function splitByAge(
   state: Reads,
@@ -85,7 +95,7 @@ function splitByAge(
   const hasSucceededSince = progress !== undefined && runs.some(({ purpose }) => isBeforeSuccess(progress, purpose));
   const job = first && hasSucceededSince ? state.job(first.job) : undefined;
   if (job === undefined) return { earlier: [], current: runs };
-  const isEarlier = ({ purpose }: UnrepeatedRun): boolean => isEarlierRun(job, purpose);
+  const isEarlier = (run: UnrepeatedRun): boolean => isSetApart(state, job, run);
   return { earlier: runs.filter(isEarlier), current: runs.filter((run) => !isEarlier(run)) };
 }
 
@@ -171,7 +181,7 @@ export function unrepeatedJson(sources: DateSources, run: UnrepeatedRun): ValueO
     nodes: run.nodes,
     reason: run.reason && explainSkip(run.reason).text,
     is_heartbeat: job?.heartbeat ? true : undefined,
-    is_earlier: job && isEarlierRun(job, run.purpose) ? true : undefined,
+    is_earlier: job && isSetApart(sources.state, job, run) ? true : undefined,
     actions: job === undefined ? [] : actionsOfListed(job, run),
   };
 }
