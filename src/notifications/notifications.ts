@@ -226,7 +226,8 @@ export function missedNotification(
   text = explainSkip(reason).text,
 ): Notification {
   const isOne = count === 1;
-  const what = isOne ? 'did not run' : `${result} ${count} runs`;
+  const where = reason.code === 'nodes_away' ? ' on some of its nodes' : '';
+  const what = `${isOne ? 'did not run' : `${result} ${count} runs`}${where}`;
   const dueAt = (times: LocalTimes): string =>
     fromMs === toMs ? `at ${times.at(fromMs)}` : `from ${times.at(fromMs)} to ${times.at(toMs)}`;
   const summary = `${result} ${isOne ? 'a run' : `${count} runs`}: ${reasonText(reason)}`;
