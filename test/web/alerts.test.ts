@@ -105,7 +105,7 @@ describe('alerts in the web interface', { ...needsBrowser, timeout: 180_000 }, (
       await dialog.getByRole('button', { name: 'Add' }).click();
       await dialog.getByRole('button', { name: 'Close' }).click();
       await sendTest(page);
-      await arrival(/is a test of notifications/);
+      await arrival(/This is a test of notifications/);
       await page
         .getByRole('row')
         .filter({ hasText: 'Slack, default' })
