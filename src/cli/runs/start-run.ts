@@ -63,18 +63,28 @@ export function addRunCommand(parent: Command, host: CliHost): void {
 }
 
 /** Returns the parameters and other values for this run. Null if the user has set none. */
-async function inputOf(client: ApiClient, name: string, options: RunOptions): Promise<JsonObject | null> {
+async function inputOf(
+  client: ApiClient,
+  name: string,
+  options: RunOptions,
+  host: CliHost,
+): Promise<JsonObject | null> {
   const { param = new Map(), again, command, env, node } = options;
   const given = Object.entries({ command, env, node }).filter(([, value]) => value !== undefined);
   if (param.size + given.length === 0 && again === undefined) return null;
-  const before = again === undefined ? {} : await inputOfExecution(client, name, again);
+  const before = again === undefined ? {} : await inputOfExecution(client, name, again, host);
   const params = isJsonObject(before.params) ? before.params : {};
   return { ...before, ...Object.fromEntries(given), params: { ...params, ...Object.fromEntries(param) } };
 }
 
-async function inputOfExecution(client: ApiClient, name: string, id: string): Promise<JsonObject> {
+async function inputOfExecution(client: ApiClient, name: string, id: string, host: CliHost): Promise<JsonObject> {
   const about = `attempt ${visible(id)}`;
-  const { input } = objectIn(await client.ask({ method: 'GET', path: executionPath(name, id), about }));
+  const answer = await client.ask({ method: 'GET', path: executionPath(name, id, '?run=true'), about });
+  const { input, run, started_by: starter } = objectIn(answer);
+  if (starter?.how === 'webhook') {
+    const rerun = visible(`carillon jobs rerun --job ${name} --only ${run}`);
+    host.output.error(`Warning: this run doesn't get the webhook's body. To repeat a failed delivery: ${rerun}\n`);
+  }
   return isJsonObject(input) ? input : {};
 }
 
@@ -87,7 +97,7 @@ async function runJob(name: string, options: RunOptions, host: CliHost): Promise
   if (failedNodes && at !== undefined) throw new CliError("--failed-nodes can't be combined with --at");
   if (follow && json) throw new CliError("--follow can't be combined with --json: use --wait --json");
   await withApi(api, host, async (client) => {
-    const input = await inputOf(client, name, options);
+    const input = await inputOf(client, name, options, host);
     if (failedNodes && input !== null)
       throw new CliError('--failed-nodes uses the parameters of the latest run, so no others can be set');
     if (at !== undefined) {

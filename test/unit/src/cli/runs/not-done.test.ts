@@ -31,6 +31,19 @@ describe('status of a job', () => {
   });
 });
 
+it('run --again names the command that repeats a delivery with its body', async () => {
+  const world = new FateWorld();
+  const cli = await commandLineOf(world);
+  world.deliver(1);
+  world.end('failed');
+  const [{ id }] = world.ask('GET', '/v1/jobs/a/executions');
+  const planned = await cli('run', 'a', '--again', id, '--at', '2026-11-22T00:00:00Z');
+  const [, rerun = ''] = /doesn't get the webhook's body.*: carillon (.*)/.exec(planned.error) ?? [];
+  expect((await cli(...rerun.split(' '), '--run')).error).toContain('Started rerun');
+  world.drain();
+  expect(world.notDone()).toEqual([]);
+});
+
 describe('four deliveries that got no run', () => {
   /** The last two arrive in the same second. */
   function dropDeliveries(): FateWorld {
@@ -50,13 +63,24 @@ describe('four deliveries that got no run', () => {
   it('can be dismissed one by one, by time or ID', async () => {
     const world = dropDeliveries();
     const cli = await commandLineOf(world);
-    const dismiss = (run: string) => cli('jobs', 'dismiss', '--job', 'a', '--run', run, '--yes');
+    const dismiss = (run: string) => cli('jobs', 'dismiss', '--job', 'a', '--only', run, '--yes');
     expect((await dismiss('2026-11-21T08:05:02+01:00')).out).toMatch(/order=2.*\nDismissed 1 run\n$/);
     const { error } = await dismiss('2026-11-21T07:05:04Z');
-    const [, id = ''] = /--run '(.+)' +order=5/.exec(error) ?? [];
+    const [, id = ''] = /--only '(.+)' +order=5/.exec(error) ?? [];
     expect((await dismiss(id)).exitCode).toBe(0);
     for (const wrong of [id, '']) expect((await dismiss(wrong)).exitCode).toBe(1);
     expect(world.notDone()).toEqual(['missed 3', 'missed 4']);
+  });
+
+  it('can be repeated one by one', async () => {
+    const world = dropDeliveries();
+    const cli = await commandLineOf(world);
+    world.end();
+    const only = ['jobs', 'rerun', '--only', '2026-11-21T07:05:02Z', '--run'];
+    expect((await cli(...only)).error).toContain('--only requires a run and one --job');
+    expect((await cli(...only, '--job', 'a')).error).toContain('Started rerun');
+    world.drain();
+    expect(world.notDone()).toEqual(['missed 3', 'missed 4', 'missed 5']);
   });
 
   it('can be dismissed in the API by their ID alone, unless another job shares it', () => {
@@ -101,11 +125,22 @@ describe('after a node has missed its parts of two runs', () => {
     expect((await cli('runs', 'p')).out).not.toContain('done');
   });
 
+  it('both stand out until it has succeeded itself', () => {
+    const fleet = new Fleet();
+    const earlier = (): number => fleet.ask('GET', '/v1/not-repeated-runs').earlier;
+    missParts(fleet);
+    expect(earlier()).toBe(0);
+    fleet.due(['a', 'b'], []);
+    fleet.finish();
+    expect(earlier()).toBe(2);
+  });
+
   it('the all-clear in a chat says that they are not done', async () => {
     const fleet = new Fleet({ notify: { on: ['failure', 'recovery'], to: ['slack:http://slack/x'] } });
     missParts(fleet);
     const world = new NotifiedWorld(fleet.state);
     await world.pass(200);
+    expect(world.chats[0]).toContain('on some of its nodes');
     fleet.due(['a', 'b'], []);
     fleet.finish();
     await world.pass(200);
