@@ -57,6 +57,28 @@ describe('the Runs page', needsBrowser, () => {
     });
   });
 
+  it('names the nodes on which work is missing, in the list and in the plan of a rerun', async () => {
+    await visit(`${night}&result=all`, async (page) => {
+      const missing = { missing_nodes: ['web2'] };
+      await page.route(/\/v1\/runs\?/, async (route) => {
+        const response = await route.fetch();
+        const [run] = await response.json();
+        await route.fulfill({ response, json: [{ ...run, result: 'succeeded', status: 'succeeded', ...missing }] });
+      });
+      await page.route('**/v1/reruns/plan', async (route) => {
+        const plan = await (await route.fetch()).json();
+        await route.fulfill({ json: { ...plan, steps: plan.steps.map((step: object) => ({ ...step, ...missing })) } });
+      });
+      await page.reload();
+      await shows(rows(page), [/Partly done.*Not done on web2/s]);
+      await region(page, 'Not done').getByRole('button', { name: 'Rerun 13 runs' }).click();
+      await page
+        .getByText(/, not done on web2/)
+        .first()
+        .waitFor();
+    });
+  });
+
   // Phones don't show the table header, which changes the order.
   it.skipIf(isPhone)('restores the range, selection, team, result filter and order from a copied address', async () => {
     await visit(night, async (page) => {
