@@ -1,4 +1,5 @@
 import type { WallMs } from '../../../src/common/units.ts';
+import { withFields } from '../../../src/common/with-fields.ts';
 import {
   count,
   flag,
@@ -238,11 +239,12 @@ export const planJson = (
 ): Omit<ValueOf<typeof planSchema>, 'jobs'> => ({
   id,
   ...requestFields(request),
-  steps: steps.map((step) => ({
-    ...plannedFields(sources, step),
-    missing_nodes: missingNodesOf(step),
-    triggers: (triggered.get(step.job) ?? []).filter(mayAccessJob),
-  })),
+  steps: steps.map((step) =>
+    withFields(plannedFields(sources, step), {
+      missing_nodes: missingNodesOf(step),
+      triggers: (triggered.get(step.job) ?? []).filter(mayAccessJob),
+    }),
+  ),
   notes: notes.filter(({ job }) => mayAccessJob(job)),
   left_out: leftOut.map(leftOutFields),
 });

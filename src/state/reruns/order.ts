@@ -1,4 +1,5 @@
 import type { JobName } from '../../common/units.ts';
+import { withFields } from '../../common/with-fields.ts';
 import { jobLimits } from '../jobs/limits.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { lineOf } from '../runs/chains/after.ts';
@@ -34,6 +35,6 @@ export function orderSteps(steps: readonly Omit<PlannedStep, 'after'>[], find: F
     const ofAncestors = positionsOf(ancestors.get(step.job) ?? []).slice(-jobLimits.parentsPerJob);
     const after = [...positionsOf([step.job]), ...ofAncestors].sort((a, b) => a - b);
     lastOf.set(step.job, at);
-    return { ...step, after };
+    return withFields(step, { after });
   });
 }
