@@ -85,7 +85,7 @@ describe('the Nodes page', needsBrowser, () => {
     await page.getByRole('button', { name: 'Add node' }).press('Enter');
     await page.getByLabel('Name', { exact: true }).fill('branch-1');
     await page.getByRole('button', { name: 'Create command' }).press('Enter');
-    await page.getByText('Start it with --inbound-addr :8090').waitFor();
+    await page.getByText('or pass --inbound-addr :8090').waitFor();
     await page.getByText('Add a server, or an agent').press('Enter');
     const command = (await page.locator('.how-to-add pre').last().textContent()) ?? '';
     expect(command).toContain('carillon agent --encrypt KEY');
