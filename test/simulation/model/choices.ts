@@ -133,7 +133,7 @@ export const choices: Readonly<Record<UserAction['type'], Choice>> = {
       ),
   ],
   resume: [
-    6,
+    30,
     (chooser, atS) =>
       chooser.forJob(
         (_, view) => view.isPausedByFailures,

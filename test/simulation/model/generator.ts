@@ -114,7 +114,9 @@ export function drawScenario(seed: number): Scenario {
     choicesS: [...new Set(Array.from({ length: dice.between(1, 8) }, () => drawTime(dice)))],
   };
   const varied = dice.weighted([
-    [4, () => scenario],
+    [2, () => scenario],
+    [1, () => withPauseByFailures(dice, scenario)],
+    [1, () => withAbsentHost(dice, scenario, periodS)],
     [4, () => withWebhook(dice, scenario)],
     [2, () => withHeartbeat(dice, scenario, periodS)],
     [2, () => withDeadlineOfJoin(dice, scenario, periodS)],
@@ -142,6 +144,35 @@ function withWebhook(dice: Dice, scenario: Scenario): Scenario {
   };
 }
 
+/** Lets a job fail until it is paused, and a user look at it afterwards. */
+function withPauseByFailures(dice: Dice, scenario: Scenario): Scenario {
+  const chosen = dice.pick(...rootsIn(scenario));
+  const job = tidy({ ...chosen, schedule: '0/10 * * * * *', retries: undefined, pause_after_failures: 2 });
+  const failures: Phase = { job: job.name, fromS: 15, toS: dice.pick(45, 90), does: 'fail' };
+  const lookS = dice.between(40, 70) + 0.55;
+  return {
+    ...scenario,
+    jobs: replaceJob(scenario, job),
+    phases: [failures, ...scenario.phases],
+    choicesS: [...new Set([lookS, ...(scenario.choicesS ?? [])])],
+  };
+}
+
+/** Lets a host be away while a job for all hosts is due. It returns within the job's window for catching up, or later. */
+function withAbsentHost(dice: Dice, scenario: Scenario, periodS: number): Scenario {
+  const chosen = dice.pick(...rootsIn(scenario));
+  const job = tidy({
+    ...chosen,
+    schedule: `0/${periodS} * * * * *`,
+    tags: { kind: 'agent' },
+    retry: { interval: chosen.retry?.interval },
+    catchup: { window: dice.pick('15s', '60s') },
+  });
+  const type = dice.pick('killAgent', 'cutAgent');
+  const absence: Action = { atS: drawTime(dice), type, node: dice.pick(...agents), forS: 40 };
+  return { ...scenario, jobs: replaceJob(scenario, job), actions: [absence] };
+}
+
 /** Lets the third job wait for two independent ones, and gives it a deadline. Chance alone rarely leads to this. */
 function withDeadlineOfJoin(dice: Dice, scenario: Scenario, periodS: number): Scenario {
   const starts = [
@@ -164,9 +195,13 @@ const phasesElsewhere = ({ phases }: Scenario, job: string, change: (does: Phase
     return phase.job === job ? { job, fromS, toS, does: change(does === 'idle' ? 'fail' : does) } : phase;
   });
 
-/** Lets an application report the results of one job. */
+/** Lets an application report the results of one job. With the shorter time limit, its slow runs report too late. */
 function withLateResults(dice: Dice, scenario: Scenario): Scenario {
   const { concurrency, ...chosen } = dice.pick(...scenario.jobs);
+  // The model doesn't know which of several overlapping attempts has the last word.
+  const within = chosen.retries === undefined ? dice.pick('20s', '20s', '40s') : '40s';
+  const fromS = dice.between(10, 60);
+  const slow: Phase = { job: chosen.name, fromS, toS: fromS + 20, does: 'slow' };
   const job = tidy({
     ...chosen,
     run_timeout: undefined,
@@ -174,9 +209,10 @@ function withLateResults(dice: Dice, scenario: Scenario): Scenario {
     placement: undefined,
     tags: { kind: 'agent:1' },
     concurrency: concurrency === 'replace' ? undefined : concurrency,
-    executor_config: { result_within: '40s' },
+    executor_config: { result_within: within },
   });
-  return { ...scenario, jobs: replaceJob(scenario, job), phases: phasesElsewhere(scenario, job.name, (does) => does) };
+  const phases = [...phasesElsewhere(scenario, job.name, (does) => does), slow];
+  return { ...scenario, jobs: replaceJob(scenario, job), phases };
 }
 
 function withHeartbeat(dice: Dice, scenario: Scenario, periodS: number): Scenario {

@@ -94,6 +94,12 @@ export const mayBeRetried = (job: Job, { end, attempt }: Process): boolean =>
   (end === 'vanished' ||
     ((end === 'failure' || end === 'timeout') && job.executor_config?.no_retry_codes === undefined));
 
+/** Returns when Carillon stops waiting for an application to report the result of an attempt. */
+export function givenUpAt(job: Job, { startMs }: Process): number {
+  const within = job.executor_config?.result_within;
+  return within === undefined ? Number.POSITIVE_INFINITY : startMs + msOf(within) - SLACK_MS;
+}
+
 /** The longest time for which the model expects a part of a run to wait for capacity. */
 const LONGEST_WAIT_MS = 60_000;
 /** A request to stop a process that ends within this time may or may not count. */
@@ -188,10 +194,12 @@ class RunReader {
     // A retry moves to another node if its own is away, or hasn't reported to a new leader yet.
     if ((isCutOff && job.on_lost !== undefined) || (isDisturbed && isOnAll && mayRetry))
       outcomes.add('success').add('idle');
+    // A run whose application reports too late counts as lost until then.
+    const givenUpMs = Math.min(...last.map((one) => givenUpAt(job, one)));
     return {
       outcomes: [...outcomes],
-      mayBeLate: isDisturbed,
-      fromMs: isDisturbed ? first.startMs : endMs,
+      mayBeLate: isDisturbed || givenUpMs < endMs,
+      fromMs: isDisturbed ? first.startMs : Math.min(givenUpMs, endMs),
       untilMs: Math.max(overMs + SLACK_MS, calmMs),
     };
   }
