@@ -130,7 +130,10 @@ export class Books {
   }
 
   /** Returns until when other runs, faults and pauses may have kept a request waiting. */
-  #waitsUntil({ purpose: { job, inputs }, origin, fromMs, untilMs }: Request, own: StartedRun | undefined): number {
+  #waitsUntil(request: Request, own: StartedRun | undefined): number {
+    const { origin, fromMs, untilMs } = request;
+    const { job, inputs } = request.purpose;
+    if (request.isTurnedAway === true) return untilMs;
     const { timeline } = this;
     const isInLine = job.concurrency !== undefined && origin !== 'manual' && origin !== 'plan';
     // Like the steps of a rerun, the children that it starts wait for their turn.
@@ -189,6 +192,7 @@ export class Books {
       return undefined;
     }
     const outcomes = new Set<Outcome>(found.flatMap(({ fates }) => fates[origin] ?? []));
+    if (request.isTurnedAway === true && outcomes.has('absent')) outcomes.delete('none');
     const isDisturbed = this.timeline.isDisturbed(request.fromMs, untilMs);
     if (!isCertain || (outcomes.has('failure') && job.concurrency === 'replace')) outcomes.add('none');
     // A note may be about one node, while the run was lost on the other.
@@ -228,7 +232,10 @@ export class Books {
         job.heartbeat !== undefined ||
         isOnAllNodes(job) ||
         (job.retries ?? 0) > 0;
-      return mayAlsoRun && isAbout(note, given) && meant.some((reason) => reason.wasTrue(given));
+      // A node can leave while its part of the run waits for its turn, or for another attempt.
+      const isAboutPart = run?.mayBeLate === true && isOnAllNodes(job);
+      const untilMs = isAboutPart ? Math.max(given.untilMs, run.untilMs) : given.untilMs;
+      return mayAlsoRun && isAbout(note, given) && meant.some((reason) => reason.wasTrue({ ...given, untilMs }));
     };
     const hasUnknownCycles = this.timeline
       .lineOf(job)

@@ -62,7 +62,7 @@ function mayBeRedundant(books: Books, { request, run }: Entry): boolean {
     isRepetition &&
     !isFirst &&
     (isSettled ||
-      books.timeline.has(run.job, ['dismiss'], 0, run.untilMs) ||
+      books.timeline.has(run.job, ['dismiss'], request.fromMs, run.untilMs) ||
       (run.job.latest_only === true && request.origin !== 'step'))
   );
 }
@@ -117,15 +117,18 @@ export function cycleFinderOf(books: Books, job: Job): CycleFinder | undefined {
       return works.size === 1 && !isUnidentified(run) ? [...works][0] : undefined;
     };
 
-  return findCycleByTime(books, job) ?? findCycleByParent(books, job);
+  return findCycleByTime(books, job) ?? findCycleByAncestor(books, job);
 }
 
-/** If one parent runs after the other one, the cycle is the run of the earlier parent. */
-function findCycleByParent({ timeline }: Books, job: Job): CycleFinder | undefined {
-  const parents = timeline.parentsOf(job);
-  const earlier = parents.find((one) => parents.some((other) => timeline.parentsOf(other).includes(one)));
-  if (earlier === undefined) return undefined;
-  return (run) => (isUnidentified(run) ? undefined : [run, ...run.inputs].find((one) => one.job === earlier)?.work);
+/** Returns a run, and all runs from which it follows. */
+const ancestryOf = (run: Run): readonly Run[] => [run, ...run.inputs.flatMap(ancestryOf)];
+
+/** If the parents have a common ancestor, or one runs after the other, the cycle is the run of that earlier job. */
+function findCycleByAncestor({ timeline }: Books, job: Job): CycleFinder | undefined {
+  const lines = timeline.parentsOf(job).map((parent) => timeline.lineOf(parent));
+  const ancestor = timeline.jobs.findLast((one) => lines.every((line) => line.includes(one)));
+  if (ancestor === undefined) return undefined;
+  return (run) => (isUnidentified(run) ? undefined : ancestryOf(run).find((one) => one.job === ancestor)?.work);
 }
 
 function findCycleByTime(books: Books, job: Job): CycleFinder | undefined {
@@ -249,7 +252,9 @@ function cyclesOfRareParent(books: Books, job: Job): readonly Request[] {
     .flatMap((result) => {
       const near = books.of(frequent).filter(({ forMs }) => Math.abs(forMs - result.forMs) <= periodOf(frequent));
       const hasStrays = all.some(
-        (run) => followsUser(run) && mayInterfere(books, run, result.forMs, result.untilMs + 10_000),
+        (run) =>
+          (run.isRequested || run.isPart) &&
+          mayInterfere(books, job, run, result.forMs - periodOf(frequent), result.untilMs + 10_000),
       );
       if (near.length < 2 || !near.every(isPrompt) || hasStrays || job.after?.within === '9s') return [];
       const cycle = cycleOf(books, job, [result], true);
@@ -260,15 +265,16 @@ function cyclesOfRareParent(books: Books, job: Job): readonly Request[] {
     });
 }
 
-/** A result without a due time can take the place of another one that ends within this time. */
-const NEIGHBOURHOOD_MS = 50_000;
-
-/** Whether such a result may be used in this period. It waits for the other parent until its own job has another one. */
-function mayInterfere(books: Books, stray: Run, fromMs: number, untilMs: number): boolean {
+/** Whether a result without a due time may be used in this period. It waits for the other parent until its own job has another one. */
+function mayInterfere(books: Books, job: Job, stray: Run, fromMs: number, untilMs: number): boolean {
+  const isUsedUp = books.started.some(
+    (run) => run.job === job && run.inputs.includes(stray) && run.first.startMs < fromMs,
+  );
+  if (isUsedUp) return false;
   const isOutdated = books
     .of(stray.job)
     .some((run) => must(run, 'success') && run.fromMs > stray.untilMs && run.untilMs < fromMs);
-  return stray.fromMs < untilMs && (stray.untilMs > fromMs - NEIGHBOURHOOD_MS || !isOutdated);
+  return stray.fromMs < untilMs && !isOutdated;
 }
 
 function cyclesOfJoin(books: Books, job: Job): readonly Request[] {
@@ -279,14 +285,14 @@ function cyclesOfJoin(books: Books, job: Job): readonly Request[] {
     .map((parent) => books.entriesOf(parent).filter(({ run }) => run.work !== ''));
   const all = ofParents.flat().map(({ run }) => run);
   const strays = all.filter((run) => findCycle?.(run) === undefined || run.isPart);
-  // The result of a poll moves on to later cycles.
-  const hasPoll = timeline.rootsOf(job).length > 1 && timeline.lineOf(job).slice(1).some(isPoll);
+  // The result of a poll moves on to later cycles, unless a common ancestor binds it to its own.
+  const hasPoll = findCycleByAncestor(books, job) === undefined && timeline.lineOf(job).slice(1).some(isPoll);
   const derived = [...new Set(all.flatMap((run) => findCycle?.(run) ?? []))].flatMap((cycle) => {
     const entries = ofParents.map((own) => own.filter(({ run }) => findCycle?.(run) === cycle));
     const runs = entries.flat().map(({ run }) => run);
     const [fromMs, untilMs] = [Math.min(...runs.map((run) => run.fromMs)), Math.max(...runs.map((run) => run.untilMs))];
     const isClear =
-      !strays.some((run) => mayInterfere(books, run, fromMs, untilMs)) &&
+      !strays.some((run) => mayInterfere(books, job, run, fromMs, untilMs)) &&
       !timeline.has(job, ['delete'], fromMs, untilMs) &&
       !(hasPoll && !runs.every((run) => must(run, 'success')));
     return joinedCycles(books, job, entries, isClear);

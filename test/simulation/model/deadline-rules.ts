@@ -110,7 +110,12 @@ export function* checkDeadline(reader: Reader): Generator<Finding> {
   const deadlineMs = deadlineOf(job);
   const messages = reader.about('deadline');
   if (messages.some(({ atMs }) => atMs < deadlineMs)) yield ['a deadline is reported too early', deadlineMs];
-  if (messages.length > 1 + reader.doubles('deadline') && [0, Number.POSITIVE_INFINITY].includes(reader.repeatMs))
+  // Deleting a job ends its alarms. If the deletion is undone, they are raised again.
+  const returns = timeline.deeds(job, ['delete'], deadlineMs).length;
+  if (
+    messages.length > 1 + returns + reader.doubles('deadline') &&
+    [0, Number.POSITIVE_INFINITY].includes(reader.repeatMs)
+  )
     yield ['a deadline is reported twice', deadlineMs];
   const line = timeline.lineOf(job);
   if (deadlineMs >= books.history.endMs || line.some(({ after }) => after?.on === 'failure')) return;

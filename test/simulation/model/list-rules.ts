@@ -1,7 +1,7 @@
 import { type Books, describe, type Entry } from './books.ts';
 import { awaitsAll } from './cycles.ts';
 import { type Answer, mayComplete, mayFailUnseen } from './health-rules.ts';
-import type { Contradiction, Listed } from './history.ts';
+import type { Contradiction, Listed, Note } from './history.ts';
 import { unmet } from './matching.ts';
 import { isKnownDelivery } from './requests.ts';
 import { followsUser, hasLimit, isUnidentified, may, must, type Run } from './runs.ts';
@@ -9,6 +9,9 @@ import { isOnAllNodes, isPoll, type Job, serverFaults } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
 /* Which work wasn't done? */
+
+/** Carillon receives a request within this time. */
+const SAME_TIME_MS = 20;
 
 const isLatestOnly = (job: Job): boolean => job.latest_only === true || job.heartbeat !== undefined;
 
@@ -35,7 +38,12 @@ function settles(success: Run, open: Run): boolean {
 /** Whether the work of a run that has failed or didn't start may be no longer open at this time. */
 function mayBeClosed(books: Books, run: Run, atMs: number): boolean {
   const { job, fromMs } = run;
-  if (books.timeline.has(job, ['dismiss', 'delete'], fromMs, atMs)) return true;
+  return books.timeline.has(job, ['dismiss', 'delete'], fromMs, atMs) || mayBeSettled(books, run, atMs);
+}
+
+/** Whether other runs may have done the work, or made it unnecessary. */
+function mayBeSettled(books: Books, run: Run, atMs: number): boolean {
+  const { job, fromMs } = run;
   const isDone = (success: Run): boolean =>
     may(success, 'success', 'idle') &&
     success.fromMs <= atMs &&
@@ -54,7 +62,7 @@ function mayBeClosed(books: Books, run: Run, atMs: number): boolean {
     return true;
   // A cycle is no longer blocked if the parent's work is settled, or is being repeated.
   const isBlocked = run.processes.length === 0 && run.inputs.some((input) => !must(input, 'success'));
-  return isBlocked && run.inputs.some((input) => !must(input, 'success') && mayBeClosed(books, input, atMs));
+  return isBlocked && run.inputs.some((input) => !must(input, 'success') && mayBeSettled(books, input, atMs));
 }
 
 function isClosed(books: Books, run: Run, atMs: number): boolean {
@@ -104,6 +112,10 @@ function standsFor({ scheduledMs, order }: Listed, { run, request }: Entry): boo
   return request.origin === 'cycle' && run.processes.length === 0 && isNear(request.fromMs, request.untilMs);
 }
 
+/** If a blocked cycle is repeated without the results of its parents, only its time identifies it. */
+const mayBeSameWork = (one: Run, other: Run): boolean =>
+  one.work === other.work || ([one, other].some(isUnidentified) && Math.abs(one.forMs - other.forMs) < SAME_TIME_MS);
+
 function* checkList(books: Books, job: Job, items: readonly Listed[], atMs: number): Generator<Contradiction> {
   const answers = new Map(books.entriesOf(job).map((entry) => [entry, isListed(books, entry, atMs)]));
   const withAnswer = (answer: Answer): readonly Entry[] =>
@@ -111,7 +123,7 @@ function* checkList(books: Books, job: Job, items: readonly Listed[], atMs: numb
   const ofSameWork = ({ run }: Entry): readonly Entry[] =>
     books.entriesOf(job).filter((one) => one.run.work === run.work);
   const open = withAnswer(true).filter(
-    (entry, at, all) => all.findIndex(({ run }) => run.work === entry.run.work) === at,
+    (entry, at, all) => all.findIndex(({ run }) => mayBeSameWork(run, entry.run)) === at,
   );
   for (const { run, request, reasons } of unmet(open, items, (entry, item) =>
     ofSameWork(entry).some((one) => standsFor(item, one)),
@@ -143,29 +155,57 @@ function* checkList(books: Books, job: Job, items: readonly Listed[], atMs: numb
   }
 }
 
+/** The parents of a job are due at most this far apart in one cycle. */
+const CYCLE_MS = 20_000;
+
+/** Returns by when Carillon has written a note about a cycle. A blocked cycle has the time at which it began. */
+function notedUntil(books: Books, job: Job, { fromMs, reason }: Note): number {
+  if (/forbid|failures in a row/.test(reason)) return fromMs + SLACK_MS;
+  if (!reason.startsWith('blocked by')) return fromMs + 60_000;
+  const earlier = books.timeline
+    .lineOf(job)
+    .slice(1)
+    .flatMap((one) => books.of(one));
+  const ofCycle = earlier.filter(
+    (run) => Math.abs(run.forMs - fromMs) < CYCLE_MS && run.fromMs < books.history.repairMs,
+  );
+  return Math.max(fromMs + CYCLE_MS, ...ofCycle.map(({ untilMs }) => untilMs));
+}
+
 /** The model doesn't know all cycles of a job with several parents, but those that Carillon has noted as missed must be listed. */
 function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
   const { timeline } = books;
   const { notes, views, repairMs } = books.history;
   const line = timeline.lineOf(job);
-  const view = views.findLast(({ atMs }) => atMs < repairMs);
-  const items = view?.jobs.get(job.name)?.notDone;
-  if (view === undefined || items === undefined || !line.some(awaitsAll) || line.slice(1).some(isPoll)) return;
-  // In a job with several roots, a result without a due time can unblock a cycle.
-  const mayClose = (run: Run): boolean =>
-    isLatestOnly(run.job) || followsUser(run) || run.mayBeLate || (run.isRequested && timeline.rootsOf(job).length > 1);
-  for (const { fromMs, reason } of notes.filter(
-    (note) => note.job === job.name && note.state === 'missed' && !note.isManual,
-  )) {
-    const isSince = (run: Run): boolean =>
-      may(run, 'success', 'idle') && run.untilMs >= fromMs && run.fromMs <= view.atMs;
-    const mayBeOver = line.some(
-      (one) =>
-        timeline.has(one, ['dismiss', 'delete', 'edit'], fromMs) ||
-        books.of(one).some((run) => isSince(run) && mayClose(run)),
-    );
-    if (fromMs < view.atMs - 60_000 && !mayBeOver && !items.some(({ scheduledMs }) => scheduledMs === fromMs))
-      yield { rule: 'a cycle that was missed is not listed', details: `${job.name} at ${fromMs}: ${reason}` };
+  if (!line.some(awaitsAll) || line.slice(1).some(isPoll)) return;
+  for (const note of notes.filter((one) => one.job === job.name && one.state === 'missed' && !one.isManual)) {
+    const { fromMs, reason } = note;
+    const mayClose = (run: Run): boolean => {
+      const isNear = Math.abs(run.forMs - fromMs) < CYCLE_MS;
+      // In a job with several roots, a result without a due time can unblock a cycle.
+      if (run.isRequested) return true;
+      return (
+        (run.job === job && isLatestOnly(job)) || (followsUser(run) && (isNear || run.job === job)) || run.mayBeLate
+      );
+    };
+    const mayBeOver = (atMs: number): boolean =>
+      timeline.has(job, ['dismiss'], fromMs, atMs) ||
+      line.some(
+        (one) =>
+          timeline.has(one, ['delete', 'edit'], fromMs, atMs) ||
+          books
+            .of(one)
+            .some((run) => may(run, 'success', 'idle') && run.untilMs >= fromMs && run.fromMs <= atMs && mayClose(run)),
+      );
+    const notedMs = notedUntil(books, job, note);
+    for (const { atMs, jobs } of views.filter((view) => view.atMs > notedMs && view.atMs < repairMs)) {
+      const isMissing = jobs.get(job.name)?.notDone.every(({ scheduledMs }) => scheduledMs !== fromMs) === true;
+      if (isMissing && !mayBeOver(atMs))
+        yield {
+          rule: 'a cycle that was missed is not listed',
+          details: `${job.name} for ${fromMs} at ${atMs}: ${reason}`,
+        };
+    }
   }
 }
 

@@ -38,8 +38,8 @@ function recoveries(reader: Reader): readonly Owed[] {
   const events = reader.channel === 'ping' ? ['failure'] : ['failure', 'overdue', 'deadline'];
   const owed = new Map<Run, Owed>();
   for (const { atMs, event, problem } of reader.messages) {
-    const isTrouble = events.includes(event) || (event === 'missed' && problem !== undefined);
-    const success = runs.find((run) => run.fromMs > atMs && isTrouble && reader.isCurrentSuccess(run));
+    const needsEnd = events.includes(event) || (event === 'missed' && problem !== undefined);
+    const success = runs.find((run) => run.fromMs > atMs && needsEnd && reader.isCurrentSuccess(run));
     if (success !== undefined && !books.timeline.has(job, ['disable', 'delete'], atMs, success.untilMs))
       owed.set(success, { event: 'recovery', fromMs: atMs, untilMs: success.untilMs });
   }
@@ -63,9 +63,14 @@ function misses(reader: Reader): readonly Owed[] {
       )
     );
   };
+  // With `latest_only`, nobody needs work from before a success.
+  const mayBeSuperseded = ({ run }: Entry): boolean =>
+    job.latest_only === true &&
+    reader.runs.some((later) => may(later, 'success', 'idle') && later.forMs > run.forMs && later.fromMs < run.fromMs);
   const entries = books.entriesOf(job).filter((entry) => isReported(entry) || isCutShort(books, entry));
   const needed = entries
     .filter((entry) => must(entry.run, 'absent') || isCutShort(books, entry))
+    .filter((entry) => !mayBeSuperseded(entry))
     .filter(isFirstSinceRun);
   const firsts = needed.filter(({ run }, at) => run.fromMs > (needed[at - 1]?.run.untilMs ?? 0));
   return (reader.wants('missed') ? entries : reader.wants('not_run') ? firsts : []).map(
@@ -124,6 +129,8 @@ interface TeamEvent {
   readonly atMs: number;
 }
 
+const isTrouble = ({ event }: TeamEvent): boolean => event !== 'success' && event !== 'unclear';
+
 /** The first message about a problem is sent after two to three seconds. */
 const FIRST_DELAY_MS = 3_000;
 
@@ -134,6 +141,7 @@ const FIRST_DELAY_MS = 3_000;
 function* newsOfProblem(
   events: readonly TeamEvent[],
   hasEnd: boolean,
+  hasOtherProblem: (job: Job, fromMs: number, untilMs: number) => boolean,
 ): Generator<readonly [TeamEvent, beginMs: number]> {
   const troubled = new Set<Job>();
   const told = new Set<Job>();
@@ -147,6 +155,8 @@ function* newsOfProblem(
       if (!troubled.delete(job) || troubled.size > 0) continue;
       // After a relapse, the next end has to wait for five minutes.
       if (isRelapse || !hasEnd) return;
+      // An all-clear isn't sent if the trouble returns while it waits.
+      if (events.some((other) => isTrouble(other) && other.atMs > atMs && other.atMs < atMs + FIRST_DELAY_MS)) return;
       if ((sentMs[0] ?? 0) > atMs) {
         // The first message already says that the job has succeeded since.
         [isRelapse, sentMs] = [true, []];
@@ -160,6 +170,9 @@ function* newsOfProblem(
         return;
       if (job.notify?.on?.includes('recovery') || told.has(job)) yield [one, atMs];
       else if (sentMs.some((ms) => ms > atMs)) return;
+      // If one success ends several problems, the all-clear may belong to another one. Then this one has no relapse.
+      const worked = events.findLast((other) => other.job === job && other.event === 'success' && other.atMs < atMs);
+      if (hasOtherProblem(job, worked?.atMs ?? 0, atMs)) return;
       [isRelapse, sentMs] = [true, []];
       continue;
     }
@@ -187,7 +200,9 @@ function* newsOfProblem(
 /** Returns the events that end a job's part in a problem, or may do so. */
 function endsOfTrouble(hook: Reader, problem: string | undefined): readonly TeamEvent[] {
   const { books, job, runs } = hook;
-  const recoveries = hook.about('recovery').filter((message) => message.problem === (problem ?? message.problem));
+  const own = hook.messages.filter((message) => message.problem === (problem ?? message.problem));
+  // A success for an earlier time ends a failure, but not a missed deadline. Then a second recovery ends the problem.
+  const recoveries = own.filter(({ event }, at) => event === 'recovery' && own[at + 1]?.event !== 'recovery');
   const endsProblem = (run: Run): boolean =>
     (problem !== undefined && hook.isCurrentSuccess(run)) ||
     recoveries.some(({ atMs }) => !run.mayBeLate && atMs > run.fromMs && atMs < run.fromMs + 100);
@@ -208,26 +223,29 @@ function news(reader: Reader): readonly Owed[] {
   const troubles = hooks.flatMap((hook) =>
     [...hook.messages, ...messagesOf(books.history.received, hook.job, 'observer')]
       .filter(({ event }) => event !== 'recovery')
-      .map(({ event, atMs, text, problem: given }) => {
-        // The problem of a blocked job is that of its parent.
-        const isBlocked = /blocked by|ended more than/.test(text);
-        const problem = isBlocked ? undefined : given;
-        return { job: hook.job, event, atMs, problem, isBlocked, key: problem ?? `${hook.job.name} ${event}` };
+      .map(({ event, atMs, problem }) => {
+        const key = problem ?? `${hook.job.name} ${event}`;
+        return { job: hook.job, event, atMs, problem, key };
       }),
   );
   const all = [...new Set(troubles.map(({ key }) => key))].flatMap((key): readonly Owed[] => {
     const own = troubles.filter((one) => one.key === key);
     // A run that was skipped, or that took long, gets no recovery.
-    const hasEnd = own.every(
-      ({ problem, isBlocked, event }) => (problem !== undefined || isBlocked) && event !== 'slow',
-    );
+    const hasEnd = own.every(({ problem, event }) => problem !== undefined && event !== 'slow');
     const events = [...own, ...hooks.flatMap((hook) => endsOfTrouble(hook, own[0]?.problem))].sort(
       (a, b) => a.atMs - b.atMs,
     );
-    // The alarm of a blocked job belongs to the problem of its parent, and waits with the news that it is blocked.
-    const waitsWithOtherNews = ({ event, atMs }: TeamEvent): boolean =>
-      (event === 'overdue' || event === 'deadline') && troubles.some((one) => one.isBlocked && one.atMs < atMs);
-    const owed = [...newsOfProblem(events, hasEnd)].filter(([one]) => one.job === job && !waitsWithOtherNews(one));
+    const hasOtherProblem = (one: Job, fromMs: number, untilMs: number): boolean =>
+      troubles.some(
+        (other) =>
+          other.job === one &&
+          other.key !== key &&
+          other.problem !== undefined &&
+          other.event !== 'slow' &&
+          fromMs <= other.atMs &&
+          other.atMs <= untilMs,
+      );
+    const owed = [...newsOfProblem(events, hasEnd, hasOtherProblem)].filter(([one]) => one.job === job);
     // One message stands for all events that have waited for it, and for those that wait when the problem ends.
     const isCovered = ([one, beginMs]: (typeof owed)[number]): boolean =>
       owed.some(([other]) => other.atMs > one.atMs && other.atMs <= beginMs + FIRST_DELAY_MS);
@@ -240,9 +258,19 @@ function news(reader: Reader): readonly Owed[] {
       }));
   });
   // One success can end several problems.
-  return all.filter(
+  const distinct = all.filter(
     (one, at) => !all.slice(0, at).some(({ event, fromMs }) => event === 'recovery' && fromMs === one.fromMs),
   );
+  return distinct.filter((one) => !distinct.some((other) => includes(other, one)));
+}
+
+/** Whether the message about one problem of a job makes that about another problem unnecessary. */
+function includes(sent: Owed, other: Owed): boolean {
+  const occursWhileWaiting = (event: Owed, waiting: Owed): boolean =>
+    waiting.fromMs < event.fromMs && event.fromMs <= waiting.untilMs + FIRST_DELAY_MS;
+  // A message that is sent after a success says that the job has succeeded since.
+  if (other.event === 'recovery') return occursWhileWaiting(other, sent) && sent.untilMs <= other.untilMs;
+  return sent.event === other.event && occursWhileWaiting(sent, other);
 }
 
 export function* checkOwedMessages(reader: Reader): Generator<Finding> {

@@ -1,4 +1,5 @@
 import type { Books } from './books.ts';
+import { awaitsAll } from './cycles.ts';
 import { isFailing, mayHaveFailed } from './health-rules.ts';
 import { addressOf, type Channel, type Event, type Message, messagesOf } from './messages.ts';
 import { followsUser, isUnidentified, may, must, originsOf, type Run } from './runs.ts';
@@ -111,9 +112,18 @@ export class Reader {
       !run.isPart &&
       !isUnidentified(run) &&
       !this.#isBeforeLastCycle(run) &&
+      !this.#isBeforeNotedMiss(run) &&
       this.runs.every((other) => other.forMs <= run.forMs || other.fromMs > run.untilMs) &&
       isFailing(this.books, this.job, run.untilMs) === false
     );
+  }
+
+  /** The model doesn't know all cycles of a job with several parents, but Carillon notes those that it has missed. */
+  #isBeforeNotedMiss({ processes: [first], untilMs }: Run): boolean {
+    const { timeline, history } = this.books;
+    if (first === undefined || !timeline.lineOf(this.job).some(awaitsAll)) return false;
+    const missed = history.notes.filter(({ job, state }) => job === this.job.name && state === 'missed');
+    return missed.some(({ fromMs }) => first.scheduledMs < fromMs && fromMs <= untilMs);
   }
 
   /** Whether a run ends after the job's deadline, and is for an earlier time than the one that the deadline is about. */

@@ -18,6 +18,8 @@ export interface Request {
   readonly isCertain: boolean;
   /** Set if Carillon says that its run has succeeded, so that no reason can explain its absence. */
   readonly hasSucceeded?: boolean;
+  /** Set if Carillon has responded that it is not done, so that it can neither wait nor count as skipped. */
+  readonly isTurnedAway?: boolean;
   /** Whether this can be its run. */
   readonly fits: (run: StartedRun) => boolean;
 }
@@ -37,10 +39,13 @@ function dueTimesAfterRuns(books: Books, job: Job): readonly number[] {
     run.first.cause === 'schedule' || (!run.isRequested && followsPause(books, run, run.forMs));
   const seen = [...new Set(runs.filter(isOwn).map(({ forMs }) => forMs))];
   const notes = timeline.history.notes.filter((note) => note.job === job.name && !note.isManual);
+  // A repetition has the time of the run that it repeats.
+  const requestedMsOf = (run: StartedRun): number =>
+    steps(books, job).find(({ fits }) => fits(run))?.fromMs ?? run.first.scheduledMs;
   const missing = ends.flatMap((end) => {
     const [fromMs, untilMs] = [end.fromMs + msOf(pause) - 1_000, end.untilMs + msOf(pause) + 1_000];
     const isQuiet =
-      !runs.some((run) => run !== end && run.untilMs >= end.fromMs && run.first.scheduledMs <= untilMs) &&
+      !runs.some((run) => run !== end && run.untilMs >= end.fromMs && requestedMsOf(run) <= untilMs) &&
       !notes.some((note) => note.fromMs <= untilMs && note.toMs >= end.fromMs) &&
       !timeline.has(job, ['disable', 'delete', 'deliver', 'deliverAgain', 'restore'], end.fromMs, untilMs) &&
       !timeline.isDisturbed(end.fromMs, untilMs);
@@ -96,6 +101,7 @@ function deliveries({ timeline }: Books, job: Job): readonly Request[] {
     .filter(({ type, outcome }) => type === 'deliver' || !isKnownDelivery(outcome))
     .map((deed) => ({
       origin: 'delivery',
+      isTurnedAway: deed.outcome === 'not_done',
       purpose: purposeOfRequest(job, all.find(({ order }) => order === deed.order)?.atMs ?? deed.atMs, deed.order),
       fromMs: deed.atMs,
       untilMs: deed.untilMs,
