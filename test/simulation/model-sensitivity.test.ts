@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
+import { Books } from './model/books.ts';
 import { choices } from './model/choices.ts';
 import { falsifications } from './model/falsifications.ts';
 import { drawScenario } from './model/generator.ts';
@@ -7,45 +8,54 @@ import type { History } from './model/history.ts';
 import { contradictionsIn } from './model/judge.ts';
 import { keyWitnesses, testsOfKeys, withoutKey } from './model/key-witnesses.ts';
 import { drawnKeys, structuralKeys } from './model/keys.ts';
+import { isOnAllNodes } from './model/scenario.ts';
 import { play } from './model/world.ts';
 
 /* A model that agrees with Carillon proves nothing unless it can also disagree. */
 
 vi.setConfig({ testTimeout: 3_600_000, hookTimeout: 3_600_000 });
 
-const SEEDS = 80;
-/** Judging all falsifications would take much longer than playing the scenarios. */
-const TRIED_SHARE = 1 / 5;
+const SEEDS = 100;
+/** Maximum number of falsifications of each kind. Judging all of them would take much longer than playing the scenarios. */
+const MAX_TRIED = 400;
 
 const isNoticed = (history: History): boolean => contradictionsIn(history).next().done !== true;
 
-describe.runIf(process.env.SIM_SENSITIVITY !== undefined)(`in ${SEEDS} drawn scenarios`, () => {
+const scenarios = Array.from({ length: SEEDS }, (_, at) => drawScenario(at + 1));
+
+it('the generator draws hosts that are away while a job for all hosts waits for them', () => {
+  const withAbsentHost = scenarios.filter(
+    ({ jobs, actions }) =>
+      jobs.some((job) => isOnAllNodes(job) && job.catchup !== undefined && job.schedule !== undefined) &&
+      actions.some((action) => (action.type === 'killAgent' || action.type === 'cutAgent') && action.forS > 20),
+  );
+  expect(withAbsentHost.length).toBeGreaterThanOrEqual(5);
+});
+
+describe(`in the scenarios without faults among the first ${SEEDS}`, () => {
   const histories: History[] = [];
-  const withoutFaults: History[] = [];
 
   beforeAll(async () => {
-    for (let seed = 1; seed <= SEEDS; seed += 1) {
-      const scenario = drawScenario(seed);
-      const history = await play(scenario);
-      histories.push(history);
-      if (scenario.actions.length === 0) withoutFaults.push(history);
-    }
+    for (const scenario of scenarios.filter(({ actions }) => actions.length === 0))
+      histories.push(await play(scenario));
+    const disagreeing = histories.filter(isNoticed).map(({ scenario }) => scenario.seed);
+    expect(disagreeing, 'seeds that disagree without a falsification').toEqual([]);
   });
 
-  it.each(Object.entries(falsifications))(
-    'the model notices in 95 of 100 cases without faults that %s',
-    (kind, falsify) => {
-      expect(
-        withoutFaults.filter(isNoticed).map(({ scenario }) => scenario.seed),
-        'seeds that disagree anyway',
-      ).toEqual([]);
-      const tried = withoutFaults.flatMap(falsify).filter((_, at) => at % (1 / TRIED_SHARE) === 0);
-      const noticed = tried.filter(isNoticed).length;
-      console.log(`${kind}: noticed in ${noticed} of ${tried.length} cases`);
-      expect(tried.length).toBeGreaterThan(50);
-      expect(noticed / tried.length).toBeGreaterThanOrEqual(0.95);
-    },
-  );
+  it.each(Object.entries(falsifications))('the model notices in 95 of 100 cases that %s', (kind, falsify) => {
+    const all = histories.flatMap(falsify);
+    const step = Math.ceil(all.length / MAX_TRIED);
+    const tried = all.filter((_, at) => at % step === 0);
+    const noticed = tried.filter(isNoticed).length;
+    console.log(`${kind}: noticed in ${noticed} of ${tried.length} cases`);
+    expect(tried.length).toBeGreaterThan(100);
+    expect(noticed / tried.length).toBeGreaterThanOrEqual(0.95);
+  });
+
+  it('some applications report their results after the time limit', () => {
+    const late = histories.flatMap((history) => new Books(history).started).filter(({ mayBeLate }) => mayBeLate);
+    expect(late.length).toBeGreaterThan(0);
+  });
 
   it.each(Object.keys(choices))('Carillon accepts the action %s at least half the time', (kind) => {
     const accepted = histories.flatMap(({ deeds, repairMs }) =>

@@ -133,7 +133,10 @@ function* checkSlowRuns(reader: Reader): Generator<Finding> {
   for (const { atMs, group } of messages)
     if (group === '0' || !slow.some(({ startMs, endMs }) => atMs > startMs + limitMs - 500 && atMs < endMs + GATHER_MS))
       yield ['a message about a slow run is false', atMs];
-  if (messages.length > slow.length) yield ['a slow run is reported twice', messages.at(-1)?.atMs ?? 0];
+  // Deleting a job ends its alarms. If the deletion is undone, they are raised again.
+  const returns = slow.flatMap(({ startMs, endMs }) => books.timeline.deeds(job, ['delete'], startMs + limitMs, endMs));
+  if (messages.length > slow.length + returns.length)
+    yield ['a slow run is reported twice', messages.at(-1)?.atMs ?? 0];
 }
 
 function* checkMisses(reader: Reader): Generator<Finding> {

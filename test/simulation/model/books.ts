@@ -5,6 +5,7 @@ import { type Case, type Reason, type Rival, reasons } from './reasons.ts';
 import { type Request, requestsFor } from './requests.ts';
 import {
   followsUser,
+  hasLimit,
   isUnidentified,
   type Outcome,
   type Purpose,
@@ -232,8 +233,8 @@ export class Books {
         job.heartbeat !== undefined ||
         isOnAllNodes(job) ||
         (job.retries ?? 0) > 0;
-      // A node can leave while its part of the run waits for its turn, or for another attempt.
-      const isAboutPart = run?.mayBeLate === true && isOnAllNodes(job);
+      // The part of one node can be dropped while it waits for its turn, or for another attempt.
+      const isAboutPart = run !== undefined && isOnAllNodes(job) && (run.mayBeLate || hasLimit(job));
       const untilMs = isAboutPart ? Math.max(given.untilMs, run.untilMs) : given.untilMs;
       return mayAlsoRun && isAbout(note, given) && meant.some((reason) => reason.wasTrue({ ...given, untilMs }));
     };

@@ -270,7 +270,8 @@ function mayInterfere(books: Books, job: Job, stray: Run, fromMs: number, untilM
   const isUsedUp = books.started.some(
     (run) => run.job === job && run.inputs.includes(stray) && run.first.startMs < fromMs,
   );
-  if (isUsedUp) return false;
+  const cannotWait = followsSuccess(job) && !may(stray, 'success') && stray.untilMs < fromMs;
+  if (isUsedUp || cannotWait) return false;
   const isOutdated = books
     .of(stray.job)
     .some((run) => must(run, 'success') && run.fromMs > stray.untilMs && run.untilMs < fromMs);
@@ -284,17 +285,25 @@ function cyclesOfJoin(books: Books, job: Job): readonly Request[] {
     .parentsOf(job)
     .map((parent) => books.entriesOf(parent).filter(({ run }) => run.work !== ''));
   const all = ofParents.flat().map(({ run }) => run);
-  const strays = all.filter((run) => findCycle?.(run) === undefined || run.isPart);
+  // A run on one node only reaches the children if it completes another run.
+  const mayComplete = (part: Run): boolean =>
+    all.some((run) => run.job === part.job && run.work === part.work && !must(run, 'success'));
+  const strays = all.filter((run) => findCycle?.(run) === undefined || (run.isPart && mayComplete(run)));
   // The result of a poll moves on to later cycles, unless a common ancestor binds it to its own.
-  const hasPoll = findCycleByAncestor(books, job) === undefined && timeline.lineOf(job).slice(1).some(isPoll);
+  const isBound = findCycleByAncestor(books, job) !== undefined;
+  const emptyPolls = timeline
+    .lineOf(job)
+    .slice(1)
+    .flatMap((one) => books.of(one).filter((run) => may(run, 'idle')));
   const derived = [...new Set(all.flatMap((run) => findCycle?.(run) ?? []))].flatMap((cycle) => {
     const entries = ofParents.map((own) => own.filter(({ run }) => findCycle?.(run) === cycle));
     const runs = entries.flat().map(({ run }) => run);
     const [fromMs, untilMs] = [Math.min(...runs.map((run) => run.fromMs)), Math.max(...runs.map((run) => run.untilMs))];
+    const mayMove = !isBound && emptyPolls.some((run) => run.untilMs >= fromMs);
     const isClear =
       !strays.some((run) => mayInterfere(books, job, run, fromMs, untilMs)) &&
       !timeline.has(job, ['delete'], fromMs, untilMs) &&
-      !(hasPoll && !runs.every((run) => must(run, 'success')));
+      !(mayMove && !runs.every((run) => must(run, 'success')));
     return joinedCycles(books, job, entries, isClear);
   });
   if (findCycle === undefined) derived.push(...cyclesOfRareParent(books, job));

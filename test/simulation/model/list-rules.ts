@@ -5,7 +5,7 @@ import type { Contradiction, Listed, Note } from './history.ts';
 import { unmet } from './matching.ts';
 import { isKnownDelivery } from './requests.ts';
 import { followsUser, hasLimit, isUnidentified, may, must, type Run } from './runs.ts';
-import { isOnAllNodes, isPoll, type Job, serverFaults } from './scenario.ts';
+import { isOnAllNodes, type Job, msOf, serverFaults } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
 /* Which work wasn't done? */
@@ -67,7 +67,11 @@ function mayBeSettled(books: Books, run: Run, atMs: number): boolean {
 
 function isClosed(books: Books, run: Run, atMs: number): boolean {
   const { job, untilMs } = run;
-  const isDismissed = books.timeline.deeds(job, ['dismiss']).some((deed) => deed.atMs > untilMs && deed.untilMs < atMs);
+  // While a job is deleted, its work isn't in the list that a user dismisses.
+  const dismissals = books.timeline
+    .deeds(job, ['dismiss'])
+    .filter((deed) => !books.timeline.has(job, ['delete'], deed.atMs, deed.untilMs));
+  const isDismissed = dismissals.some((deed) => deed.atMs > untilMs && deed.untilMs < atMs);
   const isDone = (success: Run): boolean =>
     must(success, 'success', 'idle') && success.untilMs <= atMs && success.fromMs > untilMs && settles(success, run);
   return isDismissed || books.of(job).some(isDone);
@@ -166,10 +170,16 @@ function notedUntil(books: Books, job: Job, { fromMs, reason }: Note): number {
     .lineOf(job)
     .slice(1)
     .flatMap((one) => books.of(one));
-  const ofCycle = earlier.filter(
-    (run) => Math.abs(run.forMs - fromMs) < CYCLE_MS && run.fromMs < books.history.repairMs,
-  );
-  return Math.max(fromMs + CYCLE_MS, ...ofCycle.map(({ untilMs }) => untilMs));
+  const ofCycle = earlier
+    .filter((run) => !must(run, 'none') && (!run.isRequested || Math.abs(run.forMs - fromMs) < SAME_TIME_MS))
+    .filter((run) => Math.abs(run.forMs - fromMs) < CYCLE_MS && run.fromMs < books.history.repairMs);
+  const endedMs = Math.max(fromMs + CYCLE_MS, ...ofCycle.map(({ untilMs }) => untilMs));
+  // A disabled parent only blocks a job when the other parent's result has expired.
+  const line = books.timeline.lineOf(job);
+  const isDisabled = (one: Job): boolean => one.disabled === true || books.timeline.has(one, ['disable'], fromMs);
+  const withinMs = Math.max(...line.map(({ after }) => msOf(after?.within ?? '0s')));
+  const decidedMs = line.slice(1).some(isDisabled) ? endedMs + withinMs : endedMs;
+  return Math.max(decidedMs, books.timeline.disturbedUntil(fromMs, decidedMs, serverFaults));
 }
 
 /** The model doesn't know all cycles of a job with several parents, but those that Carillon has noted as missed must be listed. */
@@ -177,13 +187,15 @@ function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
   const { timeline } = books;
   const { notes, views, repairMs } = books.history;
   const line = timeline.lineOf(job);
-  if (!line.some(awaitsAll) || line.slice(1).some(isPoll)) return;
+  if (!line.some(awaitsAll)) return;
   for (const note of notes.filter((one) => one.job === job.name && one.state === 'missed' && !one.isManual)) {
     const { fromMs, reason } = note;
     const mayClose = (run: Run): boolean => {
       const isNear = Math.abs(run.forMs - fromMs) < CYCLE_MS;
       // In a job with several roots, a result without a due time can unblock a cycle.
       if (run.isRequested) return true;
+      // A poll with nothing to do moves its earlier result to a later cycle.
+      if (run.job !== job && may(run, 'idle')) return true;
       return (
         (run.job === job && isLatestOnly(job)) || (followsUser(run) && (isNear || run.job === job)) || run.mayBeLate
       );

@@ -59,7 +59,9 @@ function readForPeople({ atMs, text: whole }: Received, job: Job): readonly Mess
   const [head = '', ...rest] = whole.split('\n');
   const isOver = /succeeded since$/.test(head) || new RegExp(`succeeded since: .*\\b${job.name}x*\\b`).test(whole);
   return [head, ...rest].flatMap((line) => {
-    const [, own] = line.split(titleOf(job));
+    // An ephemeral job is deleted by its success, so the all-clear only has its name.
+    const isUntitled = job.ephemeral === true && new RegExp(`^\\*?${job.name}x*\\*? succeeded again`).test(line);
+    const own = isUntitled ? line : line.split(titleOf(job))[1];
     if (own === undefined) return [];
     // In a list, the first line may say what has happened to all jobs.
     const text = eventIn(own) === undefined ? head : line;

@@ -1,11 +1,11 @@
-import type { Entry } from './books.ts';
+import type { Books, Entry } from './books.ts';
 import { isPausedByFailures, mayBePausedByFailures } from './health-rules.ts';
 import { isCutShort } from './list-rules.ts';
 import { unmet } from './matching.ts';
 import { addressOf, type Event, type Message, messagesOf } from './messages.ts';
 import { FIRST_ALARM_MS, FIRST_PAUSE_MS, type Finding, GATHER_MS, Reader } from './reader.ts';
-import { may, must, type Run } from './runs.ts';
-import { type Job, msOf } from './scenario.ts';
+import { followsUser, may, must, type Run } from './runs.ts';
+import { type Action, type Job, msOf } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
 /* While no fault interferes, the manual says exactly which messages a recipient gets. Each of them must arrive. */
@@ -30,6 +30,10 @@ function failures(reader: Reader): readonly Owed[] {
   return [...runs].map(({ fromMs, untilMs }) => ({ event: 'failure', fromMs, untilMs }));
 }
 
+/** Returns the actions that end a trouble without a recovery. */
+const silentEndsOf = (event: Event): readonly Action['type'][] =>
+  event === 'missed' ? ['disable', 'delete', 'dismiss'] : ['disable', 'delete'];
+
 /** The first success after a reported trouble is a recovery. */
 function recoveries(reader: Reader): readonly Owed[] {
   const { books, job, runs } = reader;
@@ -40,7 +44,7 @@ function recoveries(reader: Reader): readonly Owed[] {
   for (const { atMs, event, problem } of reader.messages) {
     const needsEnd = events.includes(event) || (event === 'missed' && problem !== undefined);
     const success = runs.find((run) => run.fromMs > atMs && needsEnd && reader.isCurrentSuccess(run));
-    if (success !== undefined && !books.timeline.has(job, ['disable', 'delete'], atMs, success.untilMs))
+    if (success !== undefined && !books.timeline.has(job, silentEndsOf(event), atMs, success.untilMs))
       owed.set(success, { event: 'recovery', fromMs: atMs, untilMs: success.untilMs });
   }
   return [...owed.values()];
@@ -54,23 +58,27 @@ function misses(reader: Reader): readonly Owed[] {
     reasons.length > 0 &&
     reasons.every(({ reportedFor = [] }) => reportedFor.includes(request.origin)) &&
     (request.origin !== 'blocked' || must(run, 'absent'));
+  // Neither a trial nor the repetition of an earlier due time shows that the job runs again.
+  const isRegular = (run: Run): boolean => run.work !== '' && (run.isRequested || !followsUser(run));
   const isFirstSinceRun = ({ run: { fromMs } }: Entry): boolean => {
     const toldMs = reader.about('missed', 0, fromMs - SLACK_MS).at(-1)?.atMs;
     return (
       toldMs === undefined ||
       books.started.some(
-        (run) => run.job === job && run.work !== '' && run.first.startMs > toldMs && run.untilMs < fromMs,
+        (run) => run.job === job && isRegular(run) && run.first.startMs > toldMs && run.untilMs < fromMs,
       )
     );
   };
-  // With `latest_only`, nobody needs work from before a success.
-  const mayBeSuperseded = ({ run }: Entry): boolean =>
-    job.latest_only === true &&
-    reader.runs.some((later) => may(later, 'success', 'idle') && later.forMs > run.forMs && later.fromMs < run.fromMs);
-  const entries = books.entriesOf(job).filter((entry) => isReported(entry) || isCutShort(books, entry));
+  // With `latest_only`, it is no problem if a later run takes the place of an earlier one.
+  const needsEachRun = job.latest_only !== true;
+  const mayGiveWay = ({ reasons }: Entry): boolean =>
+    reasons.some(({ name }) => name === 'full queue' || name === 'replaced');
+  const entries = books
+    .entriesOf(job)
+    .filter((entry) => isReported(entry) || (needsEachRun && isCutShort(books, entry)));
   const needed = entries
     .filter((entry) => must(entry.run, 'absent') || isCutShort(books, entry))
-    .filter((entry) => !mayBeSuperseded(entry))
+    .filter((entry) => needsEachRun || !mayGiveWay(entry))
     .filter(isFirstSinceRun);
   const firsts = needed.filter(({ run }, at) => run.fromMs > (needed[at - 1]?.run.untilMs ?? 0));
   return (reader.wants('missed') ? entries : reader.wants('not_run') ? firsts : []).map(
@@ -198,7 +206,7 @@ function* newsOfProblem(
 }
 
 /** Returns the events that end a job's part in a problem, or may do so. */
-function endsOfTrouble(hook: Reader, problem: string | undefined): readonly TeamEvent[] {
+function endsOfTrouble(hook: Reader, problem: string | undefined, first: Event): readonly TeamEvent[] {
   const { books, job, runs } = hook;
   const own = hook.messages.filter((message) => message.problem === (problem ?? message.problem));
   // A success for an earlier time ends a failure, but not a missed deadline. Then a second recovery ends the problem.
@@ -211,7 +219,7 @@ function endsOfTrouble(hook: Reader, problem: string | undefined): readonly Team
       .filter((run) => may(run, 'success', 'idle'))
       .map((run): TeamEvent => ({ job, event: endsProblem(run) ? 'success' : 'unclear', atMs: run.fromMs })),
     ...books.timeline
-      .deeds(job, ['acknowledge', 'delete', 'disable'])
+      .deeds(job, ['acknowledge', ...silentEndsOf(first)])
       .map(({ atMs }): TeamEvent => ({ job, event: 'unclear', atMs })),
   ];
 }
@@ -232,9 +240,10 @@ function news(reader: Reader): readonly Owed[] {
     const own = troubles.filter((one) => one.key === key);
     // A run that was skipped, or that took long, gets no recovery.
     const hasEnd = own.every(({ problem, event }) => problem !== undefined && event !== 'slow');
-    const events = [...own, ...hooks.flatMap((hook) => endsOfTrouble(hook, own[0]?.problem))].sort(
-      (a, b) => a.atMs - b.atMs,
-    );
+    const events = [
+      ...own,
+      ...hooks.flatMap((hook) => endsOfTrouble(hook, own[0]?.problem, own[0]?.event ?? 'failure')),
+    ].sort((a, b) => a.atMs - b.atMs);
     const hasOtherProblem = (one: Job, fromMs: number, untilMs: number): boolean =>
       troubles.some(
         (other) =>
@@ -261,7 +270,15 @@ function news(reader: Reader): readonly Owed[] {
   const distinct = all.filter(
     (one, at) => !all.slice(0, at).some(({ event, fromMs }) => event === 'recovery' && fromMs === one.fromMs),
   );
-  return distinct.filter((one) => !distinct.some((other) => includes(other, one)));
+  // The alarm about a slow run is dropped if the run ends first, with whichever result.
+  const limitMs = msOf(job.notify?.slow_after ?? '1h');
+  const isStillTrue = ({ event, fromMs, untilMs }: Owed): boolean =>
+    event !== 'slow' ||
+    books.history.processes.some(
+      (one) =>
+        one.job === job.name && one.startMs + limitMs < fromMs + SLACK_MS && one.endMs > untilMs + FIRST_DELAY_MS,
+    );
+  return distinct.filter(isStillTrue).filter((one) => !distinct.some((other) => includes(other, one)));
 }
 
 /** Whether the message about one problem of a job makes that about another problem unnecessary. */
@@ -273,25 +290,96 @@ function includes(sent: Owed, other: Owed): boolean {
   return sent.event === other.event && occursWhileWaiting(sent, other);
 }
 
+/** Returns what programs were told about the problems of a job. */
+const troublesOf = ({ history }: Books, job: Job): readonly Message[] =>
+  (['webhook', 'observer'] as const)
+    .flatMap((channel) => messagesOf(history.received, job, channel))
+    .filter(({ event }) => event !== 'recovery')
+    .sort((a, b) => a.atMs - b.atMs);
+
+/** Returns since when the emails about a job may wait for those about another job with the same address and problem. */
+function sharedSince({ books, job }: Reader): number {
+  const own = troublesOf(books, job);
+  const team = books.timeline.jobs.filter((one) => one !== job && addressOf(one, 'email') === addressOf(job, 'email'));
+  const sinceMs = team
+    .flatMap((one) => troublesOf(books, one))
+    .flatMap((other) =>
+      own.filter(({ problem }) => problem === other.problem).map(({ atMs }) => Math.max(atMs, other.atMs)),
+    );
+  return Math.min(...sinceMs);
+}
+
+/** Emails and chats follow the same rules, so they get the same messages about the problems that a job has alone. */
+function messagesOfOtherPerson(reader: Reader): readonly Owed[] {
+  const { books, job, channel } = reader;
+  const sharedMs = sharedSince(reader);
+  const other = messagesOf(books.history.received, job, channel === 'chat' ? 'email' : 'chat');
+  return other
+    .filter(({ atMs }) => atMs < sharedMs)
+    .map(({ event, atMs }) => ({ event, fromMs: atMs - 1_000, untilMs: atMs }));
+}
+
+/** Pauses only delay the news about a job. Its last failure, miss or deadline, and its last recovery, arrive in the end. */
+function* checkLastNews(reader: Reader): Generator<Finding> {
+  const { books, job, messages, runs } = reader;
+  const { timeline, history } = books;
+  if (!reader.isUndisturbed(0, history.endMs)) return;
+  const troubles = troublesOf(books, job).filter(({ event, problem }) => event !== 'slow' && problem !== undefined);
+  const last = troubles.at(-1);
+  if (last === undefined || last.atMs > history.endMs || timeline.has(job, silentEndsOf(last.event), last.atMs)) return;
+  const hasNewsSince = (sinceMs: number): boolean => messages.some(({ atMs }) => atMs > sinceMs);
+  if (last.event !== 'overdue' && !timeline.has(job, ['acknowledge']) && !hasNewsSince(last.atMs))
+    yield ['the last trouble of a job is never reported', last.atMs];
+
+  const success = runs.find((run) => may(run, 'success', 'idle') && run.untilMs > last.atMs);
+  const team = timeline.jobs.filter((one) => addressOf(one, reader.channel) === addressOf(job, reader.channel));
+  const view = history.views.at(-1);
+  const isResolved = team.every(({ name }) => view?.jobs.get(name)?.problems.length === 0);
+  if (success === undefined || !isResolved || !reader.wants('recovery') || success.untilMs > (view?.atMs ?? 0)) return;
+  const told = messages.findLast(({ event }) => event !== 'slow');
+  const isOpen = told !== undefined && told.event !== 'recovery' && !told.isOver;
+  if (isOpen && !hasNewsSince(success.fromMs)) yield ['the last trouble of a job gets no all-clear', success.fromMs];
+}
+
+/** If a chat was told that a run didn't start, a webhook for `not_run` has got this event before. */
+function missesOfChat({ books, job }: Reader): readonly Owed[] {
+  const told = messagesOf(books.history.received, job, 'chat').filter(({ event }) => event === 'missed');
+  return told.map(({ event, atMs }) => ({ event, fromMs: 0, untilMs: atMs }));
+}
+
+function messagesOfPeer(reader: Reader): readonly Owed[] {
+  if (reader.channel === 'observer') return missesOfChat(reader);
+  return reader.isPerson ? messagesOfOtherPerson(reader) : eventsOfOtherProgram(reader);
+}
+
+/** Within each group, every event needs a separate message. */
+function groupsOf({ channel, isPerson }: Reader): readonly (readonly ((reader: Reader) => readonly Owed[])[])[] {
+  if (channel === 'observer') return [[misses]];
+  return isPerson ? [[news]] : [[failures, recoveries, misses, slowRuns, reminders], [notedMisses]];
+}
+
 export function* checkOwedMessages(reader: Reader): Generator<Finding> {
   const { isPerson, messages, books, job } = reader;
-  const isCertain = ({ fromMs, untilMs }: Owed): boolean =>
-    fromMs < books.history.endMs - 1_000 &&
-    reader.isUndisturbed(isPerson ? 0 : fromMs, untilMs) &&
-    (isPerson
-      ? !books.timeline.has(job, ['acknowledge', 'delete'], fromMs - 5_000, untilMs + GATHER_MS)
-      : !reader.isSilenced(untilMs));
+  const isCalm = ({ fromMs, untilMs }: Owed): boolean =>
+    fromMs < books.history.endMs - 1_000 && reader.isUndisturbed(isPerson ? 0 : fromMs, untilMs);
+  const isSilenced = ({ fromMs, untilMs }: Owed): boolean =>
+    isPerson
+      ? books.timeline.has(job, ['acknowledge', 'delete'], fromMs - 5_000, untilMs + GATHER_MS)
+      : reader.isSilenced(untilMs);
+  const isCertain = (owed: Owed): boolean => isCalm(owed) && !isSilenced(owed);
   // A message to people only names one event of each job.
   const reports = ({ event, fromMs, untilMs }: Owed, message: Message): boolean =>
     (isPerson || message.event === event) &&
     message.atMs >= fromMs - SLACK_MS &&
     message.atMs <= reader.afterFaults(untilMs);
-  const groups = isPerson
-    ? [[news]]
-    : [[failures, recoveries, misses, slowRuns, reminders], [notedMisses], [eventsOfOtherProgram]];
-  for (const group of reader.channel === 'observer' ? [[misses]] : groups) {
+  for (const group of groupsOf(reader)) {
     const owed = group.flatMap((find) => find(reader)).filter(isCertain);
     for (const { event, fromMs } of unmet(owed, messages, reports))
       yield [`a message is missing (${event}${isPerson ? ', people' : ''})`, fromMs];
   }
+  // An acknowledgement or a deletion affects all recipients of a kind in the same way.
+  const toldOthers = messagesOfPeer(reader).filter(isCalm);
+  for (const { event, fromMs } of unmet(toldOthers, messages, reports))
+    yield [`only another recipient gets a message (${event})`, fromMs];
+  if (isPerson) yield* checkLastNews(reader);
 }

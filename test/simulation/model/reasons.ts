@@ -195,6 +195,7 @@ export const reasons: readonly Reason[] = [
   },
   {
     name: 'a pause that skips',
+    reportedFor: ['delivery'],
     fates: { delivery: skippedOrNotDone },
     wasTrue: (given) => pausesOf(given).some(({ onResume }) => onResume === 'skip'),
   },
