@@ -105,7 +105,7 @@ const changedFiles = (patch) =>
  */
 function stormFor(patch) {
   if (options.fleet || basename(patch).startsWith('fleet-')) return 'fleet';
-  const [, named] = /^(rollback|pause|rerun|result|rollout|model|outbound)-/.exec(basename(patch)) ?? [];
+  const [, named] = /^(rollback|pause|rerun|result|rollout|model|outbound|alerts)-/.exec(basename(patch)) ?? [];
   if (named !== undefined) return named;
   const files = changedFiles(patch).filter((path) => path !== '');
   if (files.every((path) => path.startsWith('actors/log/core/'))) return 'raft';
@@ -128,6 +128,9 @@ function spawnTests(tree, args, settings) {
   return spawn('/bin/sh', [...limited, ...args], { cwd: tree, detached: true, ...settings });
 }
 
+/** A patch for the model names a saved scenario that detects it, because seeds change with the generator. */
+const scenarioFor = (patch) => /^Scenario: (.+)$/m.exec(fs.readFileSync(patch, 'utf8'))?.[1];
+
 /** Null if the simulation never runs the changed code. */
 async function hunt(patch) {
   const tree = mutatedTree(patch);
@@ -136,6 +139,7 @@ async function hunt(patch) {
     ...process.env,
     HUNT_REPORT: report,
     HUNT_KNOWN_SEED: knownSeeds[basename(patch, '.patch')],
+    HUNT_SCENARIO: scenarioFor(patch),
     HUNT_SEED: options.seed,
     HUNT_STORM: stormFor(patch),
     HUNT_CPU_SECONDS: cpuSecondsFor(patch),
@@ -226,7 +230,7 @@ function printResult(patch, outcome) {
 
 function recordSeed(patch, seed) {
   const name = basename(patch, '.patch');
-  if (seed === 1) delete knownSeeds[name];
+  if (seed === 1 || scenarioFor(patch) !== undefined) delete knownSeeds[name];
   else knownSeeds[name] = seed;
   fs.writeFileSync(seedsFile, `${JSON.stringify(knownSeeds, Object.keys(knownSeeds).sort(), 2)}\n`);
 }

@@ -1,10 +1,13 @@
 import { writeFileSync } from 'node:fs';
 import { it } from 'vitest';
 import { assert } from '../../src/common/assert.ts';
+import { checksOf } from './alerts-rules.ts';
+import { drawScenario as drawAlerts } from './alerts-scenario.ts';
+import { play as playAlerts } from './alerts-world.ts';
 import type { SimulatedNode } from './host/node.ts';
 import { drawScenario } from './model/generator.ts';
 import { findContradictions } from './model/judge.ts';
-import { savedScenarios } from './model/scenario.ts';
+import { type Scenario, savedScenarios } from './model/scenario.ts';
 import { ourFault } from './support/disk-faults.ts';
 import { complaining, stormOfEtcd } from './support/etcd-storm.ts';
 import { FleetStorm } from './support/fleet-storm.ts';
@@ -50,6 +53,7 @@ type Found = Failure & { readonly isOwn: boolean };
  * `snapshots` three servers, one of which needs snapshots.
  */
 const STORM = process.env.HUNT_STORM;
+const SCENARIO = process.env.HUNT_SCENARIO;
 
 const { HUNT_REPORT: reportFile, HUNT_SEED: firstSeed = '1', HUNT_CPU_SECONDS: cpuSeconds = '60' } = process.env;
 
@@ -88,6 +92,13 @@ function complaintsOf({ events, logLines }: SimulatedNode): string[] {
   return [...ends, ...requests.map(({ fields }) => String(fields?.error))].filter((text) => !isOfStorm(text));
 }
 
+/** Seed 0 stands for the saved scenario that the patch names, or else for all of them. */
+function scenariosOf(seed: number): readonly Scenario[] {
+  if (seed !== 0) return [drawScenario(seed)];
+  const chosen = [...savedScenarios()].filter(([file]) => SCENARIO === undefined || file === SCENARIO);
+  return chosen.map(([, scenario]) => scenario);
+}
+
 /** Chaos tests that create their own cluster. `HUNT_STORM` selects one of them for each patch. */
 const clusterStorms: Readonly<Record<string, (seed: number) => unknown>> = {
   raft: (seed) => stormOfRaft(seed, 1 + (seed % 5)),
@@ -99,9 +110,12 @@ const clusterStorms: Readonly<Record<string, (seed: number) => unknown>> = {
   result: stormOfResults,
   etcd: stormOfEtcd,
   snapshots: stormOfSnapshots,
-  /** Seed 0 stands for the saved scenarios. */
+  async alerts(seed) {
+    const broken = checksOf(await playAlerts(drawAlerts(seed))).find(({ isKept }) => !isKept);
+    if (broken !== undefined) throw new Error(`this rule is broken: ${broken.rule}: ${broken.about}`);
+  },
   async model(seed) {
-    for (const scenario of seed === 0 ? savedScenarios().values() : [drawScenario(seed)]) {
+    for (const scenario of scenariosOf(seed)) {
       const [found] = await findContradictions(scenario);
       if (found !== undefined) throw new Error(`${found.rule}: ${found.details}`);
     }
@@ -142,7 +156,7 @@ function failureOf(seed: number): Found | null {
 
 /** The seed that has detected the change before, if there is one, and then all others. */
 function* seedsToTry(): Generator<number> {
-  const known = process.env.HUNT_KNOWN_SEED;
+  const known = SCENARIO !== undefined ? '0' : process.env.HUNT_KNOWN_SEED;
   if (known !== undefined) yield Number(known);
   for (let seed = Number(firstSeed); ; seed += 1) if (String(seed) !== known) yield seed;
 }

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { savedScenarios } from './model/scenario.ts';
 
 const root = path.resolve(import.meta.dirname, '../..');
 const folder = path.join(import.meta.dirname, 'mutants');
@@ -16,7 +17,15 @@ const quick = 'catch-up-off-by-one';
 describe('the mutation patches', () => {
   it('each mutation patch describes its change in the first line', () => {
     const starts = patches.map((patch) => readFileSync(path.join(folder, patch), 'utf8').slice(0, 300));
-    expect(starts.filter((start) => !/^[A-Z].*\.\n(?:Tests: .+\n)?\n--- a\//.test(start))).toEqual([]);
+    expect(starts.filter((start) => !/^[A-Z].*\.\n(?:(?:Tests|Scenario): .+\n)?\n--- a\//.test(start))).toEqual([]);
+  });
+
+  it('each patch for the model names a saved scenario', () => {
+    const saved = [...savedScenarios().keys()];
+    for (const patch of patches.filter((name) => name.startsWith('model-'))) {
+      const [, named] = /^Scenario: (.+)$/m.exec(readFileSync(path.join(folder, patch), 'utf8')) ?? [];
+      expect(saved, patch).toContain(named);
+    }
   });
 
   it('the simulation detects the bug of a mutation patch (one example)', { timeout: 240_000 }, () => {
