@@ -274,7 +274,7 @@ function mayInterfere(books: Books, job: Job, stray: Run, fromMs: number, untilM
   if (isUsedUp || cannotWait) return false;
   const isOutdated = books
     .of(stray.job)
-    .some((run) => must(run, 'success') && run.fromMs > stray.untilMs && run.untilMs < fromMs);
+    .some((run) => must(run, 'success') && run.forMs > stray.untilMs && run.untilMs < fromMs);
   return stray.fromMs < untilMs && !isOutdated;
 }
 

@@ -146,7 +146,13 @@ export function* checkDeadline(reader: Reader): Generator<Finding> {
   const isSkipped = lastDue.every(
     ({ reasons }) => reasons.length > 0 && reasons.every(({ name }) => name === 'skipped by a user'),
   );
-  if (messages.length > 0 && isSkipped)
+  // A skip only excuses its own due time, so the one before it is still owed.
+  const isEarlierWorkDone = lastDue.every(({ request: { purpose } }) => {
+    const beforeMs = timeline.dueTimes(purpose.job).findLast((dueMs) => dueMs < purpose.forMs);
+    if (beforeMs === undefined) return true;
+    return runs.some((run) => must(run, 'success', 'idle') && run.forMs >= beforeMs && run.untilMs < deadlineMs);
+  });
+  if (messages.length > 0 && isSkipped && isEarlierWorkDone)
     yield ['a deadline is reported although a user has skipped the run', deadlineMs];
 
   const firstMs = !needsLastCycle ? 0 : Math.min(...lastDue.map(({ request }) => request.fromMs));
