@@ -8,6 +8,7 @@ import type { History } from './model/history.ts';
 import { contradictionsIn } from './model/judge.ts';
 import { keyWitnesses, testsOfKeys, withoutKey } from './model/key-witnesses.ts';
 import { drawnKeys, structuralKeys } from './model/keys.ts';
+import { givenUpAt } from './model/runs.ts';
 import { isOnAllNodes } from './model/scenario.ts';
 import { play } from './model/world.ts';
 
@@ -16,6 +17,8 @@ import { play } from './model/world.ts';
 vi.setConfig({ testTimeout: 3_600_000, hookTimeout: 3_600_000 });
 
 const SEEDS = 100;
+/** Scenarios with faults that reach what the others lack: a skip, a late report, and a run on the failed nodes. */
+const RARE_SEEDS = [3, 10, 54];
 /** Maximum number of falsifications of each kind. Judging all of them would take much longer than playing the scenarios. */
 const MAX_TRIED = 400;
 
@@ -32,28 +35,38 @@ it('the generator draws hosts that are away while a job for all hosts waits for 
   expect(withAbsentHost.length).toBeGreaterThanOrEqual(5);
 });
 
-describe(`in the scenarios without faults among the first ${SEEDS}`, () => {
+describe('in drawn scenarios', () => {
   const histories: History[] = [];
+  const withoutFaults: History[] = [];
 
   beforeAll(async () => {
-    for (const scenario of scenarios.filter(({ actions }) => actions.length === 0))
-      histories.push(await play(scenario));
+    for (const scenario of scenarios) {
+      const hasFaults = scenario.actions.length > 0;
+      if (hasFaults && !RARE_SEEDS.includes(scenario.seed)) continue;
+      const history = await play(scenario);
+      histories.push(history);
+      if (!hasFaults) withoutFaults.push(history);
+    }
     const disagreeing = histories.filter(isNoticed).map(({ scenario }) => scenario.seed);
     expect(disagreeing, 'seeds that disagree without a falsification').toEqual([]);
   });
 
-  it.each(Object.entries(falsifications))('the model notices in 95 of 100 cases that %s', (kind, falsify) => {
-    const all = histories.flatMap(falsify);
-    const step = Math.ceil(all.length / MAX_TRIED);
-    const tried = all.filter((_, at) => at % step === 0);
-    const noticed = tried.filter(isNoticed).length;
-    console.log(`${kind}: noticed in ${noticed} of ${tried.length} cases`);
-    expect(tried.length).toBeGreaterThan(100);
-    expect(noticed / tried.length).toBeGreaterThanOrEqual(0.95);
-  });
+  it.each(Object.entries(falsifications))(
+    'the model notices in 95 of 100 cases without faults that %s',
+    (kind, falsify) => {
+      const all = withoutFaults.flatMap(falsify);
+      const step = Math.ceil(all.length / MAX_TRIED);
+      const tried = all.filter((_, at) => at % step === 0);
+      const noticed = tried.filter(isNoticed).length;
+      console.log(`${kind}: noticed in ${noticed} of ${tried.length} cases`);
+      expect(tried.length).toBeGreaterThan(100);
+      expect(noticed / tried.length).toBeGreaterThanOrEqual(0.95);
+    },
+  );
 
   it('some applications report their results after the time limit', () => {
-    const late = histories.flatMap((history) => new Books(history).started).filter(({ mayBeLate }) => mayBeLate);
+    const runs = histories.flatMap((history) => new Books(history).started);
+    const late = runs.filter(({ job, first }) => first.end === 'success' && first.endMs > givenUpAt(job, first));
     expect(late.length).toBeGreaterThan(0);
   });
 
