@@ -28,6 +28,7 @@ import { RecordReader } from '../../state/machine/record-reader.ts';
 import { StateReader } from '../../state/machine/state-reader.ts';
 import { stateWrites } from '../../state/machine/state-writes.ts';
 import { explainEnding } from '../../state/outputs/explain-ending.ts';
+import { kindOf } from '../../state/problems/causes.ts';
 import { problemsOfJob } from '../../state/problems/problem-reads.ts';
 import { planUnrepeated } from '../../state/reruns/plan.ts';
 import { rerunCauses } from '../../state/reruns/records.ts';
@@ -160,9 +161,10 @@ export class VirtualServer {
 
   acknowledge(who: string, name: string, note: string): void {
     const names = [jobName(name)];
-    for (const {
-      problem: { id: cause },
-    } of problemsOfJob(this.#state, jobName(name))) {
+    for (const { problem } of problemsOfJob(this.#state, jobName(name))) {
+      // In the early morning, the job is still part of the night's outage, which the note isn't about.
+      if (kindOf(problem.cause) === 'outage') continue;
+      const cause = problem.id;
       const value = { cause, who, note, atMs: this.#nowMs, untilMs: null, jobs: 1, prefix: '', state: 'failed', names };
       this.#apply({ type: 'acknowledge', cause, value, ...this.#signedBy(who) });
     }
