@@ -23,7 +23,7 @@ export interface Follower {
   readonly blocked: UnrepeatedRun | undefined;
 }
 
-const followsSuccess = ({ disabled, after }: JobRecord): boolean => !disabled && after?.on !== 'failure';
+export const followsSuccess = ({ disabled, after }: JobRecord): boolean => !disabled && after?.on !== 'failure';
 
 /** Returns a function that finds the followers of some work. It reads the records of each job only once. */
 export function followersIn(state: Reads): (parent: JobRecord, work: WorkRef) => readonly Follower[] {

@@ -1,5 +1,4 @@
 import { assert, assertNever } from '../../common/assert.ts';
-import { oncePerKey } from '../../common/caches.ts';
 import type { TimeSliced } from '../../common/time-slices.ts';
 import { type JobName, jobName, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import { formatInstant } from '../../encoding/json-time.ts';
@@ -11,7 +10,7 @@ import { jobLimits } from '../jobs/limits.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/state-reader.ts';
 import { shortHash } from '../problems/causes.ts';
-import { awaitsAll, lineOf, parentsOf } from '../runs/chains/after.ts';
+import { awaitsAll, parentsOf } from '../runs/chains/after.ts';
 import { checkRequestedRun } from '../runs/check-run.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
 import type { Reason } from '../runs/reasons.ts';
@@ -26,6 +25,7 @@ import { findPastRuns, type MissedPeriod, type PastRun, type PastRunSources, pas
 import { type PlannedStep, type RerunRequest, rerunCauses } from './records.ts';
 import { isRerunActive } from './reruns.ts';
 import { stepsPrefix } from './step-keys.ts';
+import { TriggeredWork, workKey } from './triggered-work.ts';
 
 const limits = {
   /** Maximum size of the parameters of the runs in one command, in bytes. A rerun needs one for each 1,000 runs. */
@@ -322,16 +322,12 @@ class PlanDraft {
 
   /** Leaves out the runs of a child that a step of its parent starts anyway, because they would run twice. */
   #withoutTriggered(): readonly PastRun[] {
-    const works = new Set(this.#steps.map(({ job, purpose }) => workKey(job, purpose)));
-    const ancestors = oncePerKey((name: JobName) =>
-      lineOf({ job: (one) => this.#jobs.get(one) ?? this.sources.state.job(one) }, name),
-    );
-    return this.#steps.filter(({ job, purpose, scheduledAtMs }) => {
-      const line = ancestors(job);
-      const isSimple = line.every((one) => parentsOf(one).length < 2 && one.after?.on !== 'failure');
-      const parent = isSimple ? line.slice(1).find(({ name }) => works.has(workKey(name, purpose))) : undefined;
-      if (parent !== undefined) this.leftOut.add(job, scheduledAtMs, `starts when ${parent.name} has succeeded`);
-      return parent === undefined;
+    const { state } = this.sources;
+    const triggered = new TriggeredWork(state, (name) => this.#jobs.get(name) ?? state.job(name), this.#steps);
+    return this.#steps.filter((step) => {
+      const starter = triggered.starterOf(step);
+      if (starter !== null) this.leftOut.add(step.job, step.scheduledAtMs, `starts when ${starter} has succeeded`);
+      return starter === null;
     });
   }
 
@@ -398,7 +394,6 @@ const definedValuesOf = (job: JobRecord): readonly unknown[] => definitionFields
 const withBigIntsAsText = (_: string, value: unknown): unknown => (typeof value === 'bigint' ? String(value) : value);
 
 const runKey = (job: JobName, atMs: WallMs): string => `${job}\0${atMs}`;
-const workKey = (job: JobName, { forMs, id }: WorkRef): string => `${runKey(job, forMs)}\0${id}`;
 
 /**
  * Returns which active rerun or backfill repeats a run. A rerun is found by the job, because no other rerun may include
