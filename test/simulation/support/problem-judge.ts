@@ -53,6 +53,7 @@ class ProblemJudge {
   readonly #troubled = new Set<JobName>();
   /** The latest due time that each job has missed. */
   readonly #missedMs = new Map<JobName, number>();
+  readonly #replacedInRow = new Map<JobName, number>();
   /** Runs with another command than their job. */
   readonly #trials = new Set<Stamp>();
 
@@ -197,6 +198,7 @@ class ProblemJudge {
       if ((input?.command ?? input?.env) !== undefined) this.#trials.add(change.runStamp);
     } else if (change.type === 'launchEnded' && !this.#trials.has(change.runStamp)) {
       const { job, runStamp, result } = change;
+      if (result !== null) this.#followReplacements(job, result === 'replaced');
       // A success for an earlier time ends nothing. The model checks which successes end a failure.
       if (result === 'succeeded' && this.#isOver(job, runStamp)) this.#troubled.delete(job);
       if (!['failed', 'partially_failed', 'lost'].includes(result ?? '') || change.isCorrection || !isEnabled(job))
@@ -239,6 +241,13 @@ class ProblemJudge {
           this.#troubled.add(name);
       }
     }
+  }
+
+  /** A job of which three runs in a row are replaced gets nothing done, although no run fails. */
+  #followReplacements(job: JobName, isReplaced: boolean): void {
+    const inRow = isReplaced ? (this.#replacedInRow.get(job) ?? 0) + 1 : 0;
+    this.#replacedInRow.set(job, inRow);
+    if (inRow >= 3) this.#troubled.add(job);
   }
 
   #isOver(job: JobName, success: Stamp): boolean {
