@@ -10,8 +10,8 @@ import { jobPath } from '../../../format/job-state.ts';
 import { Undelivered } from '../../notifications/undelivered.tsx';
 import { asSentence, inWordsOfForm } from '../edit/form-words.ts';
 
-/** No event reports that a mail server, a webhook or a variable was added. */
-const pollMs = 30_000;
+/** No event reports that a secret, a mail server, a webhook or a variable was added. */
+const pollMs = 10_000;
 
 /** Shows why the job won't work as it is written, for as long as that is true. */
 export function Warnings({ job }: { readonly job: Job }) {
