@@ -22,7 +22,7 @@ export const workKey = (job: JobName, { forMs, id }: WorkRef): string => `${job}
  */
 export class TriggeredWork {
   readonly #steps: ReadonlySet<string>;
-  readonly #jobOf: (name: JobName) => JobRecord | undefined;
+  readonly #jobOf: (name: JobName) => JobRecord | null;
   readonly #cyclesOf: (name: JobName) => readonly Cycle[];
 
   constructor(
@@ -31,7 +31,7 @@ export class TriggeredWork {
     steps: readonly JobWork[],
   ) {
     this.#steps = new Set(steps.map(({ job, purpose }) => workKey(job, purpose)));
-    this.#jobOf = oncePerKey(jobOf);
+    this.#jobOf = oncePerKey((name: JobName) => jobOf(name) ?? null);
     this.#cyclesOf = oncePerKey((name: JobName) => readCycles(state, name));
   }
 
@@ -55,7 +55,7 @@ export class TriggeredWork {
   /** Returns the work of the parents that has to succeed. Empty if no success starts this work. */
   #awaitedBy({ job: name, purpose }: JobWork): readonly JobWork[] {
     const job = this.#jobOf(name);
-    if (job === undefined || !followsSuccess(job)) return [];
+    if (job === null || !followsSuccess(job)) return [];
     const parents = parentsOf(job).map(jobName);
     if (parents.length <= 1) return parents.map((parent) => ({ job: parent, purpose }));
     if (!awaitsAll(job)) return [];
