@@ -8,7 +8,7 @@ import { type ApiOptions, addApiOptions, settingsDifferencesIn } from '../progra
 import type { CliHost } from '../program/types.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
-import { quantity } from '../show/words.ts';
+import { problemStateWords, quantity } from '../show/words.ts';
 import { showProblem } from './show-problem.ts';
 
 export const causeColumns: readonly Column[] = [
@@ -93,7 +93,7 @@ function causeRow(cause: Answer<'GET /v1/problems'>['causes'][number], time: Tim
   const [only = ''] = jobs;
   const { acknowledged } = cause;
   const title = textOf(cause, 'title');
-  const state = textOf(cause, 'state').replace('_', ' ');
+  const state = problemStateWords(textOf(cause, 'state'));
   return [
     textOf(cause, 'id'),
     time(textOf(cause, 'since')),

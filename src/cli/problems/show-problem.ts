@@ -6,6 +6,7 @@ import type { CliHost } from '../program/types.ts';
 import { unrepeatedText } from '../runs/unrepeated.ts';
 import { painter, renderTable } from '../show/table.ts';
 import { type TimeFormat, timesIn } from '../show/time-zone.ts';
+import { problemStateWords } from '../show/words.ts';
 import { acknowledgementText } from './incident.ts';
 
 type Account = Answer<'GET /v1/problems/{problem}'>;
@@ -86,7 +87,7 @@ function statusOf(
 function stateOf({ problem: { state, running, alarm }, end }: Account['jobs'][number], time: TimeFormat): string {
   if (end !== null) return `${end.how === 'cleared' ? 'resolved' : end.how} at ${time(end.at)}`;
   return [
-    state.replace('_', ' '),
+    problemStateWords(state),
     ...(running === true ? ['running now'] : []),
     ...(alarm === undefined ? [] : [alarm]),
   ].join(', ');

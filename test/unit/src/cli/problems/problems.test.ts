@@ -28,6 +28,13 @@ it('carillon problems groups failures by cause, and shows who acknowledged them'
   expect((await api.cli(['problems', 'acknowledge', 'other'])).error).toContain('The problem does not exist');
 });
 
+it("carillon problems says that a job without a node can't run, as the web interface does", async () => {
+  api.harness.state.setJob('train', { tags: { gpu: 'yes' } });
+  api.harness.watchProblems();
+  const [, cause = ''] = (await api.cli(['problems', 'list'])).out.split('\n');
+  expect(cause).toMatch(/ 1 +can't run /);
+});
+
 it('carillon problems show prints the jobs, the error, the blocked jobs and what was done', async () => {
   const { state } = api.harness;
   state.setJob('extract', { owner: 'Data', metadata: { runbook: 'https://wiki/db' } });
