@@ -68,7 +68,7 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
       ...(await readWaitLines(client, job, time)),
       `Latest run: ${textOf(latest, 'answer')}`,
       await nextText(client, job, time),
-      `Runs: ${numberOf(job, 'success_count')} succeeded, ${numberOf(job, 'error_count')} failed`,
+      `Attempts: ${numberOf(job, 'success_count')} succeeded, ${numberOf(job, 'error_count')} failed`,
     ];
     host.output.out(lines.map((line) => `${visible(line)}\n`).join(''));
     host.output.out(await incidentText(client, job, timezone, host));

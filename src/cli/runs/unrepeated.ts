@@ -21,10 +21,17 @@ export type Unrepeated = Answer<'GET /v1/not-repeated-runs'>['runs'][number];
 /** Number of runs that are listed below other information. */
 export const listedUnrepeated = 10;
 
+/** Requests can share a time. Without a key or parameters, only the ID that `--only` accepts tells them apart. */
+function identifyRequest({ id, run, key, params }: Unrepeated): readonly string[] {
+  const marks = [key ? `key ${key}` : '', shownParams(params)].filter((text) => text !== '');
+  return marks.length > 0 || !id ? marks : [`ID ${wordOf(run ?? id)}`];
+}
+
 /** Returns a table of runs whose work is not done. */
 export function unrepeatedTable(runs: readonly Unrepeated[], time: TimeFormat, host: CliHost): string {
-  const rows = runs.slice(0, listedUnrepeated).map(({ job, scheduled_at: at, state, key, params, nodes, reason }) => {
-    const details = [key && `key ${key}`, shownParams(params), nodes && `on ${nodes.join(', ')}`, reason];
+  const rows = runs.slice(0, listedUnrepeated).map((run) => {
+    const { job, scheduled_at: at, state, nodes, reason } = run;
+    const details = [...identifyRequest(run), nodes && `on ${nodes.join(', ')}`, reason];
     return [job, time(at), state.replace('_', ' '), details.filter((text) => text).join('; ')];
   });
   return renderTable(['NOT DONE', 'DUE', 'STATE', 'DETAILS'], rows, painter(host));

@@ -22,6 +22,25 @@ describe('status of a job', () => {
     expect((await cli('status', 'a')).out).not.toMatch(/Paused|Waiting/);
   });
 
+  it('tells deliveries without parameters apart, by an ID that selects one', async () => {
+    const world = new FateWorld({ trigger: { from: 'token', secret: 'key' }, latest_only: false });
+    const cli = await commandLineOf(world);
+    for (const order of [1, 2]) world.deliver(order, 10);
+    world.end('failed');
+    const listIds = async () => (await cli('status', 'a')).out.match(/(?<=failed +ID )\S+/g) ?? [];
+    const [first = '', second] = await listIds();
+    await cli('jobs', 'dismiss', '--job', 'a', '--only', first, '--yes');
+    expect(await listIds()).toEqual([second]);
+  });
+
+  it('counts the retries of a run as attempts', async () => {
+    const world = new FateWorld({ retries: 1 });
+    const cli = await commandLineOf(world);
+    world.deliver(1);
+    world.end('failed');
+    expect((await cli('status', 'a')).out).toContain('\nAttempts: 0 succeeded, 1 failed\n');
+  });
+
   it('shows that failures have paused it, although it has no schedule', async () => {
     const world = new FateWorld({ pause_after_failures: 1 });
     const cli = await commandLineOf(world);
