@@ -171,6 +171,7 @@ async function measureFlood(scope: Scope, effort: Effort, perSecond: number): Pr
       baseline: { contender, value },
     };
   };
-  const written = reading('log entries', 'count', entries, atMost(idleEntries, contender));
+  const mostEntries = atMost(idleEntries + 1, `${contender}, and one problem about the signatures`);
+  const written = reading('log entries', 'count', entries, mostEntries);
   return { readings: [{ ...written, baseline: { contender, value: idleEntries } }, delay(50), delay(99)], curves: [] };
 }
