@@ -1,20 +1,23 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, describe, expect, it } from 'vitest';
 import { DkronClient } from '../../cluster/support/dkron-client.ts';
 import { SharedNode } from '../../cluster/support/shared-node.ts';
 import { fewThreads } from '../../support/processes/node-process.ts';
+import { TemporaryFolder } from '../../support/temporary-folder.ts';
 import { compare, describeDifferences } from './compare.ts';
 import { divergencesOf, expectedAnswer } from './divergences.ts';
 import { sendOverHttp } from './http-transport.ts';
 import { play } from './play.ts';
 import { loadRecordings } from './recording.ts';
 
-const recordings = loadRecordings();
+const outputs = new TemporaryFolder();
+const recordings = loadRecordings(outputs.path);
 const divergences = divergencesOf(recordings);
 
 describe('responses recorded from Dkron, replayed on a node without jobs', () => {
   const node = new SharedNode({ name: 'n0', flags: [fewThreads] });
 
   afterEach(() => new DkronClient(node).deleteAll());
+  afterAll(() => outputs.remove());
 
   it.each(recordings)('$part', { timeout: 240_000 }, async (recording) => {
     const { url, httpPort } = node.process;

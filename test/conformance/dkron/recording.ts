@@ -45,14 +45,18 @@ export const isRequest = (step: Step): step is RequestStep => !isWait(step);
 
 const fixtures = path.resolve(import.meta.dirname, '../../fixtures/dkron-golden');
 
+/** The recorded jobs write files into this folder. On a shared host, it may belong to another user. */
+const recordedFolder = '/tmp/golden-files';
+
 /** Returns all recordings, one per file. Each one starts on a server without jobs. */
-export function loadRecordings(): Recording[] {
+export function loadRecordings(outputFolder = recordedFolder): Recording[] {
   const files = readdirSync(fixtures)
     .filter((file) => file.endsWith('.jsonl'))
     .sort();
   return files.map((file) => ({
     part: path.basename(file, '.jsonl'),
     steps: readFileSync(path.join(fixtures, file), 'utf8')
+      .replaceAll(recordedFolder, outputFolder)
       .split('\n')
       .filter((line) => line !== '')
       .map((line) => JSON.parse(line) as Step),
