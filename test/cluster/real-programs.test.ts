@@ -21,15 +21,13 @@ describe('third-party programs in jobs', () => {
     const repository = `${folder.path}/backup`;
     const env = `BORG_BASE_DIR=${folder.path},BORG_REPO=${repository}`;
     expect(await jobs.record({ command: 'borg init --encryption none', env })).toMatchObject({ success: true });
-    const command = 'sleep 1000 | borg create ::first -';
+    // Borg doesn't clean up after a signal while it takes its locks. The input is larger than a pipe, so the marker
+    // only appears when the backup has begun.
+    const marker = `${folder.path}/begun`;
+    const command = `(head -c 2000000 /dev/zero; touch ${marker}; sleep 1000) | borg create ::first -`;
     const { ended } = jobs.start({ command, env, timeout: `${TIMEOUT_MS}ms` });
-    // Borg locks its repository first and then its cache. Between the two, it doesn't clean up after a signal.
-    const isLocked = (): boolean =>
-      existsSync(`${repository}/lock.exclusive`) &&
-      readdirSync(`${folder.path}/.cache/borg`).some((cache) =>
-        existsSync(`${folder.path}/.cache/borg/${cache}/lock.exclusive`),
-      );
-    await waitUntil(isLocked, { what: 'Borg locks its repository and its cache', deadlineMs: 60_000 });
+    await waitUntil(() => existsSync(marker), { what: 'Borg reads its input', deadlineMs: 60_000 });
+    expect(readdirSync(repository)).toContain('lock.exclusive');
     timers.fire(TIMEOUT_MS);
     expect(await ended).toMatchObject({ success: false, error: 'signal: killed' });
     expect(readdirSync(repository).filter((name) => name.startsWith('lock.exclusive'))).toEqual([]);
