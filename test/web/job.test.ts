@@ -463,7 +463,7 @@ describe('a job in the web UI', needsBrowser, () => {
         await route.fulfill({ json: runs.map((run) => ({ ...run, node_name: name })) });
       });
       await page.reload();
-      await page.getByText('Total runs').waitFor();
+      await page.getByText('Total attempts').waitFor();
       const facts = (await page.locator('.fact').allInnerTexts()).map((text) => text.replace(/\n/g, '|'));
       expect(facts).toEqual(
         expect.arrayContaining([

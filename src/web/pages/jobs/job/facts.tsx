@@ -55,7 +55,7 @@ export function Definition({ job }: { readonly job: Job }) {
     ['Metadata', job.metadata && <Tags tags={job.metadata} />],
     ...others.map(([path, value]): Fact => [labelOf(path), value === '{}' ? 'Yes' : <Text key={path} text={value} />]),
     [
-      'Total runs',
+      'Total attempts',
       `${job.success_count.toLocaleString(locale)} succeeded, ${job.error_count.toLocaleString(locale)} failed`,
     ],
   ];
