@@ -73,6 +73,8 @@ describe('the Nodes page', needsBrowser, () => {
     } finally {
       // The next test counts the jobs that can only run on its node.
       await new DkronClient(first).deleteAll();
+      // If most members die without leaving, gossip takes much longer to notice the leader that a later test kills.
+      await Promise.allSettled(agents.map((agent) => agent.stop()));
       await Promise.all(agents.map((agent) => agent.dispose()));
     }
   });
