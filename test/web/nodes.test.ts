@@ -52,6 +52,10 @@ describe('the Nodes page', needsBrowser, () => {
       await agentOf('web-1', 'kind=web', 'zone=b'),
     ];
     try {
+      // An agent serves requests before it has joined, and a manual run only uses the nodes that are present.
+      const countMembers = async (): Promise<number> =>
+        JSON.parse((await first.request({ method: 'GET', path: '/v1/members' })).text).length;
+      await waitUntil(async () => (await countMembers()) === nodes.length + agents.length, { what: 'all have joined' });
       for (const [kind, runs] of [
         ['batch', 5],
         ['gpu', 1],
