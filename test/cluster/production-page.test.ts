@@ -105,7 +105,10 @@ describe('the page about production', {
       if (text.includes('carillon certs'))
         for (const host of servers) copyFileSync(fileOn('own', `${host}.join`), fileOn(host, 'etc/carillon/node.join'));
       if (text.includes('systemctl'))
-        await until('s1 is ready', async () => (await statusOn('s1', 'localhost:8090/health/ready')) === '200');
+        // A new server stores its admin token shortly after it has become ready.
+        await until('s1 lists the members', async () =>
+          (await runOn('s1', 'carillon members || :')).includes(' alive '),
+        );
     });
     expect((await runOn('s1', 'carillon members')).match(/ alive /g)).toHaveLength(3);
   });
