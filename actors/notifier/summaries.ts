@@ -7,7 +7,13 @@ import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import { isPausedByFailures } from '../../src/state/jobs/records.ts';
 import type { StateReader, StateReads } from '../../src/state/machine/state-reader.ts';
 import type { RunSummary } from '../../src/state/notifications/records.ts';
-import { jobSlices, openProblems, openSince, validAcknowledgement } from '../../src/state/problems/problem-reads.ts';
+import {
+  jobSlices,
+  openProblems,
+  openSince,
+  seenWith,
+  validAcknowledgement,
+} from '../../src/state/problems/problem-reads.ts';
 import { readRunning, readWaiting } from '../../src/state/runs/active-runs.ts';
 import { type ClusterSituation, readHeldRuns, unstartedRuns } from '../../src/state/runs/held-runs.ts';
 import { type JobOwners, reportRuns } from '../../src/state/runs/report/report.ts';
@@ -56,9 +62,13 @@ function* readProblems(
   const found: OpenProblem[] = [];
   for (const problem of openProblems(state).toSorted((a, b) => openSince(a) - openSince(b))) {
     const jobs: JobName[] = [];
+    let seen = problem;
     for (const slice of jobSlices(state, problem.id)) {
-      for (const { job, end } of slice)
-        if (end === null && (owner === '' || state.listedJob(job)?.owner === owner)) jobs.push(job);
+      const own = slice.filter(
+        ({ job, end }) => end === null && (owner === '' || state.listedJob(job)?.owner === owner),
+      );
+      jobs.push(...own.map(({ job }) => job));
+      if (owner !== '' && own.length > 0) seen = seenWith(problem, own);
       yield;
     }
     if (owner !== '' && jobs.length === 0) continue;
@@ -69,7 +79,7 @@ function* readProblems(
     const acknowledgedBy = validAcknowledgement(problem, jobs, nowMs)?.who ?? null;
     found.push({
       id: problem.id,
-      title: titleOfProblem(problem, times),
+      title: titleOfProblem(seen, times),
       sinceMs: openSince(problem),
       jobs,
       paused,

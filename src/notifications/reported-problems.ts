@@ -101,12 +101,14 @@ function* namedJobs(state: Sources, { id }: Problem, names: readonly JobName[]):
 
 type TroubledRun = Pick<TroubledJob, 'job' | 'status' | 'lastMs'>;
 
-/** Returns the stored problem of a single failed or missed run. */
-export const findProblemOfRun = (state: Pick<Sources, 'get' | 'scan'>, run: TroubledRun): Problem | undefined =>
-  [...resolvedProblems(state, run.lastMs), ...openProblems(state)].findLast((problem) => {
+/** Returns the stored problem of a single failed or missed run, as the readers of its job may see it. */
+export function findProblemOfRun(state: Pick<Sources, 'get' | 'scan'>, run: TroubledRun): Problem | undefined {
+  for (const problem of [...resolvedProblems(state, run.lastMs), ...openProblems(state)].toReversed()) {
     const affected = state.get('affectedJobs', partKey(problem.id, run.job));
-    return affected !== undefined && hasRun(problem, affected, run);
-  });
+    if (affected !== undefined && hasRun(problem, affected, run)) return seenWith(problem, [affected]);
+  }
+  return undefined;
+}
 
 function hasRun({ openedMs }: Problem, { runs, totals }: AffectedJob, { status, lastMs }: TroubledRun): boolean {
   const isMissed = status === 'missed';

@@ -147,6 +147,21 @@ it('the title of a shared problem is a line of a job that the user may see', () 
   expect(['/v1/resolved-problems', `/v1/problems/${id}`].map(teamsIn)).toEqual([['shop/EXAMPLE'], ['shop/EXAMPLE']]);
 });
 
+it.each(['shop', 'payroll'])(
+  '`why` and the summary of the team %s only quote its own line of a shared problem',
+  (own) => {
+    for (const team of ['shop', 'payroll']) {
+      api.state.setJob(`${team}-a`, { owner: team, schedule: '@manually' });
+      run(`${team}-a`, 'failed', `could not connect to db-4:5432 as ${team}/EXAMPLE: connection refused`);
+    }
+    const loginsIn = (value: unknown): unknown => [...new Set(JSON.stringify(value).match(/\w+\/EXAMPLE/g))];
+    expect.soft(loginsIn(get(`/v1/jobs/${own}-a/why`).problem)).toEqual([`${own}/EXAMPLE`]);
+    api.send('PUT', '/v1/summaries/night', { body: JSON.stringify({ at: '07:30', to: ['a@b.c'], owner: own }) });
+    api.send('POST', '/v1/summaries/night/send');
+    expect(loginsIn(api.summaries)).toEqual([`${own}/EXAMPLE`]);
+  },
+);
+
 it.each([
   ['an hour', 1, null, 60],
   ['ten times as long as usual', 20, null, 200],
