@@ -16,6 +16,10 @@ const possibleEvents: readonly ReportedEvent[] = ['failure', 'recovery', 'not_ru
 export const defaultRecipientsIn = (state: Pick<TableReader, 'single'>): readonly string[] =>
   state.single('defaultRecipients') ?? [];
 
+/** Whether a default recipient asks for this event with a prefix, and so gets it for jobs without `notify` too. */
+export const hasDefaultRecipientFor = (state: Pick<TableReader, 'single'>, event: ReportedEvent): boolean =>
+  defaultRecipientsIn(state).some((recipient) => recipient.startsWith(`${event}:`));
+
 /** Returns why these can't be the default recipients. Null if they can. */
 export function findDefaultRecipientsProblem(recipients: readonly string[]): string | null {
   if (recipients.length > limits.defaultRecipients)

@@ -3,6 +3,7 @@ import type { JobRecord } from '../jobs/records.ts';
 import { type Change, isLateStart } from '../machine/changes.ts';
 import { release09Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { hasDefaultRecipientFor } from '../notifications/default-recipients.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
 import { isAbandonedStart, isCutShort } from '../runs/conclude-run.ts';
 import { reaches } from '../runs/job-health.ts';
@@ -82,7 +83,7 @@ function recordAbsence(ledger: Ledger, note: RunNote, nowMs: WallMs): void {
   // The grace time of a heartbeat can end long after the outage.
   const seenMs = note.reason.code === 'unheard' ? wallMs(Math.max(note.toMs, Number(note.reason.values[0]))) : nowMs;
   if (opensProblem) recordTrouble(problems, job, trouble, seenMs);
-  else if (job.notify !== null) {
+  else if (job.notify !== null || (isMissed && hasDefaultRecipientFor(ledger.overlay, 'not_run'))) {
     const event = runEventOf(job.name, undefined, asEvent(problems, job, trouble.evidence));
     problems.report(isMissed ? event : { ...event, isSkipped: true });
   }

@@ -498,6 +498,16 @@ describe('a child that is blocked by its parent', () => {
     expect(problemJobs()).toEqual([]);
   });
 
+  it('is reported to a default recipient for `not_run`, even if it has no `notify`', async () => {
+    state.apply({ type: 'setDefaultRecipients', recipients: ['not_run:webhook:http://pager/'] });
+    state.setJob('export');
+    state.setJob('report', child);
+    await world.pass(1);
+    run('export', refused);
+    await world.pass(4);
+    expect(posts()).toMatchObject([{ event: 'not_run', job: 'report' }]);
+  });
+
   it('belongs to the problem and the message of a parent of its own team', async () => {
     create('export');
     create('report', {}, child);
