@@ -121,7 +121,6 @@ export const notInSample = [
     'unwritable-log',
   ]),
   ...filesIn('test/simulation', [
-    'alerts',
     'boundaries',
     'bursts',
     'campaigns',

@@ -1,9 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { it } from 'vitest';
 import { assert } from '../../src/common/assert.ts';
-import { checksOf } from './alerts-rules.ts';
-import { drawScenario as drawAlerts } from './alerts-scenario.ts';
-import { play as playAlerts } from './alerts-world.ts';
 import type { SimulatedNode } from './host/node.ts';
 import { drawScenario } from './model/generator.ts';
 import { findContradictions } from './model/judge.ts';
@@ -110,10 +107,6 @@ const clusterStorms: Readonly<Record<string, (seed: number) => unknown>> = {
   result: stormOfResults,
   etcd: stormOfEtcd,
   snapshots: stormOfSnapshots,
-  async alerts(seed) {
-    const broken = checksOf(await playAlerts(drawAlerts(seed))).find(({ isKept }) => !isKept);
-    if (broken !== undefined) throw new Error(`this rule is broken: ${broken.rule}: ${broken.about}`);
-  },
   async model(seed) {
     for (const scenario of scenariosOf(seed)) {
       const [found] = await findContradictions(scenario);

@@ -41,7 +41,7 @@ describe('in drawn scenarios', () => {
 
   beforeAll(async () => {
     for (const scenario of scenarios) {
-      const hasFaults = scenario.actions.length > 0;
+      const hasFaults = scenario.actions.some(({ type }) => type !== 'addDefaults');
       if (hasFaults && !RARE_SEEDS.includes(scenario.seed)) continue;
       const history = await play(scenario);
       histories.push(history);

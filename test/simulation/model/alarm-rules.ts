@@ -3,15 +3,17 @@ import { awaitsAll } from './cycles.ts';
 import { checkDeadline, checkOverdue } from './deadline-rules.ts';
 import { isFailing, mayFailUnseen } from './health-rules.ts';
 import type { Contradiction } from './history.ts';
-import { addressOf, channels, hasObserver, type Message } from './messages.ts';
+import { type Message, messagesOf } from './messages.ts';
+import { errorOf } from './outputs.ts';
 import { checkOwedMessages } from './owed-messages.ts';
 import { FIRST_ALARM_MS, type Finding, GATHER_MS, Reader } from './reader.ts';
+import { addressOf, channelsOf, hasObserver, newcomers } from './recipients.ts';
 import { hasLimit, may, must, type Run } from './runs.ts';
 import { agentFaults, agents, msOf, serverFaults } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
 /** Whether a message about a failure names the error of this run, and the nodes on which it has failed. */
-function describes({ text, execution }: Message, run: Run): boolean {
+function describes({ text, execution }: Message, run: Run, error: string): boolean {
   const { processes, job, mayBeLate } = run;
   if (job.heartbeat !== undefined && processes.length === 0) return text === '' || /no ping/i.test(text);
   if (
@@ -30,7 +32,7 @@ function describes({ text, execution }: Message, run: Run): boolean {
     one?.end === 'failure' || one?.end === 'timeout' ? one.node : [],
   );
   const hasNodes = named.length === 0 || agents.every((node) => named.includes(node) === failed.includes(node));
-  return hasNodes && (text.includes(`${job.name} is broken`) || /similar errors/.test(text));
+  return hasNodes && (text.includes(error) || /similar errors/.test(text));
 }
 
 function* checkFailures(reader: Reader): Generator<Finding> {
@@ -52,11 +54,12 @@ function* checkFailures(reader: Reader): Generator<Finding> {
   }
   const messages = reader.about('failure');
   if (mayFailUnseen(books, job, books.history.endMs)) return;
+  const error = errorOf(books.history.scenario, job.name);
   for (const message of messages) {
     const earlier = possibleFailures.filter(({ fromMs }) => fromMs <= message.atMs);
     if (earlier.length < (job.pause_after_failures === undefined ? reader.afterFailures : 1))
       yield ['a failure is reported too early', message.atMs];
-    else if (!earlier.some((run) => describes(message, run))) yield ['a failure is misreported', message.atMs];
+    else if (!earlier.some((run) => describes(message, run, error))) yield ['a failure is misreported', message.atMs];
   }
   const isFirst = ({ fromMs }: Run): boolean => isFailing(books, job, fromMs - 1) !== true;
   const rows = possibleFailures.filter((run) => isFirst(run) || reader.maySucceed(run.fromMs, run.untilMs));
@@ -199,6 +202,32 @@ function* checkMisses(reader: Reader): Generator<Finding> {
   }
 }
 
+/** A chat that becomes a default recipient is told of the jobs that are failing. A program only gets later events. */
+function* checkNewcomer(reader: Reader): Generator<Finding> {
+  const { books, job, channel } = reader;
+  const [added] = books.timeline.deeds(job, ['addDefaults']);
+  if (added === undefined || job.recipients !== 'default' || (channel !== 'chat' && channel !== 'webhook')) return;
+  const dueMs = reader.afterFaults(added.untilMs + 2_000);
+  if (!reader.isUndisturbed(0, dueMs) || reader.isSilenced(dueMs)) return;
+  const messages = messagesOf(books.history.sent, job, channel, newcomers[channel].address);
+  const first = messages.filter(({ atMs }) => atMs <= dueMs);
+  if (channel === 'webhook') {
+    const hasFailedSince = reader.possibleFailures.some(
+      ({ fromMs, untilMs }) => untilMs > added.atMs - SLACK_MS && fromMs < dueMs,
+    );
+    if (!hasFailedSince && first.some(({ event }) => event === 'failure'))
+      yield ['a new default recipient gets earlier events', dueMs];
+    return;
+  }
+  const isOpen = ({ fromMs, untilMs }: Run): boolean =>
+    untilMs < added.atMs &&
+    isFailing(books, job, added.atMs) === true &&
+    !reader.maySucceed(fromMs, dueMs) &&
+    !books.timeline.has(job, ['disable'], fromMs, dueMs);
+  if (first.length === 0 && reader.reportableFailures.some(isOpen))
+    yield ['a new default recipient is not told of a failing job', dueMs];
+}
+
 const checks = [
   checkFailures,
   checkRecoveries,
@@ -207,6 +236,7 @@ const checks = [
   checkDeadline,
   checkMisses,
   checkOwedMessages,
+  checkNewcomer,
 ];
 
 export function* checkAlarms(books: Books): Generator<Contradiction> {
@@ -214,7 +244,7 @@ export function* checkAlarms(books: Books): Generator<Contradiction> {
     const observer = new Reader(books, job, 'observer');
     for (const [rule, atMs] of hasObserver(job) ? checkOwedMessages(observer) : [])
       yield { rule, details: `${job.name}, observer, at ${Math.round(atMs)}` };
-    for (const channel of job.notify === undefined ? [] : channels) {
+    for (const channel of channelsOf(job)) {
       const reader = new Reader(books, job, channel);
       for (const check of checks)
         for (const [rule, atMs] of check(reader))

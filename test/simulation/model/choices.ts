@@ -89,7 +89,7 @@ const hasDueTimes = (job: Job): boolean => dueTimesOf(job.schedule, 0, 90_000).l
 type Choice = readonly [weight: number, choose: (chooser: Chooser, atS: number) => readonly Action[]];
 
 /** For each kind of action: how often it is chosen, and how. */
-export const choices: Readonly<Record<UserAction['type'], Choice>> = {
+export const choices: Readonly<Record<Exclude<UserAction['type'], 'addDefaults'>, Choice>> = {
   run: [
     4,
     (chooser, atS) =>

@@ -3,7 +3,7 @@ import { assert } from '../../../src/common/assert.ts';
 import { textOf } from '../../support/api/api-harness.ts';
 import type { Fleet } from '../support/fleet.ts';
 import type { HttpEnd } from '../support/simulated-http.ts';
-import type { JobView, Listed, Note, Step } from './history.ts';
+import type { JobView, Listed, Note, Step, View } from './history.ts';
 import { msOfTime } from './scenario.ts';
 
 const RESPONSE_MS = 60_000;
@@ -21,6 +21,18 @@ interface NoteJson extends Pick<Note, 'count' | 'reason'> {
   readonly from: string;
   readonly to: string;
   readonly manual?: boolean;
+}
+
+interface ProblemJson {
+  readonly id: string;
+  readonly kind: string;
+  readonly title: string;
+}
+
+interface ProblemsJson {
+  readonly problems: readonly RunJson[];
+  readonly causes: readonly ProblemJson[];
+  readonly nodes: readonly ProblemJson[];
 }
 
 const listedOf = ({ scheduled_at, params, state }: RunJson): Listed => ({
@@ -72,11 +84,11 @@ export class Client {
     assert(this.send(method, target, body) !== undefined, `${JSON.stringify(body)} is refused: ${this.#text}`);
   }
 
-  /** Returns what the API says about the jobs that exist. */
-  look(): ReadonlyMap<string, JobView> | undefined {
+  /** Returns what the API says about the jobs that exist, and about channels. */
+  look(): Omit<View, 'atMs'> | undefined {
     type JobJson = { readonly name: string; readonly status: string; readonly paused_after_failures?: number };
     const shown = this.send<readonly JobJson[]>('GET', '/v1/jobs');
-    const problems = this.send<{ problems: readonly RunJson[] }>('GET', '/v1/problems')?.problems;
+    const { problems, nodes = [] } = this.send<ProblemsJson>('GET', '/v1/problems') ?? {};
     const notDone = this.send<{ runs: readonly RunJson[] }>('GET', '/v1/not-repeated-runs?limit=10000')?.runs;
     if (shown === undefined || problems === undefined || notDone === undefined) return undefined;
     const jobs = new Map<string, JobView>();
@@ -90,7 +102,14 @@ export class Client {
         notDone: notDone.filter((one) => one.job === name).map(listedOf),
       });
     }
-    return jobs;
+    return { jobs, channelProblems: nodes.flatMap(({ kind, title }) => (kind === 'channel' ? title : [])) };
+  }
+
+  /** Returns the IDs of all open and resolved problems. */
+  problemIds(): readonly string[] {
+    const { causes = [], nodes = [] } = this.send<ProblemsJson>('GET', '/v1/problems') ?? {};
+    const resolved = this.send<readonly ProblemJson[]>('GET', '/v1/resolved-problems') ?? [];
+    return [...causes, ...nodes, ...resolved].map(({ id }) => id);
   }
 
   /** Undefined if the job doesn't exist. */

@@ -2,12 +2,13 @@ import { type ExecutionId, jobName, nodeOf, stampOf, wallNsOf } from '../../../s
 import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
 import type { Fleet } from '../support/fleet.ts';
 import type { Process } from './history.ts';
+import { outputOf } from './outputs.ts';
 import type { Scenario } from './scenario.ts';
 
 /** What the hosts and applications outside the cluster need from the world. */
 export interface Surroundings {
   readonly fleet: Fleet;
-  readonly pings: Scenario['pings'];
+  readonly scenario: Scenario;
   later(atMs: number, act: () => void): void;
   /** Returns the current name of a job. */
   nameOf(job: string): string;
@@ -32,9 +33,6 @@ export const uuidOf = (job: string, number = 0): string =>
 /** The response to a ping doesn't name its run. So the command writes its own ID, which its children get as its output. */
 export const pingedProcessIn = (output: string): string | undefined => /^pinged-\d+/m.exec(output)?.[0];
 
-const outputOf = ({ job }: Pick<Process, 'job'>, fails: boolean): string =>
-  fails ? `error: ${job} is broken\n` : 'fine\n';
-
 /** Plays the hosts that send pings, and the applications that report results. Both repeat requests that got no answer. */
 export class Elsewhere {
   readonly #world: Surroundings;
@@ -52,7 +50,8 @@ export class Elsewhere {
 
   /** Runs the command of a heartbeat. `begun` is called when a server has confirmed its first ping. */
   runPinged({ job, dueMs, runMs, fails }: PingedCommand, begun: (process: Process) => void): void {
-    const { later, pings } = this.#world;
+    const { later, scenario } = this.#world;
+    const { pings } = scenario;
     this.#requests += 1;
     const id = `pinged-${this.#requests}`;
     const query = pings === undefined ? `?rid=${uuidOf(job, this.#requests)}` : '';
@@ -66,7 +65,7 @@ export class Elsewhere {
     const end = (attempts: number, confirmed: () => void): void =>
       later(this.#nowMs + runMs, () => {
         this.#end(process, fails);
-        this.#ping(job, `${Number(fails)}${query}`, `${id}\n${outputOf(process, fails)}`, attempts, confirmed);
+        this.#ping(job, `${Number(fails)}${query}`, `${id}\n${outputOf(scenario, job, fails)}`, attempts, confirmed);
       });
     if (pings === 'onlyEnd') end(1, () => begun(process));
     else
@@ -94,8 +93,9 @@ export class Elsewhere {
 
   /** Does the work of a call that was accepted. The simulation has no signing keys, so the result bypasses its URL. */
   runAccepted(process: Process, runMs: number, fails: boolean): void {
-    const { fleet, later, nameOf } = this.#world;
-    const [id, output, error] = [process.id as ExecutionId, Buffer.from(outputOf(process, fails)), 'exit status 1'];
+    const { fleet, later, nameOf, scenario } = this.#world;
+    const [id, error] = [process.id as ExecutionId, 'exit status 1'];
+    const output = Buffer.from(outputOf(scenario, process.job, fails));
     const report = fails
       ? ({
           outcome: 'failed',

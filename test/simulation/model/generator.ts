@@ -3,6 +3,7 @@ import { drawnKeys } from './keys.ts';
 import {
   type Action,
   agents,
+  type Breakage,
   isOnAllNodes,
   isPoll,
   type Job,
@@ -122,7 +123,40 @@ export function drawScenario(seed: number): Scenario {
     [2, () => withDeadlineOfJoin(dice, scenario, periodS)],
     [1, () => withLateResults(dice, scenario)],
   ])();
-  return { ...varied, jobs: withTagsOfParents(varied.jobs) };
+  const placed = { ...varied, jobs: withTagsOfParents(varied.jobs) };
+  return dice.pick(false, true) ? withTeams(dice, placed) : placed;
+}
+
+function drawBreakages(dice: Dice, count: number, owner: Pick<Breakage, 'job'>): readonly Breakage[] {
+  const kinds = new Set(Array.from({ length: count }, () => dice.pick('named', 'slack', 'webhook', 'mail')));
+  return [...kinds].map((kind) => {
+    const fromS = dice.pick(0, dice.between(0, 80));
+    const toS = dice.oneIn(2, fromS + dice.pick(15, 45, 90));
+    return { ...owner, kind, defect: dice.pick('rejects', 'down', 'picky'), fromS, ...(toS && { toS }) };
+  });
+}
+
+/** Lets some jobs rely on the default recipients or opt out, and adds recipients that break. */
+function withTeams(dice: Dice, scenario: Scenario): Scenario {
+  const jobs = scenario.jobs.map((job) =>
+    dice.weighted<Job>([
+      [4, job],
+      [3, { ...job, recipients: 'default' }],
+      [1, tidy({ ...job, recipients: 'default', notify: undefined })],
+      [1, { ...job, recipients: 'none' }],
+    ]),
+  );
+  const withOwn = jobs.filter(({ recipients }) => recipients === undefined);
+  const ofJobs = withOwn.flatMap(({ name }) => drawBreakages(dice, dice.pick(0, 1, 1, 2), { job: name }));
+  const addition = dice.oneIn<Action[]>(3, [{ atS: drawTime(dice), type: 'addDefaults' }]) ?? [];
+  return {
+    ...scenario,
+    teams: dice.pick('ownErrors', 'sameError'),
+    waits: scenario.servers === 1 && (dice.oneIn(8, true) ?? false),
+    jobs,
+    breakages: [...drawBreakages(dice, dice.between(0, 3), {}), ...ofJobs],
+    actions: [...scenario.actions, ...addition],
+  };
 }
 
 /** Changes one job. Children can't run on its node if it runs elsewhere. */

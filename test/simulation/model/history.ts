@@ -1,4 +1,4 @@
-import type { Received } from '../support/receivers.ts';
+import type { Received, Sent } from '../support/receivers.ts';
 import type { Action, Scenario } from './scenario.ts';
 
 /** A contradiction between the model and Carillon. `rule` is the same for all contradictions of one kind. */
@@ -82,6 +82,16 @@ export interface JobView {
 export interface View {
   readonly atMs: number;
   readonly jobs: ReadonlyMap<string, JobView>;
+  /** The titles of the open problems about channels. */
+  readonly channelProblems: readonly string[];
+}
+
+/** A response to the team of a job. */
+export interface TeamView {
+  readonly atMs: number;
+  readonly job: string;
+  readonly page: string;
+  readonly text: string;
 }
 
 /** What has happened in a scenario, and what Carillon has said about it. */
@@ -93,11 +103,16 @@ export interface History {
   readonly refused: readonly Action[];
   readonly views: readonly View[];
   readonly notes: readonly Note[];
+  readonly teamViews: readonly TeamView[];
+  readonly sent: readonly Sent[];
+  /** The messages about jobs that their reliable recipients have accepted. */
   readonly received: readonly Received[];
   /** From this time on, all machines work and all commands succeed, and a user repeats everything that is listed. */
   readonly repairMs: number;
   /** The model ignores commands after this time, all of which succeed. Waiting messages still arrive. */
   readonly endMs: number;
+  /** From this time on, nothing is left to say, not even about channels. Null if the scenario doesn't wait that long. */
+  readonly calmMs: number | null;
   /** What was wrong in single responses, and in a new cluster that restored a backup from the end. */
   readonly incidents: readonly Contradiction[];
 }

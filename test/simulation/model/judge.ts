@@ -1,8 +1,10 @@
 import { checkAlarms } from './alarm-rules.ts';
 import { Books } from './books.ts';
+import { checkChannels } from './channel-rules.ts';
 import { checkHealth } from './health-rules.ts';
 import type { Contradiction, History } from './history.ts';
 import { checkLists } from './list-rules.ts';
+import { checkPrivacy } from './privacy-rules.ts';
 import { formatScenario, type Job, parentsOf, type Scenario } from './scenario.ts';
 import { checkStarts } from './start-rules.ts';
 import { play } from './world.ts';
@@ -11,7 +13,8 @@ import { play } from './world.ts';
 export function* contradictionsIn(history: History): Generator<Contradiction> {
   const books = new Books(history);
   yield* books.contradictions;
-  for (const check of [checkStarts, checkHealth, checkLists, checkAlarms]) yield* check(books);
+  for (const check of [checkStarts, checkHealth, checkLists, checkAlarms, checkChannels, checkPrivacy])
+    yield* check(books);
   yield* history.incidents;
 }
 
@@ -23,13 +26,14 @@ export async function findContradictions(scenario: Scenario): Promise<readonly C
 
 /** Yields scenarios that lack one part of this one. */
 function* simpler(scenario: Scenario): Generator<Scenario> {
-  const { jobs, phases, actions, servers } = scenario;
+  const { jobs, phases, breakages = [], actions, servers } = scenario;
   for (const { name } of jobs.filter((job) => !jobs.some((other) => parentsOf(other).includes(job.name)))) {
     const isOther = (part: object): boolean => !('job' in part) || part.job !== name;
     yield {
       ...scenario,
       jobs: jobs.filter((job) => job.name !== name),
       phases: phases.filter(isOther),
+      breakages: breakages.filter(isOther),
       actions: actions.filter(isOther),
     };
   }
@@ -37,12 +41,15 @@ function* simpler(scenario: Scenario): Generator<Scenario> {
   if (scenario.waits === true) yield { ...scenario, waits: false };
   for (const at of actions.keys()) yield { ...scenario, actions: actions.toSpliced(at, 1) };
   for (const at of phases.keys()) yield { ...scenario, phases: phases.toSpliced(at, 1) };
+  for (const at of breakages.keys()) yield { ...scenario, breakages: breakages.toSpliced(at, 1) };
   for (const [at, job] of jobs.entries())
     for (const key of Object.keys(job)) {
       const isNeeded =
         ['name', 'schedule', 'parent_job', 'after', 'tags', 'heartbeat', 'trigger'].includes(key) ||
         (key === 'concurrency' && job.queue_limit !== undefined) ||
         (key === 'params' && actions.some((action) => action.type === 'plan' || 'order' in action)) ||
+        (key === 'notify' && scenario.teams !== undefined && job.recipients !== 'default') ||
+        (key === 'recipients' && job.notify === undefined) ||
         (key === 'retry' && job.retries !== undefined) ||
         (key === 'executor_config' && phases.some((phase) => phase.job === job.name && phase.does === 'idle'));
       const { [key]: _, ...rest } = job;

@@ -1,9 +1,6 @@
 import type { Received } from '../support/receivers.ts';
+import { addressOf, type Channel } from './recipients.ts';
 import type { Job } from './scenario.ts';
-
-export const channels = ['email', 'chat', 'webhook', 'ping'] as const;
-/** People are told of runs that don't start, even if the job doesn't ask for that. The webhook `observer` gets these events. */
-export type Channel = (typeof channels)[number] | 'observer';
 
 /** What emails and chat messages call each event. The first pattern that matches counts. */
 const words = {
@@ -31,31 +28,24 @@ export interface Message {
 
 export const titleOf = ({ name }: Job): string => `job_${name}`;
 
-/** Two jobs share an email address, so that messages are combined. */
-export function addressOf({ name }: Job, channel: Channel): string {
-  if (channel === 'email') return `team${Math.ceil(name.charCodeAt(0) / 2)}@example.com`;
-  return `http://${channel}.example/${name}`;
-}
+/** A notice is a message about channels. */
+export const isNotice = ({ text }: Received): boolean => /Notifications\*? (?:of|to) /.test(text);
 
-export const hasObserver = ({ notify }: Job): boolean =>
-  notify?.on?.every((event) => event !== 'missed' && event !== 'not_run') === true;
-
-export function recipientsOf(job: Job): readonly string[] {
-  const { on = [] } = job.notify ?? {};
-  return [
-    `mail:${addressOf(job, 'email')}`,
-    `slack:${addressOf(job, 'chat')}`,
-    `webhook:${addressOf(job, 'webhook')}`,
-    ...(hasObserver(job) ? [`not_run:webhook:${addressOf(job, 'observer')}`] : []),
-    ...[...on, 'slow', 'overdue', 'deadline'].map((event) => `${event}:ping:${addressOf(job, 'ping')}?${event}`),
-  ];
+/** Returns what an address was told about the channel with this label. */
+export function noticesOf(received: readonly Received[], address: string, label: string) {
+  return received.flatMap(({ to, atMs, text }) => {
+    const [, news] = text.split(` to ${label} `);
+    return to === address && news !== undefined ? { atMs, isOver: news.startsWith('no longer fail') } : [];
+  });
 }
 
 const eventOf = (name: string): Event => (name === 'not_run' ? 'missed' : (name as Event));
 const eventIn = (text: string): Event | undefined =>
   (Object.keys(words) as Event[]).find((event) => words[event].test(text.split(': ')[0] ?? ''));
 
-function readForPeople({ atMs, text: whole }: Received, job: Job): readonly Message[] {
+function readForPeople({ atMs, text: body }: Received, job: Job): readonly Message[] {
+  // A named chat gets its text in JSON.
+  const whole: string = body.startsWith('{') ? JSON.parse(body).text : body;
   const [head = '', ...rest] = whole.split('\n');
   const isOver = /succeeded since$/.test(head) || new RegExp(`succeeded since: .*\\b${job.name}x*\\b`).test(whole);
   return [head, ...rest].flatMap((line) => {
@@ -72,13 +62,20 @@ function readForPeople({ atMs, text: whole }: Received, job: Job): readonly Mess
 }
 
 /** Returns what the recipient in a channel was told about a job, in the order of arrival. */
-export function messagesOf(received: readonly Received[], job: Job, channel: Channel): readonly Message[] {
+export function messagesOf(
+  received: readonly Received[],
+  job: Job,
+  channel: Channel,
+  recipient = addressOf(job, channel),
+): readonly Message[] {
   return received.flatMap((one): readonly Message[] => {
     const [address, query = ''] = one.to.split('?');
-    if (address !== addressOf(job, channel)) return [];
+    if (address !== recipient || isNotice(one)) return [];
     if (channel === 'ping') return [{ atMs: one.atMs, event: eventOf(query), isOver: false, text: '' }];
     if (channel === 'email' || channel === 'chat') return readForPeople(one, job);
-    const { event, text, problem, execution, group } = JSON.parse(one.text);
+    const { job: name, event, text, problem, execution, group } = JSON.parse(one.text);
+    // A rename only appends letters.
+    if (!name.startsWith(job.name)) return [];
     return [
       { atMs: one.atMs, event: eventOf(event), isOver: /succeeded since$/.test(text), text, problem, execution, group },
     ];

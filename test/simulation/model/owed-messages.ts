@@ -2,8 +2,9 @@ import type { Books, Entry } from './books.ts';
 import { isPausedByFailures, mayBePausedByFailures } from './health-rules.ts';
 import { isCutShort } from './list-rules.ts';
 import { unmet } from './matching.ts';
-import { addressOf, type Event, type Message, messagesOf } from './messages.ts';
+import { type Event, type Message, messagesOf } from './messages.ts';
 import { FIRST_ALARM_MS, FIRST_PAUSE_MS, type Finding, GATHER_MS, Reader } from './reader.ts';
+import { addressOf, eventsOf, hasObserver } from './recipients.ts';
 import { followsUser, may, must, type Run } from './runs.ts';
 import { type Action, type Job, msOf } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
@@ -176,7 +177,7 @@ function* newsOfProblem(
         events.some((other) => other.job !== job && other.atMs < atMs && other.event !== 'success')
       )
         return;
-      if (job.notify?.on?.includes('recovery') || told.has(job)) yield [one, atMs];
+      if (eventsOf(job).includes('recovery') || told.has(job)) yield [one, atMs];
       else if (sentMs.some((ms) => ms > atMs)) return;
       // If one success ends several problems, the all-clear may belong to another one. Then this one has no relapse.
       const worked = events.findLast((other) => other.job === job && other.event === 'success' && other.atMs < atMs);
@@ -224,12 +225,16 @@ function endsOfTrouble(hook: Reader, problem: string | undefined, first: Event):
   ];
 }
 
+/** If a job doesn't ask for `not_run`, people only get the misses that are problems. A blocked child may have none of its own. */
+const unaskedMissesOf = ({ history }: Books, job: Job): readonly Message[] =>
+  hasObserver(job) ? messagesOf(history.received, job, 'observer').filter(({ problem }) => problem !== undefined) : [];
+
 function news(reader: Reader): readonly Owed[] {
   const { books, job, channel } = reader;
   const team = books.timeline.jobs.filter((one) => addressOf(one, channel) === addressOf(job, channel));
   const hooks = team.map((one) => new Reader(books, one, 'webhook'));
   const troubles = hooks.flatMap((hook) =>
-    [...hook.messages, ...messagesOf(books.history.received, hook.job, 'observer')]
+    [...hook.messages, ...unaskedMissesOf(books, hook.job)]
       .filter(({ event }) => event !== 'recovery')
       .map(({ event, atMs, problem }) => {
         const key = problem ?? `${hook.job.name} ${event}`;
@@ -291,9 +296,8 @@ function includes(sent: Owed, other: Owed): boolean {
 }
 
 /** Returns what programs were told about the problems of a job. */
-const troublesOf = ({ history }: Books, job: Job): readonly Message[] =>
-  (['webhook', 'observer'] as const)
-    .flatMap((channel) => messagesOf(history.received, job, channel))
+const troublesOf = (books: Books, job: Job): readonly Message[] =>
+  [...messagesOf(books.history.received, job, 'webhook'), ...unaskedMissesOf(books, job)]
     .filter(({ event }) => event !== 'recovery')
     .sort((a, b) => a.atMs - b.atMs);
 

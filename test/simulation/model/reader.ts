@@ -1,7 +1,8 @@
 import type { Books } from './books.ts';
 import { awaitsAll } from './cycles.ts';
 import { isFailing, mayHaveFailed } from './health-rules.ts';
-import { addressOf, type Channel, type Event, type Message, messagesOf } from './messages.ts';
+import { type Event, type Message, messagesOf } from './messages.ts';
+import { addressOf, type Channel, eventsOf } from './recipients.ts';
 import { followsUser, isUnidentified, may, must, originsOf, type Run } from './runs.ts';
 import { deadlineOf, type Job, msOf, serverFaults } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
@@ -41,7 +42,7 @@ export class Reader {
   }
 
   wants(event: string): boolean {
-    const { on = [] } = this.job.notify ?? {};
+    const on = eventsOf(this.job);
     // People who get failures are also told if the job doesn't run.
     return (
       on.includes(event) ||

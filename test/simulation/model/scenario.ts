@@ -28,7 +28,8 @@ export interface Job {
   readonly heartbeat?: { readonly grace: string; readonly timeout: string };
   readonly trigger?: object;
   readonly executor_config?: Readonly<Record<string, string>>;
-  /** The simulation adds a recipient for each channel. */
+  /** Stands for `notify.to`. Without it, the simulation adds a recipient for each channel to `notify`. */
+  readonly recipients?: 'default' | 'none';
   readonly notify?: {
     readonly on?: readonly string[];
     readonly repeat?: string;
@@ -50,6 +51,17 @@ export interface Phase {
   readonly node?: string;
 }
 
+/** A recipient that is broken in this period. Without `job`, it is a default recipient. Without `toS`, it is never repaired. */
+export interface Breakage {
+  readonly job?: string;
+  /** `named`: a chat that is set up in the cluster. The others are written as URLs or addresses. */
+  readonly kind: 'named' | 'slack' | 'webhook' | 'mail';
+  /** `rejects`: with a response that quotes the request. `down`: it refuses connections. `picky`: it rejects some messages once. */
+  readonly defect: 'rejects' | 'down' | 'picky';
+  readonly fromS: number;
+  readonly toS?: number;
+}
+
 /** What users do. Jobs are called by their first names. */
 export type UserAction = { readonly atS: number } & (
   | { readonly type: 'trial' | 'runFailed' | 'stop' | 'resume' | 'skip' | 'rename'; readonly job: string }
@@ -64,7 +76,7 @@ export type UserAction = { readonly atS: number } & (
   | { readonly type: 'edit'; readonly job: string; readonly schedule?: string }
   | { readonly type: 'backfill'; readonly job: string; readonly dueS: number }
   | { readonly type: 'rerun' | 'dismiss'; readonly job?: string }
-  | { readonly type: 'acknowledge' }
+  | { readonly type: 'acknowledge' | 'addDefaults' }
   /** Makes a backup, and restores it in the same cluster after `forS`. */
   | { readonly type: 'restore'; readonly forS: number }
 );
@@ -88,6 +100,9 @@ export interface Scenario {
   readonly waits?: boolean;
   /** Which pings a heartbeat sends for each run. By default, a start and an end with `rid`. */
   readonly pings?: 'withoutRid' | 'onlyEnd';
+  /** Whether the cluster has default recipients, and a team for each job. `sameError`: all jobs also fail with one error. */
+  readonly teams?: 'ownErrors' | 'sameError';
+  readonly breakages?: readonly Breakage[];
   readonly jobs: readonly Job[];
   readonly phases: readonly Phase[];
   readonly actions: readonly Action[];
@@ -127,15 +142,21 @@ export const msOf = (duration: string): number =>
   Number.parseFloat(duration) * (duration.endsWith('ms') ? 1 : duration.endsWith('s') ? 1_000 : 3_600_000);
 
 /** Writes one line for each part, so that a failing scenario can be saved in `test/interaction/combinations`. */
-export const formatScenario = ({ jobs, phases, actions, ...cluster }: Scenario): string =>
-  Object.entries({ cluster: [cluster], job: jobs, phase: phases, action: actions })
+export const formatScenario = ({ jobs, phases, breakages = [], actions, ...cluster }: Scenario): string =>
+  Object.entries({ cluster: [cluster], job: jobs, phase: phases, breakage: breakages, action: actions })
     .flatMap(([word, parts]) => parts.map((part) => `${word} ${JSON.stringify(part)}\n`))
     .join('');
 
 export function parseScenario(text: string): Scenario {
   const all = (word: string) =>
     text.split('\n').flatMap((line) => (line.startsWith(`${word} `) ? [JSON.parse(line.slice(word.length))] : []));
-  return { ...all('cluster')[0], jobs: all('job'), phases: all('phase'), actions: all('action') };
+  return {
+    ...all('cluster')[0],
+    jobs: all('job'),
+    phases: all('phase'),
+    breakages: all('breakage'),
+    actions: all('action'),
+  };
 }
 
 const savedFolder = 'test/interaction/combinations';

@@ -1,9 +1,11 @@
 import { assertNever } from '../../../src/common/assert.ts';
+import { webhookRecipes } from '../../../src/notifications/webhook-recipes.ts';
 import type { Client } from './client.ts';
 import { uuidOf } from './elsewhere.ts';
 import type { Answer, Contradiction, Note, Process } from './history.ts';
-import { recipientsOf, titleOf } from './messages.ts';
-import { type Job, planOf, timeText, type UserAction } from './scenario.ts';
+import { titleOf } from './messages.ts';
+import { defaultRecipientsIn, newcomers, recipientOf, recipientsOf, reliableDefaults } from './recipients.ts';
+import { type Job, planOf, type Scenario, timeText, type UserAction } from './scenario.ts';
 
 /** What an accepted action has led to. */
 export interface Effect extends Omit<Answer, 'steps'> {
@@ -14,6 +16,7 @@ export interface Effect extends Omit<Answer, 'steps'> {
 
 /** Does what users and the senders of webhooks do. */
 export class User {
+  readonly #scenario: Scenario;
   readonly #client: Client;
   readonly #processes: readonly Process[];
   /** The job as Carillon gets it. Only tests of the model change it. */
@@ -27,10 +30,23 @@ export class User {
   readonly formerNotes: Note[] = [];
   readonly incidents: Contradiction[] = [];
 
-  constructor(client: Client, processes: readonly Process[], asSent: (job: Job) => Job) {
+  constructor(scenario: Scenario, client: Client, processes: readonly Process[], asSent: (job: Job) => Job) {
+    this.#scenario = scenario;
     this.#client = client;
     this.#processes = processes;
     this.#asSent = asSent;
+  }
+
+  setUpAlerts(): void {
+    const body = webhookRecipes.find(({ service }) => service === 'Slack')?.body;
+    const unreliable = (this.#scenario.breakages ?? []).map(recipientOf);
+    for (const { name, address } of [reliableDefaults.chat, ...unreliable])
+      if (name !== undefined) this.#client.require('PUT', `/v1/webhooks/${name}`, { url: address, body });
+    this.#client.require('PUT', '/v1/settings', { default_recipients: defaultRecipientsIn(this.#scenario) });
+  }
+
+  disableAll(): void {
+    for (const job of this.#jobs.keys()) this.#setDisabled(job, true);
   }
 
   create(job: Job): void {
@@ -56,7 +72,8 @@ export class User {
       displayname: titleOf(job),
       parent_job: job.parent_job && nameOf(job.parent_job),
       after: job.after && { ...job.after, jobs: job.after.jobs.map(nameOf) },
-      notify: job.notify && { ...job.notify, to: recipientsOf(job) },
+      recipients: undefined,
+      notify: job.notify && { ...job.notify, to: recipientsOf(this.#scenario, job) },
       ...(job.heartbeat === undefined
         ? { executor: 'shell', executor_config: { ...job.executor_config, command: job.name } }
         : { tags: undefined }),
@@ -132,6 +149,10 @@ export class User {
       case 'acknowledge': {
         const [cause] = client.send<{ causes: readonly { id: string }[] }>('GET', '/v1/problems')?.causes ?? [];
         return cause && client.send('PUT', `/v1/problems/${cause.id}/acknowledgement`, {}) && {};
+      }
+      case 'addDefaults': {
+        const all = [...defaultRecipientsIn(this.#scenario), newcomers.chat.to, newcomers.webhook.to];
+        return client.send('PUT', '/v1/settings', { default_recipients: all }) && {};
       }
       default:
         return assertNever(action);

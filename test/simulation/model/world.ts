@@ -3,14 +3,19 @@ import type { ExecutionRequest } from '../../../src/state/jobs/executors.ts';
 import { complaining } from '../support/etcd-storm.ts';
 import { Fleet } from '../support/fleet.ts';
 import type { OneNode } from '../support/one-node.ts';
-import { Receivers } from '../support/receivers.ts';
+import { type Received, Receivers } from '../support/receivers.ts';
 import { checkBackup } from './backup-rule.ts';
 import { chooseActions } from './choices.ts';
 import { Client } from './client.ts';
+import { errorFor } from './defects.ts';
 import { Dice } from './dice.ts';
 import { Elsewhere, pingedProcessIn } from './elsewhere.ts';
 import type { Deed, History, Note, Process, View } from './history.ts';
+import { isNotice } from './messages.ts';
+import { outputOf } from './outputs.ts';
+import { addressOf, channelsOf, hasObserver } from './recipients.ts';
 import { type Action, agents, CREATED_S, type Job, MIDNIGHT_MS, msOf, type Phase, type Scenario } from './scenario.ts';
+import { Teams } from './teams.ts';
 import { dueTimesOf } from './timeline.ts';
 import { type Effect, User } from './user.ts';
 
@@ -20,6 +25,10 @@ const SETTLE_MS = 35_000;
 const REPAIR_MS = 40_000;
 /** The longest pause between two messages to a person is ten minutes. */
 const LAST_MESSAGES_MS = 620_000;
+/** A rejected message is retried after ten minutes. A picky receiver can need that for an alert, and then for news about it. */
+const LAST_RETRIES_MS = 45 * 60_000;
+/** Longer than two of any pauses between messages. */
+const CALM_MS = 22 * 60_000;
 /** The promises of the notifiers are settled this often. */
 const TURN_MS = 100;
 const LONGEST_SCENARIO_MS = 900_000;
@@ -35,9 +44,13 @@ const endOf = (action: Action): number => action.atS + ('forS' in action ? actio
 class World {
   readonly #scenario: Scenario;
   readonly #fleet: Fleet;
-  readonly #receivers = new Receivers(() => this.#nowMs);
+  readonly #receivers = new Receivers(
+    () => this.#nowMs,
+    (message, earlier) => errorFor(this.#scenario, message, earlier),
+  );
   readonly #client: Client;
   readonly #user: User;
+  readonly #teams: Teams;
   readonly #elsewhere: Elsewhere;
   readonly #dice: Dice;
   readonly #processes: Process[] = [];
@@ -60,10 +73,11 @@ class World {
       onEnded: (request, { type }) => type === 'applied' && this.#elsewhere.resultApplied(request),
     });
     this.#client = new Client(this.#fleet);
-    this.#user = new User(this.#client, this.#processes, asSent);
+    this.#user = new User(scenario, this.#client, this.#processes, asSent);
+    this.#teams = new Teams(this.#fleet, this.#client);
     this.#elsewhere = new Elsewhere({
       fleet: this.#fleet,
-      pings: scenario.pings,
+      scenario,
       later: (atMs, act) => this.#agenda.push({ atMs, act }),
       nameOf: (job) => this.#client.nameOf(job),
       answered: (job, status) => this.#user.checkUrl(job, status),
@@ -80,6 +94,7 @@ class World {
     this.#fleet.simulation.runFor(CREATED_S * 1_000 + 100);
     if (scenario.jobs.some(({ pool }) => pool !== undefined))
       this.#client.require('PUT', '/v1/pools/shared', { size: 1 });
+    if (scenario.teams !== undefined) this.#user.setUpAlerts();
     for (const job of scenario.jobs) this.#create(job);
     for (const action of scenario.actions) this.#schedule(action);
     for (const atS of choicesS) this.#agenda.push({ atMs: atS * 1_000, act: () => this.#choose(atS) });
@@ -101,6 +116,8 @@ class World {
     const state = this.#fleet.leader()?.read();
     const afterRestore = state == null ? [] : checkBackup(state, MIDNIGHT_MS + Math.ceil(this.#nowMs));
     await this.#awaitLastMessages();
+    const received = this.#reliablyReceived();
+    const calmMs = await this.#awaitCalm();
     return {
       scenario: { ...scenario, actions: this.#actions.toSorted((a, b) => a.atS - b.atS) },
       processes,
@@ -108,9 +125,12 @@ class World {
       refused: this.#refused.filter((action) => action !== repair),
       views: this.#views,
       notes: [...this.#user.formerNotes, ...[...this.#notes.values()].flat()],
-      received: this.#receivers.received,
+      teamViews: this.#teams.views,
+      sent: this.#receivers.sent,
+      received,
       repairMs,
       endMs,
+      calmMs,
       incidents: [...this.#user.incidents, ...afterRestore],
     };
   }
@@ -120,6 +140,28 @@ class World {
     if (this.#scenario.waits === true) await this.#runUntil(this.#nowMs + LAST_MESSAGES_MS);
     else this.#fleet.leader()?.stop();
     await this.#runUntil(this.#nowMs + 8_000);
+  }
+
+  #reliablyReceived(): readonly Received[] {
+    const addresses = this.#scenario.jobs.flatMap((job) => [
+      ...channelsOf(job).map((channel) => addressOf(job, channel)),
+      ...(hasObserver(job) ? [addressOf(job, 'observer')] : []),
+    ]);
+    const alerts = this.#receivers.sent.filter((one) => one.isAccepted && !isNotice(one));
+    return alerts.filter(({ to }) => addresses.includes(to.split('?')[0] ?? ''));
+  }
+
+  /** Ends all work, so that only a loop can cause further messages. */
+  async #awaitCalm(): Promise<History['calmMs']> {
+    const { waits = false, breakages = [] } = this.#scenario;
+    if (!waits || breakages.length === 0) return null;
+    this.#user.disableAll();
+    await this.#runUntil(this.#nowMs + SETTLE_MS);
+    // Idle agents would take most of the time of the simulation.
+    for (const agent of this.#fleet.agents) agent.stop();
+    const calmMs = this.#nowMs + LAST_RETRIES_MS;
+    await this.#runUntil(calmMs + CALM_MS);
+    return calmMs;
   }
 
   async #runUntil(endMs: number): Promise<void> {
@@ -138,6 +180,7 @@ class World {
 
   #create(job: Job): void {
     this.#user.create(job);
+    if (this.#scenario.teams !== undefined) this.#teams.add(job.name);
     if (job.heartbeat === undefined) return;
     for (const dueMs of dueTimesOf(job.schedule, CREATED_S * 1_000, LONGEST_SCENARIO_MS))
       this.#agenda.push({ atMs: dueMs + PING_DELAY_MS, act: () => this.#beginPinged(job.name, dueMs) });
@@ -189,7 +232,7 @@ class World {
       config: {
         run_ms: String(Math.min(ownMs, limitMs)),
         exit_code: fails ? '1' : ownEnd === 'idle' ? '9' : '0',
-        output: fails ? `error: ${job} is broken\n` : 'fine\n',
+        output: outputOf(this.#scenario, job, fails),
       },
       ended: (how: 'exit' | 'signal' | 'crash'): void => {
         process.end = how === 'exit' ? ownEnd : how === 'signal' ? 'stopped' : 'vanished';
@@ -276,8 +319,9 @@ class World {
   #look(): void {
     const atMs = this.#nowMs;
     this.#nextViewMs += VIEW_INTERVAL_MS;
-    const jobs = this.#client.look();
-    if (jobs !== undefined) this.#views.push({ atMs, jobs });
+    const view = this.#client.look();
+    if (view !== undefined) this.#views.push({ atMs, ...view });
+    this.#teams.look();
     // Such a job may be deleted at any time, together with its notes.
     for (const job of this.#scenario.jobs) if (job.ephemeral === true) this.#readNotes(job);
   }

@@ -8,6 +8,16 @@ export interface Received {
   readonly text: string;
 }
 
+/** A message that has reached its receiver, which may have refused it. */
+export interface Sent extends Received {
+  /** Only emails have one. */
+  readonly subject: string;
+  readonly isAccepted: boolean;
+}
+
+/** Returns the error with which the receiver refuses a message, or null. */
+type ErrorFor = (message: Received, earlier: readonly Sent[]) => Error | null;
+
 /** How long a message is on its way, and so is the response. */
 const WAY_MS = 40;
 
@@ -16,27 +26,31 @@ const WAY_MS = 40;
  * let the event loop turn while the simulation runs.
  */
 export class Receivers {
-  readonly received: Received[] = [];
+  readonly sent: Sent[] = [];
   /** Until this time, they refuse all connections. */
   downUntilMs = 0;
   readonly #nowMs: () => number;
+  readonly #errorFor: ErrorFor;
 
-  constructor(nowMs: () => number) {
+  constructor(nowMs: () => number, errorFor: ErrorFor) {
     this.#nowMs = nowMs;
+    this.#errorFor = errorFor;
   }
 
   sendersFor(world: SimulatedWorld): Senders {
-    const send = (to: string, text: string): Promise<void> =>
+    const send = (to: string, text: string, subject = ''): Promise<void> =>
       new Promise((resolve, reject) => {
         world.after(WAY_MS, () => {
-          const isDown = this.#nowMs() < this.downUntilMs;
-          if (!isDown) this.received.push({ atMs: this.#nowMs(), to, text });
-          world.after(WAY_MS, () => (isDown ? reject(new Error('connection refused')) : resolve()));
+          const message = { atMs: this.#nowMs(), to, text };
+          const isDown = message.atMs < this.downUntilMs;
+          const error = isDown ? new Error('connection refused') : this.#errorFor(message, this.sent);
+          this.sent.push({ ...message, subject, isAccepted: error === null });
+          world.after(WAY_MS, () => (error === null ? resolve() : reject(error)));
         });
       });
     return {
       http: ({ url, body }) => send(url, body),
-      mail: (_, { to, text }) => send(to, text),
+      mail: (_, { to, subject, text }) => send(to, text, subject),
       slack: ({ webhookUrl }, { text }) => send(webhookUrl, text),
       fluent: () => Promise.reject(new Error('Fluentd is not simulated')),
     };
