@@ -49,7 +49,7 @@ const entrySchema = objectOf({
   from: optional({ ...text, description: 'IP address of the client. Only for admins, and in `change`.' }),
   text: { ...text, description: 'What was done, such as `Job deleted: report`.' },
   job: optional({ ...text, description: 'The current name of the job. Omitted unless it is about a single job.' }),
-  execution: optional({ ...text, description: 'ID of the execution that was started or stopped.' }),
+  execution: optional({ ...text, description: 'ID of the attempt that was started or stopped.' }),
   problem: optional({ ...text, description: 'ID of the problem whose acknowledgement was stored or removed.' }),
   change: optional(jobChangeSchema),
   bulk_change: optional(changeSchema),

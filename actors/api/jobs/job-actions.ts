@@ -23,7 +23,7 @@ const actionSchema = objectOf({
   by: { ...text, description: 'Name of the user or token. Empty if it is unknown.' },
   type: oneOf(['run', 'stopped', 'changed', 'acknowledged', 'paused']),
   text: { ...text, description: 'For example `Rerun of 02:00, failed`.' },
-  execution: optional({ ...text, description: 'ID of the execution that was started or stopped.' }),
+  execution: optional({ ...text, description: 'ID of the attempt that was started or stopped.' }),
 });
 type Action = Omit<ValueOf<typeof actionSchema>, 'at'> & { readonly atMs: WallMs };
 

@@ -91,11 +91,11 @@ export const listedJobSchema = named('ListedJob', {
           id: text,
           state: oneOf(['running', 'succeeded', 'failed', 'lost']),
           started_at: time,
-          duration_ms: optional({ ...count, description: 'Omitted while the execution is running.' }),
+          duration_ms: optional({ ...count, description: 'Omitted while the attempt is running.' }),
           stop: optional(text),
           awaits_retry: optional({
             ...flag,
-            description: 'True if this is the latest execution, and it will be retried.',
+            description: 'True if this is the latest attempt, and it will be retried.',
           }),
         }),
       ),

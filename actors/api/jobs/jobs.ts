@@ -89,7 +89,7 @@ function checkSecretsWanted(caller: Caller | null, wantsSecrets: boolean): void 
 const shownData = unchecked({
   runs: {
     ...integer(0, limits.runsPerListedJob),
-    description: 'Include this number of latest executions, newest first, and what `health` includes.',
+    description: 'Include this number of latest attempts, newest first, and what `health` includes.',
   },
   health: { ...flag, description: 'Include `actions`, `blocked_by`, `not_repeated` and `first_due`.' },
   secrets: {
@@ -556,9 +556,9 @@ function runInBackground(services: Pick<Services, 'writes' | 'warn'>, draft: Job
 
 const deleteJob = route('DELETE /v1/jobs/:job', {
   id: 'deleteJob',
-  summary: 'Delete a job and its executions.',
+  summary: 'Delete a job and its attempts.',
   access: 'operator of the job',
-  query: { stop: { ...flag, description: 'Also stop its running executions.' } },
+  query: { stop: { ...flag, description: 'Also stop its running attempts.' } },
   answers: { 200: ['The job.', jobSchema, { ...warning, ...changeId }] },
   emptyErrors: ['job_not_found', 'has_dependents', ...writeCodes],
   handle({ path, query, caller, call }, services: Pick<Services, 'state' | 'writes' | 'secrets'>) {

@@ -30,7 +30,7 @@ export const nodeLoadSchema = named(
   objectOf({
     node: text,
     running: count,
-    waiting: { ...count, description: 'Number of executions that wait for capacity on this node.' },
+    waiting: { ...count, description: 'Number of attempts that wait for capacity on this node.' },
     jobs: { ...listOf(text), description: 'Names of some of the jobs that are running on this node.' },
     status_since: {
       ...nullable(time),
@@ -43,7 +43,7 @@ export const nodeLoadSchema = named(
     recent: optional({
       ...objectOf({ ended: count, failed: count }),
       description:
-        'With `recent`: how many of the latest executions of all nodes ended on this node, and how many of these did not succeed.',
+        'With `recent`: how many of the latest attempts of all nodes ended on this node, and how many of these did not succeed.',
     }),
   }),
 );
@@ -73,9 +73,9 @@ type EndReads = Parameters<typeof findEndedLast>[0];
 const getLoad = route('GET /v1/load', {
   id: 'getLoad',
   tag: 'members',
-  summary: 'List all nodes with their running jobs, and the number of executions that wait for each node.',
+  summary: 'List all nodes with their running jobs, and the number of attempts that wait for each node.',
   access: 'viewer of their jobs',
-  query: { recent: { ...flag, description: 'Include the results of the latest executions on each node.' } },
+  query: { recent: { ...flag, description: 'Include the results of the latest attempts on each node.' } },
   answers: { 200: ['The nodes.', listOf(nodeLoadSchema)] },
   handle({ query, caller }, services: EndReads & Pick<Services, 'activeWork' | 'cluster'>) {
     const { activeWork, cluster } = services;

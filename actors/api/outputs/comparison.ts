@@ -33,7 +33,7 @@ const comparisonSchema = named(
     settings: changedSettings,
     changed_by: {
       ...listOf(objectOf({ id: text, who: text, at: time })),
-      description: 'Changes of the job between the two executions.',
+      description: 'Changes of the job between the two attempts.',
     },
     output: listOf(
       objectOf({
@@ -51,17 +51,17 @@ type Comparison = ValueOf<typeof comparisonSchema>;
 const compareExecutions = route('GET /v1/jobs/:job/executions/:execution/comparison', {
   id: 'compareExecution',
   tag: 'executions',
-  summary: 'Compare an execution with the last successful one before it.',
+  summary: 'Compare an attempt with the last successful one before it.',
   access: 'viewer of the job',
   isQueryStrict: true,
   query: {
     with: {
       ...text,
-      description: 'Id of the execution to compare with. Default: the last successful one before this execution.',
+      description: 'Id of the attempt to compare with. Default: the last successful one before this attempt.',
     },
     times: { ...flag, description: 'Also report lines of the output that only differ in times or durations.' },
   },
-  answers: { 200: ['Both executions and their differences.', comparisonSchema] },
+  answers: { 200: ['Both attempts and their differences.', comparisonSchema] },
   errors: ['job_not_found', 'execution_not_found'],
   handle({ path, query }, services: Pick<Services, 'state' | 'rules' | 'secrets' | 'nowMs'>) {
     const { state, secrets } = services;

@@ -35,7 +35,7 @@ const getLines = route('GET /v1/jobs/:job/executions/:execution/lines', {
   id: 'getOutputLines',
   tag: 'executions',
   summary:
-    'Get numbered lines of an output, by default the last ones. Also works while the execution is running. For HTTP jobs, the headers of the request and of the response come first.',
+    'Get numbered lines of an output, by default the last ones. Also works while the attempt is running. For HTTP jobs, the headers of the request and of the response come first.',
   access: 'viewer of the job',
   isQueryStrict: true,
   query: {
@@ -97,7 +97,7 @@ const step = (direction: Step['direction']): Schema<Step> => ({
 const findInOutput = route('GET /v1/jobs/:job/executions/:execution/matches', {
   id: 'searchOutput',
   tag: 'executions',
-  summary: 'Search the whole output of an execution. Also works while the execution is running.',
+  summary: 'Search the whole output of an attempt. Also works while the attempt is running.',
   access: 'viewer of the job',
   isQueryStrict: true,
   query: {

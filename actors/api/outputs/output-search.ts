@@ -38,14 +38,14 @@ const parameters = {
   ...searchedText,
   from: {
     ...instant,
-    description: 'Only executions that were launched at this time or later. Default: 24 hours before `before`.',
+    description: 'Only attempts that were started at this time or later. Default: 24 hours before `before`.',
   },
-  before: { ...instant, description: 'Only executions that were launched before this time. Default: now.' },
+  before: { ...instant, description: 'Only attempts that were started before this time. Default: now.' },
   owner: { ...text, description: 'Only jobs of this owner.' },
   limit: {
     ...integer(1, runListLimits.executionsPerPage),
     default: runListLimits.executionsPerPage,
-    description: 'The search ends after this number of matching executions.',
+    description: 'The search ends after this number of matching attempts.',
   },
 };
 
@@ -63,11 +63,11 @@ function searchQuery(query: QueryValues<typeof parameters>, nowMs: WallMs) {
 const findInOutputs = route('GET /v1/executions/matches', {
   id: 'searchOutputs',
   tag: 'executions',
-  summary: `Search the stored outputs of all executions, newest first. The search ends after ${limits.outputSearchMs / 1_000} seconds.`,
+  summary: `Search the stored outputs of all attempts, newest first. The search ends after ${limits.outputSearchMs / 1_000} seconds.`,
   access: 'viewer of their jobs',
   isQueryStrict: true,
   query: parameters,
-  answers: { 200: ['The executions whose output contains the text.', foundOutputs] },
+  answers: { 200: ['The attempts whose output contains the text.', foundOutputs] },
   errors: ['query_invalid', 'overloaded'],
   handle(
     { query, caller, call },

@@ -12,14 +12,14 @@ import { OutputFollower, storedOutput } from './followers.ts';
 const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
   id: 'getExecutionOutput',
   tag: 'executions',
-  summary: 'Get the output of an execution. With `follow`, new output is streamed while it runs.',
+  summary: 'Get the output of an attempt. With `follow`, new output is streamed while it runs.',
   access: 'viewer of the job',
   isQueryStrict: true,
   // A follower applies scheduled runs with a delay, but the client may already know the execution from the leader.
   needsLatestState: (_, query, { state, parameters: [job = '', execution = ''] }) =>
     query.isOn('follow') && storedExecution(state, { job, execution }) === undefined,
   query: {
-    follow: { ...flag, description: 'Stream the existing output and then new output, until the execution ends.' },
+    follow: { ...flag, description: 'Stream the existing output and then new output, until the attempt ends.' },
     from: { ...count, default: 0, description: 'With `follow` or `times`: number of bytes to skip at the beginning.' },
     times: {
       ...flag,

@@ -29,11 +29,11 @@ const pool = named(
     name: text,
     size: {
       ...nullable(integer()),
-      description: 'Maximum number of concurrent executions; null: no limit.',
+      description: 'Maximum number of concurrent attempts; null: no limit.',
     },
     jobs: { ...count, description: 'Number of jobs in the pool.' },
     running: count,
-    waiting: { ...count, description: 'Number of executions that wait for capacity in the pool or on their node.' },
+    waiting: { ...count, description: 'Number of attempts that wait for capacity in the pool or on their node.' },
   }),
 );
 
@@ -57,7 +57,7 @@ const listPools = route('GET /v1/pools', {
 const setPool = route('PUT /v1/pools/:pool', {
   id: 'setPool',
   tag: 'settings',
-  summary: 'Set the maximum number of concurrent executions in a pool.',
+  summary: 'Set the maximum number of concurrent attempts in a pool.',
   access: 'admin',
   body: { ...lenient(objectOf({ size: integer(1, limits.maxPoolSize) })), example: '{"size":5}' },
   invalid: 'pool_invalid',

@@ -178,7 +178,7 @@ export const problemsSchema = named(
     active: {
       ...objectOf({ running: count, slot: count, retry: count, previous: count }),
       description:
-        'Number of executions that are running (`running`), wait for capacity (`slot`), wait for a retry (`retry`), or wait for the end of the previous run (`previous`).',
+        'Number of attempts that are running (`running`), wait for capacity (`slot`), wait for a retry (`retry`), or wait for the end of the previous run (`previous`).',
     },
   }),
 );
@@ -219,14 +219,14 @@ export const accountSchema = named(
     log: {
       ...nullable(objectOf({ job: text, execution: text, lines: listOf(text) })),
       description:
-        'The lines that explain the latest failure, if possible of an affected job. They remain when its execution is deleted.',
+        'The lines that explain the latest failure, if possible of an affected job. They remain when its attempt is deleted.',
     },
     jobs: {
       ...listOf(
         objectOf({
           problem,
           owner: text,
-          failed_execution: optional({ ...text, description: 'The last execution that failed or was lost.' }),
+          failed_execution: optional({ ...text, description: 'The last attempt that failed or was lost.' }),
           end: {
             ...nullable(objectOf({ how: oneOf(['succeeded', 'cleared', 'disabled', 'deleted']), at: time })),
             description: 'Null while the job is affected.',

@@ -278,7 +278,7 @@ const beginBackfill = route('POST /v1/jobs/:job/backfill', {
 /** Running executions continue, but no further runs are started. */
 const stopBackfill = route('DELETE /v1/jobs/:job/backfill', {
   id: 'stopBackfill',
-  summary: 'Cancel a backfill. Its running executions continue.',
+  summary: 'Cancel a backfill. Its running attempts continue.',
   access: 'runner of the job',
   answers: { 200: ['Nothing.', objectOf({})] },
   errors: ['job_not_found', 'backfill_not_found', ...writeCodes],

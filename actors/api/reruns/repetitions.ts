@@ -13,7 +13,7 @@ export const repeatedBy = {
     trigger: { ...text, description: 'What started that run, such as `rerun of 02:00 by ben`.' },
     started_by: startedBy,
     state: oneOf(startedStates),
-    execution: { ...text, description: 'Id of the last execution of that run.' },
+    execution: { ...text, description: 'Id of the last attempt of that run.' },
     at: { ...time, description: 'When it ended or, while it is running, when it started.' },
     text: {
       ...text,

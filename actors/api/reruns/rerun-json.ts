@@ -155,7 +155,7 @@ const steps = listOf(
     }),
     launch: {
       ...nullable(text),
-      description: 'Id of the launch that the step has started, which is the `group` of its executions.',
+      description: 'Id of the run that the step has started, which is the `group` of its attempts.',
     },
     ended_at: nullable(time),
     reason: { ...text, description: 'Why the step was cancelled, or has not started on all nodes.' },

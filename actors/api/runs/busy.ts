@@ -9,10 +9,10 @@ import { executionSchema } from './execution-schemas.ts';
 const listBusy = route('GET /v1/busy', {
   id: 'busy',
   tag: 'default',
-  summary: 'List running executions with their latest output.',
+  summary: 'List running attempts with their latest output.',
   access: 'viewer of their jobs',
   needsCurrentState: false,
-  answers: { 200: ['The executions, oldest first.', listOf(executionSchema)] },
+  answers: { 200: ['The attempts, oldest first.', listOf(executionSchema)] },
   emptyErrors: askCodes,
   handle:
     ({ caller }, { requests, state }: Pick<Services, 'requests' | 'state'>) =>

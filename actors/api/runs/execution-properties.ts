@@ -27,7 +27,7 @@ const resultProperties = {
       node: { ...text, description: 'The Kubernetes node. Empty if the pod was never assigned to one.' },
       events: { ...listOf(text), description: 'What Kubernetes has reported about the pod.' },
     }),
-    description: 'The pod in which a `kubernetes` job has run. Only for executions that have ended.',
+    description: 'The pod in which a `kubernetes` job has run. Only for attempts that have ended.',
   },
 };
 
@@ -48,11 +48,11 @@ export const resultJson = ({ measured, pod, hadNothingToDo }: ResultDetails): Re
 export const recentProperties = {
   late_ms: { ...count, description: 'Delay of the start in ms. Omitted if it was at most one second.' },
   dropped_bytes: droppedBytes,
-  usual_ms: { ...nullable(integer()), description: 'Usual duration of the job. Only for running executions.' },
+  usual_ms: { ...nullable(integer()), description: 'Usual duration of the job. Only for running attempts.' },
   ...resultProperties,
-  owner: { ...text, description: 'Owner of the job. Only for running executions of jobs that have an owner.' },
-  error: { ...text, description: 'Why the execution did not succeed. Shown before its output.' },
-  last_line: { ...text, description: 'Line of the output that explains why the execution did not succeed.' },
+  owner: { ...text, description: 'Owner of the job. Only for running attempts of jobs that have an owner.' },
+  error: { ...text, description: 'Why the attempt did not succeed. Shown before its output.' },
+  last_line: { ...text, description: 'Line of the output that explains why the attempt did not succeed.' },
   ending: endingSchema,
   next_attempt: nextAttempt,
   repeated_by: { ...repeatedBy, description: `${repeatedBy.description} Only if the request contains \`job\`.` },

@@ -27,13 +27,13 @@ const execution = {
   id: { ...text, description: '`STAMP-NODE`, where `STAMP` is a unique number with 19 digits.' },
   job_name: text,
   started_at: time,
-  finished_at: { ...time, description: '0001-01-01T00:00:00Z while the execution is running.' },
+  finished_at: { ...time, description: '0001-01-01T00:00:00Z while the attempt is running.' },
   success: flag,
   output: optional({ ...bytesAsText, description: 'Omitted if empty.' }),
   node_name: { ...text, description: 'Empty for a heartbeat.' },
   group: {
     ...bigInteger,
-    description: 'Id of the launch. This number has 19 digits, which is more than JavaScript can represent exactly.',
+    description: 'Id of the run. This number has 19 digits, which is more than JavaScript can represent exactly.',
   },
   attempt: integer(1),
   run: runIdSchema,
@@ -45,21 +45,21 @@ const execution = {
   }),
   running_at: optional({
     ...time,
-    description: 'When the node last reported that a lost execution was still running. It can then be stopped.',
+    description: 'When the node last reported that a lost attempt was still running. It can then be stopped.',
   }),
   stop: optional({
     ...oneOf(['request', 'replaced']),
     description:
-      'Why the execution was stopped: by a client, or because a newer run replaced it. Omitted if it was not stopped.',
+      'Why the attempt was stopped: by a client, or because a newer run replaced it. Omitted if it was not stopped.',
   }),
-  stopped_by: optional({ ...text, description: 'Name of the user or token that has stopped the execution, if known.' }),
+  stopped_by: optional({ ...text, description: 'Name of the user or token that has stopped the attempt, if known.' }),
   waiting_for: optional({
     ...text,
-    description: 'Why a running execution makes no progress, for example because its pod cannot start.',
+    description: 'Why a running attempt makes no progress, for example because its pod cannot start.',
   }),
   awaits_until: optional({
     ...time,
-    description: 'Set while the execution runs elsewhere, after a ping or the status 202: the deadline for its result.',
+    description: 'Set while the attempt runs elsewhere, after a ping or the status 202: the deadline for its result.',
   }),
   input: optional({
     ...runInput,
@@ -67,7 +67,7 @@ const execution = {
   }),
   values: optional({
     ...stringMap,
-    description: 'Values that the execution set for dependent jobs. Omitted if there are none.',
+    description: 'Values that the attempt set for dependent jobs. Omitted if there are none.',
   }),
 };
 
@@ -76,7 +76,7 @@ const keysOfRun = allOptional({ run: runIdSchema, trigger });
 
 export const recentExecution = objectOf({
   ...execution,
-  output: optional({ ...bytesAsText, description: 'Always omitted here: get the execution to see its output.' }),
+  output: optional({ ...bytesAsText, description: 'Always omitted here: get the attempt to see its output.' }),
   state: oneOf(['running', ...endStates]),
   cause: oneOf(causes),
   scheduled_at: time,
@@ -102,9 +102,9 @@ export const waitingExecutionSchema = named(
     attempt: integer(1),
     attempts: optional({
       ...integer(),
-      description: 'Number of attempts that the job allows. Only if the execution waits for a retry.',
+      description: 'Number of attempts that the job allows. Only for a retry that is waiting.',
     }),
-    run: optional({ ...runIdSchema, description: 'Id of the run. Omitted if the run has not been launched yet.' }),
+    run: optional({ ...runIdSchema, description: 'Id of the run. Omitted if the leader has not created the run yet.' }),
     node_name: optional({
       ...text,
       description: 'Node that will run the job. Omitted if the node is only selected when the run starts.',

@@ -83,20 +83,20 @@ const withRun = {
 const listExecutions = route('GET /v1/jobs/:job/executions', {
   id: 'listExecutionsByJob',
   tag: 'executions',
-  summary: "List the stored executions of a job, with times in the job's time zone.",
+  summary: "List the stored attempts of a job, with times in the job's time zone.",
   access: 'viewer of the job',
   query: {
     ...unchecked({
       ...order('id', 'started_at', 'finished_at', 'attempt'),
       output_size_limit: {
         ...count,
-        description: 'Maximum number of bytes of output per execution; the end of the output is returned.',
+        description: 'Maximum number of bytes of output per attempt; the end of the output is returned.',
       },
-      _start: { ...count, description: 'Number of executions to skip. There is no `_end`: the rest is returned.' },
+      _start: { ...count, description: 'Number of attempts to skip. There is no `_end`: the rest is returned.' },
     }),
     ...withRun,
   },
-  answers: { 200: ['The executions, newest first.', listOf(listedExecutionSchema)] },
+  answers: { 200: ['The attempts, newest first.', listOf(listedExecutionSchema)] },
   emptyErrors: ['job_not_found'],
   handle({ path, query }, services: Pick<Services, 'state' | 'rules'>) {
     const { state, rules } = services;
@@ -135,10 +135,10 @@ const listExecutions = route('GET /v1/jobs/:job/executions', {
 const getExecution = route('GET /v1/jobs/:job/executions/:execution', {
   id: 'showExecutionByID',
   tag: 'executions',
-  summary: 'Get an execution with its complete output.',
+  summary: 'Get an attempt with its complete output.',
   access: 'viewer of the job',
   query: withRun,
-  answers: { 200: ['The execution.', executionSchema] },
+  answers: { 200: ['The attempt.', executionSchema] },
   emptyErrors: ['job_not_found', 'execution_not_found'],
   handle({ path, query }, services: Pick<Services, 'state' | 'rules'>) {
     const execution = findExecution(services, path);
@@ -224,13 +224,13 @@ function stopWaitingRun(
 const stopExecution = route('POST /v1/jobs/:job/executions/:execution/stop', {
   id: 'stopExecution',
   tag: 'executions',
-  summary: 'Stop an execution, or cancel its pending retry. With the id of a run, also stop a run that still waits.',
+  summary: 'Stop an attempt, or cancel its pending retry. With the id of a run, also stop a run that still waits.',
   access: 'runner of the job',
   isQueryStrict: true,
-  query: { wait: { ...flag, description: 'Respond only when the execution has ended.' } },
+  query: { wait: { ...flag, description: 'Respond only when the attempt has ended.' } },
   answers: {
-    200: ['With `wait`: the finished execution, or the run that waited.', stoppedSchema],
-    202: ['The execution, which is being stopped, or the run that waited.', stoppedSchema],
+    200: ['With `wait`: the finished attempt, or the run that waited.', stoppedSchema],
+    202: ['The attempt, which is being stopped, or the run that waited.', stoppedSchema],
   },
   errors: [
     ...(['query_invalid', 'job_not_found', 'execution_not_found', 'execution_ended', 'servers_too_old'] as const),
@@ -259,7 +259,7 @@ const stopExecution = route('POST /v1/jobs/:job/executions/:execution/stop', {
 const deleteExecutions = route('DELETE /v1/jobs/:job/executions', {
   id: 'deleteExecutionsByJob',
   tag: 'executions',
-  summary: 'Delete the executions and counters of a job.',
+  summary: 'Delete the attempts and counters of a job.',
   access: 'operator of the job',
   answers: { 200: ['The job.', jobSchema] },
   emptyErrors: ['job_not_found', ...writeCodes],
@@ -276,13 +276,13 @@ const deleteExecutions = route('DELETE /v1/jobs/:job/executions', {
 const listedParameters = {
   state: {
     ...oneOf(executionStates),
-    description: 'Only executions in this state. Default: all that have started.',
+    description: 'Only attempts in this state. Default: all that have started.',
   },
-  job: { ...text, description: 'Only executions of this job.' },
-  node: { ...text, description: 'Only executions on this node; requires state=running.' },
+  job: { ...text, description: 'Only attempts of this job.' },
+  node: { ...text, description: 'Only attempts on this node; requires state=running.' },
   owner: {
     ...text,
-    description: 'Only executions of jobs of this owner; requires state=running or state=waiting.',
+    description: 'Only attempts of jobs of this owner; requires state=running or state=waiting.',
   },
   _order: {
     ...oneOf(['ASC', 'DESC']),
@@ -292,7 +292,7 @@ const listedParameters = {
   from: {
     ...localTime,
     description:
-      'Only executions that ended at this time or later: a time in RFC 3339, the last `22:00` in the time zone of the cluster, or a period before now, such as `12h`. With state=late, the time of the launch counts; with state=missed or state=skipped, the last due time.',
+      'Only attempts that ended at this time or later: a time in RFC 3339, the last `22:00` in the time zone of the cluster, or a period before now, such as `12h`. With state=late, the time of the run counts; with state=missed or state=skipped, the last due time.',
   },
   to: { ...localTime, description: 'The same for the end of the period.' },
   ...pageWithin(runLimits.listedLaunches),
@@ -312,8 +312,7 @@ type Reads = Pick<Services, 'state' | 'rules' | 'activeWork' | 'jobIndex' | 'now
 const listAllExecutions = route('GET /v1/executions', {
   id: 'getExecutions',
   tag: 'executions',
-  summary:
-    'List executions of all jobs, newest first. With state=missed or state=skipped, list runs that did not start.',
+  summary: 'List attempts of all jobs, newest first. With state=missed or state=skipped, list runs that did not start.',
   access: 'viewer of the asked job, or of theirs',
   isQueryStrict: true,
   query: listedParameters,

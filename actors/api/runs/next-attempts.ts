@@ -21,7 +21,7 @@ export const nextAttempt = {
       description: 'For example `failed, attempt 2 of 3 at 14:16`, in the time zone of the job.',
     },
   }),
-  description: 'The retry of a failed execution. Omitted if none is planned.',
+  description: 'The retry of a failed attempt. Omitted if none is planned.',
 };
 
 type Sources = Pick<Services, 'state' | 'rules' | 'nowMs'>;

@@ -3,7 +3,7 @@ import { listOf, named, objectOf, oneOf, optional, text } from '../../../src/enc
 
 export const runIdSchema = {
   ...text,
-  description: 'Id of the run. All its executions have the same one.',
+  description: 'Id of the run. All its attempts have the same one.',
 };
 
 /** What started a run, in words. */

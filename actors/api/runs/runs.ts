@@ -54,7 +54,7 @@ const running = {
       jobSchema,
       {
         ...location,
-        'Carillon-Launch': { description: 'Id of the launch, which is the `group` of its executions.', schema: text },
+        'Carillon-Launch': { description: 'Id of the run, which is the `group` of its attempts.', schema: text },
       },
     ],
   },

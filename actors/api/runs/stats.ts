@@ -62,7 +62,7 @@ export const statsSchema = named(
     stats: optional({
       ...listOf(objectOf({ date: time, success_count: count, failed_count: count })),
       description:
-        'As in Dkron: the executions of each day in UTC, oldest first. Only if the query has `days`, or nothing else.',
+        'As in Dkron: the attempts of each day in UTC, oldest first. Only if the query has `days`, or nothing else.',
     }),
   }),
 );

@@ -42,7 +42,7 @@ const peak = objectOf({ at: time, runs: count });
 const loadMembers = {
   runs: {
     ...perStep,
-    description: 'Average number of active executions in the busiest minute of each step, rounded up.',
+    description: 'Average number of active attempts in the busiest minute of each step, rounded up.',
   },
   matching_nodes: { ...count, description: 'Number of running nodes on which any of the expected jobs can run.' },
   busy_nodes: {
@@ -51,9 +51,9 @@ const loadMembers = {
   },
   pools: {
     ...listOf(objectOf({ name: text, size: nullable(count), runs: perStep, waiting: perStep })),
-    description: `Active executions of each pool, its limit, and the due executions that exceed it. At most ${limits.listedPoolLoads} pools.`,
+    description: `Active attempts of each pool, its limit, and the due attempts that exceed it. At most ${limits.listedPoolLoads} pools.`,
   },
-  peak: { ...peak, description: 'When the most executions are active.' },
+  peak: { ...peak, description: 'When the most attempts are active.' },
 };
 const loadSchema = objectOf(loadMembers);
 

@@ -103,8 +103,8 @@ function metricsPage(
     return [counter(`dkron_agent_event_received_member_${event}`, help, [['', value]])];
   });
   const families: readonly Family[] = [
-    counter('carillon_job_failures_total', 'Failed executions of a job.', failures),
-    counter('carillon_job_successes_total', 'Successful executions of a job.', successes),
+    counter('carillon_job_failures_total', 'Failed attempts of a job.', failures),
+    counter('carillon_job_successes_total', 'Successful attempts of a job.', successes),
     counter('dkron_job_executions_failed_total', 'The same as carillon_job_failures_total.', failures),
     counter('dkron_job_executions_succeeded_total', 'The same as carillon_job_successes_total.', successes),
     gauge('carillon_job_last_failure_timestamp_seconds', 'Unix time of the last failure of a job.', timesOf(failed)),
@@ -123,12 +123,12 @@ function metricsPage(
     ),
     gauge(
       'carillon_job_last_cpu_seconds',
-      'CPU time of the latest execution of a job.',
+      'CPU time of the latest attempt of a job.',
       usageOf(({ cpuMs }) => (cpuMs === undefined ? undefined : cpuMs / 1_000)),
     ),
     gauge(
       'carillon_job_last_memory_bytes',
-      'Highest memory usage of the latest execution of a job.',
+      'Highest memory usage of the latest attempt of a job.',
       usageOf(({ memoryBytes }) => memoryBytes),
     ),
     gauge('carillon_launches_held', 'Runs that are due but do not start.', heldRuns === null ? [] : [['', heldRuns]]),

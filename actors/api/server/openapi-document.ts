@@ -15,6 +15,7 @@ const description = [
   "The API of Dkron v4, and Carillon's own routes. Every error has the header `Carillon-Error: <code>; <sentence>`; docs/api/errors.md",
   'lists the codes. Any route can return 400 `bad_target` or `bad_framing`, 413 `body_too_large`, 503 `overloaded`',
   'if there are too many requests, and 500 `internal_error`. Routes that change something return 403 `foreign_page` to pages of other sites. A server that has just started can return 503 `not_ready` until it knows whether tokens are required. `Retry-After` is the number of seconds after which to try again. `?pretty` indents JSON. `X-Whom` is the name of the node that responded.',
+  'In names, `launch` means a run, and `execution` an attempt.',
 ].join(' ');
 
 const securitySchemes = {

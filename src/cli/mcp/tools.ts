@@ -156,8 +156,7 @@ export const assistantTools: readonly AssistantTool[] = [
   tool({
     name: 'run_job',
     title: 'Run a job now',
-    description:
-      'Runs a job now, in addition to its schedule. Returns the ID of the launch without waiting for its end.',
+    description: 'Runs a job now, in addition to its schedule. Returns the ID of the run without waiting for its end.',
     input: {
       job,
       params: z.record(z.string(), z.string()).optional().describe('Values for the parameters that the job declares'),

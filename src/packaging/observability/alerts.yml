@@ -17,7 +17,7 @@ groups:
         expr: increase(carillon_launches_not_run_total{kind="missed"}[10m]) > 0
         labels: { severity: critical }
         annotations:
-          summary: "Due times were missed: no server was there to launch them in time"
+          summary: "Due times were missed: no server was there to start them in time"
           description: "carillon launches --state missed names them."
       - alert: CarillonRunsHeld
         expr: max(carillon_launches_held) > 0
@@ -44,7 +44,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "No server leads: nothing is launched"
+          summary: "No server leads: no jobs start"
       - alert: CarillonPartsDie
         expr: increase(carillon_runtime_actor_failures_total[10m]) > 0
         labels: { severity: warning }

@@ -39,7 +39,7 @@ const job = objectOf({
   runs: { ...count, description: 'Number of runs in the period that failed, or that were missed.' },
   running: { ...flag, description: 'Whether the job is running now, or waits in a rerun.' },
   disabled: flag,
-  execution: optional({ ...text, description: 'The last failed execution. Omitted if it is no longer stored.' }),
+  execution: optional({ ...text, description: 'The last failed attempt. Omitted if it is no longer stored.' }),
   recovered_at: optional({
     ...time,
     description: 'End of the first successful run after the last failed or missed one.',
@@ -131,7 +131,7 @@ export const reportedRun = objectOf({
     description: '`recovered`: the run failed or was missed, but another run has done its work since.',
   },
   execution: optional({ ...text, description: 'Omitted if it is no longer stored.' }),
-  run: optional({ ...text, description: 'Id of the run. Omitted if its executions are no longer stored.' }),
+  run: optional({ ...text, description: 'Id of the run. Omitted if its attempts are no longer stored.' }),
   trigger: optional(trigger),
   started_by: startedBy,
   duration_ms: optional(count),

@@ -44,7 +44,7 @@ import { reachVerdict, runningOf } from './verdict.ts';
 const outcomeSchema = oneOf(whyOutcomes);
 const runSchema = {
   ...objectOf({ job: text, execution: text, trigger }),
-  description: 'The last execution of the run, if it is stored.',
+  description: 'The last attempt of the run, if it is stored.',
 };
 
 const explanation = objectOf({
