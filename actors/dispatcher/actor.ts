@@ -500,7 +500,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
       }
       case 'giveUp':
         this.#context.count('executions_given_up_total', effect.ids.length);
-        this.#context.log.warn('a node did not respond for too long: its running executions are recorded as lost', {
+        this.#context.log.warn('a node did not respond for too long: its running attempts are recorded as lost', {
           node: effect.node,
           executions: effect.ids.length,
         });

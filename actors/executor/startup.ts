@@ -61,7 +61,7 @@ export class ExecutorStartup {
     const isJournalDamaged = damagedBytes > 0;
     if (isJournalDamaged)
       context.log.error(
-        'the journal is damaged, so its last records are ignored, and executions whose results they contain are recorded as lost. Unless the power has failed, check the disk',
+        'the journal is damaged, so its last records are ignored, and attempts whose results they contain are recorded as lost. Unless the power has failed, check the disk',
         { ignoredBytes: damagedBytes },
       );
     const journalSince = sameBoot ? contents.since : next;
@@ -131,7 +131,7 @@ export class ExecutorStartup {
       const killer = executors.get(executor);
       // Executions that run outside of the node have continued.
       if (killer?.release !== undefined) continue;
-      this.#context.log.warn('an execution was interrupted when the node stopped', { execution: id });
+      this.#context.log.warn('an attempt was interrupted when the node stopped', { execution: id });
       if (killer?.killOrphan === undefined) continue;
       waitsFor += 1;
       killer.killOrphan(id, process, oneGone);

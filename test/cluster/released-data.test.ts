@@ -117,6 +117,8 @@ it.each([
   const recording = path.join(recordings, release);
   const recorded: Readonly<Record<string, unknown>> = JSON.parse(
     readFileSync(path.join(recording, 'responses.json'), 'utf8'),
+    // The API says that these sentences for people may change.
+    (key, value) => (key === 'explanation' ? expect.any(String) : value),
   );
   const node = await NodeProcess.start({
     dataArchive: path.join(recording, 'data.tar.gz'),

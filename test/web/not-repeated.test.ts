@@ -77,7 +77,7 @@ describe('work that was not done', needsBrowser, () => {
       await page.goto('/ui/jobs/prices');
       await page
         .locator('.runs')
-        .getByText(/^No server launched it in time/)
+        .getByText(/^No server started it in time/)
         .waitFor({ state: 'attached' });
       await region(page, 'Not done').getByRole('link', { name: /^Why/ }).click();
       await page.getByRole('heading', { name: /^Missed: no server (?:at|from) \d\d:\d\d/ }).waitFor();

@@ -287,7 +287,7 @@ export const reasonRows: Readonly<Record<ReasonCode, ReasonRow>> = {
     subject: 'leader',
     text: (...catchup) =>
       `not launched in time (catchup ${catchup.map((part, at) => (at === 2 ? `at most ${part}` : part)).join(', ')})`,
-    explanation: 'no server launched it in time, for example because there was no leader',
+    explanation: 'no server started it in time, for example because there was no leader',
   },
   refused: {
     class: 'refusal',

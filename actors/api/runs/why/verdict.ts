@@ -278,7 +278,7 @@ function verdictOnUnknown({ atMs, nowMs, times, leaderlessSinceMs, nodeProblem }
     return { outcome: 'waiting', answer, decidedBy: 'leader' };
   }
   if (nowMs - atMs < scheduleLimits.catchupWindowMs) {
-    const answer = `Not started yet: ${nodeProblem ?? 'the servers are launching it'}`;
+    const answer = `Not started yet: ${nodeProblem ?? 'the servers are starting it'}`;
     return { outcome: 'waiting', answer, decidedBy: nodeProblem === null ? 'leader' : 'nodes' };
   }
   const isOld = nowMs - atMs > runLimits.outcomeDays * 86_400_000;

@@ -86,7 +86,7 @@ describe('while the clock can not be trusted', () => {
     notifier.advance(scheduleLimits.clockSettlesMs);
     expect(sent).toEqual([]);
     notifier.advance(5_000);
-    expect(sent).toEqual([expect.stringMatching(/^earlier did not run: no server launched it in time/)]);
+    expect(sent).toEqual([expect.stringMatching(/^earlier did not run: no server started it in time/)]);
     miss('last', wallMs(T0 + 2));
     tellChanges();
     await new Promise((resolve) => setImmediate(resolve));

@@ -318,7 +318,7 @@ describe('the notifier', () => {
     });
     state.apply({ type: 'missed', items });
     // Even for another problem, `not_run` is only reported again after the job has run.
-    expect(await told()).toEqual([expect.stringContaining('c@b.c: c missed 2 runs: no server launched it in time')]);
+    expect(await told()).toEqual([expect.stringContaining('c@b.c: c missed 2 runs: no server started it in time')]);
     for (const name of names) state.launch(name, 35, []);
     expect(await told()).toEqual(['c@b.c: c missed 2 runs: no running node had the tags of the job']);
     for (const name of names) for (const afterMs of [40, 50]) state.launch(name, afterMs);

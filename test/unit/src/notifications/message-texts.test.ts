@@ -89,8 +89,8 @@ it.each<readonly [string, Notification, subject: string, line: string]>([
   [
     'missed runs',
     missedNotification(missed),
-    'missed 3 runs: no server launched it in time, for example because there was no leader',
-    'missed 3 runs from 02:00 to 04:00: no server launched it in time, for example because there was no leader',
+    'missed 3 runs: no server started it in time, for example because there was no leader',
+    'missed 3 runs from 02:00 to 04:00: no server started it in time, for example because there was no leader',
   ],
   [
     'a late run',

@@ -533,7 +533,7 @@ describe('job problems', () => {
         since: '2026-11-21T07:05:10Z',
         count: 5,
         error: 'not launched in time (catchup all, 60s, at most 100)',
-        explanation: 'no server launched it in time, for example because there was no leader',
+        explanation: 'no server started it in time, for example because there was no leader',
       },
     ]);
     run('a', 'success');

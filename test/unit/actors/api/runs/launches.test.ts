@@ -99,7 +99,7 @@ describe('launches in the API', () => {
           to: '2026-11-21T07:05:22Z',
           count: 3,
           reason: 'not launched in time (catchup all, 60s, at most 100)',
-          explanation: 'no server launched it in time, for example because there was no leader',
+          explanation: 'no server started it in time, for example because there was no leader',
         },
         {
           job: 'a',
@@ -108,7 +108,7 @@ describe('launches in the API', () => {
           to: '2026-11-21T07:05:10Z',
           count: 1,
           reason: 'not launched in time (catchup all, 60s, at most 100)',
-          explanation: 'no server launched it in time, for example because there was no leader',
+          explanation: 'no server started it in time, for example because there was no leader',
         },
       ],
     });
@@ -227,7 +227,7 @@ describe('launches in the API', () => {
     launchBoth(['b']);
     launchBoth(['a', 'b']);
     launchBoth(['a']);
-    const why = 'the job has reached its limit of concurrent executions (max_executions)';
+    const why = 'the job has reached its limit of concurrent runs (max_executions)';
     const waiting = {
       state: 'queued',
       attempt: 1,

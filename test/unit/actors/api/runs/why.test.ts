@@ -610,7 +610,7 @@ describe('a job at the end of a chain', () => {
     ['failed', 'import failed at 02:01', () => world.run('import', at('02:00'), { outcome: 'failed' })],
     [
       'was missed',
-      'import was missed at 02:00: no server launched it in time, for example because there was no leader',
+      'import was missed at 02:00: no server started it in time, for example because there was no leader',
       () => world.missed('import', at('02:00'), at('02:00'), 1),
     ],
     [
