@@ -24,6 +24,7 @@ import type { SubmittedJob } from '../../state/jobs/records.ts';
 import { inShortSpelling } from '../../state/jobs/spelling/short-keys.ts';
 import { tagsWithName } from '../../state/nodes/targets.ts';
 import { isMailbox } from '../../state/notifications/recipients.ts';
+import { shownFailure } from '../../state/runs/explanations/shown-failure.ts';
 import { findReferencedSecrets } from '../../state/secrets/stored-secrets.ts';
 import { untaggedRules } from '../../state/settings/records.ts';
 import { findUsedVariables } from '../../state/variables/variables.ts';
@@ -57,7 +58,7 @@ export async function jobNotes(client: ApiClient): Promise<ReadonlyMap<string, s
 }
 
 async function executionsIn(client: ApiClient, query: string): Promise<Listed<'GET /v1/executions'>[]> {
-  const answer = await client.send({ method: 'GET', path: `v1/executions?${query}`, about: 'executions' });
+  const answer = await client.send({ method: 'GET', path: `v1/executions?${query}`, about: 'the attempts' });
   return answer.status === 200 ? [...objectsIn(answer)] : [];
 }
 
@@ -65,7 +66,7 @@ async function executionsIn(client: ApiClient, query: string): Promise<Listed<'G
 export function reasonOf(
   problem: AnyExecution | Listed<'GET /v1/runs'> | Answer<'GET /v1/problems'>['problems'][number],
 ): string {
-  const [error, lastLine] = [shownReason(problem, 'error'), textOf(problem, 'last_line')];
+  const { error, line: lastLine } = shownFailure({ ...problem, error: shownReason(problem, 'error') });
   const isMore = lastLine !== '' && lastLine !== error;
   const reason = isMore && error !== '' ? `${error}: ${lastLine}` : error || lastLine;
   return reason.length > NOTE_CHARACTERS ? `${reason.slice(0, NOTE_CHARACTERS - 1)}…` : reason;

@@ -1,4 +1,5 @@
 import type { Problems } from '../../../dist/api-types.d.ts';
+import { shownFailure } from '../../state/runs/explanations/shown-failure.ts';
 import { duration } from './duration.ts';
 import { capital, locale } from './formats.ts';
 import type { StateName } from './states.ts';
@@ -73,7 +74,7 @@ function failure(problem: Problem, why: readonly string[]): string {
 
 function reasonsOf(problem: Problem): readonly string[] {
   if (timeLimitOf(problem) !== null) return [endWords(problem)];
-  return [errorWords(problem), problem.last_line ?? ''].filter((part) => part !== '');
+  return [errorWords(problem), shownFailure(problem).line].filter((part) => part !== '');
 }
 
 type Ending = Pick<Problem, 'error' | 'ending'>;
@@ -90,4 +91,6 @@ export function endWords(run: Ending): string {
 
 /** Returns "exit code 1", or the message of the executor if it says more, as those about pods may. */
 export const errorWords = ({ error = '', ending }: Ending): string =>
-  ending?.code === 'exit' && error.endsWith(` ${ending.value}`) ? `exit code ${ending.value}` : error;
+  ending?.code === 'exit' && error.endsWith(` ${ending.value}`)
+    ? `exit code ${ending.value}`
+    : shownFailure({ error, ending }).error;

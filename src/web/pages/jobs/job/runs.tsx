@@ -1,5 +1,6 @@
 import { Link } from 'wouter';
 import type { Operations, RecentExecution, UnrunLaunch, WaitingExecution } from '../../../../../dist/api-types.d.ts';
+import { shownFailure } from '../../../../state/runs/explanations/shown-failure.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { State } from '../../../components/state.tsx';
 import { askToStop, StopWaiting } from '../../../components/stop-run.tsx';
@@ -106,7 +107,7 @@ export function Runs({ runs, unrun, waiting, selected, select, runAgain }: Props
                   {run.memory_bytes !== undefined && memory(run.memory_bytes)}
                 </td>
               )}
-              <td className="only-wide quiet" title={run.waiting_for ?? run.last_line ?? startedBy(run)}>
+              <td className="only-wide quiet" title={run.waiting_for ?? (lastLineOf(run) || startedBy(run))}>
                 {run.waiting_for === undefined ? startedBy(run) : `Waiting: ${run.waiting_for}`}
               </td>
               <td className="only-wide number">
@@ -211,3 +212,6 @@ function startedBy(run: RecentExecution): string {
   ];
   return parts.filter((part) => part !== '').join(', ') + (error === undefined ? '' : `: ${errorWords(run)}`);
 }
+
+/** The last line of a stopped attempt only says that it was stopped. */
+const lastLineOf = (run: RecentExecution): string => (run.stop === undefined ? shownFailure(run).line : '');

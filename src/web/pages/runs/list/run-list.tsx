@@ -1,6 +1,7 @@
 import { memo, useDeferredValue, useEffect, useMemo, useRef } from 'react';
 import { Link } from 'wouter';
 import type { Operations } from '../../../../../dist/api-types.d.ts';
+import { shownFailure } from '../../../../state/runs/explanations/shown-failure.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { State } from '../../../components/state.tsx';
 import type { Period } from '../../../components/time-axis.tsx';
@@ -178,11 +179,12 @@ function RunState({ run }: Pick<RowProps, 'run'>) {
 }
 
 function reasonOf(run: Run): string {
-  const { result, error, last_line: lastLine, reason = '' } = run;
+  const { result, error, reason = '' } = run;
   if (run.missing_nodes !== undefined) return `Not done on ${hostNames(run.missing_nodes)}`;
   if (result === 'succeeded') return '';
   if (reason !== '') return reasonWords({ explanation: reason, ...run });
-  if (lastLine !== undefined) return lastLine;
+  const { line } = shownFailure(run);
+  if (line !== '') return line;
   if (error !== undefined) return endWords(run);
   return result === 'lost' ? 'Outcome unknown' : '';
 }

@@ -1,0 +1,16 @@
+/** A failed attempt, as the API returns it. */
+interface Failure {
+  readonly error?: string | undefined;
+  readonly last_line?: string | undefined;
+  readonly ending?: { readonly code: string; readonly text?: string | undefined } | undefined;
+}
+
+/**
+ * Returns the error and the line of output that pages and the command line show. After a loss or a timeout, both are
+ * Carillon's own stored texts, whose wording is fixed for programs, so the description of the ending replaces them.
+ */
+export function shownFailure({ error = '', last_line: line = '', ending }: Failure): { error: string; line: string } {
+  if (ending?.text === undefined) return { error, line };
+  if (ending.code === 'lost') return { error: `lost: ${ending.text}`, line: '' };
+  return ending.code === 'time_limit' ? { error: ending.text, line: '' } : { error, line };
+}
