@@ -85,7 +85,7 @@ it('the API, `carillon launches` and the metrics report launches that did not st
     await dkron.create({ ...often, name: 'busy', concurrency: 'forbid', executor_config: { command: 'sleep 3' } });
     await untilSeen('busy', 'skipped', /busy +skipped/, notRun('skipped'));
     await dkron.create({ ...often, name: 'homeless', tags: { role: 'nowhere' } });
-    await untilSeen('homeless', 'missed', /homeless +missed .*no target nodes/, notRun('missed'));
+    await untilSeen('homeless', 'missed', /homeless +missed .*no running node/, notRun('missed'));
 
     // This job neither succeeds, which would remove it from the problems, nor runs on the other server. There it would
     // be recorded as lost, which would hide the expected problem.

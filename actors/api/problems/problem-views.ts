@@ -8,6 +8,7 @@ import { problemLimits } from '../../../src/state/problems/limits.ts';
 import { openSince, seenWith } from '../../../src/state/problems/problem-reads.ts';
 import type { Acknowledgement, AffectedJob, JobAlarm, RunEvidence } from '../../../src/state/problems/records.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
+import { because } from '../../../src/state/runs/reasons.ts';
 import type { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import type { Activity } from '../runs/activity.ts';
 import { endingJson, usualDurations } from '../runs/execution-texts.ts';
@@ -93,7 +94,15 @@ export function jobProblemJson(affected: AffectedJob, { state, nowMs }: Situatio
     1,
     skipped.reduce((sum, note) => sum + note.count, 0),
   );
-  return { ...shown, error, at, scheduled_at: at, count, next: nextOf(state, job) };
+  return {
+    ...shown,
+    error,
+    ...explainedJson(because('overlap')),
+    at,
+    scheduled_at: at,
+    count,
+    next: nextOf(state, job),
+  };
 }
 
 function runDetails(

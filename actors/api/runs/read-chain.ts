@@ -7,7 +7,7 @@ import { awaitedParents, parentsOf, startsChild } from '../../../src/state/runs/
 import type { ChainTimes } from '../../../src/state/runs/chains/chain-delays.ts';
 import type { Cycle } from '../../../src/state/runs/chains/records.ts';
 import { readCycles } from '../../../src/state/runs/chains/waiting-cycles.ts';
-import { describeReason } from '../../../src/state/runs/explanations/reason-texts.ts';
+import { describeReason, explainSkip } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { endWords } from '../../../src/state/runs/explanations/repetition.ts';
 import { isSameWork, purposeOf } from '../../../src/state/runs/purposes.ts';
 import { because } from '../../../src/state/runs/reasons.ts';
@@ -144,7 +144,7 @@ class ChainSearch {
     const note = found === undefined ? this.#state.notes(child).findLast(isTriggeredBy(runStamp)) : undefined;
     if (found !== undefined) this.#add(found);
     else if (note === undefined || note.reason.code === 'blocked') this.#addOtherParents(child, after, note);
-    else this.skipped.set(child, { by: runStamp, state: note.result, reason: describeReason(note.reason) });
+    else this.skipped.set(child, { by: runStamp, state: note.result, reason: explainSkip(note.reason).text });
   }
 
   #triggeredBy(child: JobName, runStamp: Stamp): RunRef | undefined {

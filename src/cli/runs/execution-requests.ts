@@ -58,9 +58,11 @@ export function reportHttpStatus(execution: AnyExecution, { output }: Pick<CliHo
   if (text !== '') output.error(`${text}\n`);
 }
 
-/** Returns why a run was missed or skipped, in the words of the web interface if a user had requested it. */
+/** Returns why a run was missed or skipped, in the words of the web interface. `key` has the text for programs. */
 export const shownReason = (run: JsonObject, key: 'reason' | 'error' = 'reason'): string =>
-  run.manual === true ? `started manually: ${textOf(run, 'explanation')}` : textOf(run, key);
+  run.manual === true
+    ? `started manually: ${textOf(run, 'explanation')}`
+    : textOf(run, 'explanation') || textOf(run, key);
 
 export const idOf = (execution: AnyExecution): string => textOf(execution, 'id');
 

@@ -9,7 +9,7 @@ import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
 import { quantity } from '../show/words.ts';
-import { jobPath } from './execution-requests.ts';
+import { jobPath, shownReason } from './execution-requests.ts';
 import { shownParams } from './params.ts';
 
 /** Plans a run of a job for a later time. Used by `jobs run --at`. */
@@ -131,5 +131,5 @@ const rowOf = (run: Listed<'GET /v1/planned-runs'>, time: TimeFormat) => [
   time(textOf(run, 'at')),
   shownParams(run.params),
   textOf(run, 'by'),
-  textOf(run, 'reason'),
+  shownReason(run),
 ];

@@ -11,7 +11,7 @@ import type { CliHost } from '../program/types.ts';
 import { someNames } from '../show/groups.ts';
 import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
-import { nestedText } from './execution-requests.ts';
+import { nestedText, shownReason } from './execution-requests.ts';
 import { readUnrepeatedText } from './unrepeated.ts';
 
 interface RunsOptions extends ApiOptions {
@@ -133,6 +133,6 @@ function rowOf(run: Listed<'GET /v1/runs'>, time: TimeFormat): readonly Cell[] {
     time(textOf(run, 'scheduled_at')),
     { text: status, style: styles[status] },
     textOf(run, 'run'),
-    visible([textOf(run, 'reason') || reasonOf(run), missing, repeated].filter((part) => part !== '').join('; ')),
+    visible([shownReason(run) || reasonOf(run), missing, repeated].filter((part) => part !== '').join('; ')),
   ];
 }

@@ -100,7 +100,7 @@ function resultOf(fate: Fate): CommandResult {
     case 'skipped':
       return delivered('skipped', reasonText(fate.reason));
     case 'refused':
-      return refused('limit_reached', reasonText(fate.reason));
+      return refused('limit_reached', explainSkip(fate.reason).text);
     default:
       return assertNever(fate);
   }

@@ -4,7 +4,7 @@ import type { JobRecord } from '../jobs/records.ts';
 import type { Refused } from '../machine/command-results.ts';
 import { refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { reasonText } from './explanations/reason-texts.ts';
+import { explainSkip, reasonText } from './explanations/reason-texts.ts';
 import type { Reason } from './reasons.ts';
 import { because } from './reasons.ts';
 import type { RunInput } from './records.ts';
@@ -40,7 +40,7 @@ export function refusalOf(job: JobName, reason: Reason): Refused {
     case 'parent_node_unknown':
       return refused('no_targets', reasonText(reason));
     default:
-      return refused('limit_reached', reasonText(reason));
+      return refused('limit_reached', explainSkip(reason).text);
   }
 }
 

@@ -3,6 +3,7 @@ import { runInSlices, type TimeSliced } from '../../../../src/common/time-slices
 import { executionId, type JobName, type WallMs, wallMs } from '../../../../src/common/units.ts';
 import { listOf, oneOf, type Schema, text, type ValueOf } from '../../../../src/encoding/json-schema.ts';
 import type { GroupedJob } from '../../../../src/notifications/reported-problems.ts';
+import { explainSkip } from '../../../../src/state/runs/explanations/reason-texts.ts';
 import { findExecution } from '../../../../src/state/runs/history/stored-outcomes.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
 import type { ReportedRun, ReportQuery, RunStatus, StepTotals } from '../../../../src/state/runs/report/report.ts';
@@ -172,7 +173,7 @@ const listRuns = route('GET /v1/runs', {
     status: { ...statuses, description: 'Only runs with one of these statuses, separated by commas.' },
     reason: {
       ...text,
-      description: 'Only runs that were stopped, missed or skipped for a reason that contains this text.',
+      description: 'Only stopped, missed or skipped runs whose `reason` or `explanation` contains this text.',
     },
     _sort: { ...oneOf(['scheduled_at', 'job', 'owner']), default: 'scheduled_at', description: 'Sort field.' },
     _order: {
@@ -196,7 +197,9 @@ const listRuns = route('GET /v1/runs', {
     const order = orders[sort];
     const isDescending = (query._order || (sort === 'scheduled_at' ? 'DESC' : 'ASC')) === 'DESC';
     const end = Math.min(query._end ?? Number.MAX_SAFE_INTEGER, start + runListLimits.executionsPerPage);
-    const isWanted = (run: ReportedRun): boolean => reason === '' || run.reason.toLowerCase().includes(reason);
+    const isWanted = (run: ReportedRun): boolean =>
+      reason === '' ||
+      [run.reason, run.obstacle && explainSkip(run.obstacle).text].some((one) => one?.toLowerCase().includes(reason));
     return ({ answer }) =>
       services.runReports.read(asked, ({ runs, statuses: counts }) => {
         const wanted = status.length === 0 ? runStatuses : status;

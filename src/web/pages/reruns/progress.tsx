@@ -93,14 +93,14 @@ function Steps({ id }: { readonly id: number }) {
   );
 }
 
-const StepItem = ({ step: { job, scheduled_at: at, state, reason } }: { readonly step: Step }) => (
+const StepItem = ({ step: { job, scheduled_at: at, state, explanation } }: { readonly step: Step }) => (
   <li>
     <Link className="one-line" href={jobPath(job)}>
       {job}
     </Link>
     {state === 'cancelled' ? (
-      <span className="quiet one-line" title={reason}>
-        Cancelled: {reason}
+      <span className="quiet one-line" title={explanation}>
+        Cancelled: {explanation}
       </span>
     ) : (
       <State state={shownRunStates[state]} />

@@ -159,6 +159,7 @@ describe('GET /v1/runs/summary', () => {
     end('a', 'success');
     expect(summary().runs).toMatchObject({ succeeded: 1, failed: 1, lost: 1, skipped: 1 });
     expect(get(`?${night}&status=skipped`)).toMatchObject([{ job: 'a', reason: 'concurrent execution (forbid)' }]);
+    for (const word of ['forbid', 'active']) expect(get(`?${night}&reason=${word}`)).toMatchObject([{ job: 'a' }]);
   });
 
   it('lists the failed run of a job that was deleted, but not the job', () => {

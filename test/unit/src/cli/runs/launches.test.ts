@@ -30,7 +30,7 @@ it('carillon launches lists runs that were skipped or held back, with the reason
   expect(out).toBe(
     'JOB     STATE   DUE                   TIMES  WHY\n' +
       'often   held    2026-11-21T07:06:10Z      1  there has been no leader since 2026-11-21T07:06:12Z\n' +
-      'pinned  missed  2026-11-21T07:05:10Z      1  no target nodes found to run job pinned\n',
+      'pinned  missed  2026-11-21T07:05:10Z      1  no running node had the tags of the job\n',
   );
   expect(error).toContain('no leader since 2026-11-21T07:06:12Z');
   expect((await api.cli(['launches', 'often', '--state', 'skipped'])).out).toBe('');
