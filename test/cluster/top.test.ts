@@ -45,7 +45,7 @@ describe('carillon top on a terminal', () => {
       await terminal.untilShown('Recent events');
       await dkron.run('other');
       await terminal.untilShown(/ 2 running .*\n {2}long .*\n {2}other .* hello\n/s);
-      await terminal.untilShown(/Recent events\n.* execution started +other /);
+      await terminal.untilShown(/Recent events\n.* attempt started +other /);
       terminal.type('r');
       await terminal.untilShown(/by duration, reversed\n.*\n {2}other .*\n {2}long /);
       await run(node.process, node.dataDir, ['executions', 'stop', 'other', '--wait']);

@@ -8,6 +8,7 @@ import { type ApiOptions, addApiOptions, parseCount } from '../program/shared.ts
 import { type CliHost, untilInterrupted } from '../program/types.ts';
 import { type Paint, painter, type StyleName, shownDuration } from '../show/table.ts';
 import { statusWord } from '../show/words.ts';
+import { shownReason } from './execution-requests.ts';
 
 interface EventsOptions extends ApiOptions {
   readonly topics?: string;
@@ -16,13 +17,21 @@ interface EventsOptions extends ApiOptions {
   readonly count?: number;
 }
 
+/** Topics that have another name in the API. `--topics` accepts both names. */
+const topicNames = [
+  { api: 'launch', shown: 'run' },
+  { api: 'execution', shown: 'attempt' },
+];
+const shownTopic = (topic: string): string => topicNames.find(({ api }) => api === topic)?.shown ?? topic;
+const apiTopic = (topic: string): string => topicNames.find(({ shown }) => shown === topic)?.api ?? topic;
+
 export function addEventsCommand(program: Command, host: CliHost): void {
   const events = program
     .command('events')
     .description('Show events as they happen, one per line, until Ctrl-C')
     .option(
       '--topics <topics>',
-      'Topics to show, separated by commas: job,launch,execution,output,leader,member (default: all except output)',
+      'Topics to show, separated by commas: job,run,attempt,output,leader,member (default: all except output)',
     )
     .option('--job <name>', 'Only events of this job')
     .option('--from <id>', 'Start after the event with this id; --json shows ids')
@@ -40,13 +49,16 @@ function missedText(missed: JsonObject): string {
   if (fromId !== null && toId !== null && compareIds(fromId, toId) > 0) {
     return `Event ${after} doesn't exist on this server; its latest event is ${to}. Events since then can't be determined, so only new events are shown\n`;
   }
-  const topics = Array.isArray(missed.topics) ? `${missed.topics.map(String).map(visible).join(', ')} ` : '';
+  const topics = Array.isArray(missed.topics)
+    ? `${missed.topics.map(String).map(shownTopic).map(visible).join(', ')} `
+    : '';
   return `Some ${topics}events are missing: the server no longer stores all events between ${after} and ${to}\n`;
 }
 
 async function showEvents({ api, json, topics, job, from, count }: EventsOptions, host: CliHost): Promise<void> {
   const query = new URLSearchParams();
-  for (const [key, value] of Object.entries({ topics, job, from })) if (value !== undefined) query.set(key, value);
+  const filters = { topics: topics?.split(',').map(apiTopic).join(','), job, from };
+  for (const [key, value] of Object.entries(filters)) if (value !== undefined) query.set(key, value);
   const paint = painter(host);
   await withApi(api, host, (client) =>
     untilInterrupted(host, async (signal) => {
@@ -80,7 +92,7 @@ const widths = { at: 24, what: 18 } as const;
 
 /** Formats an event as one line with its time, type, job and most important values. */
 export function eventText(event: JsonObject, paint: Paint): string {
-  const what = `${textOf(event, 'topic')} ${textOf(event, 'type')}`;
+  const what = `${shownTopic(textOf(event, 'topic'))} ${textOf(event, 'type')}`;
   const style = styleOf(event);
   const shown = visible(what).padEnd(widths.what);
   const words = [
@@ -132,7 +144,7 @@ function detailsOf(event: JsonObject): readonly string[] {
       return [statusWord(text('status')) || 'nothing ran'];
     case 'launch skipped':
     case 'launch missed':
-      return [...rangeOf(event), text('reason')];
+      return [...rangeOf(event), shownReason(event)];
     case 'execution started':
       return [text('execution'), ...attemptOf(event)];
     case 'execution ended': {
@@ -168,7 +180,7 @@ function detailsOf(event: JsonObject): readonly string[] {
 const othersOf = (event: JsonObject): readonly string[] =>
   Object.entries(event)
     .filter(([key]) => !fixedKeys.has(key) && key !== 'job' && key !== 'member')
-    .map(([key, value]) => `${key}=${typeof value === 'string' ? value : JSON.stringify(value)}`);
+    .map(([key, value]) => `${shownTopic(key)}=${typeof value === 'string' ? value : JSON.stringify(value)}`);
 
 function attemptOf(event: JsonObject): readonly string[] {
   const attempt = numberOf(event, 'attempt');

@@ -5,7 +5,7 @@ import { isJobAction } from '../../../../src/state/access/access.ts';
 import type { AuditRecord } from '../../../../src/state/access/records.ts';
 import { isJobName } from '../../../../src/state/jobs/definition/job-rules.ts';
 import { type EncodedChange, type EventId, formatId, parseId } from '../../../../src/state/machine/change-messages.ts';
-import { reasonText } from '../../../../src/state/runs/explanations/reason-texts.ts';
+import { explainSkip, reasonText } from '../../../../src/state/runs/explanations/reason-texts.ts';
 import type { RunNote } from '../../../../src/state/runs/records.ts';
 import type { ClusterMember } from '../../nodes/cluster-view.ts';
 import { pauseJson } from '../../pauses/pause-json.ts';
@@ -250,6 +250,8 @@ const noteDetails = ({ job, fromMs, toMs, count, reason }: RunNote) => ({
   to: timeOf(toMs),
   count,
   reason: reasonText(reason),
+  // Most reasons have no separate sentence for people, and events are retained in memory.
+  ...(explainSkip(reason).text === reasonText(reason) ? {} : { explanation: explainSkip(reason).text }),
 });
 
 /** A piece of the output of an execution. */

@@ -78,7 +78,18 @@ describe('carillon events', () => {
           cause: 'manual',
           due: at,
         },
-        { id: '8.2', topic: 'launch', type: 'skipped', at, job: 'x', from: at, to: at, count: 3, reason: 'no node' },
+        {
+          id: '8.2',
+          topic: 'launch',
+          type: 'skipped',
+          at,
+          job: 'x',
+          from: at,
+          to: at,
+          count: 3,
+          reason: 'for programs',
+          explanation: 'no node',
+        },
         { id: '8.3', topic: 'output', type: 'chunk', at, job: 'x', execution: '17-n0', text: 'a\nb\u001b[2J' },
         ended,
         { id: '8.5', topic: 'leader', type: 'changed', at, leader: null },
@@ -90,15 +101,21 @@ describe('carillon events', () => {
     expect(out).toBe(
       [
         '2026-11-21T12:30:00.017Z  job created         nightly',
-        `2026-11-21T12:30:00.000Z  launch began        nightly  manual  due ${at}`,
-        `2026-11-21T12:30:00.017Z  launch skipped      x  3 runs due from ${at} to ${at}  no node`,
+        `2026-11-21T12:30:00.000Z  run began           nightly  manual  due ${at}`,
+        `2026-11-21T12:30:00.017Z  run skipped         x  3 runs due from ${at} to ${at}  no node`,
         '2026-11-21T12:30:00.017Z  output chunk        x  17-n0  "a\\nb\\u001b[2J"',
-        '2026-11-21T12:30:00.017Z  execution ended     nightly  17-n0  failed  11 ms  attempt 2',
+        '2026-11-21T12:30:00.017Z  attempt ended       nightly  17-n0  failed  11 ms  attempt 2',
         '2026-11-21T12:30:00.017Z  leader changed      no leader',
         '2026-11-21T12:30:00.017Z  moon rose           x  height=3',
         '',
       ].join('\n'),
     );
+  });
+
+  it('accepts the topics under the names that it prints', async () => {
+    connections = [[listening, ended]];
+    await api.cli(['events', '--topics', 'run,attempt,job', '--count', '1'], terminal);
+    expect(new URLSearchParams(queries[0]).get('topics')).toBe('launch,execution,job');
   });
 
   it('resumes after the last event when the connection is lost, and reports missed events', async () => {
@@ -133,7 +150,7 @@ describe('carillon events', () => {
     expect(error).toBe(
       "Event 900.2 doesn't exist on this server; its latest event is 90.10. Events since then can't be determined, so only new events are shown\n",
     );
-    expect(out).toContain('execution ended');
+    expect(out).toContain('attempt ended');
   });
 
   it('prints every message unchanged with --json', async () => {
