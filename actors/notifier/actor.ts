@@ -341,6 +341,7 @@ class NotifierActor implements Actor<NotifierCommand> {
   #eachSecond(): void {
     this.#failureLog.nextSecond();
     const isClockSettled = this.#isClockSettled();
+    if (this.#clock.takeJump()) this.#core.clockChanged(this.#nowMs);
     if (isClockSettled) {
       this.#reportMissed();
       if (this.#isLeader && !this.#isRaising) this.#raise(this.#alarms.check(this.#context.wallNow()));

@@ -180,13 +180,18 @@ export class NotifierCore {
     for (const due of this.#dueProblems) due.begin(nowMs);
   }
 
+  /** Must be called when the clock was changed, because the ends of all pauses have lost their meaning. */
+  clockChanged(nowMs: WallMs): void {
+    for (const due of this.#dueProblems) due.clockChanged(nowMs);
+    for (const { pending } of [this.#problems, this.#notices]) pending.endPauses();
+  }
+
   /** Returns the messages that are due. Must be called every second. */
   check(
     nowMs: WallMs,
     { isLeader, isClockSettled }: { readonly isLeader: boolean; readonly isClockSettled: boolean },
   ): readonly Effect[] {
     this.#listeners.forget();
-    if (!isClockSettled) for (const due of this.#dueProblems) due.clockChanged(nowMs);
     this.health.advance(nowMs, isLeader);
     const retries = isLeader ? this.#reviewRecipients(nowMs) : [];
     if (!isLeader) {

@@ -44,7 +44,7 @@ export class ProblemMessages {
 
   /** Returns the messages that are due. Must be called every second while this node leads. */
   takeDue(nowMs: WallMs, isClockSettled: boolean): readonly AddressedLetter[] {
-    this.pending.endPauses(isClockSettled ? nowMs : Number.POSITIVE_INFINITY);
+    this.pending.endPauses(nowMs);
     const due = this.due.take(nowMs, isClockSettled);
     for (const { id } of due.filter(({ jobs }) => jobs > SCANNED_JOBS)) {
       if (this.#scans.has(id)) this.due.examineAt(id, nowMs);

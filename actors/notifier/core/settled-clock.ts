@@ -12,6 +12,7 @@ const CLOCK_JUMP_MS = 500;
 export class SettledClock {
   #offsetMs: number;
   #changedAtMs: number;
+  #hasJumped = false;
 
   constructor(nowMs: WallMs, atMs: MonoMs) {
     this.#changedAtMs = atMs;
@@ -24,8 +25,18 @@ export class SettledClock {
    */
   isSettled(nowMs: WallMs, atMs: MonoMs): boolean {
     const offsetMs = nowMs - atMs;
-    if (Math.abs(offsetMs - this.#offsetMs) >= CLOCK_JUMP_MS) this.#changedAtMs = atMs;
+    if (Math.abs(offsetMs - this.#offsetMs) >= CLOCK_JUMP_MS) {
+      this.#changedAtMs = atMs;
+      this.#hasJumped = true;
+    }
     this.#offsetMs = offsetMs;
     return atMs - this.#changedAtMs >= scheduleLimits.clockSettlesMs;
+  }
+
+  /** Returns whether `isSettled` has noticed a change of the clock since the last call. */
+  takeJump(): boolean {
+    const hasJumped = this.#hasJumped;
+    this.#hasJumped = false;
+    return hasJumped;
   }
 }

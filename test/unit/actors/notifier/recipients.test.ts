@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { jobName, wallMs, wallNsOf } from '../../../../src/common/units.ts';
+import { SendRefused } from '../../../../src/notifications/outbox.ts';
 import type { SubmittedJob } from '../../../../src/state/jobs/records.ts';
 import type { NotifyPolicy } from '../../../../src/state/notifications/notify-policy.ts';
 import { explainEnding } from '../../../../src/state/outputs/explain-ending.ts';
@@ -516,3 +517,17 @@ describe('a child that is blocked by its parent', () => {
     expect(problemJobs()).toEqual(['export']);
   });
 });
+
+it.each(['ann@b.c', 'http://pager/'])(
+  'a server that has just started waits ten minutes after a rejection by %s',
+  async (to) => {
+    world.errors.set(to, new SendRefused('the server responded with 404', 404));
+    create('a');
+    run('a', refused);
+    world.killLeader();
+    await world.pass(590);
+    expect(world.attempts.filter((one) => one === to)).toHaveLength(1);
+    await world.pass(30);
+    expect(world.attempts.filter((one) => one === to)).toHaveLength(2);
+  },
+);
