@@ -1,7 +1,7 @@
 import type { JobName } from '../../../src/common/units.ts';
 import { listOf, nullable, objectOf, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import { channelsOf, hashOf, labelOf } from '../../../src/state/notifications/channels.ts';
+import { channelsOf, hashForNodeNotices, hashOf, labelOf } from '../../../src/state/notifications/channels.ts';
 import { defaultRecipientsIn } from '../../../src/state/notifications/default-recipients.ts';
 import { recipientsOfJob } from '../../../src/state/notifications/job-recipients.ts';
 import { type Recipient, readRecipient } from '../../../src/state/notifications/recipients.ts';
@@ -46,9 +46,11 @@ export function notifiedJson(
     const recipient = isOpen ? current.get(hash) : undefined;
     return recipient && undeliveredReason(state, channelsOf(recipient));
   };
-  const told = state
+  const visible = state
     .list('toldRecipients', partKey(problem))
     .filter(({ recipient, job }) => job === undefined || job.startsWith(prefix) || current.has(recipient));
+  const repeated = new Set(visible.map(({ recipient }) => hashForNodeNotices(recipient)));
+  const told = visible.filter(({ recipient }) => !repeated.has(recipient));
   const notified = told.flatMap(({ recipient: hash, label, sentMs }) => {
     const known = current.get(hash);
     const to = known === undefined ? label : labelOf(known);

@@ -1,4 +1,5 @@
 import type { JobName } from '../../../src/common/units.ts';
+import { kindOf } from '../../../src/state/problems/causes.ts';
 import type { JobEvent, Recovery, RunEvent, TroubleEvent } from '../../../src/state/problems/job-events.ts';
 import { openSince } from '../../../src/state/problems/problem-reads.ts';
 import type { Problem, ToldJob, ToldRecipient } from '../../../src/state/problems/records.ts';
@@ -75,8 +76,8 @@ function endsKnownTrouble(recovery: Recovery, { ends, topics, afterFailures }: L
   return ended.some((type) => ends.has(type) && (awaitsEnd(told, type) || wasToldEarlier(type)));
 }
 
-/** Problems with these causes affect no run, and so have no events. A message about such a problem is a notice. */
-export const noticeCauses = ['undelivered', 'other_cluster', 'delivery_refused'] as const;
+/** Problems with these causes needn't affect a run, and then have no events. A message about such a problem is a notice. */
+export const noticeCauses = ['undelivered', 'other_cluster', 'delivery_refused', 'node_down'] as const;
 export type NoticeCause = (typeof noticeCauses)[number];
 export type NoticeEvent = 'failure' | 'recovery' | 'missed' | 'not_run';
 
@@ -86,10 +87,18 @@ export function newsOfProblem(
   listener: Listener,
   last: ToldRecipient | undefined,
 ): NoticeEvent | null {
+  if (kindOf(problem.cause) === 'node') return newsOfNode(problem, listener, last);
   if (problem.cause.code === 'delivery_refused') return newsOfRefusal(problem, listener, last);
   const isKnown = last !== undefined && !last.isOver;
   if (problem.resolvedMs === null) return !isKnown && listener.topics.has('failure') ? 'failure' : null;
   return isKnown ? 'recovery' : null;
+}
+
+/** People who hear of runs that don't start can repair a host before its nightly jobs are due. */
+function newsOfNode({ downTags }: Problem, listener: Listener, last: ToldRecipient | undefined): NoticeEvent | null {
+  const isKnown = last !== undefined && !last.isOver;
+  if (downTags === null) return isKnown ? 'recovery' : null;
+  return !isKnown && listener.isPerson && wantsOnlyFirstMiss(listener) ? 'failure' : null;
 }
 
 /**

@@ -1,7 +1,7 @@
 import { jobName, type WallMs } from '../../../src/common/units.ts';
-import { channelsOf } from '../../../src/state/notifications/channels.ts';
-import { jobOfCause } from '../../../src/state/problems/causes.ts';
-import { validAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
+import { channelsOf, hashForNodeNotices } from '../../../src/state/notifications/channels.ts';
+import { jobOfCause, kindOf } from '../../../src/state/problems/causes.ts';
+import { openSince, validAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
 import type { Problem, ToldRecipient } from '../../../src/state/problems/records.ts';
 import { DueProblems } from './due-problems.ts';
 import type { AddressedLetter } from './effects.ts';
@@ -16,6 +16,9 @@ import type { NewsSources } from './untold-events.ts';
 /** A person gets at most one message for each code in this time, even if the URLs of many jobs fail one after the other. */
 const PERSON_PAUSE_MS = 30_000;
 
+/** A host that only reboots is back within this time. If one of its runs was due, the message about that run comes first. */
+const NODE_DOWN_MS = 90_000;
+
 /** The notices with one code that are due for a listener. */
 interface Batch {
   readonly listener: Listener;
@@ -23,6 +26,14 @@ interface Batch {
 }
 
 const batchKey = (code: NoticeCause, { hash }: Listener): string => `${code} ${hash}`;
+
+const codeOf = ({ cause }: Problem): NoticeCause | undefined =>
+  kindOf(cause) === 'node' ? 'node_down' : noticeCauses.find((one) => one === cause.code);
+
+const recordedHashOf = (code: NoticeCause, { hash }: Listener): string =>
+  code === 'node_down' ? hashForNodeNotices(hash) : hash;
+
+const isAboutDeadNode = ({ code, event }: Notice): boolean => code === 'node_down' && event !== 'recovery';
 
 type Sources = Pick<NewsSources, 'state' | 'recipients' | 'audiencesOf'> & {
   defaultListeners(): readonly Listener[];
@@ -57,7 +68,7 @@ export class NoticeMessages {
   #batchesOf(problems: readonly Problem[], nowMs: WallMs): ReadonlyMap<string, Batch> {
     const batches = new Map<string, Batch>();
     for (const problem of problems) {
-      const code = noticeCauses.find((one) => one === problem.cause.code);
+      const code = codeOf(problem);
       if (code === undefined) continue;
       for (const listener of this.#listenersOf(problem)) {
         const notice = this.#examine(code, problem, listener, nowMs);
@@ -83,10 +94,11 @@ export class NoticeMessages {
     const channels = code === 'undelivered' ? channelsOf(listener.recipient) : [];
     if (channels.some(({ key }) => key === cause.key) || this.pending.sending(id, listener.hash) !== undefined)
       return null;
-    const last = this.#sources.recipients.last(id, listener.hash);
+    const last = this.#sources.recipients.last(id, recordedHashOf(code, listener));
     const event = newsOfProblem(problem, listener, last);
     if (event === null) return null;
     const notice = { code, problem, event };
+    if (isAboutDeadNode(notice) && this.#knowsFromJobs(problem, listener)) return null;
     const isBroken = channels.some(({ key }) => this.#sources.isBroken(key));
     const waitUntilMs = isBroken ? nowMs + PERSON_PAUSE_MS : this.#endOfPauses(notice, listener, last, nowMs);
     if (waitUntilMs <= nowMs) return notice;
@@ -94,18 +106,20 @@ export class NoticeMessages {
     return null;
   }
 
+  #knowsFromJobs(problem: Problem, { hash }: Listener): boolean {
+    const last = this.#sources.recipients.last(problem.id, hash);
+    return last !== undefined && last.sentMs >= openSince(problem);
+  }
+
   /** A channel that only rejects some messages begins and ends its problem with each of them. */
-  #endOfPauses(
-    { code, problem, event }: Notice,
-    listener: Listener,
-    last: ToldRecipient | undefined,
-    nowMs: WallMs,
-  ): number {
+  #endOfPauses(notice: Notice, listener: Listener, last: ToldRecipient | undefined, nowMs: WallMs): number {
+    const { code, problem, event } = notice;
     const isFirstAllClear = event === 'recovery' && last?.allClears === 0;
     const pauseMs = isFirstAllClear ? 0 : pauseAfter(messagesInRow(last, nowMs));
     const job = jobOfCause(problem.cause) ?? jobName('');
     const acknowledged = listener.isPerson ? validAcknowledgement(problem, [job], nowMs) : undefined;
     return Math.max(
+      isAboutDeadNode(notice) ? openSince(problem) + NODE_DOWN_MS : 0,
       Math.min(last?.sentMs ?? 0, nowMs) + pauseMs,
       (this.#sentMs.get(batchKey(code, listener)) ?? -PERSON_PAUSE_MS) + PERSON_PAUSE_MS,
       this.pending.retryMs(problem.id, listener.hash) ?? 0,
@@ -132,12 +146,13 @@ export class NoticeMessages {
     };
   }
 
-  #recordDelivery({ problem: { id, revision }, event }: Notice, listener: Listener, sentMs: WallMs): void {
+  #recordDelivery({ code, problem: { id, revision }, event }: Notice, listener: Listener, sentMs: WallMs): void {
     const { recipients } = this.#sources;
-    const last = recipients.last(id, listener.hash);
+    const hash = recordedHashOf(code, listener);
+    const last = recipients.last(id, hash);
     const isOver = event === 'recovery';
     const counts = { messages: messagesInRow(last, sentMs) + 1, allClears: (last?.allClears ?? 0) + Number(isOver) };
-    const told = { problem: id, recipient: listener.hash, revision, sentMs, isOver, thread: '', ...counts };
+    const told = { problem: id, recipient: hash, revision, sentMs, isOver, thread: '', ...counts };
     recipients.record(told, listener.recipient);
   }
 }

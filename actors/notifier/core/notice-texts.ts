@@ -8,7 +8,7 @@ import {
   UNDELIVERED_SUBJECT,
 } from '../../../src/notifications/problem-titles.ts';
 import { jobOfCause, shortHash } from '../../../src/state/problems/causes.ts';
-import type { Problem, ProblemCause } from '../../../src/state/problems/records.ts';
+import type { Problem } from '../../../src/state/problems/records.ts';
 import type { NoticeCause, NoticeEvent } from './news.ts';
 
 export interface Notice {
@@ -31,7 +31,7 @@ export function writeNotices(notices: readonly Notice[]): Notification {
   const page = isSingle ? pageOfProblem(first.problem.id) : 'ui/problems';
   return {
     event: first.event,
-    job: jobOf(first.problem.cause),
+    job: jobOf(first),
     subject,
     summary,
     headline: () => summary,
@@ -43,12 +43,16 @@ export function writeNotices(notices: readonly Notice[]): Notification {
 }
 
 /** On-call services have one incident for each job, so each problem without a job needs another name. */
-function jobOf(cause: ProblemCause): JobName {
-  if (cause.code === 'other_cluster') return jobName('nodes-of-another-cluster');
+function jobOf({ code, problem: { cause } }: Notice): JobName {
+  if (code === 'node_down') return jobName(`node-${shortHash(cause.key)}`);
+  if (code === 'other_cluster') return jobName('nodes-of-another-cluster');
   return jobOfCause(cause) ?? jobName(`channel-${shortHash(cause.key)}`);
 }
 
+const stateOfNode = (event: NoticeEvent): string => (event === 'recovery' ? 'no longer down' : 'down');
+
 function sentenceOf({ code, problem: { cause }, event }: Notice): string {
+  if (code === 'node_down') return `Node ${cause.key} is ${stateOfNode(event)}`;
   if (event !== 'recovery') return titleOfCause(cause);
   if (code === 'other_cluster') return 'All nodes that are online belong to this cluster again';
   return `${UNDELIVERED_SUBJECT} ${describeChannel(cause.values)} no longer fail`;
@@ -63,6 +67,8 @@ function sentenceOfSeveral(first: Notice, count: number): string {
     }
     case 'delivery_refused':
       return `Webhooks for ${count} jobs were refused, and must be sent again`;
+    case 'node_down':
+      return count === 1 ? sentenceOf(first) : `${count} nodes are ${stateOfNode(first.event)}`;
     case 'other_cluster':
       return sentenceOf(first);
     default:

@@ -61,3 +61,6 @@ export const channelsOfList = (recipients: readonly string[]): readonly Channel[
     const read = readRecipient(text);
     return read.ok ? channelsOf(read.recipient) : [];
   });
+
+/** The messages about a dead node itself are recorded apart from those about its jobs, so that neither delays the other. */
+export const hashForNodeNotices = (hash: string): string => `${hash}-node`;

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { nodeName } from '../../../../src/common/units.ts';
 import { SendRefused } from '../../../../src/notifications/outbox.ts';
 import { causeOf } from '../../../../src/state/problems/causes.ts';
 import type { ProblemCause } from '../../../../src/state/problems/records.ts';
@@ -72,4 +73,59 @@ it('a node of another cluster is reported to the default recipients, and so is i
     { event: 'failure', job },
     { event: 'recovery', job },
   ]);
+});
+
+describe('a node that is down while none of its jobs is due', () => {
+  function find(names: readonly string[], isDown: boolean): void {
+    const nodes = names.map((name) => ({ node: nodeName(name), tags: isDown ? {} : null }));
+    world.state.apply({ type: 'recordFindings', nowMs: world.state.nowMs, nodes, reports: [], jobs: [], expired: [] });
+  }
+
+  it('is reported once to the default emails and chats, and so is its return', async () => {
+    const recipients = ['mail:ops@b.c', 'failure:mail:bob@b.c', 'webhook:http://pager/'];
+    world.state.apply({ type: 'setDefaultRecipients', recipients });
+    find(['web1'], true);
+    expect(await world.pass(95)).toEqual(['Node web1 is down']);
+    world.killLeader();
+    expect(await world.pass(700)).toEqual([]);
+    find(['web1'], false);
+    expect(await world.pass(6)).toEqual(['Node web1 is no longer down']);
+    expect(world.attempts).toEqual(['ops@b.c', 'ops@b.c']);
+  });
+
+  it('is not reported if it only reboots', async () => {
+    find(['web1'], true);
+    await world.pass(80);
+    find(['web1'], false);
+    await world.pass(200);
+    expect(world.attempts).toEqual([]);
+  });
+
+  it('shares a message with 199 others', async () => {
+    find(
+      Array.from({ length: 200 }, (_, at) => `web${at}`),
+      true,
+    );
+    expect(await world.pass(200)).toEqual(['200 nodes are down']);
+    expect(world.mails[0]?.text).toContain('Node web199 is down');
+  });
+
+  function loseRun(): void {
+    world.state.setJob('a');
+    world.state.launch('a', 10, ['web1']);
+    for (const record of world.state.running('a')) world.state.finish(record, 'lost');
+  }
+
+  it('is not reported to those who know from a lost run', async () => {
+    find(['web1'], true);
+    loseRun();
+    expect(await world.pass(200)).toEqual([expect.stringMatching(/^a .* on web1/)]);
+  });
+
+  it('does not delay the first message about its jobs', async () => {
+    find(['web1'], true);
+    await world.pass(95);
+    loseRun();
+    expect(await world.pass(4)).toEqual([expect.stringMatching(/^a .* on web1/)]);
+  });
 });
