@@ -104,7 +104,9 @@ export class ReportRequests {
 
   /** Adds a `notReporting` effect for each node that is connected but never sends its report. */
   #logSilent(node: NodeRecord, nowMs: MonoMs, out: Effect[]): void {
-    const isSilent = node.worker !== null && node.status === 'unreported' && node.link !== 'lost' && !node.isQueued;
+    // After a restart, the server knows its outbound agents before they have connected, which they may be unable to do.
+    const mayBeConnected = isOutbound(node) ? node.link === 'up' : node.link !== 'lost';
+    const isSilent = node.worker !== null && node.status === 'unreported' && mayBeConnected && !node.isQueued;
     node.unansweredSinceMs = isSilent ? (node.unansweredSinceMs ?? nowMs) : null;
     if (node.unansweredSinceMs === null || nowMs - node.unansweredSinceMs < limits.unreportedNodeWarningDelayMs) return;
     node.unansweredSinceMs = Number.POSITIVE_INFINITY;

@@ -18,6 +18,7 @@ import {
   wallNs,
 } from '../../../../src/common/units.ts';
 import { commandLevel } from '../../../../src/state/machine/command-levels.ts';
+import { outboundTag } from '../../../../src/state/nodes/targets.ts';
 import type { AttachRefusal } from '../../../../src/state/runs/node-messages.ts';
 import { createDispatcherCore, initialState } from '../../../support/state/dispatcher-core.ts';
 
@@ -154,6 +155,14 @@ describe('a leader of term 2 whose agents have followed a leader of term 7', () 
     core.linkChanged(other, false, out);
     for (let ms = 300; ms < 25_000; ms += reportRequestsLimits.attachRetryIntervalMs) core.tick(at(ms), out);
     expect(take('notReporting')).toEqual([{ type: 'notReporting', node: agent }]);
+  });
+
+  it('a leader does not blame an outbound agent that has never connected', () => {
+    const outbound = [agent, other].map((node) => ({ node, epoch: epoch(1), tags: { [outboundTag]: 'true' } }));
+    core.setWorkers([{ node: own, epoch: epoch(1), tags: {} }, ...outbound], [], out);
+    core.linkChanged(other, true, out);
+    for (let ms = 300; ms < 25_000; ms += reportRequestsLimits.attachRetryIntervalMs) core.tick(at(ms), out);
+    expect(take('notReporting')).toEqual([{ type: 'notReporting', node: other }]);
   });
 
   it('a leader launches jobs without the nodes that belong to another cluster, and contacts these nodes again periodically', () => {
