@@ -21,7 +21,7 @@ import {
   HIDDEN,
   type PasswordPlace,
 } from '../../state/secrets/masked-command.ts';
-import { objectsIn, withApi } from '../client/api-client.ts';
+import { type ApiClient, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, nonEmpty } from '../program/shared.ts';
 import { CliError, type CliHost, messageOf } from '../program/types.ts';
 import type { Setting } from './apply/file-settings.ts';
@@ -108,6 +108,10 @@ async function exportJobs(folder: string, options: ExportOptions, host: CliHost)
     else host.output.out(`Exported ${files.length} jobs to ${visible(folder)}, ${changed.length} of them changed\n`);
     if (!json && settings.length > 0)
       host.output.out(`Exported ${settings.length} shared settings to ${settingsFile}\n`);
+    if (isWhole && !exported.includes('cluster') && (await hasDefaultRecipients(client)))
+      host.output.error(
+        `Note: the default recipients were not exported. To include the settings of the cluster, make sure that ${settingsFile} has the lines '${formatKey}: ${fileFormat}' and 'cluster: {}', and export again\n`,
+      );
     const exposed = secrets ? [] : wanted.filter(hasReadablePassword).map((job) => visible(textOf(job, 'name')));
     if (exposed.length > 0)
       host.output.error(
@@ -116,6 +120,11 @@ async function exportJobs(folder: string, options: ExportOptions, host: CliHost)
     if (left.length > 0)
       host.output.error(`These files belong to no job: ${left.slice(0, 20).map(visible).join(', ')}\n`);
   });
+}
+
+async function hasDefaultRecipients(client: ApiClient): Promise<boolean> {
+  const answer = await client.send({ method: 'GET', path: 'v1/settings', about: 'settings' });
+  return answer.status === 200 && (objectIn(answer).default_recipients ?? []).length > 0;
 }
 
 /** The server doesn't hide passwords in the settings that are passed to a program. */

@@ -98,6 +98,17 @@ describe('default recipients in files', () => {
     expect(refused.error).toMatch(/the webhook ops, which is a default recipient.*nothing was changed/s);
   });
 
+  it('are named by an export that leaves them out, with the way to include them', async () => {
+    expect((await run('jobs', 'export', '.')).error).toBe('');
+    await run('alerts', 'default', 'ann@b.c');
+    expect((await run('jobs', 'export', '.')).error).toMatch(
+      /default recipients.*'format: carillon\/v1' and 'cluster: \{\}'/,
+    );
+    folder.write('cluster.settings.yaml', 'format: carillon/v1\ncluster: {}\n');
+    expect((await run('jobs', 'export', '.')).error).toBe('');
+    expect(readFileSync(join(folder.path, 'cluster.settings.yaml'), 'utf8')).toContain('mail:ann@b.c');
+  });
+
   it('are exported without the secret in their URL, and not as part of jobs', async () => {
     const to = 'slack:https://chat.example/SECRET';
     const applied = await apply(`cluster: { default_recipients: ["${to}"] }`);
