@@ -82,10 +82,16 @@ async function listCauses({ api, json }: ApiOptions, host: CliHost): Promise<voi
 const isAboutCrontab = (cause: JsonObject): boolean =>
   textOf(cause, 'state') === 'runs_twice' || textOf(cause, 'kind') === 'crontab';
 
-export const causeRows = (problems: Answer<'GET /v1/problems'>, time: TimeFormat): readonly (readonly string[])[] => [
-  ...objectsOf(problems, 'causes').map((cause) => causeRow(cause, time)),
-  ...objectsOf(problems, 'nodes').map((node) => nodeRow(node, time)),
-];
+/** `status` only shows the first rows. One broken channel leads the list, because no alert may have told of it. */
+export function causeRows(problems: Answer<'GET /v1/problems'>, time: TimeFormat): readonly (readonly string[])[] {
+  const withoutJobs = objectsOf(problems, 'nodes');
+  const channel = withoutJobs.find(({ kind }) => kind === 'channel');
+  return [
+    ...(channel === undefined ? [] : [nodeRow(channel, time)]),
+    ...objectsOf(problems, 'causes').map((cause) => causeRow(cause, time)),
+    ...withoutJobs.filter((one) => one !== channel).map((one) => nodeRow(one, time)),
+  ];
+}
 
 function causeRow(cause: Answer<'GET /v1/problems'>['causes'][number], time: TimeFormat) {
   const jobs = listOf(cause, 'jobs');

@@ -50,6 +50,13 @@ it('status, why, problems show and alerts report a channel that does not deliver
   state.setJob('a');
   state.run('a');
   for (const record of state.running('a')) state.finish(record, 'failed', 'exit status 1\ndisk full\n');
+  // `status` has no room for all these problems.
+  for (const name of ['mail', 'disk', 'host', 'user', 'file', 'port', 'table']) {
+    state.setJob(`with-${name}`);
+    state.run(`with-${name}`);
+    for (const record of state.running(`with-${name}`))
+      state.finish(record, 'failed', `exit status 1\nno such ${name}\n`);
+  }
   const reason = 'the server responded with 404';
   const last = { atMs: state.nowMs, failure: { reason, response: `${reason}: no_service` }, job: 'a', isTest: false };
   const channels = channelsOfList(['webhook:ops']).map((channel) => ({ ...channel, ...last }));
