@@ -76,7 +76,7 @@ describe('a node that applies job policies', () => {
     const ended = all.filter((execution) => !isRunning(execution));
     for (const execution of ended) {
       expect(execution).toMatchObject({ success: false, attempt: 1, stop: 'replaced' });
-      expect(execution.output).toContain('[carillon: stopped: replaced by a newer launch]');
+      expect(execution.output).toContain('[carillon: stopped: replaced by a newer run]');
     }
     const [running] = all.filter(isRunning);
     if (running !== undefined) await stop('newest', running, '?wait');

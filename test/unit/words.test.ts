@@ -17,7 +17,6 @@ const internalWord = /(?<![-/\w.`{:]|carillon )(?:launch(?:es|ed|ing)?|execution
 const fixedTexts: Readonly<Record<string, RegExp>> = {
   'actors/api/runs/execution-schemas.ts': /^Execution$/,
   'actors/api/server/events/routes.ts': /^Topics/,
-  'actors/dispatcher/core/finish-items.ts': /^execution lost: /,
   'actors/executor/core/journal-writer.ts': /^execution $/,
   'actors/notifier/general-deliveries.ts': /^ execution report$/,
   'src/cli/program/help.ts': /^executions \w+$/,
@@ -26,12 +25,10 @@ const fixedTexts: Readonly<Record<string, RegExp>> = {
   'src/executors/plugins/dkron/processor.ts': /^Execution$/,
   'src/executors/shell/execution.ts': /^execution time exceeding/,
   'src/notifications/notifications.ts': /^\nExecution group: $/,
-  'src/packaging/demo/virtual-server.ts': /^execution lost: /,
   'src/state/conversion/abandon-runs.ts': /^execution lost: /,
   'src/state/conversion/previous-reasons.ts': /./,
   'src/state/machine/ledger.ts': /^more executions run/,
-  'src/state/outputs/outputs.ts': /^(?:grpc|stopped): /,
-  'src/state/problems/stored-failure.ts': /^execution lost: /,
+  'src/state/outputs/outputs.ts': /^grpc: /,
   'src/state/runs/reason-rows.ts': /./,
 };
 

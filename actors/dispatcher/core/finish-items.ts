@@ -114,13 +114,13 @@ export function lossOf({ start }: OpenExecution, startedAtNs: WallNs, why: strin
     finishedAtNs: now.wallNs,
     outcome: 'lost',
     output: lossText(why, start.stop),
-    ending: plainEnding({ code: 'lost', value: `it ${why}` }, `execution lost: it ${why}`),
+    ending: plainEnding({ code: 'lost', value: `it ${why}` }, `attempt lost: it ${why}`),
     droppedBytes: 0,
     retryAtMs: wallMsOf(now.wallNs),
   };
 }
 
 function lossText(why: string, stop: StopReason | null): Uint8Array {
-  const text = encodeText(`execution lost: it ${why}`);
+  const text = encodeText(`attempt lost: it ${why}`);
   return stop === null ? text : joinTail([text, stopLine(stop, text)], outputLimits.outputBytes);
 }

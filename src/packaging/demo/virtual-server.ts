@@ -73,7 +73,7 @@ function resultOf(job: string, { lines, fails }: Behaviour): Result {
 
 function lossByRestart(): Result {
   const value = 'it may have been running when its machine was restarted';
-  const error = `execution lost: ${value}`;
+  const error = `attempt lost: ${value}`;
   const ending = plainEnding({ code: 'lost', value }, error);
   return { outcome: 'lost', output: new TextEncoder().encode(error), ending };
 }

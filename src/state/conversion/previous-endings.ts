@@ -49,7 +49,7 @@ export function previousEnding(attempt: Attempt, read: (start: number, end?: num
 function wayOf({ outcome, values }: Attempt, error: string, line: string): Pick<Ending, 'code' | 'value'> {
   const [exitCode, status = ''] = [/^exit status (\d+)$/.exec(error)?.[1], values?.http_status];
   const [, limit] = /^shell: Job '.*' execution time .*exceeding defined timeout (\S+)\. /.exec(line) ?? [];
-  if (outcome === 'lost') return { code: 'lost', value: error.replace(/^execution lost: /, '') };
+  if (outcome === 'lost') return { code: 'lost', value: error.replace(/^(?:execution|attempt) lost: /, '') };
   if (error === revoked) return { code: 'no_contact', value: '' };
   if (Number(status) >= 400) return { code: 'http_status', value: status };
   if (limit !== undefined) return { code: 'time_limit', value: String(goDurationMs(limit) ?? '') };

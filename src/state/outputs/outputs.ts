@@ -132,7 +132,7 @@ export const stoppedBeforeStart = encodeText('Stopped before it was started.\n')
 export const revokedError = 'stopped: its node lost contact with the leader, which may now run the job elsewhere';
 const stopTexts: Readonly<Record<StopReason, string>> = {
   request: 'stopped by request',
-  replaced: 'stopped: replaced by a newer launch',
+  replaced: 'stopped: replaced by a newer run',
 };
 
 /**

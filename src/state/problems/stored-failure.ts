@@ -11,6 +11,6 @@ export function readFailure(state: Pick<StateReads, 'outputPart'>, execution: Ex
   // The stored sentence says that the attempt may still be running.
   const value = 'its node later reported that it failed';
   return execution.late === 'failed' && ending.code === 'lost'
-    ? { ...ending, value, error: `execution lost: ${value}` }
+    ? { ...ending, value, error: ending.error.replace(ending.value, value) }
     : ending;
 }

@@ -520,7 +520,7 @@ export class DispatcherScript implements NodeSurroundings {
 /** Returns why an execution is lost, which is the first line of its output. */
 function lossText(output: Uint8Array): string {
   const [line = ''] = new TextDecoder().decode(output).split('\n');
-  return line.replace(/^execution lost: it/, ', because it');
+  return line.replace(/^attempt lost: it/, ', because it');
 }
 
 const waitTexts: Readonly<Record<string, string>> = {

@@ -28,7 +28,7 @@ export function withEnding(item: FinishItem): FinishItem {
   const error = new TextDecoder().decode(output.subarray(0, errorBytes)).trimEnd();
   if (outcome === 'lost') {
     const [text = ''] = new TextDecoder().decode(output).split('\n');
-    return { ...item, ending: plainEnding({ code: 'lost', value: text.replace(/^execution lost: /, '') }, text) };
+    return { ...item, ending: plainEnding({ code: 'lost', value: text.replace(/^attempt lost: /, '') }, text) };
   }
   const written = output.subarray(errorBytes);
   const [remark] = /^shell: Job .* exceeding defined .*$/m.exec(new TextDecoder().decode(written)) ?? [];

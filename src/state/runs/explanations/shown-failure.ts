@@ -7,7 +7,8 @@ interface Failure {
 
 /**
  * Returns the error and the line of output that pages and the command line show. After a loss or a timeout, both are
- * Carillon's own stored texts, whose wording is fixed for programs, so the description of the ending replaces them.
+ * Carillon's own stored texts, in the words of Dkron or of the release that stored them, so the description of
+ * the ending replaces them.
  */
 export function shownFailure({ error = '', last_line: line = '', ending }: Failure): { error: string; line: string } {
   if (ending?.text === undefined) return { error, line };

@@ -662,7 +662,7 @@ describe('a request to stop an execution', () => {
     bench.tick();
     const effects = bench.step({ type: 'journalled' });
     expect(typesOf(effects)).toEqual(['startAcknowledged', 'executionFinished']);
-    const output = bytes('[carillon: stopped: replaced by a newer launch, before it was started]\n');
+    const output = bytes('[carillon: stopped: replaced by a newer run, before it was started]\n');
     expect(eventsOf(effects)[1]).toMatchObject({ success: false, output });
   });
 

@@ -509,7 +509,7 @@ it('the problem of a node keeps its lost run, whatever happens to the job afterw
   api.state.run('a', ['gpu1']);
   const [execution] = api.state.running('a').map(({ stamp, node }) => `${stamp}-${node}`);
   api.members = [testMember, { ...gpuNode, status: 'failed' }];
-  for (const record of api.state.running('a')) api.state.finish(record, 'lost', 'execution lost: no contact');
+  for (const record of api.state.running('a')) api.state.finish(record, 'lost', 'attempt lost: no contact');
   const id = onlyId();
   for (let missed = 0; missed < limits.runsPerAffectedJob; missed += 1) {
     pass(1_000);
@@ -519,7 +519,7 @@ it('the problem of a node keeps its lost run, whatever happens to the job afterw
   run('a', 'success');
   expect(get(`/v1/problems/${id}`)).toMatchObject({
     runs: { failed: 1, missed: limits.runsPerAffectedJob },
-    log: { job: 'a', execution, lines: ['execution lost: no contact'] },
+    log: { job: 'a', execution, lines: ['attempt lost: no contact'] },
     jobs: [{ failed_execution: execution }],
     actions: [
       { text: 'Started manually, lost' },

@@ -367,7 +367,7 @@ describe('an execution in the API', () => {
     api.send('POST', '/v1/jobs/a');
     const [running] = api.state.running('a');
     if (running === undefined) throw new Error('no execution is running');
-    api.state.finish(running, 'lost', 'execution lost: the reason');
+    api.state.finish(running, 'lost', 'attempt lost: the reason');
     expect(list('/v1/jobs/a/executions')[0]).not.toHaveProperty('late_end');
     api.state.finish(running, 'success', 'done');
     const late = { success: true, output: 'done', late_end: 'success' };
