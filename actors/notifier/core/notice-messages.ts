@@ -16,8 +16,8 @@ import type { NewsSources } from './untold-events.ts';
 /** A person gets at most one message for each code in this time, even if the URLs of many jobs fail one after the other. */
 const PERSON_PAUSE_MS = 30_000;
 
-/** A host that only reboots is back within this time. If one of its runs was due, the message about that run comes first. */
-const NODE_DOWN_MS = 90_000;
+/** A host that only reboots is back within this time. If it has a job for each minute, the missed run is reported first. */
+const NODE_DOWN_MS = 125_000;
 
 /** The notices with one code that are due for a listener. */
 interface Batch {

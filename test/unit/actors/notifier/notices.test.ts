@@ -85,7 +85,7 @@ describe('a node that is down while none of its jobs is due', () => {
     const recipients = ['mail:ops@b.c', 'failure:mail:bob@b.c', 'webhook:http://pager/'];
     world.state.apply({ type: 'setDefaultRecipients', recipients });
     find(['web1'], true);
-    expect(await world.pass(95)).toEqual(['Node web1 is down']);
+    expect(await world.pass(130)).toEqual(['Node web1 is down']);
     world.killLeader();
     expect(await world.pass(700)).toEqual([]);
     find(['web1'], false);
@@ -95,7 +95,7 @@ describe('a node that is down while none of its jobs is due', () => {
 
   it('is not reported if it only reboots', async () => {
     find(['web1'], true);
-    await world.pass(80);
+    await world.pass(120);
     find(['web1'], false);
     await world.pass(200);
     expect(world.attempts).toEqual([]);
@@ -124,7 +124,7 @@ describe('a node that is down while none of its jobs is due', () => {
 
   it('does not delay the first message about its jobs', async () => {
     find(['web1'], true);
-    await world.pass(95);
+    await world.pass(130);
     loseRun();
     expect(await world.pass(4)).toEqual([expect.stringMatching(/^a .* on web1/)]);
   });
