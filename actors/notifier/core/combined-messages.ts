@@ -6,6 +6,7 @@ import type { ReportedEvent } from '../../../src/state/notifications/notify-poli
 import type { Recipient } from '../../../src/state/notifications/recipients.ts';
 import type { AddressedLetter, Letter } from './effects.ts';
 import {
+  countJobs,
   GATHER_MS,
   type JobNews,
   LISTED_JOBS,
@@ -227,7 +228,8 @@ export class CombinedMessages {
       (count, { list }) => count + (list === undefined ? 0 : list.count - list.headlines.length),
       unlisted,
     );
-    const title = `${news.length + hidden} ${adverb}jobs`;
+    // A job has a line for each of its problems.
+    const title = countJobs(new Set(news.map(({ job }) => job)).size + hidden, adverb);
     const problems = messages.flatMap((message) => message.problems ?? []);
     const pages = news.filter(({ line }) => line !== '').map(({ page }) => page);
     const undoneRuns = messages.reduce((sum, message) => sum + (message.undoneRuns ?? 0), 0);

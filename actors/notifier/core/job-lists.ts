@@ -59,6 +59,9 @@ export function listVerbs(news: readonly JobNews[]): string {
   return [verbs.slice(0, -1).join(', '), ...verbs.slice(-1)].filter((part) => part !== '').join(' or ');
 }
 
+export const countJobs = (count: number, adjective = ''): string =>
+  `${count} ${adjective}${count === 1 ? 'job' : 'jobs'}`;
+
 interface ListTexts {
   readonly title: string;
   readonly summary: string;

@@ -33,7 +33,7 @@ import type { ExecutionRecord, LateStartCause } from '../../../src/state/runs/re
 import { countUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { formatDuration, type LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { soleExecution } from './executions.ts';
-import { type JobNews, LISTED_JOBS, listOf, listVerbs, sortedByTitle, verbOf } from './job-lists.ts';
+import { countJobs, type JobNews, LISTED_JOBS, listOf, listVerbs, sortedByTitle, verbOf } from './job-lists.ts';
 
 export interface TextSources {
   job(name: JobName): JobRecord | undefined;
@@ -150,8 +150,6 @@ function slowRun(sources: TextSources, job: JobName, { execution, sinceMs }: Job
   const begun = { node, outcome: 'running', startedAtNs: wallNsOf(sinceMs), finishedAtNs: wallNs(0n) } as const;
   return soleExecution({ ...begun, id: execution, job, runStamp, attempt, output: '' });
 }
-
-const countJobs = (count: number, adjective = ''): string => `${count} ${adjective}${count === 1 ? 'job' : 'jobs'}`;
 
 /** Returns the message about jobs that a problem affects. `isOver`: whether all of them have succeeded since. */
 export function writeNews(

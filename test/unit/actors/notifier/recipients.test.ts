@@ -531,3 +531,14 @@ it.each(['ann@b.c', 'http://pager/'])(
     expect(world.attempts.filter((one) => one === to)).toHaveLength(2);
   },
 );
+
+it('a message about several problems counts each job once', async () => {
+  const errors = { a: ['disk full', 'no such user'], b: ['bad password', 'out of paper'], c: ['timeout', 'bad file'] };
+  for (const name of Object.keys(errors)) create(name);
+  for (const [name, lines] of Object.entries(errors))
+    for (const line of lines) {
+      run(name, failure(line));
+      run(name);
+    }
+  expect(await world.pass(4)).toEqual([expect.stringMatching(/^3 jobs failed/)]);
+});
