@@ -1,5 +1,4 @@
 import { join } from 'node:path';
-import { isDeepStrictEqual } from 'node:util';
 import { isNodeName, limits, NODE_NAME_FILE } from '../common/servers.ts';
 import type { StringMap } from '../common/string-map.ts';
 import { nodeName } from '../common/units.ts';
@@ -19,7 +18,7 @@ import {
   resolveAdvertised,
   resolveBound,
 } from './addresses.ts';
-import { type AgentConfig, withReloadedSettings } from './agent-config.ts';
+import type { AgentConfig } from './agent-config.ts';
 import {
   gossipKeyOf,
   hasOtherNodes,
@@ -40,7 +39,7 @@ import type { ConfigHost } from './host.ts';
 import { readInbound } from './inbound.ts';
 import { jobDirectoryNotice } from './job-directory.ts';
 import { loginNotices, readLogin } from './login.ts';
-import { haveSamePlugins, pluginDirectories, readPlugins } from './plugins.ts';
+import { pluginDirectories, readPlugins } from './plugins.ts';
 import { configPath, type GivenFlags, mergeSettings, type Settings, unknownVariables } from './settings.ts';
 import { readStatsd, readTracing } from './telemetry.ts';
 import { ConfigError, type Notice } from './values.ts';
@@ -368,11 +367,6 @@ export interface LoadedConfig {
   readonly notices: readonly Notice[];
 }
 
-export interface ReloadedConfig extends LoadedConfig {
-  /** Changed settings that only take effect after a restart. */
-  readonly needRestart: readonly (keyof AgentConfig)[];
-}
-
 /** Reads and validates all settings of a node. Throws `ConfigError` with all problems. */
 export async function loadConfig(given: GivenFlags, host: ConfigHost): Promise<LoadedConfig> {
   const file = readConfigFile(host, configPath(given, host));
@@ -380,15 +374,4 @@ export async function loadConfig(given: GivenFlags, host: ConfigHost): Promise<L
   const reader = new ConfigReader(host, settings, file);
   const config = await reader.read();
   return { config, notices: [...file.notices, ...unknownVariables(host), ...reader.notices] };
-}
-
-/** Reads the settings again after SIGHUP, and returns which changes require a restart. */
-export async function reloadConfig(running: AgentConfig, given: GivenFlags, host: ConfigHost): Promise<ReloadedConfig> {
-  const loaded = await loadConfig(given, host);
-  const { config } = loaded;
-  const reloaded = withReloadedSettings(running, config);
-  const names = Object.keys(running) as (keyof AgentConfig)[];
-  const isSame = (name: keyof AgentConfig): boolean =>
-    name === 'pluginDirectories' ? haveSamePlugins(running, config) : isDeepStrictEqual(reloaded[name], config[name]);
-  return { ...loaded, needRestart: names.filter((name) => !isSame(name)) };
 }

@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander';
 import { type FlagDefinition, flags } from '../../config/flag-table.ts';
-import { loadConfig, reloadConfig } from '../../config/load.ts';
+import { loadConfig } from '../../config/load.ts';
+import { reloadConfig } from '../../config/reload.ts';
 import type { Notice } from '../../config/values.ts';
 import type { CliHost } from './types.ts';
 

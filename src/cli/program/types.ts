@@ -1,6 +1,6 @@
 import type { AgentConfig } from '../../config/agent-config.ts';
 import type { ConfigHost } from '../../config/host.ts';
-import type { ReloadedConfig } from '../../config/load.ts';
+import type { ReloadedConfig } from '../../config/reload.ts';
 import type { Notice } from '../../config/values.ts';
 
 /** Data that an agent needs when it starts, in addition to its configuration. */

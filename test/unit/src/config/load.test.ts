@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { withReloadedSettings } from '../../../../src/config/agent-config.ts';
-import { type LoadedConfig, loadConfig, reloadConfig } from '../../../../src/config/load.ts';
+import { type LoadedConfig, loadConfig } from '../../../../src/config/load.ts';
 import { tokensOnly } from '../../../../src/config/login.ts';
+import { reloadConfig } from '../../../../src/config/reload.ts';
 import { ConfigError } from '../../../../src/config/values.ts';
 import { newAuthority, serverPair } from '../../../support/cluster/certificates.ts';
 import { type FakeMachine, fakeConfigHost, given } from '../../../support/fakes/config-host.ts';
@@ -328,7 +329,7 @@ describe('reloading the configuration', () => {
     files['/work/config/carillon.yml'] = 'tags: { RACK: b2 }\nlog-level: debug\nhttp-addr: 127.0.0.1:99\nui: false\n';
     const again = await reloadConfig(config, given({ server: 'true' }), fakeConfigHost({ files }));
     expect(again.config.tags).toEqual({ rack: 'b2' });
-    expect(again.needRestart).toEqual(['httpAddress', 'logLevel', 'ui']);
+    expect(again.needRestart).toEqual(['http-addr', 'log-level', 'ui']);
   });
 
   it('a mail server and a public URL need no restart', async () => {
@@ -343,7 +344,7 @@ describe('reloading the configuration', () => {
     const { config } = await load();
     const files = { '/work/config/carillon.yaml': 'inbound-addr: 10.0.0.7:8090\n' };
     const again = await reloadConfig(config, given({ server: 'true' }), fakeConfigHost({ files }));
-    expect(again.needRestart).toContain('inboundAddress');
+    expect(again.needRestart).toContain('inbound-addr');
     expect(withReloadedSettings(config, again.config).inboundUrl).toBe(config.inboundUrl);
   });
 
