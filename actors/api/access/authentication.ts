@@ -214,7 +214,9 @@ export function admit(
     // No token is required. A valid one still limits the client, so that people can try its permissions.
     const caller = secret === '' ? undefined : callerOf(services, secret, hashOf(secret));
     if (caller?.ok === true) return ifAllowed(caller.value, rule, { job, chosen });
-    return { ok: true, value: secret === '' ? local : { ...local, isTokenIgnored: true } };
+    // A token that was pasted together with other words has no secret, but its sender also expects to be limited.
+    const hasSentToken = secret !== '' || /^bearer /i.test(headers.authorization);
+    return { ok: true, value: hasSentToken ? { ...local, isTokenIgnored: true } : local };
   }
   if (secret === '' && isForAnybody) return { ok: true, value: null };
   if (areRequired === null && !isForAnybody) return failure('not_ready');

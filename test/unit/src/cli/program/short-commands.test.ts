@@ -182,8 +182,8 @@ it('a valid token limits the caller, even if the server requires none', async ()
   expect(api.names()).toEqual(['billing-a', 'other']);
 });
 
-it('an invalid token causes a warning if the server requires none', async () => {
-  const environment = { CARILLON_API: api.url, CARILLON_TOKEN: 'carillon_revoked' };
+it.each(['carillon_revoked', 'Token: carillon_a'])('"%s" causes a warning if no token is required', async (token) => {
+  const environment = { CARILLON_API: api.url, CARILLON_TOKEN: token };
   const { error } = await cli(['jobs', 'list'], { environment });
   expect(error).toMatch(/^No jobs found\nWarning: your token was ignored, /);
 });
