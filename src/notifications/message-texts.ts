@@ -93,7 +93,7 @@ export function mailTexts(
   const first = notification.thread?.subject;
   const subject = `${first === undefined ? '' : 'Re: '}${ownPrefix}${first ?? subjectOf(notification, label)}`;
   const linked = list?.pages === undefined ? notification : { ...notification, list: withLinks(list, publicUrl) };
-  const output = shownOutput(linked, MAILED_CHARACTERS);
+  const output = notification.isTest ? '' : shownOutput(linked, MAILED_CHARACTERS);
   const whole = event === 'output' ? output.length : MAILED_CHARACTERS;
   const isCut = output.length > whole;
   const link = linkOf(notification, publicUrl);

@@ -76,6 +76,15 @@ const lines = (): readonly (readonly [string, unknown])[] =>
   notifier.lines.splice(0).map(({ message, fields }) => [message, fields.lastLine ?? fields.reason]);
 
 describe('the notifier', () => {
+  it('says only once that an email is a test', async () => {
+    const mail = vi.spyOn(senders, 'mail');
+    notifier.deliverAsk({ type: 'sendTest', to: 'mail:a@b.c' });
+    await new Promise((resolve) => setImmediate(resolve));
+    const text = mail.mock.lastCall?.[1].text;
+    mail.mockRestore();
+    expect(text?.match(/is a test/g)).toHaveLength(1);
+  });
+
   it('sends a test message, and reports whether it was delivered', async () => {
     const test = async (to: string): Promise<unknown> => {
       notifier.deliverAsk({ type: 'sendTest', to });
