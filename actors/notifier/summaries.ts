@@ -67,7 +67,7 @@ function* readProblems(
       const own = slice.filter(
         ({ job, end }) => end === null && (owner === '' || state.listedJob(job)?.owner === owner),
       );
-      jobs.push(...own.map(({ job }) => job));
+      for (const { job } of own) jobs.push(job);
       if (owner !== '' && own.length > 0) seen = seenWith(problem, own);
       yield;
     }

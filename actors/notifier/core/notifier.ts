@@ -183,7 +183,12 @@ export class NotifierCore {
   /** Must be called when the clock was changed, because the ends of all pauses have lost their meaning. */
   clockChanged(nowMs: WallMs): void {
     for (const due of this.#dueProblems) due.clockChanged(nowMs);
-    for (const { pending } of [this.#problems, this.#notices]) pending.endPauses();
+    this.#endPauses();
+  }
+
+  #endPauses(): void {
+    this.#problems.pending.endPauses();
+    this.#notices.pending.endPauses();
   }
 
   /** Returns the messages that are due. Must be called every second. */
@@ -211,7 +216,7 @@ export class NotifierCore {
   /** A new default recipient, and a channel that works again, get the missing messages now. */
   #reviewRecipients(nowMs: WallMs): readonly Effect[] {
     const worksAgain = this.health.review(nowMs);
-    if (worksAgain) for (const { pending } of [this.#problems, this.#notices]) pending.endPauses();
+    if (worksAgain) this.#endPauses();
     if (this.#hasNewDefaultRecipient() || worksAgain) for (const due of this.#dueProblems) due.examineAll(nowMs);
     return worksAgain ? [{ type: 'retryNow' }] : [];
   }
