@@ -81,7 +81,7 @@ describe('three servers', () => {
     const used = fleet.all.filter(({ machine }) => machine.begun.length > 0);
     expect(used.length).toBeGreaterThanOrEqual(3);
     const queued = fleet.request(follower, 'GET', '/v1/launches?state=queued');
-    expect(queued.type === 'answered' && textOf(queued.answer)).toContain('concurrent runs (pool)"');
+    expect(queued.type === 'answered' && textOf(queued.answer)).toContain('concurrent attempts (pool)"');
   });
 
   it('a job with two parents runs once after both have ended, even if the leader dies in between', () => {

@@ -407,7 +407,7 @@ describe('the job form', needsBrowser, () => {
     await visit('/ui/jobs/copies/edit', async (page) => {
       for (const part of ['Limits', 'Timeout, retries']) await open(page, part);
       await page.getByLabel('Pool').fill('disks');
-      await page.getByText('Limit: 3 concurrent runs across all jobs in this pool').waitFor();
+      await page.getByText('Limit: 3 concurrent attempts across all jobs in this pool').waitFor();
       await page.getByLabel('Node selection').selectOption('Same node while it is up');
       await page.getByLabel('Retry on another node').check();
       await page.getByLabel('Recipients, one per line').fill('nobody');

@@ -23,9 +23,9 @@ export const waitCodes = [
 const waitReasons: Readonly<Record<ReturnType<typeof waitCodeOf>, string>> = {
   queue: 'earlier runs of the job are running or waiting (concurrency queue)',
   replace: 'waiting for the replaced run to end (concurrency replace)',
-  job: 'the job has reached its limit of concurrent runs (max_executions)',
-  pool: 'the pool has reached its limit of concurrent runs (pool)',
-  node: 'the node has reached its limit of concurrent runs (--max-executions), or is busy starting others',
+  job: 'the job has reached its limit of concurrent attempts (max_executions)',
+  pool: 'the pool has reached its limit of concurrent attempts (pool)',
+  node: 'the node has reached its limit of concurrent attempts (--max-executions), or is busy starting others',
   connection: 'all connections from the node to the host are in use (--http-connections-per-host)',
   retry: 'waiting for the next retry (retries)',
   rerun: 'the node failed, so the job is run again (on_lost)',

@@ -27,7 +27,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     secrets: 'Manage passwords and keys',
     vars: 'Manage variables',
     calendars: 'Manage holidays and other named days',
-    pools: 'Limit concurrent runs across jobs',
+    pools: 'Limit concurrent attempts across jobs',
     load: 'Show the expected load of the next 24 hours',
     alerts: 'Set who is notified, and test the channels',
     summaries: 'Send a daily summary of the runs',

@@ -188,7 +188,7 @@ function overlapDetail({ others, times, usualMs, offline }: Situation): string {
   return `The run of ${times.at(run.scheduledAtMs)} on ${run.node} ${end}`;
 }
 
-const countedExecutions = (most: number): string => `At most ${most} concurrent run${most === 1 ? '' : 's'}`;
+const countedExecutions = (most: number): string => `At most ${most} concurrent attempt${most === 1 ? '' : 's'}`;
 
 function limitFacts({ definition, poolSize, atMs }: Situation): readonly Fact[] {
   const { maxExecutions = null, pool = null } = definition?.job ?? {};

@@ -6,7 +6,7 @@ import { refuseExisting } from '../settings/existing-names.ts';
 import { FormDialog } from '../settings/form-dialog.tsx';
 import { Remove, RowButton, Section } from '../settings/section.tsx';
 
-/** Manages pools, which limit the number of concurrent runs of several jobs. */
+/** Manages pools, which limit the number of concurrent attempts of several jobs. */
 export function Pools() {
   const { answer, error, renew } = useLiveQuery(
     'GET /v1/pools',
@@ -51,7 +51,7 @@ export function Pools() {
       <Section
         id="pools"
         title="Pools"
-        about="Limit how many runs use a resource at once"
+        about="Limit how many attempts use a resource at once"
         columns={['Running', 'Waiting', 'Jobs']}
         rows={rows}
         error={error?.message ?? null}

@@ -32,7 +32,7 @@ export function PoolName({ form }: { readonly form: FormState }) {
               This pool has no limit yet. To set one: <code>carillon pools set {name} 3</code>
             </>
           ) : (
-            `Limit: ${size} concurrent runs across all jobs in this pool`
+            `Limit: ${size} concurrent attempts across all jobs in this pool`
           )}
         </p>
       )}

@@ -227,7 +227,7 @@ describe('launches in the API', () => {
     launchBoth(['b']);
     launchBoth(['a', 'b']);
     launchBoth(['a']);
-    const why = 'the job has reached its limit of concurrent runs (max_executions)';
+    const why = 'the job has reached its limit of concurrent attempts (max_executions)';
     const waiting = {
       state: 'queued',
       attempt: 1,
