@@ -6,6 +6,9 @@ import { root } from './test-files.mjs';
 
 const tool = (...path) => join(root, 'node_modules', ...path);
 
+/** Copied before the tests add their mark. With it, a check that outlasts them would be killed as a process they left. */
+const env = { ...process.env };
+
 /** The type checker stores its results in this folder, so that it only has to check changed files again. */
 const typeResults = (name) => ['--incremental', '--tsBuildInfoFile', tool('.cache', 'carillon', `${name}.tsbuildinfo`)];
 
@@ -21,7 +24,7 @@ export async function runChecks() {
 }
 
 async function check(title, script, ...args) {
-  const child = spawn(process.execPath, [script, ...args], { cwd: root, stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(process.execPath, [script, ...args], { cwd: root, env, stdio: ['ignore', 'pipe', 'pipe'] });
   const ended = new Promise((resolve) => child.on('close', resolve));
   const output = (await Promise.all([text(child.stdout), text(child.stderr)])).join('');
   const isCorrect = (await ended) === 0;

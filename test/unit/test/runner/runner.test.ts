@@ -48,6 +48,14 @@ function writeTest(file: string, failures: number): () => string[] {
   return () => readFileSync(log, 'utf8').trim().split(' ');
 }
 
+/** Gives the project its own `node_modules`, to which a test can add files. */
+function installOnlyVitest(): void {
+  const modules = path.join(project.path, 'node_modules');
+  unlinkSync(modules);
+  mkdirSync(modules);
+  symlinkSync(path.join(repository, 'node_modules/vitest'), path.join(modules, 'vitest'));
+}
+
 const unhandled = `it('forgets a promise', async () => {
   Promise.reject(new Error('forgotten'));
   await new Promise((resolve) => setImmediate(resolve));
@@ -102,15 +110,21 @@ describe('npm test', { timeout: 120_000 }, () => {
     expect([pid, listProcesses().find((one) => one.pid === Number(pid))]).toEqual([expect.any(String), undefined]);
   });
 
+  it('does not mark the linter as a process of the tests, because it may take longer than they do', () => {
+    installOnlyVitest();
+    writeTest('test/unit/a.test.ts', 0);
+    const waitForTest = "setInterval(() => require('fs').existsSync('test/unit/a.test.ts.log') && process.exit(), 20)";
+    project.write('node_modules/typescript/bin/tsc', waitForTest);
+    project.write('node_modules/@biomejs/biome/bin/biome', "process.exit('TEST_PROCESS_MARK' in process.env ? 1 : 0)");
+    expect(run('main')).toMatchObject({ status: 0, total: '1 passed, 0 failed' });
+  });
+
   it('rejects a seed that is not a number', () => {
     expect(npmTest('--seed', 'x')).toMatchObject({ status: 1, stdout: expect.stringContaining("digits, not 'x'") });
   });
 
   it('does not delete the module cache of another test run when the installed packages change', () => {
-    const modules = path.join(project.path, 'node_modules');
-    unlinkSync(modules);
-    mkdirSync(modules);
-    symlinkSync(path.join(repository, 'node_modules/vitest'), path.join(modules, 'vitest'));
+    installOnlyVitest();
     project.write(
       'vitest.config.mjs',
       `import { moduleCacheFolder } from './test/runner/module-cache.mjs';
