@@ -180,7 +180,7 @@ it('an email shows the output before the details of the run, and ends with a lin
 it('a test email links to the web interface, because its job does not exist', () => {
   const notification = { ...runNotification('success', success), isTest: true } as const;
   const { text } = mailTexts(notification, { title: 'This', times: null }, { prefix: '', publicUrl: 'https://jobs/' });
-  expect(text).toBe('This succeeded on db1\n\n12 files\n\nhttps://jobs/ui/\n');
+  expect(text).toBe('This succeeded on db1\n\nhttps://jobs/ui/\n');
 });
 
 it('an email with the output of a crontab line has the command in its subject, and begins with the output', () => {
