@@ -40,6 +40,8 @@ const files = testFiles()
 const projectOf = (file: string): string => {
   if (file.startsWith('simulation/')) return 'simulations';
   if (readFileSync(path.join(folder, file), 'utf8').includes('vi.mock(')) return 'mocked';
+  // This test measures the heap, so it also needs a process without the objects of other tests.
+  if (file === 'unit/src/runtime/heap.test.ts') return 'mocked';
   if (file.startsWith('web/')) return 'web';
   if (/^(?:cluster|api|conformance)\//.test(file)) return 'nodes';
   return /^unit\/(?:actors\/executor|src\/executors|src\/http|test\/runner)\//.test(file) ? 'programs' : 'functions';
