@@ -232,13 +232,11 @@ class ProblemJudge {
       if (!isEnabled(name)) this.#jobIsGone(name);
       // Whether the trouble from before is a problem again depends on which runs are still stored.
       else if (change.how === 'created' || change.how === 'enabled' || change.how === 'updated') {
-        if (
-          problemsOfJob(this.#reader, name).some(
-            ({ affected }) =>
-              affected.awaits === 'success' && affected.revision === 0 && affected.failures + affected.misses > 0,
-          )
-        )
-          this.#troubled.add(name);
+        // A job that is enabled while its last failure stands keeps the revision that it had in the problem.
+        const isFailing = this.#reader.job(name)?.failure !== null;
+        const isFromBefore = ({ awaits, revision, failures, misses }: AffectedJob): boolean =>
+          awaits === 'success' && (revision === 0 || isFailing) && failures + misses > 0;
+        if (problemsOfJob(this.#reader, name).some(({ affected }) => isFromBefore(affected))) this.#troubled.add(name);
       }
     }
   }
