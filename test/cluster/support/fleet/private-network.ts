@@ -1,4 +1,5 @@
 import { execFile, spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -36,7 +37,7 @@ export class PrivateNetwork {
   /** Creates a network. Returns the reason if this process can't do that. */
   static async make(names: readonly string[]): Promise<PrivateNetwork | string> {
     if (process.platform !== 'linux') return 'network namespaces are only available on Linux';
-    const id = `cf${process.pid}`;
+    const id = `cf${randomBytes(4).toString('hex')}`;
     const folder = mkdtempSync(path.join(tmpdir(), 'carillon-network-'));
     const keeper = spawn('sh', [script, id, folder, ...names], { stdio: 'pipe', detached: true });
     const ended = once(keeper, 'exit').catch(() => undefined);
