@@ -7,7 +7,7 @@ import { haveSamePlugins } from './plugins.ts';
 import type { GivenFlags } from './settings.ts';
 
 export interface ReloadedConfig extends LoadedConfig {
-  /** Changed settings that only take effect after a restart, with the names that users know. */
+  /** The names of the changed settings that only take effect after a restart, such as `http-addr`. */
   readonly needRestart: readonly string[];
 }
 
@@ -25,7 +25,7 @@ export async function reloadConfig(running: AgentConfig, given: GivenFlags, host
   return { ...loaded, needRestart: [...new Set(names)] };
 }
 
-/** A flag, a key of the file, or the description of a field that has several sources. */
+/** A flag, a key of the configuration file, or a phrase for a group of them, such as "the settings for HTTPS". */
 type SettingName = FlagNameOf<FlagKind> | (typeof fileOnlyKeys)[number] | `the ${string}`;
 
 const settingNames: Readonly<Record<keyof AgentConfig, SettingName>> = {

@@ -6,7 +6,7 @@ import { root } from './test-files.mjs';
 
 const tool = (...path) => join(root, 'node_modules', ...path);
 
-/** Copied before the tests add their mark. With it, a check that outlasts them would be killed as a process they left. */
+/** The checks must not inherit `TEST_PROCESS_MARK`, because processes that have it are killed when the tests end. */
 const env = { ...process.env };
 
 /** The type checker stores its results in this folder, so that it only has to check changed files again. */

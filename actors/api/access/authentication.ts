@@ -214,7 +214,7 @@ export function admit(
     // No token is required. A valid one still limits the client, so that people can try its permissions.
     const caller = secret === '' ? undefined : callerOf(services, secret, hashOf(secret));
     if (caller?.ok === true) return ifAllowed(caller.value, rule, { job, chosen });
-    // A token that was pasted together with other words has no secret, but its sender also expects to be limited.
+    // `secret` is also empty for a malformed token, such as one with spaces. That client needs the warning too.
     const hasSentToken = secret !== '' || /^bearer /i.test(headers.authorization);
     return { ok: true, value: hasSentToken ? { ...local, isTokenIgnored: true } : local };
   }

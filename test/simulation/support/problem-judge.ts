@@ -232,7 +232,7 @@ class ProblemJudge {
       if (!isEnabled(name)) this.#jobIsGone(name);
       // Whether the trouble from before is a problem again depends on which runs are still stored.
       else if (change.how === 'created' || change.how === 'enabled' || change.how === 'updated') {
-        // A job that is enabled while its last failure stands keeps the revision that it had in the problem.
+        // If a job fails, is disabled and is enabled again, it returns to its problem with its old revision, not 0.
         const isFailing = this.#reader.job(name)?.failure !== null;
         const isFromBefore = ({ awaits, revision, failures, misses }: AffectedJob): boolean =>
           awaits === 'success' && (revision === 0 || isFailing) && failures + misses > 0;

@@ -110,7 +110,7 @@ describe('npm test', { timeout: 120_000 }, () => {
     expect([pid, listProcesses().find((one) => one.pid === Number(pid))]).toEqual([expect.any(String), undefined]);
   });
 
-  it('does not mark the linter as a process of the tests, because it may take longer than they do', () => {
+  it('excludes the linter from the processes that are killed when the tests end', () => {
     installOnlyVitest();
     writeTest('test/unit/a.test.ts', 0);
     const waitForTest = "setInterval(() => require('fs').existsSync('test/unit/a.test.ts.log') && process.exit(), 20)";
