@@ -282,6 +282,7 @@ export class NotifierCore {
       case 'rolledBack':
       case 'cordonSet':
       case 'agentChanged':
+      case 'handoverRecorded':
       case 'pauseChanged':
       case 'bulkChangeBegan':
       case 'audited':

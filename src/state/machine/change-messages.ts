@@ -29,6 +29,7 @@ export interface EncodedChanges {
 
 const internalChanges = [
   'agentChanged',
+  'handoverRecorded',
   'bulkChangeBegan',
   'problemChanged',
   'jobEvent',

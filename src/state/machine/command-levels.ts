@@ -2,7 +2,7 @@
  * Each release that adds commands or fields to the log gets a higher command level. Servers announce their level. New
  * commands and fields are only used once all servers of the cluster support them.
  */
-export const commandLevel = 11;
+export const commandLevel = 12;
 
 /**
  * The command level of the previous release, 0.8. All servers of a running cluster support it, because older ones are
@@ -13,6 +13,8 @@ export const oldestLevel = 10;
 export const release08Level = 10;
 
 export const release09Level = 11;
+
+export const release010Level = 12;
 
 /**
  * Whether the state was converted from a release before the previous one, and no leader has adopted newer rules since.

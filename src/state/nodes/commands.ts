@@ -1,5 +1,6 @@
 import type { NodeName } from '../../common/units.ts';
 import { nullable, record, sortedStringMap, text } from '../../encoding/shapes.ts';
+import { release010Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applySetCordon } from './apply-cordon.ts';
@@ -11,7 +12,8 @@ import {
   applySetAgentTags,
   sessionChanges,
 } from './apply-outbound.ts';
-import { clusterIdentity, cordon, registrationToken } from './records.ts';
+import { applyHandover } from './handovers.ts';
+import { clusterIdentity, cordon, handover, registrationToken } from './records.ts';
 
 export const nodeCommands = {
   /** `value`: null if the node may start new executions again. */
@@ -68,5 +70,13 @@ export const nodeCommands = {
     // Counts as a deletion, because agents must be able to reconnect and renew their leases even if the disk is full.
     purpose: 'deletion',
     apply: applySessionChanges,
+  }),
+  recordHandover: command({
+    code: 180,
+    fields: handover,
+    level: release010Level,
+    purpose: 'end',
+    isRequested: false,
+    apply: applyHandover,
   }),
 };

@@ -117,3 +117,7 @@ export const outboundRecord = tagged({
   identity: [3, record({ identity: clusterIdentity })],
 });
 export type OutboundRecord = Static<typeof outboundRecord>;
+
+/** The process of a node with this epoch exits, while its attempts go on. The next one is expected until `untilMs`. */
+export const handover = record({ node: text<NodeName>(), epoch: count<Epoch>(), untilMs: amount<WallMs>() });
+export type Handover = Static<typeof handover>;

@@ -1,5 +1,5 @@
 import { clusterInternals, fields, inBackups, table } from '../machine/table-row.ts';
-import { agentSession, clusterIdentity, cordon, outboundAgent, registrationToken } from './records.ts';
+import { agentSession, clusterIdentity, cordon, handover, outboundAgent, registrationToken } from './records.ts';
 
 export const nodeTables = {
   /** Keys: the name of the node. */
@@ -12,4 +12,6 @@ export const nodeTables = {
   outboundAgents: table(132, fields(outboundAgent), inBackups),
   /** Keys: the name of the agent. */
   agentSessions: table(133, fields(agentSession), clusterInternals),
+  /** Keys: the name of the node. */
+  handovers: table(180, fields(handover), clusterInternals),
 } as const;

@@ -324,6 +324,7 @@ describe('log entries', () => {
       setAgentTags: 123,
       removeAgent: 124,
       changeAgentSessions: 125,
+      recordHandover: 180,
       setJobUrl: 130,
       ping: 131,
       reportResult: 132,
