@@ -17,7 +17,7 @@ export type ExecutorCommand =
    * ignored.
    */
   | { readonly type: 'watchOutput'; readonly id: ExecutionId }
-  /** No client follows this output any more. Nodes of release 0.8 ignore this. */
+  /** No client follows this output any more. */
   | { readonly type: 'unwatchOutput'; readonly id: ExecutionId }
   /**
    * The node will shut down soon, so the leader must send it no new executions. Running executions may finish, unless

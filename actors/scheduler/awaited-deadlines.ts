@@ -1,7 +1,6 @@
 import type { MonoMs, WallMs } from '../../src/common/units.ts';
 import { monoMs, wallMs, wallNsOf } from '../../src/common/units.ts';
 import { deadlineOfKey } from '../../src/state/inbound/deadlines.ts';
-import { release09Level } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import type { LeadershipEvent } from '../log/protocol.ts';
@@ -70,7 +69,7 @@ export class AwaitedDeadlines {
 
   /** A server that starts doesn't know when the outage began. So while something waits, the state gets the time now and then. */
   #needsSignOfLife(nowMs: WallMs, firstMs: number): boolean {
-    if (!Number.isFinite(firstMs) || (this.#reader.single('ruleLevel') ?? 0) < release09Level) return false;
+    if (!Number.isFinite(firstMs)) return false;
     const silentMs = nowMs - (this.#reader.single('awaitedAtMs') ?? 0);
     return silentMs >= Math.max(READ_INTERVAL_MS, (firstMs - nowMs) / SIGNS_PER_WAIT);
   }

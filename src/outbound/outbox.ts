@@ -48,7 +48,6 @@ const sizeOf = (messages: readonly Waiting[]): number => messages.reduce((sum, o
  */
 export class Outbox {
   readonly #tunnel: Tunnel;
-  readonly #maySplit: boolean;
   #results: Waiting[] = [];
   #outputs: Waiting[] = [];
   #shipments: Shipment[] = [];
@@ -56,10 +55,8 @@ export class Outbox {
   #looseBytes = 0;
   #windowBytes: number = limits.minWindowBytes;
 
-  /** `maySplit`: whether the server can join the pieces of a message. */
-  constructor(tunnel: Tunnel, maySplit: boolean) {
+  constructor(tunnel: Tunnel) {
     this.#tunnel = tunnel;
-    this.#maySplit = maySplit;
   }
 
   add(given: BulkMessage, nowMs: MonoMs): void {
@@ -134,7 +131,7 @@ export class Outbox {
 
   #sendPiece(lane: 'results' | 'outputs', waiting: Waiting): void {
     const { server, message, sentBytes } = waiting;
-    const isWhole = !this.#maySplit || message.length <= PIECE_BYTES;
+    const isWhole = message.length <= PIECE_BYTES;
     const bytes = isWhole ? message : message.subarray(sentBytes, sentBytes + PIECE_BYTES);
     waiting.sentBytes += bytes.length;
     this.#looseBytes += bytes.length;

@@ -10,7 +10,7 @@ import { readOptions, runTestsOnce } from './campaign.mjs';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const { from } = readOptions('npm run upgrade -- [options]', {
   from: {
-    default: '99884471',
+    default: 'c1f810b07',
     pattern: /^[^,]+(,[^,]+)*$/,
     about:
       'commits of earlier releases, which are built first. The default is all releases that can belong to the cluster',

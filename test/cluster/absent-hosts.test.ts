@@ -101,7 +101,6 @@ it('each due time runs once on each host or is listed, and one rerun does the re
     await server.boot();
     await untilMoreRuns('steady', 1);
   }
-  // Release 0.8 doesn't list the parts of absent hosts, so hosts only leave when all servers are upgraded.
   await untilMoreRuns('away', 2);
   runOn('away', 'ip link set eth0 down');
   await agents.get('restarting')?.stop();

@@ -113,6 +113,7 @@ it.each([
   { release: '09219287', job: 'secret' },
   { release: '567da8ef', job: 'secret' },
   { release: '99884471', job: 'secret' },
+  { release: 'c1f810b07', job: 'secret' },
 ])('a data directory of release $release opens completely', { timeout: 120_000 }, async ({ release, job }) => {
   const recording = path.join(recordings, release);
   const recorded: Readonly<Record<string, unknown>> = JSON.parse(
@@ -148,6 +149,7 @@ it.each([
   ['09219287', [23, 24, 25]],
   ['567da8ef', [23, 24, 25]],
   ['99884471', [25, 26, 27]],
+  ['c1f810b07', [27, 28, 29]],
 ])(
   'a backfill and a planned run continue after an upgrade from release %s',
   {

@@ -28,7 +28,6 @@ import type { CalendarRecord } from '../../../src/state/calendars/records.ts';
 import { draftOfStored } from '../../../src/state/jobs/definition/job-json.ts';
 import { validateJob } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
-import { release09Level } from '../../../src/state/machine/command-levels.ts';
 import type { ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import { stateMachineLimits } from '../../../src/state/machine/limits.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
@@ -351,9 +350,8 @@ export class BackupRestore {
         if (record.record.outcome !== 'running') return record;
         return this.#knowsRunsOf(record.record.job, header) ? null : lost(record.record, header);
       case 'work':
-        return this.#hasCurrentRules() ? this.#gaps.addWork(record) : null;
+        return this.#gaps.addWork(record);
       case 'delivery':
-        return this.#hasCurrentRules() ? record : null;
       case 'note':
       case 'run':
       case 'pool':
@@ -369,10 +367,6 @@ export class BackupRestore {
   /** The cluster that made the backup has seen the real end of each attempt, even if retention has deleted it since. */
   #knowsRunsOf(job: JobName, { clusterId }: BackupHeader): boolean {
     return clusterId !== null && clusterId === this.#services.cluster.id() && this.#gaps.isKept(job);
-  }
-
-  #hasCurrentRules(): boolean {
-    return (this.#services.state.single('ruleLevel') ?? 0) >= release09Level;
   }
 
   /** Omits tokens whose names are already in use in this cluster. */
@@ -393,7 +387,7 @@ export class BackupRestore {
     }
     const { state, rules, nowMs } = this.#services;
     if (state.job(job.name) !== undefined) this.#gaps.keepJob(job.name);
-    else if (this.#hasCurrentRules()) this.#gaps.addJob(rules, job, nowMs());
+    else this.#gaps.addJob(rules, job, nowMs());
     const { effectiveFromMs, anchorMs, highWaterMs, quarantine, failuresInRow, skipsNext } = job;
     const submitted: SubmittedJob = { ...job, id: '', next: this.#nextOf(job) };
     const failures = { ...(failuresInRow === 0 ? {} : { failuresInRow }), ...(skipsNext && { skipsNext }) };

@@ -1,7 +1,6 @@
 import { keepRecent } from '../../../src/common/caches.ts';
 import { type JobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
-import { release09Level } from '../../../src/state/machine/command-levels.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { causeOf, groupOf, jobOfCause } from '../../../src/state/problems/causes.ts';
 import { openSince, problemKeys } from '../../../src/state/problems/problem-reads.ts';
@@ -62,10 +61,8 @@ export class RefusedDeliveries {
 
   /** Must be called every second. */
   store(): void {
-    const { state, writes, nowMs } = this.#sources;
+    const { writes, nowMs } = this.#sources;
     if (this.#isStoring || this.#unstored.size === 0) return;
-    // Servers of the previous release can't read these causes.
-    if ((state.single('ruleLevel') ?? 0) < release09Level) return;
     const reports = [...this.#unstored.values()];
     const findings = { nodes: [], reports, jobs: [], expired: [] };
     this.#isStoring = true;

@@ -1,7 +1,6 @@
 import { runInSlices } from '../../../src/common/time-slices.ts';
 import { type JobName, type NodeName, wallMs } from '../../../src/common/units.ts';
 import type { MetricsSource } from '../../../src/runtime/counters.ts';
-import { release09Level } from '../../../src/state/machine/command-levels.ts';
 import { tagsWithName, uploadErrorTag } from '../../../src/state/nodes/targets.ts';
 import { hasExpired, waitsForNode } from '../../../src/state/problems/apply-findings.ts';
 import { causeOf, groupOf, kindOf } from '../../../src/state/problems/causes.ts';
@@ -129,12 +128,9 @@ export class ProblemWatch {
 
   #checkNodes(stored: readonly ProblemWithJobs[], done: (findings: readonly ReportFinding[]) => void): void {
     const known = reportedCause(stored, 'other_cluster');
-    // Servers of the previous release can't read these causes.
-    if ((this.#sources.state.single('ruleLevel') ?? 0) < release09Level) done([]);
-    else
-      this.#refusing.findCause(known ?? null, (cause) =>
-        this.#checkDisk(stored, (disk) => done([...changedReport(known, cause), ...disk])),
-      );
+    this.#refusing.findCause(known ?? null, (cause) =>
+      this.#checkDisk(stored, (disk) => done([...changedReport(known, cause), ...disk])),
+    );
   }
 
   /** All servers store the same data, so the leader only looks at its own disk. */

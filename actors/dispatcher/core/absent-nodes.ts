@@ -11,7 +11,6 @@ import {
 } from '../../../src/common/units.ts';
 import { isDueAfterEnd } from '../../../src/schedule/kinds.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { release09Level } from '../../../src/state/machine/command-levels.ts';
 import { outboundTag } from '../../../src/state/nodes/targets.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
 import { keyOfRun, type RunRef, type UnplacedWork } from '../../../src/state/runs/records.ts';
@@ -23,14 +22,12 @@ import type { WaitingWork, WaitingWorkItem } from './waiting-work.ts';
 
 /**
  * Returns the absent nodes that belong to a run for all matching nodes. Outbound agents are expected to be away now and
- * then. Other nodes only count if the job asks for it with `catchup`. Release 0.8 only awaits nodes in rollouts.
+ * then. Other nodes only count if the job asks for it with `catchup`.
  */
-export function awaitedNodes(absent: readonly NodeRecord[], job: JobRecord, level: number): readonly NodeName[] {
+export function awaitedNodes(absent: readonly NodeRecord[], job: JobRecord): readonly NodeName[] {
   const hasCatchup = job.catchup !== null;
   const isAwaited = ({ tags, isLongAway }: NodeRecord): boolean =>
-    level < release09Level
-      ? job.rollout !== null && hasCatchup && job.catchup?.policy !== 'skip'
-      : hasCatchup || (tags?.[outboundTag] !== undefined && !isLongAway);
+    hasCatchup || (tags?.[outboundTag] !== undefined && !isLongAway);
   return absent.filter(isAwaited).map(({ name }) => name);
 }
 

@@ -21,7 +21,7 @@ import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
-import { oldestLevel, release09Level } from '../../../src/state/machine/command-levels.ts';
+import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import { type Chooser, kubernetesTag, neededTags, outboundTag, type Worker } from '../../../src/state/nodes/targets.ts';
 import type { FinishItem, MissedItem, ProgressItem, ReassignItem } from '../../../src/state/runs/command-fields.ts';
@@ -187,7 +187,6 @@ export class DispatcherCore {
   /** Sets the newest command level (version of the commands in the log) that all servers support. */
   setCommandLevel(level: number): void {
     this.#level = level;
-    this.#placement.level = level;
   }
 
   /**
@@ -455,7 +454,6 @@ export class DispatcherCore {
 
   /** If a node returns with running executions that count as lost, users can see and stop them again. */
   #resumeLost(now: Now, { node, running, runningJobs = [] }: WorkerReport, out: Effect[]): void {
-    if (this.#level < release09Level) return;
     const starts = running.flatMap((id, at) => {
       const job = nodeOf(id) === node && this.#executions.get(id) === undefined ? runningJobs[at] : undefined;
       const start = job !== undefined && isJobName(job) ? startOfLost(this.#stored, job, id) : undefined;

@@ -13,7 +13,6 @@ import {
   wallMsOf,
 } from '../../../src/common/units.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
-import { oldestLevel, release09Level } from '../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { hasRun } from '../../../src/state/machine/reads.ts';
 import { UNLIMITED, type Worker } from '../../../src/state/nodes/targets.ts';
@@ -97,8 +96,6 @@ export class Placement {
    * have run.
    */
   isPaused = false;
-  /** The newest command level that all servers support. */
-  level = oldestLevel;
   readonly #registration = new RegistrationWindow();
   readonly #work = new WaitingWork();
   readonly #launches = new LaunchBatches<DueLaunch>();
@@ -376,7 +373,7 @@ export class Placement {
   #withAbsent(name: JobName, tags: StringMap | null, chosen: readonly Target[]): RunNodes {
     const absent = this.#nodes.absent(tags);
     const job = absent.length === 0 ? undefined : this.#stored.job(name);
-    const absentNodes = job === undefined ? [] : awaitedNodes(absent, job, this.level);
+    const absentNodes = job === undefined ? [] : awaitedNodes(absent, job);
     if (absentNodes.length === 0) return { targets: chosen, absentNodes };
     const awaited = new Set(absentNodes);
     const targets = chosen.filter(({ node }) => !awaited.has(node));
@@ -510,7 +507,7 @@ export class Placement {
     const { job, stamp } = work;
     if (waiting.placement === 'parent' && work.node === null) return { job, stamp, targets: [], followsParent: true };
     const chosen = this.#targetsOf(waiting);
-    const isForAll = !isForOneNode(work) && chosen.length > 0 && this.level >= release09Level;
+    const isForAll = !isForOneNode(work) && chosen.length > 0;
     const { absentNodes, ...nodes } = isForAll ? this.#withAbsent(job, tags, chosen) : { ...noNodes, targets: chosen };
     const targets = this.#capacity.take(nodes.targets, waiting.host, queues);
     if (absentNodes.length > 0) return { job, stamp, targets, absentNodes };

@@ -1,5 +1,4 @@
 import type { JobName, WallMs } from '../../../src/common/units.ts';
-import { release09Level } from '../../../src/state/machine/command-levels.ts';
 import type { TableReader } from '../../../src/state/machine/overlay.ts';
 import { labelOf } from '../../../src/state/notifications/channels.ts';
 import type { Recipient } from '../../../src/state/notifications/recipients.ts';
@@ -29,21 +28,15 @@ export class ToldRecipients {
 
   /** `job`: one of the jobs in the message. */
   record(told: ToldRecipient, recipient: Recipient, job?: JobName): void {
-    const shown = this.#hasLabels ? { label: labelOf(recipient), ...(job !== undefined && { job }) } : {};
+    const shown = { label: labelOf(recipient), ...(job !== undefined && { job }) };
     this.#unsaved.set(keyOf(told), { ...told, ...shown });
   }
 
   /** Records a message to a program. No decision depends on this: it only lets the problem show who was notified. */
   recordEvent(problem: string, { job, listener: { hash, recipient } }: Audience, sentMs: WallMs): void {
-    if (!this.#hasLabels) return;
     const blank = { revision: 0, messages: 0, isOver: false, allClears: 0, thread: '' };
     const last = this.last(problem, hash) ?? blank;
     this.record({ ...last, problem, recipient: hash, sentMs }, recipient, job);
-  }
-
-  /** Servers of the previous release would drop the labels, and have another state after their upgrade. */
-  get #hasLabels(): boolean {
-    return (this.#state.single('ruleLevel') ?? 0) >= release09Level;
   }
 
   /** Returns what has to be stored with the command `recordTold`. */

@@ -4,7 +4,7 @@ import type { Welcome } from '../../../src/outbound/messages.ts';
 import { type BulkMessage, Outbox } from '../../../src/outbound/outbox.ts';
 import type { KeyPair, Registration } from '../../../src/outbound/registration.ts';
 import { Tunnel, type TunnelEvent } from '../../../src/outbound/tunnel.ts';
-import { commandLevel, oldestLevel, release09Level } from '../../../src/state/machine/command-levels.ts';
+import { commandLevel } from '../../../src/state/machine/command-levels.ts';
 import type { AgentReport } from '../../../src/state/nodes/records.ts';
 import type { Member } from '../../membership/protocol.ts';
 import { explainFailure, explainRefusal, type Failure, OTHER_IDENTITY, type Step, TIMED_OUT } from './failures.ts';
@@ -250,8 +250,8 @@ export class Uplink {
   }
 
   #welcomed(now: Times, tunnel: Tunnel, welcome: Welcome, out: UplinkEffect[]): void {
-    const { server, serial, nowMs, commandLevel: serverLevel = oldestLevel } = welcome;
-    this.#phase = { type: 'open', tunnel, outbox: new Outbox(tunnel, serverLevel >= release09Level) };
+    const { server, serial, nowMs } = welcome;
+    this.#phase = { type: 'open', tunnel, outbox: new Outbox(tunnel) };
     this.#failures = 0;
     this.#unknownSinceMs = null;
     this.setWork(this.#hasWork);

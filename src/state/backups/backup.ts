@@ -34,7 +34,7 @@ import { isRunKey } from '../runs/run-keys.ts';
 import { isEarlier } from '../runs/run-ledger.ts';
 import { type SecretRecord, secretRecord } from '../secrets/records.ts';
 import { deliveriesOf, workOf } from './export-work.ts';
-import { jobForPreviousRelease, runForPreviousRelease } from './previous-format.ts';
+import { runForPreviousRelease } from './previous-format.ts';
 import {
   type BackedUpDelivery,
   type BackedUpSettings,
@@ -404,14 +404,10 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
       yield null;
       continue;
     }
-    yield writer.frame(
-      frameKinds.job,
-      jobFields(encodeJob(isPrevious ? jobForPreviousRelease(stored) : stored), attachmentsOf(stored.name)),
-    );
+    yield writer.frame(frameKinds.job, jobFields(encodeJob(stored), attachmentsOf(stored.name)));
     yield* historyFrames(snapshot, writer, stored, isPrevious);
     for (const run of plansOf(snapshot, stored.name))
       yield runFrame(writer, isPrevious ? runForPreviousRelease(run) : run);
-    if (isPrevious) continue;
     for (const work of workOf(snapshot, stored, origin.createdAtMs))
       yield writer.frame(frameKinds.work, backedUpWork.write(work, '') as readonly Plain[]);
     for (const delivery of deliveriesOf(snapshot, stored.name))

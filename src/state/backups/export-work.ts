@@ -1,6 +1,6 @@
 import type { JobName, WallMs } from '../../common/units.ts';
+import { previousDeliveriesOf } from '../conversion/previous-deliveries.ts';
 import { deliveryKey, oldestDeliveries } from '../inbound/deliveries.ts';
-import { previousDeliveriesOf } from '../inbound/previous-rules/adopt-deliveries.ts';
 import type { Delivery } from '../inbound/records.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StoredTables } from '../machine/stored-tables.ts';

@@ -3,7 +3,7 @@ import { wallMsOf } from '../../common/units.ts';
 import type { Store } from '../../store/port.ts';
 import { singleKey } from '../machine/keys.ts';
 import { Ledger } from '../machine/ledger.ts';
-import { PREVIOUS_STATE_FORMAT, STATE_FORMAT } from '../machine/state-meta.ts';
+import { STATE_FORMAT } from '../machine/state-meta.ts';
 import { StateReader } from '../machine/state-reader.ts';
 import { stateWrites } from '../machine/state-writes.ts';
 import { recordPastTroubles } from '../problems/past-troubles.ts';
@@ -14,12 +14,14 @@ import { limits } from './conversion-step.ts';
 import { withPurpose } from './convert-runs.ts';
 import { waitsForOfEnds } from './previous-parent-ends.ts';
 
+const RELEASE_08_FORMAT = 4;
+
 /** Adds to the next jobs what releases before 0.8 don't store. After the last one, marks the state as converted. */
 export function completeJobs(store: Store, origin: number): ConversionStep {
   const reader = new StateReader(store);
   const ledger = new Ledger(reader);
   const nowMs = wallMsOf(ledger.lastStampNs);
-  const isComplete = reader.meta().format === PREVIOUS_STATE_FORMAT;
+  const isComplete = (reader.meta().format ?? 0) >= RELEASE_08_FORMAT;
   const names = isComplete ? [] : reader.jobNamesAfter(reader.single('convertedJob') ?? '', limits.jobsPerStep);
   let [jobs, records] = [0, 0];
   for (const name of names) {

@@ -6,8 +6,8 @@ import { PREVIOUS_STATE_FORMAT } from '../machine/state-meta.ts';
 import { openFields } from '../machine/table-row.ts';
 import { SINGLES_CODE } from '../machine/tables.ts';
 
-/** The formats of the hash in releases 0.2 to 0.6, in release 0.7, and in release 0.8. */
-const previousFormats = [2, 3, PREVIOUS_STATE_FORMAT];
+/** The formats of the hash in releases 0.2 to 0.6, and in each later one. */
+const previousFormats = [2, 3, 4, PREVIOUS_STATE_FORMAT];
 
 /** The hashed tables of these releases that no longer exist. */
 const formerHashedCodes = [2, 5, 6, 7, 11, 20, 51, 52, 55, 82];

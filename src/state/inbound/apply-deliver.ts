@@ -1,9 +1,9 @@
 import { assertNever } from '../../common/assert.ts';
 import { type Stamp, stamp, type WallNs, wallMsOf } from '../../common/units.ts';
+import { adoptDeliveries } from '../conversion/previous-deliveries.ts';
 import { paramsOf, resolveParams } from '../jobs/params.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release09Level } from '../machine/command-levels.ts';
 import { type CommandResult, type Delivered, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { enterRun } from '../runs/entrance/enter-run.ts';
@@ -14,8 +14,6 @@ import { forDelivery } from '../runs/purposes.ts';
 import type { Deliver } from './command-fields.ts';
 import { addDelivery, deliveryOf, findDelivery, hasRoomForDelivery, writeDelivery } from './deliveries.ts';
 import { jobOfUrl, urlNotFound } from './job-urls.ts';
-import { adoptDeliveries } from './previous-rules/adopt-deliveries.ts';
-import { deliverAsBefore } from './previous-rules/apply-deliver.ts';
 import type { Delivery } from './records.ts';
 import { releaseOldest, runOfDelivery } from './release-deliveries.ts';
 import { judgeRepetition } from './repeated-deliveries.ts';
@@ -26,7 +24,6 @@ const NO_RUN = stamp(0n);
 export function applyDeliver(ledger: Ledger, command: Deliver, out: Change[]): CommandResult {
   const job = jobOfUrl(ledger, command.secret);
   if (job?.trigger == null) return urlNotFound;
-  if (!ledger.hasRules(release09Level)) return deliverAsBefore(ledger, job, command, out);
   adoptDeliveries(ledger, job.name);
   const known = findDelivery(ledger.runs.reads, job.name, command.keys);
   return known === undefined

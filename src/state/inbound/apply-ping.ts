@@ -4,7 +4,6 @@ import { wallMs, wallMsOf } from '../../common/units.ts';
 import { goDurationMs } from '../../encoding/go-text.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release09Level } from '../machine/command-levels.ts';
 import type { CommandResult } from '../machine/command-results.ts';
 import { DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
@@ -18,7 +17,6 @@ import { awaitResult, withMoreOutput } from './deadlines.ts';
 import { changePings, pingsOf, takeDueTime } from './due-pings.ts';
 import { jobOfUrl, urlNotFound } from './job-urls.ts';
 import { attemptOf, checksumOf, matchPing } from './match-ping.ts';
-import { matchAsBefore } from './previous-rules/match-ping.ts';
 import type { PingedRun } from './records.ts';
 import { noNode } from './records.ts';
 
@@ -36,12 +34,12 @@ const ENDED_RUNS = 5;
 export function applyPing(ledger: Ledger, ping: Ping, out: Change[]): CommandResult {
   const job = jobOfUrl(ledger, ping.secret);
   if (job?.heartbeat == null) return urlNotFound;
-  const match = ledger.hasRules(release09Level) ? matchPing(ledger, job, ping) : matchAsBefore(ledger, job, ping);
+  const match = matchPing(ledger, job, ping);
   switch (match.type) {
     case 'repeat':
       return { type: 'launched', runStamp: match.of.runStamp };
     case 'early_output':
-      if (ledger.hasRules(release09Level)) keepEarlyOutput(ledger, job, ping.report.output);
+      keepEarlyOutput(ledger, job, ping.report.output);
       return DONE;
     case 'continues':
       return record(ledger, job, ping, match.attempt, out);

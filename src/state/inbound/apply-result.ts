@@ -1,7 +1,6 @@
 import type { WallNs } from '../../common/units.ts';
 import { wallMs, wallMsOf } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
-import { release09Level } from '../machine/command-levels.ts';
 import type { CommandResult } from '../machine/command-results.ts';
 import { DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
@@ -21,9 +20,7 @@ export function applyLateResult(ledger: Ledger, command: LateResult, out: Change
     ledger.runs.execution(command.job, stamp, node) ??
     ledger.runs.execution(ledger.currentName(command.job), stamp, node);
   if (record === undefined) return refused('execution_not_found', 'this attempt is no longer stored');
-  const isOpen = ledger.hasRules(release09Level)
-    ? record.isReported !== true && record.late === null
-    : awaitsReport(record);
+  const isOpen = record.isReported !== true && record.late === null;
   if (isOpen) acceptReport(ledger, record, command, out);
   else if ((record.late ?? record.outcome) !== report.outcome)
     return refused('execution_ended', 'this attempt has already ended with another result');
@@ -32,7 +29,7 @@ export function applyLateResult(ledger: Ledger, command: LateResult, out: Change
 
 /** The first report counts, also against a result that was only inferred from the response to the call. */
 function acceptReport(ledger: Ledger, before: ExecutionRecord, { report, nowNs }: LateResult, out: Change[]): void {
-  const record = ledger.hasRules(release09Level) ? { ...before, isReported: true } : before;
+  const record = { ...before, isReported: true };
   ledger.runs.putExecution(record);
   endElsewhere(ledger, record, report, nowNs, out);
 }

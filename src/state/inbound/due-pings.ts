@@ -9,7 +9,6 @@ import { goDurationMs } from '../../encoding/go-text.ts';
 import { hasDueTimes } from '../../schedule/kinds.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release09Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { recordSkippedRun } from '../runs/absences.ts';
 import type { NewRun } from '../runs/entrance/requests.ts';
@@ -113,13 +112,9 @@ export function takeDueTime(
   const { name } = job;
   const { waiting, earlyDueMs } = pingsOf(ledger, name);
   const intervalMs = intervalMsOf(job);
-  // Each due time needs its own ping. Release 0.8 only insists on those whose grace time is over.
-  const others = waiting.filter(({ dueMs }) => dueMs !== due?.forMs);
-  const unanswered = ledger.hasRules(release09Level) ? others : others.filter(({ untilMs }) => untilMs < nowMs);
-  for (const one of waiting) {
-    if (one.dueMs === due?.forMs) dropPingDeadline(ledger, name, one);
-    else if (!unanswered.includes(one)) skipDueTimes(ledger, name, [one], 'later_ping', out);
-  }
+  // Each due time needs its own ping.
+  const unanswered = waiting.filter(({ dueMs }) => dueMs !== due?.forMs);
+  for (const one of waiting) if (one.dueMs === due?.forMs) dropPingDeadline(ledger, name, one);
   const offsetMs = due === undefined && intervalMs === null ? offsetOf(job, earlyDueMs, nowMs) : 0;
   changePings(ledger, name, {
     waiting: unanswered,

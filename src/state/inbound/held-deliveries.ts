@@ -1,5 +1,6 @@
 import { assert } from '../../common/assert.ts';
 import { type JobName, stamp, wallMs } from '../../common/units.ts';
+import { adoptDeliveries } from '../conversion/previous-deliveries.ts';
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { NO_NOTE, type SchedulePause } from '../pauses/records.ts';
@@ -9,7 +10,6 @@ import { isRepair } from '../runs/purposes.ts';
 import { because } from '../runs/reasons.ts';
 import type { RunInput, RunPurpose } from '../runs/records.ts';
 import { deliveryOf, endHold, oldestDeliveries, writeDelivery } from './deliveries.ts';
-import { adoptDeliveries } from './previous-rules/adopt-deliveries.ts';
 
 /** Lets a delivery wait without a run. `pauses`: those that hold it back, if there are any. */
 export function holdDelivery(

@@ -1,7 +1,6 @@
 import type { JobName } from '../../common/units.ts';
 import type { JobIdentity } from '../jobs/job-changes.ts';
 import type { JobRecord } from '../jobs/records.ts';
-import { release09Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { awaitPing, awaitResult, dropPingDeadline } from './deadlines.ts';
 import { forgetDeliveries } from './deliveries.ts';
@@ -17,10 +16,10 @@ export function moveInbound(ledger: Ledger, job: JobRecord, from: JobName): void
     if (attempt.awaitsUntilMs !== undefined) awaitResult(ledger, attempt, attempt.awaitsUntilMs);
 }
 
-/** Returns what is stored with a job when it is deleted. Servers of release 0.8 wouldn't restore its URL. */
+/** Returns what is stored with a job when it is deleted. */
 export function identityOf(ledger: Ledger, job: JobName): JobIdentity {
   const id = ledger.idOf(job);
-  const url = ledger.hasRules(release09Level) ? ledger.overlay.table('jobUrls').get(job) : undefined;
+  const url = ledger.overlay.table('jobUrls').get(job);
   return url === undefined ? { id } : { id, url };
 }
 

@@ -1,6 +1,5 @@
 import { type WallMs, wallMs } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
-import { release09Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { graceMsOf } from './grace.ts';
 
@@ -14,7 +13,6 @@ export function noteServersUp(ledger: Ledger, nowMs: WallMs, outageEndMs: WallMs
   const { overlay } = ledger;
   const isNew = outageEndMs !== undefined && outageEndMs !== overlay.single('outageEndMs');
   if (outageEndMs !== undefined) overlay.setSingle('outageEndMs', outageEndMs);
-  if (!ledger.hasRules(release09Level)) return;
   if (isNew) {
     const outage = { fromMs: overlay.single('awaitedAtMs') ?? wallMs(0), toMs: outageEndMs };
     overlay.setSingle('outages', [...(overlay.single('outages') ?? []), outage].slice(-STORED_OUTAGES));
@@ -40,8 +38,6 @@ export function downtimeMsOf({ overlay }: Ledger, job: JobRecord, dueMs: WallMs)
  * short one doesn't.
  */
 export function mayHaveMissedPing(ledger: Ledger, job: JobRecord, dueMs: WallMs): WallMs | null {
-  const isExplained = ledger.hasRules(release09Level)
-    ? downtimeMsOf(ledger, job, dueMs) > graceMsOf(job) / 2
-    : mayBeUnheard(ledger, Math.max(dueMs - EARLY_PING_MS, job.effectiveFromMs));
+  const isExplained = downtimeMsOf(ledger, job, dueMs) > graceMsOf(job) / 2;
   return isExplained ? (ledger.overlay.single('outageEndMs') ?? null) : null;
 }

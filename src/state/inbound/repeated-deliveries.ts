@@ -1,7 +1,6 @@
 import { assertNever } from '../../common/assert.ts';
 import type { Stamp } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
-import { release09Level } from '../machine/command-levels.ts';
 import type { TableReader } from '../machine/overlay.ts';
 import { isEarlierWork, purposeOf } from '../runs/purposes.ts';
 import { keyOfRun, type Run, startedRuns, type WorkRef } from '../runs/records.ts';
@@ -9,7 +8,6 @@ import { findOutdatedReason } from '../runs/unrepeated/latest-only.ts';
 import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
 import { findUnrepeated } from '../runs/unrepeated/unrepeated-reads.ts';
 import { findDelivery } from './deliveries.ts';
-import { findPreviousDelivery } from './previous-rules/deliveries.ts';
 import type { Delivery } from './records.ts';
 
 type Reads = Pick<TableReader, 'get' | 'scan'>;
@@ -26,14 +24,10 @@ const duplicate = (why: string): Repetition => ({ type: 'duplicate', why });
 
 /** Recognises a duplicate without changing the state, so that it needs no entry in the log. */
 export function findDuplicate(
-  reads: Reads & Pick<TableReader, 'single'>,
+  reads: Reads,
   job: JobRecord,
   keys: readonly string[],
 ): { readonly why: string; readonly runStamp: Stamp } | undefined {
-  if ((reads.single('ruleLevel') ?? 0) < release09Level) {
-    const previous = findPreviousDelivery(reads, job.name, keys);
-    return previous && { why: alreadyStarted, runStamp: previous.runStamp };
-  }
   const known = findDelivery(reads, job.name, keys);
   if (known === undefined) return undefined;
   const repetition = judgeRepetition(reads, job, known);

@@ -5,14 +5,12 @@
 export const commandLevel = 12;
 
 /**
- * The command level of the previous release, 0.8. All servers of a running cluster support it, because older ones are
+ * The command level of the previous release, 0.9. All servers of a running cluster support it, because older ones are
  * refused (`oldestClusterRelease` in `src/common/version.ts`).
  */
-export const oldestLevel = 10;
+export const oldestLevel = 11;
 
 export const release08Level = 10;
-
-export const release09Level = 11;
 
 export const release010Level = 12;
 

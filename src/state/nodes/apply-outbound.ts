@@ -2,7 +2,6 @@ import type { StringMap } from '../../common/string-map.ts';
 import type { NodeName, WallMs } from '../../common/units.ts';
 import { amount, listOf, nullable, record, type Static, tagged, text } from '../../encoding/shapes.ts';
 import type { Change } from '../machine/changes.ts';
-import { release09Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { applySetCordon } from './apply-cordon.ts';
@@ -52,7 +51,7 @@ export function applyRemoveAgent(ledger: Ledger, name: NodeName, out: Change[]):
   if (agent === undefined) return notRegistered(name);
   ledger.overlay.table('outboundAgents').delete(name);
   ledger.overlay.table('agentSessions').delete(name);
-  ledger.access.markRevoked(ledger.hasRules(release09Level) ? [agent.id, agent.key] : [agent.id]);
+  ledger.access.markRevoked([agent.id, agent.key]);
   out.push({ type: 'agentChanged', node: name });
   // Another host that registers with this name later must be able to run jobs.
   return applySetCordon(ledger, { node: name, value: null }, out);
@@ -105,7 +104,7 @@ function admit(
   const { overlay, access } = ledger;
   const known = overlay.table('outboundAgents').get(name);
   if (known !== undefined || hash === null) return known?.key === key;
-  if (ledger.hasRules(release09Level) && access.isRevoked(key)) return false;
+  if (access.isRevoked(key)) return false;
   const token = overlay.table('registrationTokens').get(hash);
   if (token === undefined || objectionTo(token, name, nowMs) !== null) return false;
   overlay.table('registrationTokens').put(hash, { ...token, uses: token.uses + 1 });

@@ -1,6 +1,5 @@
 import type { WallMs } from '../../common/units.ts';
 import { amount, listOf, record, text } from '../../encoding/shapes.ts';
-import { oldestLevel, release09Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import type { Overlay } from '../machine/overlay.ts';
@@ -8,7 +7,6 @@ import { applyChannelState, forgetChannel } from './apply-deliveries.ts';
 import { setDefaultRecipients } from './default-recipients.ts';
 import {
   channelState,
-  type NamedWebhook,
   type NotifiedMark,
   namedWebhook,
   notifiedMark,
@@ -28,17 +26,10 @@ export function setNotifiedMark(overlay: Overlay, mark: NotifiedMark): void {
   if (mark.untilMs > (overlay.single('notified')?.untilMs ?? 0)) overlay.setSingle('notified', mark);
 }
 
-/** A leader of the previous release would drop all messages to a webhook whose templates use a newer variable. */
-function webhookLevel({ url, headers, body }: NamedWebhook): number {
-  const hasNewVariable = [url, ...headers, body].some((template) => /\.(?:SlackText|EndsWithSuccess)\b/.test(template));
-  return hasNewVariable ? release09Level : oldestLevel;
-}
-
 export const notificationCommands = {
   setWebhook: command({
     code: 44,
     fields: record({ webhook: namedWebhook }),
-    level: ({ webhook }) => webhookLevel(webhook),
     purpose: 'change',
     audit: ({ webhook }) => ({ action: 'webhook_set', about: webhook.name }),
     apply(ledger, { webhook }) {
@@ -102,7 +93,6 @@ export const notificationCommands = {
   setDefaultRecipients: command({
     code: 170,
     fields: record({ recipients: listOf(text()) }),
-    level: release09Level,
     purpose: 'change',
     audit: () => ({ action: 'settings_changed', about: 'default_recipients' }),
     apply(ledger, { recipients }, _, index) {
@@ -114,7 +104,6 @@ export const notificationCommands = {
   recordDeliveries: command({
     code: 172,
     fields: record({ nowMs: amount<WallMs>(), channels: listOf(channelState), forgotten: listOf(text()) }),
-    level: release09Level,
     purpose: 'end',
     isRequested: false,
     apply(ledger, { nowMs, channels, forgotten }) {
@@ -126,7 +115,6 @@ export const notificationCommands = {
   dismissUnheard: command({
     code: 171,
     fields: record({}),
-    level: release09Level,
     purpose: 'change',
     audit: () => ({ action: 'settings_changed', about: 'hint about jobs without recipients' }),
     apply(ledger) {

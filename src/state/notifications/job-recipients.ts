@@ -34,9 +34,5 @@ export function recipientsOfJob(job: Addressee, defaults: readonly string[]): re
   }
 }
 
-/** Whether the job has a `notify` setting without a recipient of its own, which the previous release rejects. */
-export const hasNotifyWithoutRecipient = (job: Addressee): boolean =>
-  job.notify !== null && ['default', NOBODY].includes(recipientSourceOf(job));
-
 /** The processors that report the results of a job to somebody, without `notify`. */
 export const reportingProcessors: readonly string[] = ['email', 'slack', 'webhook'];

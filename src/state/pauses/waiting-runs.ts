@@ -2,7 +2,6 @@ import { type Stamp, type WallNs, wallMsOf } from '../../common/units.ts';
 import { holdDelivery } from '../inbound/held-deliveries.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release09Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { dropIfWaiting, waitingWorkOf } from '../runs/drop-work.ts';
 import { isFirstAttempt } from '../runs/launch-rules.ts';
@@ -73,7 +72,7 @@ function skipWaiting(
   if (ignoresPauses(run) || !dropIfWaiting(ledger, run, waiting)) return false;
   ledger.reruns.setReason(run, because('paused_again'));
   const { scheduledAtMs, runStamp, input, purpose = forDueTime(scheduledAtMs) } = run;
-  if (input?.delivery !== undefined && ledger.hasRules(release09Level)) {
+  if (input?.delivery !== undefined) {
     holdDelivery(ledger, job.name, { purpose, input }, pauses, out);
     return true;
   }

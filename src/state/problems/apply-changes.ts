@@ -1,7 +1,6 @@
 import { executionId, type JobName, type WallMs, wallMs, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { type Change, isLateStart } from '../machine/changes.ts';
-import { release09Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { hasDefaultRecipientFor } from '../notifications/default-recipients.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
@@ -75,8 +74,7 @@ function recordAbsence(ledger: Ledger, note: RunNote, nowMs: WallMs): void {
   const isUnneeded = row.givesWay === true && needsOnlyLatest(job);
   const isMissed = note.result === 'missed' && !isUnneeded;
   // The problem of a blocked job is that of its parent, unless its team wouldn't learn of that one.
-  const isBlockedByOthers =
-    row.subject === 'parent' && ledger.hasRules(release09Level) && hasParentOfOtherTeam(ledger, job);
+  const isBlockedByOthers = row.subject === 'parent' && hasParentOfOtherTeam(ledger, job);
   const opensProblem = isMissed && (row.problem !== null || isBlockedByOthers);
   if (!opensProblem && (row.notification === null || note.startedBy?.how === 'ping')) return;
   const trouble = troubleOfMiss(job, note);
@@ -124,7 +122,7 @@ function recordEnd(
   }
   const isNewFailure = isFailedResult(result) && (!isCorrection || isOverturned === true);
   const job = isNewFailure && !isTrialRun(run) ? ledger.job(name) : undefined;
-  if (job !== undefined && !isAbandonedStart(ledger, job, run))
+  if (job !== undefined && !isAbandonedStart(job, run))
     recordTrouble(problems, job, troubleOfFailure(runs, run), nowMs);
   if (result === 'replaced') recordReplacement(ledger, run, nowMs);
   return recoveries[0]?.problem;
@@ -145,13 +143,13 @@ function recordReplacement(ledger: Ledger, run: Run, nowMs: WallMs): void {
   const { replacedInRow } = limits;
   if (job.replacedInRow >= replacedInRow)
     recordAbsence(ledger, { ...note, reason: because('always_replaced', replacedInRow) }, nowMs);
-  else if (isCutShort(ledger, run) && !needsOnlyLatest(job))
+  else if (isCutShort(run) && !needsOnlyLatest(job))
     recordAbsence(ledger, { ...note, reason: because('cut_short') }, nowMs);
 }
 
 function recordLateStart(ledger: Ledger, run: Run | undefined, nowMs: WallMs): void {
   const job = run && ledger.job(run.job);
-  if (run === undefined || job?.disabled !== false || isWorkedOff(ledger, job, run)) return;
+  if (run === undefined || job?.disabled !== false || isWorkedOff(job, run)) return;
   const first = findLateStart(ledger.runs, run);
   if (first === undefined || hasLateStart(ledger.problems, job.name, run)) return;
   const trouble = troubleOfLateStart(job, run, first);
@@ -162,8 +160,8 @@ function recordLateStart(ledger: Ledger, run: Run | undefined, nowMs: WallMs): v
 const burstWaits: ReadonlySet<LateStartCause | undefined> = new Set(['pool', 'node', 'connection', 'burst'] as const);
 
 /** Limits exist so that runs wait for them. That only concerns those who have asked to hear of late starts. */
-const isWorkedOff = (ledger: Ledger, { notify }: JobRecord, { waitedFor }: Run): boolean =>
-  burstWaits.has(waitedFor) && !hasNotificationFor(notify, 'late') && ledger.hasRules(release09Level);
+const isWorkedOff = ({ notify }: JobRecord, { waitedFor }: Run): boolean =>
+  burstWaits.has(waitedFor) && !hasNotificationFor(notify, 'late');
 
 const endAlarms = ({ alarms }: AffectedJob, ends: (alarm: JobAlarm) => boolean): AffectedJob['alarms'] =>
   alarms.some(({ alarm, isOver }) => !isOver && ends(alarm))

@@ -1,7 +1,6 @@
 import { record } from '../../encoding/shapes.ts';
 import { type AuditedJobs, auditedJobs, nameJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel, release09Level } from '../machine/command-levels.ts';
 import { command } from '../machine/command-row.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { applyBackfill, applyDraftRerun, applyStartRerun, applyStopBackfill, applyStopRerun } from './apply-rerun.ts';
@@ -37,7 +36,6 @@ export const rerunCommands = {
     code: 37,
     fields: startRerunFields,
     purpose: 'change',
-    level: ({ draft }) => (draft === undefined ? oldestLevel : release09Level),
     audit: ({ steps, draft }) => ({ action: 'rerun_started', about: draft?.jobs ?? jobsOfSteps(steps) }),
     apply: applyStartRerun,
   }),
@@ -45,7 +43,6 @@ export const rerunCommands = {
   draftRerun: command({
     code: 51,
     fields: draftRerunFields,
-    level: () => release09Level,
     purpose: 'change',
     apply: applyDraftRerun,
   }),

@@ -1,7 +1,6 @@
 import { type JobName, type Stamp, type WallMs, type WallNs, wallMs, wallMsOf, wallNsOf } from '../../common/units.ts';
 import { changedJob } from '../jobs/job-fields.ts';
 import type { Change } from '../machine/changes.ts';
-import { release09Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { NewRun } from './entrance/requests.ts';
 import type { OutcomeRange } from './history/history-records.ts';
@@ -106,12 +105,11 @@ export function recordSkippedRun(
  * night. `wasAccepted`: whether the work has already waited.
  */
 export function withDebt(
-  ledger: Ledger,
   { cause, input, plan }: Pick<NewRun, 'cause' | 'input' | 'plan'>,
   reason: Reason,
   wasAccepted: boolean,
 ): Reason {
-  if (!ledger.hasRules(release09Level) || isNotDone(reason)) return reason;
+  if (isNotDone(reason)) return reason;
   const reasonClass = classOf(reason);
   const isDelivery = input?.delivery !== undefined;
   const isOwed =
@@ -136,7 +134,7 @@ export function recordDroppedWork(
   const run = ledger.runs.open(work);
   const isWholeRun =
     run !== undefined && isFirstAttempt(work.reason) && run.pending <= 1 && run.succeeded + run.failed === 0;
-  const reason = isWholeRun ? withDebt(ledger, run, given, true) : given;
+  const reason = isWholeRun ? withDebt(run, given, true) : given;
   if (isWholeRun) ledger.runs.put({ ...run, reason });
   const isRequested = ledger.reruns.setReason(run, reason) || run?.plan !== undefined;
   if (isWholeRun && run.plan !== undefined) {

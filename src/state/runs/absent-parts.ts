@@ -1,7 +1,6 @@
 import { type NodeName, type WallMs, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release09Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { maxNodesOf, neededTags, UNLIMITED } from '../nodes/targets.ts';
 import { recordAbsence, skippedAt } from './absences.ts';
@@ -29,10 +28,8 @@ export function openParts(
   nowNs: WallNs,
   out: Change[],
 ): void {
-  const part = { ...opening, reason: 'start', dueAtMs: wallMsOf(nowNs), waits: null } as const;
-  const mark = ledger.hasRules(release09Level) ? { isPart: true } : {};
-  for (const node of nodes)
-    openUnplacedWork(ledger, { ...part, ...mark, stamp: ledger.allotStamp(nowNs), node }, job, out);
+  const part = { ...opening, reason: 'start', dueAtMs: wallMsOf(nowNs), waits: null, isPart: true } as const;
+  for (const node of nodes) openUnplacedWork(ledger, { ...part, stamp: ledger.allotStamp(nowNs), node }, job, out);
 }
 
 /**
@@ -42,8 +39,7 @@ export function openParts(
 export function giveUpPart(ledger: Ledger, job: JobRecord, work: UnplacedWork): boolean {
   const run = ledger.runs.open(work);
   const { node } = work;
-  if (run === undefined || node === null || !isFirstAttempt(work.reason) || !ledger.hasRules(release09Level))
-    return false;
+  if (run === undefined || node === null || !isFirstAttempt(work.reason)) return false;
   const hasOtherParts = run.pending + run.succeeded + run.failed > 1;
   if (!hasOtherParts || boundToNode(job, work, run).needsItsNode !== true) return false;
   ledger.deleteWork(work);

@@ -2,7 +2,6 @@ import { type NodeName, type WallNs, wallMsOf } from '../../common/units.ts';
 import { withFields } from '../../common/with-fields.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release09Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { skipWaitingIfPaused } from '../pauses/waiting-runs.ts';
@@ -50,7 +49,7 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
       openUnplacedWork(ledger, { ...work, waits: null }, job, out);
       continue;
     }
-    const absent = ledger.hasRules(release09Level) ? (item.absentNodes ?? []) : [];
+    const absent = item.absentNodes ?? [];
     if (!stops && item.targets.length + absent.length > 0) {
       place(ledger, work, job, { targets: item.targets, absent }, command.nowNs, out);
       continue;

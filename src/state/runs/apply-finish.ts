@@ -3,7 +3,6 @@ import { withFields } from '../../common/with-fields.ts';
 import { awaitResult, dropDeadline, withMoreOutput } from '../inbound/deadlines.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release09Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { hasNotificationFor, hasRunAlarm } from '../notifications/notify-policy.ts';
@@ -21,7 +20,6 @@ import { countingAttemptOf, recordLateResult } from './late-result.ts';
 import { isStartedLate, isWorkDisabled, keepsItsNodes, noRetry } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
 import { openUnplacedWork } from './open-attempt.ts';
-import { correctLostExecution } from './previous-rules/late-result.ts';
 import { because } from './reasons.ts';
 import type { ExecutionRecord, UnplacedWork } from './records.ts';
 import { hasSucceeded } from './run-results.ts';
@@ -64,9 +62,7 @@ function finishOne(ledger: Ledger, item: FinishItem, nowNs: WallNs, out: Change[
     return;
   }
   if (record.outcome !== 'running') {
-    if (ledger.hasRules(release09Level)) recordLateResult(ledger, job, record, item, nowNs, out);
-    else if (record.outcome === 'lost' && record.late === null)
-      correctLostExecution(ledger, job, record, item, nowNs, out);
+    recordLateResult(ledger, job, record, item, nowNs, out);
     return;
   }
   const ended = ledger.runs.withOutput(endOf(record, item), item.output);
@@ -104,7 +100,7 @@ function finishOne(ledger: Ledger, item: FinishItem, nowNs: WallNs, out: Change[
 /** A node gets a few more calls than it has connections, so a run that was handed over on time can still start late. */
 function noteConnectionWait(ledger: Ledger, ended: ExecutionRecord): void {
   const { cause, attempt, scheduledAtMs, startedAtNs, measured } = ended;
-  if (measured?.connectionWaitMs === undefined || !ledger.hasRules(release09Level)) return;
+  if (measured?.connectionWaitMs === undefined) return;
   if (cause !== 'schedule' || attempt > 1 || !isStartedLate(scheduledAtMs, startedAtNs)) return;
   ledger.runs.change(ended, (run) => (run.waitedFor === undefined ? { ...run, waitedFor: 'connection' } : run));
 }
@@ -169,7 +165,7 @@ function nextAttempt(
   if (ended.stop !== null || ended.isSurplus === true || item.retryAtMs === noRetry) return null;
   const reason = ended.outcome === 'lost' ? 'rerun' : 'retry';
   const wanted =
-    reason === 'rerun' ? repeatsLoss(ledger, job, ended) : ended.outcome === 'failed' && ended.attempt <= job.retries;
+    reason === 'rerun' ? repeatsLoss(job, ended) : ended.outcome === 'failed' && ended.attempt <= job.retries;
   if (!wanted || isWorkDisabled(job, reason) || ended.attempt >= runLimits.attemptsPerRun) return null;
   const dueAtMs = reason === 'retry' ? item.retryAtMs : wallMsOf(nowNs);
   if (dueAtMs >= deadlineOf(ledger.runs, job, ended)) return null;
@@ -189,9 +185,8 @@ function nextAttempt(
 }
 
 /** An application that never reports must not be called for ever without an alarm. */
-function repeatsLoss(ledger: Ledger, { onLost, retries }: JobRecord, lost: ExecutionRecord): boolean {
-  const isLimited = hadNoResult(lost) && ledger.hasRules(release09Level);
-  return onLost === 'rerun' && (!isLimited || lost.attempt <= Math.max(limits.unansweredRepetitions, retries));
+function repeatsLoss({ onLost, retries }: JobRecord, lost: ExecutionRecord): boolean {
+  return onLost === 'rerun' && (!hadNoResult(lost) || lost.attempt <= Math.max(limits.unansweredRepetitions, retries));
 }
 
 function endOfNode(ledger: Ledger, ended: ExecutionRecord, nowNs: WallNs, out: Change[]): void {

@@ -5,7 +5,6 @@ import { catchupOf } from '../inbound/grace.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release09Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import { type Ledger, raiseHighWater } from '../machine/ledger.ts';
 import { dropPassedRanges } from '../schedules/apply-rewind.ts';
@@ -42,7 +41,7 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
     out.push({ type: 'duePassed', job: name });
     return;
   }
-  const waitedFor = isStartedLate(scheduledAtMs, nowNs) ? lateLaunchCause(ledger, item) : undefined;
+  const waitedFor = isStartedLate(scheduledAtMs, nowNs) ? lateLaunchCause(item) : undefined;
   const run = {
     job: name,
     cause: 'schedule',
@@ -109,5 +108,5 @@ const nextDueMsOf = ({ schedule }: JobRecord, { next }: LaunchItem | MissedItem)
 const usualNextMs = ({ highWaterMs, effectiveFromMs, schedule }: JobRecord, { scheduledAtMs }: LaunchItem): number =>
   highWaterMs > effectiveFromMs && hasFixedDueTimes(schedule) ? 2 * scheduledAtMs - highWaterMs : 0;
 
-const lateLaunchCause = (ledger: Ledger, { isBehindOthers }: LaunchItem): LateStartCause =>
-  isBehindOthers === true && ledger.hasRules(release09Level) ? 'burst' : 'launch';
+const lateLaunchCause = ({ isBehindOthers }: LaunchItem): LateStartCause =>
+  isBehindOthers === true ? 'burst' : 'launch';

@@ -1,5 +1,4 @@
 import type { JobRecord } from '../jobs/records.ts';
-import { release09Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { getFreeCapacity } from '../pools/pools.ts';
 import { isCapacityWait, isFirstAttempt, isNodeWait } from './launch-rules.ts';
@@ -25,8 +24,7 @@ export function waitOf(
   if (freeOfJob(ledger, job, !hasPlace && !isCapacityWait(waits?.for)) <= 0) return { for: 'job' };
   if (freeInPool(ledger, job, waits?.for !== 'pool' && !isNodeWait(waits?.for)) <= 0) return { for: 'pool' };
   if (target.waits !== true) return null;
-  const isForHost = target.host !== undefined && ledger.hasRules(release09Level);
-  return isForHost ? { for: 'connection', name: target.host } : { for: 'node' };
+  return target.host !== undefined ? { for: 'connection', name: target.host } : { for: 'node' };
 }
 
 /** Returns how many more executions the job's `maxExecutions` and `rollout` allow. */
@@ -68,14 +66,13 @@ export function queueFull(ledger: Capacity, job: JobRecord, targets: readonly Ta
   const most = runLimits.queuedExecutionsPerJob;
   const queued = job.executionsWaiting + job.executionsWaitingForNode + job.executionsWaitingForPool;
   // During a burst, a job for thousands of nodes may have to wait briefly on each of them.
-  const isAlone = queued === 0 && free >= targets.length && ledger.hasRules(release09Level);
+  const isAlone = queued === 0 && free >= targets.length;
   const counted = job.rollout === null ? queued + waiting : queued;
   return waiting > 0 && counted > most && !isAlone ? overloadOf(ledger, job, targets) : null;
 }
 
 /** Returns why a run is missed whose job has too many waiting runs. It names the limit for which they wait. */
 export function overloadOf(ledger: Capacity, job: JobRecord, targets: readonly Target[]): Reason {
-  if (!ledger.hasRules(release09Level)) return because('too_many_executions');
   if (freeOfJob(ledger, job, true) < targets.length) return because('too_many_executions', 'job');
   if (freeInPool(ledger, job, true) < targets.length) return because('too_many_executions', 'pool', job.pool ?? '');
   const host = targets.find((target) => target.host !== undefined)?.host;

@@ -3,7 +3,7 @@ import { constant, later, listOf, long, record, text } from '../../encoding/shap
 import { applyDeleteExecutions } from '../jobs/apply-job.ts';
 import { nameJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel, release09Level } from '../machine/command-levels.ts';
+import { oldestLevel } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyAssign, applyReassign } from './apply-assign.ts';
@@ -89,7 +89,6 @@ export const runCommands = {
   noteRunning: command({
     code: 161,
     fields: noteRunningFields,
-    level: release09Level,
     purpose: 'end',
     isRequested: false,
     apply: applyNoteRunning,
@@ -123,7 +122,6 @@ export const runCommands = {
   dismiss: command({
     code: 160,
     fields: dismissFields,
-    level: release09Level,
     purpose: 'deletion',
     audit: ({ items }) => ({ action: 'runs_dismissed', about: nameJobs(items.map((item) => item.job)) }),
     apply: applyDismiss,

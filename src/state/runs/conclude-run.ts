@@ -3,7 +3,6 @@ import type { NodeName, WallMs } from '../../common/units.ts';
 import { stamp, wallMs } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release09Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { withDebt } from './absences.ts';
 import { awaitsAll } from './chains/after.ts';
@@ -67,7 +66,7 @@ type Conclusion =
   | 'failed'
   | 'missed';
 
-function classify(ledger: Ledger, { job, run, purpose, listed, lost }: Ended): Conclusion {
+function classify({ job, run, purpose, listed, lost }: Ended): Conclusion {
   const { result } = run;
   const isForSomeNodes = isPart(purpose) || run.series !== undefined;
   if (result === 'skipped') return isForSomeNodes ? 'part_stopped' : 'skipped';
@@ -75,7 +74,7 @@ function classify(ledger: Ledger, { job, run, purpose, listed, lost }: Ended): C
   if (result === 'succeeded')
     return isPart(purpose) && missingNodes(run, purpose, listed)?.length !== 0 ? 'part_done' : 'done';
   if (lost !== undefined) return lost.result === 'succeeded' ? 'overturned' : 'still_failed';
-  if (isAbandonedStart(ledger, job, run)) return 'abandoned';
+  if (isAbandonedStart(job, run)) return 'abandoned';
   return isFailedResult(result) ? 'failed' : 'missed';
 }
 
@@ -107,13 +106,13 @@ export function concludeRun(
 /** Updates the health of the job and the list. Returns what the children are told, or null if they are told nothing. */
 function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
   const { run, purpose } = ended;
-  const conclusion = classify(ledger, ended);
+  const conclusion = classify(ended);
   switch (conclusion) {
     case 'skipped':
     case 'abandoned':
       return null;
     case 'stopped':
-      if (isCutShort(ledger, run)) listWork(ledger, ended);
+      if (isCutShort(run)) listWork(ledger, ended);
       return 'stopped';
     case 'part_stopped':
       keepRemainingNodes(ledger, ended);
@@ -121,7 +120,7 @@ function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
     case 'done':
       noteSuccess(ledger, ended, wholeOf(purpose));
       markDone(ledger, ended);
-      if (isPart(purpose) && ledger.hasRules(release09Level)) ledger.runs.put({ ...run, completesWork: true });
+      if (isPart(purpose)) ledger.runs.put({ ...run, completesWork: true });
       listAbsentParts(ledger, ended);
       return hadNothingToDo(run) ? 'idle' : 'success';
     case 'part_done':
@@ -157,8 +156,8 @@ function isRedundant({ job, purpose, listed, lost }: Ended): boolean {
 }
 
 /** Whether `concurrency: replace` has ended a delivery or a cycle, whose work is then not done. */
-export const isCutShort = (ledger: Ledger, run: Run): boolean =>
-  run.result === 'replaced' && !isTrialRun(run) && isNotDone(withDebt(ledger, run, because('cut_short'), true));
+export const isCutShort = (run: Run): boolean =>
+  run.result === 'replaced' && !isTrialRun(run) && isNotDone(withDebt(run, because('cut_short'), true));
 
 function noteSuccess(ledger: Ledger, { job, run, lost, nowMs }: Ended, purpose: RunPurpose): void {
   const health = lost === undefined ? job : withoutLoss(job, lost, countLaterFailures(ledger, job, purpose));
@@ -168,7 +167,7 @@ function noteSuccess(ledger: Ledger, { job, run, lost, nowMs }: Ended, purpose: 
 function noteFailure(ledger: Ledger, { job, run, purpose, nowMs }: Ended, result: RunResult): void {
   const health = afterFailure(job, purpose, { result, runStamp: run.runStamp }, nowMs);
   // A backfill of earlier days must not pause today's schedule.
-  const extendsRow = !isForPast(job, purpose) || !ledger.hasRules(release09Level);
+  const extendsRow = !isForPast(job, purpose);
   ledger.changeProgress(job, extendsRow ? health : { ...health, failuresInRow: job.failuresInRow });
 }
 
@@ -193,9 +192,9 @@ function listAbsentParts(ledger: Ledger, { run, purpose, nowMs }: Ended): void {
   addUnrepeated(ledger, { ...unrepeatedOf(run, purpose, nowMs), reason: reasonOfAbsence(nodes), nodes, wasDone: true });
 }
 
-export function isAbandonedStart(ledger: Ledger, job: JobRecord, run: Run): boolean {
+export function isAbandonedStart(job: JobRecord, run: Run): boolean {
   const purpose = job.heartbeat !== null && run.result === 'lost' ? purposeOf(run) : null;
-  return purpose !== null && isBeforeSuccess(job, purpose) && ledger.hasRules(release09Level);
+  return purpose !== null && isBeforeSuccess(job, purpose);
 }
 
 /** Stores on which nodes listed work is still missing. */
@@ -216,7 +215,7 @@ function listWork(ledger: Ledger, ended: Ended): void {
   const { job, run, purpose, listed, nowMs } = ended;
   // A slow run can fail after a later one has succeeded.
   const isSuperseded = needsOnlyLatest(job) && isBeforeSuccess(job, purpose) && listed === undefined;
-  if (isRedundant(ended) || (isSuperseded && ledger.hasRules(release09Level))) return;
+  if (isRedundant(ended) || isSuperseded) return;
   const nodes = missingNodes(run, purpose, listed);
   const wasDone = listed === undefined ? isPart(purpose) : listed.wasDone;
   addUnrepeated(ledger, {
@@ -231,7 +230,7 @@ function listWork(ledger: Ledger, ended: Ended): void {
 /** If each run is replaced by the next one, the job never gets anything done, although no run fails. */
 function countReplacements(ledger: Ledger, { job: { name }, run, purpose }: Ended): void {
   const job = ledger.job(name);
-  if (job === undefined || !isRunResult(run.result) || !ledger.hasRules(release09Level)) return;
+  if (job === undefined || !isRunResult(run.result)) return;
   if (run.result === 'replaced' && sourceOf(purpose) === 'due_time')
     ledger.changeProgress(job, { replacedInRow: job.replacedInRow + 1 });
   else if (run.result !== 'replaced' && job.replacedInRow > 0) ledger.changeProgress(job, { replacedInRow: 0 });
@@ -239,7 +238,7 @@ function countReplacements(ledger: Ledger, { job: { name }, run, purpose }: Ende
 
 function settleOtherWork(ledger: Ledger, { job: { name }, run, purpose }: Ended): void {
   const job = ledger.job(name);
-  if (job?.unrepeated == null || run.succeeded === 0 || !ledger.hasRules(release09Level)) return;
+  if (job?.unrepeated == null || run.succeeded === 0) return;
   if (needsOnlyLatest(job)) settleEarlierWork(ledger, job, run, purpose);
   else if (run.result === 'succeeded') settleSameRequests(ledger, job, run, purpose);
 }

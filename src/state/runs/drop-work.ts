@@ -1,7 +1,6 @@
 import { executionId, type JobName, nodeOf, type Stamp, stampOf, type WallNs } from '../../common/units.ts';
 import { stopRequester } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
-import { release09Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { recordAbsence, recordDroppedWork, skippedAt } from './absences.ts';
 import { isFirstAttempt } from './launch-rules.ts';
@@ -32,8 +31,7 @@ export function dropWork(
   }
   const outcome = work.reason === 'rerun' ? 'lost' : 'failed';
   const last = repeatedBy(ledger, work) ?? { outcome, late: null, stop: null, attempt: 1 };
-  const reported = ledger.hasRules(release09Level) ? last.late : null;
-  nodeEnded(ledger, run, { ...last, outcome: reported ?? last.outcome }, out);
+  nodeEnded(ledger, run, { ...last, outcome: last.late ?? last.outcome }, out);
 }
 
 /** The attempt itself has failed without a stop. */

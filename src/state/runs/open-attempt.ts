@@ -5,7 +5,6 @@ import { noNode } from '../inbound/records.ts';
 import { changedJob } from '../jobs/job-fields.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release09Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { neededTags } from '../nodes/targets.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
@@ -76,7 +75,7 @@ export function openExecution(ledger: Ledger, opening: Opening, target: Target, 
   const { input, startedBy } = run;
   const { repeats } = opening;
   const pool = ledger.pools.of(job);
-  const isKept = target.node !== noNode && keepsSlot(job, pool) && ledger.hasRules(release09Level);
+  const isKept = target.node !== noNode && keepsSlot(job, pool);
   const isPlain = (input ?? startedBy ?? repeats) === undefined && !isKept;
   const record = isPlain
     ? plain

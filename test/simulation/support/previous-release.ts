@@ -69,7 +69,7 @@ interface SavedRecording extends Pick<Recording, 'decisions'> {
   readonly stores: readonly (readonly (readonly [key: string, value: string])[])[];
 }
 
-const fileOf = (release = '0.8'): string => `test/fixtures/decisions-${release}.json.br`;
+const fileOf = (release = '0.9'): string => `test/fixtures/decisions-${release}.json.br`;
 const toText = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 const toBytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'hex'));
 const root = path.resolve(import.meta.dirname, '../../..');
@@ -85,7 +85,7 @@ export function saveRecordings(recordings: readonly Recording[]): void {
   writeFileSync(path.join(root, fileOf()), brotliCompressSync(JSON.stringify(saved)));
 }
 
-export function readRecordings(release?: '0.6' | '0.7'): readonly Recording[] {
+export function readRecordings(release?: '0.6' | '0.7' | '0.8'): readonly Recording[] {
   const saved: readonly SavedRecording[] = JSON.parse(
     String(brotliDecompressSync(readFileSync(path.join(root, fileOf(release))))),
   );

@@ -4,7 +4,7 @@ import { executionId, type JobName, type Stamp, wallMs } from '../../../src/comm
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
-import { release08Level, release09Level } from '../../../src/state/machine/command-levels.ts';
+import { release08Level } from '../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { decodeEntry, splitEntry } from '../../../src/state/machine/log-entries.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
@@ -120,8 +120,7 @@ class RunJudge {
     this.#takeCommand(applied);
     for (const { runStamp, id, outcome } of late) {
       const attempt = this.#runs.get(runStamp)?.attempts.get(id);
-      const hasLastWord = (this.#reader.single('ruleLevel') ?? 0) >= release09Level;
-      if (attempt !== undefined) Object.assign(attempt, { late: outcome, hasLastWord });
+      if (attempt !== undefined) attempt.late = outcome;
     }
     for (const [at, change] of changes.entries()) {
       this.#takeChange(change);
@@ -251,14 +250,10 @@ class RunJudge {
   #judgeAbsence({ job, reason, result, startedBy }: RunNote): void {
     // Somebody counts on a planned run, so it is missed if its job was disabled. Nothing takes the place of a cycle either.
     const isOverlap = ['overlap', 'queue_limit', 'replaced'].includes(reason.code);
-    const hasNewRules = (this.#reader.single('ruleLevel') ?? 0) >= release09Level;
     const isOwed =
       reason.request === 'plan'
-        ? reason.code === 'disabled' || (isOverlap && hasNewRules)
-        : isOverlap &&
-          hasNewRules &&
-          (startedBy?.how === 'parents' || reason.request !== undefined) &&
-          reason.isOwed === true;
+        ? reason.code === 'disabled' || isOverlap
+        : isOverlap && (startedBy?.how === 'parents' || reason.request !== undefined) && reason.isOwed === true;
     const wanted = isOwed ? 'missed' : absenceResults[reason.code];
     this.#expect(result, wanted ?? result, `the result of a run of ${job} (${reason.code})`);
     this.#count(result);

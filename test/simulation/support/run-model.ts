@@ -6,16 +6,13 @@ interface Attempt {
   outcome: 'running' | 'success' | 'failed' | 'lost';
   /** What its node has reported after it was recorded as lost. */
   late: 'success' | 'failed' | null;
-  /** Whether that report has the last word. In release 0.8, only the success of the last attempt counts. */
-  hasLastWord?: boolean;
   /** The stamp of the work that repeats it. Null if none was planned. */
   next: Stamp | null;
   /** Whether it was told to stop, and doesn't repeat a failed attempt. */
   isExcused: boolean;
 }
 
-export const isLost = ({ outcome, late, hasLastWord }: Attempt): boolean =>
-  outcome === 'lost' && (hasLastWord === true ? late === null : late !== 'success');
+export const isLost = ({ outcome, late }: Attempt): boolean => outcome === 'lost' && late === null;
 
 /** What has happened in a run, as far as commands and changes show it. This doesn't use the records of the product. */
 export class RunModel {
@@ -79,7 +76,7 @@ export class RunModel {
   #counting(id: string, last: Attempt): Attempt {
     const before = [...this.attempts].find(([, { next }]) => next !== null && id.startsWith(`${next}-`));
     const earlier = before && this.#counting(...before);
-    return earlier?.late === 'success' && earlier.hasLastWord === true && last.outcome !== 'running' ? earlier : last;
+    return earlier?.late === 'success' && last.outcome !== 'running' ? earlier : last;
   }
 
   /** The result according to docs/reference/guarantees.md. `leavesOutNodes`: whether a rollout has ended early. */

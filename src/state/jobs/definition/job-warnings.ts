@@ -15,7 +15,6 @@ import {
   kubernetesProblem,
   matchesTags,
   neededTags,
-  nodeTag,
   outboundTag,
   parseTags,
 } from '../../nodes/targets.ts';
@@ -33,7 +32,6 @@ import { resolveConfigKey, runsOutsideNodes } from '../executors.ts';
 import { keyOf, namedFields } from '../job-fields.ts';
 import { paramsOf } from '../params.ts';
 import type { SubmittedJob } from '../records.ts';
-import { keysForRelease09 } from './agent-needs.ts';
 import { redirectModeError, redirectModeOf } from './http-config.ts';
 import type { JobRules } from './job-rules.ts';
 import { placeholderWarnings } from './placeholder-warnings.ts';
@@ -160,7 +158,6 @@ export function locateWarnings(
     ...warningsAbout('executor_config', [...placeholderWarnings(job, hasVariable), ...executorWarnings(job)]),
     ...warningsAbout('schedule', schedule),
     ...warningsAbout('tags', nodes === null || !isPlacedByTags ? [] : tagWarnings(neededTags(job), nodes)),
-    ...olderAgentWarnings(job, nodes ?? []),
     ...findUnusedKeys(job).map(({ key, text, isHarmless }) => ({ text, field: key, isNote: isHarmless })),
     ...latestOnlyNotes(job),
     ...everywhere.map((text) => ({ text, field: 'tags', untagged: true })),
@@ -198,24 +195,6 @@ function latestOnlyNotes(job: CheckedJob): readonly JobWarning[] {
   const text =
     'latest_only ignores parameters: a success makes all earlier runs unnecessary, also those with other values';
   return [{ text, field: 'latest_only', isNote: true }];
-}
-
-const namedAgents = 10;
-
-function olderAgentWarnings(job: CheckedJob, nodes: readonly StringMap[]): readonly JobWarning[] {
-  const keys = keysForRelease09(job.executor, job.executorConfig);
-  if (keys.length === 0) return [];
-  const wanted = parseTags(neededTags(job));
-  const mayRun = (own: StringMap): boolean => job.placement === 'parent' || matchesTags(wanted, own);
-  const older = nodes.filter((own) => /^0\.[0-8]\./.test(own.version ?? '') && mayRun(own));
-  if (older.length === 0) return [];
-  const names = older.map((own) => own[nodeTag] ?? '').sort();
-  const more = names.length > namedAgents ? ` and ${names.length - namedAgents} more` : '';
-  const needs = keys.map((key) => (key === 'interpreter' ? 'its #! line' : `the value of ${key.replace('_json', '')}`));
-  const text = `the job needs Carillon 0.9 for ${needs.join(' and ')}, but these matching nodes have an older release: ${names.slice(0, namedAgents).join(', ')}${more}. Upgrade them, or select other nodes`;
-  // The reader adds these keys to unchanged files. Older nodes ignore them, and run the job as they did before.
-  const isNote = keys.every((key) => key === 'interpreter' || key === 'redirects');
-  return [{ text, field: 'executor_config', isNote }];
 }
 
 function calendarWarnings(

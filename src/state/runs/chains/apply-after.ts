@@ -1,9 +1,7 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
 import { jobName, stamp } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { isPausedByFailures } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release09Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { findPeriodReason } from '../launch-rules.ts';
 import { eachPurposeOf, isBelated, isPart, isSameWork, repeating, wholeOf, withoutRepair } from '../purposes.ts';
@@ -155,8 +153,7 @@ function decide(
 
 /** A child that is disabled or paused wouldn't have run anyway. */
 function isExpectedToRun(ledger: Ledger, child: JobRecord, { endedAtMs }: Pick<WorkEnd, 'endedAtMs'>): boolean {
-  const isStoppedByFailures = isPausedByFailures(child) && !ledger.hasRules(release09Level);
-  if (child.disabled || isStoppedByFailures || findPeriodReason(child, endedAtMs) !== null) return false;
+  if (child.disabled || findPeriodReason(child, endedAtMs) !== null) return false;
   return ledger.pauses.covering(child, endedAtMs).length === 0;
 }
 

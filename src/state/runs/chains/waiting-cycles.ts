@@ -2,7 +2,6 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { jobName, wallMs, wallNsOf } from '../../../common/units.ts';
 import { awaitParents, dropJoinDeadline } from '../../inbound/deadlines.ts';
 import type { JobRecord, Progress } from '../../jobs/records.ts';
-import { release09Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { runLimits } from '../limits.ts';
@@ -168,7 +167,6 @@ export class WaitingCycles {
   /** Keeps one deadline in the table `awaited` while the job waits. `pendingMs`: the one that is already there. */
   #withExpiry(waitsFor: Progress['waitsFor'], pendingMs: WallMs | undefined, nowMs: WallMs): Progress['waitsFor'] {
     const { name } = this.#job;
-    if (!this.#ledger.hasRules(release09Level)) return waitsFor;
     if (waitsFor === null) {
       if (pendingMs !== undefined) dropJoinDeadline(this.#ledger, name, pendingMs);
       return null;
@@ -190,7 +188,6 @@ export class WaitingCycles {
 
   /** Such a cycle is blocked when its result expires, so it keeps its deadline after the next cycle has begun. */
   #awaitsDisabledParent(cycle: Cycle): boolean {
-    if (!this.#ledger.hasRules(release09Level)) return false;
     return Number.isFinite(this.#expiryOf(cycle)) && this.disabledParents(cycle).length > 0;
   }
 

@@ -19,7 +19,7 @@ export function holdBack(
   const { origin, run } = request;
   const { purpose, follows, input, scheduledAtMs } = run;
   assert(purpose !== undefined, 'work that waits must have a purpose');
-  if (canBeHeld(ledger, request)) {
+  if (canBeHeld(request)) {
     holdDelivery(ledger, job.name, { purpose, input }, pauses, out);
     return { type: 'waits', for: hold };
   }

@@ -3,7 +3,6 @@ import { wallMsOf } from '../../../common/units.ts';
 import { stopExecution } from '../../jobs/apply-job.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release09Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { skipWaitingRuns } from '../../pauses/waiting-runs.ts';
 import { findIdleRuns, giveUpPart } from '../absent-parts.ts';
@@ -68,18 +67,18 @@ export function dropSurplusOfQueue(
   latest: Stamp,
   out: Change[],
 ): RunRef | null {
-  if ((origin.type !== 'delivery' && origin.type !== 'parents') || !alwaysGetsPlace(ledger, run)) return null;
+  if ((origin.type !== 'delivery' && origin.type !== 'parents') || !alwaysGetsPlace(run)) return null;
   const job = ledger.job(run.job);
   if (job?.concurrency !== 'queue' || job.runsWaiting <= (job.queueLimit ?? 1) || takesTurns(job, run)) return null;
   const oldest = waitingWorkOf(ledger, job.name).find(
-    (work) => work.waits?.for === 'queue' && work.runStamp !== latest && givesWay(ledger, ledger.runs.open(work)),
+    (work) => work.waits?.for === 'queue' && work.runStamp !== latest && givesWay(ledger.runs.open(work)),
   );
   if (oldest === undefined) return null;
   dropWork(ledger, oldest, because(origin.type === 'delivery' ? 'later_delivery' : 'later_cycle'), run.nowNs, out);
   return oldest;
 }
 
-function givesWay(ledger: Ledger, run: Run | undefined): boolean {
+function givesWay(run: Run | undefined): boolean {
   if (run?.cause !== 'parent') return run?.startedBy?.how === 'webhook';
-  return !isBelated(run.purpose) && ledger.hasRules(release09Level);
+  return !isBelated(run.purpose);
 }

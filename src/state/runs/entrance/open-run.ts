@@ -3,7 +3,6 @@ import { epoch, type NodeName, type Stamp, wallMsOf, wallNsOf } from '../../../c
 import { noNode } from '../../inbound/records.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release09Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { continueLatestRun } from '../../reruns/node-parts.ts';
 import { restartInterval } from '../../schedules/interval-after-end.ts';
@@ -62,7 +61,7 @@ function completed(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest
 
 /** If work is only missing on some nodes, a rerun must not do it again on the others. */
 function missingPartOf(ledger: Ledger, job: JobRecord, { purpose, input }: NewRun): RunPurpose | undefined {
-  if (purpose === undefined || input?.node !== undefined || !ledger.hasRules(release09Level)) return undefined;
+  if (purpose === undefined || input?.node !== undefined) return undefined;
   const nodes = runsOnEachNode(ledger, job) ? findUnrepeated(ledger.runs.reads, job, purpose)?.nodes : undefined;
   return nodes === undefined || nodes.length === 0 ? undefined : partOf(wholeOf(purpose), nodes);
 }
@@ -111,7 +110,7 @@ function openOnNodes(
   storeRun(ledger, job, run, runStamp, targets.length + absent.length, out);
   const opening: Opening = { stamp: runStamp, runStamp, job: job.name, attempt: 1, scheduledAtMs, cause };
   // An attempt with the stamp of its run is stored in the record of the run, which is much cheaper to write and to read.
-  const keepsStamp = targets.length === 1 && ledger.hasRules(release09Level);
+  const keepsStamp = targets.length === 1;
   for (const target of targets) openOrQueue(ledger, opening, target, nowNs, out, keepsStamp);
   openParts(ledger, job, opening, absent, nowNs, out);
 }

@@ -4,7 +4,6 @@ import { deliveryOf } from '../../inbound/deliveries.ts';
 import { mayHaveMissedPing } from '../../inbound/outages.ts';
 import { findParameterWithoutValue } from '../../jobs/params.ts';
 import { isPausedByFailures, type JobDefinition, type JobRecord } from '../../jobs/records.ts';
-import { release09Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { activePauses } from '../../pauses/pause-rules.ts';
 import type { SchedulePause } from '../../pauses/records.ts';
@@ -142,17 +141,17 @@ export const findLackOfRoom = firstObstacleOf(roomRules);
 const stoppedBy = (reason: Reason | null): Obstacle | null => (reason === null ? null : { type: 'reason', reason });
 const heldBy = (hold: Hold, pauses: readonly SchedulePause[] = []): Obstacle => ({ type: 'hold', hold, pauses });
 
-/** Whether the request can wait without a run. The previous release drops it instead. */
-export const canBeHeld = (ledger: Ledger, { origin }: StartRequest): boolean =>
-  (origin.type === 'delivery' || origin.type === 'held_delivery') && ledger.hasRules(release09Level);
+/** Whether the request can wait without a run. */
+export const canBeHeld = ({ origin }: StartRequest): boolean =>
+  origin.type === 'delivery' || origin.type === 'held_delivery';
 
 /** A rerun can complete several cycles at once. Their runs wait for each other, instead of being skipped or replaced. */
 export const takesTurns = (job: JobRecord, { cause, purpose }: NewRun): boolean =>
   cause === 'parent' && isBelated(purpose) && isExclusive(job);
 
 /** Whether the run gets a place in a full queue. An older delivery or cycle then gives way. */
-export const alwaysGetsPlace = (ledger: Ledger, { cause, input }: NewRun): boolean =>
-  input?.delivery !== undefined || (cause === 'parent' && ledger.hasRules(release09Level));
+export const alwaysGetsPlace = ({ cause, input }: NewRun): boolean =>
+  input?.delivery !== undefined || cause === 'parent';
 
 function checkSkip(_: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
   assert(origin.type === 'schedule' || origin.type === 'past_due_times', 'only due times can be skipped');
@@ -161,9 +160,8 @@ function checkSkip(_: Ledger, job: JobRecord, { origin, run }: StartRequest): Ob
   return origin.isSkipped ? stoppedBy(because('skipped_by_user')) : null;
 }
 
-function checkExpectation(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
-  if (origin.type === 'ping')
-    return job.disabled && ledger.hasRules(release09Level) ? stoppedBy(because('disabled')) : null;
+function checkExpectation(_: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
+  if (origin.type === 'ping') return job.disabled ? stoppedBy(because('disabled')) : null;
   if (job.disabled) return stoppedBy(because('disabled'));
   const wasChanged = job.heartbeat === null || run.scheduledAtMs <= job.effectiveFromMs;
   return wasChanged ? stoppedBy(because('no_longer_expected')) : null;
@@ -174,7 +172,7 @@ function checkPause(ledger: Ledger, job: JobRecord, request: StartRequest): Obst
   const [first] = pauses;
   if (first === undefined) return null;
   const runsAfterwards = pauses.some(({ onResume }) => onResume === 'run-once');
-  const isTurnedAway = request.origin.type === 'delivery' && canBeHeld(ledger, request) && !runsAfterwards;
+  const isTurnedAway = request.origin.type === 'delivery' && !runsAfterwards;
   return isTurnedAway ? stoppedBy({ ...because('paused', first.reason), isOwed: true }) : heldBy('pause', pauses);
 }
 
@@ -192,8 +190,7 @@ function pausesFor(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest
       return activePauses(ledger, job, nowMs);
     default: {
       // A pause that begins during the grace time doesn't explain why the ping is missing.
-      if (origin.type === 'silence' && ledger.hasRules(release09Level))
-        return ledger.pauses.covering(job, run.scheduledAtMs);
+      if (origin.type === 'silence') return ledger.pauses.covering(job, run.scheduledAtMs);
       // A job that is launched late is also held back by a pause that began after its due time.
       const whenDue = ledger.pauses.covering(job, run.scheduledAtMs);
       return whenDue.length > 0 || nowMs <= run.scheduledAtMs ? whenDue : activePauses(ledger, job, nowMs);
@@ -222,7 +219,6 @@ function checkNeeded(ledger: Ledger, job: JobRecord, { origin, run }: StartReque
   assert(purpose !== undefined, 'a run that repeats work must say which');
   const meanwhile = stoppedBy(because('repeated_meanwhile'));
   if (isRepair(purpose) && !isOutstanding(ledger.runs.reads, job, purpose)) return meanwhile;
-  if (!ledger.hasRules(release09Level)) return null;
   // The sender may have delivered it again since the rerun was planned.
   const state = origin.type === 'rerun' ? deliveryOf(ledger, job.name, input)?.state : undefined;
   if (state === 'open' || state === 'held') return meanwhile;
@@ -236,12 +232,12 @@ function checkEnabled(_: Ledger, job: JobRecord, { origin }: StartRequest): Obst
   return job.disabled ? stoppedBy(because('disabled')) : null;
 }
 
-function checkFailures(ledger: Ledger, job: JobRecord, request: StartRequest): Obstacle | null {
+function checkFailures(_: Ledger, job: JobRecord, request: StartRequest): Obstacle | null {
   if (!isPausedByFailures(job)) return null;
-  if (canBeHeld(ledger, request)) return heldBy('failures');
+  if (canBeHeld(request)) return heldBy('failures');
   const reason = because('paused_by_failures', job.failuresInRow);
   // Nobody has decided that the job needn't run.
-  return stoppedBy(ledger.hasRules(release09Level) ? { ...reason, isOwed: true } : reason);
+  return stoppedBy({ ...reason, isOwed: true });
 }
 
 function checkPeriod(_: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
@@ -297,10 +293,10 @@ function checkHeartbeat(_: Ledger, job: JobRecord): Obstacle | null {
   return job.heartbeat === null ? null : { type: 'ping' };
 }
 
-function checkQueue(ledger: Ledger, job: JobRecord, { run }: StartRequest): Obstacle | null {
+function checkQueue(_: Ledger, job: JobRecord, { run }: StartRequest): Obstacle | null {
   if (job.concurrency !== 'queue' || job.openRuns === 0) return null;
   const most = job.queueLimit ?? 1;
-  const hasPlace = job.runsWaiting < most || takesTurns(job, run) || alwaysGetsPlace(ledger, run);
+  const hasPlace = job.runsWaiting < most || takesTurns(job, run) || alwaysGetsPlace(run);
   return hasPlace ? null : stoppedBy(because('queue_limit', most));
 }
 
@@ -310,6 +306,5 @@ function checkCapacity(ledger: Ledger, job: JobRecord, { origin }: StartRequest)
   const { targets, absentNodes = [], isOverloaded } = origin.launch;
   const getsNodesLater = targets.length + absentNodes.length === 0 || (isExclusive(job) && job.openRuns > 0);
   if (getsNodesLater) return null;
-  const isTooMuch = isOverloaded === true && ledger.hasRules(release09Level);
-  return stoppedBy(isTooMuch ? overloadOf(ledger, job, targets) : queueFull(ledger, job, targets));
+  return stoppedBy(isOverloaded === true ? overloadOf(ledger, job, targets) : queueFull(ledger, job, targets));
 }

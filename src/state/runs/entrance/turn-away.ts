@@ -1,7 +1,6 @@
 import { assert, assertNever } from '../../../common/assert.ts';
 import { wallMsOf } from '../../../common/units.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release09Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { recordAbsence, recordNotRepeated, recordUnstartedPlan, skippedAt, withDebt } from '../absences.ts';
 import { concludeAbsence, concludeMissed, unrepeatedOf } from '../conclude-run.ts';
@@ -14,10 +13,11 @@ import type { Fate, NewRun, RunOrigin, StartRequest } from './requests.ts';
 
 /** Records that a request gets no run. If its work remains to be done, that is listed, and its children are blocked. */
 export function turnAway(ledger: Ledger, { origin, run }: StartRequest, given: Reason, out: Change[]): Fate {
-  const reason = withDebt(ledger, run, given, origin.type === 'held_delivery');
+  const reason = withDebt(run, given, origin.type === 'held_delivery');
   switch (origin.type) {
     case 'schedule':
     case 'parents':
+    case 'delivery':
     case 'held_delivery':
     case 'silence':
       record(ledger, run, reason, out);
@@ -25,9 +25,6 @@ export function turnAway(ledger: Ledger, { origin, run }: StartRequest, given: R
     case 'ping':
       record(ledger, { ...run, startedBy: { how: 'ping', who: '' } }, reason, out);
       return conclude(ledger, run, reason, out);
-    case 'delivery':
-      record(ledger, run, reason, out);
-      return ledger.hasRules(release09Level) ? conclude(ledger, run, reason, out) : { type: 'refused', reason };
     case 'past_due_times':
       return turnAwayDueTimes(ledger, run, origin, reason, out);
     case 'end_of_pause': {

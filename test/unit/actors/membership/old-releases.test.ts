@@ -18,7 +18,9 @@ it.each([
   ['0.4.2', 'failed'],
   ['0.5.196', 'failed'],
   ['0.6.12', 'failed'],
-  ['0.8.324', 'alive'],
+  ['0.8.324', 'failed'],
+  ['0.9.277', 'alive'],
+  ['0.10.0', 'alive'],
   [version, 'alive'],
   ['0.10.0', 'alive'],
   ['1.0.0', 'alive'],
@@ -28,7 +30,7 @@ it.each([
   expect(describeOldRelease(member)).toBe(
     status === 'alive'
       ? null
-      : `release ${release} on node n1 is too old for this cluster: install release 0.8.0 there first`,
+      : `release ${release} on node n1 is too old for this cluster: install release 0.9.0 there first`,
   );
 });
 

@@ -19,9 +19,9 @@ class Line {
   readonly #bytesPerStep: number;
   #buffered = Buffer.alloc(0);
 
-  constructor(bytesPerSecond: number, maySplit = true) {
+  constructor(bytesPerSecond: number) {
     this.#bytesPerStep = (bytesPerSecond * STEP_MS) / 1_000;
-    this.outbox = new Outbox(this.agent, maySplit);
+    this.outbox = new Outbox(this.agent);
     this.#server.sendWelcome({ server, serial: 1, nowMs: wallMs(0) }, this.nowMs);
     this.pass(STEP_MS);
   }
@@ -59,8 +59,8 @@ class Line {
 }
 
 describe('on a line of 1 Mbit/s', () => {
-  it.each([true, false])('a lease and a result overtake a flood of output (pieces: %s)', (maySplit) => {
-    const line = new Line(ONE_MBIT, maySplit);
+  it('a lease and a result overtake a flood of output', () => {
+    const line = new Line(ONE_MBIT);
     for (let step = 0; step < 400; step += 1) {
       line.add('live', 'chatty', 25_000);
       line.pass(STEP_MS);

@@ -152,11 +152,6 @@ const clusterCases: readonly (readonly [Keys, Cluster, Cluster, ((warning: strin
     { clockChange: 'wall_clock' },
     set,
   ],
-  [
-    { command: '#!/bin/bash\ndate' },
-    { nodes: [{ node: 'a', version: '0.8.3' }] },
-    { nodes: [{ node: 'a', version: '0.9.0' }] },
-  ],
   [{ pool: 'db' }, { hasSize: no }, { hasSize: yes }],
   [{ calendars: { except: 'off' } }, { calendarDays: () => undefined }, { calendarDays: () => ({ '2099-01-01': '' }) }],
   [{ notify: { to: 'webhook:chat' } }, { hasWebhook: no }, { hasWebhook: yes }],
@@ -173,17 +168,6 @@ it.for(clusterCases)('following the warning about %j in a cluster removes it', (
   const [warning = ''] = warningsOf({ ...date, ...keys }, before);
   expect(warning).not.toBe('');
   expect(warningsOf({ ...date, ...keys, ...follow?.(warning) }, after)).toEqual([]);
-});
-
-it('names the older nodes that match a job with a #! line, but not for plain #!/bin/sh', () => {
-  const nodes = [
-    { node: 'old-web', role: 'web', version: '0.8.0' },
-    { node: 'old-db', role: 'db', version: '0.8.0' },
-    { node: 'new-web', role: 'web', version: '0.10.0' },
-  ];
-  const warningsFor = (line: string) => warningsOf({ script: `${line}\ndate`, tags: { role: 'web' } }, { nodes });
-  expect(warningsFor('#!/bin/sh -e')).toEqual([expect.stringContaining('have an older release: old-web. ')]);
-  expect(warningsFor('#!/bin/sh')).toEqual([]);
 });
 
 it.each([

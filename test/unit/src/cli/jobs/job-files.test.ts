@@ -363,15 +363,6 @@ describe('with a server', () => {
     expect((await apply(`${child}placement: parent`, '--dry-run')).error).toBe('');
   });
 
-  it('names older nodes, and only fails --strict if the file did not work on them before', async () => {
-    api.harness.members = [{ ...testMember, name: nodeName('old'), tags: { ...testMember.tags, version: '0.8.0' } }];
-    const script = await apply(JSON.stringify({ name: 'a', schedule: '@manually', script: '#!/bin/bash\ndate' }));
-    expect(script.exitCode).toBe(0);
-    expect(script.error).toMatch(/^Note: job a: the job needs Carillon 0.9 for its #! line, .* release: old\. /);
-    const commas = await apply(`{name: b, ${manual}, env: {A: "1,2"}}`);
-    expect([commas.error, api.names()]).toEqual([expect.stringContaining('for the value of env'), ['a']]);
-  });
-
   it('uses the keys of the file in warnings', async () => {
     const { error } = await apply('{name: a, schedule: "@daily", url: a.example}', '--dry-run');
     expect(error).toContain('Warning: job a: url must start with http://');

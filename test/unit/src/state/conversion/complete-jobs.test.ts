@@ -2,7 +2,6 @@ import { expect, it } from 'vitest';
 import { jobName, wallMs } from '../../../../../src/common/units.ts';
 import { release08Level } from '../../../../../src/state/machine/command-levels.ts';
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
-import { PREVIOUS_STATE_FORMAT } from '../../../../../src/state/machine/state-meta.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
 import { forgetUnrepeated } from '../../../../../src/state/runs/unrepeated/unrepeated-ledger.ts';
 import { unrepeatedRuns } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
@@ -20,7 +19,7 @@ function upgrade(before: StateHarness): StateHarness {
     if (stored !== undefined) ledger.changeProgress(stored, { failure: null, lastDone: null, failuresInRow: 0 });
     for (const { purpose: _, ...run } of before.reader.runs(job)) ledger.runs.put(run);
   }
-  const counters = { ...before.reader.meta(), origin: 1, format: PREVIOUS_STATE_FORMAT - 1 };
+  const counters = { ...before.reader.meta(), origin: 1, format: 3 };
   const { tables, singles } = ledger.drain();
   before.store.publish(stateWrites({ tables, singles: { ...singles, counters } }, before.reader.appliedIndex()));
   const after = new StateHarness(before.store);

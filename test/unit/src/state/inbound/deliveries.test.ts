@@ -1,7 +1,8 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { jobName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { jobName, stamp, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { limits } from '../../../../../src/state/inbound/deliveries.ts';
-import { oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
+import { tableKey } from '../../../../../src/state/machine/keys.ts';
+import { tables } from '../../../../../src/state/machine/tables.ts';
 import { FateWorld } from '../../../../support/api/fate-world.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
@@ -272,11 +273,14 @@ describe('the deliveries of a job', () => {
     expect(tables.map((table) => state.reader.list(table).length)).toEqual([0, 0, 0, 0]);
   });
 
-  it('that the previous release has accepted are still recognised', () => {
-    const state = new StateHarness(undefined, oldestLevel);
+  it('that release 0.8 has accepted are still recognised', () => {
+    const before = new StateHarness();
+    hooked(before);
+    const previous = { id: String(wallNsOf(before.nowMs)), keys: ['k1'], runStamp: stamp(1n), bodyBytes: 0 };
+    const value = tables.previousDeliveries.encode([previous]);
+    before.store.publish([{ key: tableKey('previousDeliveries', 'a').slice(), value }]);
+    const state = new StateHarness(before.store);
     const deliver = hooked(state);
-    expect([deliver(1), deliver(2)]).toEqual(['launched', 'run_skipped']);
-    state.adoptRules();
-    expect([deliver(1), deliver(2), state.reader.list('previousDeliveries')]).toEqual(['duplicate', 'not_done', []]);
+    expect([deliver(1), deliver(2), state.reader.list('previousDeliveries')]).toEqual(['duplicate', 'started', []]);
   });
 });

@@ -1,11 +1,11 @@
-import { type JobName, stamp, wallMsOf, wallNs } from '../../../common/units.ts';
-import type { Ledger } from '../../machine/ledger.ts';
-import type { TableReader } from '../../machine/overlay.ts';
-import { forRequest } from '../../runs/purposes.ts';
-import { keyOfRun } from '../../runs/records.ts';
-import { unrepeatedRuns } from '../../runs/unrepeated/unrepeated-reads.ts';
-import { stateOfWork, writeDelivery } from '../deliveries.ts';
-import type { Delivery } from '../records.ts';
+import { type JobName, stamp, wallMsOf, wallNs } from '../../common/units.ts';
+import { stateOfWork, writeDelivery } from '../inbound/deliveries.ts';
+import type { Delivery } from '../inbound/records.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import type { TableReader } from '../machine/overlay.ts';
+import { forRequest } from '../runs/purposes.ts';
+import { keyOfRun } from '../runs/records.ts';
+import { unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
 
 /** Returns the deliveries that release 0.8 has stored for a job, without their states. */
 export function previousDeliveriesOf(
