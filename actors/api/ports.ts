@@ -293,7 +293,7 @@ export class ApiStateReader extends StateReader {
     const endOf = (isWanted: (record: ExecutionRecord) => boolean): Instant | null => {
       let followed: Instant | null = null;
       for (const record of latest) {
-        if (record.outcome === 'running') continue;
+        if (record.state.result === 'running') continue;
         const end = instantOfNs(record.finishedAtNs);
         if (isWanted(record)) return isAhead(end) ? (followed ?? end) : end;
         if (!isAhead(end)) followed = end;
@@ -303,8 +303,8 @@ export class ApiStateReader extends StateReader {
     const { lastSuccess, lastError } = job;
     return {
       ...job,
-      lastSuccess: isAhead(lastSuccess) ? endOf(({ outcome }) => outcome === 'success') : lastSuccess,
-      lastError: isAhead(lastError) ? endOf(({ outcome }) => outcome !== 'success') : lastError,
+      lastSuccess: isAhead(lastSuccess) ? endOf(({ state }) => state.result === 'success') : lastSuccess,
+      lastError: isAhead(lastError) ? endOf(({ state }) => state.result !== 'success') : lastError,
     };
   }
 }

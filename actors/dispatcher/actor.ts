@@ -382,7 +382,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     const open: ExecutionStart[] = [];
     let damaged: JobName | null = null;
     this.#reader.eachOpenExecution((record) => {
-      if (record.awaitsUntilMs !== undefined) return true;
+      if (record.state.type === 'awaited') return true;
       // This leader may send the start message of an open execution again. So the stored job is checked for damage, as
       // before each run.
       if (!isJobIntact(this.#store, record.job)) damaged = record.job;

@@ -467,8 +467,8 @@ class NotifierActor implements Actor<NotifierCommand> {
     } else if (change.type === 'executionDropped' && change.end !== undefined) {
       const { execution, output } = change.end;
       const run = { ...execution, output: Buffer.from(output).toString() };
-      if (run.outcome !== 'running')
-        this.#failureLog.ended({ ...run, id: change.id, outcome: run.outcome, isRetried: false }, () => run);
+      if (run.state.result !== 'running')
+        this.#failureLog.ended({ ...run, id: change.id, outcome: run.state.result, isRetried: false }, () => run);
     } else if (change.type === 'launchNoted') this.#failureLog.noted(change.note);
     else if (change.type === 'jobSet' && change.schedule.hasAlarm === true) this.#alarms.add(change.schedule.name);
     if (change.type === 'jobEvent' && this.#isUncertain(change.event)) this.#unconfirmed.push(change.event);

@@ -1,11 +1,11 @@
 import type { JobName, Stamp } from '../common/units.ts';
 import type { ReportedEvent } from '../state/notifications/notify-policy.ts';
-import type { ExecutionRecord } from '../state/runs/records.ts';
+import type { ExecutionRecord, ExecutionState } from '../state/runs/records.ts';
 import type { LocalTimes } from '../state/schedules/local-time.ts';
 
 /** An execution with its output. */
 export interface NotifiedExecution
-  extends Pick<ExecutionRecord, 'job' | 'node' | 'attempt' | 'startedAtNs' | 'finishedAtNs' | 'outcome' | 'measured'>,
+  extends Pick<ExecutionRecord, 'job' | 'node' | 'attempt' | 'startedAtNs' | 'finishedAtNs' | 'measured'>,
     Partial<
       Pick<
         ExecutionRecord,
@@ -14,6 +14,7 @@ export interface NotifiedExecution
     > {
   readonly id: string;
   readonly runStamp: Stamp;
+  readonly outcome: ExecutionState;
   readonly output: string;
   /** Number of bytes that were dropped from the beginning of the output, because it was too long. Defaults to 0. */
   readonly droppedBytes?: number;
@@ -22,7 +23,7 @@ export interface NotifiedExecution
   /** Whether the execution was recorded as lost before its node reported that it has succeeded. */
   readonly isCorrected?: boolean;
   /** All stored executions of the same run, including this one. */
-  readonly executions: readonly Pick<ExecutionRecord, 'node' | 'startedAtNs' | 'finishedAtNs' | 'outcome'>[];
+  readonly executions: readonly Pick<NotifiedExecution, 'node' | 'startedAtNs' | 'finishedAtNs' | 'outcome'>[];
 }
 
 type TellTime = (phrase: (times: LocalTimes) => string) => string;

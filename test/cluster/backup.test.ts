@@ -79,8 +79,8 @@ async function writeInTurn(node: NodeProcess, until: () => boolean): Promise<num
 function endsOf(saved: Saved, job: string, after = 0n): { success: number; failed: number } {
   const ends = { success: 0, failed: 0 };
   for (const { record } of saved.executions.values()) {
-    if (record.job !== job || record.stamp <= after || record.outcome === 'running') continue;
-    if (record.outcome === 'success') ends.success += 1;
+    if (record.job !== job || record.stamp <= after || record.state.result === 'running') continue;
+    if (record.state.result === 'success') ends.success += 1;
     else ends.failed += 1;
   }
   return ends;
@@ -139,7 +139,7 @@ describe('a backup', () => {
         const { lastStamp } = saved.header;
         for (const [id, { record, output }] of saved.executions) {
           const there = restored.executions.get(id);
-          if (record.outcome === 'running') expect(there?.record.outcome).toBe('lost');
+          if (record.state.result === 'running') expect(there?.record.state.result).toBe('lost');
           else expect(there).toEqual({ record, output });
         }
         for (const [name, job] of saved.jobs) {

@@ -185,7 +185,7 @@ describe('a burst that lasts longer than the catch-up window', () => {
     const outcomesOf = (job: string) =>
       state
         .executions(jobName(job))
-        .map(({ outcome }) => outcome)
+        .map(({ state }) => state.result)
         .join();
     const unsuccessful = jobs.filter((job) => outcomesOf(job) !== 'success');
     // Runs of a low priority may have to wait for the greedy job for an hour.

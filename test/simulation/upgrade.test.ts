@@ -9,7 +9,6 @@ import { limits as conversionLimits } from '../../src/state/conversion/conversio
 import { commandLevel, oldestLevel } from '../../src/state/machine/command-levels.ts';
 import { needsConversion, singleKey, tableKey } from '../../src/state/machine/keys.ts';
 import { decodeEntry, splitEntry } from '../../src/state/machine/log-entries.ts';
-import { PREVIOUS_STATE_FORMAT } from '../../src/state/machine/state-meta.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { SINGLES_CODE, singles, tables } from '../../src/state/machine/tables.ts';
 import type { Store, StoreName } from '../../src/store/port.ts';
@@ -227,7 +226,7 @@ describe('entries that a release before the previous one has not applied', () =>
     const left = leader
       .jobNamesAfter('', 10)
       .flatMap((job) => leader.executions(job).filter(({ stamp }) => isOfEntries(stamp)));
-    expect([...new Set(left.map(({ outcome }) => outcome))]).toEqual(['lost']);
+    expect([...new Set(left.map(({ state }) => state.result))]).toEqual(['lost']);
     // The other servers don't have the state of this leader yet.
     fleet.simulation.runFor(new Prng(seed).below(6_000));
     crash(fleet.leader(), false);
@@ -261,7 +260,7 @@ describe('a conversion', () => {
     const { entries, stores } = recordingOf(2);
     // The previous format needs only one step, so the state claims an older one.
     const state = stores[2].snapshot();
-    const counters = { ...new StateReader(state).meta(), format: PREVIOUS_STATE_FORMAT - 1 };
+    const counters = { ...new StateReader(state).meta(), format: 3 };
     state.publish([
       { key: singleKey('counters').slice(), value: singles.counters.encode(counters) },
       { key: singleKey('check').slice(), value: null },

@@ -30,6 +30,7 @@ import { validateJob } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import { stateMachineLimits } from '../../../src/state/machine/limits.ts';
+import { plainStates } from '../../../src/state/runs/attempt-state.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { local } from '../access/authentication.ts';
 import { calendarChange } from '../calendars/calendar-change.ts';
@@ -347,7 +348,7 @@ export class BackupRestore {
       case 'job':
         return this.#jobItem(record);
       case 'execution':
-        if (record.record.outcome !== 'running') return record;
+        if (record.record.state.result !== 'running') return record;
         return this.#knowsRunsOf(record.record.job, header) ? null : lost(record.record, header);
       case 'work':
         return this.#gaps.addWork(record);
@@ -448,7 +449,11 @@ function readSome(frames: Generator<Frame>): BackupRecord[] | null {
  */
 function lost(record: ExecutionRecord, { createdAtMs }: BackupHeader): ImportItem {
   const finishedAtNs = wallNsOf(createdAtMs);
-  return { type: 'execution', record: { ...record, outcome: 'lost', finishedAtNs, wiped: false }, output: lostOutput };
+  return {
+    type: 'execution',
+    record: { ...record, state: plainStates.lost, finishedAtNs, wiped: false },
+    output: lostOutput,
+  };
 }
 
 /**

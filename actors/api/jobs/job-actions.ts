@@ -94,8 +94,8 @@ function runActions(state: StateReads, { name }: JobRecord, times: LocalTimes): 
         execution,
       });
     }
-    for (const { stamp, node, stop, stoppedBy = '', finishedAtNs, outcome } of executions) {
-      if (stop !== 'request' || outcome === 'running') continue;
+    for (const { stamp, node, stop, stoppedBy = '', finishedAtNs, state } of executions) {
+      if (stop !== 'request' || state.result === 'running') continue;
       const what = `Stopped the run of ${times.at(run.scheduledAtMs)}`;
       const execution = executionId(stamp, node);
       actions.push({ atMs: wallMsOf(finishedAtNs), by: nameOf(stoppedBy), type: 'stopped', text: what, execution });

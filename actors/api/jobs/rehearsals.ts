@@ -178,7 +178,7 @@ function* rehearseOne(
 function recentDurations({ state, nowMs }: Pick<Services, 'state' | 'nowMs'>, job: JobRecord): readonly number[] {
   const ended = state
     .latestExecutions(job.name, limits.rehearsedDurations)
-    .filter(({ outcome }) => outcome === 'success' || outcome === 'failed');
+    .filter(({ state }) => state.result === 'success' || state.result === 'failed');
   if (ended.length > 0) {
     return ended.map((one) => Math.max(0, Number((one.finishedAtNs - one.startedAtNs) / 1_000_000n))).reverse();
   }

@@ -80,7 +80,7 @@ const compareExecutions = route('GET /v1/jobs/:job/executions/:execution/compari
 });
 
 const lastGood = (state: StateReads, run: ExecutionRecord): ExecutionRecord | undefined =>
-  state.executions(run.job).findLast(({ outcome, stamp }) => outcome === 'success' && stamp < run.stamp);
+  state.executions(run.job).findLast(({ state, stamp }) => state.result === 'success' && stamp < run.stamp);
 
 /** The settings of the job when the execution started. */
 const versionAt = (changes: readonly ShownChange[], run: ExecutionRecord): ShownChange['after'] | undefined =>
@@ -110,7 +110,7 @@ interface Lines {
 /** The output of the job itself, without the first line, in which Carillon gives the reason for a failure. */
 function linesOf(state: StateReads, execution: ExecutionRecord): Lines {
   const lines = new TextDecoder().decode(state.output(execution)).replace(/\n$/, '').split('\n');
-  const own = execution.outcome === 'success' || execution.droppedBytes > 0 ? lines : lines.slice(1);
+  const own = execution.state.result === 'success' || execution.droppedBytes > 0 ? lines : lines.slice(1);
   const texts = own.slice(-comparedLines);
   return { texts, before: own.length - texts.length };
 }

@@ -4,6 +4,7 @@ import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
 import { marksOf, type OutputMark, TimedLines, unpackMarks } from '../../../src/state/outputs/outputs.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
 import type { DispatcherCommand, OutputEvent } from '../../dispatcher/protocol.ts';
 import type { LeadershipEvent } from '../../log/protocol.ts';
 import type { ApiCommand } from '../protocol.ts';
@@ -363,8 +364,14 @@ export function storedOutput(
   id: ExecutionId,
 ): (StoredOutput & { readonly execution: ExecutionRecord }) | null {
   const execution = state.execution(job, id);
-  if (execution === undefined || execution.outcome === 'running') return null;
-  const { droppedBytes, outcome, finishedAtNs } = execution;
+  if (execution === undefined || execution.state.result === 'running') return null;
+  const { droppedBytes, finishedAtNs } = execution;
   const times = { marks: marksOf(execution), endedAtMs: wallMsOf(finishedAtNs) };
-  return { execution, output: state.output(execution), droppedBytes, hasErrorLine: outcome !== 'success', ...times };
+  return {
+    execution,
+    output: state.output(execution),
+    droppedBytes,
+    hasErrorLine: !hasSucceeded(execution),
+    ...times,
+  };
 }

@@ -84,7 +84,7 @@ export class OpenOutputs {
   open(execution: ExecutionRecord, isEnough: (lines: OutputLines) => boolean, done: Done): void {
     const id = executionId(execution.stamp, execution.node);
     const known = this.#opened.get(id);
-    const isStored = execution.outcome !== 'running';
+    const isStored = execution.state.result !== 'running';
     if (known !== undefined && known.isStored === isStored && (isStored || isEnough(known.lines))) {
       this.#keep(id, known);
       done(known.lines);
@@ -113,7 +113,7 @@ export class OpenOutputs {
       return;
     }
     const current = state.execution(execution.job, id);
-    if (current?.awaitsUntilMs !== undefined) {
+    if (current?.state.type === 'awaited') {
       const { droppedBytes } = current;
       count(
         { bytes: state.output(current), droppedBytes, droppedLines: droppedBytes === 0 ? 0 : null, marks: [] },

@@ -33,9 +33,9 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
     const { state, outputs } = services;
     const { follow: isFollowed = false, times: isTimed = false, from } = query;
     const execution = findExecution(services, path);
-    const { job, stamp, node, outcome, droppedBytes } = execution;
-    const isElsewhere = execution.awaitsUntilMs !== undefined;
-    if (!isFollowed && outcome === 'running' && (isTimed || !isElsewhere)) refuse('output_not_stored');
+    const { job, stamp, node, droppedBytes } = execution;
+    const isElsewhere = execution.state.type === 'awaited';
+    if (!isFollowed && execution.state.result === 'running' && (isTimed || !isElsewhere)) refuse('output_not_stored');
     if (!isFollowed && !isTimed) {
       const { headers, ...answer } = bytesAnswer(state.output(execution));
       const dropped: readonly Header[] = droppedBytes === 0 ? [] : [['Carillon-Dropped-Bytes', String(droppedBytes)]];
@@ -43,7 +43,7 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
     }
     const id = executionId(stamp, node);
     const options = { from, isTimed };
-    if (outcome !== 'running')
+    if (execution.state.result !== 'running')
       return () => new OutputFollower(call.stream(outputHead), options).ended(() => storedOutput(state, job, id));
     if (outputs.isFull) refuse('overloaded', 'Too many clients are following the output of jobs: try again later.');
     // The execution may have ended already. This makes a follower apply its result now.
@@ -68,7 +68,7 @@ function followState(
   let cancel = (): void => undefined;
   const poll = (): void => {
     const execution = state.execution(job, id);
-    if (execution?.outcome !== 'running') return;
+    if (execution?.state.result !== 'running') return;
     outputs.stored(id, execution.droppedBytes, state.output(execution));
     cancel = after(STATE_POLL_MS, poll);
   };

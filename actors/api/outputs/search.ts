@@ -122,7 +122,7 @@ export function* searchOutputs(state: StateReads, query: OutputQuery): TimeSlice
         yield;
         [executions, bytes] = [0, 0];
       }
-      if (execution.outcome === 'running' || !hasOutput(execution)) continue;
+      if (execution.state.result === 'running' || !hasOutput(execution)) continue;
       searched += 1;
       bytes += execution.outputBytes;
       const match = yield* searchOutput(state, execution, pattern);

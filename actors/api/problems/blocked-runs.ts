@@ -39,7 +39,7 @@ export function findBlockedRuns(state: Reads, nowMs: WallMs): readonly RunNote[]
  */
 function isBlockedByRun(state: Reads, name: JobName): boolean {
   const latest = state.latestExecutions(name, EXAMINED_RUNS);
-  const has = (wanted: string): boolean => latest.some(({ outcome }) => outcome === wanted);
+  const has = (wanted: string): boolean => latest.some(({ state }) => state.result === wanted);
   if (has('running') && has('success')) return false;
   const startedMs = latest[0]?.scheduledAtMs ?? 0;
   const skipped = state.notes(name).filter(({ toMs, reason }) => toMs > startedMs && reason.code === 'overlap');

@@ -77,7 +77,7 @@ function* measure(state: StateReads): TimeSliced<Outputs> {
   for (let slice = state.jobsAfter('', JOBS_PER_SLICE); slice.length > 0; ) {
     for (const { name: job, executionsKept, retention } of slice) {
       const sample = executionsKept === 0 ? [] : state.latestExecutions(job, SAMPLED_EXECUTIONS);
-      const ended = sample.filter(({ outcome }) => outcome !== 'running');
+      const ended = sample.filter(({ state }) => state.result !== 'running');
       const eachBytes = ended.reduce((sum, one) => sum + one.outputBytes / ended.length, 0);
       if (eachBytes === 0) continue;
       jobs += 1;

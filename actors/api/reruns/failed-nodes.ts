@@ -59,7 +59,7 @@ export function findFailedNodes(services: Pick<Services, 'cluster' | 'state'>, j
   const { first } = known;
   const ofSeries = executions.filter(({ runStamp }) => runStamp >= first);
   const isWaiting = state.waitingWork(job.name).some(({ runStamp }) => runStamp >= first);
-  if (isWaiting || ofSeries.some(({ outcome }) => outcome === 'running')) return 'is still running';
+  if (isWaiting || ofSeries.some(({ state }) => state.result === 'running')) return 'is still running';
 
   const ran = nodesOf(ofSeries.filter((one) => !isTest(one)));
   const matching = matchingNodes(services.cluster.regionMembers(), neededTags(job));

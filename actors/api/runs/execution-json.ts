@@ -20,7 +20,7 @@ import type { HeldRun } from '../../../src/state/runs/held-runs.ts';
 import type { BusyExecution } from '../../../src/state/runs/node-messages.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { hasRunDates } from '../../../src/state/runs/run-dates.ts';
-import { hasSucceeded, isRunningAgain } from '../../../src/state/runs/run-results.ts';
+import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { repetitionsOf } from '../reruns/repetitions.ts';
 import { timeOf, timeOfNs } from '../server/answers.ts';
@@ -76,20 +76,21 @@ function executionWith<const More>(
     id: executionId(execution.stamp, execution.node),
     job_name: execution.job,
     started_at: zoned(execution.startedAtNs),
-    finished_at: execution.outcome === 'running' ? notFinished : zoned(execution.finishedAtNs),
+    finished_at: execution.state.result === 'running' ? notFinished : zoned(execution.finishedAtNs),
     success: hasSucceeded(execution),
     output: output.length === 0 ? undefined : output,
     node_name: execution.node,
     group: execution.runStamp,
     attempt: execution.attempt,
     ...more,
-    late_end: execution.late ?? undefined,
-    running_at: isRunningAgain(execution) && execution.runningAtMs ? timeOf(execution.runningAtMs) : undefined,
+    late_end: execution.state.type === 'corrected' ? execution.state.result : undefined,
+    running_at:
+      execution.state.type === 'lost' && execution.state.runningAtMs ? timeOf(execution.state.runningAtMs) : undefined,
     stop: execution.stop ?? undefined,
     stopped_by: execution.stoppedBy,
     waiting_for: execution.progress?.waitingFor || undefined,
     awaits_until:
-      execution.outcome === 'running' && execution.awaitsUntilMs ? timeOf(execution.awaitsUntilMs) : undefined,
+      execution.state.type === 'awaited' && execution.state.untilMs ? timeOf(execution.state.untilMs) : undefined,
     input: execution.input && inputJson(execution.input),
     values: execution.values && sortedMap(execution.values),
   };
@@ -168,7 +169,7 @@ export function recentExecutions(
   const withDates = datesFrom(services);
   const repetitionOf = job === null ? null : repetitionsOf(services, job);
   return (record) => {
-    const isRunning = record.outcome === 'running';
+    const isRunning = record.state.result === 'running';
     return executionWith(withDates(record), NO_OUTPUT, {
       ...runOf(services, record),
       state: stateOf(record),

@@ -47,7 +47,7 @@ export const endingSchema = {
 const USUAL_SAMPLES = 20;
 
 export function stateOf(execution: ExecutionRecord): 'running' | 'succeeded' | 'failed' | 'lost' {
-  return execution.outcome === 'running' ? 'running' : knownResultOf(execution);
+  return execution.state.result === 'running' ? 'running' : knownResultOf(execution);
 }
 
 export const startOf = ({ startedAtNs }: ExecutionRecord): WallMs => wallMsOf(startedAtNs);
@@ -60,7 +60,7 @@ export const latenessMs = (execution: ExecutionRecord): number => Number(latenes
 
 /** The median duration of the latest successful executions in ms. Null if there are none. */
 export function usualMs(latest: readonly ExecutionRecord[]): number | null {
-  const ended = latest.slice(0, USUAL_SAMPLES).filter(({ outcome }) => outcome === 'success');
+  const ended = latest.slice(0, USUAL_SAMPLES).filter(({ state }) => state.result === 'success');
   const durations = ended.map(durationMs).sort((a, b) => a - b);
   return durations[durations.length >> 1] ?? null;
 }
@@ -80,10 +80,12 @@ export function latestRunsJson(
     id: executionId(record.stamp, record.node),
     state: stateOf(record),
     started_at: timeOfNs(record.startedAtNs),
-    duration_ms: record.outcome === 'running' ? undefined : durationMs(record),
+    duration_ms: record.state.result === 'running' ? undefined : durationMs(record),
     stop: record.stop ?? undefined,
     awaits_retry:
-      (at === 0 && record.outcome === 'failed' && state.waitingWork(job).some((work) => isNextAttempt(work, record))) ||
+      (at === 0 &&
+        record.state.result === 'failed' &&
+        state.waitingWork(job).some((work) => isNextAttempt(work, record))) ||
       undefined,
   }));
   const missed = state.recentNotes('missed', { job, start: 0, end: count }).records.map((note) => ({

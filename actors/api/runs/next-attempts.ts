@@ -42,7 +42,7 @@ export function shownAttempt({ state, rules, nowMs }: Sources, work: UnplacedWor
 export function nextAttempts(sources: Sources): (execution: ExecutionRecord) => ShownAttempt | undefined {
   const waitingWork = oncePerKey((job: JobName) => sources.state.waitingWork(job));
   return (execution) => {
-    if (execution.outcome !== 'failed') return undefined;
+    if (execution.state.result !== 'failed') return undefined;
     const work = waitingWork(execution.job).find((one) => isNextAttempt(one, execution));
     return work && shownAttempt(sources, work);
   };

@@ -227,7 +227,7 @@ function withTimes(
     parents: before.flatMap((parent) => positions.get(parent) ?? []),
     startMs: starts.length === 0 ? null : wallMs(Math.min(...starts)),
     endMs: result === null || ends.length === 0 ? null : wallMs(Math.max(...ends)),
-    state: result ?? (executions.some(({ outcome }) => outcome === 'running') ? 'running' : 'waiting'),
+    state: result ?? (executions.some(({ state }) => state.result === 'running') ? 'running' : 'waiting'),
   };
 }
 

@@ -163,7 +163,7 @@ function exitCodeOf({ state }: RunReads, attempt: ExecutionRecord): number | und
   const ending = attempt.ending ?? readFailure(state, attempt);
   if (ending !== null) return ending.code === 'exit' ? Number(ending.value) : undefined;
   const runsProgram = configKeys.get(state.job(attempt.job)?.executor ?? '')?.includes('success_codes') === true;
-  return runsProgram && attempt.outcome === 'success' ? 0 : undefined;
+  return runsProgram && attempt.state.result === 'success' ? 0 : undefined;
 }
 
 function runJson(services: RunReads, job: JobName, situation: RunSituation): ValueOf<typeof runSchema> {

@@ -175,7 +175,7 @@ function itemJson(
     execution: executionId(run.stamp, run.node),
     node: run.node,
     ...runOf(services, run),
-    duration_ms: run.outcome === 'running' ? undefined : durationMs(run),
+    duration_ms: run.state.result === 'running' ? undefined : durationMs(run),
   };
   // Runs that users have planned start even if schedules are paused.
   const pause = isPlanned

@@ -48,7 +48,7 @@ export class ExpectedStarts {
     if (job === undefined || job.disabled) return none;
     const { startsMs, isFrequent } = parentsOf(job).length === 0 ? this.#scheduled(name) : this.#triggered(job);
     const [latest] = this.#sources.state.latestExecutions(name, 1);
-    const running = latest?.outcome === 'running' ? [latest.scheduledAtMs] : [];
+    const running = latest?.state.result === 'running' ? [latest.scheduledAtMs] : [];
     const runs = { startsMs: [...running, ...startsMs], isFrequent, isPaused: isPausedByFailures(job) };
     this.#known.set(name, runs);
     return runs;

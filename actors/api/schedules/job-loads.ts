@@ -155,7 +155,7 @@ export class JobLoads {
 }
 
 const durationsOf = (executions: readonly ExecutionRecord[]): readonly number[] =>
-  executions.filter(({ outcome }) => outcome === 'success').map(durationMs);
+  executions.filter(({ state }) => state.result === 'success').map(durationMs);
 
 /** When a job usually starts and ends, seen from the start of its chain. */
 interface Place {

@@ -191,7 +191,7 @@ function* latestUsage(state: StateReads, jobs: readonly EndCounts[]): TimeSliced
   const found: (readonly [string, Measurements])[] = [];
   for (const [index, { name }] of jobs.entries()) {
     if (index % READ_JOBS === READ_JOBS - 1) yield;
-    const ended = state.latestExecutions(name, 2).find(({ outcome }) => outcome !== 'running');
+    const ended = state.latestExecutions(name, 2).find(({ state }) => state.result !== 'running');
     if (ended?.measured !== undefined) found.push([name, ended.measured]);
   }
   return found;

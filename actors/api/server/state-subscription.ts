@@ -60,7 +60,8 @@ export class StateSubscription {
     jobTexts.clear();
     problems.changesMissed();
     launches.recheck();
-    const runs = (name: JobName, id: ExecutionId): boolean => this.#state.execution(name, id)?.outcome === 'running';
+    const runs = (name: JobName, id: ExecutionId): boolean =>
+      this.#state.execution(name, id)?.state.result === 'running';
     executions.recheck(runs);
     follows.recheck(runs);
   }

@@ -257,7 +257,7 @@ export class ActorWrites<Message> implements Writes {
       const id = executionId(stamp, node);
       // The execution may have ended already. Its end is only reported once, so a request that only begins to wait now
       // would wait forever.
-      const runs = this.#state.execution(job, id)?.outcome === 'running';
+      const runs = this.#state.execution(job, id)?.state.result === 'running';
       if (!stopped.ok || !awaitEnd || !runs) done(stopped);
       else if (!isGivenUp) giveUp = this.#executionWaits.begin(job, id, () => done(stopped));
     });

@@ -482,9 +482,9 @@ export class DispatcherCore {
     const { id, job } = finished;
     const stored = job === null ? undefined : this.#stored.execution(currentName(this.#stored, job), id);
     const record = stored ?? this.#stored.get('attempts', lostAttemptKey(id));
-    if (record?.outcome === 'lost' && record.late === null && finished.resultWithinMs === undefined)
+    if (record?.state.type === 'lost' && finished.resultWithinMs === undefined)
       this.#ends.add(now.monoMs, annotationOf(record, finished, now));
-    else if (record?.outcome !== 'running' || record.awaitsUntilMs !== undefined)
+    else if (record?.state.type !== 'running')
       for (const node of this.#findWatchers(nodeOf(id))) out.push({ type: 'acknowledgeEnds', node, ids: [id] });
   }
 

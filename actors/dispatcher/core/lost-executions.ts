@@ -11,7 +11,7 @@ import type { StoredRuns } from './types.ts';
 export function startOfLost(stored: StoredRuns, name: JobName, id: ExecutionId): ExecutionStart | undefined {
   const job = stored.job(currentName(stored, name));
   const record = job && stored.execution(job.name, id);
-  if (job === undefined || record?.outcome !== 'lost' || record.late !== null) return undefined;
+  if (job === undefined || record?.state.type !== 'lost') return undefined;
   const attempts = {
     execution: (of: JobName, ...key: Parameters<typeof executionId>) => stored.execution(of, executionId(...key)),
   };

@@ -565,8 +565,9 @@ export class Placement {
    */
   #rankForRetry(work: UnplacedWork, host: string | undefined): (worker: Worker) => number {
     const failed = new Map<NodeName, number>();
-    for (const { node, attempt, outcome } of this.#stored.executionsOfRun(work))
-      if (outcome === 'failed' || outcome === 'lost') failed.set(node, Math.max(attempt, failed.get(node) ?? 0));
+    for (const { node, attempt, state } of this.#stored.executionsOfRun(work))
+      if (state.result === 'failed' || state.result === 'lost')
+        failed.set(node, Math.max(attempt, failed.get(node) ?? 0));
     return (worker) => {
       const isFull = this.#capacity.isFull(worker.node, host);
       // If retention has already deleted all attempts, the node of the latest one is still known.

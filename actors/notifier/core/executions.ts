@@ -7,7 +7,9 @@ import {
   stoppedNotification,
   wasStopped,
 } from '../../../src/notifications/notifications.ts';
+import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
 import { isTrialRun } from '../../../src/state/runs/runs.ts';
 
 /**
@@ -33,7 +35,22 @@ export const withOutput = (
   record: ExecutionRecord,
   output: string,
   executions: readonly ExecutionRecord[] = [record],
-): NotifiedExecution => withFields(record, { id: idOf(record), executions, output, isTrial: isTrialRun(record) });
+): NotifiedExecution =>
+  withFields(record, {
+    id: idOf(record),
+    outcome: record.state.result,
+    executions: executions.map(summaryOf),
+    output,
+    isTrial: isTrialRun(record),
+    ...(firstResultOf(record) === 'lost' && hasSucceeded(record) && { isCorrected: true }),
+  });
+
+const summaryOf = ({ node, startedAtNs, finishedAtNs, state }: ExecutionRecord) => ({
+  node,
+  startedAtNs,
+  finishedAtNs,
+  outcome: state.result,
+});
 
 /** Completes an execution that isn't read from its record. It counts as the only one of its run. */
 export function soleExecution(known: Omit<NotifiedExecution, 'executions'>): NotifiedExecution {

@@ -309,10 +309,9 @@ export class NotifierCore {
   /** Returns the execution that has made a run succeed. Null if it is no longer stored. */
   #successOf(job: JobName, runStamp: Stamp): NotifiedExecution | null {
     const executions = this.#options.reads.executions(job, runStamp);
-    const record = executions.findLast(({ late }) => late === 'success') ?? decisiveExecution(executions, 'succeeded');
-    const run =
-      record === undefined ? (this.#gone?.runStamp === runStamp ? this.#gone : null) : this.#runOf(record, executions);
-    return run?.outcome === 'lost' ? correctedRun(run) : (run ?? null);
+    const record = executions.findLast(isLateSuccess) ?? decisiveExecution(executions, 'succeeded');
+    if (record !== undefined) return this.#runOf(record, executions);
+    return this.#gone?.runStamp === runStamp ? this.#gone : null;
   }
 
   /** People hear of the events of a problem when it is examined. */
@@ -465,11 +464,10 @@ export class NotifierCore {
     // The failure of a job that still exists is reported as an event of its problem.
     if (isFailedResult(result) && change.dropped === undefined) return;
     // A correction is about the execution whose success was reported late, even if others have succeeded before.
-    const corrected = isCorrection ? executions.findLast(({ late }) => late === 'success') : undefined;
+    const corrected = isCorrection ? executions.findLast(isLateSuccess) : undefined;
     const record = corrected ?? decisiveExecution(executions, result);
-    const stored = record === undefined ? this.#gone : this.#runOf(record, executions);
-    if (stored === null || stored.runStamp !== runStamp) return;
-    const run = result === 'succeeded' && stored.outcome === 'lost' ? correctedRun(stored) : stored;
+    const run = record === undefined ? this.#gone : this.#runOf(record, executions);
+    if (run === null || run.runStamp !== runStamp) return;
     if (isCorrection) this.#reportEnd(step, run, this.#recovered?.event.runStamp === runStamp);
     if (change.dropped !== undefined && run.isTrial !== true) this.#lastRunEnded(step, run, result);
     if (change.hadNothingToDo !== true || change.isReported === true)
@@ -595,20 +593,14 @@ function decisiveExecution(executions: readonly ExecutionRecord[], result: RunRe
   if (isStoppedResult(result)) return executions.findLast(wasStopped) ?? executions.at(-1);
   if (isFailedResult(result))
     return lastAttempts(executions).find((record) => !hasSucceeded(record)) ?? executions.at(-1);
-  return executions.findLast(({ outcome }) => outcome === 'success') ?? executions.findLast(hasSucceeded);
+  return executions.findLast(hasSucceeded);
 }
 
-/** Returns a run that succeeded after it was recorded as lost. Its stored output only says that it was lost. */
-const correctedRun = (run: NotifiedExecution): NotifiedExecution => ({
-  ...run,
-  outcome: 'success',
-  isCorrected: true,
-  output: '',
-});
+const isLateSuccess = ({ state }: ExecutionRecord): boolean => state.type === 'corrected' && state.result === 'success';
 
 /** Whether the attempt was unsuccessful, and the job's settings allow another one. */
-const allowsRetry = ({ retries, onLost }: JobRecord, { outcome, attempt }: ExecutionRecord): boolean =>
-  outcome === 'lost' ? onLost === 'rerun' : outcome === 'failed' && attempt <= retries;
+const allowsRetry = ({ retries, onLost }: JobRecord, { state, attempt }: ExecutionRecord): boolean =>
+  state.result === 'lost' ? onLost === 'rerun' : state.result === 'failed' && attempt <= retries;
 
 const noPolicy: NotifyPolicy = { on: [], to: [] };
 

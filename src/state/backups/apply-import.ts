@@ -210,10 +210,10 @@ function leadsTo(formerNames: OverlayTable<FormerName>, from: JobName, to: JobNa
 function importExecution(ledger: Ledger, { record, output }: Item<'execution'>): boolean {
   const { runs } = ledger;
   const job = ledger.job(record.job);
-  if (job === undefined || record.outcome === 'running' || runs.open(record) !== undefined) return false;
+  if (job === undefined || record.state.result === 'running' || runs.open(record) !== undefined) return false;
   if (runs.execution(record.job, record.stamp, record.node) !== undefined) return false;
   ledger.raiseLastStamp(record.stamp);
-  const { startedAs: _, shortOutput: __, awaitsUntilMs: ___, ...restored } = { ...record, outputBytes: output.length };
+  const { startedAs: _, shortOutput: __, ...restored } = { ...record, outputBytes: output.length };
   const attempt = runs.withOutput(restored, output);
   const run = runs.get(record);
   if (run === undefined) storeConvertedRun(runs, [attempt]);

@@ -2,7 +2,7 @@ import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { continueReruns } from '../reruns/apply-rerun.ts';
 import { dropUnplaced } from '../runs/apply-assign.ts';
-import { applyFinish } from '../runs/apply-finish.ts';
+import { applyFinish } from '../runs/end-attempt.ts';
 import { noRetry } from '../runs/launch-rules.ts';
 import { because } from '../runs/reasons.ts';
 

@@ -76,7 +76,7 @@ function endedRun(run: Run, attempts: readonly ExecutionRecord[], known: Outcome
 }
 
 function unfinishedRun(run: Run, attempts: readonly ExecutionRecord[]): Run {
-  const ended = lastAttempts(attempts).filter(({ outcome }) => outcome !== 'running');
+  const ended = lastAttempts(attempts).filter(({ state }) => state.result !== 'running');
   const lost = Math.min(run.failed, ended.filter((one) => endStateOf(one) === 'lost').length);
   return ended.reduce<Run>((stopped, { stop }) => (stop === null ? stopped : withStop(stopped, stop)), {
     ...run,

@@ -22,6 +22,7 @@ import { stateWrites } from '../machine/state-writes.ts';
 import { SINGLES_CODE, tables } from '../machine/tables.ts';
 import type { PlannedStep } from '../reruns/records.ts';
 import { RerunLedger } from '../reruns/reruns.ts';
+import { firstResultOf } from '../runs/attempt-state.ts';
 import { keepLost } from '../runs/history/deleted-runs.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { minuteOf, StatsLedger, withMinute } from '../runs/history/minute-stats.ts';
@@ -154,7 +155,7 @@ class Step {
       if (run.result !== null && (!isRepetition(run) || replacesResult(run))) removeResult(history, run.scheduledAtMs);
     if (history.length > 0) this.#runs.history.change(name, (ranges) => ranges.push(...history));
     const first = executions.reduce(
-      (min, one) => (one.outcome === 'running' ? min : Math.min(min, minuteOf(wallMsOf(one.finishedAtNs)))),
+      (min, one) => (one.state.result === 'running' ? min : Math.min(min, minuteOf(wallMsOf(one.finishedAtNs)))),
       Number.POSITIVE_INFINITY,
     );
     const minutes = this.#values(previousTables.jobMinute, name).filter(
@@ -209,7 +210,7 @@ class Step {
       const before = isFirstAttempt(work.reason)
         ? []
         : lastAttempts(this.#runs.executionsOf(work)).filter(
-            ({ outcome }) => outcome === (work.reason === 'retry' ? 'failed' : 'lost'),
+            (one) => firstResultOf(one) === (work.reason === 'retry' ? 'failed' : 'lost'),
           );
       const repeats = before
         .flatMap((one) => (mayRepeat(work, one) ? executionId(one.stamp, one.node) : []))

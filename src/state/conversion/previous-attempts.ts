@@ -1,4 +1,5 @@
 import { executionId } from '../../common/units.ts';
+import { firstResultOf } from '../runs/attempt-state.ts';
 import type { ExecutionRecord, Run, UnplacedWork } from '../runs/records.ts';
 import { countNode, lastAttempts } from '../runs/run-results.ts';
 
@@ -34,7 +35,7 @@ export function guessRepetitions(
   if (retries.length === 0) return attempts;
   const repeated = new Map<ExecutionRecord, ExecutionRecord>();
   const open = new Set(
-    attempts.filter(({ outcome }) => outcome !== 'success' && !(isOnlyEnded && outcome === 'running')),
+    attempts.filter((one) => firstResultOf(one) !== 'success' && !(isOnlyEnded && firstResultOf(one) === 'running')),
   );
   const byNode = new Map(attempts.map((one) => [`${one.attempt} ${one.node}`, one]));
   for (const retry of retries) {
@@ -42,7 +43,7 @@ export function guessRepetitions(
     if (before !== undefined && open.delete(before)) repeated.set(retry, before);
   }
   // A lost attempt is more likely to have been repeated on another node.
-  const others = [...open].sort((a, b) => Number(b.outcome === 'lost') - Number(a.outcome === 'lost'));
+  const others = [...open].sort((a, b) => Number(firstResultOf(b) === 'lost') - Number(firstResultOf(a) === 'lost'));
   for (const retry of retries.filter((one) => !repeated.has(one))) {
     const at = others.findIndex(({ attempt }) => attempt === retry.attempt - 1);
     for (const before of at < 0 ? [] : others.splice(at, 1)) repeated.set(retry, before);

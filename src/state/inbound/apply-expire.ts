@@ -39,13 +39,13 @@ export function applyExpire(ledger: Ledger, { nowNs, reachedMs, outageEndMs }: E
 }
 
 function expireAttempt(ledger: Ledger, record: ExecutionRecord | undefined, nowNs: WallNs, out: Change[]): void {
-  if (record?.awaitsUntilMs === undefined) return;
+  if (record?.state.type !== 'awaited') return;
   const startedMs = wallMsOf(record.startedAtNs);
   const code = mayBeUnheard(ledger, startedMs) ? 'unheard' : 'no_result';
   const error = record.stop === null ? 'no result arrived in time' : 'stopped by request';
   const lost = {
     outcome: 'lost',
-    ending: plainEnding({ code, value: String(record.awaitsUntilMs - startedMs) }, error),
+    ending: plainEnding({ code, value: String(record.state.untilMs - startedMs) }, error),
   } as const;
   const stopped = { outcome: 'failed', ending: plainEnding({ code: 'error', value: '' }, error) } as const;
   endElsewhere(

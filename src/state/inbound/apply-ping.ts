@@ -61,7 +61,10 @@ function record(ledger: Ledger, job: JobRecord, ping: Ping, attempt: ExecutionRe
   const nowMs = wallMsOf(nowNs);
   if (signal === 'end') endElsewhere(ledger, attempt, report, nowNs, out);
   else {
-    const untilMs = attempt.awaitsUntilMs ?? wallMs(nowMs + Math.ceil(goDurationMs(job.heartbeat?.timeout ?? '') ?? 0));
+    const untilMs =
+      attempt.state.type === 'awaited'
+        ? attempt.state.untilMs
+        : wallMs(nowMs + Math.ceil(goDurationMs(job.heartbeat?.timeout ?? '') ?? 0));
     awaitResult(ledger, withMoreOutput(ledger, attempt, report.output), untilMs);
   }
   if (signal !== 'log') remember(ledger, job, { rid, runStamp, atMs: nowMs, checksum: checksumOf(ping) });
@@ -72,7 +75,7 @@ function remember(ledger: Ledger, job: JobRecord, latest: PingedRun): void {
   const others = pingsOf(ledger, job.name).recent.filter(({ runStamp }) => runStamp !== latest.runStamp);
   const all = [...others, latest];
   const recent = all.filter(
-    (run, at) => at >= all.length - ENDED_RUNS || attemptOf(ledger, job, run)?.outcome === 'running',
+    (run, at) => at >= all.length - ENDED_RUNS || attemptOf(ledger, job, run)?.state.result === 'running',
   );
   changePings(ledger, job.name, { lastPingMs: latest.atMs, recent });
 }

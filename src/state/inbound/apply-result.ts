@@ -4,8 +4,8 @@ import type { Change } from '../machine/changes.ts';
 import type { CommandResult } from '../machine/command-results.ts';
 import { DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { applyFinish } from '../runs/apply-finish.ts';
-import type { FinishItem } from '../runs/command-fields.ts';
+import type { AttemptReport } from '../runs/command-fields.ts';
+import { applyFinish, transitions } from '../runs/end-attempt.ts';
 import { noRetry, retryPauses } from '../runs/launch-rules.ts';
 import type { ExecutionRecord } from '../runs/records.ts';
 import { retryAt, retryPauseMs } from '../runs/retry-pauses.ts';
@@ -20,29 +20,23 @@ export function applyLateResult(ledger: Ledger, command: LateResult, out: Change
     ledger.runs.execution(command.job, stamp, node) ??
     ledger.runs.execution(ledger.currentName(command.job), stamp, node);
   if (record === undefined) return refused('execution_not_found', 'this attempt is no longer stored');
-  const isOpen = record.isReported !== true && record.late === null;
-  if (isOpen) acceptReport(ledger, record, command, out);
-  else if ((record.late ?? record.outcome) !== report.outcome)
+  const isOpen = transitions[record.state.type].report !== 'ignore';
+  if (isOpen) endElsewhere(ledger, record, { ...report, isByApplication: true }, command.nowNs, out);
+  else if (record.state.result !== report.outcome)
     return refused('execution_ended', 'this attempt has already ended with another result');
   return DONE;
 }
-
-/** The first report counts, also against a result that was only inferred from the response to the call. */
-function acceptReport(ledger: Ledger, before: ExecutionRecord, { report, nowNs }: LateResult, out: Change[]): void {
-  const record = { ...before, isReported: true };
-  ledger.runs.putExecution(record);
-  endElsewhere(ledger, record, report, nowNs, out);
-}
-
-/** An attempt that was lost at its deadline can still get its real result. */
-export const awaitsReport = ({ outcome, late }: ExecutionRecord): boolean =>
-  outcome === 'running' || (outcome === 'lost' && late === null);
 
 /** Ends an attempt that no node reports on. From here on, it is handled like any other result. */
 export function endElsewhere(
   ledger: Ledger,
   record: ExecutionRecord,
-  { outcome, output: more, ending }: Pick<FinishItem, 'outcome' | 'output' | 'ending'>,
+  {
+    outcome,
+    output: more,
+    ending,
+    isByApplication,
+  }: Pick<AttemptReport, 'outcome' | 'output' | 'ending' | 'isByApplication'>,
   nowNs: WallNs,
   out: Change[],
 ): void {
@@ -53,8 +47,8 @@ export function endElsewhere(
     pauses === null
       ? retryAt(startedAtNs, finishedAtNs, wallMsOf(nowNs), attempt + 1)
       : wallMs(wallMsOf(nowNs) + retryPauseMs(pauses, attempt));
-  const hasErrorLine = outcome !== 'success' && record.outcome === 'running';
-  const item: FinishItem = {
+  const hasErrorLine = outcome !== 'success' && record.state.result === 'running';
+  const item: AttemptReport = {
     job,
     stamp,
     node,
@@ -64,6 +58,7 @@ export function endElsewhere(
     ...outputWith(ledger, record, more, hasErrorLine),
     retryAtMs: node === noNode ? noRetry : retryAtMs,
     ...(ending && { ending }),
+    ...(isByApplication && { isByApplication }),
   };
   applyFinish(ledger, { nowNs, items: [item] }, out);
 }

@@ -10,8 +10,8 @@ import type { WaitingDueTime } from './records.ts';
 
 /* The table `awaited` is sorted by deadline. Its keys contain no name, so a rename only changes the values. */
 
-const attemptKey = ({ awaitsUntilMs = wallMs(0), stamp, node }: ExecutionRecord): string =>
-  timeKey(awaitsUntilMs) + executionId(stamp, node);
+const attemptKey = ({ stamp, node }: ExecutionRecord, untilMs: WallMs): string =>
+  timeKey(untilMs) + executionId(stamp, node);
 
 const dueTimeKey = (jobId: string, { dueMs, untilMs }: WaitingDueTime): string =>
   `${timeKey(untilMs)}${jobId} ${dueMs}`;
@@ -22,14 +22,16 @@ export const deadlineOfKey = (key: string): WallMs => wallMs(Number(key.slice(0,
 /** Stores an attempt that runs elsewhere. If a user has stopped it, it only waits for the scheduler to end it. */
 export function awaitResult(ledger: Ledger, record: ExecutionRecord, untilMs: WallMs): void {
   dropDeadline(ledger, record);
-  const awaiting = { ...record, awaitsUntilMs: record.stop === null ? untilMs : wallMs(0) };
+  const state = { type: 'awaited', result: 'running', untilMs: record.stop === null ? untilMs : wallMs(0) } as const;
   const { job, scheduledAtMs: dueMs, stamp, node } = record;
-  ledger.runs.putExecution(awaiting);
-  ledger.overlay.table('awaited').put(attemptKey(awaiting), { job, dueMs, execution: executionId(stamp, node) });
+  ledger.runs.putExecution({ ...record, state });
+  ledger.overlay
+    .table('awaited')
+    .put(attemptKey(record, state.untilMs), { job, dueMs, execution: executionId(stamp, node) });
 }
 
 export function dropDeadline({ overlay }: Ledger, record: ExecutionRecord): void {
-  if (record.awaitsUntilMs !== undefined) overlay.table('awaited').delete(attemptKey(record));
+  if (record.state.type === 'awaited') overlay.table('awaited').delete(attemptKey(record, record.state.untilMs));
 }
 
 export function awaitPing(ledger: Ledger, job: JobName, due: WaitingDueTime): void {

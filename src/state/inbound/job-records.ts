@@ -13,7 +13,7 @@ export function moveInbound(ledger: Ledger, job: JobRecord, from: JobName): void
   if (secret !== undefined) putUrl(overlay, job.name, secret);
   for (const due of overlay.table('pings').get(job.name)?.waiting ?? []) awaitPing(ledger, job.name, due);
   for (const attempt of runs.openRunsOf(job).flatMap((run) => runs.executionsOf(run)))
-    if (attempt.awaitsUntilMs !== undefined) awaitResult(ledger, attempt, attempt.awaitsUntilMs);
+    if (attempt.state.type === 'awaited') awaitResult(ledger, attempt, attempt.state.untilMs);
 }
 
 /** Returns what is stored with a job when it is deleted. */

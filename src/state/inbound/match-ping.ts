@@ -3,7 +3,6 @@ import { crc32c } from '../../encoding/crc32c.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { ExecutionRecord, RunPurpose } from '../runs/records.ts';
-import { awaitsReport } from './apply-result.ts';
 import type { Ping } from './command-fields.ts';
 import { findNextDueTime, findWaitingDueTime, intervalMsOf, pingsOf } from './due-pings.ts';
 import { EARLY_PING_MS } from './outages.ts';
@@ -84,8 +83,8 @@ function situationOf(ledger: Ledger, job: JobRecord, ping: Ping): Situation {
   return {
     signal,
     identical: isRepeat ? last : undefined,
-    open: attempts.findLast(({ outcome }) => outcome === 'running'),
-    unanswered: latest !== undefined && latest.outcome !== 'running' && awaitsReport(latest) ? latest : undefined,
+    open: attempts.findLast(({ state }) => state.result === 'running'),
+    unanswered: latest?.state.type === 'lost' ? latest : undefined,
     hasRid: rid !== '',
     waitingDueTime,
     nextDueTime,
@@ -98,7 +97,7 @@ const isImminent = (next: RunPurpose | undefined, last: PingedRun, nowMs: WallMs
 
 function isIdentical(ledger: Ledger, job: JobRecord, ping: Ping, last: PingedRun): boolean {
   const { signal, rid, nowNs } = ping;
-  const isOpen = attemptOf(ledger, job, last)?.outcome === 'running';
+  const isOpen = attemptOf(ledger, job, last)?.state.result === 'running';
   // If another run has begun since, for example because a ping was missing, this ping is news.
   const isLatest = rid !== '' || job.latestRun === last.runStamp;
   const isRecent =

@@ -22,6 +22,7 @@ import type { Change, JobChange, JobSchedule } from '../machine/changes.ts';
 import { type CommandResult, DONE, type Refused, refused } from '../machine/command-results.ts';
 import { type Ledger, recountJob } from '../machine/ledger.ts';
 import { neededTags } from '../nodes/targets.ts';
+import { firstResultOf } from '../runs/attempt-state.ts';
 import { findParentCycle, hasSameParents, parentsOf } from '../runs/chains/after.ts';
 import { forgetCycles } from '../runs/chains/waiting-cycles.ts';
 import { endWithJob, keepLost } from '../runs/history/deleted-runs.ts';
@@ -298,8 +299,8 @@ export function stopExecution(ledger: Ledger, record: ExecutionRecord, reason: S
   const releasesSlot = record.keepsSlot === true && record.stop === 'replaced' && reason === 'request';
   if (record.stop !== null && !releasesSlot) return;
   const stopped = { ...record, stop: reason, ...(reason === 'request' ? stopRequester(ledger) : {}) };
-  if (record.awaitsUntilMs === undefined) ledger.runs.putExecution(stopped);
-  else awaitResult(ledger, stopped, record.awaitsUntilMs);
+  if (record.state.type !== 'awaited') ledger.runs.putExecution(stopped);
+  else awaitResult(ledger, stopped, record.state.untilMs);
   const { job, stamp, node, runStamp } = record;
   out.push({ type: 'executionStopping', id: executionId(stamp, node), job, runStamp, reason });
 }
@@ -324,13 +325,13 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   }
   const kept = new Map<Stamp, number>();
   const executions = ledger.runs.executions(name);
-  for (const runStamp of new Set(executions.flatMap((one) => (one.outcome === 'lost' ? one.runStamp : [])))) {
+  for (const runStamp of new Set(executions.flatMap((one) => (firstResultOf(one) === 'lost' ? one.runStamp : [])))) {
     const run = ledger.runs.get({ job: name, runStamp });
     if (run === undefined) continue;
     keepLost(ledger, run, lastAttempts(ledger.runs.executionsOf(run)));
   }
   for (const execution of executions) {
-    const isRunning = execution.outcome === 'running';
+    const isRunning = execution.state.result === 'running';
     if (isRunning && running !== 'forgotten') {
       kept.set(execution.runStamp, (kept.get(execution.runStamp) ?? 0) + 1);
       if (running === 'stopped') stopExecution(ledger, execution, 'request', out);
@@ -396,7 +397,7 @@ export function applyDeleteExecutions(ledger: Ledger, name: JobName): CommandRes
   if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
   let kept = 0;
   for (const execution of ledger.runs.executions(name)) {
-    if (execution.outcome !== 'running') {
+    if (execution.state.result !== 'running') {
       ledger.runs.deleteExecution(execution);
       continue;
     }

@@ -88,7 +88,7 @@ export function recountJob(ledger: Ledger, job: JobRecord): JobRecord {
     executionsWaitingForNode: waiting.node + waiting.connection,
     executionsWaitingForPool: waiting.pool,
     executionsKept: executions.length,
-    executionsRunning: executions.filter(({ outcome }) => outcome === 'running').length,
+    executionsRunning: executions.filter(({ state }) => state.result === 'running').length,
     notesKept,
   };
 }

@@ -299,7 +299,7 @@ export class StateReader extends StoredTables {
   /** Returns running executions, except for those that are hidden because the job's history was deleted. */
   openExecutions(job: JobName): readonly ExecutionRecord[] {
     const running = this.openRuns(job).flatMap(({ executions }) =>
-      executions.filter(({ outcome }) => outcome === 'running'),
+      executions.filter(({ state }) => state.result === 'running'),
     );
     return running.sort((a, b) => (isEarlier(a, b) ? -1 : 1));
   }
@@ -494,7 +494,7 @@ export class StateReader extends StoredTables {
     const attempts = [...runs.flatMap((run) => run.attempts), ...this.list('attempts', `${job}\0`)];
     const stored = [
       ...runs.filter(({ result }) => result !== null).map(statsOfRun),
-      ...attempts.filter(({ outcome }) => outcome !== 'running').map((one) => statsOfExecution(one)),
+      ...attempts.filter(({ state }) => state.result !== 'running').map((one) => statsOfExecution(one)),
     ];
     const minutes = stored.sort((a, b) => a.minute - b.minute).reduce(withMinute, this.get('jobStats', job) ?? []);
     return minutes.filter(({ minute }) => minute >= from && minute < to);
@@ -517,7 +517,7 @@ export class StateReader extends StoredTables {
   eachOpenExecution(visit: (record: ExecutionRecord) => unknown): void {
     for (const run of this.latestEntries('open', { limit: Number.POSITIVE_INFINITY }).toReversed())
       for (const record of this.executionsOfRun(run))
-        if (record.outcome === 'running' && visit(record) === false) return;
+        if (record.state.result === 'running' && visit(record) === false) return;
   }
 }
 

@@ -86,7 +86,8 @@ export function applyAlarm(ledger: Ledger, name: JobName, alarm: JobAlarm): void
   // The run may have ended since the leader has raised the alarm.
   const isOver =
     event === 'slow'
-      ? runs.execution(name, stampOf(execution as ExecutionId), nodeOf(execution as ExecutionId))?.outcome !== 'running'
+      ? runs.execution(name, stampOf(execution as ExecutionId), nodeOf(execution as ExecutionId))?.state.result !==
+        'running'
       : job.disabled || (event === 'overdue' && (job.lastDone?.atMs ?? 0) > sinceMs);
   if (isOver) return;
   const own = problems.ofJob(name);

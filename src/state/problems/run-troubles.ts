@@ -4,6 +4,7 @@ import { noNode } from '../inbound/records.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { limits as changeLimits } from '../machine/changes.ts';
 import { cordonEffect } from '../nodes/live-tags.ts';
+import { firstResultOf } from '../runs/attempt-state.ts';
 import type { Ending } from '../runs/endings.ts';
 import { plainEnding } from '../runs/endings.ts';
 import { hostOf } from '../runs/hosts.ts';
@@ -129,7 +130,7 @@ export function findLateStart(runs: RunLedger, run: Run): ExecutionRecord | unde
   const lateFromMs = run.scheduledAtMs + changeLimits.lateNotificationThresholdMs;
   const [first] = executions;
   return first?.attempt === 1 &&
-    first.outcome !== 'lost' &&
+    firstResultOf(first) !== 'lost' &&
     first.node !== noNode &&
     executions.every(({ startedAtNs }) => wallMsOf(startedAtNs) > lateFromMs)
     ? first

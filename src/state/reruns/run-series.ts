@@ -12,13 +12,13 @@ export const withSeries = (job: JobRecord, run: Run): Run =>
 /** Called when an execution has succeeded, or when a lost one is reported as succeeded. */
 export function addSuccess(runs: RunLedger, job: JobRecord, execution: ExecutionRecord): void {
   if (!hasSeries(job, execution)) return;
-  const { node, late } = execution;
+  const { node, state } = execution;
   const own = runs.get(execution);
   const ofSeries: RunRef[] = [execution];
   // Reruns on failed nodes may have continued the series since.
   const addLater = (run: Run): boolean =>
     run.series?.first !== (own?.series?.first ?? execution.runStamp) || ofSeries.push(run) > 0;
-  if (late !== null) runs.visit(job.name, addLater, execution.runStamp);
+  if (state.type === 'corrected') runs.visit(job.name, addLater, execution.runStamp);
   for (const ref of ofSeries)
     runs.change(ref, (run) =>
       run.series === undefined || run.series.succeeded.includes(node)

@@ -35,9 +35,9 @@ export function* readRunning(state: StateReads): TimeSliced<Running> {
       continue;
     }
     for (const record of runs.flatMap((run) => state.run(run)?.executions ?? [])) {
-      if (record.outcome !== 'running') continue;
+      if (record.state.result !== 'running') continue;
       executions.push(record);
-      if (record.awaitsUntilMs !== undefined) continue;
+      if (record.state.type === 'awaited') continue;
       const load = loads.get(record.node) ?? { running: 0, jobs: [] };
       loads.set(record.node, load);
       load.running += 1;

@@ -212,7 +212,7 @@ function reassignOne(ledger: Ledger, item: ReassignItem, nowNs: WallNs, out: Cha
     if (renamed !== null) reassignOne(ledger, renamed, nowNs, out);
     return;
   }
-  if (record.outcome !== 'running' || record.epoch >= item.epoch) return;
+  if (record.state.result !== 'running' || record.epoch >= item.epoch) return;
   if (job === undefined) {
     forgetExecution(ledger, record, nowNs, out);
     return;

@@ -13,7 +13,7 @@ export function applyProgress(
   for (const { job, stamp, node, progress } of items) {
     const record =
       ledger.runs.execution(job, stamp, node) ?? ledger.runs.execution(ledger.currentName(job), stamp, node);
-    if (record?.outcome !== 'running') continue;
+    if (record?.state.result !== 'running') continue;
     const known = record.progress ?? noProgress;
     ledger.runs.putExecution({ ...record, progress: mergeProgress(known, progress) });
     if (progress.waitingFor === known.waitingFor) continue;

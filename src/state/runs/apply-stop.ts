@@ -20,7 +20,7 @@ export function applyStop(ledger: Ledger, command: Stop, out: Change[]): Command
   if (record === undefined && ledger.job(job) === undefined) return refused('job_not_found', `there is no job ${job}`);
   const id = executionId(stamp, node);
   if (record === undefined) return refused('execution_not_found', `job ${job} has no attempt ${id}`);
-  if (record.outcome === 'running') {
+  if (record.state.result === 'running') {
     stopExecution(ledger, record, 'request', out);
     return DONE;
   }

@@ -126,6 +126,9 @@ export const finishItem = record({
   ...resultDetails,
 });
 export type FinishItem = Static<typeof finishItem>;
+
+/** The end of an attempt, as a command of the leader or the report of an application describes it. */
+export type AttemptReport = FinishItem & { readonly isByApplication?: true };
 export const finishFields = record({
   /**
    * The time by the clock of the leader. Retries and child jobs are scheduled relative to it, because the clocks of

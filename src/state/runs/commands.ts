@@ -7,7 +7,6 @@ import { oldestLevel } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyAssign, applyReassign } from './apply-assign.ts';
-import { applyFinish } from './apply-finish.ts';
 import { applyLaunch, applyMissed } from './apply-launch.ts';
 import { applyCancelPlannedRun, applyPlanRun, applySetPlannedRun, applyStartPlannedRuns } from './apply-planned-run.ts';
 import { applyProgress } from './apply-progress.ts';
@@ -27,6 +26,7 @@ import {
   stopFields,
   stopRunFields,
 } from './command-fields.ts';
+import { applyFinish } from './end-attempt.ts';
 import { levelOfDetails } from './execution-result.ts';
 import { applyPrune } from './history/retention.ts';
 import { applyNoteRunning } from './late-result.ts';

@@ -3,6 +3,7 @@ import { stopRequester } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { recordAbsence, recordDroppedWork, skippedAt } from './absences.ts';
+import { plainStates } from './attempt-state.ts';
 import { isFirstAttempt } from './launch-rules.ts';
 import { because, type Reason } from './reasons.ts';
 import type { ExecutionRecord, Run, StopReason, UnplacedWork } from './records.ts';
@@ -29,9 +30,9 @@ export function dropWork(
     ledger.runs.put({ ...run, pending: run.pending - 1 });
     return;
   }
-  const outcome = work.reason === 'rerun' ? 'lost' : 'failed';
-  const last = repeatedBy(ledger, work) ?? { outcome, late: null, stop: null, attempt: 1 };
-  nodeEnded(ledger, run, { ...last, outcome: last.late ?? last.outcome }, out);
+  const state = work.reason === 'rerun' ? plainStates.lost : plainStates.failed;
+  const last = repeatedBy(ledger, work) ?? { state, stop: null, attempt: 1 };
+  nodeEnded(ledger, run, last, out);
 }
 
 /** The attempt itself has failed without a stop. */

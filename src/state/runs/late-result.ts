@@ -1,13 +1,13 @@
 import { assert } from '../../common/assert.ts';
 import { executionId, type WallNs } from '../../common/units.ts';
 import { deliveryRunEnded } from '../inbound/deliveries.ts';
-import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { addSuccess } from '../reruns/run-series.ts';
+import { correctedState } from './attempt-state.ts';
 import { announceResult } from './close-run.ts';
-import type { FinishItem, NoteRunning } from './command-fields.ts';
+import type { AttemptReport, NoteRunning } from './command-fields.ts';
 import { nextAttemptOf, repeatedBy } from './drop-work.ts';
 import { endRun } from './end-run.ts';
 import { enterRun, settleRun } from './entrance/enter-run.ts';
@@ -24,37 +24,31 @@ import { countNode, hasSucceeded, uncountNode } from './run-results.ts';
 /** Stores the whole result of an attempt that had already ended, and corrects its run. */
 export function recordLateResult(
   ledger: Ledger,
-  job: JobRecord,
   before: ExecutionRecord,
-  item: FinishItem,
+  item: AttemptReport,
   nowNs: WallNs,
   out: Change[],
 ): void {
   const { outcome } = item;
-  // A node repeats its result until it is acknowledged. Only an application can contradict a recorded one.
-  const isOpenToReport = before.outcome === 'lost' || (before.isReported === true && outcome !== before.outcome);
-  if (outcome === 'lost' || before.late !== null || !isOpenToReport) return;
-  const reported = withLateResult(ledger, before, item, outcome);
+  const job = ledger.job(before.job);
+  assert(job !== undefined, 'the attempts that have ended are deleted with their job');
+  const reported = withLateResult(ledger, before, item);
   ledger.runs.putExecution(reported);
   // A lost attempt was already counted as an error.
-  if (outcome === 'success' || before.outcome === 'success')
+  if (outcome === 'success' || before.state.result === 'success')
     ledger.changeProgress(job, countResult(ledger, job, before, item));
   if (outcome === 'success') addSuccess(ledger.runs, job, reported);
   correctPart(ledger, before, reported, nowNs, out);
 }
 
-function withLateResult(
-  ledger: Ledger,
-  before: ExecutionRecord,
-  item: FinishItem,
-  late: NonNullable<ExecutionRecord['late']>,
-): ExecutionRecord {
+function withLateResult(ledger: Ledger, before: ExecutionRecord, item: AttemptReport): ExecutionRecord {
   const { shortOutput: _, ending, ...kept } = before;
   const { startedAtNs, finishedAtNs, output, droppedBytes } = item;
   // If the report has no ending, that of the loss still says why the result was late.
-  const loss = before.outcome === 'lost' && ending !== undefined ? { ending } : {};
+  const loss = before.state.result === 'lost' && ending !== undefined ? { ending } : {};
   const times = { startedAtNs, finishedAtNs };
-  const record = { ...kept, ...loss, ...times, late, outputBytes: output.length, droppedBytes, ...detailsOf(item) };
+  const state = correctedState(before, item);
+  const record = { ...kept, ...loss, ...times, state, outputBytes: output.length, droppedBytes, ...detailsOf(item) };
   return ledger.runs.withOutput(record, output);
 }
 
@@ -79,7 +73,7 @@ function findSequel(
   if (before.isSurplus === true || later.some(hasSucceeded) || (isRepeated && !isSuccess))
     return { type: 'other_counts' };
   if (work !== null) return { type: 'waiting', work };
-  return last.outcome === 'running' ? { type: 'running' } : { type: 'ended', last };
+  return last.state.result === 'running' ? { type: 'running' } : { type: 'ended', last };
 }
 
 /** A success of any attempt settles its part of the run. A failure only counts if no attempt follows it. */
@@ -95,16 +89,15 @@ function correctPart(
   if (sequel.type === 'other_counts') return;
   for (const attempt of later) ledger.runs.putExecution({ ...attempt, isSurplus: true });
   const run = ledger.runs.get(reported);
-  assert(run !== undefined && reported.late !== null, 'a reported attempt must belong to a run');
-  const counting = { ...reported, outcome: reported.late };
+  assert(run !== undefined, 'a reported attempt must belong to a run');
   // A running attempt keeps its slot. When it ends, `countingAttemptOf` finds this one.
   if (sequel.type === 'running') return;
   if (sequel.type === 'ended') {
-    correctRun(ledger, run, countNode(uncountNode(run, sequel.last), counting), nowNs, out);
+    correctRun(ledger, run, countNode(uncountNode(run, sequel.last), reported), nowNs, out);
     return;
   }
   ledger.deleteWork(sequel.work);
-  ledger.runs.put(countNode(run, counting));
+  ledger.runs.put(countNode(run, reported));
   out.push({ type: 'executionDetached', id: executionId(reported.stamp, reported.node), job: reported.job });
   settleRun(ledger, reported, nowNs, out);
 }
@@ -141,7 +134,8 @@ export function countingAttemptOf(ledger: Ledger, last: ExecutionRecord): Execut
 export function applyNoteRunning(ledger: Ledger, { items, nowMs }: NoteRunning): CommandResult {
   for (const { job, stamp, node } of items) {
     const record = ledger.runs.execution(ledger.currentName(job), stamp, node);
-    if (record?.outcome === 'lost' && record.late === null) ledger.runs.putExecution({ ...record, runningAtMs: nowMs });
+    if (record?.state.type === 'lost')
+      ledger.runs.putExecution({ ...record, state: { ...record.state, runningAtMs: nowMs } });
   }
   return DONE;
 }

@@ -10,6 +10,7 @@ import { neededTags } from '../nodes/targets.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
 import { withSeries } from '../reruns/run-series.ts';
 import { lateLaunches } from '../schedules/catchup.ts';
+import { plainStates } from './attempt-state.ts';
 import { waitOf } from './capacity.ts';
 import { executionStart } from './execution-start.ts';
 import { dropSurplus, hasSurplusExecutions, isTurnToDrop } from './history/retention.ts';
@@ -65,11 +66,10 @@ export function openExecution(ledger: Ledger, opening: Opening, target: Target, 
     epoch: target.epoch,
     startedAtNs: nowNs,
     finishedAtNs: wallNs(0n),
-    outcome: 'running',
+    state: plainStates.running,
     outputBytes: 0,
     wiped: false,
     droppedBytes: 0,
-    late: null,
     stop: null,
   };
   const { input, startedBy } = run;

@@ -32,6 +32,7 @@ import {
   withFiller,
 } from '../../encoding/shapes.ts';
 import { pastSchedule } from '../schedules/past-schedules.ts';
+import type { AttemptState } from './attempt-state.ts';
 import { resultDetails } from './execution-result.ts';
 import { outsideProgress } from './outside-progress.ts';
 import { type Reason, reasonShape } from './reasons.ts';
@@ -233,8 +234,8 @@ export const absenceFields = {
   runningAtMs: later(amount<WallMs>()),
 };
 
-/** An attempt that is stored apart from its run. Backups have this format. */
-export const execution = record({
+/** An attempt that is stored apart from its run. Backups have this format. Only `run-codec.ts` uses it. */
+export const storedAttempt = record({
   job: text<JobName>(),
   stamp: long<Stamp>(),
   node: text<NodeName>(),
@@ -297,8 +298,16 @@ export const execution = record({
   ...laterDetails,
 });
 
+/** The stored fields that `AttemptState` stands for. */
+export type StoredState = Pick<
+  Static<typeof storedAttempt>,
+  'outcome' | 'late' | 'awaitsUntilMs' | 'isReported' | 'runningAtMs'
+>;
+
 /** One attempt of a run on one node, together with the fields of its run that views need. Its ID is `<stamp>-<node>`. */
-export type ExecutionRecord = Omit<Static<typeof execution>, 'nodeCounts'>;
+export type ExecutionRecord = Omit<Static<typeof storedAttempt>, 'nodeCounts' | keyof StoredState> & {
+  readonly state: AttemptState;
+};
 
 /** How runs can end. The order must never change, because stored records contain positions in this list. */
 export const dueOutcomes = [

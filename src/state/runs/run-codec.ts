@@ -1,8 +1,22 @@
+import { assertNever } from '../../common/assert.ts';
 import type { WallMs } from '../../common/units.ts';
 import { epoch, type JobName, jobName, nodeName, stamp, wallMs, wallNs } from '../../common/units.ts';
 import { decodePlain, type FieldReader, type Plain, PlainCursor } from '../../encoding/msgpack.ts';
-import { amount, bytes, count, flag, later, oneOf, record, text, wrong } from '../../encoding/shapes.ts';
+import {
+  amount,
+  bytes,
+  count,
+  flag,
+  later,
+  oneOf,
+  record,
+  type Shape,
+  type Static,
+  text,
+  wrong,
+} from '../../encoding/shapes.ts';
 import { encodeFields, fields, openFields, type RecordCodec } from '../machine/table-row.ts';
+import { type AttemptState, firstResultOf, plainStates } from './attempt-state.ts';
 import { resultDetails } from './execution-result.ts';
 import { outsideProgress } from './outside-progress.ts';
 import {
@@ -11,11 +25,12 @@ import {
   type DueOutcome,
   dueOutcomes,
   type ExecutionRecord,
-  execution,
   executionStates,
   type Run,
   rareRunFields,
+  type StoredState,
   stopReason,
+  storedAttempt,
 } from './records.ts';
 
 const {
@@ -30,7 +45,59 @@ const {
   ...laterDetails
 } = resultDetails;
 
-export const executionCodec: RecordCodec<ExecutionRecord> = fields(execution);
+function storedStateOf(state: AttemptState): StoredState {
+  switch (state.type) {
+    case 'running':
+    case 'ended':
+      return { outcome: state.result, late: null };
+    case 'awaited':
+      return { outcome: 'running', late: null, awaitsUntilMs: state.untilMs };
+    case 'lost':
+      return { outcome: 'lost', late: null, ...runningAtOf(state) };
+    case 'reported':
+      return { outcome: state.result, late: null, isReported: true };
+    case 'corrected':
+      return {
+        outcome: state.was,
+        late: state.result,
+        ...runningAtOf(state),
+        ...(state.isByApplication && { isReported: true }),
+      };
+    default:
+      return assertNever(state);
+  }
+}
+
+const runningAtOf = ({ runningAtMs }: Pick<StoredState, 'runningAtMs'>) =>
+  runningAtMs === undefined ? {} : { runningAtMs };
+
+/** In the record of a run, `late` is absent instead of null. */
+type StateTail = Partial<Omit<StoredState, 'outcome'>>;
+
+function stateOfStored(outcome: StoredState['outcome'], stored: StateTail): AttemptState {
+  const { late, awaitsUntilMs: untilMs, isReported = false, runningAtMs } = stored;
+  if (outcome === 'running')
+    return untilMs === undefined ? plainStates.running : { type: 'awaited', result: outcome, untilMs };
+  if (late != null)
+    return { type: 'corrected', result: late, was: outcome, isByApplication: isReported, ...runningAtOf(stored) };
+  if (outcome === 'lost') return runningAtMs === undefined ? plainStates.lost : { ...plainStates.lost, runningAtMs };
+  return isReported ? { type: 'reported', result: outcome } : plainStates[outcome];
+}
+
+function withoutStoredState<Stored extends StateTail>(stored: Stored): Omit<Stored, keyof StateTail> {
+  const { late: _late, awaitsUntilMs: _untilMs, isReported: _isReported, runningAtMs: _runningAtMs, ...rest } = stored;
+  return rest;
+}
+
+const attemptShape: Shape<ExecutionRecord> = {
+  write: (attempt, here) => storedAttempt.write({ ...attempt, ...storedStateOf(attempt.state) }, here),
+  read(plain, here) {
+    const { outcome, ...stored } = storedAttempt.read(plain, here);
+    return { ...withoutStoredState(stored), state: stateOfStored(outcome, stored) };
+  },
+};
+
+export const executionCodec: RecordCodec<ExecutionRecord> = fields(attemptShape);
 
 /** The fields of an attempt that differ from those of its run, and that not all attempts have. The usual ones come first. */
 const attemptTail = record({
@@ -40,7 +107,7 @@ const attemptTail = record({
   outputTimes,
   droppedBytes: later(count(), 0),
   droppedLines,
-  late: later(oneOf('success', 'failed'), null),
+  late: later(oneOf('success', 'failed')),
   stop: later(stopReason, null),
   stoppedBy: later(text()),
   wiped: later(flag, false, false),
@@ -56,14 +123,23 @@ const attemptTail = record({
 
 const runTail = record(rareRunFields);
 
+/** Most attempts have no field of their state in the tail, and are written and read without a copy. */
+const isPlain = (state: AttemptState): boolean => state === plainStates[state.result];
+
+function tailOf(attempt: ExecutionRecord): Static<typeof attemptTail> {
+  if (isPlain(attempt.state)) return attempt;
+  const { late, ...stored } = storedStateOf(attempt.state);
+  return { ...attempt, ...stored, ...(late && { late }) };
+}
+
 const plainAttempt = (attempt: ExecutionRecord): Plain => [
   attempt.node,
   attempt.epoch,
   attempt.startedAtNs,
   attempt.finishedAtNs,
-  executionStates.indexOf(attempt.outcome),
+  executionStates.indexOf(firstResultOf(attempt)),
   attempt.outputBytes,
-  attemptTail.write(attempt, ''),
+  attemptTail.write(tailOf(attempt), ''),
 ];
 
 export const encodeRun = (run: Run): Uint8Array =>
@@ -136,23 +212,33 @@ export function peekScheduledResult(bytes: Uint8Array): ScheduledResult | null {
     : { scheduledAtMs, result, waitedFor: tail.waitedFor };
 }
 
-const readAttempt = (
+function readAttempt(
   reader: FieldReader,
   { job, runStamp, scheduledAtMs, cause, input, startedBy }: Run,
-): ExecutionRecord => ({
-  job,
-  stamp: runStamp,
-  runStamp,
-  attempt: 1,
-  scheduledAtMs,
-  cause,
-  node: nodeName(reader.string()),
-  epoch: epoch(reader.number()),
-  startedAtNs: wallNs(reader.bigint()),
-  finishedAtNs: wallNs(reader.bigint()),
-  outcome: choice(reader, executionStates),
-  outputBytes: reader.number(),
-  ...attemptTail.read(reader.plain(), ''),
-  ...(input === undefined ? undefined : { input }),
-  ...(startedBy === undefined ? undefined : { startedBy }),
-});
+): ExecutionRecord {
+  const node = nodeName(reader.string());
+  const nodeEpoch = epoch(reader.number());
+  const startedAtNs = wallNs(reader.bigint());
+  const finishedAtNs = wallNs(reader.bigint());
+  const outcome = choice(reader, executionStates);
+  const outputBytes = reader.number();
+  const tail = attemptTail.read(reader.plain(), '');
+  const state = stateOfStored(outcome, tail);
+  return {
+    job,
+    stamp: runStamp,
+    runStamp,
+    attempt: 1,
+    scheduledAtMs,
+    cause,
+    node,
+    epoch: nodeEpoch,
+    startedAtNs,
+    finishedAtNs,
+    state,
+    outputBytes,
+    ...(isPlain(state) ? tail : withoutStoredState(tail)),
+    ...(input === undefined ? undefined : { input }),
+    ...(startedBy === undefined ? undefined : { startedBy }),
+  };
+}

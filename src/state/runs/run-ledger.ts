@@ -109,7 +109,7 @@ export class RunLedger {
   constructor(overlay: Overlay, stats: StatsLedger) {
     // The end of an execution needs the same records as its start, so these are cached.
     this.#runs = overlay.table('runs', ({ result, runStamp }) => result === null && runStamp !== 0n);
-    this.#attempts = overlay.table('attempts', ({ outcome }) => outcome === 'running');
+    this.#attempts = overlay.table('attempts', ({ state }) => state.result === 'running');
     this.#outputs = overlay.table('outputs', never);
     this.#stats = stats;
     this.history = new HistoryLedger(overlay);
@@ -251,7 +251,7 @@ export class RunLedger {
    */
   deleteExecution(record: ExecutionRecord, visited?: Run): void {
     if (record.outputBytes > 0 && record.shortOutput === undefined) this.#outputs.delete(outputKey(record));
-    if (record.outcome !== 'running') this.#stats.keep(record.job, statsOfExecution(record));
+    if (record.state.result !== 'running') this.#stats.keep(record.job, statsOfExecution(record));
     if (
       visited !== undefined &&
       visited.result !== null &&

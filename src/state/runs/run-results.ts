@@ -1,34 +1,34 @@
 import { executionId, type WallMs } from '../../common/units.ts';
+import { firstResultOf } from './attempt-state.ts';
 import { hadNoResult } from './ending-rows.ts';
 import { isNotDone } from './reason-rows.ts';
 import { because } from './reasons.ts';
 import type { DueOutcome, EndedRun, ExecutionRecord, endedStatuses, Run, RunResult, StopReason } from './records.ts';
 
-/** Whether the execution has succeeded. Whoever did the work has the last word, so a late report counts. */
-export const hasSucceeded = ({ outcome, late }: Pick<ExecutionRecord, 'outcome' | 'late'>): boolean =>
-  (late ?? outcome) === 'success';
+export const hasSucceeded = ({ state }: Pick<ExecutionRecord, 'state'>): boolean => state.result === 'success';
 
 /** The results of single executions by which lists can be filtered. */
 export const endStates = ['succeeded', 'failed', 'lost'] as const;
 export type EndState = (typeof endStates)[number];
 
 /** Returns the result of an execution. Null if it hasn't ended, or is hidden. */
-export function endStateOf(execution: Pick<ExecutionRecord, 'outcome' | 'late' | 'wiped' | 'ending'>): EndState | null {
-  const { outcome, wiped, ending } = execution;
-  if (outcome === 'running' || wiped) return null;
+export function endStateOf(execution: Pick<ExecutionRecord, 'state' | 'wiped' | 'ending'>): EndState | null {
+  const { state, wiped, ending } = execution;
+  if (state.result === 'running' || wiped) return null;
   // Earlier releases have stored a late failure without its ending, and the timeline lists it as lost.
-  const isOnlyLoss = outcome === 'lost' && (ending === undefined || ending.code === 'lost' || hadNoResult(execution));
+  const isOnlyLoss =
+    firstResultOf(execution) === 'lost' && (ending === undefined || ending.code === 'lost' || hadNoResult(execution));
   return isOnlyLoss && !hasSucceeded(execution) ? 'lost' : knownResultOf(execution);
 }
 
-export function knownResultOf({ outcome, late }: Pick<ExecutionRecord, 'outcome' | 'late'>): EndState {
-  if (hasSucceeded({ outcome, late })) return 'succeeded';
-  return outcome === 'lost' && late === null ? 'lost' : 'failed';
+export function knownResultOf({ state }: Pick<ExecutionRecord, 'state'>): EndState {
+  if (state.result === 'success') return 'succeeded';
+  return state.result === 'lost' ? 'lost' : 'failed';
 }
 
 /** Whether the node has returned with an execution that is recorded as lost, and hasn't reported its end. */
-export const isRunningAgain = ({ late, runningAtMs }: Pick<ExecutionRecord, 'late' | 'runningAtMs'>): boolean =>
-  late === null && runningAtMs !== undefined;
+export const isRunningAgain = ({ state }: Pick<ExecutionRecord, 'state'>): boolean =>
+  state.type === 'lost' && state.runningAtMs !== undefined;
 
 /**
  * Sets the result of a run that has nothing left to do. No other code decides how a run has ended: the status of the
@@ -54,16 +54,13 @@ function decide({ succeeded, failed, lost, stop, reason, plan, ownFailures = 0 }
 }
 
 /** Returns the new counters of a run after its last attempt on a node has ended. */
-export function countNode(
-  run: Run,
-  last: Pick<ExecutionRecord, 'outcome' | 'late' | 'stop' | 'attempt' | 'hadNothingToDo'>,
-): Run {
+export function countNode(run: Run, last: Pick<ExecutionRecord, 'state' | 'stop' | 'attempt' | 'hadNothingToDo'>): Run {
   const pending = run.pending - 1;
   // A retry only takes place after a failure.
   const own = last.stop === null || last.attempt > 1 ? { ownFailures: (run.ownFailures ?? 0) + 1 } : {};
   const counted = hasSucceeded(last)
     ? { ...run, pending, succeeded: run.succeeded + 1, ...(last.hadNothingToDo && { idle: (run.idle ?? 0) + 1 }) }
-    : { ...run, pending, failed: run.failed + 1, lost: run.lost + Number(last.outcome === 'lost'), ...own };
+    : { ...run, pending, failed: run.failed + 1, lost: run.lost + Number(last.state.result === 'lost'), ...own };
   return last.stop === null ? counted : withStop(counted, last.stop);
 }
 

@@ -1,5 +1,6 @@
 import { wallMs } from '../../../src/common/units.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { backupBytes, restoreBytes } from '../../support/state/backups.ts';
@@ -7,8 +8,8 @@ import { StateHarness } from '../../support/state/state-harness.ts';
 import type { Contradiction } from './history.ts';
 
 /** An execution that was running during the backup is restored as lost. */
-const describe = ({ stamp, node, outcome }: ExecutionRecord): string =>
-  `${stamp} on ${node}: ${outcome === 'running' ? 'lost' : outcome}`;
+const describe = ({ stamp, node, state }: ExecutionRecord): string =>
+  `${stamp} on ${node}: ${state.result === 'running' ? 'lost' : firstResultOf({ state })}`;
 
 const isSubset = (some: readonly string[], all: readonly string[]): boolean => some.every((one) => all.includes(one));
 

@@ -5,6 +5,7 @@ import { assert } from '../../../src/common/assert.ts';
 import { jobName } from '../../../src/common/units.ts';
 import { exitCodes } from '../../../src/runtime/exit-codes.ts';
 import { tableKey } from '../../../src/state/machine/keys.ts';
+import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { Simulation } from '../host/simulation.ts';
@@ -127,7 +128,7 @@ export class CalmActs {
   #checkEndKept(id: string): void {
     const record = this.#recordOf('loud', id);
     if (record === undefined) return;
-    expect(record.outcome, `P4: outcome of ${id}, which ended before its node crashed`).toBe('success');
+    expect(firstResultOf(record), `P4: outcome of ${id}, which ended before its node crashed`).toBe('success');
     this.#tally.count('P4: known end not forgotten in a crash');
   }
 

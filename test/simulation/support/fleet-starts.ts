@@ -1,5 +1,6 @@
 import type { ExecutionId, JobName } from '../../../src/common/units.ts';
 import type { ExecutionRequest } from '../../../src/state/jobs/executors.ts';
+import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
 import { exclusiveJobs } from './jobs.ts';
 import type { OneNode } from './one-node.ts';
 import type { Begun } from './simulated-executor.ts';
@@ -62,10 +63,10 @@ export class FleetStarts {
   #checkOpen({ node }: OneNode, executionId: string, jobName: string): void {
     if (this.startsOf(executionId) > 1) this.wrong.push(`P2: ${executionId} of ${jobName} began again on ${node.name}`);
     const records = this.#nodes.map((other) => other.read()?.execution(jobName as JobName, executionId as ExecutionId));
-    const ended = records.find((record) => record !== undefined && record.outcome !== 'running');
+    const ended = records.find((record) => record !== undefined && record.state.result !== 'running');
     if (ended !== undefined)
       this.wrong.push(
-        `P4: ${executionId} of ${jobName} began on ${node.name}, but was already recorded as ${ended.outcome}`,
+        `P4: ${executionId} of ${jobName} began on ${node.name}, but was already recorded as ${firstResultOf(ended)}`,
       );
   }
 

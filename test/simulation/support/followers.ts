@@ -234,8 +234,7 @@ const outcomesOf = ({ executions }: JobHistory, runStamp: bigint): readonly Exec
 };
 
 function isMatching({ after }: JobRecord, last: readonly ExecutionRecord[]): boolean {
-  const hasSucceeded =
-    last.every(({ outcome, late }) => outcome === 'success' || late === 'success') && !last.some(isSuccessStopped);
+  const hasSucceeded = last.every(({ state }) => state.result === 'success') && !last.some(isSuccessStopped);
   // A run that was stopped or replaced has neither succeeded nor failed.
   if (after?.on === 'failure') return !hasSucceeded && last.every(({ stop }) => stop === null);
   return after?.on === 'end' || hasSucceeded;

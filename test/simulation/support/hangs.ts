@@ -3,6 +3,7 @@ import { limits } from '../../../actors/executor/core/tracked-executions.ts';
 import type { Prng } from '../../../bench/support/prng.ts';
 import { executionId } from '../../../src/common/units.ts';
 import { revokedError } from '../../../src/state/outputs/outputs.ts';
+import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { Simulation } from '../host/simulation.ts';
@@ -96,16 +97,16 @@ export class Hangs {
    */
   #seeItsWorkLost(open: readonly ExecutionRecord[]): void {
     this.#simulation.runFor(promised.givenUpAfterMs + recordedMs);
-    const lost = open.flatMap((record) => this.#again(record)).filter(({ outcome }) => outcome === 'lost');
-    expect(open.filter((record) => this.#again(record)[0]?.outcome === 'running')).toEqual([]);
+    const lost = open.flatMap((record) => this.#again(record)).filter((one) => firstResultOf(one) === 'lost');
+    expect(open.filter((record) => this.#again(record)[0]?.state.result === 'running')).toEqual([]);
     for (const record of lost) expect(this.#outputOf(record)).toMatch(lostLease);
     this.#tally.count('P4: execution lost at the end of its lease', lost.length);
     this.#simulation.runFor(longMs - promised.givenUpAfterMs + limits.finishResendMs);
     for (const record of lost) {
       expect(
-        this.#again(record)[0]?.late,
+        this.#again(record)[0]?.state.type,
         `${record.job}: actual end of the lost execution ${record.stamp}`,
-      ).not.toBeNull();
+      ).toBe('corrected');
       this.#tally.count('P4: actual end recorded of a lost execution');
     }
   }
@@ -117,7 +118,7 @@ export class Hangs {
     this.#simulation.runFor(longMs - promised.leaseMs + recordedMs);
     const ended = this.#executions().filter((record) => alone.includes(executionId(record.stamp, record.node)));
     const revoked = ended.filter((record) => this.#outputOf(record).includes(revokedError));
-    for (const { outcome } of revoked) expect(outcome).toBe('failed');
+    for (const { state } of revoked) expect(firstResultOf({ state })).toBe('failed');
     this.#tally.count('P3: execution terminated by a node without a leader', revoked.length);
   }
 
@@ -141,7 +142,7 @@ export class Hangs {
     if (actor !== 'executor') return;
     for (const before of open) {
       const [now] = this.#again(before);
-      const isLeft = now?.outcome === 'running' && now.epoch === before.epoch;
+      const isLeft = now?.state.result === 'running' && now.epoch === before.epoch;
       expect(isLeft, `${before.job}: ${before.stamp} is still open after the restart`).toBe(false);
     }
   }

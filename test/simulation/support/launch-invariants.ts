@@ -2,6 +2,7 @@ import { expect } from 'vitest';
 import type { JobName, Stamp } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
 import type { ReasonCode } from '../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord, RunNote, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
 import type { DueTimes } from './due-times.ts';
@@ -96,7 +97,8 @@ function checkOneLaunchPerDueTime({ job, executions: all, notes }: JobHistory, d
     const beside = notes.filter(isOfDueTime);
     if (beside.length === 0) continue;
     const hasFailed = executions.some(
-      ({ scheduledAtMs, outcome }) => scheduledAtMs === dueMs && (outcome === 'failed' || outcome === 'lost'),
+      ({ scheduledAtMs, state }) =>
+        scheduledAtMs === dueMs && (firstResultOf({ state }) === 'failed' || firstResultOf({ state }) === 'lost'),
     );
     const contradicting = beside.filter(({ reason }) => !(hasFailed && reason.code === 'no_targets'));
     if (contradicting.length === 0) continue;
@@ -151,13 +153,13 @@ function checkEveryDueTime(history: JobHistory, options: CheckOptions): void {
 /** P2: an execution is started at most once, and the attempts of a launch are numbered consecutively. */
 function checkStarts({ job, executions }: JobHistory, { machine, tally }: CheckOptions): void {
   const attempts = new Map<bigint, number[]>();
-  for (const { stamp, node, runStamp, attempt, outcome } of executions) {
+  for (const { stamp, node, runStamp, attempt, state } of executions) {
     const id = `${stamp}-${node}`;
     const count = machine.startsOf(id);
     if (count > 1) expect.fail(`${count} starts of ${id}`);
     attempts.set(runStamp, [...(attempts.get(runStamp) ?? []), attempt]);
     tally.count('P2: execution started', count);
-    if (outcome === 'lost') tally.count('P2: execution lost');
+    if (firstResultOf({ state }) === 'lost') tally.count('P2: execution lost');
     if (attempt > 1) tally.count(job.onLost === 'rerun' ? 'P2: lost execution repeated' : 'P4: execution retried');
   }
   for (const [runStamp, numbers] of attempts) {
@@ -173,14 +175,17 @@ function checkAttempts(job: JobRecord, executions: readonly ExecutionRecord[]): 
   for (const { runStamp, attempt } of executions) {
     if (attempt === 1) continue;
     const before = executions.find((one) => one.runStamp === runStamp && one.attempt === attempt - 1);
-    const mayFollow = before?.outcome === 'lost' ? job.onLost === 'rerun' : before?.outcome === 'failed';
+    const mayFollow =
+      (before && firstResultOf(before)) === 'lost'
+        ? job.onLost === 'rerun'
+        : (before && firstResultOf(before)) === 'failed';
     const isAskedFor = mayFollow && attempt <= job.retries + 1 + lostBefore(executions, runStamp);
     if (!isAskedFor) expect.fail(`${job.name}: attempt ${attempt} of ${runStamp}`);
   }
 }
 
 const lostBefore = (executions: readonly ExecutionRecord[], runStamp: bigint): number =>
-  executions.filter((one) => one.runStamp === runStamp && one.outcome === 'lost').length;
+  executions.filter((one) => one.runStamp === runStamp && firstResultOf(one) === 'lost').length;
 
 /**
  * P3: if the launches of a job must not overlap, no launch by its schedule or its parent starts while another one runs
@@ -196,7 +201,7 @@ function checkOverlaps(history: JobHistory, { machine, tally }: CheckOptions): v
   if (maxExecutions !== null && openOrForNode > maxExecutions)
     expect.fail(`${openOrForNode} executions of ${job.name} run or wait for a node, not ${maxExecutions}`);
   if (!isExclusive) return;
-  const open = executions.filter(({ cause, outcome }) => cause !== 'manual' && outcome === 'running');
+  const open = executions.filter(({ cause, state }) => cause !== 'manual' && state.result === 'running');
   const launches = new Set(open.map(({ runStamp }) => runStamp));
   // The state must ensure this, although the worker wouldn't start the second launch either.
   if (launches.size > 1) expect.fail(`P3: ${launches.size} open launches of ${job.name}, none of them manual`);
@@ -271,7 +276,7 @@ function checkWaiting({ job, executions, work, notes }: JobHistory, tally: Tally
   if (count('replace') > 1) expect.fail(`${count('replace')} launches of ${job.name} wait to replace others`);
   if (count('queue') > (job.queueLimit ?? 1))
     expect.fail(`${count('queue')} launches of ${job.name} wait in the queue`);
-  const running = executions.filter(({ outcome }) => outcome === 'running').length;
+  const running = executions.filter(({ state }) => state.result === 'running').length;
   checkCount(job, 'executions that run', job.executionsRunning, running);
   tally.count('launch that waited in a queue', count('queue'));
   tally.count('launch that waited to replace another one', count('replace'));
@@ -287,8 +292,8 @@ function checkWaiting({ job, executions, work, notes }: JobHistory, tally: Tally
  */
 function checkCounters({ job, executions }: JobHistory): void {
   const count = (outcomes: readonly string[]): number =>
-    executions.filter((execution) => outcomes.includes(execution.outcome)).length;
-  const corrected = executions.filter(({ late }) => late === 'success').length;
+    executions.filter((execution) => outcomes.includes(firstResultOf(execution))).length;
+  const corrected = executions.filter(({ state }) => state.type === 'corrected' && state.result === 'success').length;
   checkCount(job, 'successes', job.successCount, count(['success']) + corrected);
   checkCount(job, 'errors', job.errorCount, count(['failed', 'lost']));
 }

@@ -1,4 +1,5 @@
 import { expect } from 'vitest';
+import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
 import type { JobHistory } from './mirror.ts';
 import type { OneNode } from './one-node.ts';
 import { lostLease } from './starts.ts';
@@ -21,8 +22,8 @@ const interrupted = /was running when its node was restarted/;
  */
 export function checkLosses({ job, executions }: JobHistory, { under, diedAtMs, tally }: LossOptions): void {
   for (const execution of executions) {
-    const { outcome, stamp, node } = execution;
-    if (outcome !== 'lost' || Number(stamp / 1_000_000n) <= diedAtMs) continue;
+    const { state, stamp, node } = execution;
+    if (firstResultOf({ state }) !== 'lost' || Number(stamp / 1_000_000n) <= diedAtMs) continue;
     tally.count('P2: lost execution that may have run');
     if (under.machine.startsOf(`${stamp}-${node}`) > 0) continue;
     const output = Buffer.from(under.read()?.output(execution) ?? new Uint8Array()).toString();

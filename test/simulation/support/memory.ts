@@ -1,6 +1,7 @@
 import { expect } from 'vitest';
 import { type Stamp, stamp } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
 import type { DueTimes } from './due-times.ts';
 import type { JobHistory } from './mirror.ts';
 import type { SimulatedMachine } from './simulated-executor.ts';
@@ -101,11 +102,16 @@ export class Memory {
    */
   #checkStopped({ job, executions }: JobHistory): void {
     const { cutShort, endedByNode } = this.#machine;
-    for (const { stamp, node, outcome, stop } of executions) {
+    for (const { stamp, node, state, stop } of executions) {
       if (stop === null) continue;
       const id = `${stamp}-${node}`;
       if (this.#machine.isRunning(id)) this.#stopped.add(id);
-      else if (outcome === 'success' && this.#stopped.has(id) && cutShort.has(id) && !endedByNode.has(id))
+      else if (
+        firstResultOf({ state }) === 'success' &&
+        this.#stopped.has(id) &&
+        cutShort.has(id) &&
+        !endedByNode.has(id)
+      )
         expect.fail(`P4: ${id} of ${job.name} was stopped, but is recorded as a success`);
     }
   }

@@ -2,6 +2,7 @@ import { expect } from 'vitest';
 import type { WallMs } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
 import { findRange, isDueOutcome } from '../../../src/state/runs/history/outcome-ranges.ts';
 import { readOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import { leavesOutNodes } from '../../../src/state/runs/reasons.ts';
@@ -9,14 +10,15 @@ import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { Tally } from './tally.ts';
 
 /** Whether a stop takes away the success of an execution, so that it starts no child. */
-export const isSuccessStopped = ({ outcome, stop }: ExecutionRecord): boolean => outcome === 'success' && stop !== null;
+export const isSuccessStopped = ({ state, stop }: ExecutionRecord): boolean =>
+  firstResultOf({ state }) === 'success' && stop !== null;
 
 /**
  * Whether a run has succeeded: each execution that went wrong was followed by another attempt. The job's `retention` may
  * have deleted the first attempts. This doesn't use the code of the product.
  */
 function hasSucceeded(run: readonly ExecutionRecord[]): boolean {
-  const bad = run.filter(({ outcome, late }) => outcome !== 'success' && late !== 'success');
+  const bad = run.filter(({ state }) => state.result !== 'success');
   return bad.every(({ attempt }) => {
     const wentWrong = bad.filter((other) => other.attempt === attempt).length;
     return wentWrong <= run.filter((other) => other.attempt === attempt + 1).length;

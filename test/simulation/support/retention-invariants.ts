@@ -2,6 +2,7 @@ import { expect } from 'vitest';
 import { jobName } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { forgetful } from './jobs.ts';
 import { promised } from './promised.ts';
@@ -46,7 +47,7 @@ export class RetentionWatch {
 
   checkJob(job: JobRecord, records: readonly ExecutionRecord[], machine: SimulatedMachine): void {
     if (!forgetful.some(({ name }) => name === job.name)) return;
-    const running = records.filter(({ outcome }) => outcome === 'running').map(idOf);
+    const running = records.filter(({ state }) => state.result === 'running').map(idOf);
     if (job.executionsKept !== records.length || job.executionsRunning !== running.length) {
       const counted = `${job.executionsKept} executions counted, ${job.executionsRunning} running`;
       expect.fail(`${job.name}: ${counted}, not ${records.length} and ${running.length}`);
@@ -60,11 +61,11 @@ export class RetentionWatch {
     for (const record of this.#seen.get(job.name) ?? []) {
       if (known.has(idOf(record))) continue;
       // An execution that was recorded as lost may still be running on a node without contact to the others.
-      const mayRun = record.outcome === 'lost' || hasEnded || !machine.isRunning(idOf(record));
+      const mayRun = firstResultOf(record) === 'lost' || hasEnded || !machine.isRunning(idOf(record));
       if (!mayRun) expect.fail(`${job.name}: ${idOf(record)} was deleted while it was running`);
-      if (record.outcome !== 'running') this.#tally.count('retention: ended execution deleted');
+      if (record.state.result !== 'running') this.#tally.count('retention: ended execution deleted');
     }
-    for (const record of records) if (record.outcome !== 'running') ended.add(idOf(record));
+    for (const record of records) if (record.state.result !== 'running') ended.add(idOf(record));
     if (endsCounted < ended.size) expect.fail(`${job.name}: ${endsCounted} ends counted, not ${ended.size}`);
     this.#ended.set(job.name, ended);
     this.#seen.set(job.name, [...records]);

@@ -1,6 +1,7 @@
 import { expect } from 'vitest';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { lasting, patientPausesMs } from './jobs.ts';
 import type { SimulatedMachine } from './simulated-executor.ts';
@@ -37,7 +38,7 @@ function checkJob(
     const before = records.find((other) => other.runStamp === runStamp && other.attempt === attempt - 1);
     const fromMs = before === undefined ? undefined : machine.endedAtMs.get(`${before.stamp}-${before.node}`);
     const toMs = begunAtMs.get(id);
-    if (before?.outcome !== 'failed' || fromMs === undefined || toMs === undefined) continue;
+    if ((before && firstResultOf(before)) !== 'failed' || fromMs === undefined || toMs === undefined) continue;
     if (leapsAtMs.some((atMs) => fromMs <= atMs && atMs <= toMs)) continue;
     const leastMs = job.retry === null ? attempt * 500 : 0.9 * (patientPausesMs[attempt - 2] ?? 0);
     expect(toMs - fromMs, `the pause before ${id}`).toBeGreaterThanOrEqual(leastMs - 1);

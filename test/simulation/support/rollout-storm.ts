@@ -1,6 +1,7 @@
 import { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { jobName } from '../../../src/common/units.ts';
+import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { watchCommitted } from './committed-log.ts';
 import { Fleet } from './fleet.ts';
@@ -55,7 +56,7 @@ function judge(executions: readonly ExecutionRecord[], atOnce: number, fails: bo
     const nodes = new Set(ofRun.map(({ node }) => node));
     const attempts = new Set(ofRun.map(({ node, attempt }) => `${node} ${attempt}`));
     assert(attempts.size === ofRun.length, `the run at ${atMs} started twice on a node`);
-    const failed = ofRun.filter(({ outcome }) => outcome !== 'success').length;
+    const failed = ofRun.filter((one) => firstResultOf(one) !== 'success').length;
     if (!fails && failed < STOP_AFTER)
       assert(nodes.size === AGENTS, `the run at ${atMs} took place on ${nodes.size} nodes, not ${AGENTS}`);
     if (fails)

@@ -110,7 +110,7 @@ class RunJudge {
     return (command.type === 'finish' ? command.items : []).flatMap(({ job, stamp, node, outcome }) => {
       const id = executionId(stamp, node);
       const record = this.#reader.execution(job, id) ?? this.#reader.execution(currentName(this.#reader, job), id);
-      const isLate = record?.outcome === 'lost' && record.late === null && outcome !== 'lost';
+      const isLate = record?.state.type === 'lost' && outcome !== 'lost';
       return isLate ? [{ runStamp: record.runStamp, id, outcome }] : [];
     });
   }
@@ -262,7 +262,7 @@ class RunJudge {
   /** A run that has no running or waiting attempt must have ended. */
   #checkUnfinished(): void {
     for (const run of this.#reader.latestEntries('open', { limit: Number.POSITIVE_INFINITY })) {
-      const running = this.#reader.executionsOfRun(run).filter(({ outcome }) => outcome === 'running');
+      const running = this.#reader.executionsOfRun(run).filter(({ state }) => state.result === 'running');
       const waiting = this.#reader.waitingWork(run.job).filter(({ runStamp }) => runStamp === run.runStamp);
       this.#expect(running.length + waiting.length > 0, true, `whether the unfinished run ${run.runStamp} has work`);
     }

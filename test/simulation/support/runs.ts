@@ -161,7 +161,7 @@ export class Runs {
         `the response to a manual run of ${name} contains the launch ${launch}, which is not manual`,
       );
       assert(
-        own.every(({ outcome }) => outcome !== 'running'),
+        own.every(({ state }) => state.result !== 'running'),
         `the client has waited for the run ${launch} of ${name}, but it is still running`,
       );
       assert(

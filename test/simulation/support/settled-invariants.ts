@@ -2,6 +2,7 @@ import { expect } from 'vitest';
 import { jobName, type WallMs } from '../../../src/common/units.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { getFreeCapacity } from '../../../src/state/pools/pools.ts';
+import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
 import { isBlocked } from '../../../src/state/runs/reasons.ts';
 import type { UnplacedWork } from '../../../src/state/runs/records.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
@@ -98,17 +99,27 @@ export function checkRetried(reader: StateReader, nowMs: WallMs, tally: Tally): 
     const executions = reader.executions(name);
     // There was no node for these runs for a long time.
     const withoutNode = reader.notes(name).filter(({ reason }) => reason.code === 'no_targets');
-    for (const { runStamp, attempt, outcome, finishedAtNs, stop, scheduledAtMs } of executions) {
-      const isDue = outcome === 'lost' ? onLost === 'rerun' : outcome === 'failed' && attempt <= retries;
+    for (const { runStamp, attempt, state, finishedAtNs, stop, scheduledAtMs } of executions) {
+      const isDue =
+        firstResultOf({ state }) === 'lost'
+          ? onLost === 'rerun'
+          : firstResultOf({ state }) === 'failed' && attempt <= retries;
       if (!isDue || stop !== null || reader.get('runs', keyOfRun(name, runStamp))?.stop !== undefined) continue;
       if (Number(finishedAtNs / 1_000_000n) > nowMs - retriedWithinMs) continue;
       const hasNext = executions.some((one) => one.runStamp === runStamp && one.attempt === attempt + 1);
       if (withoutNode.some(({ fromMs, toMs }) => fromMs <= scheduledAtMs && scheduledAtMs <= toMs)) continue;
       // A late success cancels the repetition, also that of a later attempt.
-      if (executions.some((one) => one.runStamp === runStamp && one.late === 'success')) continue;
+      if (
+        executions.some(
+          (one) => one.runStamp === runStamp && one.state.type === 'corrected' && one.state.result === 'success',
+        )
+      )
+        continue;
       // The retry may be waiting for capacity.
       const waits = workOf(reader, name).some((work) => work.runStamp === runStamp && work.attempt === attempt + 1);
-      expect(hasNext || waits, `P4: attempt ${attempt} of ${name}, ${outcome}, must be retried`).toBe(true);
+      expect(hasNext || waits, `P4: attempt ${attempt} of ${name}, ${firstResultOf({ state })}, must be retried`).toBe(
+        true,
+      );
       tally.count('P4: as many attempts as configured');
     }
   }
@@ -141,7 +152,7 @@ export function checkSettled(reader: StateReader, begun: readonly Begun[]): void
 /** All outputs were handled by the processors of their job, even if actors have crashed in the meantime. */
 export function checkProcessed(reader: StateReader, tally: Tally): void {
   for (const record of reader.executions(jobName('loud'))) {
-    if (record.outcome !== 'success') continue;
+    if (firstResultOf(record) !== 'success') continue;
     const output = Buffer.from(reader.output(record)).toString();
     expect(output, `output of ${record.stamp} of loud`).toBe('HI');
     tally.count('P5: output went through the processors of its job');
@@ -169,9 +180,9 @@ export function checkInterrupted(
 ): void {
   const names = new Set(begun.filter(({ executionId }) => interrupted.has(executionId)).map(({ jobName }) => jobName));
   for (const name of names) {
-    for (const { stamp, node, outcome } of reader.executions(jobName(name))) {
+    for (const { stamp, node, state } of reader.executions(jobName(name))) {
       if (!interrupted.has(`${stamp}-${node}`)) continue;
-      expect(outcome, `P4: ${stamp}-${node} of ${name} ended`).not.toBe('running');
+      expect(firstResultOf({ state }), `P4: ${stamp}-${node} of ${name} ended`).not.toBe('running');
       tally.count('P4: end recorded of an execution that a crash had interrupted');
     }
   }

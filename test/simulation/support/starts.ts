@@ -2,6 +2,7 @@ import { type ExecutionId, type JobName, jobName } from '../../../src/common/uni
 import type { ExecutionRequest } from '../../../src/state/jobs/executors.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
 import type { Cause } from '../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { lasting } from './jobs.ts';
@@ -76,8 +77,8 @@ export class Starts {
     this.#checkRoom(reader, executionId, job);
     // If an execution was recorded as lost while its executor hung, it may still start when the executor continues. It
     // is only repeated if the job allows this.
-    if (known !== undefined && known.outcome !== 'running' && known.outcome !== 'lost') {
-      this.wrong.push(`P2: ${executionId} of ${job} began after it had ended: ${known.outcome}`);
+    if (known !== undefined && firstResultOf(known) !== 'running' && firstResultOf(known) !== 'lost') {
+      this.wrong.push(`P2: ${executionId} of ${job} began after it had ended: ${firstResultOf(known)}`);
     }
     // Records of deleted jobs, and of jobs that store few executions, may no longer exist.
     if (known === undefined && lasting.some(({ name: kept }) => kept === job)) {
@@ -116,7 +117,9 @@ export class Starts {
     if (most === null) return;
     const givenUp = reader
       .executions(job)
-      .filter((record) => record.outcome === 'lost' && lostLease.test(new TextDecoder().decode(reader.output(record))))
+      .filter(
+        (record) => firstResultOf(record) === 'lost' && lostLease.test(new TextDecoder().decode(reader.output(record))),
+      )
       .map(({ stamp, node }) => `${stamp}-${node}`);
     const beside = this.#under.machine.begun.at(-1)?.beside.filter((other) => !givenUp.includes(other)) ?? [];
     if (beside.length >= most)

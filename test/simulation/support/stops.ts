@@ -2,6 +2,7 @@ import type { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { executionId } from '../../../src/common/units.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { Simulation } from '../host/simulation.ts';
 import { ourFault } from './disk-faults.ts';
@@ -57,7 +58,7 @@ export class Stops {
     const reader = this.#under.read();
     if (reader === null) return undefined;
     const running = lasting.flatMap(({ name }) =>
-      reader.executions(name).filter(({ outcome }) => outcome === 'running'),
+      reader.executions(name).filter(({ state }) => state.result === 'running'),
     );
     if (running.length > 0 && this.#random.below(3) > 0) return running[this.#random.below(running.length)];
     const job = lasting[this.#random.below(lasting.length)];
@@ -110,10 +111,10 @@ export class Stops {
       // A newer launch may already have stopped it before. If it had failed by itself, only its retry was cancelled.
       const isRetried = executions.some((one) => one.repeats === id);
       assert(
-        record !== undefined && (record.stop !== null || (record.outcome !== 'running' && !isRetried)),
+        record !== undefined && (record.stop !== null || (record.state.result !== 'running' && !isRetried)),
         `the stop of ${id} of ${job} was acknowledged, but is not recorded`,
       );
-      if (record.outcome === 'failed') this.#tally.count('P5: stopped execution ended as failed');
+      if (firstResultOf(record) === 'failed') this.#tally.count('P5: stopped execution ended as failed');
     }
     for (const { stop, runStamp, attempt } of executions) {
       if (stop === null) continue;
@@ -124,7 +125,7 @@ export class Stops {
 
   #checkEnded(execution: ExecutionRecord): void {
     const { job, stamp, node } = execution;
-    const outcome = this.#under.read()?.execution(job, executionId(stamp, node))?.outcome;
+    const outcome = this.#under.read()?.execution(job, executionId(stamp, node))?.state.result;
     assert(outcome !== 'running', 'the response must wait for the end of the stopped execution');
   }
 }

@@ -1,6 +1,7 @@
 import { expect } from 'vitest';
 import type { RunList } from '../../../src/state/machine/reads.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
 import { hadNoResult } from '../../../src/state/runs/ending-rows.ts';
 import type { ExecutionRecord, RunRef } from '../../../src/state/runs/records.ts';
 
@@ -13,18 +14,18 @@ const describe = (list: RunList, at: bigint, { job, runStamp }: RunRef, executio
   `${list} at ${at}: ${job} ${runStamp} ${execution}`;
 
 /** A result that arrives after the execution was recorded as lost replaces the loss. */
-function listOfEnded({ outcome, late, ending }: ExecutionRecord): RunList {
-  if (outcome === 'success' || late === 'success') return 'succeeded';
-  if (outcome !== 'lost') return 'failed';
+function listOfEnded({ state, ending }: ExecutionRecord): RunList {
+  if (state.result === 'success') return 'succeeded';
+  if (firstResultOf({ state }) !== 'lost') return 'failed';
   const hasOwnEnding = ending !== undefined && ending.code !== 'lost' && !hadNoResult({ ending });
-  return late !== null && hasOwnEnding ? 'failed' : 'lost';
+  return state.type === 'corrected' && hasOwnEnding ? 'failed' : 'lost';
 }
 
 function* entriesOf(execution: ExecutionRecord): Generator<string> {
-  const { stamp, node, outcome, cause, attempt, startedAtNs, finishedAtNs, scheduledAtMs } = execution;
+  const { stamp, node, state, cause, attempt, startedAtNs, finishedAtNs, scheduledAtMs } = execution;
   if (execution.wiped) return;
   const id = `${stamp}-${node}`;
-  if (outcome !== 'running') yield describe(listOfEnded(execution), finishedAtNs, execution, id);
+  if (state.result !== 'running') yield describe(listOfEnded(execution), finishedAtNs, execution, id);
   if (cause === 'schedule' && attempt === 1 && startedAtNs - BigInt(scheduledAtMs) * 1_000_000n > lateNs)
     yield describe('late', stamp, execution, id);
 }

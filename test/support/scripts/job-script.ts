@@ -20,6 +20,7 @@ import type { Command as JobCommand } from '../../../src/state/machine/commands.
 import { readBackfill } from '../../../src/state/reruns/backfill.ts';
 import type { RerunStep } from '../../../src/state/reruns/records.ts';
 import { stepsPrefix } from '../../../src/state/reruns/step-keys.ts';
+import { firstResultOf, plainStates } from '../../../src/state/runs/attempt-state.ts';
 import { awaitedParents } from '../../../src/state/runs/chains/after.ts';
 import type { LaunchItem } from '../../../src/state/runs/command-fields.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
@@ -283,14 +284,14 @@ export class JobScript {
 
   finishAgain(name: string, outcome: Outcome, node: string | undefined): void {
     const isMeant = (one: ExecutionRecord): boolean =>
-      one.job === name && one.outcome !== 'running' && (node === undefined || one.node === node);
+      one.job === name && one.state.result !== 'running' && (node === undefined || one.node === node);
     const record = this.harness.executions(name).findLast(isMeant) ?? this.#ended.findLast(isMeant);
     if (record === undefined) throw new Error(`no execution of ${name} has ended`);
     this.#end(record, outcome);
   }
 
   #end(record: ExecutionRecord, outcome: Outcome): void {
-    this.#ended.push({ ...record, outcome: outcome === 'unrepeatable' ? 'failed' : outcome });
+    this.#ended.push({ ...record, state: plainStates[outcome === 'unrepeatable' ? 'failed' : outcome] });
     const { job, stamp, node, startedAtNs } = record;
     const end = { job, stamp, node, startedAtNs, finishedAtNs: this.nowNs };
     const pauses = retryPauses(this.harness.reader.job(job)?.retry ?? null);
@@ -387,9 +388,9 @@ export class JobScript {
 
   showExecutions(name: string): void {
     const lines = this.harness.executions(name).map((record) => {
-      const late = record.late === null ? '' : `, late: ${record.late}`;
+      const late = record.state.type === 'corrected' ? `, late: ${record.state.result}` : '';
       const stop = record.stop === null ? '' : `, stop: ${record.stop}`;
-      return `${idText(record)} of ${stampText(record.runStamp)}: attempt ${record.attempt}, epoch ${record.epoch}, ${record.cause}, ${record.outcome}${late}${stop}`;
+      return `${idText(record)} of ${stampText(record.runStamp)}: attempt ${record.attempt}, epoch ${record.epoch}, ${record.cause}, ${firstResultOf(record)}${late}${stop}`;
     });
     this.say(...lines);
   }
@@ -398,7 +399,7 @@ export class JobScript {
     const executions = this.harness.executions(name);
     const first = executions.at(-1)?.runStamp;
     if (first === undefined) throw new Error(`${name} has not run`);
-    const ended = executions.filter(({ runStamp, outcome }) => runStamp === first && outcome === 'success');
+    const ended = executions.filter(({ runStamp, state }) => runStamp === first && state.result === 'success');
     const series = { first, succeeded: ended.map(({ node }) => node) };
     this.apply({ type: 'run', nowNs: this.nowNs, name: jobName(name), targets, series });
   }

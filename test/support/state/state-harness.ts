@@ -243,7 +243,7 @@ export class StateHarness {
   }
 
   running(name: string): ExecutionRecord[] {
-    return this.executions(name).filter((record) => record.outcome === 'running');
+    return this.executions(name).filter((record) => record.state.result === 'running');
   }
 
   changesOf<Type extends Change['type']>(type: Type): Extract<Change, { type: Type }>[] {

@@ -16,8 +16,8 @@ export function verdictOnAwaited({ runs, pings, atMs, times }: Situation): Verdi
   const due = pings?.waiting.find(({ dueMs }) => dueMs === atMs);
   if (due !== undefined)
     return { outcome: 'waiting', answer: `Waiting for its ping until ${times.at(due.untilMs)}`, decidedBy: 'run' };
-  if (last?.outcome === 'running' && last.awaitsUntilMs !== undefined) {
-    const end = last.stop === null ? `. Its result is due by ${times.at(last.awaitsUntilMs)}` : '';
+  if (last?.state.type === 'awaited') {
+    const end = last.stop === null ? `. Its result is due by ${times.at(last.state.untilMs)}` : '';
     return { outcome: 'running', answer: `Running elsewhere since ${times.at(startOf(last))}${end}`, decidedBy: 'run' };
   }
   if (last?.ending === undefined || !hadNoPing(last)) return null;

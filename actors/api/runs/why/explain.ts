@@ -1,6 +1,7 @@
 import { wallMs, wallMsOf } from '../../../../src/common/units.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
 import { onNodeOf } from '../../../../src/state/inbound/records.ts';
+import { firstResultOf, plainStates } from '../../../../src/state/runs/attempt-state.ts';
 import { hadNoResult } from '../../../../src/state/runs/ending-rows.ts';
 import { describeEnd } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
@@ -184,7 +185,7 @@ function overlapDetail({ others, times, usualMs, offline }: Situation): string {
   const usual = usualMs === null ? '' : `, usually ${formatDuration(usualMs)}`;
   const state = run.progress?.waitingFor ? `is waiting: ${run.progress.waitingFor}` : 'is still running';
   const isRunning = offline.has(run.node) ? 'may still be running, because the node is offline' : state;
-  const end = run.outcome === 'running' ? isRunning : `took ${ranFor(run)}${usual}`;
+  const end = run.state.result === 'running' ? isRunning : `took ${ranFor(run)}${usual}`;
   return `The run of ${times.at(run.scheduledAtMs)} on ${run.node} ${end}`;
 }
 
@@ -241,7 +242,8 @@ const parentFacts = ({ parents, times }: Situation): readonly Fact[] =>
   });
 
 function runFacts(run: ExecutionRecord, kind: 'run' | 'previous', { times }: Situation): readonly Fact[] {
-  const { attempt, outcome, stop, stoppedBy, late, cause } = run;
+  const { attempt, state, stop, stoppedBy, cause } = run;
+  const outcome = firstResultOf(run);
   if (hadNoPing(run))
     return [fact(kind, 'No ping had arrived', wallMsOf(run.finishedAtNs), { run, outcome: 'failed' })];
   const lateMs = latenessMs(run);
@@ -253,9 +255,9 @@ function runFacts(run: ExecutionRecord, kind: 'run' | 'previous', { times }: Sit
   const stopped = stoppedBy === undefined ? 'Stopped' : `Stopped by ${stoppedBy}`;
   const ends = { success: 'Succeeded', failed: stop === null ? 'Failed' : stopped, lost: 'Lost' } as const;
   const correction =
-    late === null
+    state.type !== 'corrected'
       ? ''
-      : `. ${onNodeOf(run) === '' ? 'A ping' : hadNoResult(run) ? 'The application' : 'Its node'} later reported that it ${late === 'success' ? 'succeeded' : 'failed'}`;
+      : `. ${onNodeOf(run) === '' ? 'A ping' : state.isByApplication || hadNoResult(run) ? 'The application' : 'Its node'} later reported that it ${state.result === 'success' ? 'succeeded' : 'failed'}`;
   const endMs = wallMsOf(run.finishedAtNs);
   return [
     started,
@@ -263,7 +265,7 @@ function runFacts(run: ExecutionRecord, kind: 'run' | 'previous', { times }: Sit
       run,
       // If the execution was lost and its node reported a result later, that result is ignored here, because the text
       // mentions it separately.
-      outcome: resultOfAttempt({ ...run, late: null }),
+      outcome: resultOfAttempt({ ...run, state: plainStates[outcome] }),
     }),
   ];
 }

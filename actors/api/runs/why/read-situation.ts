@@ -418,7 +418,7 @@ export class JobTimes {
 
   #activeAt(atMs: WallMs): readonly ExecutionRecord[] {
     return this.#executions.filter(
-      (one) => startOf(one) <= atMs && (one.outcome === 'running' || wallMsOf(one.finishedAtNs) > atMs),
+      (one) => startOf(one) <= atMs && (one.state.result === 'running' || wallMsOf(one.finishedAtNs) > atMs),
     );
   }
 

@@ -153,7 +153,7 @@ const explainRun = route('GET /v1/jobs/:job/why', {
         outcome,
         decided_by: decidedBy,
         run: runJson(services, run),
-        duration_ms: run === null || run.outcome === 'running' ? undefined : durationMs(run),
+        duration_ms: run === null || run.state.result === 'running' ? undefined : durationMs(run),
       })),
     });
     if (services.state.get('jobUrls', name) === undefined) return jsonOf(explained);

@@ -45,7 +45,7 @@ export const ranFor = (run: ExecutionRecord): string => formatDuration(durationM
 
 /** Returns an execution that hasn't ended. Undefined if all have ended. */
 export const runningOf = (runs: readonly ExecutionRecord[]): ExecutionRecord | undefined =>
-  runs.findLast(({ outcome }) => outcome === 'running');
+  runs.findLast(({ state }) => state.result === 'running');
 
 function verdictOnRun(situation: Situation): Verdict | null {
   const { record, outcome, runs, waiting, times } = situation;
@@ -78,7 +78,7 @@ function verdictOnRun(situation: Situation): Verdict | null {
 
 /** Returns how a single execution ended, whatever the results on other nodes were. Null if it is still running. */
 export function resultOfAttempt(attempt: ExecutionRecord): RunResult | null {
-  if (attempt.outcome === 'running') return null;
+  if (attempt.state.result === 'running') return null;
   if (attempt.stop !== null) return attempt.stop === 'request' ? 'stopped' : 'replaced';
   return knownResultOf(attempt);
 }
@@ -109,12 +109,14 @@ function verdictOnEnd(situation: Situation, end: RunResult): Verdict {
 }
 
 function lossText(attempt: ExecutionRecord): string {
-  const { node, ending, late } = attempt;
+  const { node, ending, state } = attempt;
   if (isRunningAgain(attempt))
     return `${node} stopped responding during the run, but has returned, and is still running it`;
   if (hadNoResult({ ending }) || node === noNode)
-    return late === null && ending !== undefined ? describeEnding(ending) : 'a failure was reported after the deadline';
-  return `${node} stopped responding during the run${late === null ? '' : ', and later reported that it failed'}`;
+    return state.type === 'lost' && ending !== undefined
+      ? describeEnding(ending)
+      : 'a failure was reported after the deadline';
+  return `${node} stopped responding during the run${state.type === 'lost' ? '' : ', and later reported that it failed'}`;
 }
 
 const endTexts: Readonly<Record<RunResult, string>> = {

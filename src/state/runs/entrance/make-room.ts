@@ -44,7 +44,7 @@ function* endIdleRuns(ledger: Ledger, job: JobRecord, nowNs: WallNs, out: Change
 function* replaceOpenRuns(ledger: Ledger, job: JobRecord, nowNs: WallNs, out: Change[]): Generator<RunRef> {
   const executions = ledger.runs.openRunsOf(job).flatMap((run) => ledger.runs.executionsOf(run));
   for (const record of executions.sort((a, b) => (isEarlier(a, b) ? -1 : 1))) {
-    if (record.outcome === 'running') stopExecution(ledger, record, 'replaced', out);
+    if (record.state.result === 'running') stopExecution(ledger, record, 'replaced', out);
   }
   const waiting: UnplacedWork[] = [];
   ledger.visitWork(job.name, (work) => waiting.push(work) > 0);

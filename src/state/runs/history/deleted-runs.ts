@@ -9,6 +9,7 @@ import {
 } from '../../../common/units.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import { correctedState } from '../attempt-state.ts';
 import type { FinishItem } from '../command-fields.ts';
 import { runLimits } from '../limits.ts';
 import { isPlanned } from '../plan-ledger.ts';
@@ -85,7 +86,7 @@ export function keepLost(
 ): void {
   const [runs, attempts] = [ledger.overlay.table('runs'), ledger.overlay.table('attempts')];
   const since = ledger.lastStampNs - RETENTION_NS;
-  const lost = last.filter(({ outcome, late, stamp }) => outcome === 'lost' && late === null && stamp >= since);
+  const lost = last.filter(({ state, stamp }) => state.type === 'lost' && stamp >= since);
   if (lost.length === 0 && runs.get(lostRunKey(run.runStamp)) === undefined) return;
   for (const table of [runs, attempts])
     table.visit(LOST_RUNS, (key, { runStamp }) => {
@@ -109,12 +110,9 @@ export function forgetLost({ overlay }: Ledger, name: JobName): void {
  * Records the actual result of an execution that was recorded as lost, and whose job was deleted. If it has succeeded,
  * this corrects the result of its run.
  */
-export function correctDeletedRun(ledger: Ledger, item: FinishItem, out: Change[]): void {
+export function correctDeletedRun(ledger: Ledger, lost: ExecutionRecord, item: FinishItem, out: Change[]): void {
   const [runs, attempts] = [ledger.overlay.table('runs'), ledger.overlay.table('attempts')];
-  const key = lostAttemptKey(executionId(item.stamp, item.node));
-  const lost = attempts.get(key);
-  if (lost === undefined || item.outcome === 'lost') return;
-  attempts.delete(key);
+  attempts.delete(lostAttemptKey(executionId(item.stamp, item.node)));
   if (item.outcome !== 'success') return;
   // The job may have been restored, and then renamed.
   const job = ledger.currentName(lost.job);
@@ -131,7 +129,13 @@ export function correctDeletedRun(ledger: Ledger, item: FinishItem, out: Change[
   ledger.runs.history.correct(run);
   if (!isRunResult(run.result)) return;
   const { result } = run;
-  const dropped: ExecutionRecord = { ...lost, job, late: 'success' };
+  const dropped: ExecutionRecord = {
+    ...lost,
+    job,
+    state: correctedState(lost, item),
+    shortOutput: item.output,
+    outputBytes: item.output.length,
+  };
   const status = statusOfResult(result);
   out.push({ type: 'launchEnded', job, runStamp, status, before: 'failed', result, isCorrection: true, dropped });
 }

@@ -1,6 +1,7 @@
 import { type JobName, type WallMs, wallMsOf } from '../../../common/units.ts';
 import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
 import { latenessNs } from '../../machine/reads.ts';
+import { firstResultOf } from '../attempt-state.ts';
 import { runLimits } from '../limits.ts';
 import type { ExecutionRecord, Run } from '../records.ts';
 import { emptyHistogram, type MinuteStats, type Spread, spreadBoundsMs } from './stats-records.ts';
@@ -49,7 +50,9 @@ export const statsOfRun = ({ endedAtMs, absence }: Run): MinuteStats =>
 
 /** `atMs`: when the execution ended. */
 export function statsOfExecution(record: ExecutionRecord, atMs: WallMs = wallMsOf(record.finishedAtNs)): MinuteStats {
-  const { outcome, cause, attempt } = record;
+  const { cause, attempt } = record;
+  // The statistics of the cluster count an attempt when it ends, and are never corrected.
+  const outcome = firstResultOf(record);
   return {
     minute: minuteOf(atMs),
     launches: 0,

@@ -128,7 +128,7 @@ export function findExpired(
     (runStamp === job.latestOtherRun && runStamp > job.latestRun) ||
     isUnexamined(run ?? reads.get('runs', keyOfRun(job.name, runStamp)));
   visitExecutions(reads, job.name, (record, run) => {
-    if (record.outcome === 'running' || isCurrent(record, run)) return true;
+    if (record.state.result === 'running' || isCurrent(record, run)) return true;
     const isSurplus = surplus > 0;
     // Runs that a child needs don't count towards the limit, so that they don't displace newer ones.
     surplus -= 1;

@@ -137,10 +137,10 @@ describe('RetentionSchedule', () => {
         }
         world.pass(60);
         const records = state.executions('a');
-        const running = records.filter(({ outcome }) => outcome === 'running').length;
+        const running = records.filter(({ state }) => state.result === 'running').length;
         expect(running).toBe(open);
         const { latestRun } = state.job('a');
-        const older = records.filter(({ outcome, runStamp }) => outcome !== 'running' && runStamp !== latestRun);
+        const older = records.filter(({ state, runStamp }) => state.result !== 'running' && runStamp !== latestRun);
         expect(older.length === 0 || records.length <= retention.count).toBe(true);
         expect(retention.age === null ? [] : older).toEqual([]);
         expect(state.job('a')).toMatchObject({

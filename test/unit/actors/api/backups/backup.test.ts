@@ -314,7 +314,7 @@ describe('a backup', () => {
       executionsRunning: 0,
     });
     const last = target.state.executions('runs').at(-1);
-    expect(last?.outcome).toBe('lost');
+    expect(last?.state.result).toBe('lost');
     expect(textOf(target.send('GET', `/v1/jobs/runs/executions/${last?.stamp}-n0/output`))).toContain(
       'was running when the backup was made',
     );

@@ -199,7 +199,7 @@ describe('a heartbeat', () => {
     world.post(`/start?rid=${uuid(2)}`);
     world.pass(HOUR);
     world.post(`?rid=${uuid(2)}`);
-    expect(world.state.executions('a').map(({ outcome }) => outcome)).toEqual(['lost', 'success']);
+    expect(world.state.executions('a').map(({ state }) => state.result)).toEqual(['lost', 'success']);
     expect(world.read('/why?at=08:00').answer).toMatch(/^Lost: no result/);
   });
 
@@ -374,7 +374,7 @@ describe('the URL of a job', () => {
     for (const suffix of ['', '/fail', '/start']) world.post(suffix);
     const { body } = world.send('GET', '/v1/backup');
     expect(restored.send('POST', '/v1/restore', { body }).status).toBe(200);
-    expect(restored.state.executions('a').map(({ outcome }) => outcome)).toEqual(['success', 'failed', 'lost']);
+    expect(restored.state.executions('a').map(({ state }) => state.result)).toEqual(['success', 'failed', 'lost']);
     expect(restored.send('GET', world.path).status).toBe(200);
   });
 

@@ -409,7 +409,7 @@ describe('POST /v1/reruns', () => {
     for (const name of ['a', 'a', 'b']) night.end(name, 'success');
     const ended = night.ask('GET', '/1').json;
     expect(ended).toMatchObject({ state: 'finished', succeeded: 3, waiting: 0, running: 0, ended_at: timeText(8) });
-    const runs = night.api.state.executions('a').map(({ scheduledAtMs, outcome }) => [scheduledAtMs, outcome]);
+    const runs = night.api.state.executions('a').map(({ scheduledAtMs, state }) => [scheduledAtMs, state.result]);
     expect(runs.slice(2)).toEqual([
       [at(1), 'success'],
       [at(2), 'success'],

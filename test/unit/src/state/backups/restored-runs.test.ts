@@ -71,7 +71,7 @@ const runsOf = ({ reader }: StateHarness) =>
     scheduledAtMs,
     result,
     executions: executions.map(
-      (one) => `${one.stamp} ${one.node} ${one.outcome} ${one.repeats} ${reader.output(one).length}`,
+      (one) => `${one.stamp} ${one.node} ${one.state.result} ${one.repeats} ${reader.output(one).length}`,
     ),
   }));
 

@@ -5,6 +5,7 @@ import { DecodeError } from '../../../../../src/encoding/msgpack.ts';
 import type { Origin } from '../../../../../src/state/machine/command-results.ts';
 import { type Command, commands } from '../../../../../src/state/machine/commands.ts';
 import { decodeEntry, encodeEntry, joinEntries, splitEntry } from '../../../../../src/state/machine/log-entries.ts';
+import { type AttemptState, plainStates } from '../../../../../src/state/runs/attempt-state.ts';
 import { submitted } from '../../../../support/state/state-harness.ts';
 
 const text = fc.string({ unit: 'grapheme', maxLength: 20 });
@@ -204,10 +205,16 @@ const executionFields = {
   cause: fc.constantFrom('schedule' as const, 'manual' as const, 'parent' as const),
   startedAtNs: ns.map(wallNs),
   finishedAtNs: ns.map(wallNs),
-  outcome: fc.constantFrom('success' as const, 'failed' as const, 'lost' as const),
+  state: fc.constantFrom<AttemptState>(
+    ...Object.values(plainStates),
+    { type: 'awaited', result: 'running', untilMs: wallMs(5) },
+    { type: 'lost', result: 'lost', runningAtMs: wallMs(5) },
+    { type: 'reported', result: 'failed' },
+    { type: 'corrected', result: 'success', was: 'lost', isByApplication: false, runningAtMs: wallMs(5) },
+    { type: 'corrected', result: 'failed', was: 'success', isByApplication: true },
+  ),
   outputBytes: count,
   droppedBytes: count,
-  late: fc.constantFrom(null, 'success' as const, 'failed' as const),
   stop: fc.constantFrom(null, 'request' as const, 'replaced' as const),
   wiped: fc.boolean(),
 };

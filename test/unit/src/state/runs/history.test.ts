@@ -110,7 +110,7 @@ describe('execution history', () => {
     harness.finish(second, 'failed');
     expect(harness.changesOf('executionEnded').at(-1)?.hasSurplus).toBe(true);
     prune(harness, ['a']);
-    expect(harness.executions('a').map(({ outcome }) => outcome)).toEqual(Array(4).fill('running'));
+    expect(harness.executions('a').map(({ state }) => state.result)).toEqual(Array(4).fill('running'));
     expect(harness.job('a')).toMatchObject({ executionsKept: 4, executionsRunning: 4, errorCount: 1 });
   });
 

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { nodeName, stamp } from '../../../../../src/common/units.ts';
 import { guessRepetitions } from '../../../../../src/state/conversion/previous-attempts.ts';
+import { correctedState, plainStates } from '../../../../../src/state/runs/attempt-state.ts';
 import { because, type Reason } from '../../../../../src/state/runs/reasons.ts';
-import { type ExecutionRecord, newRun, type Run } from '../../../../../src/state/runs/records.ts';
+import { type ExecutionRecord, type ExecutionState, newRun, type Run } from '../../../../../src/state/runs/records.ts';
 import { countNode, lastAttempts, withResult } from '../../../../../src/state/runs/run-results.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
@@ -20,11 +21,12 @@ function attempt(text: string, at: number): ExecutionRecord {
     node: nodeName(node),
     attempt: Number(number),
   };
-  if (end === 'stopped') return { ...common, outcome: 'failed', stop: 'request' };
-  if (end === 'replaced') return { ...common, outcome: 'failed', stop: 'replaced' };
-  if (end === 'late') return { ...common, outcome: 'lost', late: 'success' };
-  if (end === 'late-failure') return { ...common, outcome: 'lost', late: 'failed' };
-  return { ...common, outcome: end as ExecutionRecord['outcome'] };
+  if (end === 'stopped') return { ...common, state: plainStates.failed, stop: 'request' };
+  if (end === 'replaced') return { ...common, state: plainStates.failed, stop: 'replaced' };
+  if (end === 'late') return { ...common, state: correctedState({ state: plainStates.lost }, { outcome: 'success' }) };
+  if (end === 'late-failure')
+    return { ...common, state: correctedState({ state: plainStates.lost }, { outcome: 'failed' }) };
+  return { ...common, state: plainStates[end as ExecutionState] };
 }
 
 const unfinished = (pending: number): Run => newRun(started.job, started.runStamp, T0, 'schedule', pending);

@@ -10,7 +10,7 @@ import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import type { RunEntry } from '../../../../../src/state/machine/reads.ts';
 import { StateReader } from '../../../../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
-import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
+import type { ExecutionRecord, ExecutionState } from '../../../../../src/state/runs/records.ts';
 import { MemoryStore } from '../../../../support/fakes/memory-store.ts';
 import { withEndings } from '../../../../support/state/endings.ts';
 import { NODE, StateHarness } from '../../../../support/state/state-harness.ts';
@@ -52,8 +52,8 @@ class World extends StateHarness {
     if (this.reader.job(name) === undefined) return null;
     // Ten attempts don't fit into the record of their run.
     const nodes = Array.from({ length: [1, 1, 2, 0, 10][number % 5] ?? 1 }, (_, at) => `n${at}`);
-    const one = (outcome: ExecutionRecord['outcome']): readonly ExecutionRecord[] => {
-      const records = this.executions(name).filter((record) => record.outcome === outcome);
+    const one = (outcome: ExecutionState): readonly ExecutionRecord[] => {
+      const records = this.executions(name).filter((record) => record.state.result === outcome);
       return number % 2 === 0 ? records : records.slice(-1);
     };
     switch (action) {

@@ -1,75 +1,129 @@
+import { assertNever } from '../../common/assert.ts';
 import { executionId, type WallNs, wallMs, wallMsOf } from '../../common/units.ts';
 import { withFields } from '../../common/with-fields.ts';
 import { awaitResult, dropDeadline, withMoreOutput } from '../inbound/deadlines.ts';
-import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { hasNotificationFor, hasRunAlarm } from '../notifications/notify-policy.ts';
 import { addSuccess } from '../reruns/run-series.ts';
-import type { Finish, FinishItem } from './command-fields.ts';
+import { type AttemptState, isReportedByApplication, plainStates } from './attempt-state.ts';
+import type { AttemptReport, FinishItem } from './command-fields.ts';
 import { nodeEnded, repeatedBy } from './drop-work.ts';
-import { hadNoResult } from './ending-rows.ts';
 import { settleRun } from './entrance/enter-run.ts';
 import { detailsOf } from './execution-result.ts';
-import { correctDeletedRun, finishDeleted } from './history/deleted-runs.ts';
+import { correctDeletedRun, finishDeleted, lostAttemptKey } from './history/deleted-runs.ts';
 import { statsOfExecution } from './history/minute-stats.ts';
 import { hasSurplusExecutions } from './history/retention.ts';
 import { countResult } from './job-counters.ts';
 import { countingAttemptOf, recordLateResult } from './late-result.ts';
-import { isStartedLate, isWorkDisabled, keepsItsNodes, noRetry } from './launch-rules.ts';
-import { runLimits } from './limits.ts';
+import { isStartedLate } from './launch-rules.ts';
 import { openUnplacedWork } from './open-attempt.ts';
 import { because } from './reasons.ts';
-import type { ExecutionRecord, UnplacedWork } from './records.ts';
+import type { ExecutionRecord } from './records.ts';
+import { nextAttempt } from './retries.ts';
 import { hasSucceeded } from './run-results.ts';
 import { deadlineOf } from './run-timeout.ts';
 
-export const limits = {
-  /** With `on_lost: rerun`, a call whose result doesn't arrive is repeated this often, or `retries` times if that is more. */
-  unansweredRepetitions: 3,
-} as const;
-
 /**
- * Records the end of executions: stores result and output, updates counters, and then schedules a retry or ends the
- * run. If the job was deleted, the execution's record is deleted as well. If the execution was already recorded as
- * ended, this is a late result.
+ * - `accepted`: the application has answered the call with 202.
+ * - `loss`: the leader has given up waiting.
+ * - `result`: the node has seen the end, or a ping has arrived.
+ * - `report`: the application says how its work has ended.
  */
-export function applyFinish(ledger: Ledger, command: Finish, out: Change[]): CommandResult {
-  for (const item of command.items) finishOne(ledger, item, command.nowNs, out);
-  const nowMs = wallMsOf(command.nowNs);
+export type ReportKind = 'accepted' | 'loss' | 'result' | 'report';
+
+type Transition = 'detach' | 'finish' | 'correct' | 'review' | 'ignore';
+
+/** What a report does to an attempt in each state. Nodes and applications repeat their reports, so many are ignored. */
+export const transitions: Readonly<Record<AttemptState['type'], Readonly<Record<ReportKind, Transition>>>> = {
+  running: { accepted: 'detach', loss: 'finish', result: 'finish', report: 'finish' },
+  awaited: { accepted: 'ignore', loss: 'finish', result: 'finish', report: 'finish' },
+  lost: { accepted: 'ignore', loss: 'ignore', result: 'correct', report: 'correct' },
+  ended: { accepted: 'ignore', loss: 'ignore', result: 'ignore', report: 'review' },
+  reported: { accepted: 'ignore', loss: 'ignore', result: 'review', report: 'ignore' },
+  corrected: { accepted: 'ignore', loss: 'ignore', result: 'ignore', report: 'ignore' },
+};
+
+export function applyFinish(
+  ledger: Ledger,
+  { items, nowNs }: { readonly items: readonly AttemptReport[]; readonly nowNs: WallNs },
+  out: Change[],
+): CommandResult {
+  for (const item of items) endAttempt(ledger, item, nowNs, out);
+  const nowMs = wallMsOf(nowNs);
   ledger.runs.history.removeExpired(nowMs);
-  ledger.runs.plans.removeExpired(nowMs, command.items.length);
+  ledger.runs.plans.removeExpired(nowMs, items.length);
   return DONE;
 }
 
-function finishOne(ledger: Ledger, item: FinishItem, nowNs: WallNs, out: Change[]): void {
+/** The one exit of attempts: results, losses and reports all come through here, in time or late. */
+function endAttempt(ledger: Ledger, given: AttemptReport, nowNs: WallNs, out: Change[]): void {
+  const found = findAttempt(ledger, given);
+  if (found === undefined) return;
+  const { record, item, isDeleted } = found;
+  const transition = transitions[record.state.type][kindOf(item)];
+  switch (transition) {
+    case 'detach':
+      detach(ledger, record, item, out);
+      break;
+    case 'finish':
+      finish(ledger, record, item, nowNs, out);
+      break;
+    case 'correct':
+      if (isDeleted) correctDeletedRun(ledger, record, item, out);
+      else recordLateResult(ledger, record, item, nowNs, out);
+      break;
+    case 'review':
+      if (item.outcome !== record.state.result) recordLateResult(ledger, record, item, nowNs, out);
+      else if (item.isByApplication) ledger.runs.putExecution({ ...record, state: stateAfter(item) });
+      break;
+    case 'ignore':
+      break;
+    default:
+      assertNever(transition);
+  }
+}
+
+interface FoundAttempt {
+  readonly record: ExecutionRecord;
+  /** The report, with the current name of the job. */
+  readonly item: AttemptReport;
+  /** Whether it is a lost attempt that has outlived its job. */
+  readonly isDeleted: boolean;
+}
+
+function findAttempt(ledger: Ledger, item: AttemptReport): FoundAttempt | undefined {
   const record = ledger.runs.execution(item.job, item.stamp, item.node);
-  const job = ledger.job(item.job);
-  if (record === undefined) {
-    const renamed = ledger.renamed(item);
-    if (renamed !== null) finishOne(ledger, renamed, nowNs, out);
-    else if (item.resultWithinMs === undefined) correctDeletedRun(ledger, item, out);
-    return;
-  }
-  if (item.resultWithinMs !== undefined) {
-    awaitLateResult(ledger, record, item, out);
-    return;
-  }
+  if (record !== undefined) return { record, item, isDeleted: false };
+  const renamed = ledger.renamed(item);
+  if (renamed !== null) return findAttempt(ledger, renamed);
+  const lost = ledger.overlay.table('attempts').get(lostAttemptKey(executionId(item.stamp, item.node)));
+  return lost && { record: lost, item, isDeleted: true };
+}
+
+function kindOf({ resultWithinMs, outcome, isByApplication }: AttemptReport): ReportKind {
+  if (resultWithinMs !== undefined) return 'accepted';
+  if (outcome === 'lost') return 'loss';
+  return isByApplication ? 'report' : 'result';
+}
+
+const stateAfter = ({ outcome, isByApplication }: AttemptReport): AttemptState =>
+  isByApplication && outcome !== 'lost' ? { type: 'reported', result: outcome } : plainStates[outcome];
+
+/** Stores result and output, updates the counters, and then schedules a retry or ends the run. */
+function finish(ledger: Ledger, record: ExecutionRecord, item: AttemptReport, nowNs: WallNs, out: Change[]): void {
   dropDeadline(ledger, record);
+  const job = ledger.job(item.job);
   if (job === undefined) {
     finishDeleted(ledger, endOf(record, item), item.output, nowNs, out);
-    return;
-  }
-  if (record.outcome !== 'running') {
-    recordLateResult(ledger, job, record, item, nowNs, out);
     return;
   }
   const ended = ledger.runs.withOutput(endOf(record, item), item.output);
   ledger.runs.putExecution(ended);
   noteConnectionWait(ledger, ended);
   ledger.stats.add(statsOfExecution(ended, wallMsOf(nowNs)));
-  noteIgnoredRetry(ledger, record, item);
+  noteIgnoredRetry(ledger, ended);
   const executionsRunning = job.executionsRunning - 1;
   const counted = ledger.changeProgress(job, { executionsRunning, ...countResult(ledger, job, record, item) });
   if (item.outcome === 'success') addSuccess(ledger.runs, job, record);
@@ -106,16 +160,15 @@ function noteConnectionWait(ledger: Ledger, ended: ExecutionRecord): void {
 }
 
 /** A retry has the same `webhook-id`. An application that still remembers it answers at once, without doing the work. */
-function noteIgnoredRetry(ledger: Ledger, attempt: ExecutionRecord, { outcome }: FinishItem): void {
-  const isInferred = outcome === 'success' && attempt.isReported !== true;
+function noteIgnoredRetry(ledger: Ledger, attempt: ExecutionRecord): void {
+  const isInferred = attempt.state.type === 'ended' && hasSucceeded(attempt);
   const before = isInferred ? repeatedBy(ledger, attempt) : undefined;
-  if (before?.isReported !== true || hasSucceeded(before)) return;
+  if (before === undefined || !isReportedByApplication(before) || hasSucceeded(before)) return;
   ledger.runs.change(attempt, (run) => ({ ...run, reason: run.reason ?? because('retry_may_be_ignored') }));
 }
 
 /** The application has accepted the call, so the attempt goes on without its node. */
-function awaitLateResult(ledger: Ledger, record: ExecutionRecord, item: FinishItem, out: Change[]): void {
-  if (record.outcome !== 'running' || record.awaitsUntilMs !== undefined) return;
+function detach(ledger: Ledger, record: ExecutionRecord, item: FinishItem, out: Change[]): void {
   const { startedAtNs, output, resultWithinMs = 0, measured } = item;
   const [job, assignedMs] = [ledger.job(record.job), wallMsOf(record.startedAtNs)];
   const untilMs = Math.min(
@@ -127,8 +180,8 @@ function awaitLateResult(ledger: Ledger, record: ExecutionRecord, item: FinishIt
   out.push({ type: 'executionDetached', id: executionId(record.stamp, record.node), job: record.job });
 }
 
-/** Removes what only an attempt has that is running elsewhere. */
-const withoutWait = ({ awaitsUntilMs: _, shortOutput: __, ...record }: ExecutionRecord): ExecutionRecord => record;
+/** The last report of an attempt that runs elsewhere contains its earlier output. */
+const withoutOutput = ({ shortOutput: _, ...record }: ExecutionRecord): ExecutionRecord => record;
 
 /** If an execution couldn't be stopped, and has ended by itself, its own result counts. */
 function withoutProgress(running: ExecutionRecord, { outcome }: FinishItem): ExecutionRecord {
@@ -140,54 +193,16 @@ function withoutProgress(running: ExecutionRecord, { outcome }: FinishItem): Exe
 }
 
 /** Returns the record of an execution that has ended. */
-const endOf = (record: ExecutionRecord, item: FinishItem): ExecutionRecord =>
-  withFields(record.awaitsUntilMs === undefined ? withoutProgress(record, item) : withoutWait(record), {
+const endOf = (record: ExecutionRecord, item: AttemptReport): ExecutionRecord =>
+  withFields(record.state.type === 'awaited' ? withoutOutput(record) : withoutProgress(record, item), {
     startedAtNs: item.startedAtNs,
     finishedAtNs: item.finishedAtNs,
-    outcome: item.outcome,
+    state: stateAfter(item),
     outputBytes: item.output.length,
     droppedBytes: item.droppedBytes,
     wiped: false,
     ...detailsOf(item),
   });
-
-/**
- * Returns the attempt that follows an ended execution, or null if there is none. Failures are retried as in Dkron. Lost
- * executions are only repeated if the job is configured for it (guarantee P2), and stopped ones never.
- */
-function nextAttempt(
-  ledger: Ledger,
-  job: JobRecord,
-  ended: ExecutionRecord,
-  item: FinishItem,
-  nowNs: WallNs,
-): UnplacedWork | null {
-  if (ended.stop !== null || ended.isSurplus === true || item.retryAtMs === noRetry) return null;
-  const reason = ended.outcome === 'lost' ? 'rerun' : 'retry';
-  const wanted =
-    reason === 'rerun' ? repeatsLoss(job, ended) : ended.outcome === 'failed' && ended.attempt <= job.retries;
-  if (!wanted || isWorkDisabled(job, reason) || ended.attempt >= runLimits.attemptsPerRun) return null;
-  const dueAtMs = reason === 'retry' ? item.retryAtMs : wallMsOf(nowNs);
-  if (dueAtMs >= deadlineOf(ledger.runs, job, ended)) return null;
-  return {
-    stamp: ledger.allotStamp(nowNs),
-    job: ended.job,
-    runStamp: ended.runStamp,
-    attempt: ended.attempt + 1,
-    scheduledAtMs: ended.scheduledAtMs,
-    cause: ended.cause,
-    reason,
-    dueAtMs,
-    node: reason === 'retry' || keepsItsNodes(job) ? ended.node : (ended.input?.node ?? null),
-    waits: null,
-    repeats: executionId(ended.stamp, ended.node),
-  };
-}
-
-/** An application that never reports must not be called for ever without an alarm. */
-function repeatsLoss({ onLost, retries }: JobRecord, lost: ExecutionRecord): boolean {
-  return onLost === 'rerun' && (!hadNoResult(lost) || lost.attempt <= Math.max(limits.unansweredRepetitions, retries));
-}
 
 function endOfNode(ledger: Ledger, ended: ExecutionRecord, nowNs: WallNs, out: Change[]): void {
   const run = ledger.runs.open(ended);

@@ -1,0 +1,52 @@
+import { executionId, type WallNs, wallMsOf } from '../../common/units.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import type { FinishItem } from './command-fields.ts';
+import { hadNoResult } from './ending-rows.ts';
+import { isWorkDisabled, keepsItsNodes, noRetry } from './launch-rules.ts';
+import { runLimits } from './limits.ts';
+import type { ExecutionRecord, UnplacedWork } from './records.ts';
+import { deadlineOf } from './run-timeout.ts';
+
+export const limits = {
+  /** With `on_lost: rerun`, a call whose result doesn't arrive is repeated this often, or `retries` times if that is more. */
+  unansweredRepetitions: 3,
+} as const;
+
+/**
+ * Returns the attempt that follows an ended execution, or null if there is none. Failures are retried as in Dkron. Lost
+ * executions are only repeated if the job is configured for it (guarantee P2), and stopped ones never.
+ */
+export function nextAttempt(
+  ledger: Ledger,
+  job: JobRecord,
+  ended: ExecutionRecord,
+  item: FinishItem,
+  nowNs: WallNs,
+): UnplacedWork | null {
+  if (ended.stop !== null || ended.isSurplus === true || item.retryAtMs === noRetry) return null;
+  const reason = ended.state.result === 'lost' ? 'rerun' : 'retry';
+  const wanted =
+    reason === 'rerun' ? repeatsLoss(job, ended) : ended.state.result === 'failed' && ended.attempt <= job.retries;
+  if (!wanted || isWorkDisabled(job, reason) || ended.attempt >= runLimits.attemptsPerRun) return null;
+  const dueAtMs = reason === 'retry' ? item.retryAtMs : wallMsOf(nowNs);
+  if (dueAtMs >= deadlineOf(ledger.runs, job, ended)) return null;
+  return {
+    stamp: ledger.allotStamp(nowNs),
+    job: ended.job,
+    runStamp: ended.runStamp,
+    attempt: ended.attempt + 1,
+    scheduledAtMs: ended.scheduledAtMs,
+    cause: ended.cause,
+    reason,
+    dueAtMs,
+    node: reason === 'retry' || keepsItsNodes(job) ? ended.node : (ended.input?.node ?? null),
+    waits: null,
+    repeats: executionId(ended.stamp, ended.node),
+  };
+}
+
+/** An application that never reports must not be called for ever without an alarm. */
+function repeatsLoss({ onLost, retries }: JobRecord, lost: ExecutionRecord): boolean {
+  return onLost === 'rerun' && (!hadNoResult(lost) || lost.attempt <= Math.max(limits.unansweredRepetitions, retries));
+}
