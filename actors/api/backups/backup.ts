@@ -280,7 +280,9 @@ export class BackupRestore {
   }
 
   #import(header: BackupHeader): void {
-    importBatches(this.#services, header.lastStamp, this.#batches(header), {
+    // Backups contain the lists of their jobs since release 0.9.
+    const source = { lastStamp: header.lastStamp, hasLists: !/^0\.[0-8]\./.test(header.version) };
+    importBatches(this.#services, source, this.#batches(header), {
       isStopped: () => this.#isStopped,
       imported: (items, refusals) => this.#count(items, refusals),
       done: (failure) => {

@@ -1,5 +1,4 @@
-import type { Stamp } from '../../../src/common/units.ts';
-import type { ImportItem } from '../../../src/state/backups/command-fields.ts';
+import type { ImportItem, ImportSource } from '../../../src/state/backups/command-fields.ts';
 import type { ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import type { Failure } from '../server/outcomes.ts';
 import type { Services } from '../server/services.ts';
@@ -35,7 +34,7 @@ interface ImportListener {
  */
 export function importBatches(
   { writes, after }: ImportServices,
-  lastStamp: Stamp,
+  source: ImportSource,
   batches: Iterator<readonly ImportItem[]>,
   listener: ImportListener,
 ): void {
@@ -66,7 +65,7 @@ export function importBatches(
     inFlight += 1;
     outputBytesInFlight += outputBytes;
     awaitsSettings = items.some(({ type }: ImportItem) => type === 'settings');
-    writes.importRecords(lastStamp, items, (outcome) => {
+    writes.importRecords(source, items, (outcome) => {
       inFlight -= 1;
       outputBytesInFlight -= outputBytes;
       awaitsSettings = false;

@@ -135,7 +135,7 @@ function importScheduledJobs(
   const imported = new Set<JobTree>();
   const treeOf = new Map<ImportItem, JobTree>();
   const independent = trees.filter(({ draft }) => draft.schedule !== '' && services.secrets.keep(draft, undefined).ok);
-  importBatches(services, stamp(0n), importItems(services, independent, treeOf), {
+  importBatches(services, { lastStamp: stamp(0n) }, importItems(services, independent, treeOf), {
     isStopped: () => false,
     imported(items) {
       for (const item of items) {

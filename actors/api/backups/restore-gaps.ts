@@ -1,9 +1,10 @@
 import { type JobName, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import type { ImportItem } from '../../../src/state/backups/command-fields.ts';
-import type { BackedUpWork, RestoreGap } from '../../../src/state/backups/records.ts';
+import type { RestoreGap } from '../../../src/state/backups/records.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { WorkRef } from '../../../src/state/runs/records.ts';
+import type { BackedUpWork } from '../../../src/state/runs/unrepeated/saved-records.ts';
 import { limits } from '../../../src/state/runs/unrepeated/unrepeated-ledger.ts';
 
 type Rules = Pick<JobRules, 'dueTimes'>;

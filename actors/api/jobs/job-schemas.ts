@@ -71,7 +71,7 @@ export const listedJobSchema = named('ListedJob', {
     }),
     not_repeated: optional({
       ...count,
-      description: 'Number of runs of the last seven days whose work was not done. Omitted if there are none.',
+      description: 'Number of runs whose work was not done. Omitted if there are none.',
     }),
     only_earlier: optional({
       ...flag,

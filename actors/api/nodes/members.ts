@@ -180,7 +180,7 @@ const removeMember = route('DELETE /v1/members/:node', {
     const { requests, writes, state, nowMs } = services;
     const agent = findOutboundAgent(services, name);
     if (agent !== undefined) {
-      return propose(writes, { type: 'removeAgent', name: agent.name }, () => {
+      return propose(writes, { type: 'removeAgent', name: agent.name, nowMs: nowMs() }, () => {
         const token = state.get('registrationTokens', agent.token);
         const isOpen = token !== undefined && isUsable(token, nowMs());
         return { removed: name, outbound: true, ...(isOpen ? { registration_token: tokenIdOf(agent.token) } : {}) };
@@ -199,6 +199,7 @@ const removeMember = route('DELETE /v1/members/:node', {
         whenDone((isRemoved) => {
           if (!isRemoved) refuseRunning();
           writes.recordAuditEntry('node_removed', name);
+          writes.propose({ type: 'releaseNode', node: found.name, nowMs: nowMs() }, () => undefined);
           // Another machine that joins with this name later must be able to run jobs.
           if (found.cordon !== undefined)
             writes.propose({ type: 'setCordon', node: found.name, value: null }, () => undefined);

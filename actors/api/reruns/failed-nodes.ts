@@ -9,9 +9,11 @@ import {
   tagsWithName,
   UNLIMITED,
 } from '../../../src/state/nodes/targets.ts';
+import { purposeOf } from '../../../src/state/runs/purposes.ts';
 import { leavesOutNodes } from '../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
+import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
 import { type Services, untaggedRule } from '../server/services.ts';
 import type { ManualRunRequest } from '../server/writes.ts';
@@ -76,13 +78,22 @@ export function findFailedNodes(services: Pick<Services, 'cluster' | 'state'>, j
   const ended = ofSeries.filter((one) => hasSucceeded(one) && workOf(one) === workOf(latest) && isTarget(one.node));
   const succeeded = new Set([...known.succeeded, ...nodesOf(ended)]);
   const wasStopped = state.runs(job.name).some(({ runStamp, reason }) => runStamp >= first && leavesOutNodes(reason));
+  const absent = absentNodesOf(state, job, latest);
   const hasRollout = job.rollout !== null || wasStopped;
-  const nodes = nodesToRepeat(services, { most, hasRollout, ran, matching, succeeded });
+  const nodes = nodesToRepeat(services, { most, hasRollout, ran: new Set([...ran, ...absent]), matching, succeeded });
   if (nodes.length === 0) return 'has succeeded on all nodes';
   const { input, runStamp } = latest;
-  const hasSeveral = most !== 1 && new Set([...ran, ...succeeded, ...matching]).size > 1;
+  const hasSeveral = most !== 1 && new Set([...ran, ...absent, ...succeeded, ...matching]).size > 1;
   const series = { first, succeeded: [...succeeded] };
   return { nodes, series, runStamp, hasSeveral, ...(input === undefined ? {} : { input }) };
+}
+
+/** Returns the nodes that still owe their part of a run, which includes those on which it never started. */
+function absentNodesOf(state: Services['state'], job: JobRecord, latest: ExecutionRecord): readonly NodeName[] {
+  const run = state.run(latest);
+  const purpose = run && purposeOf(run);
+  const listed = purpose == null ? undefined : findUnrepeated(state, job, purpose);
+  return listed?.blockedBy?.length ? [] : (listed?.nodes ?? []);
 }
 
 const workOf = ({ input }: ExecutionRecord): string =>

@@ -27,12 +27,13 @@ import { actionsOfListed, runActions } from '../../../src/state/runs/actions.ts'
 import { explainSkip } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
+import { expiryOf } from '../../../src/state/runs/unrepeated/expiry.ts';
+import { latestForEachNode } from '../../../src/state/runs/unrepeated/later-work.ts';
 import { isBeforeSuccess, isEarlierRun } from '../../../src/state/runs/unrepeated/latest-only.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { unrepeatedStates } from '../../../src/state/runs/unrepeated/records.ts';
 import {
   countUnrepeated,
-  expiryOf,
   findUnrepeated,
   unrepeatedByJob,
   unrepeatedRuns,
@@ -104,9 +105,12 @@ function countRepeatable(state: Reads, runs: readonly UnrepeatedRun[]): number {
   const own = runs.filter(({ blockedBy = [] }) => blockedBy.length === 0);
   const [first] = own;
   if (first === undefined) return 0;
-  const mayBeRefused = own.some(({ purpose }) => purpose.id !== '') || state.get('pings', first.job) !== undefined;
+  const mayBeRefused =
+    own.length > 1 || own.some(({ purpose }) => purpose.id !== '') || state.get('pings', first.job) !== undefined;
   const job = mayBeRefused ? state.job(first.job) : undefined;
-  return job === undefined ? own.length : own.filter((run) => actionsOfListed(job, run).includes('rerun')).length;
+  if (job === undefined) return own.length;
+  const needed = job.latestOnly === true ? latestForEachNode(own, ({ nodes }) => nodes) : own;
+  return needed.filter((run) => actionsOfListed(job, run).includes('rerun')).length;
 }
 
 export const earlierFlag = {
@@ -149,7 +153,7 @@ export const unrepeatedSchema = named(
     id: { ...text, description: 'Distinguishes runs of a job with the same scheduled time. Empty for due times.' },
     state: { ...oneOf(unrepeatedStates), description: '`blocked`: the job did not start because of its parents.' },
     scheduled_at: time,
-    expires_at: { ...time, description: 'When the run is no longer listed.' },
+    expires_at: { ...time, description: 'When the run is no longer listed. In the year 9999 if it does not expire.' },
     run: optional({ ...text, description: 'Id of the latest run that has failed. It may no longer be stored.' }),
     key: optional({ ...text, description: 'The `Idempotency-Key` of the request, or the id of the planned run.' }),
     params: optional(stringMap),
@@ -171,7 +175,7 @@ export function unrepeatedJson(sources: DateSources, run: UnrepeatedRun): ValueO
     id: run.purpose.id,
     state: run.state,
     scheduled_at: timeOf(run.atMs),
-    expires_at: timeOf(expiryOf(run)),
+    expires_at: timeOf(expiryOf(job, run)),
     run: run.runStamp === undefined || run.state === 'missed' ? undefined : runId(run.runStamp),
     key: run.follows === undefined ? run.purpose.key : undefined,
     params:
@@ -188,8 +192,7 @@ export function unrepeatedJson(sources: DateSources, run: UnrepeatedRun): ValueO
 
 const listUnrepeated = route('GET /v1/not-repeated-runs', {
   id: 'getNotRepeatedRuns',
-  summary:
-    'List the runs of the last seven days whose work is not done, because they failed, were missed or were blocked.',
+  summary: 'List the runs whose work is not done, because they failed, were missed or were blocked.',
   access: 'viewer of their jobs',
   isQueryStrict: true,
   query: {

@@ -3,7 +3,7 @@ import { executionId, type Instant, type JobName, type Stamp } from '../../../sr
 import type { Context } from '../../../src/runtime/types.ts';
 import type { AccessChange } from '../../../src/state/access/access.ts';
 import type { Requester } from '../../../src/state/access/records.ts';
-import type { ImportItem } from '../../../src/state/backups/command-fields.ts';
+import type { ImportItem, ImportSource } from '../../../src/state/backups/command-fields.ts';
 import { definitionChecksum, type JobIdentity, restoredFields } from '../../../src/state/jobs/job-changes.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { CommandResult, ImportRefusal } from '../../../src/state/machine/command-results.ts';
@@ -62,7 +62,7 @@ export interface Writes {
   /** Calls `done` when the run has ended, or after `limitMs`. The returned function cancels waiting. */
   awaitRun(job: JobName, runStamp: Stamp, limitMs: number, done: Done<Stamp>): () => void;
   /** Imports one batch of a backup. Returns the jobs that were refused. */
-  importRecords(lastStamp: Stamp, items: readonly ImportItem[], done: Done<readonly ImportRefusal[]>): void;
+  importRecords(source: ImportSource, items: readonly ImportItem[], done: Done<readonly ImportRefusal[]>): void;
   /**
    * Stops an execution. `done` is called when the stop request is committed or, with `awaitEnd`, when the execution has
    * ended or its job was deleted. The returned function cancels waiting, but not the stop request.
@@ -238,8 +238,8 @@ export class ActorWrites<Message> implements Writes {
     return this.#waits.awaitEnd(job, runStamp, limitMs, () => done({ ok: true, value: runStamp }));
   }
 
-  importRecords(lastStamp: Stamp, items: readonly ImportItem[], done: Done<readonly ImportRefusal[]>): void {
-    const command: Command = { type: 'import', nowMs: this.#context.wallNow(), lastStamp, items };
+  importRecords(source: ImportSource, items: readonly ImportItem[], done: Done<readonly ImportRefusal[]>): void {
+    const command: Command = { type: 'import', nowMs: this.#context.wallNow(), ...source, items };
     this.#proposer.propose({ ...command, ...this.#signatureWithFormer }, (outcome) =>
       done(refusalsOf(resultOfProposal(outcome))),
     );

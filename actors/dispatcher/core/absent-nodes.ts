@@ -31,6 +31,10 @@ export function awaitedNodes(absent: readonly NodeRecord[], job: JobRecord): rea
   return absent.filter(isAwaited).map(({ name }) => name);
 }
 
+/** Whether the job's `catchup` setting limits how late the work may start. */
+const isDueStart = ({ cause, reason, isCatchUp }: UnplacedWork): boolean =>
+  reason === 'start' && (cause === 'schedule' || isCatchUp === true);
+
 /**
  * Returns until when work waits for an absent node. For a scheduled run, the job's `catchup` setting limits the
  * delay after the due time. All other work was already accepted: retries, manual runs, and executions that had to wait
@@ -43,7 +47,7 @@ export function nodeUntilMs(now: Now, { work, late, needsItsNode }: WaitingWorkI
   // may take to restart, even if the job's `catchup` setting allows hours.
   if (needsItsNode === true && !isFirstAttempt(work.reason))
     return monoMs(now.monoMs + Math.min(Math.max(windowMs, scheduleLimits.catchupWindowMs), dispatcherLimits.bootMs));
-  const isLaunch = work.cause === 'schedule' && work.reason === 'start' && work.waits === null;
+  const isLaunch = isDueStart(work) && work.waits === null;
   const restMs = isLaunch ? Math.min(windowMs, msUntil(work.scheduledAtMs, now.wallNs) + windowMs) : windowMs;
   // If a run already has a node, it may have given up its capacity when the node became absent. After a change of the
   // leader, it isn't known when that was.
@@ -63,7 +67,7 @@ export function outdatedOf(waited: readonly WaitingWorkItem[], unknownUntilMs: W
   const outdated = new Set<Stamp>();
   const latest = new Map<JobName, Set<Stamp>>();
   for (const { work, late, nodeUntilMs: awaited, needsItsNode, hasGivenUpCapacity } of waited.toReversed()) {
-    if (work.cause !== 'schedule' || work.reason !== 'start') continue;
+    if (!isDueStart(work)) continue;
     if (mayHaveRun(work, unknownUntilMs)) outdated.add(work.stamp);
     // A new leader doesn't know which launches gave up their capacity, but these still name the node that they had.
     const wasAccepted = work.waits !== null || hasGivenUpCapacity || (work.node !== null && needsItsNode !== true);
@@ -125,16 +129,23 @@ export class RunsWithoutNodes {
   }
 
   /** Returns for how long after its due time a run may delay what depends on its end. */
-  #patienceMs({ job: name, runStamp, scheduledAtMs }: UnplacedWork): number {
+  #patienceMs({ job: name, runStamp, scheduledAtMs, isCatchUp }: UnplacedWork): number {
     const job = this.#stored.job(name);
     if (job === undefined) return Number.POSITIVE_INFINITY;
     if (job.runsWaiting > 0 || isDueAfterEnd(job.schedule)) return 0;
+    if (isCatchUp === true) return Number.POSITIVE_INFINITY;
     const isDueSoon =
       wallMsOfInstant(job.next) > scheduledAtMs && wallMsOfInstant(job.next) - scheduledAtMs <= dispatcherLimits.bootMs;
     if (job.dependentJobs !== null) return isDueSoon ? 0 : dispatcherLimits.bootMs;
     // Nobody hears of a failure on the other nodes before the run has ended.
     const hasFailures = (this.#stored.get('runs', keyOfRun(name, runStamp))?.failed ?? 0) > 0;
     return hasFailures ? dispatcherLimits.bootMs : Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether a part may go on waiting after the end of its run. It must not delay the next one. */
+  mayCatchUp({ job: name, isPart, isCatchUp }: UnplacedWork): boolean {
+    const job = isPart === true && isCatchUp !== true ? this.#stored.job(name) : undefined;
+    return job !== undefined && job.catchup !== null && job.runsWaiting === 0 && !isDueAfterEnd(job.schedule);
   }
 
   /** Returns the work without which the next run of the job can start. Call this before the job is launched. */

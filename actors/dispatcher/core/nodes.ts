@@ -351,6 +351,12 @@ export class Nodes {
     return parseTags(tags).cardinality !== 0 && this.#listedWith(tags).length > 0;
   }
 
+  /** Whether the node is listed, and doesn't match these tags. */
+  lacksTags(name: NodeName, tags: StringMap): boolean {
+    const own = this.#nodes.get(name)?.tags ?? null;
+    return own !== null && !matchesTags(parseTags(tags), own);
+  }
+
   /** Whether the node can be given work, and its link isn't known to be broken. */
   isPresent(name: NodeName): boolean {
     const node = this.#nodes.get(name);

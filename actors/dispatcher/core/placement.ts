@@ -15,13 +15,14 @@ import {
 import type { Change } from '../../../src/state/machine/changes.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { hasRun } from '../../../src/state/machine/reads.ts';
-import { UNLIMITED, type Worker } from '../../../src/state/nodes/targets.ts';
+import { neededTags, UNLIMITED, type Worker } from '../../../src/state/nodes/targets.ts';
 import { getFreeCapacity } from '../../../src/state/pools/pools.ts';
 import { findParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
 import type { AssignItem, LaunchItem, MissedItem } from '../../../src/state/runs/command-fields.ts';
 import { advantageMsOf, isCapacityWait, isFirstAttempt, isNodeWait } from '../../../src/state/runs/launch-rules.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { Target, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
+import { keyOfRun } from '../../../src/state/runs/records.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import { awaitedNodes, mayHaveRun, nodeUntilMs, outdatedOf, RunsWithoutNodes } from './absent-nodes.ts';
 import {
@@ -111,6 +112,8 @@ export class Placement {
   #earlyLaunches: (readonly DueLaunch[])[] = [];
   readonly #rules: PlacementRules;
   readonly #stored: StoredRuns;
+  /** Waiting work has the tags that its job had when it began to wait. Those of these jobs must be read again. */
+  readonly #editedJobs = new Set<JobName>();
   readonly #heldUp: RunsWithoutNodes;
   #beganAtMs = monoMs(0);
   /** The due time of the last burst that was split. */
@@ -246,6 +249,8 @@ export class Placement {
 
   /** Called when the job's settings have changed. Its waiting work may be runnable now. */
   jobSet(now: Now, job: JobName): void {
+    this.#editedJobs.add(job);
+    this.#work.nodesChanged(now.monoMs, job);
     for (const item of this.#queued.takeAllOfJob(job)) this.#work.wake(now, item);
   }
 
@@ -257,6 +262,7 @@ export class Placement {
 
   #jobDeleted(name: JobName): void {
     this.#work.dropJob(name);
+    this.#editedJobs.delete(name);
     this.#rules.jobDeleted(name);
     this.#queued.takeAllOfJob(name);
   }
@@ -328,6 +334,7 @@ export class Placement {
     this.#assigning.clear();
     this.#work.clear();
     this.#heldUp.clear();
+    this.#editedJobs.clear();
     this.#launches.clear();
     this.#queued.clear();
     this.#capacity.clear();
@@ -449,6 +456,8 @@ export class Placement {
     const host = calledHost(this.#stored, request.host, { job: name, params: input?.params });
     const chosen = only?.flatMap((node) => this.#only(node)) ?? this.#pick({ ...request, host }, false);
     const targets = this.#capacity.take(chosen, host, this.#queued);
+    const absent = only === undefined ? this.#withAbsent(name, request.tags, chosen).absentNodes : [];
+    const absentNodes = absent.filter((node) => !targets.some((target) => target.node === node));
     const command: Command = {
       type: 'run',
       nowNs: now.wallNs,
@@ -460,6 +469,7 @@ export class Placement {
       ...(input === undefined ? {} : { input }),
       ...(key === undefined ? {} : { key }),
       ...(series === undefined ? {} : { series }),
+      ...(absentNodes.length > 0 && { absentNodes }),
     };
     const proposal = this.#proposals.propose(command, out, { origin });
     this.#runs.proposed(proposal);
@@ -503,10 +513,13 @@ export class Placement {
     queues: Queues,
     limitOf: (input: WaitingWorkInput) => number,
   ): AssignItem | null {
-    const { work, tags, needsItsNode } = waiting;
+    const { work, needsItsNode } = waiting;
     const { job, stamp } = work;
+    const tags = this.#currentTags(waiting);
     if (waiting.placement === 'parent' && work.node === null) return { job, stamp, targets: [], followsParent: true };
-    const chosen = this.#targetsOf(waiting);
+    const isUnmatched = this.#isUnmatched(waiting, tags);
+    if (isUnmatched && needsItsNode === true) return { job, stamp, targets: [], isUnmatched };
+    const chosen = this.#targetsOf(waiting, tags, isUnmatched ? null : work.node);
     const isForAll = !isForOneNode(work) && chosen.length > 0;
     const { absentNodes, ...nodes } = isForAll ? this.#withAbsent(job, tags, chosen) : { ...noNodes, targets: chosen };
     const targets = this.#capacity.take(nodes.targets, waiting.host, queues);
@@ -518,13 +531,28 @@ export class Placement {
     if (work.isPart === true && work.node !== null && this.#nodes.of(work.node).isCordoned)
       return this.#withoutNode(waiting);
     const againMs = Math.min(untilMs, returnUntilMs, limitOf(waiting));
-    if (now.monoMs >= againMs) return this.#withoutNode(waiting);
+    if (now.monoMs >= againMs) {
+      const catchesUp = now.monoMs < Math.min(untilMs, returnUntilMs) && this.#heldUp.mayCatchUp(work);
+      return { ...this.#withoutNode(waiting), ...(catchesUp && { catchesUp }) };
+    }
     if (isCapacityWait(work.waits?.for)) {
       waiting.nodeUntilMs = untilMs;
       return { job, stamp, targets, awaitsNode: true };
     }
     this.#work.awaitNode(waiting, untilMs, againMs);
     return null;
+  }
+
+  #currentTags({ work, tags }: WaitingWorkInput): StringMap | null {
+    const job = this.#editedJobs.has(work.job) ? this.#stored.job(work.job) : undefined;
+    return job === undefined ? tags : neededTags(job);
+  }
+
+  /** Whether a first attempt has a node that its job no longer selects. Users and parents can choose any node. */
+  #isUnmatched({ work, placement }: WaitingWorkInput, tags: StringMap | null): boolean {
+    if (tags === null || work.node === null || placement === 'parent' || !isFirstAttempt(work.reason)) return false;
+    if (!this.#nodes.lacksTags(work.node, tags)) return false;
+    return this.#stored.get('runs', keyOfRun(work.job, work.runStamp))?.input?.node !== work.node;
   }
 
   /** Work to which no node is assigned. It is then recorded as skipped. */
@@ -581,8 +609,12 @@ export class Placement {
    * A retry runs on the node of the previous attempt, as in Dkron. If that node is unavailable, another one is chosen,
    * unless the work needs its node.
    */
-  #targetsOf({ work, tags, retry, placement, host, needsItsNode }: WaitingWorkInput): readonly Target[] {
-    const before = work.node === null ? undefined : this.#nodes.available(work.node);
+  #targetsOf(
+    { work, retry, placement, host, needsItsNode }: WaitingWorkInput,
+    tags: StringMap | null,
+    ownNode: NodeName | null,
+  ): readonly Target[] {
+    const before = ownNode === null ? undefined : this.#nodes.available(ownNode);
     if (before === undefined && needsItsNode === true) return [];
     if (before !== undefined && work.isPart === true && !this.#nodes.isPresent(before.node)) return [];
     const wish = { name: work.job, tags, host, ...(placement === undefined ? {} : { placement }) };

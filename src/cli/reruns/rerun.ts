@@ -49,7 +49,7 @@ export function addRerunCommand(jobs: Command, host: CliHost): void {
       'Earliest scheduled time of the runs: a time such as 2026-12-24T01:00:00Z, or only 01:00 for the latest 01:00 in the time zone of the cluster',
     )
     .option('--to <time>', 'Latest scheduled time of the runs (default: now)')
-    .option('--not-done', 'Instead of a period: all runs of the last seven days whose work is not done')
+    .option('--not-done', 'Instead of a period: all runs whose work is not done')
     .addOption(new Option('--not-repeated').implies({ notDone: true }).hideHelp())
     .option('--problem <id>', 'Instead of a period: the runs of this problem whose work was not done')
     .option('--latest', 'With --not-done or --problem: only the latest run of each job')

@@ -7,6 +7,7 @@ import { applySetJobUrl } from '../inbound/job-urls.ts';
 import { applySetJob, jobSchedule, putAndNotify } from '../jobs/apply-job.ts';
 import type { FormerName } from '../jobs/history-records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release010Level } from '../machine/command-levels.ts';
 import type { CommandResult, ImportRefusal } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { OverlayTable } from '../machine/overlay.ts';
@@ -22,10 +23,11 @@ import { because } from '../runs/reasons.ts';
 import type { Run } from '../runs/records.ts';
 import { isTrialRun } from '../runs/runs.ts';
 import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
+import { restoreWork } from '../runs/unrepeated/saved-work.ts';
 import { restartInterval } from '../schedules/interval-after-end.ts';
 import { changeTimezone, setClockChange, setUntagged } from '../settings/apply-settings.ts';
 import type { Import, ImportItem } from './command-fields.ts';
-import { importDelivery, importGap, importWork } from './import-work.ts';
+import { importDelivery, importGap } from './import-work.ts';
 
 type Item<Type extends ImportItem['type']> = Extract<ImportItem, { type: Type }>;
 
@@ -86,12 +88,12 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
     }
   }
   for (const name of new Set(command.items.flatMap(jobOfHistory))) {
-    deriveFromPastRuns(ledger, name, command.nowMs);
+    deriveFromPastRuns(ledger, name, command.nowMs, command.hasLists === true && ledger.hasRules(release010Level));
     const job = ledger.job(name);
     if (job !== undefined) recordPastTroubles(ledger, job, command.nowMs, []);
   }
   for (const item of command.items) {
-    if (item.type === 'work') importWork(ledger, item, command.nowMs);
+    if (item.type === 'work') restoreWork(ledger, item, command.nowMs);
     else if (item.type === 'delivery') importDelivery(ledger, item);
     else if (item.type === 'gap') importGap(ledger, item, command.nowMs, out);
   }

@@ -32,16 +32,15 @@ import { absentRuns, type ExecutionRecord, outputKey, type Run, startedRuns } fr
 import { decodeRun, encodeRun, executionCodec } from '../runs/run-codec.ts';
 import { isRunKey } from '../runs/run-keys.ts';
 import { isEarlier } from '../runs/run-ledger.ts';
+import { type BackedUpWork, backedUpWork } from '../runs/unrepeated/saved-records.ts';
 import { type SecretRecord, secretRecord } from '../secrets/records.ts';
 import { deliveriesOf, workOf } from './export-work.ts';
-import { runForPreviousRelease } from './previous-format.ts';
+import { runForPreviousRelease, workForPreviousRelease } from './previous-format.ts';
 import {
   type BackedUpDelivery,
   type BackedUpSettings,
-  type BackedUpWork,
   backedUpDelivery,
   backedUpSettings,
-  backedUpWork,
   jobAttachments,
 } from './records.ts';
 
@@ -409,7 +408,10 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
     for (const run of plansOf(snapshot, stored.name))
       yield runFrame(writer, isPrevious ? runForPreviousRelease(run) : run);
     for (const work of workOf(snapshot, stored, origin.createdAtMs))
-      yield writer.frame(frameKinds.work, backedUpWork.write(work, '') as readonly Plain[]);
+      yield writer.frame(
+        frameKinds.work,
+        backedUpWork.write(isPrevious ? workForPreviousRelease(work) : work, '') as readonly Plain[],
+      );
     for (const delivery of deliveriesOf(snapshot, stored.name))
       yield writer.frame(frameKinds.delivery, backedUpDelivery.write(delivery, '') as readonly Plain[]);
   }

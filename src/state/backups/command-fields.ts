@@ -22,8 +22,9 @@ import { oldestLevel } from '../machine/command-levels.ts';
 import type { RecordCodec } from '../machine/table-row.ts';
 import { tables } from '../machine/tables.ts';
 import { outboundRecord } from '../nodes/records.ts';
+import { backedUpWork } from '../runs/unrepeated/saved-records.ts';
 import { secretRecord } from '../secrets/records.ts';
-import { backedUpDelivery, backedUpSettings, backedUpWork, jobAttachments, restoreGap } from './records.ts';
+import { backedUpDelivery, backedUpSettings, jobAttachments, restoreGap } from './records.ts';
 
 const stored = <Value>({ encode, decode }: RecordCodec<Value>): Shape<Value> => ({
   write: encode,
@@ -74,7 +75,12 @@ export const importFields = record({
   lastStamp: long<Stamp>(),
   /** The records in the order of the backup: parents before their children, and jobs before their history. */
   items: listOf(importItem),
+  /** Whether the backup contains the lists of work that is not done, so that they aren't derived from its runs. */
+  hasLists: later(flag),
 });
 export type Import = Static<typeof importFields>;
 
 export const importLevel = (item: ImportItem): number => (item.type === 'job' ? jobLevel(item.job) : oldestLevel);
+
+/** What all batches of a restore have in common. */
+export type ImportSource = Pick<Import, 'lastStamp' | 'hasLists'>;

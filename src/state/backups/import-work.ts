@@ -2,28 +2,14 @@ import { stamp, type WallMs, wallNsOf } from '../../common/units.ts';
 import { addDelivery, deliveryOf, stateOfWork } from '../inbound/deliveries.ts';
 import type { Change } from '../machine/changes.ts';
 import { type Ledger, raiseHighWater } from '../machine/ledger.ts';
-import { awaitsAll } from '../runs/chains/after.ts';
 import { passOn } from '../runs/chains/apply-after.ts';
-import { WaitingCycles } from '../runs/chains/waiting-cycles.ts';
 import { enterRun } from '../runs/entrance/enter-run.ts';
 import { forDueTime } from '../runs/purposes.ts';
 import { because } from '../runs/reasons.ts';
-import { addUnrepeated, forgetUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
 import { findUnrepeated } from '../runs/unrepeated/unrepeated-reads.ts';
-import type { BackedUpDelivery, BackedUpWork, RestoreGap } from './records.ts';
+import type { BackedUpDelivery, RestoreGap } from './records.ts';
 
 /* Restores what a job still has to do. None of it starts by itself, because the original cluster may have done it. */
-
-export function importWork(ledger: Ledger, { job: name, isFirst, runs, cycles }: BackedUpWork, nowMs: WallMs): void {
-  const job = ledger.job(name);
-  if (job === undefined) return;
-  if (isFirst) forgetUnrepeated(ledger, name);
-  for (const run of runs) addUnrepeated(ledger, { ...run, job: name });
-  if (cycles.length === 0 || !awaitsAll(job)) return;
-  const waiting = new WaitingCycles(ledger, job);
-  for (const cycle of cycles) waiting.put(cycle);
-  waiting.save(nowMs);
-}
 
 export function importDelivery(ledger: Ledger, { job, delivery, body }: BackedUpDelivery): void {
   const { id, keys, work, runStamp } = delivery;

@@ -3,7 +3,6 @@ import {
   amount,
   bytes,
   count,
-  flag,
   later,
   listOf,
   nullable,
@@ -19,9 +18,7 @@ import { cordon } from '../nodes/records.ts';
 import { namedWebhook, runSummary } from '../notifications/records.ts';
 import { pausedJob, schedulePause } from '../pauses/records.ts';
 import { acknowledgement } from '../problems/records.ts';
-import { waitingCycle } from '../runs/chains/records.ts';
 import { plannedRun, workRef } from '../runs/records.ts';
-import { unrepeatedRun } from '../runs/unrepeated/records.ts';
 import { untaggedRules } from '../settings/records.ts';
 import { variableRecord } from '../variables/records.ts';
 
@@ -66,15 +63,6 @@ export const jobAttachments = {
   /** See the table `jobUrls`. */
   urlSecret: later(text()),
 };
-
-/** The work of a job that is not done. `isFirst`: these records replace the list that its restored runs have implied. */
-export const backedUpWork = record({
-  job: text<JobName>(),
-  isFirst: flag,
-  runs: listOf(unrepeatedRun),
-  cycles: listOf(waitingCycle),
-});
-export type BackedUpWork = Static<typeof backedUpWork>;
 
 export const backedUpDelivery = record({ job: text<JobName>(), delivery, body: bytes });
 export type BackedUpDelivery = Static<typeof backedUpDelivery>;

@@ -1,14 +1,13 @@
 import type { WallNs } from '../../common/units.ts';
-import { wallMs, wallMsOf } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
 import type { CommandResult } from '../machine/command-results.ts';
 import { DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { AttemptReport } from '../runs/command-fields.ts';
 import { applyFinish, transitions } from '../runs/end-attempt.ts';
-import { noRetry, retryPauses } from '../runs/launch-rules.ts';
+import { noRetry } from '../runs/launch-rules.ts';
 import type { ExecutionRecord } from '../runs/records.ts';
-import { retryAt, retryPauseMs } from '../runs/retry-pauses.ts';
+import { retryTimeOf } from '../runs/retries.ts';
 import type { LateResult } from './command-fields.ts';
 import { outputWith } from './deadlines.ts';
 import { noNode } from './records.ts';
@@ -42,11 +41,7 @@ export function endElsewhere(
 ): void {
   const { job, stamp, node, startedAtNs, attempt } = record;
   const finishedAtNs = nowNs > startedAtNs ? nowNs : startedAtNs;
-  const pauses = retryPauses(ledger.job(job)?.retry ?? null);
-  const retryAtMs =
-    pauses === null
-      ? retryAt(startedAtNs, finishedAtNs, wallMsOf(nowNs), attempt + 1)
-      : wallMs(wallMsOf(nowNs) + retryPauseMs(pauses, attempt));
+  const retryAtMs = retryTimeOf(ledger.job(job), { attempt, startedAtNs, finishedAtNs }, nowNs);
   const hasErrorLine = outcome !== 'success' && record.state.result === 'running';
   const item: AttemptReport = {
     job,

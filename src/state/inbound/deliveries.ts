@@ -1,5 +1,6 @@
 import { assert } from '../../common/assert.ts';
 import { type JobName, type Stamp, stamp } from '../../common/units.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { TableReader } from '../machine/overlay.ts';
 import { isBelated } from '../runs/purposes.ts';
@@ -103,10 +104,11 @@ export function writeDelivery(
     overlay.table('deliveryBodies').delete(id);
   } else overlay.table('deliveries').put(deliveryKey(jobId, id), after);
   const totals = counted(counted(totalsOf(ledger, name), before, -1), after, 1);
-  assert(totals.settled >= 0 && totals.unsettled >= 0, 'the number of deliveries must not be negative');
-  overlay.table('deliveryTotals').put(jobId, totals);
   const moreHeld = Number(after?.state === 'held') - Number(before?.state === 'held');
   if (moreHeld !== 0) ledger.changeProgress(job, { heldDeliveries: job.heldDeliveries + moreHeld });
+  const isBroken = Math.min(totals.settled, totals.unsettled, totals.settledBytes, totals.unsettledBytes) < 0;
+  if (isBroken) ledger.quarantine(name, 'a count of deliveries is not natural');
+  else overlay.table('deliveryTotals').put(jobId, totals);
 }
 
 /** Whether the deliveries that aren't settled leave room for another one. */
@@ -126,7 +128,10 @@ export function addDelivery(ledger: Ledger, job: JobName, added: Omit<Delivery, 
     writeDelivery(ledger, job, oldest, undefined);
   while (totalsOf(ledger, job).settledBytes > limits.settledDeliveryBytes) {
     const [oldest] = oldestDeliveries(ledger.runs.reads, job, 'settledBody', 1);
-    assert(oldest !== undefined, 'the counted bodies must be stored');
+    if (oldest === undefined) {
+      ledger.quarantine(job, 'more bodies of deliveries are counted than stored');
+      return;
+    }
     bodies.delete(oldest.id);
     writeDelivery(ledger, job, oldest, { ...oldest, bodyBytes: 0 });
   }
@@ -145,6 +150,10 @@ export function stateOfWork(
 
 /** Ends the hold of a delivery, whether or not it has got a run. */
 export function endHold(ledger: Ledger, job: JobName, delivery: Delivery, runStamp = delivery.runStamp): void {
+  if (delivery.cycle !== undefined) {
+    writeDelivery(ledger, job, delivery, undefined);
+    return;
+  }
   const { held: _, ...rest } = delivery;
   const state = stateOfWork(ledger, job, { work: delivery.work, runStamp });
   writeDelivery(ledger, job, delivery, { ...rest, runStamp, state });
@@ -171,15 +180,43 @@ export function deliveryRunEnded(ledger: Ledger, { job, input, result, purpose }
   if (delivery?.state === 'settled') writeDelivery(ledger, job, delivery, undefined);
 }
 
-/** Called before a job is deleted. */
-export function forgetDeliveries(ledger: Ledger, job: JobName): void {
-  const { overlay } = ledger;
-  for (const { id } of overlay.table('previousDeliveries').get(job) ?? []) overlay.table('deliveryBodies').delete(id);
-  overlay.table('previousDeliveries').delete(job);
-  const jobId = ledger.idOf(job);
-  if (overlay.table('deliveryTotals').get(jobId) === undefined) return;
+function storedDeliveries({ overlay }: Ledger, jobId: string): readonly Delivery[] {
   const all: Delivery[] = [];
   overlay.table('deliveries').visit(deliveryKey(jobId), (_, delivery) => all.push(delivery) > 0);
-  for (const delivery of all) writeDelivery(ledger, job, delivery, undefined);
+  return all;
+}
+
+/** Returns the deliveries and cycles that wait without a run, oldest first. */
+export const heldDeliveriesOf = (reads: Reads, { name, heldDeliveries }: JobRecord): readonly Delivery[] =>
+  heldDeliveries === 0 ? [] : oldestDeliveries(reads, name, 'held', heldDeliveries);
+
+/** Counts the deliveries of a job again, when it leaves the quarantine. Returns the number of held ones. */
+export function recountDeliveries(ledger: Ledger, job: JobName): number {
+  const jobId = ledger.idOf(job);
+  if (ledger.overlay.table('deliveryTotals').get(jobId) === undefined) return 0;
+  const all = storedDeliveries(ledger, jobId);
+  const empty = { ...noTotals, releasedRun: totalsOf(ledger, job).releasedRun };
+  ledger.overlay.table('deliveryTotals').put(
+    jobId,
+    all.reduce((totals, one) => counted(totals, one, 1), empty),
+  );
+  return all.filter(({ state }) => state === 'held').length;
+}
+
+/** Called when a deleted job is back, because its runs may have ended meanwhile. */
+export function reviewDeliveries(ledger: Ledger, job: JobName): void {
+  for (const { id } of storedDeliveries(ledger, ledger.idOf(job)))
+    reviewDelivery(ledger, job, { params: {}, delivery: id });
+}
+
+/** Called when a job is deleted for good. */
+export function forgetDeliveries(ledger: Ledger, jobId: string): void {
+  const { overlay } = ledger;
+  if (overlay.table('deliveryTotals').get(jobId) === undefined) return;
+  for (const delivery of storedDeliveries(ledger, jobId)) {
+    for (const key of indexKeysOf(jobId, delivery)) overlay.table('deliveryIndex').delete(key);
+    overlay.table('deliveries').delete(deliveryKey(jobId, delivery.id));
+    overlay.table('deliveryBodies').delete(delivery.id);
+  }
   overlay.table('deliveryTotals').delete(jobId);
 }

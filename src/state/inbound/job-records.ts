@@ -3,7 +3,6 @@ import type { JobIdentity } from '../jobs/job-changes.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { awaitPing, awaitResult, dropPingDeadline } from './deadlines.ts';
-import { forgetDeliveries } from './deliveries.ts';
 import { putUrl, takeUrl } from './job-urls.ts';
 
 /** Called when a job has got a new name, while the old one still has its records. Its URL stays the same. */
@@ -31,7 +30,6 @@ export function restoreUrl({ overlay }: Ledger, job: JobName, secret: string): v
 /** Called before a job is deleted. Deadlines of attempts that no longer exist are dropped when they pass. */
 export function forgetInbound(ledger: Ledger, job: JobName): void {
   const { overlay } = ledger;
-  forgetDeliveries(ledger, job);
   if (takeUrl(overlay, job) === undefined && overlay.table('pings').get(job) === undefined) return;
   for (const due of overlay.table('pings').get(job)?.waiting ?? []) dropPingDeadline(ledger, job, due);
   overlay.table('pings').delete(job);

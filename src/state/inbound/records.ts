@@ -15,7 +15,7 @@ import {
   text,
 } from '../../encoding/shapes.ts';
 import { ending } from '../runs/endings.ts';
-import { workRef } from '../runs/records.ts';
+import { runParent, runPurpose, workRef } from '../runs/records.ts';
 
 /** The node of a heartbeat's attempts, which run elsewhere. */
 export const noNode = nodeName('');
@@ -87,6 +87,8 @@ export const delivery = record({
   bodyBytes: count(),
   /** Only while it is held: the values of its parameters, and whether its work was listed as not done before. */
   held: later(record({ params: sortedStringMap, isRepair: flag })),
+  /** Set if the delivery was for an earlier job of the chain. The record then only exists while it is held. */
+  cycle: later(record({ purpose: runPurpose, follows: listOf(runParent) })),
 });
 export type Delivery = Static<typeof delivery>;
 

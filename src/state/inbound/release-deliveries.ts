@@ -1,9 +1,13 @@
 import { assert } from '../../common/assert.ts';
 import type { JobName, WallNs } from '../../common/units.ts';
+import { wallMsOf } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
+import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { childrenOf } from '../runs/chains/after.ts';
 import { enterRun } from '../runs/entrance/enter-run.ts';
-import { type Fate, type NewRun, startedByWebhook } from '../runs/entrance/requests.ts';
+import { type Fate, type NewRun, startedByParents, startedByWebhook } from '../runs/entrance/requests.ts';
+import { isExclusive } from '../runs/launch-rules.ts';
 import { deliveryOf, endHold, noteReleasedRun, oldestDeliveries, totalsOf } from './deliveries.ts';
 import { dropSupersededDeliveries } from './held-deliveries.ts';
 import type { Delivery } from './records.ts';
@@ -15,9 +19,19 @@ export function continueDeliveries(ledger: Ledger, out: Change[], first: number,
   // The list grows while it is iterated.
   for (let at = first; at < out.length; at += 1) {
     const change = out[at];
-    if (change?.type === 'launchEnded') releaseDeliveries(ledger, change.job, nowNs, out);
-    else if (change?.type === 'jobSet') releaseDeliveries(ledger, change.schedule.name, nowNs, out);
+    if (change?.type === 'launchEnded') {
+      releaseDeliveries(ledger, change.job, nowNs, out);
+      moveChildrenUp(ledger, change.job, nowNs, out);
+    } else if (change?.type === 'jobSet') releaseDeliveries(ledger, change.schedule.name, nowNs, out);
   }
+}
+
+/** As for a job's own deliveries, each arrival moves the line up if runs may overlap. */
+function moveChildrenUp(ledger: Ledger, name: JobName, nowNs: WallNs, out: Change[]): void {
+  const parent = ledger.job(name);
+  if (parent?.dependentJobs == null || !ledger.hasRules(release010Level)) return;
+  for (const child of childrenOf(ledger, parent))
+    if (child.heldDeliveries > 0 && !isExclusive(child)) releaseOldest(ledger, child.name, nowNs, out);
 }
 
 /** Starts the oldest held delivery of a job, unless the one before it is still running. */
@@ -33,13 +47,34 @@ export function releaseDeliveries(ledger: Ledger, job: JobName, nowNs: WallNs, o
 export function releaseOldest(ledger: Ledger, job: JobName, nowNs: WallNs, out: Change[]): Fate {
   dropSupersededDeliveries(ledger, job, out);
   const [oldest] = oldestDeliveries(ledger.runs.reads, job, 'held', 1);
-  assert(oldest?.held !== undefined, 'the held deliveries that a job counts must be stored');
-  const run = runOfDelivery(job, oldest, oldest.held, nowNs);
+  if (oldest?.held === undefined) {
+    ledger.quarantine(job, 'more waiting deliveries are counted than stored');
+    return { type: 'waits', for: 'disabled' };
+  }
+  const run =
+    oldest.cycle === undefined
+      ? runOfDelivery(job, oldest, oldest.held, nowNs)
+      : runOfCycle(ledger, job, oldest.cycle, nowNs);
   const fate = enterRun(ledger, { origin: { type: 'held_delivery' }, run }, out);
   assert(fate.type !== 'queued', 'a held delivery waits for its turn without a run');
-  const left = deliveryOf(ledger, job, run.input);
+  const left = deliveryOf(ledger, job, { params: {}, delivery: oldest.id });
   if (fate.type !== 'waits' && left?.state === 'held') endHold(ledger, job, left);
   return fate;
+}
+
+function runOfCycle(ledger: Ledger, job: JobName, cycle: NonNullable<Delivery['cycle']>, nowNs: WallNs): NewRun {
+  const follows = cycle.follows.map((parent) => ({ ...parent, job: ledger.currentName(parent.job) }));
+  const startedBy = startedByParents(follows);
+  return {
+    job,
+    cause: 'parent',
+    scheduledAtMs: wallMsOf(nowNs),
+    nowNs,
+    purpose: cycle.purpose,
+    follows,
+    startedBy,
+    ignoresPauses: false,
+  };
 }
 
 /** Unlike a manual run, that of a delivery obeys pauses, and so do its children. */

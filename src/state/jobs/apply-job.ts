@@ -16,9 +16,11 @@ import { openAnchorMs } from '../../schedule/after-end.ts';
 import type { CalendarRule } from '../../schedule/calendars.ts';
 import { isDueAfterEnd } from '../../schedule/kinds.ts';
 import { awaitResult } from '../inbound/deadlines.ts';
+import { recountDeliveries } from '../inbound/deliveries.ts';
 import { catchupOf } from '../inbound/grace.ts';
 import { forgetInbound, restoreUrl } from '../inbound/job-records.ts';
 import type { Change, JobChange, JobSchedule } from '../machine/changes.ts';
+import { release010Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, type Refused, refused } from '../machine/command-results.ts';
 import { type Ledger, recountJob } from '../machine/ledger.ts';
 import { neededTags } from '../nodes/targets.ts';
@@ -32,9 +34,10 @@ import { isExclusive, placementOf } from '../runs/launch-rules.ts';
 import type { ExecutionRecord, StopReason, UnplacedWork } from '../runs/records.ts';
 import { forgetRunKeys } from '../runs/run-keys.ts';
 import { lastAttempts } from '../runs/run-results.ts';
+import { keepWorkOfDeleted, restoreWorkOfDeleted } from '../runs/unrepeated/deleted-work.ts';
 import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
 import { settleWorkBeforeSuccess } from '../runs/unrepeated/settle-work.ts';
-import { forgetUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
+import { forgetUnrepeated, recountUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
 import type { SetDisabled, SetJob } from './command-fields.ts';
 import { formerNameInUse, releaseFormerName } from './former-names.ts';
 import { definitionChecksum } from './job-changes.ts';
@@ -60,6 +63,12 @@ const countersOf = (stored: Progress | undefined) => ({
   unrepeated: stored?.unrepeated ?? null,
   heldDeliveries: stored?.heldDeliveries ?? 0,
   replacedInRow: stored?.replacedInRow ?? 0,
+});
+
+const recounted = (ledger: Ledger, job: JobRecord): JobRecord => ({
+  ...recountJob(ledger, job),
+  unrepeated: recountUnrepeated(ledger, job),
+  heldDeliveries: recountDeliveries(ledger, job.name),
 });
 
 /** The time for which a job was disabled doesn't count for `notify.overdue_after`. */
@@ -102,10 +111,13 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   // If a deleted job had the same name, its executions may still be running. They are then counted again.
   const isRepaired = stored === undefined ? ledger.runs.openRuns(job.name, 1).length > 0 : stored.quarantine !== null;
   const how = stored === undefined ? 'created' : 'updated';
-  putAndNotify(ledger, isRepaired ? recountJob(ledger, job) : job, how, out, command.encodedDefinition);
+  putAndNotify(ledger, isRepaired ? recounted(ledger, job) : job, how, out, command.encodedDefinition);
   ledger.identifyJob(job.name, command.nowMs, command.jobId);
   if (stored === undefined && command.url !== undefined) restoreUrl(ledger, job.name, command.url);
-  if (stored === undefined && isRestored) deriveFromPastRuns(ledger, job.name, command.nowMs);
+  if (stored === undefined && isRestored) {
+    const hasList = restoreWorkOfDeleted(ledger, job.name, command.nowMs);
+    deriveFromPastRuns(ledger, job.name, command.nowMs, hasList);
+  }
   const [oldParents, parents] = [stored === undefined ? [] : parentsOf(stored), parentsOf(job)];
   for (const parent of oldParents) if (!parents.includes(parent)) removeChild(ledger, parent, job.name);
   for (const parent of parents) if (!oldParents.includes(parent)) addChild(ledger, parent, job.name);
@@ -323,6 +335,7 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   if (job.dependentJobs?.some((child) => isChildOf(ledger.job(child), name)) === true) {
     return refused('has_dependents', 'store: could not delete job with dependent jobs, delete children first');
   }
+  keepWorkOfDeleted(ledger, job);
   const kept = new Map<Stamp, number>();
   const executions = ledger.runs.executions(name);
   for (const runStamp of new Set(executions.flatMap((one) => (firstResultOf(one) === 'lost' ? one.runStamp : [])))) {
@@ -345,7 +358,15 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   for (const run of ledger.runs.openRuns(name)) {
     const pending = kept.get(run.runStamp);
     if (pending === undefined) endWithJob(ledger, run, ledger.lastStampNs);
-    else ledger.runs.put({ ...run, pending });
+    else {
+      // If the deletion is undone, the run must not succeed without the nodes on which it hasn't started.
+      const dropped = work.flatMap(({ runStamp, node }) => (runStamp === run.runStamp && node !== null ? node : []));
+      const absent =
+        dropped.length > 0 && ledger.hasRules(release010Level)
+          ? { absentNodes: [...(run.absentNodes ?? []), ...dropped] }
+          : {};
+      ledger.runs.put({ ...run, pending, ...absent });
+    }
   }
   for (const item of work) ledger.deleteWork(item);
   ledger.runs.deleteAbsences(name);
@@ -384,7 +405,7 @@ export function applySetDisabled(ledger: Ledger, command: SetDisabled, out: Chan
   };
   const isRepaired = enabled && stored.quarantine !== null;
   const how = command.disabled ? 'disabled' : 'enabled';
-  return { type: 'job', job: putAndNotify(ledger, isRepaired ? recountJob(ledger, job) : job, how, out) };
+  return { type: 'job', job: putAndNotify(ledger, isRepaired ? recounted(ledger, job) : job, how, out) };
 }
 
 /**

@@ -127,6 +127,8 @@ export class JobChangeLedger {
    */
   readonly #changes: OverlayTable<JobChangeRecord>;
   /** The last versions of deleted jobs. Keys are change numbers. */
+  /** The names of jobs, by their IDs, whose deletion may have become final in this command. */
+  readonly #possiblyFinal = new Map<string, JobName>();
   readonly #deleted: OverlayTable<DeletedJobRecord>;
 
   constructor(overlay: Overlay) {
@@ -221,6 +223,26 @@ export class JobChangeLedger {
     return found;
   }
 
+  /** Called for each deletion. Only those that a user has requested get a record. */
+  mayBeFinal(name: JobName, jobId: string): void {
+    this.#possiblyFinal.set(jobId, name);
+  }
+
+  takePossiblyFinal(): readonly (readonly [jobId: string, name: JobName])[] {
+    const all = [...this.#possiblyFinal];
+    this.#possiblyFinal.clear();
+    return all;
+  }
+
+  canUndoDeletion(jobId: string): boolean {
+    let isFound = false;
+    this.#deleted.visit('', (_, { id }) => {
+      isFound = id === jobId;
+      return !isFound;
+    });
+    return isFound;
+  }
+
   /** Removes the record of a deleted job that now exists again, so that its deletion can't be undone twice. */
   restored(key: string): void {
     const record = this.#deleted.get(key);
@@ -260,7 +282,11 @@ export class JobChangeLedger {
     if (record.former.length > limits.jobChangeCharacters) return;
     this.#deleted.put(key, record);
     const { surplus, left } = this.#findSurplus(this.#sizeWith(record.former));
-    for (const oldest of surplus) this.#deleted.delete(oldest.key);
+    this.#possiblyFinal.delete(record.id);
+    for (const oldest of surplus) {
+      this.#deleted.delete(oldest.key);
+      this.mayBeFinal(oldest.record.name, oldest.record.id);
+    }
     this.#overlay.setSingle('deleted', left);
   }
 

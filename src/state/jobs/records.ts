@@ -348,7 +348,7 @@ export const progressFields = {
   /** The latest trial, or run on some of the job's nodes. */
   latestOtherRun: later(long<Stamp>(), noStamp),
   /** Number of deliveries that wait without a run. */
-  heldDeliveries: later(count(), 0),
+  heldDeliveries: later(amount(), 0),
   /** Number of runs for due times that were replaced since one last ended by itself. */
   replacedInRow: later(count(), 0),
   /** The latest period in which the job was disabled. `untilMs` is 0 while it lasts. */

@@ -6,6 +6,7 @@ import { jobSchedule } from '../jobs/apply-job.ts';
 import { updateProblems } from '../problems/apply-changes.ts';
 import { continueReruns } from '../reruns/apply-rerun.ts';
 import { startWaitingPlans } from '../runs/apply-planned-run.ts';
+import { forgetFinalDeletions } from '../runs/unrepeated/deleted-work.ts';
 import type { Change } from './changes.ts';
 import type { CommandResult, Origin } from './command-results.ts';
 import type { Command } from './commands.ts';
@@ -60,6 +61,7 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
       out.push({ type: 'audited', record });
     }
   }
+  forgetFinalDeletions(ledger);
   for (const name of ledger.takeQuarantined()) {
     const job = ledger.job(name);
     if (job === undefined) continue;

@@ -337,6 +337,8 @@ export type Change =
       readonly isCorrection?: true;
       /** Set for a correction by which a run that had succeeded has failed. */
       readonly isOverturned?: true;
+      /** Set for a correction that has brought the error of a lost attempt, or of its retry. */
+      readonly hasNewError?: true;
       readonly hadNothingToDo?: true;
       /** Set if the job works again because of this run: the number of failed runs before it. */
       readonly endedFailures?: number;

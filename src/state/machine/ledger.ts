@@ -58,6 +58,9 @@ function brokenJobInvariant(job: JobRecord): string | null {
   if (!isNatural(job.executionsKept)) return 'executionsKept is not a natural number';
   if (!isNatural(job.executionsRunning)) return 'executionsRunning is not a natural number';
   if (job.executionsRunning > job.executionsKept) return 'more executions run than are kept';
+  if (!isNatural(job.heldDeliveries)) return 'a count of waiting deliveries is not natural';
+  if (job.unrepeated !== null && !listCounters.every((name) => isNatural(job.unrepeated?.[name] ?? 0)))
+    return 'a count of the work that is not done is not natural';
   if (!isNatural(job.notesKept)) return 'notesKept is not a natural number';
   if (!Number.isSafeInteger(job.highWaterMs)) return 'highWaterMs is not an integer';
   if (!Number.isSafeInteger(job.successCount) || !Number.isSafeInteger(job.errorCount))
@@ -271,6 +274,17 @@ export class Ledger {
     return changed;
   }
 
+  /**
+   * Disables a job whose records contradict each other. An assertion would stop every server instead, and again after each
+   * restart, because they all apply the same command.
+   */
+  quarantine(name: JobName, inconsistency: string): void {
+    const job = this.job(name);
+    if (job?.quarantine !== null) return;
+    this.putJob({ ...job, disabled: true, quarantine: inconsistency });
+    this.#quarantined.add(name);
+  }
+
   /** Returns the jobs that were quarantined since the last call. */
   takeQuarantined(): JobName[] {
     const names = [...this.#quarantined];
@@ -422,6 +436,8 @@ export class Ledger {
     });
   }
 }
+
+const listCounters = ['listed', 'dueRecords', 'requestRecords', 'deliveryRecords', 'expiringRecords'] as const;
 
 const followersIn = (job: JobRecord | undefined): number => (job === undefined || job.after === null ? 0 : 1);
 

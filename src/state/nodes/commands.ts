@@ -1,8 +1,10 @@
 import type { NodeName } from '../../common/units.ts';
-import { nullable, record, sortedStringMap, text } from '../../encoding/shapes.ts';
+import { type WallMs, wallNsOf } from '../../common/units.ts';
+import { amount, later, nullable, record, sortedStringMap, text } from '../../encoding/shapes.ts';
 import { release010Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
+import { releaseNode } from '../runs/removed-nodes.ts';
 import { applySetCordon } from './apply-cordon.ts';
 import {
   applyAddToken,
@@ -58,10 +60,15 @@ export const nodeCommands = {
   }),
   removeAgent: command({
     code: 124,
-    fields: record({ name: text<NodeName>() }),
+    fields: record({ name: text<NodeName>(), nowMs: later(amount<WallMs>()) }),
     purpose: 'deletion',
     audit: ({ name }) => ({ action: 'node_removed', about: name }),
-    apply: (ledger, { name }, out) => applyRemoveAgent(ledger, name, out),
+    apply(ledger, { name, nowMs }, out) {
+      const result = applyRemoveAgent(ledger, name, out);
+      if (result.type !== 'refused' && nowMs !== undefined && ledger.hasRules(release010Level))
+        releaseNode(ledger, name, wallNsOf(nowMs), out);
+      return result;
+    },
   }),
   /** Records which outbound agents a server has accepted and lost. */
   changeAgentSessions: command({
@@ -70,6 +77,17 @@ export const nodeCommands = {
     // Counts as a deletion, because agents must be able to reconnect and renew their leases even if the disk is full.
     purpose: 'deletion',
     apply: applySessionChanges,
+  }),
+  /** Follows the removal of a node that isn't registered in the state. */
+  releaseNode: command({
+    code: 190,
+    fields: record({ node: text<NodeName>(), nowMs: amount<WallMs>() }),
+    level: release010Level,
+    purpose: 'deletion',
+    apply(ledger, { node, nowMs }, out) {
+      releaseNode(ledger, node, wallNsOf(nowMs), out);
+      return DONE;
+    },
   }),
   recordHandover: command({
     code: 180,

@@ -1,5 +1,6 @@
 import { assert } from '../../common/assert.ts';
-import type { Stamp, WallMs } from '../../common/units.ts';
+import type { JobName, Stamp, WallMs } from '../../common/units.ts';
+import { wallMs } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
@@ -9,6 +10,7 @@ import type { DueTimes } from '../runs/history/outcome-ranges.ts';
 import { because } from '../runs/reasons.ts';
 import type { Run, RunInput, RunParent, RunPurpose } from '../runs/records.ts';
 import type { SchedulePause } from './records.ts';
+import { NO_NOTE } from './records.ts';
 
 interface PausedTimes extends DueTimes {
   /** The parent runs that have triggered the job. Undefined if it is due by its own schedule. */
@@ -78,6 +80,12 @@ export function recordPaused(
     ...(latest.input && { input: latest.input }),
   });
   return isOwed;
+}
+
+/** The end of a pause only looks at the jobs that it has a record for. */
+export function awaitEndOfPause(ledger: Ledger, job: JobName, [pause]: readonly SchedulePause[]): void {
+  if (pause !== undefined && ledger.pauses.pausedJob(pause, job) === undefined)
+    ledger.pauses.putPausedJob(pause, job, { note: NO_NOTE, dueMs: wallMs(0), isOwed: false });
 }
 
 export interface PauseRule {

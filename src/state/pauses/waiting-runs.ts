@@ -1,11 +1,11 @@
 import { type Stamp, type WallNs, wallMsOf } from '../../common/units.ts';
-import { holdDelivery } from '../inbound/held-deliveries.ts';
+import { awaitEndOfHold, holdCycle, holdDelivery, isDeliveredCycle } from '../inbound/held-deliveries.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { dropIfWaiting, waitingWorkOf } from '../runs/drop-work.ts';
 import { isFirstAttempt } from '../runs/launch-rules.ts';
-import { forDueTime } from '../runs/purposes.ts';
+import { forDueTime, isPart } from '../runs/purposes.ts';
 import { because } from '../runs/reasons.ts';
 import type { ParentEnd, Run, UnplacedWork } from '../runs/records.ts';
 import { activePauses, ignoresPauses, recordPaused } from './pause-rules.ts';
@@ -69,11 +69,17 @@ function skipWaiting(
   pauses: readonly SchedulePause[],
   out: Change[],
 ): boolean {
-  if (ignoresPauses(run) || !dropIfWaiting(ledger, run, waiting)) return false;
+  if (ignoresPauses(run) || isPart(run.purpose) || !dropIfWaiting(ledger, run, waiting)) return false;
   ledger.reruns.setReason(run, because('paused_again'));
   const { scheduledAtMs, runStamp, input, purpose = forDueTime(scheduledAtMs) } = run;
   if (input?.delivery !== undefined) {
-    holdDelivery(ledger, job.name, { purpose, input }, pauses, out);
+    holdDelivery(ledger, job.name, { purpose, input });
+    awaitEndOfHold(ledger, job.name, pauses, out);
+    return true;
+  }
+  if (isDeliveredCycle(ledger, run)) {
+    holdCycle(ledger, job.name, { purpose, follows: run.startedBy?.parents ?? [] }, ledger.lastStampNs);
+    awaitEndOfHold(ledger, job.name, pauses, out);
     return true;
   }
   const due = {
@@ -82,7 +88,6 @@ function skipWaiting(
     count: 1,
     runStamp,
     purpose,
-    ...(input?.delivery !== undefined && { input }),
   };
   recordPaused(ledger, job, run.cause === 'parent' ? { ...due, follows: parentEndsOf(run) } : due, pauses, out);
   return true;

@@ -4,7 +4,7 @@ import { type Change, isLateStart } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { hasDefaultRecipientFor } from '../notifications/default-recipients.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
-import { isAbandonedStart, isCutShort } from '../runs/conclude-run.ts';
+import { isAbandoned, isCutShort } from '../runs/conclude-run.ts';
 import { reaches } from '../runs/job-health.ts';
 import { isPart, purposeOf } from '../runs/purposes.ts';
 import { reasonRows } from '../runs/reason-rows.ts';
@@ -94,7 +94,7 @@ function recordEnd(
   nowMs: WallMs,
 ): string | undefined {
   const { problems, runs } = ledger;
-  const { job: name, runStamp, result, isCorrection, isOverturned, endedFailures } = change;
+  const { job: name, runStamp, result, isCorrection, isOverturned, hasNewError, endedFailures } = change;
   if (result === null) return undefined;
   // Retention may already have deleted the run.
   const run = runs.get(change) ?? { ...newRun(name, runStamp, nowMs, 'manual', 0), result, endedAtMs: nowMs };
@@ -120,10 +120,10 @@ function recordEnd(
       ended: [],
     });
   }
-  const isNewFailure = isFailedResult(result) && (!isCorrection || isOverturned === true);
+  const isNewFailure = isFailedResult(result) && (!isCorrection || isOverturned === true || hasNewError === true);
   const job = isNewFailure && !isTrialRun(run) ? ledger.job(name) : undefined;
-  if (job !== undefined && !isAbandonedStart(job, run))
-    recordTrouble(problems, job, troubleOfFailure(runs, run), nowMs);
+  if (job !== undefined && !isAbandoned(job, run))
+    recordTrouble(problems, job, troubleOfFailure(runs, { ...run, result }), nowMs);
   if (result === 'replaced') recordReplacement(ledger, run, nowMs);
   return recoveries[0]?.problem;
 }
@@ -143,7 +143,7 @@ function recordReplacement(ledger: Ledger, run: Run, nowMs: WallMs): void {
   const { replacedInRow } = limits;
   if (job.replacedInRow >= replacedInRow)
     recordAbsence(ledger, { ...note, reason: because('always_replaced', replacedInRow) }, nowMs);
-  else if (isCutShort(run) && !needsOnlyLatest(job))
+  else if (isCutShort(ledger, run) && !needsOnlyLatest(job))
     recordAbsence(ledger, { ...note, reason: because('cut_short') }, nowMs);
 }
 
@@ -184,7 +184,11 @@ function runEnded(ledger: Ledger, run: Run, nowMs: WallMs): readonly Recovery[] 
     const isOver = affected.awaits === 'success' ? hasRecovered : wasPunctual();
     const awaits = isOver ? null : affected.awaits;
     const alarms = endAlarms(affected, (alarm) =>
-      alarm.event === 'slow' ? isOfRun(alarm) : hasSucceeded && endsAlarm(job, alarm, run, nowMs),
+      alarm.event === 'slow'
+        ? isOfRun(alarm)
+        : hasSucceeded &&
+          (alarm.event !== 'deadline' || run.absentNodes === undefined) &&
+          endsAlarm(job, alarm, run, nowMs),
     );
     const condition = affected.condition !== null && isOfRun(affected.condition) ? null : affected.condition;
     if (awaits === affected.awaits && alarms === affected.alarms && condition === affected.condition) continue;

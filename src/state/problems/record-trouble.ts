@@ -105,14 +105,19 @@ function withRun(
   const before = recovery === undefined ? part : { ...part, failures: 0, misses: 0 };
   const endsWithSuccess = total !== 'late' || ['outage', 'node'].includes(kindOf(problem.cause));
   const failingSinceMs = before.failingSinceMs ?? job.failure?.sinceMs;
+  // A late report can bring the error of a run that is already counted.
+  const others = before.runs.filter(
+    (one) => total !== 'failed' || one.state === 'late' || one.runStamp !== run.runStamp || run.runStamp === 0n,
+  );
+  const isCounted = others.length < before.runs.length && before.failures > 0;
   const counted: AffectedJob = withFields(before, {
     // The runs of an outage aren't recorded in the order of their due times.
     sinceMs: kindOf(cause) === 'outage' ? wallMs(Math.min(before.sinceMs, sinceMs)) : before.sinceMs,
     awaits: endsWithSuccess ? 'success' : (before.awaits ?? 'punctual_run'),
-    totals: { ...before.totals, [total]: before.totals[total] + run.count },
-    failures: before.failures + Number(total === 'failed'),
+    totals: { ...before.totals, [total]: before.totals[total] + (isCounted ? 0 : run.count) },
+    failures: before.failures + Number(total === 'failed' && !isCounted),
     misses: before.misses + (total === 'missed' ? run.count : 0),
-    runs: [...before.runs, run].slice(-limits.runsPerAffectedJob),
+    runs: [...others, run].slice(-limits.runsPerAffectedJob),
     ...(failingSinceMs !== undefined && { failingSinceMs }),
   });
   // After a failed or missed run, a late start is only a side effect.

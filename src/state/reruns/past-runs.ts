@@ -41,6 +41,7 @@ export interface PastRun extends Omit<PlannedStep, 'after' | 'cause' | 'purpose'
   /** The work of its parents that has to be done first. */
   readonly blockedBy?: UnrepeatedRun['blockedBy'];
   readonly missingNodes?: UnrepeatedRun['nodes'];
+  readonly haveChildrenRun?: true | undefined;
   /** Whether a user has requested the run, and its input is unknown, because retention has deleted it. */
   readonly isInputLost: boolean;
   /** Why the run doesn't have to be repeated. Null if it has to be. */
@@ -102,6 +103,7 @@ export function pastRunOf(
     ...(follows?.length && { follows: follows.map((parent) => ({ ...parent, endedAtMs: atMs, origins: [] })) }),
     blockedBy,
     missingNodes: nodes,
+    haveChildrenRun: wasDone,
     isInputLost: false,
     settled: (isRunning ? 'is running now' : null) ?? describeRecovery(job, recordedMs, skipsRecovered),
   };

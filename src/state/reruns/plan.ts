@@ -13,8 +13,14 @@ import { shortHash } from '../problems/causes.ts';
 import { awaitsAll, parentsOf } from '../runs/chains/after.ts';
 import { checkRequestedRun } from '../runs/check-run.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
+import { keyOfRunsSince } from '../runs/history/stored-outcomes.ts';
 import type { Reason } from '../runs/reasons.ts';
+import { because } from '../runs/reasons.ts';
 import type { RunInput, WorkRef } from '../runs/records.ts';
+import { type Run, startedRuns } from '../runs/records.ts';
+import { isTrialRun } from '../runs/runs.ts';
+import { needsEachNode } from '../runs/unrepeated/each-node.ts';
+import { findLaterWork, latestForEachNode } from '../runs/unrepeated/later-work.ts';
 import { findOutdatedReason } from '../runs/unrepeated/latest-only.ts';
 import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
 import { findUnrepeated, isOutstanding, unrepeatedKey } from '../runs/unrepeated/unrepeated-reads.ts';
@@ -33,7 +39,8 @@ const limits = {
 } as const;
 
 export interface PlanSources extends Omit<PastRunSources, 'onUnknownTimes'> {
-  readonly state: PastRunSources['state'] & Pick<StateReads, 'job' | 'jobNamesAfter' | 'jobChanges'>;
+  readonly state: PastRunSources['state'] & Pick<StateReads, 'job' | 'jobNamesAfter' | 'jobChanges' | 'single'>;
+  readonly nowMs: WallMs;
 }
 
 /** The user who requests the plan. */
@@ -76,7 +83,7 @@ export function* planRerun(
   request: RerunRequest,
   planner: Planner,
 ): TimeSliced<RerunPlan | string> {
-  const draft = new PlanDraft(given, planner, yield* readPlannedSteps(given.state));
+  const draft = new PlanDraft(given, planner, yield* readPlannedSteps(given.state), 'period');
   for (const names of jobNamesOf(given.state, planner, request)) {
     for (const name of names) {
       const job = mayRun(planner, name) ? given.state.job(name) : undefined;
@@ -106,7 +113,7 @@ export function* planChosenRuns(
   chosen: readonly ChosenRun[],
   planner: Planner,
 ): TimeSliced<RerunPlan | string> {
-  const draft = new PlanDraft(given, planner, yield* readPlannedSteps(given.state));
+  const draft = new PlanDraft(given, planner, yield* readPlannedSteps(given.state), 'chosen');
   for (const [at, { job: name, atMs, id }] of chosen.entries()) {
     const job = mayRun(planner, name) ? given.state.job(name) : undefined;
     const request = { fromMs: atMs, toMs: atMs, causes: rerunCauses, selector: everyJob, skipsRecovered: false };
@@ -127,7 +134,7 @@ export function* planUnrepeated(
   runsByJob: Iterable<readonly UnrepeatedRun[]>,
   planner: Planner,
 ): TimeSliced<RerunPlan | string> {
-  const draft = new PlanDraft(given, planner, yield* readPlannedSteps(given.state), true);
+  const draft = new PlanDraft(given, planner, yield* readPlannedSteps(given.state), 'listed');
   let inSlice = 0;
   for (const runs of runsByJob) {
     for (const run of runs) if (mayRun(planner, run.job)) draft.addListed(run.job, run);
@@ -140,6 +147,9 @@ export function* planUnrepeated(
   return yield* draft.complete();
 }
 
+/** How the user has selected the runs: by period, one by one, or from the list of work that is not done. */
+type Selection = 'period' | 'chosen' | 'listed';
+
 type Blocker = NonNullable<UnrepeatedRun['blockedBy']>[number];
 
 /** What a plan does with a run. */
@@ -150,6 +160,8 @@ type Omission =
   | { readonly type: 'settled'; readonly why: string }
   /** It starts by itself when the work of these parents is done. */
   | { readonly type: 'blocked'; readonly by: readonly Blocker[] }
+  /** The work of these parents was settled without a success. */
+  | { readonly type: 'orphaned'; readonly by: readonly Blocker[] }
   /** Another rerun or a backfill repeats it. */
   | { readonly type: 'taken'; readonly owner: string }
   | { readonly type: 'input_lost' }
@@ -165,6 +177,8 @@ function describeVerdict(verdict: Omission): string {
       const parents = verdict.by.map(({ job }) => job);
       return `starts when ${parents.join(' and ')} ${parents.length === 1 ? 'has' : 'have'} succeeded`;
     }
+    case 'orphaned':
+      return `needs ${verdict.by.map(({ job }) => job).join(' and ')}, which didn't succeed and isn't repeated: dismiss this run, or select it to run it anyway`;
     case 'taken':
       return `is part of ${verdict.owner}`;
     case 'input_lost':
@@ -184,7 +198,7 @@ class PlanDraft {
   readonly sources: PastRunSources & PlanSources;
   readonly #planner: Planner;
   readonly #owners: ReadonlyMap<string, string>;
-  readonly #completesCycles: boolean;
+  readonly #selection: Selection;
   readonly #followersOf: ReturnType<typeof followersIn>;
   readonly #steps: PastRun[] = [];
   /** The blocked runs that start by themselves when the steps have succeeded. */
@@ -196,10 +210,10 @@ class PlanDraft {
   readonly #jobs = new Map<JobName, JobRecord>();
 
   /** `owners`: see `readPlannedSteps`. */
-  constructor(given: PlanSources, planner: Planner, owners: ReadonlyMap<string, string>, completesCycles = false) {
+  constructor(given: PlanSources, planner: Planner, owners: ReadonlyMap<string, string>, selection: Selection) {
     this.#planner = planner;
     this.#owners = owners;
-    this.#completesCycles = completesCycles;
+    this.#selection = selection;
     this.#followersOf = followersIn(given.state);
     this.sources = { ...given, onUnknownTimes: (job, period) => this.leftOut.addPeriod(job, period) };
   }
@@ -240,7 +254,7 @@ class PlanDraft {
       if (verdict.type === 'blocked') this.#addBlockers(job, run, verdict.by);
       this.leftOut.add(name, scheduledAtMs, describeVerdict(verdict));
     }
-    for (const { blocked } of this.#completesCycles ? this.#followersOf(job, purpose) : [])
+    for (const { blocked } of this.#selection === 'listed' ? this.#followersOf(job, purpose) : [])
       if (blocked !== undefined && mayRun(this.#planner, blocked.job)) this.addListed(blocked.job, blocked);
   }
 
@@ -249,8 +263,12 @@ class PlanDraft {
     if (settled !== null) return { type: 'settled', why: settled };
     const outdated = findOutdatedReason(job, run);
     if (outdated !== null) return { type: 'refused', reason: outdated };
-    const blockers = this.#blockersOf(job, run);
-    if (blockers.length > 0) return { type: 'blocked', by: blockers };
+    if (this.#isOvertaken(job, run)) return { type: 'refused', reason: because('overtaken') };
+    const blockers = (run.blockedBy ?? []).filter((parent) => parentsOf(job).includes(parent.job));
+    const settledParents = blockers.filter((parent) => !this.#isStillOwed(parent));
+    if (settledParents.length > 0 && this.#selection !== 'chosen') return { type: 'orphaned', by: settledParents };
+    const owed = blockers.filter((parent) => !settledParents.includes(parent));
+    if (owed.length > 0) return { type: 'blocked', by: owed };
     const owner = this.#owners.get(job.name) ?? this.#owners.get(runKey(job.name, scheduledAtMs));
     if (owner !== undefined) return { type: 'taken', owner };
     if (isInputLost && (job.params ?? job.trigger) !== null) return { type: 'input_lost' };
@@ -259,13 +277,21 @@ class PlanDraft {
     return checked.ok ? { type: 'step' } : { type: 'refused', reason: checked.reason };
   }
 
-  /** If the work of a parent was settled or dismissed, it will never start the job, so the job is repeated without it. */
-  #blockersOf(job: JobRecord, { blockedBy = [] }: PastRun): readonly Blocker[] {
+  #isStillOwed({ job, work }: Blocker): boolean {
     const { state } = this.sources;
-    return blockedBy.filter(({ job: name, work }) => {
-      const parent = parentsOf(job).includes(name) ? state.job(name) : undefined;
-      return parent !== undefined && (parent.disabled || isOutstanding(state, parent, work));
-    });
+    const parent = state.job(job);
+    return parent !== undefined && (parent.disabled || isOutstanding(state, parent, work));
+  }
+
+  #isOvertaken(job: JobRecord, { purpose, missingNodes }: PastRun): boolean {
+    if (job.latestOnly !== true) return false;
+    const { state, nowMs } = this.sources;
+    const isForEachNode = needsEachNode(
+      { job: (name) => state.job(name), untagged: state.single('counters')?.untagged ?? null },
+      job,
+    );
+    const later = findLaterWork(state, job, isForEachNode, purpose, nowMs);
+    return missingNodes?.every((node) => later.hasStartedOn(node)) ?? later.hasStartedOn(null);
   }
 
   /** A blocked job starts by itself once the work of its parents is done, so that work is repeated instead. */
@@ -283,7 +309,9 @@ class PlanDraft {
   *complete(): TimeSliced<RerunPlan | string> {
     const { state } = this.sources;
     if (this.size > rerunLimits.rerunSteps) return tooMany;
-    const separate = this.#withoutTriggered().map(({ blockedBy, missingNodes, isInputLost, settled, ...step }) => step);
+    const separate = this.#withoutTriggered().map(
+      ({ blockedBy, missingNodes, haveChildrenRun, isInputLost, settled, ...step }) => step,
+    );
     yield;
     const steps = orderSteps(separate, (name) => this.#jobs.get(name) ?? state.job(name));
     assert(steps.length === separate.length, 'ordering must keep each step');
@@ -298,7 +326,7 @@ class PlanDraft {
     for (const part of parts) {
       yield;
       const ofNewJobs = part.filter(({ job }) => !worksByJob.has(job));
-      notes.push(...changesSince(state, ofNewJobs));
+      notes.push(...changesSince(state, ofNewJobs), ...manualRunsSince(state, this.#jobs, ofNewJobs));
       for (const { job, purpose } of part) {
         const works = worksByJob.get(job) ?? [];
         worksByJob.set(job, works);
@@ -320,11 +348,26 @@ class PlanDraft {
     };
   }
 
+  /** With `latest_only: true`, only the latest work of a job is repeated, for each node. */
+  #withoutOvertaken(): readonly PastRun[] {
+    const candidates = this.#steps.filter(({ job }) => this.#jobs.get(job)?.latestOnly === true);
+    const kept = new Set(
+      [...byJob(candidates).values()].flatMap((steps) => latestForEachNode(steps, ({ missingNodes }) => missingNodes)),
+    );
+    const overtaken = new Set(candidates.filter((step) => !kept.has(step)));
+    for (const { job, scheduledAtMs } of overtaken)
+      this.leftOut.add(job, scheduledAtMs, describeVerdict({ type: 'refused', reason: because('overtaken') }));
+    return this.#steps.filter((step) => !overtaken.has(step));
+  }
+
   /** Leaves out the runs of a child that a step of its parent starts anyway, because they would run twice. */
   #withoutTriggered(): readonly PastRun[] {
     const { state } = this.sources;
-    const triggered = new TriggeredWork(state, (name) => this.#jobs.get(name) ?? state.job(name), this.#steps);
-    return this.#steps.filter((step) => {
+    const steps = this.#withoutOvertaken();
+    // The children of a run that only lacks some parts have already started.
+    const starters = steps.filter(({ haveChildrenRun }) => haveChildrenRun !== true);
+    const triggered = new TriggeredWork(state, (name) => this.#jobs.get(name) ?? state.job(name), starters);
+    return steps.filter((step) => {
       const starter = triggered.starterOf(step);
       if (starter !== null) this.leftOut.add(step.job, step.scheduledAtMs, `starts when ${starter} has succeeded`);
       return starter === null;
@@ -462,6 +505,31 @@ function addDeletedJobs(
     for (const { scheduledAtMs, settled } of findPastRuns(sources, past, request))
       if (settled === null) leftOut.add(name, scheduledAtMs, `can't be repeated: the job was deleted${byWhom(by)}`);
   }
+}
+
+/** A manual run has its own time and settles no other work, but whoever started it may have meant to. */
+function manualRunsSince(
+  state: PlanSources['state'],
+  jobs: ReadonlyMap<JobName, JobRecord>,
+  steps: readonly PlannedStep[],
+): RerunPlan['notes'] {
+  return [...byJob(steps)].flatMap(([job, [first]]) => {
+    if (first === undefined || (jobs.get(job)?.lastDone?.forMs ?? 0) <= first.scheduledAtMs) return [];
+    const manual: Run[] = [];
+    const collect = (_: string, run: Run): boolean => {
+      const isManualSuccess = run.startedBy?.how === 'request' && run.result === 'succeeded' && !isTrialRun(run);
+      if (isManualSuccess && run.scheduledAtMs > first.scheduledAtMs) manual.push(run);
+      return true;
+    };
+    state.scan('runs', startedRuns(job), collect, keyOfRunsSince(job, first.scheduledAtMs));
+    const latest = manual.at(-1);
+    if (latest === undefined) return [];
+    const time = formatInstant([Math.floor(latest.scheduledAtMs / 1_000), 0]);
+    return {
+      job,
+      message: `a manual run succeeded at ${time}; if it did the same work, dismiss that work instead of repeating it`,
+    };
+  });
 }
 
 function changesSince(state: PlanSources['state'], steps: readonly PlannedStep[]): RerunPlan['notes'] {

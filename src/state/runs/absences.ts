@@ -1,6 +1,7 @@
 import { type JobName, type Stamp, type WallMs, type WallNs, wallMs, wallMsOf, wallNsOf } from '../../common/units.ts';
 import { changedJob } from '../jobs/job-fields.ts';
 import type { Change } from '../machine/changes.ts';
+import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { NewRun } from './entrance/requests.ts';
 import type { OutcomeRange } from './history/history-records.ts';
@@ -12,6 +13,7 @@ import { classOf, isNotDone } from './reason-rows.ts';
 import type { Reason } from './reasons.ts';
 import { type Cause, newRun, noteOf, type Run, type RunNote, type StartedBy, type UnplacedWork } from './records.ts';
 import { withResult } from './run-results.ts';
+import { isCountingDelivery } from './unrepeated/latest-only.ts';
 
 /** One or several runs of a job that didn't start. */
 export interface Absence extends DueTimes {
@@ -105,17 +107,21 @@ export function recordSkippedRun(
  * night. `wasAccepted`: whether the work has already waited.
  */
 export function withDebt(
-  { cause, input, plan }: Pick<NewRun, 'cause' | 'input' | 'plan'>,
+  ledger: Ledger,
+  { job: name, cause, input, plan, purpose }: Pick<NewRun, 'job' | 'cause' | 'input' | 'plan' | 'purpose'>,
   reason: Reason,
   wasAccepted: boolean,
 ): Reason {
   if (isNotDone(reason)) return reason;
   const reasonClass = classOf(reason);
   const isDelivery = input?.delivery !== undefined;
+  const job = ledger.job(name);
+  const counts =
+    job !== undefined && purpose !== undefined && isCountingDelivery(job, purpose) && ledger.hasRules(release010Level);
   const isOwed =
     reasonClass === 'overlap'
       ? isDelivery || cause === 'parent' || plan !== undefined
-      : isDelivery && wasAccepted && (reasonClass === 'choice' || reasonClass === 'refusal');
+      : (counts || (isDelivery && wasAccepted)) && (reasonClass === 'choice' || reasonClass === 'refusal');
   return isOwed ? { ...reason, isOwed: true } : reason;
 }
 
@@ -134,7 +140,7 @@ export function recordDroppedWork(
   const run = ledger.runs.open(work);
   const isWholeRun =
     run !== undefined && isFirstAttempt(work.reason) && run.pending <= 1 && run.succeeded + run.failed === 0;
-  const reason = isWholeRun ? withDebt(run, given, true) : given;
+  const reason = isWholeRun ? withDebt(ledger, run, given, true) : given;
   if (isWholeRun) ledger.runs.put({ ...run, reason });
   const isRequested = ledger.reruns.setReason(run, reason) || run?.plan !== undefined;
   if (isWholeRun && run.plan !== undefined) {

@@ -1,29 +1,30 @@
-import { type NodeName, type WallMs, type WallNs, wallMsOf } from '../../common/units.ts';
+import { type JobName, type NodeName, type WallMs, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { maxNodesOf, neededTags, UNLIMITED } from '../nodes/targets.ts';
+import { ignoresPauses } from '../pauses/pause-rules.ts';
 import { recordAbsence, skippedAt } from './absences.ts';
+import { dropWork, waitingWorkOf } from './drop-work.ts';
+import type { StartRequest } from './entrance/requests.ts';
 import { awaitsNode, boundToNode, isFirstAttempt } from './launch-rules.ts';
 import { type Opening, openUnplacedWork } from './open-attempt.ts';
-import { isPart } from './purposes.ts';
-import { reasonOfAbsence } from './reasons.ts';
+import { isPart, partOf, purposeOf, repairing, wholeOf } from './purposes.ts';
+import { type Reason, reasonOfAbsence } from './reasons.ts';
 import type { EndedRun, Run, UnplacedWork } from './records.ts';
-import { isRunResult } from './run-results.ts';
+import { isRunResult, isStoppedResult } from './run-results.ts';
+import { isRequestedRun } from './runs.ts';
+import { laterWorkIn } from './unrepeated/later-work.ts';
 
 /*
  * A run for all matching nodes has one part for each of them, including those that are away. Such a part waits for its
  * node, and the dispatcher decides for how long. If it gives up, the part is listed as not done.
  */
 
-export const runsOnEachNode = (ledger: Ledger, job: JobRecord): boolean =>
-  job.placement !== 'parent' && maxNodesOf(neededTags(job), ledger.untagged ?? 'all') === UNLIMITED;
-
 /** Opens a part for each of these nodes. The run must already count them as pending. */
 export function openParts(
   ledger: Ledger,
   job: JobRecord,
-  opening: Opening,
+  opening: Opening & Pick<UnplacedWork, 'isCatchUp'>,
   nodes: readonly NodeName[],
   nowNs: WallNs,
   out: Change[],
@@ -66,5 +67,57 @@ export function recordAbsentNodes(ledger: Ledger, run: EndedRun, out: Change[]):
   const { job, scheduledAtMs, absentNodes, result, purpose, cause } = run;
   // The parts that a rerun repeats were reported when they were first missed.
   if (absentNodes === undefined || !isRunResult(result) || isPart(purpose)) return;
+  const stored = ledger.job(job);
+  const later = stored && laterWorkIn(ledger, stored, purposeOf(run), run.endedAtMs);
+  if (absentNodes.every((node) => later?.hasStartedOn(node))) return;
   recordAbsence(ledger, { ...skippedAt(job, scheduledAtMs, reasonOfAbsence(absentNodes), cause), isDue: false }, out);
+}
+
+/** Drops a part that nobody needs. Only if nothing else is left of its run, that is recorded with the reason. */
+export function withdrawPart(ledger: Ledger, work: UnplacedWork, reason: Reason, nowNs: WallNs, out: Change[]): void {
+  const run = ledger.runs.open(work);
+  const isAll = run !== undefined && run.pending + run.succeeded + run.failed === 1;
+  dropWork(ledger, work, isAll ? reason : null, nowNs, out);
+}
+
+/** Like `giveUpPart`, but the part goes on waiting in a run of its own when this one has ended. */
+export function postponePart(ledger: Ledger, job: JobRecord, work: UnplacedWork): boolean {
+  const { node } = work;
+  if (node === null || !giveUpPart(ledger, job, work)) return false;
+  ledger.runs.change(work, (run) => ({ ...run, catchUpNodes: [...(run.catchUpNodes ?? []), node].sort() }));
+  return true;
+}
+
+/** Returns the request for the postponed parts of a run that has ended. */
+export function catchUpOf(run: EndedRun, nowNs: WallNs): readonly StartRequest[] {
+  const { job, scheduledAtMs, input, catchUpNodes, result } = run;
+  const work = catchUpNodes === undefined ? null : purposeOf(run);
+  if (catchUpNodes === undefined || work === null || !isRunResult(result) || isStoppedResult(result)) return [];
+  const parents = run.startedBy?.parents;
+  const startedBy = {
+    how: 'failed_nodes',
+    who: '',
+    ...(parents && { parents }),
+    ...(isRequestedRun(run) && { repeats: run.runStamp }),
+  } as const;
+  const purpose = partOf(wholeOf(repairing(work)), catchUpNodes);
+  const request = {
+    job,
+    cause: 'manual',
+    scheduledAtMs,
+    nowNs,
+    input,
+    purpose,
+    startedBy,
+    ignoresPauses: ignoresPauses(run),
+  } as const;
+  return [{ origin: { type: 'absent_parts' }, run: request }];
+}
+
+/** Called at the end of a pause. The dispatcher learns again of the parts that have waited through it. */
+export function resumeParts(ledger: Ledger, name: JobName, out: Change[]): void {
+  const job = ledger.job(name);
+  if (job === undefined) return;
+  for (const work of waitingWorkOf(ledger, name))
+    if (work.isPart === true && work.waits === null) openUnplacedWork(ledger, work, job, out);
 }

@@ -2,12 +2,14 @@ import { type NodeName, type WallNs, wallMsOf } from '../../common/units.ts';
 import { withFields } from '../../common/with-fields.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release010Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { skipWaitingIfPaused } from '../pauses/waiting-runs.ts';
-import { giveUpPart, openParts } from './absent-parts.ts';
+import { giveUpPart, openParts, postponePart } from './absent-parts.ts';
 import { queueFull, waitOf } from './capacity.ts';
-import { findParentNodes, followsParentNodes, unknownParentNode } from './chains/parent-nodes.ts';
+import { followsParentNodes, unknownParentNode } from './chains/parent-nodes.ts';
+import { nodesOfChild } from './chains/parent-parts.ts';
+import { checkWaiting, withLatestWorkFirst } from './check-waiting.ts';
 import type { Assign, AssignItem, Reassign, ReassignItem } from './command-fields.ts';
 import { dropWork, hasStarted, leaveOutNodes } from './drop-work.ts';
 import { settleRun } from './entrance/enter-run.ts';
@@ -23,7 +25,7 @@ import type { ExecutionRecord, Target, UnplacedWork, WorkWait } from './records.
  * the attempt is recorded as skipped, and its run may end. Only retries of a disabled job are dropped without a record.
  */
 export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): CommandResult {
-  for (const given of command.items) {
+  for (const given of withLatestWorkFirst(ledger, command.items)) {
     const isKnown = ledger.work(given.job, given.stamp) !== undefined;
     const item = isKnown ? given : (ledger.renamed(given) ?? given);
     const work = ledger.work(item.job, item.stamp);
@@ -49,9 +51,10 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
       openUnplacedWork(ledger, { ...work, waits: null }, job, out);
       continue;
     }
+    const isUnmatched = item.isUnmatched === true && ledger.hasRules(release010Level);
     const absent = item.absentNodes ?? [];
-    if (!stops && item.targets.length + absent.length > 0) {
-      place(ledger, work, job, { targets: item.targets, absent }, command.nowNs, out);
+    if (!stops && (item.targets.length + absent.length > 0 || isUnmatched)) {
+      place(ledger, work, job, item, command.nowNs, out);
       continue;
     }
     if (stops && isFirstAttempt(work.reason) && endDisabledRun(ledger, work, command.nowNs, out)) continue;
@@ -59,7 +62,8 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
       missParentNode(ledger, work, work.node, item, command.nowNs, out);
       continue;
     }
-    if (!stops && giveUpPart(ledger, job, work)) {
+    const giveUp = item.catchesUp === true && ledger.hasRules(release010Level) ? postponePart : giveUpPart;
+    if (!stops && giveUp(ledger, job, work)) {
       settleRun(ledger, work, command.nowNs, out);
       continue;
     }
@@ -92,13 +96,17 @@ function bindToParentNodes(ledger: Ledger, work: UnplacedWork, job: JobRecord, n
     openUnplacedWork(ledger, work, job, out);
     return;
   }
-  const nodes = findParentNodes(ledger.reads, job, run);
+  const { nodes, absent } = nodesOfChild(ledger, job, run);
   if (nodes.length === 0) {
     dropUnplaced(ledger, work, unknownParentNode(job), nowNs, out);
     return;
   }
   ledger.deleteWork(work);
-  ledger.runs.put({ ...run, pending: run.pending + nodes.length - 1 });
+  ledger.runs.put({
+    ...run,
+    pending: run.pending + nodes.length - 1,
+    ...(absent.length > 0 && { absentNodes: absent }),
+  });
   const waits = isCapacityWait(work.waits?.for) ? work.waits : null;
   for (const [at, node] of nodes.entries()) {
     const stamp = at === 0 ? work.stamp : ledger.allotStamp(nowNs);
@@ -136,7 +144,7 @@ function place(
   ledger: Ledger,
   work: UnplacedWork,
   job: JobRecord,
-  { targets, absent }: { readonly targets: readonly Target[]; readonly absent: readonly NodeName[] },
+  item: AssignItem,
   nowNs: WallNs,
   out: Change[],
 ): void {
@@ -150,7 +158,9 @@ function place(
     openUnplacedWork(ledger, work, job, out);
     return;
   }
-  if (skipWaitingIfPaused(ledger, job, run, work, nowNs, out)) {
+  const absent = item.absentNodes ?? [];
+  const targets = checkWaiting(ledger, { job, run, work, nowNs }, item, out);
+  if (targets === null) {
     settleRun(ledger, work, nowNs, out);
     return;
   }
@@ -164,7 +174,7 @@ function place(
   ledger.deleteWork(work);
   const { reason, dueAtMs, node, waits: waited, isPart: _, ...opening } = work;
   const hasWaited = isFirstAttempt(reason) && work.cause === 'schedule' && isStartedLate(work.scheduledAtMs, nowNs);
-  const placed = { ...run, pending: run.pending + targets.length + absent.length - 1 };
+  const placed = { ...(ledger.runs.open(work) ?? run), pending: run.pending + targets.length + absent.length - 1 };
   // After an outage, many runs start together and wait briefly for each other. The longer delay is the reason.
   const launchedMs = waited?.sinceMs ?? dueAtMs;
   const wasLaunchedLate = run.waitedFor === 'launch' && launchedMs - work.scheduledAtMs >= wallMsOf(nowNs) - launchedMs;

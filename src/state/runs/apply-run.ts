@@ -1,6 +1,7 @@
 import { assert } from '../../common/assert.ts';
 import { type WallNs, wallMsOf } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
+import { release010Level } from '../machine/command-levels.ts';
 import { type CommandResult, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { refusalOf } from './check-run.ts';
@@ -8,6 +9,7 @@ import type { RunRequest } from './command-fields.ts';
 import { enterRun } from './entrance/enter-run.ts';
 import type { RunRef } from './records.ts';
 import { findRunOfKey, reusedKeyMessage, storeRunKey } from './run-keys.ts';
+import { isTrialRun } from './runs.ts';
 
 /**
  * Starts a manual run. As in Dkron, the checks for scheduled runs don't apply. Only disabled jobs are rejected, unless
@@ -29,7 +31,18 @@ function launchManually(ledger: Ledger, command: RunRequest, out: Change[]): Com
   const { name: job, nowNs, input, series, key } = command;
   const isRerun = series !== undefined;
   const startedBy = { how: isRerun ? 'failed_nodes' : 'request', who: ledger.requester } as const;
-  const run = { job, cause: 'manual', scheduledAtMs: wallMsOf(nowNs), nowNs, input, series, startedBy, key } as const;
+  const absentNodes = ledger.hasRules(release010Level) && !isTrialRun({ input }) ? command.absentNodes : undefined;
+  const run = {
+    job,
+    cause: 'manual',
+    scheduledAtMs: wallMsOf(nowNs),
+    nowNs,
+    input,
+    series,
+    startedBy,
+    key,
+    absentNodes,
+  } as const;
   const fate = enterRun(ledger, { origin: { type: 'manual', command }, run }, out);
   if (fate.type === 'refused') return refusalOf(job, fate.reason);
   assert(fate.type === 'starts', 'a manual run starts at once, or is refused');

@@ -4,11 +4,12 @@ import { deliveryRunEnded } from '../inbound/deliveries.ts';
 import { applyDeleteJob } from '../jobs/apply-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
 import { pauseRuleAfter } from '../pauses/pause-rules.ts';
 import { restartInterval } from '../schedules/interval-after-end.ts';
-import { recordAbsentNodes } from './absent-parts.ts';
+import { catchUpOf, recordAbsentNodes } from './absent-parts.ts';
 import type { ChildStart } from './chains/apply-after.ts';
 import { concludeRun } from './conclude-run.ts';
 import { endRun } from './end-run.ts';
@@ -28,10 +29,12 @@ import { findUnrepeated } from './unrepeated/unrepeated-reads.ts';
  */
 export function closeRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[]): readonly StartRequest[] {
   const open = ledger.runs.open(of);
+  if (open !== undefined && open.pending < 0) ledger.quarantine(of.job, 'more attempts have ended than were pending');
   const stored = ledger.job(of.job);
   if (open === undefined || stored === undefined || open.pending > 0) return [];
   // If a user has stopped a rerun on failed nodes before it had started on all of them, it has no result.
   const isAbandoned = open.failed === 0 && ledger.reruns.wasStopped(open);
+  const before = open.reopened && { ...open, ...open.reopened };
   const run = endRun(ledger, isAbandoned ? withStop(open, 'request') : open, wallMsOf(atNs));
   const [oldest] = stored.openRuns > 1 ? ledger.runs.openRuns(run.job, 1, stored.oldestOpenRun) : [];
   const job = ledger.changeProgress(stored, {
@@ -40,15 +43,15 @@ export function closeRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[]
   });
   ledger.reruns.runEnded(run, job.openRuns === 0, atNs);
   ledger.runs.plans.runEnded(job, atNs);
-  ledger.stats.add(statsOfRun(run));
+  if (before === undefined) ledger.stats.add(statsOfRun(run));
   restartInterval(ledger, job, wallMsOf(atNs), out);
-  const children = isAbandoned ? abandon(ledger, job, run, atNs, out) : announceResult(ledger, run, atNs, out);
-  recordAbsentNodes(ledger, run, out);
+  const children = isAbandoned ? abandon(ledger, job, run, atNs, out) : announceResult(ledger, run, atNs, out, before);
+  if (before === undefined) recordAbsentNodes(ledger, run, out);
   deliveryRunEnded(ledger, run);
   const isDone = run.result === 'succeeded' && !hadNothingToDo(run) && !isTrialRun(run) && !isPart(run.purpose);
   // As in Dkron, an ephemeral job with children is not deleted: `applyDeleteJob` refuses this.
   if (isDone && job.ephemeral) applyDeleteJob(ledger, job.name, 'kept', out);
-  return children;
+  return before === undefined ? [...children, ...catchUpOf(run, atNs)] : children;
 }
 
 function abandon(ledger: Ledger, job: JobRecord, run: EndedRun, atNs: WallNs, out: Change[]): readonly StartRequest[] {
@@ -68,7 +71,7 @@ export function announceResult(
   const before = ledger.job(run.job);
   assert(before !== undefined, 'only the run of an existing job has consequences');
   const result = isRunResult(run.result) ? run.result : null;
-  const ended = { ...endOfRun(before, run, result), ...(lost && correctionOf(lost, run)) };
+  const ended = { ...endOfRun(before, run, result), ...(lost && correctionOf(ledger, lost, run)) };
   const position = out.length;
   out.push(ended);
   const starts = concludeRun(ledger, run, wallMsOf(atNs), out, lost);
@@ -88,10 +91,11 @@ export function announceResult(
   }));
 }
 
-const correctionOf = (before: Run, { result }: EndedRun) =>
+const correctionOf = (ledger: Ledger, before: Run, { result, succeeded }: EndedRun) =>
   ({
     isCorrection: true,
     ...(before.result === 'succeeded' && result !== 'succeeded' && { isOverturned: true as const }),
+    ...(succeeded <= before.succeeded && ledger.hasRules(release010Level) && { hasNewError: true as const }),
   }) as const;
 
 /** If the run of a blocked child doesn't take place now either, a rerun can start it without its parents. */

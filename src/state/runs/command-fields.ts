@@ -54,6 +54,8 @@ export const runFields = record({
   /** The series that the run continues, if it is a rerun on failed nodes. */
   series: later(runSeries),
   cordonedNode,
+  /** The matching nodes that are away. The run doesn't wait for them. */
+  absentNodes: later(listOf(text<NodeName>())),
 });
 export type RunRequest = Static<typeof runFields>;
 
@@ -87,6 +89,10 @@ export const assignItem = record({
   followsParent: later(constant(true)),
   /** See `launchItem`. */
   absentNodes: later(listOf(text<NodeName>())),
+  /** Set if the work is bound to a node that no longer matches the job. `targets` is then empty. */
+  isUnmatched: later(constant(true)),
+  /** Set if the run can't wait for this part any longer, although its `catchup` window is still open. */
+  catchesUp: later(constant(true)),
 });
 export type AssignItem = Static<typeof assignItem>;
 export const assignFields = record({

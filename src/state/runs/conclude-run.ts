@@ -3,14 +3,16 @@ import type { NodeName, WallMs } from '../../common/units.ts';
 import { stamp, wallMs } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { withDebt } from './absences.ts';
 import { awaitsAll } from './chains/after.ts';
 import type { ChildStart, WorkEnd } from './chains/apply-after.ts';
 import { dropBlockedCycle, passOn } from './chains/apply-after.ts';
+import { passOnParts, withParentParts } from './chains/parent-parts.ts';
 import type { DueTimes } from './history/outcome-ranges.ts';
 import { afterFailure, afterSuccess, isForPast, withoutLoss } from './job-health.ts';
-import { belated, forDueTime, isPart, isRepair, purposeOf, sourceOf, wholeOf, withoutRepair } from './purposes.ts';
+import { belated, forDueTime, isPart, isRepair, purposeOf, sourceOf, wholeOf } from './purposes.ts';
 import { isNotDone } from './reason-rows.ts';
 import type { Reason } from './reasons.ts';
 import { because, reasonOfAbsence } from './reasons.ts';
@@ -24,9 +26,11 @@ import {
   statusOfResult,
 } from './run-results.ts';
 import { isRepetition, isTrialRun } from './runs.ts';
-import { isBeforeSuccess, needsOnlyLatest } from './unrepeated/latest-only.ts';
+import { laterWorkIn } from './unrepeated/later-work.ts';
+import { eachCounts, isBeforeSuccess, needsOnlyLatest } from './unrepeated/latest-only.ts';
+import { unrepeatedOf } from './unrepeated/record-of-run.ts';
 import type { UnrepeatedRun } from './unrepeated/records.ts';
-import { settleEarlierWork, settleSameRequests } from './unrepeated/settle-work.ts';
+import { settleOtherWork } from './unrepeated/settle-work.ts';
 import { addUnrepeated, countUnlisted, limits, takeUnrepeated } from './unrepeated/unrepeated-ledger.ts';
 import { findUnrepeated, mayBeCounted, unrepeatedRuns } from './unrepeated/unrepeated-reads.ts';
 
@@ -61,7 +65,7 @@ type Conclusion =
   | 'still_failed'
   /** A late report has turned a success into a failure. */
   | 'overturned'
-  /** The start of a heartbeat never got its end, and a later run has succeeded. */
+  /** A later run has succeeded before this one got its retry, or before the end of a heartbeat's start arrived. */
   | 'abandoned'
   | 'failed'
   | 'missed';
@@ -74,7 +78,7 @@ function classify({ job, run, purpose, listed, lost }: Ended): Conclusion {
   if (result === 'succeeded')
     return isPart(purpose) && missingNodes(run, purpose, listed)?.length !== 0 ? 'part_done' : 'done';
   if (lost !== undefined) return lost.result === 'succeeded' ? 'overturned' : 'still_failed';
-  if (isAbandonedStart(job, run)) return 'abandoned';
+  if (isAbandoned(job, run)) return 'abandoned';
   return isFailedResult(result) ? 'failed' : 'missed';
 }
 
@@ -86,7 +90,7 @@ export function concludeRun(
   out: Change[],
   lost?: Run,
 ): readonly ChildStart[] {
-  assert(run.pending === 0, 'a run must not end while it has attempts');
+  assert(run.pending <= 0, 'a run must not end while it has attempts');
   assert(lost === undefined || lost.result !== null, 'only a result can be corrected');
   const job = ledger.job(run.job);
   const given = purposeOf(run);
@@ -96,9 +100,10 @@ export function concludeRun(
   const ended: Ended = { job, run, purpose, listed, lost, nowMs };
   const outcome = conclude(ledger, ended);
   countReplacements(ledger, ended);
-  settleOtherWork(ledger, ended);
-  const childrenHaveRun = isRedundant(ended) || listed?.wasDone === true;
-  if (outcome === null || job.dependentJobs === null || childrenHaveRun) return [];
+  const current = ledger.job(run.job);
+  if (current?.unrepeated != null && run.succeeded > 0) settleOtherWork(ledger, current, run, purpose, nowMs);
+  if (listed?.wasDone === true) return passOnParts(ledger, job, run, listed, nowMs, out);
+  if (outcome === null || job.dependentJobs === null || isRedundant(ended)) return [];
   const end = { purpose, outcome, runStamp: run.runStamp, endedAtMs: nowMs, isCorrection: lost !== undefined };
   return passOn(ledger, job, end, out);
 }
@@ -112,7 +117,7 @@ function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
     case 'abandoned':
       return null;
     case 'stopped':
-      if (isCutShort(run)) listWork(ledger, ended);
+      if (isCutShort(ledger, run) || isStoppedButOwed(ledger, ended)) listWork(ledger, ended);
       return 'stopped';
     case 'part_stopped':
       keepRemainingNodes(ledger, ended);
@@ -156,8 +161,11 @@ function isRedundant({ job, purpose, listed, lost }: Ended): boolean {
 }
 
 /** Whether `concurrency: replace` has ended a delivery or a cycle, whose work is then not done. */
-export const isCutShort = (run: Run): boolean =>
-  run.result === 'replaced' && !isTrialRun(run) && isNotDone(withDebt(run, because('cut_short'), true));
+export const isCutShort = (ledger: Ledger, run: Run): boolean =>
+  run.result === 'replaced' && !isTrialRun(run) && isNotDone(withDebt(ledger, run, because('cut_short'), true));
+
+const isStoppedButOwed = (ledger: Ledger, { job, run, purpose }: Ended): boolean =>
+  run.result === 'stopped' && eachCounts(job, purpose) && ledger.hasRules(release010Level);
 
 function noteSuccess(ledger: Ledger, { job, run, lost, nowMs }: Ended, purpose: RunPurpose): void {
   const health = lost === undefined ? job : withoutLoss(job, lost, countLaterFailures(ledger, job, purpose));
@@ -186,21 +194,30 @@ function listOverturned(ledger: Ledger, { run, purpose, nowMs }: Ended): void {
 }
 
 /** Absent nodes don't block the children, so these have run when the parts are repeated. */
-function listAbsentParts(ledger: Ledger, { run, purpose, nowMs }: Ended): void {
-  const nodes = run.absentNodes;
-  if (nodes === undefined) return;
-  addUnrepeated(ledger, { ...unrepeatedOf(run, purpose, nowMs), reason: reasonOfAbsence(nodes), nodes, wasDone: true });
+function listAbsentParts(ledger: Ledger, { job, run, purpose, nowMs }: Ended): void {
+  if (run.absentNodes === undefined) return;
+  const later = laterWorkIn(ledger, job, purpose, nowMs);
+  const nodes = run.absentNodes.filter((node) => !later.hasSucceededOn(node));
+  if (nodes.length === 0) return;
+  const reason = reasonOfAbsence(nodes);
+  addUnrepeated(
+    ledger,
+    withParentParts(ledger, { ...unrepeatedOf(run, purpose, nowMs), reason, nodes, wasDone: true }),
+  );
 }
 
-export function isAbandonedStart(job: JobRecord, run: Run): boolean {
-  const purpose = job.heartbeat !== null && run.result === 'lost' ? purposeOf(run) : null;
+export function isAbandoned(job: JobRecord, run: Run): boolean {
+  const isUnfinished =
+    job.heartbeat === null ? isFailedResult(run.result) && run.reason?.code === 'overtaken' : run.result === 'lost';
+  const purpose = isUnfinished ? purposeOf(run) : null;
   return purpose !== null && isBeforeSuccess(job, purpose);
 }
 
 /** Stores on which nodes listed work is still missing. */
 function updateListed(ledger: Ledger, { run, purpose, listed }: Ended, changes: Partial<UnrepeatedRun>): void {
   const nodes = missingNodes(run, purpose, listed);
-  if (listed !== undefined) addUnrepeated(ledger, { ...listed, ...changes, ...(nodes && { nodes }) });
+  if (listed !== undefined)
+    addUnrepeated(ledger, withParentParts(ledger, { ...listed, ...changes, ...(nodes && { nodes }) }));
 }
 
 /** The nodes that have succeeded before the stop have done their part. */
@@ -208,7 +225,7 @@ function keepRemainingNodes(ledger: Ledger, { run, listed }: Ended): void {
   const successes = ledger.runs.executionsOf(run).filter(hasSucceeded);
   const done = new Set(successes.map(({ node }) => node));
   const nodes = listed?.nodes?.filter((node) => !done.has(node)) ?? [];
-  if (listed !== undefined && nodes.length > 0) addUnrepeated(ledger, { ...listed, nodes });
+  if (listed !== undefined && nodes.length > 0) addUnrepeated(ledger, withParentParts(ledger, { ...listed, nodes }));
 }
 
 function listWork(ledger: Ledger, ended: Ended): void {
@@ -221,6 +238,7 @@ function listWork(ledger: Ledger, ended: Ended): void {
   addUnrepeated(ledger, {
     ...unrepeatedOf(run, purpose, nowMs),
     ...(run.result === 'replaced' && { state: 'failed', reason: because('cut_short') }),
+    ...(run.result === 'stopped' && { state: 'failed', reason: because('stopped_unfinished') }),
     ...(listed && { atMs: listed.atMs }),
     ...(nodes && { nodes }),
     ...(wasDone && { wasDone: true }),
@@ -234,13 +252,6 @@ function countReplacements(ledger: Ledger, { job: { name }, run, purpose }: Ende
   if (run.result === 'replaced' && sourceOf(purpose) === 'due_time')
     ledger.changeProgress(job, { replacedInRow: job.replacedInRow + 1 });
   else if (run.result !== 'replaced' && job.replacedInRow > 0) ledger.changeProgress(job, { replacedInRow: 0 });
-}
-
-function settleOtherWork(ledger: Ledger, { job: { name }, run, purpose }: Ended): void {
-  const job = ledger.job(name);
-  if (job?.unrepeated == null || run.succeeded === 0) return;
-  if (needsOnlyLatest(job)) settleEarlierWork(ledger, job, run, purpose);
-  else if (run.result === 'succeeded') settleSameRequests(ledger, job, run, purpose);
 }
 
 const countLaterFailures = ({ runs }: Ledger, { name }: JobRecord, { forMs }: RunPurpose): number =>
@@ -261,23 +272,11 @@ function missingNodes(
   return listed.nodes && [...listed.nodes.filter((node) => !nodes.includes(node)), ...own].sort();
 }
 
-export const unrepeatedOf = (run: Run, purpose: RunPurpose, recordedMs: WallMs): UnrepeatedRun => ({
-  job: run.job,
-  purpose: withoutRepair(wholeOf(purpose)),
-  state: isFailedResult(run.result) ? run.result : 'missed',
-  atMs: run.scheduledAtMs,
-  recordedMs,
-  ...(run.runStamp !== 0n && { runStamp: run.runStamp }),
-  ...(run.input && { input: run.input }),
-  ...(run.reason && { reason: run.reason }),
-  ...(run.startedBy?.parents && { follows: run.startedBy.parents }),
-});
-
 function markDone(ledger: Ledger, { job, run, purpose, nowMs }: Ended): void {
   if (job.unrepeated === null) return;
   const taken = takeUnrepeated(ledger, job.name, purpose);
   if (taken === undefined && isRepair(purpose) && mayBeCounted(job, purpose.forMs))
-    countUnlisted(ledger, { job: job.name, recordedMs: nowMs }, -1, purpose.forMs);
+    countUnlisted(ledger, { job: job.name, purpose, recordedMs: nowMs }, -1, purpose.forMs);
   if (taken === undefined || taken.runStamp === run.runStamp) return;
   if (!isRepetition(run) || isPart(purpose)) ledger.runs.history.markRepeated(job.name, taken.atMs);
   if (run.cause === 'manual' && awaitsAll(job)) dropBlockedCycle(ledger, job, purpose, nowMs);
@@ -307,7 +306,7 @@ export function concludeMissed(
 ): void {
   const [firstMs = due.toMs, ...laterMs] = latestDueTimes(due, nextMs);
   const unlisted = due.count - 1 - laterMs.length;
-  if (unlisted > 0) countUnlisted(ledger, of, unlisted, wallMs(firstMs - 1));
+  if (unlisted > 0) countUnlisted(ledger, { ...of, purpose: forDueTime(firstMs) }, unlisted, wallMs(firstMs - 1));
   const purpose = forDueTime(firstMs, nextMs > 0 ? (laterMs[0] ?? nextMs) : 0);
   concludeAbsence(ledger, { ...of, purpose, atMs: firstMs, ...(laterMs.length > 0 && { laterMs }) }, out);
 }

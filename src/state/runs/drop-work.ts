@@ -23,7 +23,8 @@ export function dropWork(
   out: Change[],
 ): void {
   ledger.deleteWork(work);
-  if (reason !== null) recordDroppedWork(ledger, work, reason, nowNs, out);
+  // A part that catches up was recorded and listed when its first run ended.
+  if (reason !== null && work.isCatchUp !== true) recordDroppedWork(ledger, work, reason, nowNs, out);
   const run = ledger.runs.open(work);
   if (run === undefined) return;
   if (isFirstAttempt(work.reason)) {

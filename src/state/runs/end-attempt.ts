@@ -3,6 +3,7 @@ import { executionId, type WallNs, wallMs, wallMsOf } from '../../common/units.t
 import { withFields } from '../../common/with-fields.ts';
 import { awaitResult, dropDeadline, withMoreOutput } from '../inbound/deadlines.ts';
 import type { Change } from '../machine/changes.ts';
+import { release010Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { hasNotificationFor, hasRunAlarm } from '../notifications/notify-policy.ts';
@@ -41,7 +42,7 @@ export const transitions: Readonly<Record<AttemptState['type'], Readonly<Record<
   awaited: { accepted: 'ignore', loss: 'finish', result: 'finish', report: 'finish' },
   lost: { accepted: 'ignore', loss: 'ignore', result: 'correct', report: 'correct' },
   ended: { accepted: 'ignore', loss: 'ignore', result: 'ignore', report: 'review' },
-  reported: { accepted: 'ignore', loss: 'ignore', result: 'review', report: 'ignore' },
+  reported: { accepted: 'ignore', loss: 'ignore', result: 'ignore', report: 'ignore' },
   corrected: { accepted: 'ignore', loss: 'ignore', result: 'ignore', report: 'ignore' },
 };
 
@@ -62,7 +63,10 @@ function endAttempt(ledger: Ledger, given: AttemptReport, nowNs: WallNs, out: Ch
   const found = findAttempt(ledger, given);
   if (found === undefined) return;
   const { record, item, isDeleted } = found;
-  const transition = transitions[record.state.type][kindOf(item)];
+  const kind = kindOf(item);
+  // In the previous release, the response to a call can overrule the report that has overtaken it.
+  const isOverruling = record.state.type === 'reported' && kind === 'result' && !ledger.hasRules(release010Level);
+  const transition = isOverruling ? 'review' : transitions[record.state.type][kind];
   switch (transition) {
     case 'detach':
       detach(ledger, record, item, out);

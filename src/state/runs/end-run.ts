@@ -14,7 +14,7 @@ const limits = {
 export function endRun(ledger: Ledger, open: Run, atMs: WallMs): EndedRun {
   const { runs } = ledger;
   const run = withResult(withFailedNodes(ledger, withAbsentNodes(withMissedNodes(open))), atMs);
-  if (open.result === null && isPlanned(run)) runs.plans.ended(run);
+  if (open.result === null && open.reopened === undefined && isPlanned(run)) runs.plans.ended(run);
   runs.put(run);
   return run;
 }

@@ -1,7 +1,9 @@
 import { assert } from '../../common/assert.ts';
-import { executionId, type WallNs } from '../../common/units.ts';
+import { executionId, type WallNs, wallMs } from '../../common/units.ts';
 import { deliveryRunEnded } from '../inbound/deliveries.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release010Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { addSuccess } from '../reruns/run-series.ts';
@@ -13,8 +15,12 @@ import { endRun } from './end-run.ts';
 import { enterRun, settleRun } from './entrance/enter-run.ts';
 import { detailsOf } from './execution-result.ts';
 import { countResult } from './job-counters.ts';
+import { openUnplacedWork } from './open-attempt.ts';
+import { purposeOf } from './purposes.ts';
 import type { ExecutionRecord, Run, UnplacedWork } from './records.ts';
+import { nextAttempt } from './retries.ts';
 import { countNode, hasSucceeded, uncountNode } from './run-results.ts';
+import { isOutstanding } from './unrepeated/unrepeated-reads.ts';
 
 /*
  * Whoever did the work has the last word. If a node returns with an attempt that is recorded as lost, or if an
@@ -38,7 +44,42 @@ export function recordLateResult(
   if (outcome === 'success' || before.state.result === 'success')
     ledger.changeProgress(job, countResult(ledger, job, before, item));
   if (outcome === 'success') addSuccess(ledger.runs, job, reported);
-  correctPart(ledger, before, reported, nowNs, out);
+  const counts = correctPart(ledger, before, reported, nowNs, out);
+  const isLateFailure = before.state.type === 'lost' && outcome === 'failed';
+  if (counts && isLateFailure && ledger.hasRules(release010Level)) retryLateFailure(ledger, reported, item, nowNs, out);
+}
+
+/** The failure of a lost attempt gets its retry, unless the work was settled, or a later run has started. */
+function retryLateFailure(
+  ledger: Ledger,
+  failed: ExecutionRecord,
+  item: AttemptReport,
+  nowNs: WallNs,
+  out: Change[],
+): void {
+  const job = ledger.job(failed.job);
+  const run = ledger.runs.get(failed);
+  if (job === undefined || run === undefined || run.stop !== undefined) return;
+  if (run.result !== null && !mayReopen(ledger, job, run)) return;
+  const retry = nextAttempt(ledger, job, failed, item, nowNs);
+  if (retry === null) return;
+  ledger.runs.put(uncountNode(reopen(ledger, job, run), failed));
+  openUnplacedWork(ledger, retry, job, out);
+}
+
+function mayReopen(ledger: Ledger, job: JobRecord, run: Run): boolean {
+  const purpose = purposeOf(run);
+  const isLatest = job.openRuns === 0 && job.latestRun <= run.runStamp && job.latestOtherRun <= run.runStamp;
+  return isLatest && purpose !== null && isOutstanding(ledger.runs.reads, job, purpose);
+}
+
+function reopen(ledger: Ledger, job: JobRecord, run: Run): Run {
+  const { result, endedAtMs, succeeded } = run;
+  if (result === null) return run;
+  ledger.changeProgress(job, { openRuns: 1, oldestOpenRun: run.runStamp });
+  // The step of a rerun has already ended with this run.
+  const { rerun: _, ...rest } = run;
+  return { ...rest, result: null, endedAtMs: wallMs(0), reopened: { result, endedAtMs, succeeded } };
 }
 
 function withLateResult(ledger: Ledger, before: ExecutionRecord, item: AttemptReport): ExecutionRecord {
@@ -76,30 +117,31 @@ function findSequel(
   return last.state.result === 'running' ? { type: 'running' } : { type: 'ended', last };
 }
 
-/** A success of any attempt settles its part of the run. A failure only counts if no attempt follows it. */
+/** A success of any attempt settles its part of the run. A failure only counts if no attempt follows it. Returns whether it counts. */
 function correctPart(
   ledger: Ledger,
   before: ExecutionRecord,
   reported: ExecutionRecord,
   nowNs: WallNs,
   out: Change[],
-): void {
+): boolean {
   const later = laterAttemptsOf(ledger, reported);
   const sequel = findSequel(ledger, before, later, hasSucceeded(reported));
-  if (sequel.type === 'other_counts') return;
+  if (sequel.type === 'other_counts') return false;
   for (const attempt of later) ledger.runs.putExecution({ ...attempt, isSurplus: true });
   const run = ledger.runs.get(reported);
   assert(run !== undefined, 'a reported attempt must belong to a run');
   // A running attempt keeps its slot. When it ends, `countingAttemptOf` finds this one.
-  if (sequel.type === 'running') return;
+  if (sequel.type === 'running') return true;
   if (sequel.type === 'ended') {
     correctRun(ledger, run, countNode(uncountNode(run, sequel.last), reported), nowNs, out);
-    return;
+    return true;
   }
   ledger.deleteWork(sequel.work);
   ledger.runs.put(countNode(run, reported));
   out.push({ type: 'executionDetached', id: executionId(reported.stamp, reported.node), job: reported.job });
   settleRun(ledger, reported, nowNs, out);
+  return true;
 }
 
 function correctRun(ledger: Ledger, before: Run, counted: Run, nowNs: WallNs, out: Change[]): void {

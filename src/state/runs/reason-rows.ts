@@ -471,6 +471,35 @@ export const reasonRows: Readonly<Record<ReasonCode, ReasonRow>> = {
     subject: 'run',
     text: 'the application may have ignored the retry: it had reported a failure for the same webhook-id, and now answered without 202',
   },
+  overtaken: {
+    class: 'obstacle',
+    problem: 'obstacle',
+    notification: null,
+    givesWay: true,
+    subject: 'overlap',
+    text: 'a later run takes its place (latest_only)',
+  },
+  node_removed: {
+    class: 'withdrawal',
+    problem: 'obstacle',
+    notification: null,
+    subject: 'nodes',
+    text: (node) => `the node ${node} was removed`,
+  },
+  node_unmatched: {
+    class: 'obstacle',
+    problem: 'obstacle',
+    notification: 'not_run',
+    subject: 'nodes',
+    text: (node) => `the node ${node} no longer matches the job`,
+  },
+  stopped_unfinished: {
+    class: 'remark',
+    problem: null,
+    notification: null,
+    subject: 'run',
+    text: 'it was stopped before it had ended',
+  },
 };
 
 export const classOf = ({ code }: Pick<Reason, 'code'>): ReasonClass => reasonRows[code].class;

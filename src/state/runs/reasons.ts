@@ -90,6 +90,13 @@ export const reasonCodes = [
   'nodes_away',
   /** The application has reported a failure, and then answered the retry without 202. */
   'retry_may_be_ignored',
+  /** A later run has started, and the job's `latest_only` is `true`. */
+  'overtaken',
+  /** The node. */
+  'node_removed',
+  'node_unmatched',
+  /** Somebody has stopped a run of a job with `latest_only: false`. */
+  'stopped_unfinished',
 ] as const;
 export type ReasonCode = (typeof reasonCodes)[number];
 

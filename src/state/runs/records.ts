@@ -88,6 +88,10 @@ const purposeRecord = record({
   key: later(text()),
   /** The previous due time, if it can't be computed from the schedule. */
   previousMs: later(amount<WallMs>()),
+  /** For a child: set if an earlier job of the chain has `latest_only: false`. */
+  eachCounts: later(constant(true)),
+  /** Set if a backfill has begun the chain. */
+  isBackfill: later(constant(true)),
 });
 type PurposeRecord = Static<typeof purposeRecord>;
 
@@ -417,6 +421,10 @@ export const rareRunFields = {
   absentNodes: later(listOf(text<NodeName>())),
   /** Whether the run has only done a part of its work, but that was all that was missing. */
   completesWork: later(flag),
+  /** The absent nodes that may still catch up, although the run couldn't wait for them any longer. */
+  catchUpNodes: later(listOf(text<NodeName>())),
+  /** Set if the run was opened again, to retry a failure that was reported after its end: how and when it had ended. */
+  reopened: later(record({ result: oneOf(...dueOutcomes), endedAtMs: amount<WallMs>(), succeeded: count() })),
 };
 
 /** The record of a run, from the moment it is planned or launched until retention deletes it. */
@@ -494,6 +502,8 @@ export const unplacedWork = record({
   repeats: later(text<ExecutionId>()),
   /** Whether this is the part of a run on each matching node that only `node` can do, and that waits for it. */
   isPart: later(flag),
+  /** Whether the part belongs to a run that has ended without it. It waits for the rest of the job's `catchup` window. */
+  isCatchUp: later(flag),
 });
 export type UnplacedWork = Static<typeof unplacedWork>;
 

@@ -1,11 +1,12 @@
-import { executionId, type WallNs, wallMsOf } from '../../common/units.ts';
+import { executionId, type WallMs, type WallNs, wallMs, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { FinishItem } from './command-fields.ts';
 import { hadNoResult } from './ending-rows.ts';
-import { isWorkDisabled, keepsItsNodes, noRetry } from './launch-rules.ts';
+import { isWorkDisabled, keepsItsNodes, noRetry, retryPauses } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
 import type { ExecutionRecord, UnplacedWork } from './records.ts';
+import { retryAt, retryPauseMs } from './retry-pauses.ts';
 import { deadlineOf } from './run-timeout.ts';
 
 export const limits = {
@@ -49,4 +50,15 @@ export function nextAttempt(
 /** An application that never reports must not be called for ever without an alarm. */
 function repeatsLoss({ onLost, retries }: JobRecord, lost: ExecutionRecord): boolean {
   return onLost === 'rerun' && (!hadNoResult(lost) || lost.attempt <= Math.max(limits.unansweredRepetitions, retries));
+}
+
+/** Returns when the retry of an attempt is due that no node has reported on. */
+export function retryTimeOf(
+  job: JobRecord | undefined,
+  { attempt, startedAtNs, finishedAtNs }: Pick<ExecutionRecord, 'attempt' | 'startedAtNs' | 'finishedAtNs'>,
+  nowNs: WallNs,
+): WallMs {
+  const pauses = retryPauses(job?.retry ?? null);
+  if (pauses === null) return retryAt(startedAtNs, finishedAtNs, wallMsOf(nowNs), attempt + 1);
+  return wallMs(wallMsOf(nowNs) + retryPauseMs(pauses, attempt));
 }

@@ -137,7 +137,6 @@ export class RunLedger {
 
   /** Replaces a run that `get` has returned since the last change of its attempts, or stores one that was restored. */
   put(run: Run): void {
-    assert(run.pending >= 0, 'the number of pending attempts of a run must not be negative');
     if (run.result !== null && run.attempts.length === 0 && run.more === undefined) this.remove(run);
     else this.#runs.put(keyOfRun(run.job, run.runStamp), run);
   }

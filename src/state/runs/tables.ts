@@ -16,9 +16,10 @@ import {
 import { waitingCycle } from './chains/records.ts';
 import { historyCleanup, historyRecord } from './history/history-records.ts';
 import { minuteStats } from './history/stats-records.ts';
-import { parentCycle, runKeyEntry, runKeyRange, runKeyRecord, unplacedWork } from './records.ts';
+import { parentCycle, runKeyEntry, runKeyRange, runKeyRecord, runRef, unplacedWork } from './records.ts';
 import { decodeRun, encodeRun, executionCodec } from './run-codec.ts';
 import { unrepeatedRun } from './unrepeated/records.ts';
+import { backedUpWork } from './unrepeated/saved-records.ts';
 
 export const runTables = {
   /** Keys: see `keyOfRun`, `absentRuns`, `planKey` and `lostRunKey`. */
@@ -57,6 +58,10 @@ export const runTables = {
   cycles: table(116, fields(waitingCycle), inBackups),
   /** See `Parents.firstDueMs`. Keys: the job that runs after several parents. */
   parentCycles: table(57, field(parentCycle), notInBackups('the next runs of the parents record it again')),
+  /** What deleted jobs owe, while their deletion can be undone. Keys: the job, its permanent ID, and a number. */
+  deletedWork: table(190, fields(backedUpWork), notInBackups("a backup doesn't contain deleted jobs")),
+  /** The runs of parents that this work needs. Keys: the permanent IDs of the parent and of the deleted job. */
+  keptResults: table(191, field(listOf(runRef)), notInBackups("a backup doesn't contain deleted jobs")),
 } as const;
 
 export const runSingles = {

@@ -36,7 +36,7 @@ import { cronExtensions } from '../../../src/schedule/cron-extensions.ts';
 import { IntlZones } from '../../../src/schedule/time-zones.ts';
 import { ZonesWithDefault } from '../../../src/schedule/zone-table.ts';
 import { SecretKeys } from '../../../src/security/secret-keys.ts';
-import type { ImportItem } from '../../../src/state/backups/command-fields.ts';
+import type { ImportItem, ImportSource } from '../../../src/state/backups/command-fields.ts';
 import type { InboundRequest } from '../../../src/state/inbound/requests.ts';
 import { ScheduleRules } from '../../../src/state/jobs/definition/schedule-rules.ts';
 import { definitionChecksum, restoredFields } from '../../../src/state/jobs/job-changes.ts';
@@ -497,7 +497,7 @@ export class ApiHarness {
         else this.waiting.set(runStamp, done);
         return () => this.waiting.clear();
       },
-      importRecords: (lastStamp, items, done) => this.#import(lastStamp, items, done),
+      importRecords: (source, items, done) => this.#import(source, items, done),
       stop: (execution, awaitEnd, done) => this.#stop(execution, awaitEnd, done),
       propose: (command, done) => this.#apply(command, done),
       submit: (command, done) => {
@@ -579,13 +579,13 @@ export class ApiHarness {
     done(failure ?? (result?.type === 'done' ? { ok: true, value: null } : refusal(result)));
   }
 
-  #import(lastStamp: Stamp, items: readonly ImportItem[], done: Done<readonly ImportRefusal[]>): void {
+  #import(source: ImportSource, items: readonly ImportItem[], done: Done<readonly ImportRefusal[]>): void {
     const failure = this.#takeFailure();
     if (failure !== null) {
       done(failure);
       return;
     }
-    const result = this.state.apply({ type: 'import', nowMs: this.state.nowMs, lastStamp, items });
+    const result = this.state.apply({ type: 'import', nowMs: this.state.nowMs, ...source, items });
     done(result.type === 'imported' ? { ok: true, value: result.refusals } : refusal(result));
   }
 

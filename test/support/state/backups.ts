@@ -40,8 +40,8 @@ export function restoreBytes(harness: StateHarness, bytes: Uint8Array, apply: (c
         return () => undefined;
       },
       writes: {
-        importRecords: (lastStamp, items, done) => {
-          apply({ type: 'import', nowMs: harness.nowMs, lastStamp, items });
+        importRecords: (source, items, done) => {
+          apply({ type: 'import', nowMs: harness.nowMs, ...source, items });
           done({ ok: true, value: [] });
         },
         propose: (command, done) => {

@@ -2,12 +2,24 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { jobName, stamp } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { release010Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { findPeriodReason } from '../launch-rules.ts';
-import { eachPurposeOf, isBelated, isPart, isSameWork, repeating, wholeOf, withoutRepair } from '../purposes.ts';
+import {
+  eachPurposeOf,
+  forDelivery,
+  isBelated,
+  isPart,
+  isSameWork,
+  repeating,
+  sourceOf,
+  wholeOf,
+  withoutRepair,
+} from '../purposes.ts';
 import { because } from '../reasons.ts';
 import type { RunParent, RunPurpose, WorkRef } from '../records.ts';
 import { runId } from '../runs.ts';
+import { isCountingDelivery } from '../unrepeated/latest-only.ts';
 import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { awaitsAll, blocksChild, childrenOf, isPoll, parentsOf, startsChild } from './after.ts';
 import { block, unblock } from './blocked-runs.ts';
@@ -57,12 +69,13 @@ export function passOn(ledger: Ledger, first: JobRecord, firstEnd: WorkEnd, out:
 /** Returns what the children of a job get as their purpose. */
 export function inherited(
   ledger: Ledger,
-  { name }: JobRecord,
+  { name, latestOnly }: JobRecord,
   given: RunPurpose,
   hasSeveralChildren: boolean,
 ): RunPurpose {
   const { forMs, id, forks = [] } = given;
-  const purpose = { ...wholeOf(given), origin: given.origin ?? name };
+  const counts = latestOnly === false && ledger.hasRules(release010Level);
+  const purpose = { ...wholeOf(given), origin: given.origin ?? name, ...(counts && { eachCounts: true as const }) };
   return hasSeveralChildren ? { ...purpose, forks: [...forks, { jobId: ledger.idOf(name), forMs, id }] } : purpose;
 }
 
@@ -75,7 +88,10 @@ function followParent(ledger: Ledger, child: JobRecord, parent: JobName, end: Wo
   const isOnlyParent = parentsOf(child).length === 1;
   if (startsChild(child, outcome)) {
     // With `when: any`, the child runs for each result, even if two are for the same time.
-    const own = isOnlyParent ? purpose : { ...purpose, id: runId(runStamp) };
+    const isDelivered = sourceOf(purpose) === 'delivery' && ledger.hasRules(release010Level);
+    const own = isOnlyParent
+      ? purpose
+      : { ...purpose, id: isDelivered ? forDelivery(purpose.forMs, runStamp).id : runId(runStamp) };
     return [{ job: child.name, purpose: own, follows: [parentRunOf(parent, end)] }];
   }
   if (!isOnlyParent) return [];
@@ -151,8 +167,13 @@ function decide(
   return [absent(purpose, arrived)];
 }
 
-/** A child that is disabled or paused wouldn't have run anyway. */
-function isExpectedToRun(ledger: Ledger, child: JobRecord, { endedAtMs }: Pick<WorkEnd, 'endedAtMs'>): boolean {
+/** A child that is disabled or paused wouldn't have run anyway, but it still owes each delivery that counts. */
+function isExpectedToRun(
+  ledger: Ledger,
+  child: JobRecord,
+  { endedAtMs, purpose }: Pick<WorkEnd, 'endedAtMs'> & Partial<WorkEnd>,
+): boolean {
+  if (purpose !== undefined && isCountingDelivery(child, purpose) && ledger.hasRules(release010Level)) return true;
   if (child.disabled || findPeriodReason(child, endedAtMs) !== null) return false;
   return ledger.pauses.covering(child, endedAtMs).length === 0;
 }

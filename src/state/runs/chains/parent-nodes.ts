@@ -32,7 +32,7 @@ export function findParentNodes(
   return [...nodes].sort();
 }
 
-function findParentRun(
+export function findParentRun(
   reads: Reads,
   child: JobRecord,
   { startedBy, purpose }: Pick<Run, 'startedBy' | 'purpose'>,
@@ -63,7 +63,7 @@ function nodesBeforeRepair(reads: Reads, repair: Run): readonly NodeName[] {
 }
 
 /** Returns the ended runs of a job that were for this work, oldest first. */
-function runsFor(reads: Reads, { name }: Pick<JobRecord, 'name'>, work: WorkRef): readonly Run[] {
+export function runsFor(reads: Reads, { name }: Pick<JobRecord, 'name'>, work: WorkRef): readonly Run[] {
   const runs: Run[] = [];
   reads.scan('runs', startedRuns(name), (_, run) => {
     const purpose = purposeOf(run);

@@ -2,12 +2,15 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { jobName, wallMs, wallNsOf } from '../../../common/units.ts';
 import { awaitParents, dropJoinDeadline } from '../../inbound/deadlines.ts';
 import type { JobRecord, Progress } from '../../jobs/records.ts';
+import { release010Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { runLimits } from '../limits.ts';
 import { timeKey } from '../plan-ledger.ts';
 import { currentGapMs, forDueTime, isBelated, isRepair, isSameWork } from '../purposes.ts';
 import type { RunPurpose } from '../records.ts';
+import { isCountingDelivery } from '../unrepeated/latest-only.ts';
+import { isOutstanding } from '../unrepeated/unrepeated-reads.ts';
 import { getParentWaitMs, isPoll, lineOf, parentsOf, startsChild } from './after.ts';
 import { unblock } from './blocked-runs.ts';
 import type { Parents } from './cycle-matching.ts';
@@ -146,7 +149,8 @@ export class WaitingCycles {
     // Nobody repairs a cycle in which a job should have failed.
     this.drop(
       (cycle) =>
-        cycle.results.every(isOld) || (after?.on === 'failure' && !this.#isCurrent(cycle) && this.isComplete(cycle)),
+        (cycle.results.every(isOld) && !this.#isOwed(cycle)) ||
+        (after?.on === 'failure' && !this.#isCurrent(cycle) && this.isComplete(cycle)),
     );
     const surplus = this.#cycles.length - limits.cyclesPerJob;
     const byValue =
@@ -162,6 +166,16 @@ export class WaitingCycles {
     const job = this.#ledger.job(name) ?? this.#job;
     const waitsFor = this.#withExpiry(this.#waitsFor(), job.waitsFor?.expiresMs, nowMs);
     if (JSON.stringify(waitsFor) !== JSON.stringify(job.waitsFor)) this.#ledger.changeProgress(job, { waitsFor });
+  }
+
+  /** The results of the parents stay while the cycle is listed, or while a delivery is still on its way to the others. */
+  #isOwed({ blocked, results }: Cycle): boolean {
+    if (!this.#ledger.hasRules(release010Level)) return false;
+    const job = this.#ledger.job(this.#job.name) ?? this.#job;
+    if (blocked !== undefined) return isOutstanding(this.#ledger.runs.reads, job, blocked);
+    return results.some(
+      (one) => this.isWanted(one) && one.purpose.forks !== undefined && isCountingDelivery(job, one.purpose),
+    );
   }
 
   /** Keeps one deadline in the table `awaited` while the job waits. `pendingMs`: the one that is already there. */

@@ -2,8 +2,9 @@ import { type WallMs, wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import { hasDueTimes } from '../../../schedule/kinds.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import { awaitsAll, lineOf } from '../chains/after.ts';
-import { currentGapMs } from '../purposes.ts';
+import { currentGapMs, forDueTime } from '../purposes.ts';
 import { type Period, timesIn } from '../report/due-times.ts';
+import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import {
   createdMsOf,
   dueFatesOf,
@@ -33,6 +34,11 @@ const NOTHING: Expectation = { type: 'nothing' };
 export function findMissedDueTime(reads: FateReads, job: JobRecord, given: Period): WallMs | null {
   const { forMs, atMs } = job.lastDone ?? { forMs: 0, atMs: 0 };
   const hasDoneSome = forMs >= given.fromMs;
+  const lacksNodes =
+    hasDoneSome &&
+    forMs < given.toMs &&
+    findUnrepeated(reads.state, job, forDueTime(wallMs(forMs)))?.nodes !== undefined;
+  if (lacksNodes) return wallMs(forMs);
   // Nobody needs an alarm for work that was done a little late.
   if (hasDoneSome && atMs > given.toMs) return null;
   if (hasDoneSome && isFoundWorkDone(reads, job, forMs)) return null;

@@ -1,5 +1,5 @@
 import { assert } from '../../../common/assert.ts';
-import { holdDelivery } from '../../inbound/held-deliveries.ts';
+import { awaitEndOfHold, holdCycle, holdDelivery } from '../../inbound/held-deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
@@ -8,7 +8,7 @@ import { because } from '../reasons.ts';
 import type { Fate, StartRequest } from './requests.ts';
 import { canBeHeld, type Obstacle } from './rules.ts';
 
-/** Each delivery waits for the end of a pause. Of the due times and cycles in a pause, only the last one can run afterwards. */
+/** Each delivery waits for the end of a pause, in each job of its chain. Of the other work, only the last one can run afterwards. */
 export function holdBack(
   ledger: Ledger,
   job: JobRecord,
@@ -19,8 +19,10 @@ export function holdBack(
   const { origin, run } = request;
   const { purpose, follows, input, scheduledAtMs } = run;
   assert(purpose !== undefined, 'work that waits must have a purpose');
-  if (canBeHeld(request)) {
-    holdDelivery(ledger, job.name, { purpose, input }, pauses, out);
+  if (canBeHeld(ledger, request)) {
+    if (origin.type === 'parents') holdCycle(ledger, job.name, { purpose, follows: follows ?? [] }, run.nowNs);
+    else if (origin.type === 'delivery') holdDelivery(ledger, job.name, { purpose, input });
+    awaitEndOfHold(ledger, job.name, pauses, out);
     return { type: 'waits', for: hold };
   }
   const [pause] = pauses;

@@ -6,7 +6,7 @@ import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { continueLatestRun } from '../../reruns/node-parts.ts';
 import { restartInterval } from '../../schedules/interval-after-end.ts';
-import { openParts, runsOnEachNode } from '../absent-parts.ts';
+import { openParts } from '../absent-parts.ts';
 import { awaitsPool } from '../capacity.ts';
 import { parentBegan } from '../chains/apply-after.ts';
 import { checkRun } from '../check-run.ts';
@@ -16,7 +16,7 @@ import { isPlanned } from '../plan-ledger.ts';
 import { forPlan, forRequest, isPart, partOf, wholeOf } from '../purposes.ts';
 import { newRun, type RunPurpose, type Target, type UnplacedWork, type WaitCause } from '../records.ts';
 import { isTrialRun } from '../runs.ts';
-import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
+import { nodesToRepeat } from './missing-parts.ts';
 import type { Fate, NewRun, StartRequest } from './requests.ts';
 import { appliesTo, roomRules, startRules, takesTurns } from './rules.ts';
 
@@ -40,7 +40,7 @@ export function openRun(
   if (targets.length + absent.length === 0) openWithoutNode(ledger, job, run, runStamp, null, out);
   else if (origin.type === 'ping' || origin.type === 'silence')
     openElsewhere(ledger, job, { origin, run }, runStamp, out);
-  else openOnNodes(ledger, job, run, runStamp, { targets, absent }, out);
+  else openOnNodes(ledger, job, run, runStamp, { targets, absent, isCatchUp: origin.type === 'absent_parts' }, out);
   return { type: 'starts', runStamp };
 }
 
@@ -59,11 +59,9 @@ function completed(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest
   return { ...filled, ...continueLatestRun(ledger, job, origin.command, filled.input) };
 }
 
-/** If work is only missing on some nodes, a rerun must not do it again on the others. */
-function missingPartOf(ledger: Ledger, job: JobRecord, { purpose, input }: NewRun): RunPurpose | undefined {
-  if (purpose === undefined || input?.node !== undefined) return undefined;
-  const nodes = runsOnEachNode(ledger, job) ? findUnrepeated(ledger.runs.reads, job, purpose)?.nodes : undefined;
-  return nodes === undefined || nodes.length === 0 ? undefined : partOf(wholeOf(purpose), nodes);
+function missingPartOf(ledger: Ledger, job: JobRecord, run: NewRun): RunPurpose | undefined {
+  const nodes = nodesToRepeat(ledger, job, run);
+  return nodes && run.purpose && partOf(wholeOf(run.purpose), nodes);
 }
 
 function waitForOtherRuns(job: JobRecord, { origin, run }: StartRequest): WaitCause | null {
@@ -77,6 +75,8 @@ interface Nodes {
   readonly targets: readonly Target[];
   /** Nodes that run the job as soon as they are available. */
   readonly absent: readonly NodeName[];
+  /** See `UnplacedWork`. */
+  readonly isCatchUp?: boolean;
 }
 
 const elsewhere: Nodes = { targets: [{ node: noNode, epoch: epoch(0) }], absent: [] };
@@ -89,6 +89,7 @@ function nodesOf({ origin, run: { purpose } }: StartRequest): Nodes {
     case 'manual':
       return { targets: origin.command.targets, absent: [] };
     case 'rerun':
+    case 'absent_parts':
       return { targets: [], absent: isPart(purpose) ? purpose.nodes : [] };
     case 'ping':
     case 'silence':
@@ -103,7 +104,7 @@ function openOnNodes(
   job: JobRecord,
   run: NewRun,
   runStamp: Stamp,
-  { targets, absent }: Nodes,
+  { targets, absent, isCatchUp }: Nodes,
   out: Change[],
 ): void {
   const { cause, scheduledAtMs, nowNs } = run;
@@ -112,7 +113,7 @@ function openOnNodes(
   // An attempt with the stamp of its run is stored in the record of the run, which is much cheaper to write and to read.
   const keepsStamp = targets.length === 1;
   for (const target of targets) openOrQueue(ledger, opening, target, nowNs, out, keepsStamp);
-  openParts(ledger, job, opening, absent, nowNs, out);
+  openParts(ledger, job, isCatchUp ? { ...opening, isCatchUp } : opening, absent, nowNs, out);
 }
 
 /** Opens the run of a heartbeat. If its ping is missing, nothing has started, so nobody is told of a start. */
@@ -171,11 +172,11 @@ function storeRun(
   out: Change[],
 ): void {
   assert(pending > 0, 'a run must begin with an attempt');
-  const { cause, scheduledAtMs, input, startedBy, ignoresPauses, rerun, plan, series, waitedFor } = given;
+  const { cause, scheduledAtMs, input, startedBy, ignoresPauses, rerun, plan, series, waitedFor, absentNodes } = given;
   const nowMs = wallMsOf(given.nowNs);
   const plain = newRun(job.name, runStamp, scheduledAtMs, cause, pending);
   const purpose = choosePurpose(job, given, runStamp);
-  const details = { input, startedBy, purpose, ignoresPauses, rerun, plan, series, waitedFor };
+  const details = { input, startedBy, purpose, ignoresPauses, rerun, plan, series, waitedFor, absentNodes };
   const set = Object.entries(details).filter(([, value]) => value !== undefined);
   const run = set.length === 0 ? plain : Object.assign(plain, Object.fromEntries(set));
   ledger.runs.add(run);

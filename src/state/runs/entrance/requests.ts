@@ -1,4 +1,4 @@
-import type { JobName, Stamp, WallMs, WallNs } from '../../../common/units.ts';
+import type { JobName, NodeName, Stamp, WallMs, WallNs } from '../../../common/units.ts';
 import type { Rerun } from '../../reruns/records.ts';
 import type { LaunchItem, RunRequest } from '../command-fields.ts';
 import type { DueTimes } from '../history/outcome-ranges.ts';
@@ -39,6 +39,8 @@ export interface NewRun {
   /** Undefined for scheduled runs. */
   readonly startedBy?: StartedBy | undefined;
   readonly waitedFor?: LateStartCause | undefined;
+  /** See `Run`. */
+  readonly absentNodes?: readonly NodeName[] | undefined;
 }
 
 /** Where a request for a run comes from. `isSkipped`: a user has skipped the next due time of the job. */
@@ -56,12 +58,14 @@ export type RunOrigin =
   /** The one run that makes up for the due times or cycles of a pause. */
   | { readonly type: 'end_of_pause' }
   | { readonly type: 'delivery' }
-  /** A delivery that has waited for the end of a pause. */
+  /** A delivery, or a cycle that it has begun, that has waited for the end of a pause. */
   | { readonly type: 'held_delivery' }
   | { readonly type: 'manual'; readonly command: RunRequest }
   | { readonly type: 'bulk_change' }
   | { readonly type: 'plan'; readonly planned: PlannedRecord }
   | { readonly type: 'rerun'; readonly kind: Rerun['kind'] }
+  /** The parts of absent nodes go on waiting after the end of their run. */
+  | { readonly type: 'absent_parts' }
   | { readonly type: 'ping' }
   /** The grace time of a heartbeat has passed without a ping. */
   | { readonly type: 'silence' };

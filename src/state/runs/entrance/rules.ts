@@ -1,6 +1,7 @@
 import { assert } from '../../../common/assert.ts';
 import { wallMsOf } from '../../../common/units.ts';
 import { deliveryOf } from '../../inbound/deliveries.ts';
+import { canHoldCycle, isDeliveredCycle } from '../../inbound/held-deliveries.ts';
 import { mayHaveMissedPing } from '../../inbound/outages.ts';
 import { findParameterWithoutValue } from '../../jobs/params.ts';
 import { isPausedByFailures, type JobDefinition, type JobRecord } from '../../jobs/records.ts';
@@ -12,10 +13,11 @@ import { overloadOf, queueFull } from '../capacity.ts';
 import { findParentNodes, followsParentNodes, unknownParentNode } from '../chains/parent-nodes.ts';
 import { checkRequestedRun, checkRun } from '../check-run.ts';
 import { findPeriodReason, hasTooManyRuns, isExclusive, missingNodeReason } from '../launch-rules.ts';
-import { isBelated, isRepair } from '../purposes.ts';
+import { isBelated, isPart, isRepair } from '../purposes.ts';
 import { because, type Reason } from '../reasons.ts';
 import { findOutdatedReason } from '../unrepeated/latest-only.ts';
 import { isOutstanding } from '../unrepeated/unrepeated-reads.ts';
+import { nodesToRepeat } from './missing-parts.ts';
 import type { Hold, NewRun, OriginType, StartRequest } from './requests.ts';
 
 /** Why a request doesn't get its run now. */
@@ -72,7 +74,7 @@ export const startRules = {
   },
   needed: {
     about: 'The work was done or dismissed in the meantime',
-    origins: ['rerun', 'held_delivery'],
+    origins: ['rerun', 'held_delivery', 'absent_parts'],
     check: checkNeeded,
   },
   enabled: { about: 'The job is disabled', origins: [...automatic, 'held_delivery'], check: checkEnabled },
@@ -88,11 +90,11 @@ export const startRules = {
     origins: [...automatic, 'held_delivery'],
     check: checkPeriod,
   },
-  order: { about: 'Earlier deliveries are still waiting', origins: ['delivery'], check: checkOrder },
+  order: { about: 'Earlier deliveries are still waiting', origins: ['delivery', 'parents'], check: checkOrder },
   forbid: { about: 'The job is running, with `concurrency: forbid`', origins: automatic, check: checkForbid },
   turn: {
     about: 'The job is running, and its runs must not overlap',
-    origins: ['rerun', 'held_delivery'],
+    origins: ['rerun', 'held_delivery', 'absent_parts'],
     check: checkTurn,
   },
   parameters: { about: 'A parameter has no value', origins: automatic, check: checkParameters },
@@ -142,8 +144,10 @@ const stoppedBy = (reason: Reason | null): Obstacle | null => (reason === null ?
 const heldBy = (hold: Hold, pauses: readonly SchedulePause[] = []): Obstacle => ({ type: 'hold', hold, pauses });
 
 /** Whether the request can wait without a run. */
-export const canBeHeld = ({ origin }: StartRequest): boolean =>
-  origin.type === 'delivery' || origin.type === 'held_delivery';
+export const canBeHeld = (ledger: Ledger, { origin, run }: StartRequest): boolean =>
+  origin.type === 'delivery' ||
+  origin.type === 'held_delivery' ||
+  (origin.type === 'parents' && canHoldCycle(ledger, run));
 
 /** A rerun can complete several cycles at once. Their runs wait for each other, instead of being skipped or replaced. */
 export const takesTurns = (job: JobRecord, { cause, purpose }: NewRun): boolean =>
@@ -172,7 +176,10 @@ function checkPause(ledger: Ledger, job: JobRecord, request: StartRequest): Obst
   const [first] = pauses;
   if (first === undefined) return null;
   const runsAfterwards = pauses.some(({ onResume }) => onResume === 'run-once');
-  const isTurnedAway = request.origin.type === 'delivery' && !runsAfterwards;
+  const { origin, run } = request;
+  const isOwed =
+    origin.type === 'delivery' || (origin.type === 'parents' && (isDeliveredCycle(ledger, run) || isPart(run.purpose)));
+  const isTurnedAway = isOwed && !(runsAfterwards && canBeHeld(ledger, request));
   return isTurnedAway ? stoppedBy({ ...because('paused', first.reason), isOwed: true }) : heldBy('pause', pauses);
 }
 
@@ -219,6 +226,8 @@ function checkNeeded(ledger: Ledger, job: JobRecord, { origin, run }: StartReque
   assert(purpose !== undefined, 'a run that repeats work must say which');
   const meanwhile = stoppedBy(because('repeated_meanwhile'));
   if (isRepair(purpose) && !isOutstanding(ledger.runs.reads, job, purpose)) return meanwhile;
+  if (origin.type === 'rerun' && origin.kind === 'rerun' && nodesToRepeat(ledger, job, run)?.length === 0)
+    return meanwhile;
   // The sender may have delivered it again since the rerun was planned.
   const state = origin.type === 'rerun' ? deliveryOf(ledger, job.name, input)?.state : undefined;
   if (state === 'open' || state === 'held') return meanwhile;
@@ -232,9 +241,9 @@ function checkEnabled(_: Ledger, job: JobRecord, { origin }: StartRequest): Obst
   return job.disabled ? stoppedBy(because('disabled')) : null;
 }
 
-function checkFailures(_: Ledger, job: JobRecord, request: StartRequest): Obstacle | null {
+function checkFailures(ledger: Ledger, job: JobRecord, request: StartRequest): Obstacle | null {
   if (!isPausedByFailures(job)) return null;
-  if (canBeHeld(request)) return heldBy('failures');
+  if (canBeHeld(ledger, request)) return heldBy('failures');
   const reason = because('paused_by_failures', job.failuresInRow);
   // Nobody has decided that the job needn't run.
   return stoppedBy({ ...reason, isOwed: true });
@@ -246,8 +255,8 @@ function checkPeriod(_: Ledger, job: JobRecord, { origin, run }: StartRequest): 
   return stoppedBy(findPeriodReason(job, isDated ? run.scheduledAtMs : wallMsOf(run.nowNs)));
 }
 
-function checkOrder(_: Ledger, job: JobRecord): Obstacle | null {
-  return job.heldDeliveries > 0 ? heldBy('earlier_deliveries') : null;
+function checkOrder(ledger: Ledger, job: JobRecord, request: StartRequest): Obstacle | null {
+  return job.heldDeliveries > 0 && canBeHeld(ledger, request) ? heldBy('earlier_deliveries') : null;
 }
 
 function checkForbid(ledger: Ledger, job: JobRecord, { run }: StartRequest): Obstacle | null {

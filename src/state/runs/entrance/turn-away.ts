@@ -3,17 +3,20 @@ import { wallMsOf } from '../../../common/units.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { recordAbsence, recordNotRepeated, recordUnstartedPlan, skippedAt, withDebt } from '../absences.ts';
-import { concludeAbsence, concludeMissed, unrepeatedOf } from '../conclude-run.ts';
+import { concludeAbsence, concludeMissed } from '../conclude-run.ts';
 import { type PlannedRecord, withoutStart } from '../plan-ledger.ts';
-import { forPlan, withoutRepair } from '../purposes.ts';
+import { forPlan, isPart, withoutRepair } from '../purposes.ts';
 import { isNotDone, reasonRows } from '../reason-rows.ts';
 import type { Reason } from '../reasons.ts';
 import { isTrialRun } from '../runs.ts';
+import { unrepeatedOf } from '../unrepeated/record-of-run.ts';
 import type { Fate, NewRun, RunOrigin, StartRequest } from './requests.ts';
 
 /** Records that a request gets no run. If its work remains to be done, that is listed, and its children are blocked. */
 export function turnAway(ledger: Ledger, { origin, run }: StartRequest, given: Reason, out: Change[]): Fate {
-  const reason = withDebt(run, given, origin.type === 'held_delivery');
+  const reason = withDebt(ledger, run, given, origin.type === 'held_delivery');
+  // The part is already listed, and its run has the record for this time.
+  if (origin.type === 'parents' && isPart(run.purpose)) return { type: 'not_done', reason };
   switch (origin.type) {
     case 'schedule':
     case 'parents':
@@ -43,6 +46,7 @@ export function turnAway(ledger: Ledger, { origin, run }: StartRequest, given: R
       if (origin.command.notesRefusal === true && reasonRows[reason.code].subject === 'nodes')
         record(ledger, { ...run, startedBy: undefined }, { ...reason, request: 'manual' }, out);
       return { type: 'refused', reason };
+    case 'absent_parts':
     case 'bulk_change':
       return { type: 'refused', reason };
     default:

@@ -15,7 +15,16 @@ import { runLimits } from '../limits.ts';
 import { isPlanned } from '../plan-ledger.ts';
 import { because } from '../reasons.ts';
 import type { ExecutionRecord, Run } from '../records.ts';
-import { countLateSuccess, countNode, isRunResult, statusOfResult, withResult, withStop } from '../run-results.ts';
+import {
+  countLateSuccess,
+  countNode,
+  hasSucceeded,
+  isRunResult,
+  statusOfResult,
+  withResult,
+  withStop,
+} from '../run-results.ts';
+import { noteSuccessOfDeleted } from '../unrepeated/deleted-work.ts';
 
 /** Ends a run whose job was deleted before the run had ended on all its nodes. */
 export function endWithJob(ledger: Ledger, open: Run, atNs: WallNs): void {
@@ -56,6 +65,7 @@ export function finishDeleted(
   const running = runs.execution(job, stamp, node);
   if (running !== undefined) runs.deleteExecution(running);
   const open = runs.open(execution);
+  if (open !== undefined && hasSucceeded(execution)) noteSuccessOfDeleted(ledger, open, node);
   const counted = open === undefined ? undefined : countNode(open, execution);
   const run = counted?.pending === 0 ? withResult(counted, wallMsOf(nowNs)) : counted;
   if (run !== undefined) {
@@ -125,6 +135,7 @@ export function correctDeletedRun(ledger: Ledger, lost: ExecutionRecord, item: F
   const before = open === undefined ? runs.get(lostRunKey(runStamp)) : undefined;
   if (before === undefined || before.result === null) return;
   const run = withResult({ ...countLateSuccess(before, lost), job }, before.endedAtMs);
+  noteSuccessOfDeleted(ledger, run, lost.node);
   runs.put(lostRunKey(runStamp), run);
   ledger.runs.history.correct(run);
   if (!isRunResult(run.result)) return;

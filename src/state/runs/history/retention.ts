@@ -2,12 +2,14 @@ import type { Stamp } from '../../../common/units.ts';
 import { type WallNs, wallMs, wallMsOf, wallNs, wallNsOf } from '../../../common/units.ts';
 import { crc32c } from '../../../encoding/crc32c.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
+import { heldDeliveriesOf } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
 import { awaitsAll, childrenOf, startsChild } from '../chains/after.ts';
+import { followsParentNodes } from '../chains/parent-nodes.ts';
 import { readCycles } from '../chains/waiting-cycles.ts';
 import type { Prune } from '../command-fields.ts';
 import { runLimits } from '../limits.ts';
@@ -153,7 +155,8 @@ function runsNeededByChildren(reads: RetentionReads, job: JobRecord): ReadonlySe
       add(results.filter(({ outcome }) => startsChild(child, outcome)));
     // A rerun of the child gets the same results again.
     for (const { follows, state } of child.unrepeated === null ? [] : unrepeatedRuns(reads, child.name))
-      if (state !== 'blocked') add(follows);
+      if (state !== 'blocked' || followsParentNodes(child)) add(follows);
+    for (const { cycle } of heldDeliveriesOf(reads, child)) add(cycle?.follows);
     let open = child.openRuns;
     const addOpen = (_: string, { result, startedBy }: Run): boolean => {
       if (result === null) add(startedBy?.parents);
@@ -162,5 +165,10 @@ function runsNeededByChildren(reads: RetentionReads, job: JobRecord): ReadonlySe
     };
     if (open > 0) reads.scan('runs', startedRuns(child.name), addOpen, keyOfRun(child.name, child.oldestOpenRun));
   }
+  // The deletion of a child may be undone.
+  reads.scan('keptResults', `${reads.get('jobIds', job.name)}\0`, (_, runs) => {
+    add(runs);
+    return true;
+  });
   return needed;
 }

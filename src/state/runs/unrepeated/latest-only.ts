@@ -1,22 +1,30 @@
 import type { JobRecord } from '../../jobs/records.ts';
 import { sourceOf } from '../purposes.ts';
 import { because, type Reason } from '../reasons.ts';
-import type { RunInput, WorkRef } from '../records.ts';
+import type { RunInput, Work, WorkRef } from '../records.ts';
 
 /** Whether a later run of the job makes earlier ones unnecessary. Carillon can't repeat the runs of a heartbeat. */
 export const needsOnlyLatest = ({ latestOnly, heartbeat }: Pick<JobRecord, 'latestOnly' | 'heartbeat'>): boolean =>
   latestOnly ?? heartbeat !== null;
+
+/** Whether no later run can take the place of this work. A child that doesn't say follows the jobs before it. */
+export const eachCounts = ({ latestOnly }: Pick<JobRecord, 'latestOnly'>, work: Pick<Work, 'eachCounts'>): boolean =>
+  latestOnly === null ? work.eachCounts === true : !latestOnly;
+
+/** Whether the work is a delivery, or stems from one, and remains to be done even if its job is disabled. */
+export const isCountingDelivery = (job: Pick<JobRecord, 'latestOnly'>, work: Work): boolean =>
+  sourceOf(work) === 'delivery' && eachCounts(job, work);
 
 /** Whether the job has succeeded for a later time. */
 export const isBeforeSuccess = ({ lastDone }: Pick<JobRecord, 'lastDone'>, { forMs }: WorkRef): boolean =>
   forMs < (lastDone?.forMs ?? 0);
 
 /** Whether work may be unnecessary, but the job doesn't say. Pages and commands only mention it briefly. */
-export const isEarlierRun = (job: Pick<JobRecord, 'latestOnly' | 'heartbeat' | 'lastDone'>, work: WorkRef): boolean =>
-  job.latestOnly === null && job.heartbeat === null && isBeforeSuccess(job, work);
+export const isEarlierRun = (job: Pick<JobRecord, 'latestOnly' | 'heartbeat' | 'lastDone'>, work: Work): boolean =>
+  job.latestOnly === null && !eachCounts(job, work) && job.heartbeat === null && isBeforeSuccess(job, work);
 
 interface SomeWork {
-  readonly purpose: WorkRef;
+  readonly purpose: Work;
   readonly input?: RunInput | undefined;
 }
 
@@ -29,6 +37,6 @@ export function findOutdatedReason(
   { purpose, input }: SomeWork,
 ): Reason | null {
   const isDelivered = sourceOf(purpose) === 'delivery' || input?.delivery !== undefined;
-  if (!isDelivered || job.latestOnly === false || !isBeforeSuccess(job, purpose)) return null;
+  if (!isDelivered || eachCounts(job, purpose) || !isBeforeSuccess(job, purpose)) return null;
   return because(job.latestOnly === true ? 'superseded' : 'outdated');
 }

@@ -5,7 +5,6 @@ import type { Ledger } from '../../machine/ledger.ts';
 import type { RecordOf, Table } from '../../machine/tables.ts';
 import { parentsOf } from '../chains/after.ts';
 import { markBlocked } from '../chains/blocked-runs.ts';
-import { unrepeatedOf } from '../conclude-run.ts';
 import { includesTime } from '../history/outcome-ranges.ts';
 import { readOutcomes } from '../history/stored-outcomes.ts';
 import { afterFailure, afterSuccess, failureOfStatus } from '../job-health.ts';
@@ -16,22 +15,24 @@ import type { Run, RunPurpose } from '../records.ts';
 import { timesIn } from '../report/due-times.ts';
 import { hadNothingToDo, isFailedResult, isRunResult, isStoppedResult } from '../run-results.ts';
 import { isTrialRun } from '../runs.ts';
+import { unrepeatedOf } from './record-of-run.ts';
 import { unrepeatedStates } from './records.ts';
 import { addUnrepeated, limits, takeUnrepeated } from './unrepeated-ledger.ts';
 import { findRecord, unrepeatedRuns } from './unrepeated-reads.ts';
 
 /**
  * Derives from the stored runs and the history of a job whether it works, and which work wasn't done. Called after a
- * restore and by the conversion. Can be called again when more runs have been restored.
+ * restore and by the conversion. Can be called again when more runs have been restored. `hasList`: whether the list was
+ * saved, which earlier releases didn't do.
  */
-export function deriveFromPastRuns(ledger: Ledger, name: JobName, nowMs: WallMs): void {
+export function deriveFromPastRuns(ledger: Ledger, name: JobName, nowMs: WallMs, hasList = false): void {
   const { reads } = ledger.runs;
   const stored: Run[] = [];
   ledger.runs.visit(name, (run) => stored.push(run) > 0);
   const ended = stored.filter(({ result }) => isRunResult(result)).sort((a, b) => a.endedAtMs - b.endedAtMs);
   deriveHealth(ledger, name, stored, ended);
   const job = ledger.job(name);
-  if (job === undefined || (job.lastError === null && job.notesKept === 0 && job.errorCount === 0)) return;
+  if (hasList || job === undefined || (job.lastError === null && job.notesKept === 0 && job.errorCount === 0)) return;
   const list = <Name extends Table>(table: Name, prefix = ''): RecordOf<Name>[] => {
     const records: RecordOf<Name>[] = [];
     reads.scan(table, prefix, (_, one) => records.push(one) > 0);

@@ -14,7 +14,7 @@ export const unrepeatedRun = record({
   state: oneOf(...unrepeatedStates),
   /** The scheduled time of the run. It only differs from the time of the purpose for children. */
   atMs: amount<WallMs>(),
-  /** When the run ended. The record expires a week later. */
+  /** When the run ended. */
   recordedMs: amount<WallMs>(),
   /** The latest run that has failed. */
   runStamp: later(long<Stamp>()),
@@ -31,24 +31,28 @@ export const unrepeatedRun = record({
   laterMs: later(listOf(amount<WallMs>())),
   /** Set if all nodes had done the work before it failed on one of them, so that the children have already run. */
   wasDone: later(constant(true)),
+  /** When the job succeeded again for a later time. Only set if the work expires because of that. */
+  succeededAgainMs: later(amount<WallMs>()),
 });
 export type UnrepeatedRun = Static<typeof unrepeatedRun>;
 
 /** What the record of a job says about its unrepeated runs. */
 export const unrepeatedSummary = record({
   /** Number of records for due times, and for requests. */
-  dueRecords: count(),
-  requestRecords: count(),
+  dueRecords: amount(),
+  requestRecords: amount(),
   /** Number of runs in these records. */
-  listed: count(),
+  listed: amount(),
   /** No listed run is for a later time. */
   latestMs: amount<WallMs>(),
   /** Nothing expires before this time. */
   expiresMs: amount<WallMs>(),
-  /** Runs beyond the limits, by the day on which they expire. They were all for times until `countedUntilMs`. */
-  counted: listOf(record({ expiresMs: amount<WallMs>(), runs: count() })),
+  /** Runs beyond the limits, by the day on which they expire. `mayExpire`: the next success sets that day. They were all for times until `countedUntilMs`. */
+  counted: listOf(record({ expiresMs: amount<WallMs>(), runs: count(), mayExpire: later(constant(true)) })),
   countedUntilMs: amount<WallMs>(),
   /** Number of records for deliveries, and for the cycles that they have begun. */
-  deliveryRecords: later(count(), 0),
+  deliveryRecords: later(amount(), 0),
+  /** Number of records with `succeededAgainMs`. */
+  expiringRecords: later(amount(), 0),
 });
 export type UnrepeatedSummary = Static<typeof unrepeatedSummary>;

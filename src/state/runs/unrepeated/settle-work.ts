@@ -1,26 +1,29 @@
-import { assert } from '../../../common/assert.ts';
-import { type JobName, type NodeName, wallMs } from '../../../common/units.ts';
+import { type JobName, type NodeName, type WallMs, wallMs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
+import { release010Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { maxNodesOf, neededTags, UNLIMITED } from '../../nodes/targets.ts';
 import { childrenOf } from '../chains/after.ts';
 import { isEarlierWork, isPart, isSameWork, sourceOf } from '../purposes.ts';
 import { because, type Reason } from '../reasons.ts';
 import type { EndedRun, RunInput, RunPurpose, WorkRef } from '../records.ts';
 import { hasSucceeded } from '../run-results.ts';
-import { isBeforeSuccess } from './latest-only.ts';
+import { needsEachNode } from './each-node.ts';
+import { isBeforeSuccess, needsOnlyLatest } from './latest-only.ts';
 import type { UnrepeatedRun } from './records.ts';
-import { addUnrepeated, dropCounted, takeUnrepeated } from './unrepeated-ledger.ts';
+import { addUnrepeated, dropCounted, startExpiry, takeUnrepeated } from './unrepeated-ledger.ts';
 import { unrepeatedRuns } from './unrepeated-reads.ts';
 
-/* Work leaves the list without being done if a later success makes it unnecessary, or if a user dismisses it. */
+/*
+ * Work is owed for each input, and for each node if its job needs each node. Besides its own success, only a later one
+ * with `latest_only` or a person settles it. `expiry.ts` has the one exception.
+ */
 
 /** Removes runs of one job from the list. The history says why, so that a rerun of a period leaves them out. */
 export function settle(ledger: Ledger, name: JobName, runs: readonly UnrepeatedRun[], reason: Reason): void {
   if (runs.length === 0) return;
   for (const { purpose } of runs) {
     const taken = takeUnrepeated(ledger, name, purpose);
-    assert(taken !== undefined, 'only listed work can be settled');
+    if (taken === undefined) ledger.quarantine(name, 'some work that is not done is not counted');
   }
   const times = runs.map(({ atMs }) => atMs).sort((a, b) => a - b);
   const range = { firstMs: times[0] ?? wallMs(0), lastMs: times.at(-1) ?? wallMs(0), count: times.length };
@@ -30,26 +33,77 @@ export function settle(ledger: Ledger, name: JobName, runs: readonly UnrepeatedR
   if (job !== undefined && isUnblocked) ledger.changeProgress(job, { blocked: null });
 }
 
-/** With `latest_only`, a run settles the earlier ones on the nodes on which it has succeeded. */
-export function settleEarlierWork(ledger: Ledger, job: JobRecord, run: EndedRun, purpose: RunPurpose): void {
+/** Called when a run has succeeded on at least one node. */
+export function settleOtherWork(
+  ledger: Ledger,
+  job: JobRecord,
+  run: EndedRun,
+  purpose: RunPurpose,
+  nowMs: WallMs,
+): void {
+  const remainingOf = remainingAfter(ledger, job, run, purpose);
+  const earlier = (): readonly UnrepeatedRun[] =>
+    unrepeatedRuns(ledger.runs.reads, job.name).filter((one) => isEarlierWork(one.purpose, purpose));
+  if (needsOnlyLatest(job)) {
+    settle(ledger, job.name, narrow(ledger, earlier(), remainingOf), because('superseded'));
+    if (run.result === 'succeeded' && !isPart(purpose)) dropCounted(ledger, job.name, purpose.forMs);
+    return;
+  }
+  if (run.result !== 'succeeded') return;
+  if (job.latestOnly === null && ledger.hasRules(release010Level))
+    startExpiry(ledger, job, purpose.forMs, (one) => remainingOf(one)?.length === 0, nowMs);
+  if (run.startedBy?.how !== 'request' || (job.unrepeated?.requestRecords ?? 0) === 0) return;
+  // People repeat a failed manual run by requesting it again. The new run also starts the children that the old one has blocked.
+  const same = earlier().filter((one) => isSameRequest(one, run));
+  const settled = ledger.hasRules(release010Level)
+    ? narrow(ledger, same, (one) => (one.nodes === undefined ? [] : remainingOf(one)))
+    : same;
+  settleWithBlockedChildren(ledger, job, settled, because('repeated_meanwhile'));
+}
+
+/** Returns the nodes on which listed work remains missing. Undefined if it remains missing as a whole. */
+type Remaining = (listed: UnrepeatedRun) => readonly NodeName[] | undefined;
+
+/** A run can only take the place of other work on the nodes on which it has succeeded. */
+function remainingAfter(ledger: Ledger, job: JobRecord, run: EndedRun, purpose: RunPurpose): Remaining {
   const isWholeSuccess = run.result === 'succeeded' && !isPart(purpose);
   const successes = ledger.runs.executionsOf(run).filter(hasSucceeded);
   const done = new Set([...successes.map(({ node }) => node), ...(run.series?.succeeded ?? [])]);
-  // If the job only needs some of the matching nodes, one node can take the place of another.
-  const needsEachNode = maxNodesOf(neededTags(job), ledger.untagged ?? 'all') === UNLIMITED;
-  const missingNodes = ({ nodes }: UnrepeatedRun): readonly NodeName[] | undefined => {
-    if (isWholeSuccess && (nodes === undefined || !needsEachNode)) return [];
+  const isForEachNode = needsEachNode(ledger, ledger.hasRules(release010Level) ? job : { ...job, placement: null });
+  return ({ nodes }) => {
+    if (isWholeSuccess && (nodes === undefined || !isForEachNode)) return [];
     return (nodes ?? (isPart(purpose) ? undefined : run.failedNodes))?.filter((node) => !done.has(node));
   };
-  const settled: UnrepeatedRun[] = [];
-  for (const earlier of unrepeatedRuns(ledger.runs.reads, job.name)) {
-    const nodes = isEarlierWork(earlier.purpose, purpose) ? missingNodes(earlier) : undefined;
-    if (nodes?.length === 0) settled.push(earlier);
-    else if (nodes !== undefined && nodes.length !== earlier.nodes?.length)
-      addUnrepeated(ledger, { ...earlier, nodes });
+}
+
+/** Stores the remaining nodes of listed runs, and returns the runs of which nothing remains. */
+function narrow(ledger: Ledger, runs: readonly UnrepeatedRun[], remainingOf: Remaining): readonly UnrepeatedRun[] {
+  const complete: UnrepeatedRun[] = [];
+  for (const listed of runs) {
+    const nodes = remainingOf(listed);
+    if (nodes?.length === 0) complete.push(listed);
+    else if (nodes !== undefined && nodes.length !== listed.nodes?.length) addUnrepeated(ledger, { ...listed, nodes });
   }
-  settle(ledger, job.name, settled, because('superseded'));
-  if (isWholeSuccess) dropCounted(ledger, job.name, purpose.forMs);
+  return complete;
+}
+
+/** Settles the parts that only a removed node could have done. Returns their jobs. Other work can still run elsewhere. */
+export function settlePartsOfNode(ledger: Ledger, node: NodeName): readonly JobName[] {
+  const names = new Set<JobName>();
+  ledger.overlay.table('unrepeated').visit('', (_, { job, nodes }) => {
+    if (nodes?.includes(node)) names.add(job);
+    return true;
+  });
+  const jobs = [...names].flatMap((name) => ledger.job(name) ?? []).filter((job) => needsEachNode(ledger, job));
+  const remainingOf: Remaining = ({ nodes }) => nodes?.filter((other) => other !== node);
+  for (const { name } of jobs)
+    settle(
+      ledger,
+      name,
+      narrow(ledger, unrepeatedRuns(ledger.runs.reads, name), remainingOf),
+      because('node_removed', node),
+    );
+  return jobs.map(({ name }) => name);
 }
 
 /** Called when a job gets `latest_only: true`. Its last success then settles what it would have settled before. */
@@ -64,19 +118,11 @@ export function settleWorkBeforeSuccess(ledger: Ledger, name: JobName): void {
 const textOfInput = ({ params = {}, node }: Partial<RunInput> = {}): string =>
   JSON.stringify([Object.entries(params).sort(), node]);
 
-/** People repeat a failed manual run by requesting it again. The new run also starts the children that the old one has blocked. */
-export function settleSameRequests(ledger: Ledger, job: JobRecord, run: EndedRun, purpose: RunPurpose): void {
-  if (run.startedBy?.how !== 'request' || (job.unrepeated?.requestRecords ?? 0) === 0) return;
-  const input = textOfInput(run.input);
-  const isSameRequest = (listed: UnrepeatedRun): boolean =>
-    sourceOf(listed.purpose) === 'request' &&
-    listed.purpose.origin === undefined &&
-    listed.input?.delivery === undefined &&
-    isEarlierWork(listed.purpose, purpose) &&
-    textOfInput(listed.input) === input;
-  const same = unrepeatedRuns(ledger.runs.reads, job.name).filter(isSameRequest);
-  settleWithBlockedChildren(ledger, job, same, because('repeated_meanwhile'));
-}
+const isSameRequest = ({ purpose, input }: UnrepeatedRun, run: EndedRun): boolean =>
+  sourceOf(purpose) === 'request' &&
+  purpose.origin === undefined &&
+  input?.delivery === undefined &&
+  textOfInput(input) === textOfInput(run.input);
 
 function settleWithBlockedChildren(
   ledger: Ledger,

@@ -2,11 +2,14 @@ import { assert } from '../../../common/assert.ts';
 import type { JobName, WallMs } from '../../../common/units.ts';
 import { wallMs } from '../../../common/units.ts';
 import { limits as deliveryLimits, reviewDelivery } from '../../inbound/deliveries.ts';
+import type { JobRecord } from '../../jobs/records.ts';
+import { release010Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { isSameWork, sourceOf } from '../purposes.ts';
+import { forDueTime, isSameWork, sourceOf } from '../purposes.ts';
 import type { WorkRef } from '../records.ts';
+import { type Expiring, expiryAfter, expiryOf, mayExpire, NEVER_MS } from './expiry.ts';
 import type { UnrepeatedRun, UnrepeatedSummary } from './records.ts';
-import { eachRunOf, expiryOf, findRecord, listOfWork, listsBySource, unrepeatedKey } from './unrepeated-reads.ts';
+import { eachRunOf, findRecord, listOfWork, listsBySource, storedRecords, unrepeatedKey } from './unrepeated-reads.ts';
 
 export const limits = {
   /** Number of due times of a job that are listed as not repeated. It covers a week of an hourly job. */
@@ -34,36 +37,90 @@ const nothing: UnrepeatedSummary = {
   counted: [],
   countedUntilMs: wallMs(0),
   deliveryRecords: 0,
+  expiringRecords: 0,
 };
 
 /*
  * Which work wasn't done? A run that failed, was lost, was missed or was blocked stays in this list until a run for the
- * same work succeeds, or until it is settled or dismissed, for at most a week. Only this file changes the list, and the summary in the job's record.
+ * same work succeeds, or until it is settled or dismissed. Only this file changes the list, and the summary in the job's record.
  */
+
+/** In the previous release, all work expires a week after it was listed. */
+const expiryIn = (ledger: Ledger, run: Expiring & Pick<UnrepeatedRun, 'job'>): WallMs =>
+  ledger.hasRules(release010Level) ? expiryOf(ledger.job(run.job), run) : expiryAfter(run.recordedMs);
 
 function changeSummary(ledger: Ledger, name: JobName, change: (before: UnrepeatedSummary) => UnrepeatedSummary): void {
   const job = ledger.job(name);
   if (job === undefined) return;
   const after = change(job.unrepeated ?? nothing);
-  assert(after.listed >= 0, 'the number of listed runs must not be negative');
   ledger.changeProgress(job, { unrepeated: after.listed + after.counted.length === 0 ? null : after });
 }
 
 /** Stores a record if `by` is 1, and deletes it if `by` is -1. */
 function write(ledger: Ledger, run: UnrepeatedRun, by: 1 | -1): void {
-  const { job, purpose, laterMs = [] } = run;
+  const { job, purpose } = run;
   const [table, key] = [ledger.overlay.table('unrepeated'), unrepeatedKey(job, purpose)];
   if (by > 0) table.put(key, run);
   else table.delete(key, run);
+  changeSummary(ledger, job, (before) => withRecord(ledger, before, run, by));
+  reviewDelivery(ledger, job, run.input);
+}
+
+function withRecord(ledger: Ledger, before: UnrepeatedSummary, run: UnrepeatedRun, by: 1 | -1): UnrepeatedSummary {
+  const { purpose, laterMs = [], succeededAgainMs } = run;
   const records = listOf(purpose).counter;
-  changeSummary(ledger, job, (before) => ({
+  return {
     ...before,
     [records]: before[records] + by,
     listed: before.listed + by * (1 + laterMs.length),
+    expiringRecords: before.expiringRecords + (succeededAgainMs === undefined ? 0 : by),
     latestMs: wallMs(Math.max(before.latestMs, laterMs.at(-1) ?? purpose.forMs)),
-    expiresMs: wallMs(Math.min(before.expiresMs, expiryOf(run))),
+    expiresMs: wallMs(Math.min(before.expiresMs, expiryIn(ledger, run))),
+  };
+}
+
+/** Counts the records of a job again, when it leaves the quarantine. */
+export function recountUnrepeated(ledger: Ledger, { name, unrepeated }: JobRecord): UnrepeatedSummary | null {
+  const { counted, countedUntilMs, expiresMs } = unrepeated ?? nothing;
+  let summary = { ...nothing, counted, countedUntilMs, expiresMs };
+  for (const run of storedRecords(ledger.runs.reads, name)) summary = withRecord(ledger, summary, run, 1);
+  return summary.listed + counted.length === 0 ? null : summary;
+}
+
+/** Called after a success for `forMs`. `isCovered`: whether it has included all nodes that lack some earlier work. */
+export function startExpiry(
+  ledger: Ledger,
+  job: JobRecord,
+  forMs: WallMs,
+  isCovered: (run: UnrepeatedRun) => boolean,
+  nowMs: WallMs,
+): void {
+  const { dueRecords, expiringRecords, counted, countedUntilMs } = job.unrepeated ?? nothing;
+  for (const run of dueRecords > expiringRecords ? storedRecords(ledger.runs.reads, job.name) : []) {
+    const isEarlier = (run.laterMs?.at(-1) ?? run.purpose.forMs) < forMs;
+    if (run.succeededAgainMs !== undefined || !isEarlier || !mayExpire(job, run.purpose) || !isCovered(run)) continue;
+    write(ledger, run, -1);
+    write(ledger, { ...run, succeededAgainMs: nowMs }, 1);
+  }
+  const undated = counted.find((one) => one.mayExpire);
+  if (undated === undefined || countedUntilMs >= forMs) return;
+  changeSummary(ledger, job.name, (before) => ({ ...before, counted: before.counted.filter((one) => !one.mayExpire) }));
+  const dated = { job: job.name, purpose: forDueTime(countedUntilMs), recordedMs: nowMs, succeededAgainMs: nowMs };
+  countUnlisted(ledger, dated, undated.runs, countedUntilMs);
+}
+
+/** Restores the numbers of the runs that are only counted. */
+export function restoreCounted(
+  ledger: Ledger,
+  name: JobName,
+  { counted, countedUntilMs, expiresMs }: UnrepeatedSummary,
+): void {
+  changeSummary(ledger, name, (before) => ({
+    ...before,
+    counted,
+    countedUntilMs,
+    expiresMs: wallMs(Math.min(before.expiresMs, expiresMs)),
   }));
-  reviewDelivery(ledger, job, run.input);
 }
 
 /** Lists work as not repeated. An earlier record of the same work is replaced. */
@@ -86,15 +143,22 @@ export function addUnrepeated(ledger: Ledger, run: UnrepeatedRun): void {
 /** Counts runs for times until `untilMs` without listing them. A negative number removes runs that were repeated. */
 export function countUnlisted(
   ledger: Ledger,
-  of: Pick<UnrepeatedRun, 'job' | 'recordedMs'>,
+  of: Expiring & Pick<UnrepeatedRun, 'job'>,
   runs: number,
   untilMs: WallMs,
 ): void {
-  const expiresMs = wallMs(Math.floor(expiryOf(of) / DAY_MS) * DAY_MS);
+  const job = ledger.job(of.job);
+  const exactMs = expiryIn(ledger, of);
+  const expiresMs = wallMs(Math.floor(exactMs / DAY_MS) * DAY_MS);
+  const awaitsSuccess = exactMs === NEVER_MS && job !== undefined && mayExpire(job, of.purpose);
+  const added = { expiresMs, ...(awaitsSuccess && { mayExpire: true as const }) };
   changeSummary(ledger, of.job, (before) => {
     // It isn't known on which day a repeated run was counted.
-    const day = runs < 0 ? before.counted[0] : before.counted.find((one) => one.expiresMs === expiresMs);
-    const changed = { expiresMs: day?.expiresMs ?? expiresMs, runs: (day?.runs ?? 0) + runs };
+    const day =
+      runs < 0
+        ? before.counted[0]
+        : before.counted.find((one) => one.expiresMs === expiresMs && one.mayExpire === added.mayExpire);
+    const changed = { ...(day ?? added), runs: (day?.runs ?? 0) + runs };
     const counted = [...before.counted.filter((one) => one !== day), ...(changed.runs > 0 ? [changed] : [])];
     return {
       ...before,
@@ -131,19 +195,21 @@ export function dropUnrepeated(
   nowMs: number,
 ): void {
   if (ledger.job(name)?.unrepeated == null) return;
-  const stored: UnrepeatedRun[] = [];
-  ledger.overlay.table('unrepeated').visit(`${name}\0`, (_, run) => stored.push(run) > 0);
+  const stored = storedRecords(ledger.runs.reads, name);
   for (const { purpose } of stored.flatMap(eachRunOf).filter((run) => !isKept(run)))
     takeUnrepeated(ledger, name, purpose);
   changeSummary(ledger, name, (before) => {
     const counted = before.counted.filter(({ expiresMs }) => expiresMs > nowMs);
-    const times = [...counted.map(({ expiresMs }) => expiresMs), ...stored.filter(isKept).map(expiryOf)];
+    const times = [
+      ...counted.map(({ expiresMs }) => expiresMs),
+      ...stored.filter(isKept).map((run) => expiryIn(ledger, run)),
+    ];
     return { ...before, counted, expiresMs: wallMs(Math.min(nothing.expiresMs, ...times)) };
   });
 }
 
 export const expireUnrepeated = (ledger: Ledger, job: JobName, nowMs: WallMs): void =>
-  dropUnrepeated(ledger, job, (run) => expiryOf(run) > nowMs, nowMs);
+  dropUnrepeated(ledger, job, (run) => expiryIn(ledger, run) > nowMs, nowMs);
 
 export const forgetUnrepeated = (ledger: Ledger, job: JobName): void =>
   dropUnrepeated(ledger, job, () => false, Number.POSITIVE_INFINITY);

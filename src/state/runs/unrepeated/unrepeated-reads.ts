@@ -1,9 +1,7 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
-import { wallMs } from '../../../common/units.ts';
 import type { JobRecord, Progress } from '../../jobs/records.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { scanInSlices } from '../../machine/table-slices.ts';
-import { runLimits } from '../limits.ts';
 import { timeKey } from '../plan-ledger.ts';
 import { eachPurposeOf, isSameWork, sourceOf } from '../purposes.ts';
 import type { WorkRef } from '../records.ts';
@@ -17,9 +15,6 @@ export const listOfWork = (job: JobName, work: Pick<WorkRef, 'id'>): string =>
   `${job}\0${listsBySource[sourceOf(work)]}\0`;
 export const unrepeatedKey = (job: JobName, work: WorkRef): string =>
   `${listOfWork(job, work)}${timeKey(work.forMs)}${work.id}`;
-
-export const expiryOf = ({ recordedMs }: Pick<UnrepeatedRun, 'recordedMs'>): WallMs =>
-  wallMs(recordedMs + runLimits.outcomeDays * 86_400_000);
 
 /** Returns a separate record for each due time of a record. */
 export function eachRunOf(record: UnrepeatedRun): readonly UnrepeatedRun[] {
@@ -56,10 +51,16 @@ export function findUnrepeated(reads: Reads, job: JobRecord, work: WorkRef): Unr
   return found && eachRunOf(found).find(({ purpose }) => isSameWork(purpose, work));
 }
 
+/** Returns the records of a job as they are stored, so one of them can stand for several due times. */
+export function storedRecords(reads: Reads, job: JobName): readonly UnrepeatedRun[] {
+  const records: UnrepeatedRun[] = [];
+  reads.scan('unrepeated', `${job}\0`, (_, one) => records.push(one) > 0);
+  return records;
+}
+
 /** Returns the runs of a job that weren't repeated, oldest first. */
 export function unrepeatedRuns(reads: Reads, job: JobName): readonly UnrepeatedRun[] {
-  const runs: UnrepeatedRun[] = [];
-  reads.scan('unrepeated', `${job}\0`, (_, one) => runs.push(...eachRunOf(one)) > 0);
+  const runs = storedRecords(reads, job).flatMap(eachRunOf);
   return runs.sort((a, b) => a.atMs - b.atMs);
 }
 

@@ -106,7 +106,7 @@ describe.each([
     original.runOnMany(job, 1);
     original.apply({ type: 'prune', items: [{ job, endedBeforeMs: null }] });
     expect(restored(original, hasPreviousFormat).reader.runs(job)).toMatchObject([
-      { result: 'partially_failed', executions: [{ outcome: 'success' }] },
+      { result: 'partially_failed', executions: [{ state: { result: 'success' } }] },
       { result: 'succeeded' },
     ]);
   });

@@ -71,7 +71,7 @@ it('the records of the first release are converted, and its log entry is still e
   const fields = { retries: 2, metadata: { team: 'a' } };
   expect(harness.job('old')).toMatchObject({ ...fields, successCount: 1, status: 'success', dependentJobs: ['child'] });
   expect(harness.reader.runs(jobName('old'))).toMatchObject([
-    { scheduledAtMs: T0 + 10_000, result: 'succeeded', executions: [{ node: NODE, outcome: 'success' }] },
+    { scheduledAtMs: T0 + 10_000, result: 'succeeded', executions: [{ node: NODE, state: { result: 'success' } }] },
   ]);
   harness.adoptRules();
   expect(harness.assignAll()).toBe(1);
@@ -125,7 +125,7 @@ it('the records of release 0.2 are converted, and its log entries are still enco
   expect(reader.waitingWork(jobName('new'))).toMatchObject([{ reason: 'retry', attempt: 2 }]);
   expect(reader.list('reruns')).toMatchObject([{ kind: 'backfill', total: 1, running: 1 }]);
   expect([reader.access.tokens(), reader.deletedJob(jobName('later'))?.name]).toEqual([[token], 'later']);
-  expect(harness.executions('new')).toMatchObject([{ outcome: 'failed', input, values: { rows: '7' } }]);
+  expect(harness.executions('new')).toMatchObject([{ state: { result: 'failed' }, input, values: { rows: '7' } }]);
 });
 
 it('output times are stored after the fields that release 0.2 reads', () => {

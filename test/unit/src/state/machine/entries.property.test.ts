@@ -332,6 +332,7 @@ describe('log entries', () => {
       removeAgent: 124,
       changeAgentSessions: 125,
       recordHandover: 180,
+      releaseNode: 190,
       setJobUrl: 130,
       ping: 131,
       reportResult: 132,

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { FateWorld } from '../../../../support/api/fate-world.ts';
 
-it('a rerun starts a blocked job once, after a join whose own work was settled', () => {
+it('a blocked job stays listed if a later run has taken the place of its parent', () => {
   const world = new FateWorld({ latest_only: false });
   world.save('build', { parent_job: 'a', latest_only: false });
   world.save('join', { after: { jobs: ['build', 'a'] }, latest_only: true });
@@ -16,6 +16,6 @@ it('a rerun starts a blocked job once, after a join whose own work was settled',
 
   const { id: plan } = world.ask('POST', '/v1/reruns/plan', { not_repeated: true });
   world.ask('POST', '/v1/reruns', { not_repeated: true, plan });
-  expect(countRuns('build', 'report', 'join', 'report')).toEqual([1, 0, 1, 1]);
-  expect(world.notDone('report')).toEqual([]);
+  expect(countRuns('build', 'report', 'join', 'report')).toEqual([1, 0, 0, 0]);
+  expect(world.notDone('report')).toEqual(['blocked']);
 });

@@ -20,7 +20,7 @@ describe('the end of an execution', () => {
     harness.run('job1');
     finishAll(harness, 'job1', 'success', 'hello\n');
     const [record] = harness.executions('job1');
-    expect(record).toMatchObject({ outcome: 'success', outputBytes: 6 });
+    expect(record).toMatchObject({ state: { result: 'success' }, outputBytes: 6 });
     expect(record && new TextDecoder().decode(harness.reader.output(record))).toBe('hello\n');
     expect(harness.job('job1')).toMatchObject({ successCount: 1, errorCount: 0, status: 'success', openRuns: 0 });
     expect(harness.job('job1').lastSuccess).not.toBeNull();

@@ -39,7 +39,7 @@ it('all details of a result reach the record of the execution unchanged', () => 
   const item = createFinishItem({ start }, received, received.output, now, { below: () => 0 }, 100);
   harness.apply({ type: 'finish', nowNs: now.wallNs, items: [item] });
 
-  expect(harness.executions('a')).toMatchObject([{ outcome: 'success', droppedBytes: 4, ...details }]);
+  expect(harness.executions('a')).toMatchObject([{ state: { result: 'success' }, droppedBytes: 4, ...details }]);
 });
 
 it('removes exactly the details that the oldest server in the cluster cannot read', () => {

@@ -1,0 +1,129 @@
+import { jobName, type NodeName, type WallMs, type WallNs, wallNsOf } from '../../../common/units.ts';
+import type { JobRecord } from '../../jobs/records.ts';
+import type { Change } from '../../machine/changes.ts';
+import { release010Level } from '../../machine/command-levels.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { openParts } from '../absent-parts.ts';
+import { startedByParents } from '../entrance/requests.ts';
+import { isPart, isSameWork, partOf, purposeOf, repairing, wholeOf } from '../purposes.ts';
+import type { EndedRun, Run, RunParent } from '../records.ts';
+import { hasSucceeded } from '../run-results.ts';
+import type { UnrepeatedRun } from '../unrepeated/records.ts';
+import { findUnrepeated, unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
+import { childrenOf, parentsOf } from './after.ts';
+import type { ChildStart } from './apply-after.ts';
+import { findParentNodes, findParentRun, followsParentNodes, runsFor } from './parent-nodes.ts';
+
+/*
+ * A parent doesn't wait for its absent nodes for long. A child with `placement: parent` then owes the parts of the same
+ * nodes, and each of them starts when the parent has done its own.
+ */
+
+type ChildWork = Pick<UnrepeatedRun, 'purpose'> & { readonly follows?: readonly RunParent[] | undefined };
+
+/** Returns the work of the parent that decides where this work of a child runs. */
+function parentWorkOf(ledger: Ledger, child: JobRecord, { purpose, follows = [] }: ChildWork) {
+  const [first = '', ...others] = parentsOf(child);
+  if (others.length === 0) return { job: jobName(first), work: purpose };
+  const run = findParentRun(ledger.reads, child, { startedBy: startedByParents(follows), purpose });
+  const work = run && purposeOf(run);
+  return run === undefined || work == null ? undefined : { job: run.job, work };
+}
+
+/** Returns the record of the parts that the parent still owes, although its children have started. */
+export function findParentParts(ledger: Ledger, child: JobRecord, of: ChildWork): UnrepeatedRun | undefined {
+  if (!followsParentNodes(child) || !ledger.hasRules(release010Level)) return undefined;
+  const found = parentWorkOf(ledger, child, of);
+  const parent = found && ledger.job(found.job);
+  const listed = found && parent && findUnrepeated(ledger.runs.reads, parent, found.work);
+  return listed?.wasDone === true ? listed : undefined;
+}
+
+/** Returns the nodes on which a run of a child starts, and those on which it has to wait for its parent. */
+export function nodesOfChild(ledger: Ledger, child: JobRecord, run: Run) {
+  const { purpose, startedBy } = run;
+  const nodes = findParentNodes(ledger.reads, child, run);
+  if (purpose === undefined || !ledger.hasRules(release010Level)) return { nodes, absent: [] };
+  if (isPart(purpose)) return { nodes: purpose.nodes, absent: [] };
+  const parentRun = findParentRun(ledger.reads, child, run);
+  const isDivided = parentRun !== undefined && (parentRun.absentNodes !== undefined || isPart(parentRun.purpose));
+  const work = isDivided ? purposeOf(parentRun) : null;
+  if (parentRun === undefined || work === null) return { nodes, absent: [] };
+  // Other runs may have done further parts, also while the child was waiting.
+  const attempts = runsFor(ledger.reads, { name: parentRun.job }, work).flatMap((one) => ledger.runs.executionsOf(one));
+  const all = new Set([...nodes, ...attempts.filter(hasSucceeded).map(({ node }) => node)]);
+  const owed = findParentParts(ledger, child, { purpose, follows: startedBy?.parents })?.nodes ?? [];
+  return { nodes: [...all].sort(), absent: owed.filter((node) => !all.has(node)) };
+}
+
+/** Marks listed work as blocked if its parent still owes all of its parts. */
+export function withParentParts(ledger: Ledger, listed: UnrepeatedRun): UnrepeatedRun {
+  const child = ledger.job(listed.job);
+  const parent = child && findParentParts(ledger, child, listed);
+  if (parent === undefined || !listed.nodes?.every((node) => parent.nodes?.includes(node))) return listed;
+  return { ...listed, blockedBy: [{ job: parent.job, work: { forMs: parent.purpose.forMs, id: parent.purpose.id } }] };
+}
+
+/** Called when a run has done some of the parts that were `listed`. Returns the parts of its children that start now. */
+export function passOnParts(
+  ledger: Ledger,
+  parent: JobRecord,
+  run: EndedRun,
+  listed: UnrepeatedRun,
+  nowMs: WallMs,
+  out: Change[],
+): readonly ChildStart[] {
+  if (!ledger.hasRules(release010Level)) return [];
+  const successes = ledger.runs.executionsOf(run).filter(hasSucceeded);
+  const isDone = (node: NodeName): boolean =>
+    listed.nodes?.includes(node) === true && successes.some((one) => one.node === node);
+  const starts: ChildStart[] = [];
+  for (const child of childrenOf(ledger, parent).filter(followsParentNodes)) {
+    const followsThis = (of: ChildWork): boolean => {
+      const found = parentWorkOf(ledger, child, of);
+      return found?.job === parent.name && isSameWork(found.work, listed.purpose);
+    };
+    for (const open of ledger.runs.openRunsOf(child))
+      if (
+        open.purpose !== undefined &&
+        !isPart(open.purpose) &&
+        followsThis({ purpose: open.purpose, follows: open.startedBy?.parents })
+      )
+        admitNodes(ledger, child, open, open.absentNodes?.filter(isDone) ?? [], wallNsOf(nowMs), out);
+    const isJoin = parentsOf(child).length > 1;
+    const own = isJoin
+      ? unrepeatedRuns(ledger.runs.reads, child.name).find(followsThis)
+      : findUnrepeated(ledger.runs.reads, child, listed.purpose);
+    const nodes = own?.nodes?.filter(isDone) ?? [];
+    if (own === undefined || nodes.length === 0) continue;
+    const follows = (own.follows ?? []).map((one) =>
+      one.job === parent.name ? { ...one, runStamp: run.runStamp } : one,
+    );
+    starts.push({ job: child.name, purpose: partOf(wholeOf(repairing(own.purpose)), nodes), follows });
+  }
+  return starts;
+}
+
+/** Adds the parts of nodes that counted as absent to a run that is still open. */
+function admitNodes(
+  ledger: Ledger,
+  job: JobRecord,
+  open: Run,
+  nodes: readonly NodeName[],
+  nowNs: WallNs,
+  out: Change[],
+): void {
+  if (nodes.length === 0) return;
+  const { absentNodes: before = [], ...run } = open;
+  const absentNodes = before.filter((node) => !nodes.includes(node));
+  ledger.runs.put({ ...run, pending: run.pending + nodes.length, ...(absentNodes.length > 0 && { absentNodes }) });
+  const { runStamp, scheduledAtMs, cause } = run;
+  openParts(
+    ledger,
+    job,
+    { stamp: runStamp, runStamp, job: job.name, attempt: 1, scheduledAtMs, cause },
+    nodes,
+    nowNs,
+    out,
+  );
+}

@@ -1,0 +1,31 @@
+import type { NodeName } from '../../../common/units.ts';
+import type { JobRecord } from '../../jobs/records.ts';
+import { release010Level } from '../../machine/command-levels.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { followsParentNodes } from '../chains/parent-nodes.ts';
+import { findParentParts } from '../chains/parent-parts.ts';
+import { isPart, isSameWork } from '../purposes.ts';
+import { needsEachNode } from '../unrepeated/each-node.ts';
+import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
+import type { NewRun } from './requests.ts';
+
+/**
+ * If work is only missing on some nodes, a rerun must not do it again on the others. Returns the nodes on which it can
+ * start now. Undefined if the work isn't divided into nodes.
+ */
+export function nodesToRepeat(
+  ledger: Ledger,
+  job: JobRecord,
+  { purpose, input }: NewRun,
+): readonly NodeName[] | undefined {
+  const isBound = followsParentNodes(job) ? ledger.hasRules(release010Level) : needsEachNode(ledger, job);
+  if (purpose === undefined || input?.node !== undefined || !isBound) return undefined;
+  const listed = findUnrepeated(ledger.runs.reads, job, purpose);
+  if (listed?.nodes === undefined || listed.nodes.length === 0) return undefined;
+  if (!ledger.hasRules(release010Level)) return listed.nodes;
+  const underWay = ledger.runs
+    .openRunsOf(job)
+    .flatMap((run) => (isPart(run.purpose) && isSameWork(run.purpose, purpose) ? run.purpose.nodes : []));
+  const excluded = new Set([...underWay, ...(findParentParts(ledger, job, listed)?.nodes ?? [])]);
+  return listed.nodes.filter((node) => !excluded.has(node));
+}

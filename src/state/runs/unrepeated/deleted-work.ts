@@ -1,0 +1,99 @@
+import { type JobName, jobName, type NodeName, type WallMs, wallMsOf } from '../../../common/units.ts';
+import { adoptDeliveries } from '../../conversion/previous-deliveries.ts';
+import { endHold, forgetDeliveries, heldDeliveriesOf, reviewDeliveries } from '../../inbound/deliveries.ts';
+import type { JobRecord } from '../../jobs/records.ts';
+import { release010Level } from '../../machine/command-levels.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { parentsOf } from '../chains/after.ts';
+import { timeKey } from '../plan-ledger.ts';
+import { isSameWork, purposeOf } from '../purposes.ts';
+import { because } from '../reasons.ts';
+import type { Run } from '../records.ts';
+import type { UnrepeatedRun } from './records.ts';
+import type { BackedUpWork } from './saved-records.ts';
+import { restoreWork, saveWork } from './saved-work.ts';
+import { addUnrepeated, takeUnrepeated } from './unrepeated-ledger.ts';
+import { eachRunOf } from './unrepeated-reads.ts';
+
+/* What a deleted job owes stays with its deliveries for as long as the deletion can be undone. */
+
+const prefixOf = (name: JobName, jobId: string): string => `${name}\0${jobId}\0`;
+
+const interrupted = (hasStarted: boolean) =>
+  hasStarted
+    ? ({ state: 'lost', reason: because('job_deleted_during_run') } as const)
+    : ({ state: 'missed', reason: because('job_deleted') } as const);
+
+/** Called before a job is deleted. */
+export function keepWorkOfDeleted(ledger: Ledger, job: JobRecord): void {
+  const { overlay, runs } = ledger;
+  const jobId = ledger.idOf(job.name);
+  adoptDeliveries(ledger, job.name);
+  if (!ledger.hasRules(release010Level)) {
+    forgetDeliveries(ledger, jobId);
+    return;
+  }
+  const pieces = [...saveWork(runs.reads, job, wallMsOf(ledger.lastStampNs), interrupted)];
+  // The pieces also show that the deliveries with this ID belong to no job.
+  if (pieces.length === 0 && overlay.table('deliveryTotals').get(jobId) !== undefined)
+    pieces.push({ job: job.name, isFirst: true, runs: [], cycles: [] });
+  for (const [at, piece] of pieces.entries())
+    overlay.table('deletedWork').put(prefixOf(job.name, jobId) + timeKey(at), piece);
+  const results = pieces.flatMap((piece) => piece.runs).flatMap(({ follows = [] }) => follows);
+  for (const parent of results.length === 0 ? [] : parentsOf(job))
+    overlay.table('keptResults').put(`${ledger.idOf(jobName(parent))}\0${jobId}`, results);
+  for (const held of heldDeliveriesOf(runs.reads, job)) endHold(ledger, job.name, held);
+  ledger.changes.mayBeFinal(job.name, jobId);
+}
+
+/** Called when an attempt has succeeded after the deletion of its job, so that an undo doesn't list it again. */
+export function noteSuccessOfDeleted(ledger: Ledger, run: Run, node: NodeName): void {
+  const purpose = purposeOf(run);
+  if (purpose === null) return;
+  const table = ledger.overlay.table('deletedWork');
+  const without = (listed: UnrepeatedRun): readonly UnrepeatedRun[] => {
+    if (!isSameWork(listed.purpose, purpose)) return [listed];
+    const nodes = listed.nodes?.filter((other) => other !== node) ?? [];
+    return nodes.length === 0 ? [] : [{ ...listed, nodes }];
+  };
+  // A lost attempt can return when the deletion was already undone.
+  const restored = ledger.hasRules(release010Level) ? takeUnrepeated(ledger, run.job, purpose) : undefined;
+  for (const rest of restored === undefined ? [] : without(restored)) addUnrepeated(ledger, rest);
+  table.visit(`${run.job}\0`, (key, piece) => {
+    const runs = piece.runs.flatMap(eachRunOf);
+    if (runs.some((one) => isSameWork(one.purpose, purpose))) table.put(key, { ...piece, runs: runs.flatMap(without) });
+    return true;
+  });
+}
+
+/** Called when a deletion is undone. Returns false if no list was kept. */
+export function restoreWorkOfDeleted(ledger: Ledger, name: JobName, nowMs: WallMs): boolean {
+  const pieces = takePieces(ledger, name, ledger.idOf(name));
+  for (const piece of pieces) restoreWork(ledger, piece, nowMs);
+  reviewDeliveries(ledger, name);
+  return pieces.length > 0;
+}
+
+/** Called after each command. Deletes what was kept for the deletions that can no longer be undone. */
+export function forgetFinalDeletions(ledger: Ledger): void {
+  for (const [jobId, name] of ledger.changes.takePossiblyFinal()) {
+    const isKept = ledger.overlay.table('deletedWork').get(prefixOf(name, jobId) + timeKey(0)) !== undefined;
+    // The job may have been restored since, or even deleted again.
+    if (!isKept || ledger.changes.canUndoDeletion(jobId)) continue;
+    takePieces(ledger, name, jobId);
+    forgetDeliveries(ledger, jobId);
+  }
+}
+
+function takePieces({ overlay }: Ledger, name: JobName, jobId: string): readonly BackedUpWork[] {
+  const found = new Map<string, BackedUpWork>();
+  overlay.table('deletedWork').visit(prefixOf(name, jobId), (key, piece) => found.set(key, piece).size > 0);
+  for (const key of found.keys()) overlay.table('deletedWork').delete(key);
+  const pieces = [...found.values()];
+  if (pieces.length > 0)
+    overlay.table('keptResults').visit('', (key) => {
+      if (key.endsWith(`\0${jobId}`)) overlay.table('keptResults').delete(key);
+      return true;
+    });
+  return pieces;
+}

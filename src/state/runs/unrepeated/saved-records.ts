@@ -1,0 +1,15 @@
+import type { JobName } from '../../../common/units.ts';
+import { flag, later, listOf, record, type Static, text } from '../../../encoding/shapes.ts';
+import { waitingCycle } from '../chains/records.ts';
+import { unrepeatedRun, unrepeatedSummary } from './records.ts';
+
+/** The work of a job that is not done. `isFirst`: these records replace the list that its restored runs have implied. */
+export const backedUpWork = record({
+  job: text<JobName>(),
+  isFirst: flag,
+  runs: listOf(unrepeatedRun),
+  cycles: listOf(waitingCycle),
+  /** Only in the first piece, and if some runs are only counted. */
+  summary: later(unrepeatedSummary),
+});
+export type BackedUpWork = Static<typeof backedUpWork>;

@@ -1,0 +1,121 @@
+import type { JobName, NodeName, WallMs } from '../../../common/units.ts';
+import { heldDeliveriesOf } from '../../inbound/deliveries.ts';
+import type { Delivery } from '../../inbound/records.ts';
+import type { JobRecord } from '../../jobs/records.ts';
+import { release010Level } from '../../machine/command-levels.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import type { TableReader } from '../../machine/overlay.ts';
+import { awaitsAll } from '../chains/after.ts';
+import { markBlocked } from '../chains/blocked-runs.ts';
+import { readCycles, WaitingCycles } from '../chains/waiting-cycles.ts';
+import { isPart, purposeOf } from '../purposes.ts';
+import { type ExecutionRecord, type Run, startedRuns, type UnplacedWork } from '../records.ts';
+import { attemptsOf } from '../run-ledger.ts';
+import { hasSucceeded, lastAttempts } from '../run-results.ts';
+import { unrepeatedOf } from './record-of-run.ts';
+import type { UnrepeatedRun } from './records.ts';
+import type { BackedUpWork } from './saved-records.ts';
+import { addUnrepeated, forgetUnrepeated, restoreCounted } from './unrepeated-ledger.ts';
+import { storedRecords } from './unrepeated-reads.ts';
+
+/* The list of a job is data: backups and deletions save it, and bring it back as it was. */
+
+/** Number of listed runs in one piece. Each can have some kilobytes of parameters. */
+const RUNS_PER_PIECE = 20;
+
+type Reads = Pick<TableReader, 'get' | 'scan'>;
+
+/** Returns how unfinished work is listed. */
+type Interruption = (hasStarted: boolean) => Pick<UnrepeatedRun, 'state' | 'reason'>;
+
+/** Yields all that a job owes: its list, its unfinished runs, and what waits without a run. */
+export function* saveWork(
+  reads: Reads,
+  job: JobRecord,
+  nowMs: WallMs,
+  interrupted: Interruption,
+): Generator<BackedUpWork> {
+  const { name, unrepeated: summary } = job;
+  const listed = summary === null ? [] : storedRecords(reads, name);
+  const held = heldDeliveriesOf(reads, job).map((one) => ({ ...workOfHeld(name, one, nowMs), ...interrupted(false) }));
+  const runs = [...listed, ...openWork(reads, job, nowMs, interrupted), ...held];
+  const cycles = awaitsAll(job) ? readCycles(reads, name) : [];
+  // An empty list is data too, if the history of the job suggests something else.
+  const mayImplyWork = job.errorCount > 0 || job.notesKept > 0 || summary !== null;
+  if (runs.length + cycles.length === 0 && !mayImplyWork) return;
+  const counted = summary !== null && summary.counted.length > 0 ? { summary } : {};
+  yield { job: name, isFirst: true, runs: runs.slice(0, RUNS_PER_PIECE), cycles, ...counted };
+  for (let at = RUNS_PER_PIECE; at < runs.length; at += RUNS_PER_PIECE)
+    yield { job: name, isFirst: false, runs: runs.slice(at, at + RUNS_PER_PIECE), cycles: [] };
+}
+
+function openWork(reads: Reads, job: JobRecord, nowMs: WallMs, interrupted: Interruption): readonly UnrepeatedRun[] {
+  if (job.openRuns === 0) return [];
+  const open: Run[] = [];
+  const waiting: UnplacedWork[] = [];
+  reads.scan('runs', startedRuns(job.name), (_, run) => run.result !== null || open.push(run) > 0);
+  reads.scan('work', `${job.name}\0`, (_, work) => waiting.push(work) > 0);
+  return open.flatMap((run) => {
+    const purpose = purposeOf(run);
+    if (purpose === null || isPart(purpose)) return [];
+    const attempts = lastAttempts(attemptsOf(reads, run));
+    const nodes = unfinishedNodes(run, attempts, waiting);
+    const hasStarted = attempts.some((attempt) => !hasSucceeded(attempt));
+    return [{ ...unrepeatedOf(run, purpose, nowMs), ...interrupted(hasStarted), ...(nodes && { nodes }) }];
+  });
+}
+
+/** Undefined unless the run has begun on one of several nodes. */
+function unfinishedNodes(
+  run: Run,
+  attempts: readonly ExecutionRecord[],
+  waiting: readonly UnplacedWork[],
+): readonly NodeName[] | undefined {
+  const { absentNodes = [], missedNodes = [], failedNodes = [] } = run;
+  const awaited = waiting.flatMap(({ runStamp, node }) => (runStamp === run.runStamp && node !== null ? node : []));
+  const nodes = new Set([
+    ...attempts.map(({ node }) => node),
+    ...awaited,
+    ...absentNodes,
+    ...missedNodes,
+    ...failedNodes,
+  ]);
+  if (attempts.length === 0 || nodes.size === 1) return undefined;
+  for (const { node } of attempts.filter(hasSucceeded)) nodes.delete(node);
+  return nodes.size === 0 ? undefined : [...nodes].sort();
+}
+
+function workOfHeld(
+  job: JobName,
+  { id, work, held, cycle }: Delivery,
+  recordedMs: WallMs,
+): Omit<UnrepeatedRun, 'state'> {
+  const common = { job, atMs: work.forMs, recordedMs };
+  if (cycle !== undefined) return { ...common, ...cycle };
+  return {
+    ...common,
+    purpose: { type: 'first', ...work, gapMs: 0 },
+    input: { params: held?.params ?? {}, delivery: id },
+  };
+}
+
+/** Lists saved work again. None of it starts by itself. */
+export function restoreWork(
+  ledger: Ledger,
+  { job: name, isFirst, runs, cycles, summary }: BackedUpWork,
+  nowMs: WallMs,
+): void {
+  const job = ledger.job(name);
+  if (job === undefined) return;
+  if (isFirst) forgetUnrepeated(ledger, name);
+  for (const run of runs) addUnrepeated(ledger, { ...run, job: name });
+  for (const { purpose, blockedBy } of ledger.hasRules(release010Level)
+    ? runs.filter(({ state }) => state === 'blocked')
+    : [])
+    markBlocked(ledger, ledger.job(name) ?? job, purpose.forMs, blockedBy);
+  if (summary !== undefined && ledger.hasRules(release010Level)) restoreCounted(ledger, name, summary);
+  if (cycles.length === 0 || !awaitsAll(job)) return;
+  const waiting = new WaitingCycles(ledger, job);
+  for (const cycle of cycles) waiting.put(cycle);
+  waiting.save(nowMs);
+}

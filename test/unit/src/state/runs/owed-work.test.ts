@@ -1,0 +1,390 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
+import { tableKey } from '../../../../../src/state/machine/keys.ts';
+import { tables } from '../../../../../src/state/machine/tables.ts';
+import { openProblems } from '../../../../../src/state/problems/problem-reads.ts';
+import type { AttemptResult } from '../../../../../src/state/runs/attempt-state.ts';
+import { findMissedDueTime } from '../../../../../src/state/runs/deadlines/done-by.ts';
+import { countUnrepeated } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
+import { DAY_MS, hook, OwedWork } from '../../../../support/state/owed-work.ts';
+
+let state: OwedWork;
+beforeEach(() => {
+  state = new OwedWork();
+});
+
+const payments = { ...hook, latestOnly: false };
+const after = (parentJob: string) => ({ schedule: '', parentJob });
+const both = ['a', 'b'];
+
+function runDue(job: string, outcome: AttemptResult): void {
+  state.due(job);
+  state.end(job, outcome);
+}
+
+function deliver(job: string, outcome: AttemptResult): void {
+  state.deliver(job);
+  state.assign();
+  state.end(job, outcome);
+}
+
+describe('work is owed for each input', () => {
+  it.each([null, false, true])('however long ago it failed (latest_only: %s)', (latestOnly) => {
+    state.setJob('j', { latestOnly });
+    runDue('j', 'failed');
+    state.pass(400 * DAY_MS);
+    state.rerun();
+    expect([state.workOff(), state.listed]).toEqual([['j 1@a'], []]);
+  });
+
+  it('but a job without latest_only forgets its due times seven days after the next success', () => {
+    state.setJob('j', { ...hook, schedule: '@daily' });
+    deliver('j', 'failed');
+    for (let day = 0; day < 210; day += 1) {
+      runDue('j', 'failed');
+      state.pass(DAY_MS);
+    }
+    for (let day = 0; day < 7; day += 1) {
+      expect(countUnrepeated(state.job('j'))).toBeGreaterThan(day < 6 ? 210 : 200);
+      runDue('j', 'success');
+      state.pass(DAY_MS);
+    }
+    expect([state.listed, countUnrepeated(state.job('j'))]).toEqual([['j 1 failed'], 1]);
+  });
+
+  it('and for a node that later successes have left out, until it is removed', () => {
+    state.setJob('j');
+    for (let day = 0; day < 3; day += 1) {
+      state.giveUp();
+      state.due('j', ['a'], ['b']);
+      state.end('j');
+      state.pass(10 * DAY_MS);
+    }
+    expect(state.listed).toEqual(['j 1@b missed', 'j 2@b missed']);
+    state.apply({ type: 'releaseNode', node: nodeName('b'), nowMs: state.nowMs });
+    expect([state.listed, state.job('j').openRuns, openProblems(state.reader)]).toEqual([[], 0, []]);
+  });
+
+  it('and a removed node settles nothing that another node can do', () => {
+    state.setJob('j', { tags: { role: 'web:2' } });
+    state.due('j', both);
+    state.end('j', 'failed', 'b');
+    state.end('j');
+    state.apply({ type: 'releaseNode', node: nodeName('b'), nowMs: state.nowMs });
+    expect(state.listed).toEqual(['j 1@b partially_failed']);
+  });
+
+  it('and a manual run only settles the same request on the nodes on which it ran', () => {
+    state.setJob('j');
+    state.request('j', ['a'], ['b']);
+    state.end('j');
+    state.request('j', ['a']);
+    state.end('j');
+    expect(state.listed).toEqual(['j 1@b missed']);
+    state.request('j', both);
+    state.end('j');
+    expect(state.listed).toEqual([]);
+  });
+
+  it.each([
+    [false, ['j 1 failed']],
+    [null, []],
+  ])('after a stop, with latest_only: %s: %j', (latestOnly, listed) => {
+    state.setJob('j', { latestOnly });
+    state.due('j');
+    state.apply({ type: 'stopRun', job: jobName('j'), runStamp: state.job('j').latestRun, nowNs: state.nowNs });
+    state.end('j', 'failed');
+    expect(state.listed).toEqual(listed);
+  });
+
+  it('and a plan says if a manual run has succeeded since', () => {
+    state.setJob('j', { latestOnly: false });
+    runDue('j', 'failed');
+    expect(state.plan().notes).toEqual([]);
+    state.request('j');
+    state.end('j');
+    expect(state.plan().notes).toEqual([{ job: 'j', message: expect.stringContaining('a manual run succeeded') }]);
+  });
+
+  it('and a deadline is missed if the part of a node is', () => {
+    state.setJob('j');
+    const fromMs = state.nowMs;
+    state.due('j', ['a'], ['b']);
+    state.end('j');
+    state.giveUp();
+    const reads = { state: state.reader, rules: { dueTimes: () => [] } };
+    expect(findMissedDueTime(reads, state.job('j'), { fromMs, toMs: wallMs(fromMs + DAY_MS) })).toBe(state.nowMs);
+  });
+});
+
+describe('a cycle is owed like the delivery that has begun it', () => {
+  const all = ['book 1@a', 'book 2@a', 'book 3@a'];
+  beforeEach(() => {
+    state.setJob('pay', { ...payments, retention: { count: 1, age: null } });
+    state.setJob('book', after('pay'));
+  });
+  const payThree = (): void => {
+    for (const _ of all) deliver('pay', 'success');
+  };
+
+  it('through a pause, with the results of its parent', () => {
+    state.pause('book');
+    payThree();
+    state.pass(21 * DAY_MS);
+    expect([state.workOff(), state.executions('pay').length]).toEqual([[], 3]);
+    state.resume('book');
+    expect([state.workOff(), state.listed, state.job('book').heldDeliveries]).toEqual([all, [], 0]);
+  });
+
+  it('if the pause begins while it waits for a node', () => {
+    for (const _ of all) state.deliver('pay');
+    state.assign();
+    state.end('pay');
+    state.pause('book');
+    expect(state.workOff()).toEqual([]);
+    state.resume('book');
+    expect(state.workOff()).toEqual(all);
+  });
+
+  it.each(['skipping pause', 'disabled job'])('and is listed for a %s, also after a later success', (cause) => {
+    if (cause === 'disabled job') state.setJob('book', { ...after('pay'), disabled: true });
+    else state.pause('book', 'skip');
+    payThree();
+    state.setJob('book', after('pay'));
+    state.resume('book');
+    state.deliver('pay');
+    expect(state.workOff()).toEqual(['pay 4@a', 'book 4@a']);
+    state.rerun();
+    expect([state.workOff(), state.listed]).toEqual([all, []]);
+  });
+
+  it('if the first job is disabled', () => {
+    state.setJob('pay', { ...payments, disabled: true });
+    expect([state.deliver('pay'), state.listed]).toEqual(['not_done', ['book 1 blocked', 'pay 1 missed']]);
+  });
+
+  it('but only starts without its parent if somebody selects it', () => {
+    deliver('pay', 'failed');
+    state.dismiss('pay');
+    expect(state.plan()).toMatchObject({ steps: [], leftOut: [{ reason: expect.stringContaining('needs pay') }] });
+    state.rerun(state.plan('book'));
+    expect(state.workOff()).toEqual(['book 1@a']);
+  });
+
+  it('and a blocked join keeps the result of its other parent for weeks', () => {
+    state.setJob('mail', after('pay'));
+    state.setJob('close', {
+      ...after('book'),
+      after: { jobs: [jobName('book'), jobName('mail')], when: 'all', on: 'success', within: '24h' },
+    });
+    deliver('pay', 'success');
+    state.assign();
+    state.end('book', 'failed');
+    state.end('mail');
+    state.pass(21 * DAY_MS);
+    state.deliver('pay');
+    state.workOff();
+    state.rerun();
+    expect([state.workOff(), state.listed]).toEqual([['book 1@a', 'close 1@a'], []]);
+  });
+});
+
+describe('the part of an absent node', () => {
+  beforeEach(() => {
+    state.setJob('dump');
+    state.setJob('upload', { ...after('dump'), placement: 'parent' });
+    state.setJob('verify', { ...after('upload'), placement: 'parent' });
+    state.setJob('report', after('dump'));
+    state.due('dump', ['a'], ['b']);
+    state.end('dump');
+  });
+  const onB = ['dump 1@b', 'upload 1@b', 'verify 1@b'];
+
+  it('is owed down the chain, and one rerun does it once', () => {
+    state.giveUp();
+    expect(state.workOff().toSorted()).toEqual(['report 1@a', 'upload 1@a', 'verify 1@a']);
+    expect(state.listed).toEqual(onB.map((part) => `${part} missed`));
+    state.rerun();
+    expect([state.workOff(both), state.listed]).toEqual([onB, []]);
+  });
+
+  it('is repeated together with a failure on another node', () => {
+    state.giveUp();
+    state.assign();
+    state.assign();
+    state.end('upload', 'failed');
+    state.workOff();
+    state.rerun();
+    expect(state.workOff(both).toSorted()).toEqual([...onB, 'upload 1@a', 'verify 1@a'].sort());
+    expect(state.listed).toEqual([]);
+  });
+
+  it.each([0, 1, 2])('catches up while the children are under way (%i assignments)', (assignments) => {
+    state.giveUp({ catchesUp: true });
+    state.assign(['b']);
+    for (let count = 0; count < assignments; count += 1) state.assign();
+    state.end('dump');
+    state.workOff(both);
+    expect([state.done.filter((one) => /^(?!report).*@b/.test(one)), state.listed]).toEqual([onB, []]);
+  });
+
+  it('stays listed once if it fails to catch up', () => {
+    state.giveUp({ catchesUp: true });
+    state.workOff();
+    const before = [state.listed, state.reader.notes(jobName('dump'))];
+    state.giveUp();
+    expect([state.listed, state.reader.notes(jobName('dump'))]).toEqual(before);
+  });
+
+  it('waits through a pause, while the children start', () => {
+    state.pause('dump');
+    state.assign(['b']);
+    expect(state.workOff()).toHaveLength(3);
+    expect(state.workOff(both)).toEqual([]);
+    state.resume('dump');
+    expect([state.workOff(both), state.listed]).toEqual([onB, []]);
+  });
+
+  it('is dropped if the job no longer selects the node', () => {
+    state.giveUp({ isUnmatched: true });
+    expect([state.workOff().length, state.listed]).toEqual([3, []]);
+  });
+});
+
+describe('with latest_only, older work never starts after newer work', () => {
+  beforeEach(() => void state.setJob('deploy', { ...hook, latestOnly: true }));
+
+  it.each([
+    ['success', []],
+    ['lost', ['deploy 1 failed', 'deploy 2 lost']],
+  ] as const)('as a retry (newer: %s)', (outcome, listed) => {
+    state.setJob('deploy', { latestOnly: true, retries: 1 });
+    runDue('deploy', 'failed');
+    runDue('deploy', outcome);
+    expect([state.workOff(), state.listed]).toEqual([[], listed]);
+    expect(state.job('deploy').failure === null).toBe(outcome === 'success');
+  });
+
+  it('on a node that returns, and it stays listed until the newer work succeeds', () => {
+    for (let push = 0; push < 3; push += 1) {
+      state.deliver('deploy');
+      state.assign(['a'], ['b']);
+      state.end('deploy');
+    }
+    state.assign(['b']);
+    expect([state.listed, openProblems(state.reader)]).toEqual([['deploy 1@b missed', 'deploy 2@b missed'], []]);
+    expect([state.workOff(both), state.listed]).toEqual([['deploy 3@b'], []]);
+  });
+
+  it('if its only node returns', () => {
+    for (let push = 0; push < 3; push += 1) state.deliver('deploy');
+    expect([state.workOff(), state.listed]).toEqual([['deploy 3@a'], []]);
+  });
+
+  it('in a rerun', () => {
+    for (let push = 0; push < 4; push += 1) deliver('deploy', 'failed');
+    state.rerun();
+    expect([state.workOff(), state.listed]).toEqual([['deploy 4@a'], []]);
+  });
+
+  it('except in a backfill, and after it', () => {
+    state.setJob('j', { latestOnly: true });
+    state.setJob('child', { ...after('j'), latestOnly: true });
+    runDue('j', 'success');
+    const dueTimes = [state.nowMs];
+    runDue('j', 'success');
+    state.workOff();
+    state.apply({ type: 'backfill', name: jobName('j'), nowNs: state.nowNs, dueTimes, atOnce: 1 });
+    expect(state.workOff()).toEqual(['j 1@a', 'child 1@a']);
+  });
+});
+
+describe('a lost attempt', () => {
+  const report = (outcome: AttemptResult): unknown => state.finish(state.executions('j')[0]!, outcome, 'disk full');
+  beforeEach(() => {
+    state.setJob('j', { retries: 2 });
+    state.setJob('child', after('j'));
+    runDue('j', 'lost');
+  });
+
+  it('that reports a success cancels the rerun that still waits', () => {
+    state.rerun();
+    report('success');
+    expect([state.workOff(), state.listed]).toEqual([['child 1@a'], []]);
+  });
+
+  it('that reports a failure is retried, and its problem has the error', () => {
+    report('failed');
+    expect(state.reader.list('affectedJobs').map(({ latest }) => latest?.run.state)).toContain('failed');
+    expect([state.workOff(), state.listed, openProblems(state.reader)]).toEqual([['j 1@a', 'child 1@a'], [], []]);
+    expect(state.executions('j').map(({ attempt }) => attempt)).toEqual([1, 2]);
+  });
+
+  it.each(['its work was dismissed', 'a later run has started'])('is not retried if %s', (cause) => {
+    if (cause === 'its work was dismissed') state.dismiss('j');
+    else runDue('j', 'lost');
+    report('failed');
+    expect(state.workOff()).toEqual([]);
+  });
+});
+
+describe('the list is data', () => {
+  beforeEach(() => {
+    state.setJob('pay', payments);
+    for (const outcome of ['success', 'failed', 'failed'] as const) deliver('pay', outcome);
+    state.dismiss('pay', 1);
+  });
+
+  it('that an undo brings back, without what has succeeded meanwhile', () => {
+    state.deliver('pay');
+    state.assign();
+    state.deliver('pay');
+    state.pause('pay');
+    state.deliver('pay');
+    const undo = state.delete('pay');
+    state.end('pay');
+    undo();
+    state.resume('pay');
+    expect([state.deliver('pay', 1), state.listed]).toEqual([
+      'duplicate',
+      ['pay 3 failed', 'pay 5 missed', 'pay 6 missed'],
+    ]);
+    state.rerun();
+    expect([state.workOff(), state.reader.list('deliveryBodies').length]).toEqual([
+      ['pay 3@a', 'pay 5@a', 'pay 6@a'],
+      6,
+    ]);
+  });
+
+  it('and keeps the results of the parents of a deleted job', () => {
+    state.setJob('pay', { ...payments, retention: { count: 1, age: null } });
+    state.dismiss('pay');
+    state.setJob('book', { ...after('pay'), placement: 'parent' });
+    deliver('pay', 'success');
+    const undo = state.delete('book');
+    for (let more = 0; more < 3; more += 1) deliver('pay', 'success');
+    undo();
+    state.rerun();
+    expect([state.workOff(), state.reader.list('keptResults')]).toEqual([['book 4@a'], []]);
+  });
+
+  it('that a second restore leaves as it is', () => {
+    const restored = new OwedWork();
+    restored.nowMs = state.nowMs;
+    for (let times = 0; times < 2; times += 1)
+      restoreBytes(restored, backupBytes(state), (command) => restored.apply(command));
+    expect(restored.reader.list('unrepeated')).toEqual(state.reader.list('unrepeated'));
+  });
+
+  it('and a wrong count of it quarantines the job, until it is saved again', () => {
+    const job = state.job('pay');
+    const value = tables.progress.encode({ ...job, unrepeated: { ...job.unrepeated!, listed: 0 } });
+    state.store.publish([{ key: tableKey('progress', 'pay').slice(), value }]);
+    state.restart();
+    state.dismiss('pay');
+    expect(state.job('pay')).toMatchObject({ disabled: true, quarantine: expect.stringContaining('not natural') });
+    state.setJob('pay', payments);
+    expect(state.job('pay')).toMatchObject({ quarantine: null, unrepeated: null });
+  });
+});
