@@ -25,6 +25,7 @@ import type { StateReads } from '../../src/state/machine/state-reader.ts';
 import { keyOfRun } from '../../src/state/runs/records.ts';
 import { StoredCalendars, StoredDefaultZone } from '../../src/state/schedules/schedule-sources.ts';
 import type { JobSecrets } from '../../src/state/secrets/job-secrets.ts';
+import type { ExecutorCommand } from '../executor/protocol.ts';
 import type { FleetCommand } from '../fleet/protocol.ts';
 import { Proposer } from '../log/client.ts';
 import type { LogCommand } from '../log/protocol.ts';
@@ -48,6 +49,7 @@ import { InboundWatch } from './nodes/inbound-watch.ts';
 import { OutputSubscription } from './outputs/followers.ts';
 import { OpenOutputs } from './outputs/open-outputs.ts';
 import type { StoredOutput, StoredOutputQuery } from './outputs/output-finder.ts';
+import { findUnneededOutputs } from './outputs/whole-outputs.ts';
 import { OpenProblems } from './problems/open-problems.ts';
 import { ProblemWatch } from './problems/problem-watch.ts';
 import type { ApiCommand } from './protocol.ts';
@@ -475,6 +477,13 @@ class ApiActor implements Actor<ApiCommand> {
         if (reply !== null)
           this.#context.reply(reply, this.#inbound.latest(this.#state.get('jobUrls', message.job) ?? ''));
         return;
+      case 'outputsKept':
+        this.#consistency.awaitConsistency((isReached) => {
+          const ids = isReached ? findUnneededOutputs(this.#state, message) : [];
+          const executor: Ref<ExecutorCommand> = { actor: 'executor', node: message.node };
+          if (ids.length > 0) this.#context.send(executor, { type: 'dropOutputs', ids });
+        });
+        return;
       case 'shareSecretKeys':
         if (reply !== null) this.#context.reply(reply, this.#keySharing.share(message));
         return;
@@ -721,7 +730,7 @@ class ApiActor implements Actor<ApiCommand> {
       findStoredOutput: (query, done) =>
         void ports.findStoredOutput(query).then((found) => context.enter(() => done(found))),
       pause: new SubmissionPause(context, ports.metrics),
-      running: { backups: 0, searches: 0 },
+      running: { backups: 0, searches: 0, downloads: 0 },
       hasCapacity: () => this.#turnBudget.tryAdmit(context.monoNow()),
       hasStoodStill: () => this.#standstill.wasRecent(context.monoNow()),
       uuid: () => randomUuid(context.random),

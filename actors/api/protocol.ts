@@ -1,6 +1,7 @@
 import type { JobName, NodeName } from '../../src/common/units.ts';
 import type { Replies } from '../../src/runtime/types.ts';
 import type { InboundRequest } from '../../src/state/inbound/requests.ts';
+import type { KeptOutput } from '../../src/state/outputs/whole-outputs.ts';
 import type { OutputEvent } from '../dispatcher/protocol.ts';
 import type { HostEvent } from '../fleet/protocol.ts';
 import type { SocketCommand } from '../hub/protocol.ts';
@@ -37,10 +38,18 @@ export interface ListInboundRequests extends Replies<readonly InboundRequest[]> 
   readonly job: JobName;
 }
 
+/** A node has files with these outputs. It gets `dropOutputs` for those that nobody can request any more. */
+export interface OutputsKept {
+  readonly type: 'outputsKept';
+  readonly node: NodeName;
+  readonly outputs: readonly KeptOutput[];
+}
+
 /** Messages that the `api` actor accepts. HTTP requests don't arrive as messages, but through the HTTP server. */
 export type ApiCommand =
   | LeadershipEvent
   | MembersEvent
+  | OutputsKept
   | StateTextEvent
   | ProposalApplied
   | LogRefusal

@@ -31,6 +31,7 @@ import type { AttachRefusal, RefusedAttach } from '../../src/state/runs/node-mes
 import { placeholderLookupOf } from '../../src/state/runs/run-placeholders.ts';
 import { runId } from '../../src/state/runs/runs.ts';
 import { isStoreDamage, StoreFull } from '../../src/store/port.ts';
+import type { OutputsKept } from '../api/protocol.ts';
 import type { MembershipCommand } from '../membership/protocol.ts';
 import type { UplinkCommand } from '../transport/protocol.ts';
 import type { LeaderClaim } from './core/leader-fence.ts';
@@ -39,13 +40,15 @@ import type { JournalWrite, WorkerEffect, WorkerInput, WorkerSettings } from './
 import { Worker } from './core/worker.ts';
 import type { Guard } from './guard.ts';
 import { describeLack, Journal, type JournalFile } from './journal.ts';
-import type { OutputArchive } from './output-archive.ts';
+import type { OutputFiles } from './output-files.ts';
 import type { ExecutorCommand, ExecutorEvent, RunningCount } from './protocol.ts';
 import { ExecutorStartup, type StartedEpoch } from './startup.ts';
 
 export const limits = {
   /** Longest time until a change of the journal is flushed. */
   journalFlushMs: 1_000,
+  /** Interval at which the node deletes the whole outputs that are no longer needed. */
+  outputCheckMs: 30_000,
 } as const;
 
 export interface ExecutorConfig extends WorkerSettings {
@@ -58,8 +61,8 @@ export interface ExecutorPorts {
   /** Identifies the current boot of the operating system. Empty if unknown. */
   readonly bootId: string;
   readonly guard: Guard;
-  /** Stores the outputs of jobs with the processor `s3`. */
-  readonly archive?: (log: Logger, errorChanged: () => void) => Pick<OutputArchive, 'follow' | 'release' | 'error'>;
+  /** Writes whole outputs to files. */
+  readonly archive?: (log: Logger, errorChanged: () => void) => OutputFiles;
 }
 
 /**
@@ -68,6 +71,7 @@ export interface ExecutorPorts {
  */
 const rememberedDispatchers = 4;
 const FLUSH_TIMER = 'flush';
+const OUTPUTS_TIMER = 'outputs';
 const MAX_NAMED_JOBS = 10;
 /** A short job ends within this time, and its start is then acknowledged together with its result. */
 const ACKNOWLEDGE_START_MS = 20;
@@ -93,7 +97,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
   readonly #ports: ExecutorPorts;
   readonly #journal: Journal;
   readonly #startup: ExecutorStartup;
-  readonly #archive: Pick<OutputArchive, 'follow' | 'release' | 'error'> | null;
+  readonly #archive: OutputFiles | null;
   readonly #dispatchers = new Map<Term, Ref<ExecutorEvent>>();
   /**
    * The refusals that were already logged, each identified by the leader's cluster and the reason. See `#logRefusal`.
@@ -136,12 +140,18 @@ class ExecutorActor implements Actor<ExecutorCommand> {
       if (reply !== null) this.#context.reply(reply, count);
       return;
     }
+    if (message.type === 'readOutput') {
+      const piece = this.#archive?.read(message.id, message.offset, message.maxBytes);
+      if (reply !== null) void piece?.then((read) => this.#context.enter(() => this.#context.reply(reply, read)));
+      return;
+    }
     if (this.#isJournalClosed) return;
     if (this.#worker === null) {
       if (this.#waiting.length < nodeLimits.executionsPerWorker) this.#waiting.push(message);
       return;
     }
     if (message.type === 'attach') this.#claimed(this.#worker, message);
+    else if (message.type === 'dropOutputs') this.#archive?.drop(message.ids);
     else if (message.type === 'windDown') {
       this.#isWindingDown = true;
       this.#announceStop();
@@ -180,8 +190,20 @@ class ExecutorActor implements Actor<ExecutorCommand> {
   }
 
   timer(key: string): void {
-    if (key !== FLUSH_TIMER) this.#startup.timer(key);
+    if (key === OUTPUTS_TIMER) this.#checkOutputs();
+    else if (key !== FLUSH_TIMER) this.#startup.timer(key);
     else if (!this.#isClosing && !this.#isBroken) this.#flush();
+  }
+
+  /** The leader responds with `dropOutputs` if it no longer stores some of the attempts. */
+  #checkOutputs(): void {
+    if (this.#archive === null) return;
+    this.#context.arm(OUTPUTS_TIMER, monoMs(this.#context.monoNow() + limits.outputCheckMs));
+    const outputs = this.#archive.cleanUp(this.#context.wallNow());
+    const leader = this.#dispatchers.get(term(Math.max(0, ...this.#dispatchers.keys())));
+    if (outputs.length === 0 || leader === undefined) return;
+    const api: Ref<OutputsKept> = { actor: 'api', node: leader.node };
+    this.#context.send(api, { type: 'outputsKept', node: this.#config.nodeName, outputs });
   }
 
   peerStarted(actor: string): void {
@@ -250,6 +272,8 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     const options = { node, ...started, executors: names, processExecutors, outsideExecutors, ...settings };
     this.#epoch = started.epoch;
     this.#worker = new Worker(options, contents);
+    this.#archive?.resume([]);
+    this.#checkOutputs();
     this.#announce();
     if (!this.#startup.isDiskFull) this.#context.ready();
     for (const message of this.#waiting.splice(0)) this.receive(message, null);
@@ -403,11 +427,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
         });
       },
     };
-    const settings = start.processors?.s3;
-    const followed =
-      settings === undefined || this.#archive === null
-        ? events
-        : this.#archive.follow({ job: start.job, id, settings, isOutside: executor.release !== undefined }, events);
+    const followed = this.#archive?.follow(start, executor.release !== undefined, events) ?? events;
     // An application may repeat the request in its response, which viewers can read.
     const resultToken = signing?.resultUrl?.split('/').slice(-1) ?? [];
     const secrets = [...Object.values(start.secrets?.values ?? {}), ...resultToken];

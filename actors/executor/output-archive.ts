@@ -1,17 +1,6 @@
-import {
-  closeSync,
-  existsSync,
-  mkdirSync,
-  openSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statfsSync,
-  writeFileSync,
-  writeSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { rm, stat } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import type { StringMap } from '../../src/common/string-map.ts';
 import { notificationLimits } from '../../src/notifications/limits.ts';
 import { findS3Account, outputUrl, unknownS3Account } from '../../src/notifications/s3.ts';
@@ -19,18 +8,12 @@ import type { sendToS3 } from '../../src/notifications/s3-requests.ts';
 import type { S3Account } from '../../src/notifications/settings.ts';
 import type { Timers } from '../../src/platform/timers.ts';
 import type { Logger } from '../../src/runtime/types.ts';
-import type { ExecutionEvents, ExecutionResult } from '../../src/state/jobs/executors.ts';
-import { encodeText } from '../../src/state/outputs/outputs.ts';
 
 const limits = {
-  /** Maximum size of an output that the processor `s3` uploads, in bytes. The storage accepts no larger requests. */
-  uploadBytes: 5_000_000_000,
   /** Time limit for one attempt to upload an output. */
   uploadMs: 3_600_000,
   /** Outputs that could not be uploaded for this time are deleted. */
   uploadAgeMs: 7 * 86_400_000,
-  /** If the disk of the data directory has less free space, in bytes, outputs are no longer written to it. */
-  uploadReserveBytes: 512 << 20,
 } as const;
 
 /** An output in a file, and where it is stored. */
@@ -56,7 +39,7 @@ interface Queue {
   reason: string;
 }
 
-interface OutputArchiveOptions {
+export interface OutputArchiveOptions {
   /** A folder in the data directory. */
   readonly folder: string;
   readonly accounts: Readonly<Record<string, S3Account>>;
@@ -75,8 +58,6 @@ const REPORTED_FAILURES = 3;
 const REASON_CHARACTERS = 120;
 /** Number of outputs that are uploaded concurrently to one account. */
 const MAX_UPLOADS = 4;
-/** The free disk space is checked each time this much was written. */
-const CHECKED_BYTES = 16 << 20;
 
 /**
  * Stores whole outputs in S3-compatible storage. While a job is running, its output is written to a file, so that its
@@ -91,17 +72,21 @@ export class OutputArchive {
   readonly #log: Logger;
   /** Each account has its own queue, so that one with a wrong key doesn't delay the others. */
   readonly #queues = new Map<S3Account | undefined, Queue>();
-  /** The files of running executions outside of the nodes. */
-  readonly #outside = new Map<string, OutputFile>();
+  readonly #running = new Map<string, FollowedExecution>();
   #error = '';
 
   constructor(options: OutputArchiveOptions, log: Logger) {
     this.#options = options;
     this.#log = log;
-    const left = new Set(existsSync(options.folder) ? readdirSync(options.folder) : []);
+  }
+
+  /** Uploads what the previous start of the node has left. The files of `running` executions wait for `ended`. */
+  resume(running: ReadonlySet<string>): void {
+    const { folder } = this.#options;
+    const left = new Set(existsSync(folder) ? readdirSync(folder) : []);
     for (const name of left) {
-      const path = join(options.folder, name);
-      if (name.endsWith('.json')) this.#resume(path);
+      const path = join(folder, name);
+      if (name.endsWith('.json')) this.#resume(path, running);
       else if (!left.has(name.replace(/log$/, 'json'))) rmSync(path, { force: true });
     }
   }
@@ -118,9 +103,11 @@ export class OutputArchive {
     this.#options.errorChanged();
   }
 
-  #resume(path: string): void {
+  #resume(path: string, running: ReadonlySet<string>): void {
     try {
-      this.#add(JSON.parse(readFileSync(path, 'utf8')) as Upload);
+      const upload = JSON.parse(readFileSync(path, 'utf8')) as Upload;
+      if (running.has(upload.id)) this.#running.set(upload.id, { ...upload, isOutside: false });
+      else this.#add(upload);
     } catch {
       // The node was killed while it was writing this file, so the job had not started yet.
       void rm(path, { force: true });
@@ -131,61 +118,52 @@ export class OutputArchive {
     return join(this.#options.folder, encodeURIComponent(id));
   }
 
-  /** Returns events that also write the output to a file, and upload it when the execution has ended. */
-  follow({ isOutside, ...upload }: FollowedExecution, events: ExecutionEvents): ExecutionEvents {
-    const account = findS3Account(this.#options.accounts, upload.settings);
-    if (account === undefined) {
-      const reason = unknownS3Account(upload.settings.config);
-      this.#log.error("a processor can't be used", { processor: 's3', job: upload.job, reason });
-      return events;
+  /** Returns the file to which the output must be written. Null if it can't be uploaded. */
+  begin(execution: FollowedExecution): string | null {
+    const { id, job, settings, isOutside } = execution;
+    if (findS3Account(this.#options.accounts, settings) === undefined) {
+      this.#log.error("a processor can't be used", { processor: 's3', job, reason: unknownS3Account(settings.config) });
+      return null;
     }
-    const path = this.#pathOf(upload);
-    const file = new OutputFile(`${path}.log`);
-    const attempt = (work: () => void): void => {
-      try {
-        work();
-      } catch (error) {
-        file.close();
-        this.#log.error("an output can't be written to the disk, so only its beginning is stored in S3", {
-          job: upload.job,
-          reason: error instanceof Error ? error.message : String(error),
-        });
-      }
-    };
-    const record = (): void => writeFileSync(`${path}.json`, JSON.stringify(upload));
-    attempt(() => {
+    try {
       mkdirSync(this.#options.folder, { recursive: true });
-      if (!isOutside) record();
-      file.open();
+    } catch (error) {
+      this.notWritten(job, error);
+      return null;
+    }
+    if (!isOutside) this.#record(execution);
+    this.#running.set(id, execution);
+    return `${this.#pathOf(execution)}.log`;
+  }
+
+  ended(id: string): void {
+    const execution = this.#running.get(id);
+    if (execution === undefined) return;
+    this.#running.delete(id);
+    if (execution.isOutside) this.#record(execution);
+    this.#add(execution);
+  }
+
+  /** Ensures that the output is also uploaded after a restart. */
+  #record({ job, id, settings }: Upload): void {
+    try {
+      writeFileSync(`${this.#pathOf({ id })}.json`, JSON.stringify({ job, id, settings }));
+    } catch (error) {
+      this.notWritten(job, error);
+    }
+  }
+
+  notWritten(job: string, error: unknown): void {
+    this.#log.error("an output can't be written to the disk, so only its beginning is stored in S3", {
+      job,
+      reason: error instanceof Error ? error.message : String(error),
     });
-    if (isOutside) this.#outside.set(upload.id, file);
-    return {
-      ...events,
-      output: (chunk) => {
-        attempt(() => file.write(chunk));
-        events.output(chunk);
-      },
-      ended: (result) => {
-        attempt(() => {
-          // Executors that don't start programs, such as `http`, only return the output at the end.
-          if (file.isEmpty) file.write(result.output);
-          file.write(lastLine(result));
-        });
-        if (isOutside) attempt(record);
-        file.close();
-        this.#outside.delete(upload.id);
-        this.#add(upload);
-        events.ended(result);
-      },
-    };
   }
 
   /** Called when this node no longer watches an execution outside of the nodes. */
   release(id: string): void {
-    const file = this.#outside.get(id);
-    if (file === undefined) return;
-    this.#outside.delete(id);
-    file.close();
+    if (this.#running.get(id)?.isOutside !== true) return;
+    this.#running.delete(id);
     rmSync(`${this.#pathOf({ id })}.log`, { force: true });
   }
 
@@ -289,50 +267,3 @@ interface UploadFailure {
 }
 
 const failureOf = (reason: string): UploadFailure => ({ reason, brief: reason });
-
-const lastLine = ({ success, error }: ExecutionResult): Uint8Array =>
-  encodeText(success || error === '' ? '' : `[carillon: ${error}]\n`);
-
-/** A file with the output of a running execution. */
-class OutputFile {
-  readonly #path: string;
-  #descriptor: number | null = null;
-  #bytes = 0;
-  #checkedBytes = 0;
-
-  constructor(path: string) {
-    this.#path = path;
-  }
-
-  get isEmpty(): boolean {
-    return this.#bytes === 0;
-  }
-
-  open(): void {
-    this.#descriptor = openSync(this.#path, 'w', 0o600);
-  }
-
-  /**
-   * Writes synchronously, so that a job can't write faster than the disk, and no output has to wait in memory. Does
-   * nothing after `close`.
-   */
-  write(chunk: Uint8Array): void {
-    if (this.#descriptor === null) return;
-    if (this.#bytes - this.#checkedBytes >= CHECKED_BYTES) this.#checkSpace();
-    if (this.#bytes + chunk.length > limits.uploadBytes)
-      throw new Error(`the output is larger than ${limits.uploadBytes / 1e9} GB`);
-    for (let written = 0; written < chunk.length; ) written += writeSync(this.#descriptor, chunk, written);
-    this.#bytes += chunk.length;
-  }
-
-  #checkSpace(): void {
-    this.#checkedBytes = this.#bytes;
-    const { bavail, bsize } = statfsSync(dirname(this.#path));
-    if (bavail * bsize < limits.uploadReserveBytes) throw new Error('the disk of the data directory is almost full');
-  }
-
-  close(): void {
-    if (this.#descriptor !== null) closeSync(this.#descriptor);
-    this.#descriptor = null;
-  }
-}

@@ -18,7 +18,7 @@ import { dataDirectoryKey } from '../../src/store/data-directory.ts';
 import type { ExecutorConfig, ExecutorPorts } from './actor.ts';
 import { createGuard } from './guard.ts';
 import { openJournalFile } from './open-journal.ts';
-import { OutputArchive } from './output-archive.ts';
+import { OutputFiles } from './output-files.ts';
 
 export { executorActor as definition } from './actor.ts';
 
@@ -33,6 +33,8 @@ export interface ExecutorPortsConfig extends ExecutorConfig {
   readonly httpConnectionsPerHost: number;
   /** Executors that users have added. */
   readonly plugins: PluginTable;
+  readonly wholeOutputBytes: number;
+  readonly wholeOutputMs: number;
   /** The accounts of the processor `s3`. */
   readonly outputStores: Readonly<Record<string, S3Account>>;
 }
@@ -47,14 +49,19 @@ export const openPorts = async (config: ExecutorPortsConfig): Promise<ExecutorPo
     ...(config.kubernetes.mode === 'only' ? [] : openOthers(config)),
   ]),
   archive: (log, errorChanged) =>
-    new OutputArchive(
+    new OutputFiles(
       {
-        folder: join(config.dataDirectory, 'uploads'),
-        accounts: config.outputStores,
-        send: callS3,
-        timers: systemTimers,
-        nowMs: () => Date.now(),
-        errorChanged,
+        uploads: {
+          folder: resolve(config.dataDirectory, 'uploads'),
+          accounts: config.outputStores,
+          send: callS3,
+          timers: systemTimers,
+          nowMs: () => Date.now(),
+          errorChanged,
+        },
+        quota: { folder: resolve(config.dataDirectory, 'outputs'), maxBytes: config.wholeOutputBytes },
+        maxAgeMs: config.wholeOutputMs,
+        storedBytes: config.outputLimitBytes,
       },
       log,
     ),

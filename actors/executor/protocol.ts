@@ -1,5 +1,6 @@
 import type { ExecutionId } from '../../src/common/units.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
+import type { OutputPiece } from '../../src/state/outputs/whole-outputs.ts';
 import type { LeaderRequest, RefusedAttach, WorkerEvent } from '../../src/state/runs/node-messages.ts';
 import type { LeaderClaim } from './core/leader-fence.ts';
 
@@ -19,6 +20,9 @@ export type ExecutorCommand =
   | { readonly type: 'watchOutput'; readonly id: ExecutionId }
   /** No client follows this output any more. */
   | { readonly type: 'unwatchOutput'; readonly id: ExecutionId }
+  | ReadOutput
+  /** The servers no longer store the outputs of these attempts, so the node deletes its files. */
+  | { readonly type: 'dropOutputs'; readonly ids: readonly ExecutionId[] }
   /**
    * The node will shut down soon, so the leader must send it no new executions. Running executions may finish, unless
    * `hurries` is true: then they are stopped immediately. The actor itself continues until the supervisor stops it.
@@ -29,6 +33,14 @@ export type ExecutorCommand =
    * cluster, and stops the node when no execution is running.
    */
   | ({ readonly type: 'countRunning' } & Replies<RunningCount>);
+
+/** Requests a piece of a whole output. The reply is null if the node doesn't have this output. */
+export interface ReadOutput extends Replies<OutputPiece | null> {
+  readonly type: 'readOutput';
+  readonly id: ExecutionId;
+  readonly offset: number;
+  readonly maxBytes: number;
+}
 
 export interface RunningCount {
   readonly running: number;

@@ -29,6 +29,7 @@ import {
 import type { MailThread, NotifiedExecution } from '../../src/notifications/notification.ts';
 import { relayedMessage } from '../../src/outbound/relayed.ts';
 import { inboundRequest } from '../../src/state/inbound/requests.ts';
+import { keptOutput, outputPiece } from '../../src/state/outputs/whole-outputs.ts';
 import { ending } from '../../src/state/runs/endings.ts';
 import { measurements } from '../../src/state/runs/execution-result.ts';
 import {
@@ -312,6 +313,15 @@ export const messageRows: readonly MessageRow[] = [
   toApi(65, 'shareSecretKeys', { make: flag }, { reply: struct<SharedSecretKeys>({ keys: listOf(text()) }) }),
   toApi(90, 'listInboundRequests', { job: text() }, { reply: listOf(inboundRequest) }),
   toDispatcher(46, 'runByHand', manualRun),
+
+  toExecutor(
+    100,
+    'readOutput',
+    { id: text(), offset: count(), maxBytes: count() },
+    { reply: nullable(outputPiece), ...bulk, ...toAgents },
+  ),
+  toApi(101, 'outputsKept', { node: text(), outputs: listOf(keptOutput) }, ofExecutors),
+  toExecutor(102, 'dropOutputs', { ids: listOf(text()) }, toAgents),
 
   toProcessor(50, 'process', {
     id: text(),

@@ -140,6 +140,9 @@ export interface AgentConfig {
   /** Whether admins may list the crontabs of this host, and turn their lines into comments. */
   readonly managesCrontabs: boolean;
   readonly outputLimitBytes: number;
+  /** Total size and maximum age of the outputs that the node keeps in files, because they exceed `outputLimitBytes`. */
+  readonly wholeOutputBytes: number;
+  readonly wholeOutputMs: number;
   /** Maximum number of concurrent executions on this node. 0 for no limit. */
   readonly maxExecutions: number;
   readonly httpConnectionsPerHost: number;

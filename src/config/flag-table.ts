@@ -331,6 +331,12 @@ export const flagTable = [
     'Number of threads: one per actor (`actors`), a few (`grouped`), or a single one (`compact`). Fewer threads need [less memory](../operate/requirements.md#run-with-fewer-threads). Not in Dkron.',
   ),
   int(
+    'whole-output-mib',
+    1024,
+    'Disk space for outputs that exceed `--output-limit`, in MiB. With 0, the node keeps none. Not in Dkron.',
+  ),
+  int('whole-output-days', 14, 'Number of days for which the node keeps whole outputs. Not in Dkron.'),
+  int(
     'output-limit',
     256_000,
     'Maximum size of the stored output per attempt, in bytes; only the end of a longer output is stored. Not in Dkron.',

@@ -206,6 +206,8 @@ class ConfigReader {
       },
       managesCrontabs: settings.boolean('manage-crontabs'),
       outputLimitBytes: this.#integer('output-limit', 1, outputLimits.outputLimitBytes),
+      wholeOutputBytes: this.#integer('whole-output-mib', 0, 1_000_000) * 2 ** 20,
+      wholeOutputMs: this.#integer('whole-output-days', 1, 3_650) * 86_400_000,
       maxExecutions: this.#integer('max-executions', 0, nodeLimits.executionsPerWorker),
       httpConnectionsPerHost: this.#integer('http-connections-per-host', 1, nodeLimits.executionsPerWorker),
       stopGraceMs: settings.durationMs('stop-grace'),

@@ -72,6 +72,8 @@ const settingNames: Readonly<Record<keyof AgentConfig, SettingName>> = {
   kubernetes: 'the settings for Kubernetes',
   managesCrontabs: 'manage-crontabs',
   outputLimitBytes: 'output-limit',
+  wholeOutputBytes: 'whole-output-mib',
+  wholeOutputMs: 'whole-output-days',
   maxExecutions: 'max-executions',
   httpConnectionsPerHost: 'http-connections-per-host',
   stopGraceMs: 'stop-grace',

@@ -1,11 +1,13 @@
 import { voterId } from '../../../src/common/servers.ts';
-import type { JobName, NodeName } from '../../../src/common/units.ts';
+import { type JobName, type NodeName, nodeOf } from '../../../src/common/units.ts';
 import { notificationLimits } from '../../../src/notifications/limits.ts';
 import { type AskOutcome, type Context, localRef, type Ref } from '../../../src/runtime/types.ts';
 import type { InboundRequest } from '../../../src/state/inbound/requests.ts';
 import type { RunSummary } from '../../../src/state/notifications/records.ts';
+import type { OutputPiece } from '../../../src/state/outputs/whole-outputs.ts';
 import type { BusyExecution, RefusingNode } from '../../../src/state/runs/node-messages.ts';
 import type { TakeOverReport } from '../../dispatcher/take-over.ts';
+import type { ReadOutput } from '../../executor/protocol.ts';
 import type { LogCommand, RemovalReply, ServersReply } from '../../log/protocol.ts';
 import type { KeyQuestion } from '../../membership/packets.ts';
 import type {
@@ -55,7 +57,11 @@ export interface ClusterRequests {
   sendSummary(summary: RunSummary, done: Done<SummaryReport>): void;
   /** The latest requests that another server has received at the URL of a job. Empty if it doesn't respond. */
   listInbound(server: NodeName, job: JobName, done: (requests: readonly InboundRequest[]) => void): void;
+  /** Reads a piece of a whole output on the node of its attempt. The result is null if the node doesn't have it. */
+  readOutput(piece: WantedPiece, timeoutMs: number, done: Done<OutputPiece | null>): void;
 }
+
+type WantedPiece = Pick<ReadOutput, 'id' | 'offset' | 'maxBytes'>;
 
 export type KeyChange = KeyQuestion;
 
@@ -211,6 +217,12 @@ export class ActorRequests<Message> implements ClusterRequests {
     const api: Ref<ApiCommand> = { actor: 'api', node };
     const answered = (outcome: AskOutcome<readonly InboundRequest[]>): void => done(outcome.ok ? outcome.reply : []);
     this.#context.ask(api, { type: 'listInboundRequests', job }, INBOUND_TIMEOUT_MS, answered);
+  }
+
+  readOutput(piece: WantedPiece, timeoutMs: number, done: Done<OutputPiece | null>): void {
+    const executor: Ref<ReadOutput> = { actor: 'executor', node: nodeOf(piece.id) };
+    const answered = (outcome: AskOutcome<OutputPiece | null>): void => done(answerOf(outcome));
+    this.#context.ask(executor, { type: 'readOutput', ...piece }, timeoutMs, answered);
   }
 
   sendTest(to: string, done: Done<TestReport>): void {

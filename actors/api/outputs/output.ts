@@ -8,6 +8,7 @@ import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { OutputFollower, storedOutput } from './followers.ts';
+import { findWholeOutput, limits, sendWholeOutput, wholeOutputRoute } from './whole-outputs.ts';
 
 const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
   id: 'getExecutionOutput',
@@ -21,6 +22,10 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
   query: {
     follow: { ...flag, description: 'Stream the existing output and then new output, until the attempt ends.' },
     from: { ...count, default: 0, description: 'With `follow` or `times`: number of bytes to skip at the beginning.' },
+    full: {
+      ...flag,
+      description: 'If only the end is stored, fetch the whole output from its node. Not with other parameters.',
+    },
     times: {
       ...flag,
       description:
@@ -28,20 +33,50 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
     },
   },
   responses: answered(200, 'The bytes of the output, in their original encoding.', textContent),
-  errors: ['job_not_found', 'execution_not_found', 'output_not_stored', 'query_invalid', 'overloaded'],
-  handle({ path, query, call }, services: Pick<Services, 'state' | 'outputs' | 'whenConsistent' | 'after'>) {
+  errors: [
+    'job_not_found',
+    'execution_not_found',
+    'output_not_stored',
+    'whole_output_gone',
+    'output_node_away',
+    'query_invalid',
+    'overloaded',
+  ],
+  handle(
+    { path, query, call },
+    services: Pick<Services, 'state' | 'outputs' | 'whenConsistent' | 'after' | 'requests' | 'running' | 'nowMs'>,
+  ) {
     const { state, outputs } = services;
-    const { follow: isFollowed = false, times: isTimed = false, from } = query;
+    const { follow: isFollowed = false, times: isTimed = false, full: isFull = false, from } = query;
+    if (isFull && (isFollowed || isTimed || from > 0))
+      refuse('query_invalid', '`full` cannot be used with `follow`, `times` or `from`');
     const execution = findExecution(services, path);
     const { job, stamp, node, droppedBytes } = execution;
     const isElsewhere = execution.state.type === 'awaited';
-    if (!isFollowed && execution.state.result === 'running' && (isTimed || !isElsewhere)) refuse('output_not_stored');
+    if (!isFollowed && execution.state.result === 'running' && (isTimed || isFull || !isElsewhere))
+      refuse('output_not_stored');
+    const id = executionId(stamp, node);
+    if (isFull && droppedBytes > 0) {
+      return ({ whenDone }) => {
+        let isAborted = false;
+        call.onAborted(() => {
+          isAborted = true;
+        });
+        const send = whenDone((totalBytes: number) => {
+          if (services.running.downloads >= limits.outputDownloads)
+            refuse('overloaded', 'Too many clients are downloading whole outputs: try again later.');
+          return () => {
+            if (!isAborted) call.onAborted(sendWholeOutput(services, { id, totalBytes }, call.stream(outputHead)));
+          };
+        });
+        findWholeOutput(services, execution, send);
+      };
+    }
     if (!isFollowed && !isTimed) {
       const { headers, ...answer } = bytesAnswer(state.output(execution));
       const dropped: readonly Header[] = droppedBytes === 0 ? [] : [['Carillon-Dropped-Bytes', String(droppedBytes)]];
       return () => call.answer({ ...answer, headers: [...headers, ...dropped] });
     }
-    const id = executionId(stamp, node);
     const options = { from, isTimed };
     if (execution.state.result !== 'running')
       return () => new OutputFollower(call.stream(outputHead), options).ended(() => storedOutput(state, job, id));
@@ -76,4 +111,4 @@ function followState(
   return () => cancel();
 }
 
-export const outputRoutes = [getOutput];
+export const outputRoutes = [getOutput, wholeOutputRoute];

@@ -137,8 +137,8 @@ export interface Services extends Clock {
    * Dkron.
    */
   readonly pause: { isPaused: boolean };
-  /** Number of backups and searches that are in progress. */
-  readonly running: { backups: number; searches: number };
+  /** Number of backups, searches and downloads of whole outputs that are in progress. */
+  readonly running: { backups: number; searches: number; downloads: number };
   /** Whether the server can accept another request. If it is overloaded, requests should be refused. */
   readonly hasCapacity: () => boolean;
   /**

@@ -1,5 +1,5 @@
 import { RE2JS, RE2JSSyntaxException } from 're2js';
-import { joinTail, TailBuffer } from '../../common/tail-buffer.ts';
+import { joinTail, type TailBuffer } from '../../common/tail-buffer.ts';
 import { withFields } from '../../common/with-fields.ts';
 import { sortedKeys } from '../../encoding/bytes.ts';
 import { quoteAsGo } from '../../encoding/go-text.ts';
@@ -37,6 +37,7 @@ import { advantageMsOf } from '../../state/runs/launch-rules.ts';
 import { hidden, JobSecrets } from '../../state/secrets/job-secrets.ts';
 import { HostConnections } from './host-connections.ts';
 import { redirectText, requestText, responseText } from './http-text.ts';
+import { LongBody } from './long-body.ts';
 import { SignedCall } from './signed-call.ts';
 
 export const limits = {
@@ -196,7 +197,7 @@ class HttpRun {
   }
 
   /** Runs the request. May only be called once. Never rejects, because every failure becomes a failed result. */
-  async result(outputLimitBytes: number): Promise<ExecutionResult> {
+  async result(outputLimitBytes: number, events: ExecutionEvents): Promise<ExecutionResult> {
     let takenOrigin: string | null = null;
     try {
       const request = this.#prepare();
@@ -208,7 +209,10 @@ class HttpRun {
       this.#preamble += warnings.join('');
       this.#timeoutMs = client.timeoutMs;
       const timer = client.timeoutMs === null ? null : setTimeout(() => this.#end('timeout'), client.timeoutMs);
-      const body = new TailBuffer(this.#bodyLimitBytes(outputLimitBytes));
+      const body = new LongBody(this.#bodyLimitBytes(outputLimitBytes), outputLimitBytes, {
+        preamble: () => this.#preamble,
+        output: (chunk) => events.output(chunk),
+      });
       try {
         this.#response = await exchange(request, {
           dispatcher: client.agent,
@@ -458,7 +462,7 @@ class HttpExecutor implements Executor {
 
   start(request: ExecutionRequest, events: ExecutionEvents): ExecutionHandle {
     const run = new HttpRun(request, this.#shared);
-    const ended = run.result(request.outputLimitBytes).then((result) => {
+    const ended = run.result(request.outputLimitBytes, events).then((result) => {
       this.#running.delete(run);
       events.ended(result);
     });

@@ -8,4 +8,8 @@ export const outputLimits = {
   /** Maximum number of bytes per update of a running execution's live output, and the interval between updates. */
   liveOutputBytes: 64 << 10,
   liveOutputMs: 50,
+  /** Largest piece in which a node sends a whole output. Its other messages may have to wait behind one piece. */
+  outputPieceBytes: 256 << 10,
+  /** Maximum number of whole outputs for which a server checks in one turn whether they are still needed. */
+  checkedOutputs: 512,
 } as const;

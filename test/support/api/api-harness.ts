@@ -109,6 +109,8 @@ export class ApiHarness {
   endsRuns = false;
   /** The output so far of each running execution, as returned by its node. */
   writtenSoFar: OutputSoFar | null = null;
+  /** The file that the nodes have for each attempt. */
+  wholeOutput: Uint8Array | null | 'away' = null;
   /** The summaries of runs that were sent. */
   readonly summaries: { readonly to: readonly string[]; readonly message: RunSummaryMessage }[] = [];
   readonly services: Services;
@@ -328,7 +330,7 @@ export class ApiHarness {
         else done(this.readFile);
       },
       pause: { isPaused: false },
-      running: { backups: 0, searches: 0 },
+      running: { backups: 0, searches: 0, downloads: 0 },
       nowMs: () => this.state.nowMs,
       after: (delayMs, turn) => this.#after(delayMs, turn),
       hasCapacity: () => this.hasRoom,
@@ -530,6 +532,15 @@ export class ApiHarness {
       },
       listChannels: (done) =>
         done(this.#takeFailure() ?? { ok: true, value: [{ kind: 'mail', to: '', place: this.mailServer }] }),
+      readOutput: ({ offset, maxBytes }, _timeoutMs, done) => {
+        const file = this.wholeOutput;
+        if (file === 'away') done({ ok: false, failure: { code: 'outcome_unknown', message: '' } });
+        else
+          done({
+            ok: true,
+            value: file && { totalBytes: file.length, bytes: file.subarray(offset, offset + maxBytes) },
+          });
+      },
       listInbound: (_server, _job, done) => done(this.inboundElsewhere),
       hasMailServer: (done) => done(this.hasMailServer),
       sendTest: (to, done) =>

@@ -132,6 +132,7 @@ export class ScriptedNode {
   }
 
   receive(message: ExecutorCommand): void {
+    if (message.type === 'readOutput' || message.type === 'dropOutputs') return;
     if (this.#worker === null || !this.hasLink) return;
     if (this.#frozen !== null) this.#frozen.push(message);
     else if (message.type === 'attach') this.#claimed(this.#worker, message);

@@ -4,7 +4,10 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { OutputArchive } from '../../../../actors/executor/output-archive.ts';
+import type { OutputArchiveOptions } from '../../../../actors/executor/output-archive.ts';
+import { OutputFiles } from '../../../../actors/executor/output-files.ts';
+import { type ExecutionId, jobName } from '../../../../src/common/units.ts';
+import { recordOutput } from '../../../../src/executors/output-recorder.ts';
 import { signRequest } from '../../../../src/notifications/s3.ts';
 import { sendToS3 } from '../../../../src/notifications/s3-requests.ts';
 import type { S3Account } from '../../../../src/notifications/settings.ts';
@@ -73,8 +76,21 @@ afterEach(async () => {
   folder.remove();
 });
 
-const open = (accounts: Record<string, S3Account> = { main: account }): OutputArchive =>
-  new OutputArchive(
+function openWith(uploads: OutputArchiveOptions, running: readonly string[] = []): OutputFiles {
+  const quota = { folder: join(folder.path, 'outputs'), maxBytes: 0 };
+  const files = new OutputFiles({ uploads, quota, maxAgeMs: 0, storedBytes: 1 }, harness.context.log);
+  files.resume(running);
+  return files;
+}
+
+const startOf = (job: string, id: string, s3 = {}) => ({
+  job: jobName(job),
+  id: id as ExecutionId,
+  processors: { s3 },
+});
+
+const open = (accounts: Record<string, S3Account> = { main: account }, running: readonly string[] = []): OutputFiles =>
+  openWith(
     {
       folder: join(folder.path, 'uploads'),
       accounts,
@@ -88,19 +104,19 @@ const open = (accounts: Record<string, S3Account> = { main: account }): OutputAr
         },
       },
     },
-    harness.context.log,
+    running,
   );
 
 const succeeded: ExecutionResult = { success: true, error: '', output: new Uint8Array(0), droppedBytes: 0 };
 
 /** Runs a job that writes these chunks. Returns what the node has received. */
-function run(archive: OutputArchive, id: string, chunks: readonly string[], result = succeeded): readonly string[] {
+function run(archive: OutputFiles, id: string, chunks: readonly string[], result = succeeded): readonly string[] {
   const received: string[] = [];
   const events = {
     output: (chunk: Uint8Array) => void received.push(Buffer.from(chunk).toString()),
     ended: () => void received.push('ended'),
   };
-  const followed = archive.follow({ job: 'a b', id, settings: {}, isOutside: false }, events);
+  const followed = archive.follow(startOf('a b', id), false, events);
   for (const chunk of chunks) followed.output(Buffer.from(chunk));
   followed.ended(result);
   return received;
@@ -180,11 +196,11 @@ it.each([
     timers,
     errorChanged: changed,
   };
-  const archive = new OutputArchive(options, harness.context.log);
+  const archive = openWith(options);
   const events = { output: () => undefined, ended: () => undefined };
-  archive.follow({ job: 'a', id: '1-n', settings: {}, isOutside: false }, events).ended(succeeded);
+  archive.follow(startOf('a', '1-n'), false, events).ended(succeeded);
   await waitUntil(() => pauses.length > 0, { what: 'the first upload has failed' });
-  archive.follow({ job: 'b', id: '2-n', settings: { config: 'main' }, isOutside: false }, events).ended(succeeded);
+  archive.follow(startOf('b', '2-n', { config: 'main' }), false, events).ended(succeeded);
   await waitUntil(() => readdirSync(options.folder).length === 2, { what: 'the second output is uploaded' });
   expect([...objects.keys()]).toEqual(['/logs/jobs/b/2-n.log']);
 });
@@ -193,18 +209,32 @@ it('uploads the outputs that were left when the node was stopped', async () => {
   const { port } = server.address() as AddressInfo;
   const archive = open({ main: { ...account, endpoint: 'http://127.0.0.1:1' } });
   const events = { output: () => undefined, ended: () => undefined };
-  archive
-    .follow({ job: 'killed', id: '5-n', settings: {}, isOutside: false }, events)
-    .output(Buffer.from('before the end'));
+  archive.follow(startOf('killed', '5-n'), false, events).output(Buffer.from('before the end'));
   open({ main: { ...account, endpoint: `http://127.0.0.1:${port}` } });
   await waitUntil(isEmpty, { what: 'the output is uploaded' });
   expect(objects.get('/logs/jobs/killed/5-n.log')).toBe(describeObject('before the end'));
 });
 
+it('waits for the end of an attempt that continues while the node restarts', async () => {
+  const recorded = recordOutput(open().begin(startOf('kept', '6-n')), {
+    output: () => undefined,
+    ended: () => undefined,
+  });
+  recorded.output(Buffer.from('before'));
+  const restarted = open(undefined, ['6-n']);
+  run(restarted, '7-n', []);
+  await waitUntil(() => objects.size > 0, { what: 'a later output is uploaded' });
+  recorded.output(Buffer.from(' and after'));
+  recorded.ended(succeeded);
+  restarted.ended('6-n');
+  await waitUntil(isEmpty, { what: 'the output is uploaded' });
+  expect(objects.get('/logs/jobs/kept/6-n.log')).toBe(describeObject('before and after'));
+});
+
 it('only uploads the output of an execution outside of the nodes if the node has watched it until its end', async () => {
   const events = { output: () => undefined, ended: () => undefined };
-  const watch = (archive: OutputArchive, id: string) => {
-    const followed = archive.follow({ job: 'pod', id, settings: {}, isOutside: true }, events);
+  const watch = (archive: OutputFiles, id: string) => {
+    const followed = archive.follow(startOf('pod', id), true, events);
     followed.output(Buffer.from('begin'));
     return followed;
   };

@@ -205,6 +205,10 @@ const summary = '{"at":"07:30","to":["mail:a@b.c"]}';
 const withSummary = (api: ApiHarness): void => {
   api.send('PUT', '/v1/summaries/night', { body: summary });
 };
+const withLongOutput = (wholeOutput: ApiHarness['wholeOutput']) => (api: ApiHarness) => {
+  for (const record of api.state.running('runs')) api.state.finish(record, 'success', 'end', undefined, undefined, 9);
+  api.wholeOutput = wholeOutput;
+};
 const withStoredOutputs = (api: ApiHarness): void => {
   api.state.setJob('stored', { processors: { s3: {} } });
 };
@@ -878,6 +882,13 @@ const executionCases: Case[] = [
       for (let followers = 0; followers < subscriptionsLimits.outputFollowers; followers += 1) api.request('GET', path);
     },
   },
+  { ask: 'GET /v1/jobs/runs/executions/RUNS/output?full', given: withLongOutput(null), code: 'whole_output_gone' },
+  { ask: 'GET /v1/jobs/runs/executions/RUNS/output?full', given: withLongOutput('away'), code: 'output_node_away' },
+  { ask: 'GET /v1/jobs/runs/executions/RUNS/whole-output', given: withLongOutput(null) },
+  { ask: 'GET /v1/jobs/ended/executions/ENDED/whole-output' },
+  { ask: 'GET /v1/jobs/runs/executions/RUNS/whole-output', code: 'output_not_stored' },
+  { ask: 'GET /v1/jobs/none/executions/1-n0/whole-output', code: 'job_not_found' },
+  { ask: 'GET /v1/jobs/ended/executions/1-n0/whole-output', code: 'execution_not_found' },
   { ask: 'GET /v1/jobs/none/executions/1-n0/output', code: 'job_not_found' },
   ...['lines?', 'matches?errors&'].flatMap((part) => [
     { ask: `GET /v1/jobs/ended/executions/ENDED/${part}` },

@@ -1,0 +1,154 @@
+import { existsSync, readdirSync, readFileSync, rmSync, statfsSync, statSync, writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { join } from 'node:path';
+import { outputLimits } from '../state/outputs/limits.ts';
+import type { OutputPiece } from '../state/outputs/whole-outputs.ts';
+
+const limits = {
+  /** If the disk of the data directory has less free space, in bytes, outputs are no longer written to it. */
+  outputReserveBytes: 512 << 20,
+  /** Maximum number of whole outputs on a node, so that listing them stays fast. */
+  wholeOutputs: 4_096,
+} as const;
+
+/** The free disk space is checked each time this much was written. */
+export const CHECKED_BYTES = 16 << 20;
+
+/** How many more bytes outputs may take on the disk of this folder. Negative if the disk is almost full. */
+export function spareBytes(folder: string): number {
+  const { bavail, bsize } = statfsSync(folder);
+  return bavail * bsize - limits.outputReserveBytes;
+}
+
+export interface OutputQuota {
+  readonly folder: string;
+  /** Maximum size of all outputs together. */
+  readonly maxBytes: number;
+}
+
+interface Description {
+  readonly job: string;
+  readonly bytes: number;
+}
+
+interface ListedOutput {
+  readonly id: string;
+  readonly bytes: number;
+  readonly writtenAtMs: number;
+  readonly isComplete: boolean;
+}
+
+const OUTPUT = '.log';
+const DESCRIPTION = '.json';
+
+/**
+ * The folder with the outputs that are too long for the servers. An output is complete when it has a description. Several
+ * processes may write here, so all facts are read from the files.
+ */
+export class WholeOutputs {
+  static #latest: WholeOutputs | null = null;
+  readonly #quota: OutputQuota;
+  /** How many bytes this process may write before it looks at the folder again. */
+  #grantedBytes = 0;
+
+  /** Attempts share an instance, so that the folder isn't listed for each of them. */
+  static of(quota: OutputQuota): WholeOutputs {
+    const latest = WholeOutputs.#latest;
+    if (latest !== null && latest.#quota.folder === quota.folder && latest.#quota.maxBytes === quota.maxBytes)
+      return latest;
+    WholeOutputs.#latest = new WholeOutputs(quota);
+    return WholeOutputs.#latest;
+  }
+
+  private constructor(quota: OutputQuota) {
+    this.#quota = quota;
+  }
+
+  pathOf(id: string, extension = OUTPUT): string {
+    return join(this.#quota.folder, `${encodeURIComponent(id)}${extension}`);
+  }
+
+  /** Makes space for more bytes of an output that has `writtenBytes` so far. Throws if there isn't enough. */
+  reserve(bytes: number, writtenBytes: number): void {
+    const neededBytes = this.#countedBytes(writtenBytes + bytes) - this.#countedBytes(writtenBytes);
+    if (neededBytes > this.#grantedBytes) {
+      const wantedBytes = Math.max(neededBytes, Math.min(CHECKED_BYTES, this.#quota.maxBytes / 64));
+      this.#grantedBytes = Math.min(wantedBytes, this.makeSpace(wantedBytes));
+    }
+    if (neededBytes > this.#grantedBytes) throw new Error('there is no space for the whole output');
+    this.#grantedBytes -= neededBytes;
+  }
+
+  /** Small outputs count as larger ones, which limits their number. */
+  #countedBytes(bytes: number): number {
+    return bytes === 0 ? 0 : Math.max(bytes, this.#quota.maxBytes / limits.wholeOutputs);
+  }
+
+  /** Deletes the oldest complete outputs until `wantedBytes` are available, and returns the available bytes. */
+  makeSpace(wantedBytes: number): number {
+    const outputs = this.list();
+    let quotaBytes = outputs.reduce((left, { bytes }) => left - this.#countedBytes(bytes), this.#quota.maxBytes);
+    // Files for S3 can't give way, so they must still find space when these outputs have taken theirs.
+    let diskBytes = spareBytes(this.#quota.folder) - 2 * CHECKED_BYTES;
+    for (const { id, bytes } of outputs.filter(({ isComplete }) => isComplete)) {
+      if (Math.min(quotaBytes, diskBytes) >= wantedBytes) break;
+      this.remove(id);
+      quotaBytes += this.#countedBytes(bytes);
+      diskBytes += bytes;
+    }
+    return Math.min(quotaBytes, diskBytes);
+  }
+
+  /** Returns the outputs, oldest first. */
+  list(): readonly ListedOutput[] {
+    const { folder } = this.#quota;
+    const names = new Set(existsSync(folder) ? readdirSync(folder) : []);
+    const outputs: ListedOutput[] = [];
+    for (const name of names) {
+      const found = name.endsWith(OUTPUT) ? statSync(join(folder, name), { throwIfNoEntry: false }) : undefined;
+      if (found === undefined) continue;
+      const stem = name.slice(0, -OUTPUT.length);
+      const isComplete = names.has(`${stem}${DESCRIPTION}`);
+      outputs.push({ id: decodeURIComponent(stem), bytes: found.size, writtenAtMs: found.mtimeMs, isComplete });
+    }
+    return outputs.sort((a, b) => a.writtenAtMs - b.writtenAtMs);
+  }
+
+  complete(id: string, description: Description): void {
+    writeFileSync(this.pathOf(id, DESCRIPTION), JSON.stringify(description), { mode: 0o600 });
+  }
+
+  /** Null unless the output is complete. */
+  describe(id: string): Description | null {
+    try {
+      return JSON.parse(readFileSync(this.pathOf(id, DESCRIPTION), 'utf8')) as Description;
+    } catch {
+      return null;
+    }
+  }
+
+  remove(id: string): void {
+    try {
+      for (const extension of [OUTPUT, DESCRIPTION]) rmSync(this.pathOf(id, extension), { force: true });
+    } catch {
+      // The output is still listed, so a later cleanup tries again.
+    }
+  }
+
+  /** Null unless the output is complete. */
+  async read(id: string, offset: number, maxBytes: number): Promise<OutputPiece | null> {
+    const description = this.describe(id);
+    if (description === null) return null;
+    const file = await open(this.pathOf(id));
+    try {
+      const { size: totalBytes } = await file.stat();
+      // The files aren't flushed, so a power cut may have shortened the output.
+      if (totalBytes !== description.bytes) return null;
+      const length = Math.min(maxBytes, outputLimits.outputPieceBytes, Math.max(0, totalBytes - offset));
+      const { buffer, bytesRead } = await file.read(new Uint8Array(length), 0, length, offset);
+      return { totalBytes, bytes: buffer.subarray(0, bytesRead) };
+    } finally {
+      await file.close();
+    }
+  }
+}

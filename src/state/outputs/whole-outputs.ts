@@ -1,0 +1,16 @@
+import type { ExecutionId, JobName } from '../../common/units.ts';
+import { bytes, count, struct, text } from '../../encoding/shapes.ts';
+
+/** A part of an output that its node keeps in a file. */
+export interface OutputPiece {
+  readonly totalBytes: number;
+  readonly bytes: Uint8Array;
+}
+export const outputPiece = struct<OutputPiece>({ totalBytes: count(), bytes });
+
+/** An output that a node keeps in a file. `job` is the name that the job had when the attempt started. */
+export interface KeptOutput {
+  readonly id: ExecutionId;
+  readonly job: JobName;
+}
+export const keptOutput = struct<KeptOutput>({ id: text(), job: text() });
