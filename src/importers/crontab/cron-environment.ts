@@ -267,9 +267,23 @@ function withSoft(name: string, { soft, hard }: Limit): string {
   return `${hard === 'unlimited' || Number(hard) > usual ? (Number.isFinite(usual) ? usual : hard) : hard}:${hard}`;
 }
 
+/** The hard limit of open files that systemd and Carillon's unit give a service. Only root can exceed it. */
+const SERVICE_OPEN_FILES = 524_288;
+
+/** If a job may not get as many open files as in cron, it gets as many as possible, instead of the default of 1,024. */
+function fallbackOf(name: string, { soft, hard }: Limit): string {
+  const isHigh = [soft, hard].some((value) => value === 'unlimited' || Number(value) > SERVICE_OPEN_FILES);
+  if (name !== 'nofile' || soft === '' || !isHigh) return '';
+  return ` || ulimit -Sn ${soft} 2>/dev/null || ulimit -Sn "$(ulimit -Hn)"`;
+}
+
 /**
  * Returns shell commands that set the limits for the shell and its children. If a limit is above that of the agent, the
  * command fails, and the agent's limit stays in effect.
  */
 export const limitCommands = (limits: ReadonlyMap<string, Limit>): string =>
-  [...limits].map(([name, limit]) => `prlimit --pid=$$ --${name}=${withSoft(name, limit)} 2>/dev/null; `).join('');
+  [...limits]
+    .map(
+      ([name, limit]) => `prlimit --pid=$$ --${name}=${withSoft(name, limit)} 2>/dev/null${fallbackOf(name, limit)}; `,
+    )
+    .join('');

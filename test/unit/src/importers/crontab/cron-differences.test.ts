@@ -1,4 +1,4 @@
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
@@ -360,6 +360,16 @@ describe('the environment of imported cron jobs', () => {
     expect(error).toContain(
       'The jobs of ann will run with the resource limits from /etc/security/limits.conf (nofile=2048:, ',
     );
+  });
+
+  it.each([
+    ['300', '300'],
+    ['2000000000', '500'],
+  ])('gives a job with a soft limit of %s files %s if the hard limit cannot be raised', async (soft, expected) => {
+    const files = { '/etc/security/limits.conf': `ann soft nofile ${soft}\nann hard nofile 4000000000` };
+    const { jobs } = await importOf('* * * * * ann ulimit -Sn\n', { files });
+    const script = `ulimit -n 500; ulimit -Sn 100; ${jobs[0]?.executor_config.command}`;
+    expect(execFileSync('sh', ['-c', script], { encoding: 'utf8' })).toBe(`${expected}\n`);
   });
 
   // The meaning of each form is described in limits.conf(5).
