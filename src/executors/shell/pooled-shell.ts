@@ -4,6 +4,7 @@ import { setPriority } from 'node:os';
 import type { Readable, Writable } from 'node:stream';
 import { assert } from '../../common/assert.ts';
 import type { LaunchEvents, LaunchPlan, ProcessEnd } from '../../platform/processes/launcher.ts';
+import { oomProtection } from '../../platform/processes/oom-protection.ts';
 import { LinuxProcessTable } from '../../platform/processes/process-table.ts';
 import type { Timers } from '../../platform/timers.ts';
 import type { JobOutput } from './job-output.ts';
@@ -351,7 +352,9 @@ function forkShell(options: PooledShellOptions): ChildProcess | null {
   let child: ChildProcess;
   try {
     // `detached` gives the shell its own session, so that signals from the node's terminal don't reach the jobs.
-    child = spawn(options.shell, args, { stdio: ['pipe', 'pipe', 'ignore'], env, detached: true });
+    child = oomProtection.without(() =>
+      spawn(options.shell, args, { stdio: ['pipe', 'pipe', 'ignore'], env, detached: true }),
+    );
   } catch (error) {
     if (error instanceof Error && 'errno' in error) return null;
     throw error;

@@ -11,6 +11,7 @@ import type {
   LaunchPlan,
   ProcessEnd,
 } from '../../platform/processes/launcher.ts';
+import { oomProtection } from '../../platform/processes/oom-protection.ts';
 import { fatalSignalOf } from '../../platform/processes/process-table.ts';
 import type { Stdio, StoreFiles } from '../../store/store-files.ts';
 import type { OpenFileLimiter } from './job-open-files.ts';
@@ -130,7 +131,9 @@ class SpawnedProcess implements Launch {
       const stdio = options.storeFiles.hide([input, output, output]);
       const withGroups = options.allGroups.for(plan);
       const limited = options.fewerFiles?.for(withGroups) ?? withGroups;
-      const child = spawn(limited.program, [...limited.args], spawnOptions(limited, stdio));
+      const child = oomProtection.without(() =>
+        spawn(limited.program, [...limited.args], spawnOptions(limited, stdio)),
+      );
       child.once('error', (error) => {
         if (child.pid === undefined) this.#fail(error);
       });
