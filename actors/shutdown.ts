@@ -1,12 +1,14 @@
-import { wallMs } from '../src/common/units.ts';
+import { type WallMs, wallMs } from '../src/common/units.ts';
 import type { AgentConfig } from '../src/config/agent-config.ts';
 import type { RunningNode } from '../src/runtime/threads/node.ts';
 import { localRef } from '../src/runtime/types.ts';
+import { nodeLimits } from '../src/state/nodes/limits.ts';
 import { storeShutdownWait } from '../src/store/shutdown-wait.ts';
 import type { ExecutorCommand } from './executor/protocol.ts';
 import type { LogCommand } from './log/protocol.ts';
 
 const LOOK_MS = 100;
+const REPEAT_MS = 1_000;
 
 type Config = Pick<AgentConfig, 'server' | 'dataDirectory' | 'drainTimeoutMs' | 'stopGraceMs'>;
 
@@ -15,6 +17,7 @@ export class Shutdown {
   readonly #node: RunningNode;
   readonly #config: Config;
   #hasBegun = false;
+  #handoverFromMs: WallMs | null = null;
 
   constructor(node: RunningNode, config: Config) {
     this.#node = node;
@@ -35,7 +38,7 @@ export class Shutdown {
       this.#node.stop(0);
       return;
     }
-    const fromMs = wallMs(Date.now());
+    const fromMs = this.#handoverFromMs ?? wallMs(Date.now());
     // The executor ends the jobs by then, unless it has been restarted, and no longer knows of the shutdown.
     const latestMs = performance.now() + drainTimeoutMs + stopGraceMs;
     this.#node.send(localRef<ExecutorCommand>('executor'), {
@@ -50,6 +53,26 @@ export class Shutdown {
       this.#node.stop(0);
     }, LOOK_MS);
     timer.unref();
+  }
+
+  /** Lets the jobs in keepers continue. The executor then stops the node. A later `begin` waits for all jobs instead. */
+  handOver(): void {
+    if (this.#hasBegun || this.#handoverFromMs !== null) return;
+    this.#handoverFromMs = wallMs(Date.now());
+    if (this.#config.server) this.#node.send(localRef<LogCommand>('log'), { type: 'handOver' });
+    const request = (): void => {
+      if (!this.#hasBegun) this.#node.send(localRef<ExecutorCommand>('executor'), { type: 'handOver' });
+    };
+    request();
+    // The executor may not have started yet, or may be restarted.
+    setInterval(request, REPEAT_MS).unref();
+  }
+
+  /** Called when the actors have ended. After a handover, the runs of the announced absence still start. */
+  ended(): void {
+    const fromMs = this.#handoverFromMs;
+    if (fromMs === null || this.#hasBegun || !this.#config.server) return;
+    storeShutdownWait(this.#config.dataDirectory, { fromMs, untilMs: wallMs(Date.now() + nodeLimits.handoverMs) });
   }
 
   /** Stops the running jobs. */

@@ -104,6 +104,8 @@ export interface DispatcherConfig {
    * processors. Default: `outputLimits.outputBytes`.
    */
   readonly outputLimitBytes?: number;
+  /** Whether the jobs of this node run in a keeper. */
+  readonly keepsJobs?: boolean;
   /** True if messages between nodes are encrypted. */
   readonly sealsLinks?: boolean;
   /** Where applications report the results of signed calls, with a slash at the end. */
@@ -245,6 +247,11 @@ class DispatcherActor implements Actor<DispatcherCommand> {
       case 'leadership':
         this.#leadership = message;
         this.#core.setCommandLevel(message.commandLevel ?? commandLevel);
+        this.#core.setOnlyServer(
+          now,
+          message.isOnlyServer && this.#config.keepsJobs ? this.#config.nodeName : null,
+          out,
+        );
         this.#followLeadership(out);
         break;
       case 'following':
@@ -414,7 +421,8 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     const cordoned = this.#reader.list('cordons').map(({ node }) => node);
     const untagged = this.#reader.untagged() ?? this.#leadership?.untagged ?? 'all';
     const history = { lastStamp, rollback, isOldCopy, gapUntilMs: this.#gapUntilMs() };
-    this.#core.begin(this.#now(), term, { open, work, cordoned, untagged, ...history }, out);
+    const handovers = this.#reader.list('handovers');
+    this.#core.begin(this.#now(), term, { open, work, cordoned, handovers, untagged, ...history }, out);
   }
 
   #gapUntilMs(): WallMs | null {

@@ -9,7 +9,6 @@ import {
   term,
 } from '../../src/common/units.ts';
 import { DecodeError } from '../../src/encoding/msgpack.ts';
-import { withMeaningOfExitCode } from '../../src/executors/exit-codes.ts';
 import { system } from '../../src/platform/system.ts';
 import { exitCodes, stopForDisk } from '../../src/runtime/exit-codes.ts';
 import {
@@ -35,11 +34,22 @@ import type { OutputsKept } from '../api/protocol.ts';
 import type { MembershipCommand } from '../membership/protocol.ts';
 import type { UplinkCommand } from '../transport/protocol.ts';
 import type { LeaderClaim } from './core/leader-fence.ts';
-import { asciiParts, MaskedRun, OutputMask } from './core/output-mask.ts';
-import type { JournalWrite, WorkerEffect, WorkerInput, WorkerSettings } from './core/types.ts';
+import { asciiParts } from './core/output-mask.ts';
+import { needsLease } from './core/tracked-executions.ts';
+import type {
+  AdoptedExecution,
+  JournalContents,
+  JournalEntry,
+  JournalWrite,
+  WorkerEffect,
+  WorkerInput,
+  WorkerSettings,
+} from './core/types.ts';
 import { Worker } from './core/worker.ts';
 import type { Guard } from './guard.ts';
 import { describeLack, Journal, type JournalFile } from './journal.ts';
+import type { Keepers, KeptEvents } from './keeper/keepers.ts';
+import { startWork, type Work } from './keeper/work.ts';
 import type { OutputFiles } from './output-files.ts';
 import type { ExecutorCommand, ExecutorEvent, RunningCount } from './protocol.ts';
 import { ExecutorStartup, type StartedEpoch } from './startup.ts';
@@ -61,6 +71,8 @@ export interface ExecutorPorts {
   /** Identifies the current boot of the operating system. Empty if unknown. */
   readonly bootId: string;
   readonly guard: Guard;
+  /** Undefined on systems without keepers. */
+  readonly keepers?: Keepers | undefined;
   /** Writes whole outputs to files. */
   readonly archive?: (log: Logger, errorChanged: () => void) => OutputFiles;
 }
@@ -72,10 +84,12 @@ export interface ExecutorPorts {
 const rememberedDispatchers = 4;
 const FLUSH_TIMER = 'flush';
 const OUTPUTS_TIMER = 'outputs';
+const NO_HANDOVER = 'this node could not hand over its jobs';
 const MAX_NAMED_JOBS = 10;
 /** A short job ends within this time, and its start is then acknowledged together with its result. */
 const ACKNOWLEDGE_START_MS = 20;
 
+type EndInput = Extract<WorkerInput, { type: 'ended' | 'keeperLost' }>;
 type LoggedRefusal = Exclude<AttachRefusal, 'undecided'>;
 const refusalTexts: Readonly<Record<LoggedRefusal, string>> = {
   old_term:
@@ -110,6 +124,8 @@ class ExecutorActor implements Actor<ExecutorCommand> {
   #waiting: ExecutorCommand[] = [];
   #whenStopped: (() => void) | null = null;
   #isWindingDown = false;
+  /** True if a handover was requested, even if it has failed. This actor then stops the node. */
+  #stopsNode = false;
   /** What the connection of an outbound agent was last told. */
   #announcedWork: boolean | null = null;
   /** True if writing to the journal has failed. A shutdown then doesn't wait for running executions. */
@@ -125,10 +141,10 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     this.#ports = ports;
     this.#journal = new Journal(ports.journal);
     this.#archive = ports.archive?.(context.log, () => context.enter(() => this.#announceUploadError())) ?? null;
-    const { executors, bootId } = ports;
+    const { executors, bootId, keepers } = ports;
     this.#startup = new ExecutorStartup(
       context,
-      { journal: this.#journal, executors, bootId },
+      { journal: this.#journal, executors, bootId, keepers },
       (started) => this.#serve(started),
       (error) => this.#journalBroken(error),
     );
@@ -147,11 +163,13 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     }
     if (this.#isJournalClosed) return;
     if (this.#worker === null) {
+      if (message.type === 'handOver' && this.#startup.isDiskFull) this.#context.stopNode(0, NO_HANDOVER);
       if (this.#waiting.length < nodeLimits.executionsPerWorker) this.#waiting.push(message);
       return;
     }
     if (message.type === 'attach') this.#claimed(this.#worker, message);
     else if (message.type === 'dropOutputs') this.#archive?.drop(message.ids);
+    else if (message.type === 'handOver') this.#handOver(this.#worker);
     else if (message.type === 'windDown') {
       this.#isWindingDown = true;
       this.#announceStop();
@@ -160,6 +178,15 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     } else if (message.type === 'watchOutput')
       this.#step({ ...message, written: this.#handles.get(message.id)?.written?.() ?? null });
     else this.#step(message);
+  }
+
+  #handOver(worker: Worker): void {
+    if (this.#isWindingDown || this.#whenStopped !== null) return;
+    this.#isWindingDown = true;
+    this.#stopsNode = true;
+    this.#step({ type: 'handOver' });
+    this.#announceStop();
+    this.#logWait(worker);
   }
 
   /** Handles the request of a leader that wants this node to follow it. */
@@ -242,14 +269,16 @@ class ExecutorActor implements Actor<ExecutorCommand> {
   }
 
   /** Logs which jobs delay the shutdown. Without this message, a node that waits for hours would seem to hang. */
-  #logWait({ runningCount: executions, runningJobs }: Worker): void {
+  #logWait({ awaited }: Worker): void {
+    const executions = awaited.length;
+    const runningJobs = [...new Set(awaited.flatMap(({ job }) => job ?? []))];
     const { drainMs } = this.#config;
     if (executions === 0 || drainMs === 0) return;
     const until = new Date(this.#context.wallNow() + drainMs).toISOString();
     const named = runningJobs.slice(0, MAX_NAMED_JOBS).join(', ');
     const more = runningJobs.length > MAX_NAMED_JOBS ? ` and ${runningJobs.length - MAX_NAMED_JOBS} more` : '';
     this.#context.log.warn(
-      `THE NODE WAITS FOR ITS RUNNING JOBS before it stops: ${named}${more}. It waits until the time in \`until\`, or up to 30 seconds after an internal fault. If the process is killed now, these jobs are lost. A job that itself waits for this node to stop must run detached from it (docs/reference/executors.md)`,
+      `THE NODE WAITS FOR ITS RUNNING JOBS before it stops: ${named}${more}. It waits until the time in \`until\`, or up to 30 seconds after an internal fault. If the process is killed now, jobs without a keeper are lost (docs/operate/restarts-and-downtime.md)`,
       { executions, until },
     );
   }
@@ -259,8 +288,8 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     assert(this.#dispatchers.size <= rememberedDispatchers, 'the node must forget the dispatchers of old terms');
   }
 
-  #serve({ contents, ...started }: StartedEpoch): void {
-    if (this.#whenStopped !== null) {
+  #serve({ contents, adopted, ...started }: StartedEpoch): void {
+    if (this.#whenStopped !== null && (adopted.length === 0 || this.#startup.isDiskFull)) {
       this.#close();
       return;
     }
@@ -272,11 +301,24 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     const options = { node, ...started, executors: names, processExecutors, outsideExecutors, ...settings };
     this.#epoch = started.epoch;
     this.#worker = new Worker(options, contents);
-    this.#archive?.resume([]);
+    this.#adopt(adopted, contents);
+    // A shutdown during the startup also waits for the jobs in older keepers.
+    if (this.#whenStopped !== null) this.#step({ type: 'stop' });
     this.#checkOutputs();
     this.#announce();
     if (!this.#startup.isDiskFull) this.#context.ready();
     for (const message of this.#waiting.splice(0)) this.receive(message, null);
+  }
+
+  #adopt(executions: readonly AdoptedExecution[], { entries }: JournalContents): void {
+    const ids = new Set(executions.map(({ id }) => id));
+    const { keepers } = this.#ports;
+    this.#archive?.resume(ids);
+    if (keepers === undefined || ids.size === 0) return;
+    this.#context.log.info('this node has taken over attempts from its keepers', { executions: ids.size });
+    this.#step({ type: 'adopt', executions });
+    for (const entry of entries.filter(({ id }) => ids.has(id)))
+      this.#handles.set(entry.id, keepers.follow(entry.id, this.#keptEventsOf(entry)));
   }
 
   #announceStop(): void {
@@ -341,6 +383,13 @@ class ExecutorActor implements Actor<ExecutorCommand> {
         break;
       case 'guard':
         if (this.#epoch !== null) this.#ports.guard.extend(effect.leaseMs, this.#epoch);
+        this.#ports.keepers?.setLease(effect.leaseMs);
+        break;
+      case 'handoverFailed':
+        this.#context.log.warn(
+          `${NO_HANDOVER}, because the servers did not record its absence. It stops as after TERM`,
+        );
+        if (this.#worker !== null) this.#logWait(this.#worker);
         break;
       case 'stopped':
         this.#close();
@@ -357,6 +406,10 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     } catch (error) {
       this.#notWritten(error);
       return;
+    }
+    for (const change of changes) {
+      if (change.type === 'forget') this.#ports.keepers?.forget(change.id);
+      else if (change.type === 'entry' && change.entry.end !== null) this.#ports.keepers?.forget(change.entry.id);
     }
     this.#planFlush();
     this.#step({ type: 'journalled' });
@@ -395,46 +448,72 @@ class ExecutorActor implements Actor<ExecutorCommand> {
   }
 
   #begin(start: ExecutionStart): void {
-    const executor = this.#ports.executors.get(start.executor);
-    assert(executor !== undefined, 'the worker must only start executions with a known executor');
-    const { id } = start;
-    const enter = (input: WorkerInput): void => this.#context.enter(() => this.#step(input));
-    const { params, parents, earlierStart, signing, webhookBody } = start;
-    const request: ExecutionRequest = {
-      executionId: id,
-      run: { id: runId(start.runStamp), cause: start.cause },
-      jobName: start.job,
-      scheduledAtMs: start.scheduledAtMs,
-      attempt: start.attempt,
-      priority: start.priority,
-      ...inputOf(start),
-      outputLimitBytes: getRetainedBytes(start.processors, this.#config.outputLimitBytes),
-      ...(params === undefined ? {} : { params }),
-      ...(parents === undefined ? {} : { parents }),
-      ...(earlierStart === undefined ? {} : { earlierStart }),
-      ...(signing === undefined ? {} : { signing }),
-      ...(webhookBody === undefined ? {} : { webhookBody }),
-    };
+    const { executors, keepers } = this.#ports;
+    const work = workOf(start, this.#config.outputLimitBytes);
     this.#context.count('executions_started');
-    const events: ExecutionEvents = {
-      started: (process) => enter({ type: 'processStarted', id, process }),
-      progress: (progress) => enter({ type: 'progress', id, progress }),
-      output: (chunk) => enter({ type: 'output', id, chunk }),
-      ended: (result) => {
-        this.#context.enter(() => {
-          this.#handles.delete(id);
-          this.#step({ type: 'ended', id, result: withMeaningOfExitCode(result, request.config) });
-        });
+    if (keepers?.runs(start.executor) === true) {
+      this.#handles.set(start.id, this.#beginKept(keepers, start, work));
+      return;
+    }
+    const events = this.#eventsOf(start.id);
+    const isOutside = executors.get(start.executor)?.release !== undefined;
+    const followed = this.#archive?.follow(start, isOutside, events) ?? events;
+    this.#handles.set(start.id, startWork(executors, work, followed));
+  }
+
+  #beginKept(keepers: Keepers, start: ExecutionStart, given: Work): ExecutionHandle {
+    const { id, stamp, cause, job } = start;
+    const work = { ...given, recording: this.#archive?.begin(start) ?? null };
+    const facts = { id, stamp, cause, outputLimitBytes: work.request.outputLimitBytes, needsLease: needsLease(start) };
+    return keepers.start(facts, work, this.#keptEventsOf(start), (reason) => {
+      this.#context.log.warn("a keeper can't be started, so this attempt can't outlive the node", { job, reason });
+      const ended: ExecutionEvents['ended'] = (result) => this.#endRecorded({ type: 'ended', id, result });
+      return startWork(this.#ports.executors, work, { ...this.#eventsOf(id), ended });
+    });
+  }
+
+  #eventsOf(id: ExecutionId): Required<ExecutionEvents> {
+    return {
+      started: (process) => this.#enter({ type: 'processStarted', id, process }),
+      progress: (progress) => this.#enter({ type: 'progress', id, progress }),
+      output: (chunk) => this.#enter({ type: 'output', id, chunk }),
+      ended: (result) => this.#end({ type: 'ended', id, result }),
+    };
+  }
+
+  #keptEventsOf({ id, executor }: Pick<JournalEntry, 'id' | 'executor'>): KeptEvents {
+    const { started, output } = this.#eventsOf(id);
+    return {
+      started,
+      output,
+      kept: () => this.#enter({ type: 'kept', id }),
+      skipped: (skipped) => this.#enter({ type: 'outputSkipped', id, output: skipped }),
+      ended: (end) => this.#endRecorded({ type: 'ended', id, result: end.result, kept: end }),
+      lost: (process, error) => {
+        this.#context.log.error('a keeper has died, so its attempt is killed', { execution: id, error });
+        const killer = this.#ports.executors.get(executor);
+        const killed = (): void => this.#endRecorded({ type: 'keeperLost', id });
+        if (killer?.killOrphan === undefined) killed();
+        else killer.killOrphan(id, process, killed);
       },
     };
-    const followed = this.#archive?.follow(start, executor.release !== undefined, events) ?? events;
-    // An application may repeat the request in its response, which viewers can read.
-    const resultToken = signing?.resultUrl?.split('/').slice(-1) ?? [];
-    const secrets = [...Object.values(start.secrets?.values ?? {}), ...resultToken];
-    const values = system.hasCodePages ? [...secrets, ...secrets.flatMap(asciiParts)] : secrets;
-    const masked = values.length === 0 ? null : new MaskedRun(new OutputMask(values), followed);
-    const handle = executor.start(request, masked?.events ?? followed);
-    this.#handles.set(id, masked?.handle(handle) ?? handle);
+  }
+
+  #enter(input: WorkerInput): void {
+    this.#context.enter(() => this.#step(input));
+  }
+
+  #end(input: EndInput): void {
+    this.#context.enter(() => {
+      this.#handles.delete(input.id);
+      this.#step(input);
+    });
+  }
+
+  /** Ends an execution whose output files the archive hasn't written itself. */
+  #endRecorded(input: EndInput): void {
+    this.#archive?.ended(input.id);
+    this.#end(input);
   }
 
   #close(): void {
@@ -448,9 +527,10 @@ class ExecutorActor implements Actor<ExecutorCommand> {
       if (this.#epoch === null || (this.#isBroken && !this.#journal.isFlushing)) this.#closeJournal();
       else this.#flush(() => this.#closeJournal());
     };
-    for (const executor of this.#ports.executors.values()) {
+    const { executors, keepers } = this.#ports;
+    for (const port of [...executors.values(), ...(keepers === undefined ? [] : [keepers])]) {
       open += 1;
-      executor.close(() => this.#context.enter(oneClosed));
+      port.close(() => this.#context.enter(oneClosed));
     }
     oneClosed();
   }
@@ -459,8 +539,11 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     this.#context.disarm(FLUSH_TIMER);
     this.#isJournalClosed = true;
     this.#context.gauge('executions_running', 0);
-    this.#ports.guard.close();
+    const hasHandedOver = this.#worker?.hasHandedOver === true;
+    // After a handover, the guard is still needed if a keeper dies.
+    if (!hasHandedOver) this.#ports.guard.close();
     this.#journal.close();
+    if (this.#stopsNode) this.#context.stopNode(0, hasHandedOver ? 'this node has handed over its jobs' : NO_HANDOVER);
     this.#whenStopped?.();
   }
 
@@ -470,6 +553,30 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     if (this.#whenStopped !== null) this.#close();
     stopForDisk(this.#context, exitCodes.journalBroken, "the journal of running jobs can't be written", failure);
   }
+}
+
+function workOf(start: ExecutionStart, storedBytes: number): Work {
+  const { id, executor, params, parents, earlierStart, signing, webhookBody } = start;
+  const request: ExecutionRequest = {
+    executionId: id,
+    run: { id: runId(start.runStamp), cause: start.cause },
+    jobName: start.job,
+    scheduledAtMs: start.scheduledAtMs,
+    attempt: start.attempt,
+    priority: start.priority,
+    ...inputOf(start),
+    outputLimitBytes: getRetainedBytes(start.processors, storedBytes),
+    ...(params === undefined ? {} : { params }),
+    ...(parents === undefined ? {} : { parents }),
+    ...(earlierStart === undefined ? {} : { earlierStart }),
+    ...(signing === undefined ? {} : { signing }),
+    ...(webhookBody === undefined ? {} : { webhookBody }),
+  };
+  // An application may repeat the request in its response, which viewers can read.
+  const resultToken = signing?.resultUrl?.split('/').slice(-1) ?? [];
+  const secrets = [...Object.values(start.secrets?.values ?? {}), ...resultToken];
+  const values = system.hasCodePages ? [...secrets, ...secrets.flatMap(asciiParts)] : secrets;
+  return { executor, request, secrets: values, recording: null };
 }
 
 /**

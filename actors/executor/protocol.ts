@@ -29,6 +29,11 @@ export type ExecutorCommand =
    */
   | { readonly type: 'windDown'; readonly hurries: boolean; readonly isLogged?: boolean }
   /**
+   * Like `windDown`, but executions in keepers continue if the log records the absence of this node. The actor then
+   * stops the node itself. Ignored if the node is already shutting down.
+   */
+  | { readonly type: 'handOver' }
+  /**
    * Requests the number of running executions. This node's `membership` actor sends this while the node leaves the
    * cluster, and stops the node when no execution is running.
    */

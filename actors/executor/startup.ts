@@ -4,8 +4,9 @@ import type { Executor } from '../../src/state/jobs/executors.ts';
 import type { WorkerEpoch } from '../../src/state/runs/node-messages.ts';
 import { StoreFull } from '../../src/store/port.ts';
 import { executorLimits } from './core/limits.ts';
-import type { JournalContents } from './core/types.ts';
+import type { AdoptedExecution, JournalContents } from './core/types.ts';
 import { describeLack, type Journal, JournalInUse } from './journal.ts';
+import type { Keepers } from './keeper/keepers.ts';
 import type { ExecutorCommand } from './protocol.ts';
 
 const limits = {
@@ -13,23 +14,26 @@ const limits = {
   orphanKillMs: 10_000,
 } as const;
 
-/** The result of a completed startup: the new epoch is stored, and the processes of earlier epochs have been killed. */
+/** The result of a completed startup: the new epoch is stored, and the orphans of earlier epochs have been killed. */
 export interface StartedEpoch extends WorkerEpoch {
   /** True if the journal had a wrong checksum, so that its later records are missing in `contents`. */
   readonly isJournalDamaged: boolean;
   /** What the previous process of this node has written to the journal. */
   readonly contents: JournalContents;
+  readonly adopted: readonly AdoptedExecution[];
 }
 
 export interface StartupPorts {
   readonly journal: Journal;
   readonly executors: ReadonlyMap<string, Executor>;
   readonly bootId: string;
+  readonly keepers: Keepers | undefined;
 }
 
 /**
  * Prepares the node for running executions: stores the new epoch, and kills job processes that survived the previous
- * process of the node. Calls `done` once, in a turn of the actor (see docs/internals/actor-runtime.md).
+ * process of the node, unless a keeper has them. Calls `done` once, in a turn of the actor (see
+ * docs/internals/actor-runtime.md).
  */
 export class ExecutorStartup {
   /**
@@ -39,7 +43,9 @@ export class ExecutorStartup {
   isDiskFull = false;
   readonly #context: Context<ExecutorCommand>;
   readonly #ports: StartupPorts;
-  readonly #current: StartedEpoch;
+  readonly #current: Omit<StartedEpoch, 'adopted'>;
+  /** The executions that have no result in the journal. */
+  readonly #openIds: ReadonlySet<string>;
   #isStopping = false;
   readonly #done: (started: StartedEpoch) => void;
   readonly #broken: (error: Error) => void;
@@ -65,6 +71,7 @@ export class ExecutorStartup {
         { ignoredBytes: damagedBytes },
       );
     const journalSince = sameBoot ? contents.since : next;
+    this.#openIds = new Set(contents.entries.filter(({ end }) => end === null).map(({ id }) => id));
     this.#current = { epoch: next, sameBoot, journalSince, isJournalDamaged, contents };
     this.#done = done;
     this.#recordEpoch();
@@ -119,7 +126,10 @@ export class ExecutorStartup {
    * process of this node ended.
    */
   #killOrphans(executors: ReadonlyMap<string, Executor>): void {
-    const interrupted = this.#current.contents.entries.filter(({ end }) => end === null);
+    const { keepers } = this.#ports;
+    const interrupted = this.#current.contents.entries.filter(
+      ({ id, end }) => end === null && keepers?.has(id) !== true,
+    );
     let waitsFor = 1;
     const oneGone = (): void => {
       waitsFor -= 1;
@@ -136,12 +146,19 @@ export class ExecutorStartup {
       waitsFor += 1;
       killer.killOrphan(id, process, oneGone);
     }
+    // The journal already has the results of these executions, or has lost their entries.
+    for (const { id } of keepers?.found().filter((found) => !this.#openIds.has(found.id)) ?? []) {
+      waitsFor += 1;
+      keepers?.discard(id, oneGone);
+    }
     oneGone();
   }
 
   #arrived(what: 'epoch' | 'orphans'): void {
     if (what === 'orphans') this.#context.disarm('orphans');
-    if (this.#awaited.delete(what) && this.#awaited.size === 0) this.#done(this.#current);
+    if (!this.#awaited.delete(what) || this.#awaited.size > 0) return;
+    const adopted = this.#ports.keepers?.found().filter(({ id }) => this.#openIds.has(id)) ?? [];
+    this.#done({ ...this.#current, adopted });
   }
 }
 

@@ -39,6 +39,7 @@ interface ClusterFacts {
   clusterId(): string | null;
   /** The newest command level (version of the commands in the log) that all servers support. */
   commonLevel(): number;
+  hasOneServer?(): boolean;
 }
 
 /**
@@ -77,7 +78,8 @@ export class LeadershipPublisher {
   refresh(core: LeadershipSource): void {
     const event = this.#event(core.leadership, core);
     const known = this.#published;
-    if (event.leader !== (known?.leader ?? null) || event.commandLevel !== known?.commandLevel) this.#publish(event);
+    const hasOtherServers = event.commandLevel !== known?.commandLevel || event.isOnlyServer !== known?.isOnlyServer;
+    if (event.leader !== (known?.leader ?? null) || hasOtherServers) this.#publish(event);
   }
 
   #publish(event: LeadershipEvent): void {
@@ -107,6 +109,7 @@ export class LeadershipPublisher {
       readableFrom,
       ...(level < commandLevel ? { commandLevel: level } : {}),
       ...copy,
+      ...(isLeader && this.#facts.hasOneServer?.() === true ? { isOnlyServer: true } : {}),
       ...untagged,
       ...access,
       ...cluster,
@@ -202,6 +205,7 @@ export class ClusterPeers {
     this.leadershipPublisher = new LeadershipPublisher(context, {
       nameOf: (id) => this.servers.nameOf(id),
       clusterId: () => this.#bootstrap.clusterId,
+      hasOneServer: () => ports.servers().length === 1,
       commonLevel: () => this.servers.commonLevel(ports.servers()),
     });
   }

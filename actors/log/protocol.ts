@@ -198,6 +198,8 @@ export interface LeadershipEvent {
    * dispatcher first records this in the log, and then sends `raiseTerm`.
    */
   readonly isOldCopy?: boolean;
+  /** True if this server leads, and Raft lists no other one, not even without a vote. Never set with etcd. */
+  readonly isOnlyServer?: boolean;
   /**
    * The newest command level (version of the commands in the log) that all servers support. Absent if no server runs an
    * older release than this one.

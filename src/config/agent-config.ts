@@ -139,6 +139,8 @@ export interface AgentConfig {
   readonly kubernetes: KubernetesSettings;
   /** Whether admins may list the crontabs of this host, and turn their lines into comments. */
   readonly managesCrontabs: boolean;
+  /** Whether shell and container jobs run in a keeper, if the system allows that. */
+  readonly keepsJobs: boolean;
   readonly outputLimitBytes: number;
   /** Total size and maximum age of the outputs that the node keeps in files, because they exceed `outputLimitBytes`. */
   readonly wholeOutputBytes: number;

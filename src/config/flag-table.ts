@@ -394,6 +394,11 @@ export const flagTable = [
     "The namespace of `kubernetes` jobs that don't set one. Default: as in the kubeconfig file, or the namespace of this node. Not in Dkron.",
   ),
   bool(
+    'keep-jobs',
+    false,
+    'Let shell and container jobs [continue while the node restarts](../operate/restarts-and-downtime.md#jobs-that-outlive-their-node). Only on Linux. Not in Dkron.',
+  ),
+  bool(
     'manage-crontabs',
     false,
     'Let admins list the crontabs of this host, and [switch their lines to Carillon](../migrate/from-cron-on-hosts.md#many-hosts) with `carillon fleet`. The node must run as root. Not in Dkron.',

@@ -204,6 +204,7 @@ class ConfigReader {
         kubeconfig: settings.text('kubernetes-config') && resolvePath(this.#host, settings.text('kubernetes-config')),
         namespace: settings.text('kubernetes-namespace'),
       },
+      keepsJobs: settings.boolean('keep-jobs'),
       managesCrontabs: settings.boolean('manage-crontabs'),
       outputLimitBytes: this.#integer('output-limit', 1, outputLimits.outputLimitBytes),
       wholeOutputBytes: this.#integer('whole-output-mib', 0, 1_000_000) * 2 ** 20,

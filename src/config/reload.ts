@@ -70,6 +70,7 @@ const settingNames: Readonly<Record<keyof AgentConfig, SettingName>> = {
   jobDirectory: 'job-dir',
   containerSocket: 'container-socket',
   kubernetes: 'the settings for Kubernetes',
+  keepsJobs: 'keep-jobs',
   managesCrontabs: 'manage-crontabs',
   outputLimitBytes: 'output-limit',
   wholeOutputBytes: 'whole-output-mib',

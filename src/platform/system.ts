@@ -2,6 +2,8 @@
 export interface System {
   /** Whether /proc, bash and named pipes work as pre-forked shells and the guard of a node need them. */
   readonly hasHelperShells: boolean;
+  /** Whether jobs can run in a keeper, which is found and reached through /proc. */
+  readonly hasKeepers: boolean;
   readonly hasNamedPipes: boolean;
   /** Whether the event loop reports that the last writer has closed a named pipe. */
   readonly reportsEndOfPipes: boolean;
@@ -26,6 +28,7 @@ export interface System {
 
 const linux: System = {
   hasHelperShells: true,
+  hasKeepers: true,
   hasNamedPipes: true,
   reportsEndOfPipes: true,
   hasProcessGroups: true,
@@ -39,13 +42,14 @@ const linux: System = {
   hasCodePages: false,
 };
 
-const otherUnix: System = { ...linux, hasHelperShells: false, logSocket: null };
+const otherUnix: System = { ...linux, hasHelperShells: false, hasKeepers: false, logSocket: null };
 
 /** On macOS, kqueue reports no event when the last writer closes a named pipe. Go doesn't poll them for this reason. */
 const macOs: System = { ...otherUnix, reportsEndOfPipes: false, serviceData: '/var/db/carillon' };
 
 const windows: System = {
   hasHelperShells: false,
+  hasKeepers: false,
   hasNamedPipes: false,
   reportsEndOfPipes: true,
   hasProcessGroups: false,

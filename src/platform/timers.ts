@@ -20,3 +20,6 @@ export const systemTimers: Timers = {
     return () => clearTimeout(timer);
   },
 };
+
+/** Reads the monotonic clock that all processes of this machine share. */
+export const machineMs = (): number => Number(process.hrtime.bigint()) / 1e6;

@@ -5,9 +5,11 @@ import { createContainerExecutor, limits } from '../../src/executors/container/e
 import { systemTimers, type Timers } from '../../src/platform/timers.ts';
 import type { ExecutionHandle, ExecutionResult, Executor } from '../../src/state/jobs/executors.ts';
 import { HeldTimers } from '../support/fakes/held-timers.ts';
+import { places } from '../support/processes/kept-executor.ts';
 import { fewThreads, withNode } from '../support/processes/node-process.ts';
 import { needs } from '../support/processes/programs.ts';
 import { scriptConfig } from '../support/processes/shell-jobs.ts';
+import { onlyInFull, sampleOf } from '../support/sample.ts';
 import { image, Podman, podmanPrograms, registryLogin } from '../support/services/podman.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient, isRunning } from './support/dkron-client.ts';
@@ -17,13 +19,15 @@ const why = typeof started === 'string' ? started : '';
 // If Podman isn't available, the suite is skipped, so this value isn't used.
 const podman = started as Podman;
 
-describe.skipIf(why !== '')(
-  `container jobs on Podman${why === '' ? '' : ` (skipped: ${why})`}`,
+afterAll(() => (why === '' ? podman.dispose() : undefined));
+
+describe.skipIf(why !== '').each(sampleOf(places))(
+  `container jobs in %s on Podman${why === '' ? '' : ` (skipped: ${why})`}`,
   needs(...podmanPrograms),
-  () => {
+  (_place, place) => {
     const executors: Executor[] = [];
     const open = (nodeKey = 'bells', timers: Timers = systemTimers): Executor => {
-      const executor = createContainerExecutor({ socket: podman.socket, nodeKey, stopGraceMs: 10_000, timers });
+      const executor = place(createContainerExecutor({ socket: podman.socket, nodeKey, stopGraceMs: 10_000, timers }));
       executors.push(executor);
       return executor;
     };
@@ -32,7 +36,6 @@ describe.skipIf(why !== '')(
       // The engine may remove the last container after a delay.
       await waitUntil(() => podman.containers().length === 0, { what: 'no container is left' });
     });
-    afterAll(() => podman.dispose());
 
     interface Running {
       readonly handle: ExecutionHandle;
@@ -220,6 +223,26 @@ describe.skipIf(why !== '')(
       });
       other.handle.stop(0);
       expect(await other.result).toMatchObject({ success: false, error: 'exit status 137' });
+    });
+  },
+);
+
+it.skipIf(why !== '')(
+  'a container in a keeper survives a killed node, and reports its result',
+  onlyInFull,
+  async () => {
+    await withNode({ flags: [fewThreads, '--keep-jobs', `--container-socket=${podman.socket}`] }, async (node) => {
+      const dkron = new DkronClient(node);
+      const command = `sh -c "trap 'echo off; exit 7' USR1; echo on; sleep 1000 & wait"`;
+      await dkron.create({ name: 'bell', executor: 'container', executor_config: { image, command } });
+      await dkron.create({ name: 'later', executor: 'container', executor_config: { image, command: 'sh -c :' } });
+      await dkron.run('bell');
+      const container = await waitUntil(() => podman.run('ps', '--quiet').trim() || false, { what: 'the job runs' });
+      await node.kill();
+      await node.boot();
+      await dkron.run('later', '?wait');
+      podman.run('kill', '--signal=USR1', container);
+      expect(await dkron.untilEnded('bell', 1)).toMatchObject([{ output: 'exit status 7\non\noff\n' }]);
     });
   },
 );

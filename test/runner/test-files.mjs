@@ -24,6 +24,7 @@ export const withRealProcesses = [
 /** The tests of the guarantees with real processes that `npm test` leaves out. `.ci/run` always runs them. */
 export const guarantees = filesIn('test/cluster', [
   'kills',
+  'keeper',
   'linearizability',
   'failover',
   'damage',
@@ -126,6 +127,7 @@ export const notInSample = [
     'campaigns',
     'false-claims',
     'fleet-storm',
+    'handovers',
     'model-sensitivity',
     'mutants',
     'outbound',

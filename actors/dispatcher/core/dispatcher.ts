@@ -42,6 +42,7 @@ import { Batcher, finishBytes, PendingProposals, reassignBytes, splitIntoChunks 
 import { calledHost } from './called-hosts.ts';
 import { checkedChunk, checkedProgress, checkedResult } from './checked-results.ts';
 import { annotationOf, createFinishItem, lossOf } from './finish-items.ts';
+import { Handovers } from './handovers.ts';
 import { KeptSlots } from './kept-slots.ts';
 import { startOfLost } from './lost-executions.ts';
 import { Nodes } from './nodes.ts';
@@ -86,7 +87,7 @@ const unwatchedReason = 'may still run: no node was available that could stop it
  *
  * These failures shaped the protocol:
  * - A node restarts: executions that never began are assigned to its new process (`epoch`). Running executions count as
- *   lost.
+ *   lost, unless it takes them over from a keeper. `Handovers` covers a restart that the node has announced.
  * - A node goes silent: when its lease expires, its executions count as lost. Otherwise they would be listed as running
  *   forever. If it returns with them, they are reopened here, and their results correct the record. `KeptSlots` has the
  *   exception.
@@ -108,6 +109,7 @@ export class DispatcherCore {
   readonly #reassignments = new Batcher<ReassignItem>(0);
   readonly #proposals = new PendingProposals();
   readonly #leases: Leases;
+  readonly #handovers: Handovers;
   readonly #keptSlots: KeptSlots;
   /** The nodes whose lease has expired. If one resumes without a new link, it must report what it still runs. */
   readonly #unheardNodes = new Set<NodeName>();
@@ -135,7 +137,8 @@ export class DispatcherCore {
     this.#nodes = new Nodes(chooser);
     this.#requests = new ReportRequests(this.#nodes);
     this.#executions = new OpenExecutions(this.#nodes);
-    this.#leases = new Leases(this.#nodes);
+    this.#handovers = new Handovers(this.#nodes, this.#proposals);
+    this.#leases = new Leases(this.#nodes, this.#handovers.holdsLease);
     this.#keptSlots = new KeptSlots(this.#nodes, this.#executions, stored);
     this.#rollback = new RollbackCheck(this.#nodes);
     this.#placement = new Placement(this.#nodes, this.#proposals, stored);
@@ -146,6 +149,7 @@ export class DispatcherCore {
     const { open, work, rollback } = state;
     this.#forget();
     this.#nodes.begin(state);
+    this.#handovers.begin(now.monoMs, state.handovers ?? []);
     this.#rollback.begin(now, term, state);
     this.#term = term;
     this.#beganAtMs = now.monoMs;
@@ -157,8 +161,12 @@ export class DispatcherCore {
   }
 
   get launchDemand(): DueWanted {
-    const term = this.#nodes.areAllStopping || this.#rollback.isInDoubt ? null : this.#term;
+    const term = this.#nodes.areAllStopping || this.#isPaused ? null : this.#term;
     return { term };
+  }
+
+  get #isPaused(): boolean {
+    return this.#rollback.isInDoubt || this.#handovers.isServerLeaving;
   }
 
   /** Stops leading. Keeps the known workers, and the manual runs that have already been proposed. */
@@ -187,6 +195,16 @@ export class DispatcherCore {
   /** Sets the newest command level (version of the commands in the log) that all servers support. */
   setCommandLevel(level: number): void {
     this.#level = level;
+  }
+
+  /** `node`: this node, if it is the only server, and its jobs run in a keeper. Otherwise null. */
+  setOnlyServer(now: Now, node: NodeName | null, out: Effect[]): void {
+    const before = this.#handovers.onlyServer;
+    this.#handovers.onlyServer = node;
+    if (before === null || node !== null) return;
+    // Another server is joining. The request for a report makes the node give up its endless lease.
+    this.#leases.renewed(now.monoMs, before);
+    this.linkChanged(before, true, out);
   }
 
   /**
@@ -269,6 +287,7 @@ export class DispatcherCore {
     this.#nodes.markReported(node);
     this.#placement.nodesChanged(now.monoMs);
     this.#unheardNodes.delete(report.node);
+    this.#handovers.reported(report, out);
     this.#takeWatched(report, out);
     this.#resumeLost(now, report, out);
     const judge = judgeReport(report, (stamp) => this.#rollback.isUnknown(stamp));
@@ -370,11 +389,8 @@ export class DispatcherCore {
    * Handles a request of a node to renew its lease, which covers all its executions. Ignores requests of an earlier
    * process of the node.
    */
-  renewed(
-    now: Now,
-    { node, epoch, sentAtMs, isStopping, outside = [], awaitsStarts }: LeaseRenewal,
-    out: Effect[],
-  ): void {
+  renewed(now: Now, renewal: LeaseRenewal, out: Effect[]): void {
+    const { node, epoch, isStopping, outside = [], awaitsStarts } = renewal;
     const { worker, refusal } = this.#nodes.of(node);
     if (this.#term === null || epoch < (worker?.epoch ?? 0)) return;
     // If the node has refused to follow this leader, it sent this request to an earlier leader on the same server.
@@ -385,8 +401,8 @@ export class DispatcherCore {
       this.#nodes.markStopping(node, epoch);
       this.hurryResults(now);
     }
-    const lastStamp = this.#rollback.lastStampFor(node);
-    out.push({ type: 'grantLease', node, epoch, sentAtMs, ...(lastStamp === undefined ? {} : { lastStamp }) });
+    this.#handovers.renewed(now, renewal, out);
+    this.#grant(now, renewal, out);
     for (const execution of awaitsStarts === true ? this.#executions.on(node) : [])
       if (execution.phase === 'starting' && execution.sentAtMs !== null) this.#send(now, execution, out);
     const items = outside.flatMap(({ id, progress }) => {
@@ -394,6 +410,20 @@ export class DispatcherCore {
       return start?.node === node ? changedProgress(this.#stored, start, checkedProgress(progress)) : [];
     });
     this.#noteProgress(items, out);
+  }
+
+  #grant(now: Now, renewal: LeaseRenewal, out: Effect[]): void {
+    const { node, epoch, sentAtMs } = renewal;
+    const lastStamp = this.#rollback.lastStampFor(node);
+    const stamp = lastStamp === undefined ? {} : { lastStamp };
+    out.push({
+      type: 'grantLease',
+      node,
+      epoch,
+      sentAtMs,
+      ...stamp,
+      ...this.#handovers.extensionOf(now.monoMs, renewal),
+    });
   }
 
   /** The outcome is ignored, because nodes repeat the progress of their executions with each renewal of their lease. */
@@ -544,6 +574,9 @@ export class DispatcherCore {
     else if (command.type === 'assign') this.#placement.assignEnded(now, proposal, command.items, isRefused);
     else if (command.type === 'noteRollback' && !isRefused) this.#rollbackNoted(now, command.stamp, out);
     else if (command.type === 'import') this.#rollbackNoted(now, null, out);
+    else if (command.type === 'recordHandover')
+      for (const renewal of this.#handovers.proposalEnded(command.node, proposal, isRefused))
+        this.#grant(now, renewal, out);
   }
 
   /** Does everything that is due. Must be called at `nextDeadline` and after each message. */
@@ -559,7 +592,7 @@ export class DispatcherCore {
     this.#nodes.tick(now.monoMs);
     if (this.#executions.findSilentNodes(now.monoMs)) this.#placement.nodesChanged(now.monoMs);
     this.#replaceWatchers(now, out);
-    this.#placement.isPaused = this.#rollback.isInDoubt;
+    this.#placement.isPaused = this.#isPaused;
     const before = out.length;
     this.#placement.tick(now, out);
     // The results come first, so that a job isn't skipped because of a run that has already ended.
@@ -593,6 +626,7 @@ export class DispatcherCore {
       this.#executions.size === 0 ? null : this.#leases.nextDeadline(),
       this.#executions.nextRestopMs(),
       this.#requests.nextDeadline(),
+      this.#handovers.nextDeadline(),
       this.#executions.outside.size === 0 ? null : this.#watchersDueMs,
     ]);
   }
@@ -669,7 +703,9 @@ export class DispatcherCore {
   #stop(now: Now, execution: OpenExecution, out: Effect[]): void {
     const { id, node, epoch, stop: reason } = execution.start;
     if (reason === null || execution.phase === 'ending') return;
-    const isThere = this.#nodes.follows(node, epoch);
+    // A later process of the node may have taken over a running execution.
+    const current = execution.phase === 'running' ? this.#nodes.of(node).worker?.epoch : undefined;
+    const isThere = this.#nodes.follows(node, current ?? epoch);
     const mayHaveArrived = execution.phase === 'running' || execution.sentAtMs !== null;
     this.#executions.stopSent(execution, isThere && mayHaveArrived ? now.monoMs : null);
     if (isThere && mayHaveArrived) out.push({ type: 'stopExecution', node, id, reason });
@@ -741,6 +777,8 @@ export class DispatcherCore {
 
   /** Records executions as lost if their node has not renewed its lease in time. */
   #expireLeases(now: Now, out: Effect[]): void {
+    // After an absence, the keeper needs time to stop the jobs.
+    for (const node of this.#handovers.takeExpired(now.monoMs, out)) this.#leases.renewed(now.monoMs, node);
     const silent = new Map<NodeName, ExecutionId[]>();
     const expired = this.#leases.takeExpired(now.monoMs, this.#executions.values());
     for (const { start } of expired) this.#unheardNodes.add(start.node);

@@ -11,7 +11,7 @@ import {
   UNLIMITED,
   type Worker,
 } from '../../../src/state/nodes/targets.ts';
-import type { RefusedAttach } from '../../../src/state/runs/node-messages.ts';
+import type { LeaseRenewal, RefusedAttach } from '../../../src/state/runs/node-messages.ts';
 import type { Target } from '../../../src/state/runs/records.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';
 import { NodeLoad } from './node-load.ts';
@@ -48,6 +48,12 @@ export interface NodeRecord {
   status: 'unreported' | 'reported' | 'refusing' | 'foreign';
   /** True if the process is shutting down. It then finishes its executions and gets no new ones. */
   isStopping: boolean;
+  /** The node has waited for its jobs during a shutdown. Work may wait for it until then, however late that makes it. */
+  excusedUntilMs: number;
+  /** Set if this process of the node hands over its jobs. The next one is expected until `untilMs`. */
+  handover: { readonly epoch: Epoch; readonly untilMs: number } | null;
+  /** The node's latest request for a lease in this term. */
+  renewal: LeaseRenewal | null;
   /** True if the node may not start new executions. It continues its running ones. */
   isCordoned: boolean;
   link: 'unknown' | 'up' | 'lost';
@@ -93,6 +99,9 @@ const newRecord = (name: NodeName): NodeRecord => ({
   worker: null,
   status: 'unreported',
   isStopping: false,
+  excusedUntilMs: Number.NEGATIVE_INFINITY,
+  handover: null,
+  renewal: null,
   isCordoned: false,
   link: 'unknown',
   silentSinceMs: null,
@@ -129,6 +138,8 @@ function indexByTag(nodes: Iterable<NodeRecord>, key: string): ReadonlyMap<strin
 /** All nodes of the cluster, and which of them can be given work right now. */
 export class Nodes {
   untagged: UntaggedRule = 'all';
+  /** Like `excusedUntilMs`, for all nodes. */
+  allExcusedUntilMs = Number.NEGATIVE_INFINITY;
   readonly #chooser: Chooser;
   readonly #nodes = new Map<NodeName, NodeRecord>();
   /** With thousands of nodes, each message would otherwise search all of them. Null if it must be computed again. */
@@ -201,7 +212,7 @@ export class Nodes {
       node.awaySinceMs = node.worker === null ? (node.awaySinceMs ?? nowMs) : null;
       const isUsed =
         node.worker !== null || node.link === 'up' || node.isCordoned || node.openCount + node.reservedCount > 0;
-      if (node.tags === null && !isUsed) this.#nodes.delete(node.name);
+      if (node.tags === null && !isUsed && node.handover === null) this.#nodes.delete(node.name);
     }
   }
 
@@ -243,6 +254,8 @@ export class Nodes {
       node.refusal = null;
       node.decidedRefusal = null;
       node.isCordoned = false;
+      node.handover = null;
+      node.renewal = null;
     }
     for (const name of cordoned) this.of(name).isCordoned = true;
   }
@@ -374,6 +387,39 @@ export class Nodes {
   absent(tags: StringMap | null): readonly NodeRecord[] {
     if (maxNodesOf(tags, this.untagged) !== UNLIMITED) return [];
     return this.#listedWith(tags).filter((node) => !node.isCordoned && !this.#isPresent(node));
+  }
+
+  /**
+   * Until when work waits for a node with these tags, or the given one, because of a handover. With `countsDrains`, also
+   * because of a shutdown that has waited for jobs.
+   */
+  excusedUntilMs(tags: StringMap | null, name: NodeName | null, countsDrains: boolean): number {
+    let untilMs = Number.NEGATIVE_INFINITY;
+    for (const node of this.#suitable(tags, name)) {
+      if (node.handover !== null) untilMs = Math.max(untilMs, node.handover.untilMs);
+      if (countsDrains) untilMs = Math.max(untilMs, node.excusedUntilMs, this.allExcusedUntilMs);
+    }
+    return untilMs;
+  }
+
+  isHandingOver = ({ handover }: NodeRecord): boolean => handover !== null && this.#nowMs < handover.untilMs;
+
+  /**
+   * Adds nodes that are away for a handover, if the job needs more nodes than `chosen`. Their next processes get the
+   * executions, as after any restart.
+   */
+  withHandingOver(chosen: readonly Target[], tags: StringMap | null, name: NodeName | null): readonly Target[] {
+    const missing = (name === null ? maxNodesOf(tags, this.untagged) : 1) - chosen.length;
+    if (missing <= 0) return chosen;
+    const away = this.#suitable(tags, name)
+      .filter((node) => this.isHandingOver(node) && !chosen.some((target) => target.node === node.name))
+      .flatMap(({ name: node, handover }) => (handover === null ? [] : [{ node, epoch: handover.epoch }]));
+    return [...chosen, ...away.slice(0, missing)];
+  }
+
+  #suitable(tags: StringMap | null, name: NodeName | null): readonly NodeRecord[] {
+    const matching = name === null ? this.#listedWith(tags) : [this.of(name)];
+    return matching.filter((node) => node.tags !== null && !node.isCordoned);
   }
 
   /** A node that could run a job with these tags, or the given node, if it weren't cordoned. */

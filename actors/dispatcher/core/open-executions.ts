@@ -322,9 +322,12 @@ export class Leases {
   /** When the first lease expires, measured like `awakeMs`. Null if this must be computed again. */
   #nextEndMs: number | null = null;
   readonly #nodes: Nodes;
+  readonly #isHeld: (node: NodeName) => boolean;
 
-  constructor(nodes: Nodes) {
+  /** `isHeld`: whether the lease of a node currently needs no renewals. */
+  constructor(nodes: Nodes, isHeld: (node: NodeName) => boolean) {
     this.#nodes = nodes;
+    this.#isHeld = isHeld;
   }
 
   /**
@@ -363,7 +366,7 @@ export class Leases {
     this.#nextEndMs = null;
     for (const execution of executions) {
       if (execution.phase === 'ending' || execution.reassignedEpoch !== null || execution.isUnheard) continue;
-      if (runsOutsideNodes(execution.start)) continue;
+      if (runsOutsideNodes(execution.start) || this.#isHeld(execution.start.node)) continue;
       const renewedAtMs = this.#nodes.of(execution.start.node).renewedAtMs ?? execution.leasedAtMs;
       const endMs = Math.max(renewedAtMs, execution.leasedAtMs) + giveUpTimeoutMs;
       if (endMs <= awakeMs) ended.push(execution);
@@ -401,6 +404,8 @@ type Verdict =
 
 const unaccounted = "may have been running before its node's journal begins";
 export const rolledBack = 'may have run before the cluster came back from an older copy of its data';
+const restarted = 'was running when its node was restarted';
+const unkept = 'was running when its keeper process died';
 const unstarted = 'was not running when its node returned';
 const rebooted = 'may have been running when its machine was restarted';
 const damaged = "has no result in its node's journal, which was damaged when the node started again";
@@ -425,7 +430,7 @@ export function judgeReport(
     if (execution.isRecordedLost) return { type: 'lost', startedAtNs, why: unaccounted };
     const interruptedAtNs = interrupted.get(start.id);
     if (interruptedAtNs !== undefined) {
-      return { type: 'lost', startedAtNs: interruptedAtNs, why: 'was running when its node was restarted' };
+      return { type: 'lost', startedAtNs: interruptedAtNs, why: start.epoch === report.epoch ? unkept : restarted };
     }
     if (isUnknown(start.stamp)) return { type: 'lost', startedAtNs, why: rolledBack };
     // The start may be hours old by now, so it is up to a rerun.

@@ -380,7 +380,7 @@ export class Placement {
   #withAbsent(name: JobName, tags: StringMap | null, chosen: readonly Target[]): RunNodes {
     const absent = this.#nodes.absent(tags);
     const job = absent.length === 0 ? undefined : this.#stored.job(name);
-    const absentNodes = job === undefined ? [] : awaitedNodes(absent, job);
+    const absentNodes = job === undefined ? [] : awaitedNodes(absent, job, this.#nodes.isHandingOver);
     if (absentNodes.length === 0) return { targets: chosen, absentNodes };
     const awaited = new Set(absentNodes);
     const targets = chosen.filter(({ node }) => !awaited.has(node));
@@ -454,7 +454,9 @@ export class Placement {
     const { origin, name, by, notesRefusal, input, key, nodes, series } = request;
     const only = input?.node === undefined ? (nodes ?? this.#parentNodes(request)) : [input.node];
     const host = calledHost(this.#stored, request.host, { job: name, params: input?.params });
-    const chosen = only?.flatMap((node) => this.#only(node)) ?? this.#pick({ ...request, host }, false);
+    const chosen =
+      only?.flatMap((node) => this.#nodes.withHandingOver(this.#only(node), null, node)) ??
+      this.#nodes.withHandingOver(this.#pick({ ...request, host }, false), request.tags, null);
     const targets = this.#capacity.take(chosen, host, this.#queued);
     const absent = only === undefined ? this.#withAbsent(name, request.tags, chosen).absentNodes : [];
     const absentNodes = absent.filter((node) => !targets.some((target) => target.node === node));
@@ -530,7 +532,9 @@ export class Placement {
     // No run waits for a node that somebody has cordoned.
     if (work.isPart === true && work.node !== null && this.#nodes.of(work.node).isCordoned)
       return this.#withoutNode(waiting);
-    const againMs = Math.min(untilMs, returnUntilMs, limitOf(waiting));
+    const patienceMs = Math.max(untilMs, this.#excusedUntilMs(waiting, true));
+    const usualMs = Math.min(patienceMs, returnUntilMs, limitOf(waiting));
+    const againMs = Math.max(usualMs, this.#excusedUntilMs(waiting, false));
     if (now.monoMs >= againMs) {
       const catchesUp = now.monoMs < Math.min(untilMs, returnUntilMs) && this.#heldUp.mayCatchUp(work);
       return { ...this.#withoutNode(waiting), ...(catchesUp && { catchesUp }) };
@@ -553,6 +557,13 @@ export class Placement {
     if (tags === null || work.node === null || placement === 'parent' || !isFirstAttempt(work.reason)) return false;
     if (!this.#nodes.lacksTags(work.node, tags)) return false;
     return this.#stored.get('runs', keyOfRun(work.job, work.runStamp))?.input?.node !== work.node;
+  }
+
+  /** A job with its own `catchup` has said how late its scheduled runs may start, whatever the reason is. */
+  #excusedUntilMs({ work, tags, needsItsNode }: WaitingWorkInput, countsDrains: boolean): number {
+    const isLaunch = work.cause === 'schedule' && work.reason === 'start' && work.waits === null;
+    if (isLaunch && this.#stored.job(work.job)?.catchup !== null) return Number.NEGATIVE_INFINITY;
+    return this.#nodes.excusedUntilMs(tags, needsItsNode === true ? work.node : null, countsDrains);
   }
 
   /** Work to which no node is assigned. It is then recorded as skipped. */

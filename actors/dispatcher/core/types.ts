@@ -3,6 +3,7 @@ import type { Change, ExecutionStart, PlacementWish } from '../../../src/state/m
 import type { Origin } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import type { Handover } from '../../../src/state/nodes/records.ts';
 import type { FinishedWork, ManualRun, RefusedAttach } from '../../../src/state/runs/node-messages.ts';
 import type { Rollback, StopReason } from '../../../src/state/runs/records.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';
@@ -41,6 +42,8 @@ export type Effect =
       readonly epoch: Epoch;
       readonly sentAtMs: MonoMs;
       readonly lastStamp?: Stamp;
+      readonly handoverMs?: number;
+      readonly isEndless?: boolean;
     }
   /** The node's lease has expired. The node must not begin any of these executions that it hasn't started yet. */
   | { readonly type: 'giveUp'; readonly node: NodeName; readonly ids: readonly ExecutionId[] }
@@ -68,6 +71,8 @@ export interface InitialState {
   readonly work: readonly WaitingWorkInput[];
   /** The nodes that may not start new executions. */
   readonly cordoned: readonly NodeName[];
+  /** The absences that earlier leaders have recorded. None by default. */
+  readonly handovers?: readonly Handover[];
   readonly untagged: UntaggedRule;
   readonly lastStamp: Stamp;
   readonly rollback: Rollback | null;

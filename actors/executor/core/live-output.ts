@@ -1,13 +1,20 @@
 import { countLines, joinTail } from '../../../src/common/tail-buffer.ts';
 import { type ExecutionId, type MonoMs, monoMs, type Now, wallMsOf } from '../../../src/common/units.ts';
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
-import { OutputClock } from '../../../src/state/outputs/outputs.ts';
+import { OutputClock, unpackMarks } from '../../../src/state/outputs/outputs.ts';
 import type { OutputPart } from '../../../src/state/runs/node-messages.ts';
 
 /** The output that the node has stored, and the number of bytes that were dropped before it. */
 export interface Written {
   readonly output: Uint8Array;
   readonly droppedBytes: number;
+}
+
+/** What a keeper has counted in the whole output so far. `times` are packed marks. */
+export interface SkippedOutput {
+  readonly writtenBytes: number;
+  readonly writtenLines: number;
+  readonly times: Uint8Array;
 }
 
 interface OutputBuffer {
@@ -22,7 +29,7 @@ interface OutputBuffer {
   /** True if more was written than the node stores. */
   isBeyondStored: boolean;
   sentAtMs: number;
-  readonly clock: OutputClock;
+  clock: OutputClock;
 }
 
 interface EndedOutput {
@@ -77,6 +84,17 @@ export class LiveOutput {
     while (buffer.pieceBytes - (buffer.pieces[0]?.length ?? 0) >= outputLimits.liveOutputBytes) {
       buffer.pieceBytes -= buffer.pieces.shift()?.length ?? 0;
     }
+  }
+
+  /** Called when this process has missed a part of the output. */
+  skip(id: ExecutionId, { writtenBytes, writtenLines, times }: SkippedOutput): void {
+    const buffer = this.#bufferOf(id);
+    buffer.pieces = [];
+    buffer.pieceBytes = 0;
+    buffer.writtenBytes = writtenBytes;
+    buffer.writtenLines = writtenLines;
+    buffer.clock = new OutputClock(unpackMarks(times));
+    this.#due.delete(id);
   }
 
   /**

@@ -15,7 +15,7 @@ import { decodeUtf8 } from '../../../src/encoding/json-reader.ts';
 import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
-import { encodeText, stopLine, sumOfLines } from '../../../src/state/outputs/outputs.ts';
+import { closingLine, encodeText, stopLine, sumOfLines } from '../../../src/state/outputs/outputs.ts';
 import type { Ending } from '../../../src/state/runs/endings.ts';
 import { plainEnding } from '../../../src/state/runs/endings.ts';
 import { detailsOf } from '../../../src/state/runs/execution-result.ts';
@@ -38,12 +38,12 @@ export const limits = {
 
 /**
  * An execution that the node keeps track of. `journalling`: it was accepted, but doesn't run before its record is in
- * the journal. `interrupted`: it was running when the previous process of the node ended. `finished`: it has ended, but
- * its result may not be committed yet.
+ * the journal. `interrupted`: it was running when its keeper or the previous process of the node ended. `finished`: it
+ * has ended, but its result may not be committed yet.
  */
 export type TrackedExecution =
   | { phase: 'journalling'; entry: JournalEntry; readonly start: ExecutionStart; stop: StopCause }
-  | { phase: 'running'; entry: JournalEntry; readonly outputLimitBytes: number; stop: StopCause }
+  | { phase: 'running'; entry: JournalEntry; readonly outputLimitBytes: number; stop: StopCause; isKept?: boolean }
   | { phase: 'interrupted'; entry: JournalEntry }
   | { phase: 'finished'; entry: JournalEntry; readonly end: WorkEnd; sentAtMs: MonoMs | null };
 
@@ -97,7 +97,11 @@ export const needsLease = ({
   (exclusive || limited === true) && keepsSlot !== true;
 
 /** Creates the report that the dispatcher of a new leader receives. */
-export function reportOf(options: WorkerOptions, held: Iterable<TrackedExecution>, seen: SeenState): WorkerEvent {
+export function reportOf(
+  options: WorkerOptions,
+  held: Iterable<TrackedExecution>,
+  seen: SeenState,
+): Extract<WorkerEvent, { type: 'workerReport' }> {
   const running: JournalEntry[] = [];
   const finished: ExecutionId[] = [];
   const interrupted: Pick<JournalEntry, 'id' | 'startedAtNs'>[] = [];
@@ -152,7 +156,18 @@ function endingOf(job: string, result: ExecutionResult, stop: StopCause): Ending
     return { ...explainEnding(way, { job, error, output: encodeText('') }), line };
   }
   if (success) return exitCode ? plainEnding(way) : undefined;
-  return explainEnding(way, { job, error, output, remark });
+  const ending = explainEnding(way, { job, error, output, remark });
+  const line = noteOf(result, stop);
+  return line !== '' && (stop === 'node' || ending.cause === '') ? { ...ending, line, context: [] } : ending;
+}
+
+/** Explains a failure whose exit status doesn't show its cause. Empty if there is nothing to add. */
+function noteOf({ success, error, way }: ExecutionResult, stop: StopCause): string {
+  if (success || (way !== undefined && way.code !== 'signal')) return '';
+  if (stop === 'node') return 'stopped because its node shut down';
+  // A shell exits with 137 if its command was killed.
+  const isKilled = way?.value === 'killed' || error === 'exit status 137';
+  return isKilled ? 'killed, but not by Carillon: the host may have run out of memory' : '';
 }
 
 /**
@@ -165,8 +180,12 @@ export const createClosingLines = (result: ExecutionResult, stop: StopCause): Ui
 /** True if somebody has requested the stop. False if the node itself has stopped the execution. */
 const isStop = (stop: StopCause): stop is Exclude<StopCause, null | 'node'> => stop !== null && stop !== 'node';
 
-function linesBeside({ success, error, output }: ExecutionResult, stop: StopCause): readonly [Uint8Array, Uint8Array] {
-  return [encodeText(success ? '' : `${error}\n`), isStop(stop) ? stopLine(stop, output) : encodeText('')];
+function linesBeside(result: ExecutionResult, stop: StopCause): readonly [Uint8Array, Uint8Array] {
+  const { success, error, output } = result;
+  const before = encodeText(success ? '' : `${error}\n`);
+  if (isStop(stop)) return [before, stopLine(stop, output)];
+  const note = noteOf(result, stop);
+  return [before, note === '' ? encodeText('') : closingLine(note, output)];
 }
 
 export type Finished = TrackedExecution & { phase: 'finished' };
@@ -249,7 +268,7 @@ export class LeasedWork {
   readonly #jobs = new Map<ExecutionId, JobName>();
   readonly #revoked = new Set<ExecutionId>();
 
-  add({ id, job, stamp, cause }: ExecutionStart): void {
+  add({ id, job, stamp, cause }: Leased & { readonly job: JobName }): void {
     const others = this.#byJob.get(job) ?? new Map<ExecutionId, Leased>();
     this.#byJob.set(job, others.set(id, { id, stamp, cause }));
     this.#jobs.set(id, job);

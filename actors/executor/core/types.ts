@@ -9,7 +9,7 @@ import type {
   WorkerEvent,
 } from '../../../src/state/runs/node-messages.ts';
 import type { OutsideProgress } from '../../../src/state/runs/outside-progress.ts';
-import type { Written } from './live-output.ts';
+import type { SkippedOutput, Written } from './live-output.ts';
 
 /**
  * An execution in the journal. If `end` is null, the execution is still running, or was running when the node stopped.
@@ -87,7 +87,31 @@ export interface WorkerOptions extends WorkerEpoch, WorkerSettings {
   readonly outsideExecutors: ReadonlySet<string>;
 }
 
+/** An execution that an earlier process of this node has started, and that its keeper still has. */
+export interface AdoptedExecution extends Pick<ExecutionStart, 'id' | 'stamp' | 'cause'> {
+  readonly outputLimitBytes: number;
+  readonly needsLease: boolean;
+  readonly hasEnded: boolean;
+  /** The rest of its lease, which is negative if it has expired. Null if the lease has no end. */
+  readonly leaseMs: number | null;
+}
+
+/** What a keeper knows about the end of an execution. The node may have been away then. */
+interface KeptEnding {
+  readonly finishedAtNs: WallNs;
+  readonly isRevoked: boolean;
+}
+
 export type WorkerInput =
+  /** Must be the first input. */
+  | { readonly type: 'adopt'; readonly executions: readonly AdoptedExecution[] }
+  /** The execution runs in a keeper, so a handover doesn't wait for it. */
+  | { readonly type: 'kept'; readonly id: ExecutionId }
+  /** The keeper of the execution has died, and the processes of the execution have been killed. */
+  | { readonly type: 'keeperLost'; readonly id: ExecutionId }
+  | { readonly type: 'outputSkipped'; readonly id: ExecutionId; readonly output: SkippedOutput }
+  /** Like `stop`, but executions in keepers continue if the log records the absence of this node. `stop` cancels this. */
+  | { readonly type: 'handOver' }
   | { readonly type: 'attach'; readonly term: Term; readonly clusterId?: string }
   | LeaderRequest
   /** All changes that the last `journal` effect contained are now stored in the journal. */
@@ -103,7 +127,7 @@ export type WorkerInput =
   | { readonly type: 'watchOutput'; readonly id: ExecutionId; readonly written: Written | null }
   | { readonly type: 'output'; readonly id: ExecutionId; readonly chunk: Uint8Array }
   | { readonly type: 'progress'; readonly id: ExecutionId; readonly progress: OutsideProgress }
-  | { readonly type: 'ended'; readonly id: ExecutionId; readonly result: ExecutionResult }
+  | { readonly type: 'ended'; readonly id: ExecutionId; readonly result: ExecutionResult; readonly kept?: KeptEnding }
   /**
    * The node shuts down. Running executions get `drainMs` to finish, by default the configured time. When all
    * executions have ended and the journal is written, the worker returns the effect `stopped`.
@@ -127,8 +151,10 @@ export type WorkerEffect =
   /** Only for `outsideExecutors`: the result of the execution is committed. */
   | { readonly type: 'settled'; readonly id: ExecutionId; readonly executor: string }
   /**
-   * In `leaseMs`, the guard must stop the executions that need a lease, unless it receives another message before. Null
-   * if there are none.
+   * In `leaseMs`, the guard and the keepers must stop the executions that need a lease, unless they receive another
+   * message before. Null if there are none, or if the lease has no end.
    */
   | { readonly type: 'guard'; readonly leaseMs: number | null }
+  /** The log has not recorded the absence, so the node waits for all its executions. */
+  | { readonly type: 'handoverFailed' }
   | { readonly type: 'stopped' };

@@ -25,6 +25,7 @@ import {
 import type { RefusedAttach, WorkerEvent } from '../../../src/state/runs/node-messages.ts';
 import type { OutsideProgress } from '../../../src/state/runs/outside-progress.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
+import { WorkerHandover } from './handover.ts';
 import { JournalWriter } from './journal-writer.ts';
 import { type LeaderClaim, LeaderFence } from './leader-fence.ts';
 import { executorLimits } from './limits.ts';
@@ -48,6 +49,7 @@ import {
   trackedFrom,
 } from './tracked-executions.ts';
 import type {
+  AdoptedExecution,
   JournalContents,
   JournalEntry,
   JournalWrite,
@@ -68,6 +70,10 @@ export const limits = {
  */
 type LeaseStep = 'none' | 'renew' | 'over';
 
+type LeaseGrant = Extract<WorkerInput, { type: 'leaseGranted' }>;
+
+const ENDLESS = monoMs(Number.POSITIVE_INFINITY);
+
 /**
  * Tracks the lease that the leader grants to this node. The lease begins when the node sends the request for it, so it
  * expires earlier on the node than on the leader. When the leader launches a job again elsewhere, this node has
@@ -83,9 +89,11 @@ class WorkerLease {
    * may have been suspended too, and can then still renew the lease.
    */
   #askedUntilMs: MonoMs | null = null;
+  #shortenedAtMs = Number.NEGATIVE_INFINITY;
 
+  /** Null if the node has no lease, or one without an end. */
   get endMs(): MonoMs | null {
-    return this.#endMs;
+    return this.#endMs === ENDLESS ? null : this.#endMs;
   }
 
   isHeld(nowMs: MonoMs): boolean {
@@ -122,9 +130,22 @@ class WorkerLease {
     this.#renewAtMs = null;
   }
 
+  /** Continues the lease of a keeper. If there are several, the shortest one applies. */
+  adopt(nowMs: MonoMs, leaseMs: number | null): void {
+    this.#endMs = monoMs(Math.min(this.#endMs ?? ENDLESS, nowMs + (leaseMs ?? ENDLESS)));
+  }
+
+  /** Gives up any extension, including those that are still on their way. */
+  shorten(nowMs: MonoMs): void {
+    this.#shortenedAtMs = nowMs;
+    if (this.#endMs !== null) this.#endMs = monoMs(Math.min(this.#endMs, nowMs + nodeLimits.leaseMs));
+  }
+
   /** Called when the leader has renewed the lease, which this node had requested at `sentAtMs`. */
-  granted(sentAtMs: MonoMs, nowMs: MonoMs): void {
-    const endMs = monoMs(sentAtMs + nodeLimits.leaseMs);
+  granted({ sentAtMs, handoverMs = 0, isEndless }: LeaseGrant, nowMs: MonoMs): void {
+    const offeredMs = isEndless === true ? ENDLESS : handoverMs;
+    const extendedMs = sentAtMs < this.#shortenedAtMs ? 0 : offeredMs;
+    const endMs = monoMs(sentAtMs + Math.max(nodeLimits.leaseMs, extendedMs));
     if (endMs <= nowMs || (this.#endMs !== null && endMs <= this.#endMs)) return;
     this.#endMs = endMs;
     this.#askedUntilMs = null;
@@ -146,7 +167,7 @@ class WorkerLease {
   }
 
   nextDeadline(): MonoMs | null {
-    return earliestOf([this.#askedUntilMs ?? this.#endMs, this.#renewAtMs]);
+    return earliestOf([this.#askedUntilMs ?? this.endMs, this.#renewAtMs]);
   }
 }
 
@@ -171,6 +192,11 @@ class WorkerStop {
 
   get isWanted(): boolean {
     return this.#phase !== 'none';
+  }
+
+  /** Called when a handover has failed. If the time is already over, the executions that it spared must be stopped. */
+  resumeDrain(): void {
+    if (this.#phase === 'ending') this.#phase = 'draining';
   }
 
   get isDone(): boolean {
@@ -224,8 +250,8 @@ class WorkerStop {
  * - A start request arrives twice, because the acknowledgement got lost. The second request is only acknowledged.
  * - A start request was delayed in the network. If it comes from an earlier leader (`term`) or was meant for an earlier
  *   process of this node (`epoch`), it is refused.
- * - The node restarts. The journal shows which executions were running. Their processes are killed, and the leader
- *   records them as lost.
+ * - The node restarts. The journal shows which executions were running. Those that a keeper still has are taken over.
+ *   The processes of the others are killed, and the leader records them as lost.
  * - The node loses contact with the leader, which then launches the job elsewhere. Jobs whose concurrency is limited
  *   are stopped here as soon as the lease ends. All other executions continue. If this process is dead or frozen by
  *   then, a separate process stops them: the guard.
@@ -253,6 +279,9 @@ export class Worker {
   /** True if the dispatcher of the current term has contacted this node, so that messages can be sent to it. */
   #attached = false;
   readonly #stop = new WorkerStop();
+  readonly #handover = new WorkerHandover();
+  /** True if a keeper has died since the last report. */
+  #hasLosses = false;
 
   constructor(options: WorkerOptions, contents: JournalContents) {
     assert(options.epoch > contents.epoch, 'the epoch must increase with each start of the node');
@@ -287,7 +316,8 @@ export class Worker {
         break;
       case 'leaseGranted':
         if (input.epoch !== this.#options.epoch) break;
-        this.#lease.granted(input.sentAtMs, now.monoMs);
+        this.#lease.granted(input, now.monoMs);
+        if (input.handoverMs !== undefined) this.#handover.confirmed(input.sentAtMs);
         this.#extendGuard(now, out);
         this.#fence.leaderAnswered(input.sentAtMs);
         if (input.lastStamp !== undefined) this.#seen.stampSeen(input.lastStamp);
@@ -323,13 +353,27 @@ export class Worker {
         this.#hasNewProgress = true;
         break;
       case 'ended':
-        this.#ended(input.id, input.result, now, out);
+        this.#ended(input, now, out);
+        break;
+      case 'adopt':
+        for (const execution of input.executions) this.#adopt(execution, now);
+        this.#extendGuard(now, out);
+        break;
+      case 'kept':
+        this.#kept(input.id);
+        break;
+      case 'keeperLost':
+        this.#keeperLost(input.id);
+        break;
+      case 'outputSkipped':
+        this.#live.skip(input.id, input.output);
+        break;
+      case 'handOver':
+        this.#handOver(now, out);
         break;
       case 'stop':
-        this.#stop.begin(now.monoMs, input.drainMs ?? this.#options.drainMs);
-        // Notifies the leader of the shutdown, so that it sends no more executions.
-        if (this.#attached) this.#renewLease(now, out);
-        this.#releaseOutside(out);
+        this.#cancelHandover();
+        this.#beginStop(input.drainMs ?? this.#options.drainMs, now, out);
         break;
       case 'tick':
         this.#tick(now, out);
@@ -363,6 +407,7 @@ export class Worker {
       this.#live.nextDeadline(),
       this.#resends.nextDeadline(),
       this.#stop.nextDeadline(),
+      this.#handover.nextDeadline(),
       this.#journal.nextDeadline(),
       this.#starts.nextDeadline(),
       this.#lease.nextDeadline(),
@@ -378,10 +423,13 @@ export class Worker {
     return [...this.#executions.values()].filter(({ phase }) => isOpen(phase)).length;
   }
 
-  /** Names of the running jobs, without duplicates. */
-  get runningJobs(): readonly string[] {
-    const running = [...this.#executions.values()].filter(({ phase }) => isOpen(phase));
-    return [...new Set(running.flatMap(({ entry }) => entry.job ?? []))];
+  /** The executions for which a shutdown waits. */
+  get awaited(): readonly JournalEntry[] {
+    return [...this.#executions.values()].filter((held) => this.#isAwaited(held)).map(({ entry }) => entry);
+  }
+
+  get hasHandedOver(): boolean {
+    return this.#stop.isDone && this.#handover.isRecorded;
   }
 
   check(): void {
@@ -392,8 +440,74 @@ export class Worker {
         held.phase !== 'journalling' || waits,
         'an execution in the journalling phase must be in the start queue or in the journal writer',
       );
-      assert(!this.#stop.isDone || !isOpen(held.phase), 'no execution may be running after the stop');
+      const mayRun = !this.#stop.isDone || (this.hasHandedOver && held.phase === 'running' && held.isKept === true);
+      assert(mayRun || !isOpen(held.phase), 'only executions that were handed over may be running after the stop');
     }
+  }
+
+  #adopt(adopted: AdoptedExecution, now: Now): void {
+    const { id, outputLimitBytes } = adopted;
+    const held = this.#executions.get(id);
+    assert(held?.phase === 'interrupted', 'only an execution without a result in the journal may be taken over');
+    const { entry } = held;
+    this.#executions.set(id, { phase: 'running', entry, outputLimitBytes, stop: null, isKept: true });
+    if (!adopted.needsLease || adopted.hasEnded || entry.job === null) return;
+    this.#leased.add({ ...adopted, job: entry.job });
+    this.#lease.adopt(now.monoMs, adopted.leaseMs);
+  }
+
+  #kept(id: ExecutionId): void {
+    const held = this.#executions.get(id);
+    if (held?.phase === 'running') held.isKept = true;
+  }
+
+  #keeperLost(id: ExecutionId): void {
+    const held = this.#executions.get(id);
+    assert(held?.phase === 'running', 'only a running execution can lose its keeper');
+    this.#executions.set(id, { phase: 'interrupted', entry: held.entry });
+    this.#starts.over(id);
+    this.#live.drop(id);
+    this.#leased.drop(id);
+    this.#hasLosses = true;
+  }
+
+  #handOver(now: Now, out: WorkerEffect[]): void {
+    if (this.#stop.isWanted) return;
+    this.#handover.begin();
+    this.#beginStop(this.#options.drainMs, now, out);
+  }
+
+  #cancelHandover(): void {
+    if (!this.#handover.isWanted || this.#stop.isDone) return;
+    this.#handover.cancel();
+    this.#stop.resumeDrain();
+  }
+
+  #continueHandover(now: Now, out: WorkerEffect[]): void {
+    const step = this.#handover.tick(now.monoMs, this.awaited.length === 0);
+    if (step !== 'none' && this.#attached) this.#renewLease(now, out);
+    if (step !== 'failed') return;
+    this.#stop.resumeDrain();
+    out.push({ type: 'handoverFailed' });
+  }
+
+  /** A handover also waits for executions that are being stopped, because the next process wouldn't know the reason. */
+  #isAwaited(held: TrackedExecution): boolean {
+    const canContinue = held.phase === 'running' && held.isKept === true && held.stop === null;
+    return isOpen(held.phase) && !(canContinue && this.#handover.isWanted);
+  }
+
+  #beginStop(drainMs: number, now: Now, out: WorkerEffect[]): void {
+    this.#stop.begin(now.monoMs, drainMs);
+    // Notifies the leader of the shutdown, so that it sends no more executions.
+    if (this.#attached) this.#renewLease(now, out);
+    this.#releaseOutside(out);
+  }
+
+  #report(out: WorkerEffect[]): void {
+    const report = reportOf(this.#options, this.#executions.values(), this.#seen.state);
+    this.#hasLosses = false;
+    this.#send(this.#handover.isAnnounced ? { ...report, isHandingOver: true } : report, out);
   }
 
   #attach(term: Term, clusterId: string | null, now: Now, out: WorkerEffect[]): void {
@@ -401,10 +515,13 @@ export class Worker {
     this.#follow(term, clusterId);
     this.#live.unwatch();
     this.#attached = true;
+    // When the leader has the report, it no longer expects a longer lease than usual.
+    if (!this.#handover.isAnnounced) this.#lease.shorten(now.monoMs);
+    if (!this.#leased.isEmpty) this.#extendGuard(now, out);
     // The request to renew the lease comes first, so that the leader renews it before it sends start requests.
     if (this.#isResting) this.#lease.release();
     else this.#renewLease(now, out);
-    this.#send(reportOf(this.#options, this.#executions.values(), this.#seen.state), out);
+    this.#report(out);
     for (const held of this.#executions.values()) if (held.phase === 'finished') held.sentAtMs = null;
     this.#sendEnds(this.#resends.take(this.#executions.values(), now.monoMs), now, out);
   }
@@ -439,7 +556,7 @@ export class Worker {
   #refusalOf(term: Term, start: ExecutionStart, now: Now): 'stale_term' | 'other_epoch' | 'stopping' | null {
     if (term < this.#fence.term) return 'stale_term';
     if (start.epoch !== this.#options.epoch) return 'other_epoch';
-    return this.#stop.canBegin(now.monoMs) ? null : 'stopping';
+    return this.#stop.canBegin(now.monoMs) && !this.#handover.isAnnounced ? null : 'stopping';
   }
 
   /**
@@ -609,30 +726,32 @@ export class Worker {
     this.#live.add(id, chunk, now, { isShown: this.#attached, keptBytes });
   }
 
-  #ended(id: ExecutionId, result: ExecutionResult, now: Now, out: WorkerEffect[]): void {
+  #ended({ id, result, kept }: Extract<WorkerInput, { type: 'ended' }>, now: Now, out: WorkerEffect[]): void {
     const held = this.#executions.get(id);
     assert(held?.phase === 'running', 'an execution must end exactly once, after its start');
-    // If this process was frozen, the guard has stopped the execution.
-    const isRevoked = this.#leased.isRevoked(id) || (this.#leased.has(id) && this.#lease.isLapsed(now.monoMs));
+    // If this process was frozen, the guard or the keeper has stopped the execution.
+    const isLapsed = kept?.isRevoked ?? (this.#leased.has(id) && this.#lease.isLapsed(now.monoMs));
+    const isRevoked = this.#leased.isRevoked(id) || isLapsed;
     const reported: ExecutionResult =
       isRevoked && !result.success
         ? { ...result, error: revokedError, way: { code: 'no_contact', value: '' } }
         : result;
+    const endedAt = kept === undefined ? now : { ...now, wallNs: kept.finishedAtNs };
     // The leader must know whether a stop has had an effect before it records the end.
     if (this.#hasNewProgress && this.#attached) this.#renewLease(now, out);
     const stop = this.#progress.get(id)?.isStopRefused === true ? null : held.stop;
     this.#progress.delete(id);
     const closing = createClosingLines(reported, stop);
-    const { clock, droppedLines } = this.#live.last(id, result, closing, now, (part) => this.#send(part, out));
+    const { clock, droppedLines } = this.#live.last(id, result, closing, endedAt, (part) => this.#send(part, out));
     const counted = droppedLines === undefined ? reported : { ...reported, droppedLines };
     const ending = createWorkEnd(held.entry.job ?? '', counted, stop, held.outputLimitBytes);
     const waitedNs = BigInt(result.measured?.connectionWaitMs ?? 0) * 1_000_000n;
     const startedAtNs = wallNs(held.entry.startedAtNs + waitedNs);
-    const isTimed = ending.output.length > 0 && !isBrief({ startedAtNs, finishedAtNs: now.wallNs });
+    const isTimed = ending.output.length > 0 && !isBrief({ startedAtNs, finishedAtNs: endedAt.wallNs });
     this.#finish(
       waitedNs === 0n ? held.entry : { ...held.entry, startedAtNs },
       isTimed ? { ...ending, outputTimes: clock.packed(result.droppedBytes) } : ending,
-      now,
+      endedAt,
       out,
     );
   }
@@ -665,16 +784,22 @@ export class Worker {
     if (this.#resends.isDue(now.monoMs))
       this.#sendEnds(this.#resends.take(this.#executions.values(), now.monoMs), now, out);
     if (this.#stop.isWanted) this.#releaseOutside(out);
+    if (this.#hasLosses) this.#report(out);
+    if (this.#handover.isWanted) this.#continueHandover(now, out);
     if (this.#stop.tryEndDrain(now.monoMs)) {
-      for (const id of this.#executions.keys()) this.#stopExecution(id, 'node', this.#options.stopGraceMs, out);
+      for (const { id } of this.awaited) this.#stopExecution(id, 'node', this.#options.stopGraceMs, out);
     }
     for (const id of this.#starts.takeNext(now)) this.#record(id, now);
     if (this.#stop.isWanted) this.#journal.expedite();
     const writes = this.#journal.take(now.monoMs);
     if (writes !== null) out.push({ type: 'journal', writes });
-    if (!this.#stop.isWanted || this.#stop.isDone) return;
+    if (this.#stop.isWanted && !this.#stop.isDone) this.#finishStop(now, out);
+  }
+
+  #finishStop(now: Now, out: WorkerEffect[]): void {
     const awaitsCommits = this.#attached && [...this.#executions.values()].some(({ phase }) => phase === 'finished');
-    if (!this.#journal.isIdle || this.runningCount > 0) this.#stop.postpone();
+    const awaitsRecord = this.#handover.isWanted && !this.#handover.isRecorded;
+    if (!this.#journal.isIdle || this.awaited.length > 0 || awaitsRecord) this.#stop.postpone();
     else if (this.#stop.tryFinish(now.monoMs, awaitsCommits)) out.push({ type: 'stopped' });
   }
 
@@ -720,6 +845,7 @@ export class Worker {
       epoch,
       sentAtMs: now.monoMs,
       isStopping: this.#stop.isWanted,
+      ...this.#handover.announcement,
       ...(this.#awaitsStarts ? { awaitsStarts: true } : {}),
     } as const;
     this.#awaitsStarts = false;

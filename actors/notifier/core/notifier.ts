@@ -282,7 +282,6 @@ export class NotifierCore {
       case 'rolledBack':
       case 'cordonSet':
       case 'agentChanged':
-      case 'handoverRecorded':
       case 'pauseChanged':
       case 'bulkChangeBegan':
       case 'audited':

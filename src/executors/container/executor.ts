@@ -49,6 +49,8 @@ interface ContainerExecutorOptions {
   /** Time between SIGTERM and SIGKILL for a container that exceeds its `timeout`. */
   readonly stopGraceMs: number;
   readonly timers?: Timers;
+  /** Whether another process of this node is responsible for the container of an execution that wasn't started here. */
+  readonly isForeign?: (executionId: string) => boolean;
 }
 
 /** Runs jobs as Docker or Podman containers (see docs/reference/executors.md). */
@@ -62,13 +64,17 @@ class ContainerExecutor implements Executor {
   readonly #timers: Timers;
   readonly #stopGraceMs: number;
   readonly #running = new Map<string, { readonly execution: ContainerExecution; readonly ended: Promise<void> }>();
+  readonly #isForeign: (executionId: string) => boolean;
+  /** Ended executions whose containers may still exist. */
+  readonly #left = new Set<string>();
   #sweep: Promise<void> | null = null;
   /** True if another cleanup of old containers was requested since the current one began. */
   #sweepsAgain = false;
   #isClosed = false;
   #endPause: () => void = () => undefined;
 
-  constructor({ socket, nodeKey, stopGraceMs, timers = systemTimers }: ContainerExecutorOptions) {
+  constructor({ socket, nodeKey, stopGraceMs, timers = systemTimers, isForeign }: ContainerExecutorOptions) {
+    this.#isForeign = isForeign ?? (() => false);
     this.#engine = new ContainerEngine(socket === '' ? defaultSockets : [socket]);
     this.#nodeKey = nodeKey;
     this.#stopGraceMs = stopGraceMs;
@@ -86,7 +92,9 @@ class ContainerExecutor implements Executor {
     });
     const ended = execution.run().then(() => {
       this.#running.delete(executionId);
-      if (execution.mayBeLeft) void this.#removeLeftovers();
+      if (!execution.mayBeLeft) return;
+      this.#left.add(executionId);
+      void this.#removeLeftovers();
     });
     this.#running.set(executionId, { execution, ended });
     return execution;
@@ -128,11 +136,14 @@ class ContainerExecutor implements Executor {
         const found = await this.#engine.list(`${labels.node}=${this.#nodeKey}`, labels.execution);
         for (const [id, execution] of found) {
           if (this.#running.has(execution)) continue;
+          if (!this.#left.has(execution) && this.#isForeign(execution)) continue;
           // Kills the container first. Otherwise, Podman would ask it to stop, and wait ten seconds before removing it.
           await this.#engine.kill(id, 'SIGKILL');
           await this.#engine.remove(id);
         }
-        if (!this.#sweepsAgain) return;
+        if (this.#sweepsAgain) continue;
+        this.#left.clear();
+        return;
       } catch {
         await new Promise<void>((resolve) => {
           const cancel = this.#timers.after(pauseMs, resolve);

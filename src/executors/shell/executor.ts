@@ -18,12 +18,12 @@ import type { ReadValues } from '../../state/runs/chains/after.ts';
 import { StoreFiles } from '../../store/store-files.ts';
 import { BODY_VARIABLE, inheritedEnvironment, jobVariables, VALUES_VARIABLE } from './environment.ts';
 import { type ExecutionTools, findOrphan, MemoryWatch, ShellExecution, TreeKiller } from './execution.ts';
-import { prepareJob, withFullDirectory } from './job.ts';
+import { prepareJob, withFullDirectory, withReadableDirectory } from './job.ts';
 import { jobOpenFiles, OpenFileLimiter } from './job-open-files.ts';
 import { NamedPipes, OutputPipes, ValueFiles } from './job-output.ts';
 import { SHELL_OWNER_VARIABLE } from './pooled-shell.ts';
 import { PathChecks } from './programs.ts';
-import { type FileContent, RunFiles } from './run-files.ts';
+import { type FileContent, RunFiles, removeSharedRunFiles } from './run-files.ts';
 import { ShellPool } from './shell-pool.ts';
 import { SpawnLauncher, UserGroupSetter } from './spawn-launcher.ts';
 import { UsageWatch } from './usage-watch.ts';
@@ -43,8 +43,14 @@ function killLeftoverShells(table: ProcessTable, owner: string): void {
   for (const { pid, sessionId } of table.rows()) {
     // The shell itself is the session leader. The other processes of the session belong to jobs, which are killed
     // separately.
-    if (pid === sessionId && table.hasEnvironmentEntry(pid, mark)) table.signal(pid, 'SIGKILL');
+    if (pid === sessionId && pid !== process.pid && table.hasEnvironmentEntry(pid, mark)) table.signal(pid, 'SIGKILL');
   }
+}
+
+/** Removes the pre-forked shells and temporary files of an executor with this `owner`, whose process is gone. */
+export function removeLeftovers(owner: string): void {
+  killLeftoverShells(jobSystem.openProcessTable(), owner);
+  removeSharedRunFiles(owner);
 }
 
 function createJobDirectory(path: string): void {
@@ -143,6 +149,12 @@ export interface ShellExecutorOptions {
    * default, nodes aren't distinguished.
    */
   readonly nodeKey?: string;
+  /** Marks the pre-forked shells and temporary files of this executor, if its node has several. Defaults to `nodeKey`. */
+  readonly owner?: string;
+  /** How many files a job may open. Null for the limit of this process. Defaults to the limit with which it was started. */
+  readonly openFiles?: number | null;
+  /** Whether daemons that jobs have started can still write to their output after `close`. */
+  readonly sparesDaemons?: boolean;
   /** The process table. Defaults to that of the operating system. */
   readonly processTable?: ProcessTable;
   /**
@@ -182,15 +194,16 @@ class ShellExecutor implements Executor {
 
   constructor(options: ShellExecutorOptions) {
     const { timers = systemTimers, processTable = jobSystem.openProcessTable(), nodeKey = '' } = options;
-    if (nodeKey !== '' && system.hasHelperShells) killLeftoverShells(processTable, nodeKey);
+    const { owner = nodeKey, sparesDaemons = false } = options;
+    if (owner !== '' && system.hasHelperShells) killLeftoverShells(processTable, owner);
     this.#inherited = inheritedEnvironment(options.environment ?? process.env);
     this.#jobDirectory = options.jobDirectory ?? null;
     if (this.#jobDirectory !== null) createJobDirectory(this.#jobDirectory);
     this.#pathChecks = new PathChecks(this.#inherited.get('PATH') ?? '', options.files ?? new FileWork(timers));
     this.#pipes = NamedPipes.open(options.scratchDirectory ?? null);
-    this.#outputs = this.#pipes === null ? null : new OutputPipes(this.#pipes);
+    this.#outputs = this.#pipes === null ? null : new OutputPipes(this.#pipes, sparesDaemons);
     this.#values = new ValueFiles(options.scratchDirectory ?? null);
-    this.#files = new RunFiles(options.scratchDirectory ?? null, nodeKey);
+    this.#files = new RunFiles(options.scratchDirectory ?? null, owner);
     this.#table = new CachedProcessTable(processTable);
     this.#killer = new TreeKiller(this.#table, timers);
     this.#tools = {
@@ -209,8 +222,8 @@ class ShellExecutor implements Executor {
     const config = withFullDirectory(given.config, this.#inherited, this.#jobDirectory);
     const request = config === given.config ? given : { ...given, config };
     const checked = this.#pathChecks.check(request.config);
-    if (checked === null) return this.#start(request, events);
-    const begin = (): ExecutionHandle => this.#start(request, events);
+    const begin = (): ExecutionHandle => this.#start(request, events, Boolean(given.config.cwd));
+    if (checked === null) return begin();
     const inTurn = (turn: () => void): void =>
       this.#inTurn(() => {
         this.#waiting.delete(execution);
@@ -237,7 +250,7 @@ class ShellExecutor implements Executor {
     if (this.#turns.length > 0) setImmediate(() => this.#takeTurns());
   }
 
-  #start(request: ExecutionRequest, events: ExecutionEvents): ExecutionHandle {
+  #start(request: ExecutionRequest, events: ExecutionEvents, hasOwnDirectory: boolean): ExecutionHandle {
     const prepared = prepareJob(request, this.#inherited, this.#tools.nodeKey);
     if (!prepared.ok) return refuse(prepared.error, events, prepared.shellCode);
     const { plan, script: text } = prepared.job;
@@ -254,9 +267,10 @@ class ShellExecutor implements Executor {
     const environment = new Map(plan.environment);
     if (values !== null) environment.set(VALUES_VARIABLE, values.path);
     if (body !== undefined) environment.set(BODY_VARIABLE, body.path);
+    const complete = { ...plan, args, environment };
     const execution: ShellExecution = new ShellExecution(
       request,
-      { ...prepared.job, plan: { ...plan, args, environment } },
+      { ...prepared.job, plan: hasOwnDirectory ? complete : withReadableDirectory(complete) },
       {
         started: (process) => events.started?.(process),
         output: (chunk) => events.output(chunk),
@@ -300,8 +314,8 @@ class ShellExecutor implements Executor {
   }
 
   #openLauncher(options: ShellExecutorOptions, timers: Timers): Launcher {
-    const { niceness = 0, nodeKey = '' } = options;
-    const openFiles = jobOpenFiles(options.environment ?? process.env);
+    const { niceness = 0, nodeKey = '', owner = nodeKey } = options;
+    const { openFiles = jobOpenFiles(options.environment ?? process.env) } = options;
     const searchPath = this.#inherited.get('PATH') ?? '';
     const plain = new SpawnLauncher({
       outputs: this.#outputs,
@@ -319,7 +333,7 @@ class ShellExecutor implements Executor {
       fallback: plain,
       environment: this.#inherited,
       jobVariables,
-      owner: nodeKey,
+      owner,
       niceness,
       openFiles,
       size: limits.shellPoolSize,

@@ -1,4 +1,4 @@
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import {
   chmodSync,
   closeSync,
@@ -244,6 +244,19 @@ class PipeReader {
     this.#socket?.unref();
   }
 
+  /** Starts a small process that discards the data, and exits when the last writer is gone. */
+  passOn(): void {
+    if (this.#ended || this.#socket?.destroyed === true) return;
+    try {
+      // With the variables of a keeper, it would be killed as one of its leftovers.
+      const env = { PATH: process.env.PATH };
+      const child = spawn('cat', { stdio: [this.#descriptor, 'ignore', 'ignore'], cwd: '/', env, detached: true });
+      child.on('error', () => undefined).unref();
+    } catch {
+      // The writers then get SIGPIPE.
+    }
+  }
+
   /** Closes the pipe. Processes that still write to it get SIGPIPE. */
   destroy(): void {
     if (this.#ended) return;
@@ -294,6 +307,10 @@ class AbandonedPipes {
     this.#readers.delete(reader);
   }
 
+  passOn(): void {
+    for (const reader of this.#readers) reader.passOn();
+  }
+
   close(): void {
     for (const reader of [...this.#readers]) reader.destroy();
   }
@@ -316,8 +333,10 @@ export class OutputPipes {
   readonly #pipes: NamedPipes;
   readonly #abandoned = new AbandonedPipes();
   readonly #reserve = new FileReserve(openFileLimits.filesReservedFromJobs);
+  readonly #sparesDaemons: boolean;
 
-  constructor(pipes: NamedPipes) {
+  constructor(pipes: NamedPipes, sparesDaemons = false) {
+    this.#sparesDaemons = sparesDaemons;
     this.#pipes = pipes;
   }
 
@@ -345,6 +364,7 @@ export class OutputPipes {
   }
 
   close(): void {
+    if (this.#sparesDaemons) this.#abandoned.passOn();
     this.#abandoned.close();
   }
 }

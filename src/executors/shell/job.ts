@@ -125,6 +125,30 @@ const startedByUser = (plan: LaunchPlan): LaunchPlan => ({
 
 const script = 'if [ -n "$1" ]; then cd -- "$1" || exit 126; fi; shift; exec "$@"';
 
+/** Like cron, uses the root directory if there is no home. */
+const homeScript = '{ [ -r . ] && [ -x . ]; } || cd -- "$1" 2>/dev/null || cd /; shift; exec "$@"';
+
+/**
+ * For a job without `cwd`: if its user can't read the node's directory for jobs, it starts in the user's home. Even
+ * `find /tmp` would fail otherwise. A shell of this user decides that, because groups and ACLs count too.
+ */
+export function withReadableDirectory(plan: LaunchPlan): LaunchPlan {
+  const { account, workingDirectory, program } = plan;
+  if (account === null || !program.startsWith('/') || isSurelyReadable(workingDirectory ?? '.', account)) return plan;
+  const args = ['-c', homeScript, 'carillon', account.home, program, ...plan.args];
+  return { ...plan, program: '/bin/sh', argumentZero: '/bin/sh', args };
+}
+
+function isSurelyReadable(directory: string, { userId }: Account): boolean {
+  try {
+    const { uid, mode } = statSync(directory);
+    const needed = uid === userId ? 0o500 : 0o055;
+    return (mode & needed) === needed;
+  } catch {
+    return false;
+  }
+}
+
 /** A shell job that is ready to be started. */
 export interface ShellJob {
   readonly plan: LaunchPlan;

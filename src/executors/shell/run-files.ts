@@ -34,12 +34,12 @@ export class RunFiles {
   readonly #prefix: string;
 
   /** `parent` must not be used by any other process. If it is null, the system's temporary directory is used. */
-  constructor(parent: string | null, nodeKey: string) {
+  constructor(parent: string | null, owner: string) {
     this.#directory = parent === null ? null : resolve(parent, 'runs');
-    this.#prefix = `carillon-run-${nodeKey}-`;
-    // A node that was killed leaves its files behind. Only root can have run jobs as other users.
+    this.#prefix = prefixOf(owner);
+    // A node that was killed leaves its files behind.
     if (this.#directory !== null) removeFolder(this.#directory);
-    if (nodeKey !== '' && process.geteuid?.() === 0) this.#removeSharedLeftovers();
+    removeSharedRunFiles(owner);
   }
 
   /**
@@ -67,18 +67,22 @@ export class RunFiles {
       return error instanceof Error ? error.message : String(error);
     }
   }
+}
 
-  #removeSharedLeftovers(): void {
-    const parent = findSharedFolder();
-    try {
-      const folders = readdirSync(parent).filter((name) => name.startsWith(this.#prefix));
-      for (const name of folders) {
-        // Anybody can create a folder with such a name.
-        if (lstatSync(join(parent, name)).uid === 0) removeFolder(join(parent, name));
-      }
-    } catch {
-      // Jobs can also run if old files remain.
+const prefixOf = (owner: string): string => `carillon-run-${owner}-`;
+
+/** Removes the files of jobs that ran as other users. Only root can have started such jobs. */
+export function removeSharedRunFiles(owner: string): void {
+  if (owner === '' || process.geteuid?.() !== 0) return;
+  const parent = findSharedFolder();
+  try {
+    const folders = readdirSync(parent).filter((name) => name.startsWith(prefixOf(owner)));
+    for (const name of folders) {
+      // Anybody can create a folder with such a name.
+      if (lstatSync(join(parent, name)).uid === 0) removeFolder(join(parent, name));
     }
+  } catch {
+    // Jobs can also run if old files remain.
   }
 }
 

@@ -13,6 +13,7 @@ const leftAlone = ['lmdb', 'piscina', 'ws'];
 const beginnings = [
   'actors/main',
   'actors/executor/stop-leased-jobs',
+  'actors/executor/keeper/main',
   'src/runtime/threads/thread-main',
   'src/importers/calendars/reader-thread',
 ];
@@ -107,7 +108,7 @@ function beginningOf(name) {
   // Not `module.exports = require(…)`, because when a module imports this file, Node.js would then search all of the
   // required code for the names of exports.
   const code = `const code = require('./${posix.basename(name)}.code.js');\nmodule.exports = code;\n`;
-  return `${name === 'actors/main' ? noDebugger : ''}require('${toCodeCache}.js');\n${code}`;
+  return `${name.endsWith('/main') ? noDebugger : ''}require('${toCodeCache}.js');\n${code}`;
 }
 
 function writeImportingScript(dist, target, { name, process }) {

@@ -298,7 +298,10 @@ export class RunningNode {
       case 'stopNode':
         // Several actors may report the same fault. It is logged only once.
         if (event.message !== this.#stopMessage) {
-          this.log.error(event.message, { from: event.actor, exitCode: event.exitCode });
+          this.log[event.exitCode === 0 ? 'info' : 'error'](event.message, {
+            from: event.actor,
+            exitCode: event.exitCode,
+          });
         }
         this.#stopMessage = event.message;
         this.stop(event.exitCode, event.message);

@@ -29,7 +29,6 @@ export interface EncodedChanges {
 
 const internalChanges = [
   'agentChanged',
-  'handoverRecorded',
   'bulkChangeBegan',
   'problemChanged',
   'jobEvent',

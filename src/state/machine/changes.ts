@@ -29,7 +29,7 @@ import type { AuditRecord } from '../access/records.ts';
 import { noNode } from '../inbound/records.ts';
 import type { JobRecord, JobStatus, PlacementRule, Priority } from '../jobs/records.ts';
 import { priorities } from '../jobs/records.ts';
-import type { Cordon, Handover } from '../nodes/records.ts';
+import type { Cordon } from '../nodes/records.ts';
 import type { NotifyPolicy } from '../notifications/notify-policy.ts';
 import type { SchedulePause } from '../pauses/records.ts';
 import type { FreedPool } from '../pools/pools.ts';
@@ -229,7 +229,6 @@ export type Change =
   | { readonly type: 'cordonSet'; readonly node: NodeName; readonly value: Cordon | null }
   /** The registration or the session of an outbound agent has changed. */
   | { readonly type: 'agentChanged'; readonly node: NodeName }
-  | { readonly type: 'handoverRecorded'; readonly handover: Handover }
   | { readonly type: 'rolledBack'; readonly untilMs: WallMs }
   /** A client has requested to change many jobs. The leader does that in batches. */
   | { readonly type: 'bulkChangeBegan'; readonly id: string }

@@ -19,6 +19,8 @@ export const nodeLimits = {
    * lost.
    */
   leaseRenewMs: 5_000,
+  /** How long a node may be away after it has handed over its jobs to their keepers. */
+  handoverMs: 300_000,
   /** After this time without a response from its leader, a node may accept another leader. */
   leaderSilenceMs: 3_000,
   /** Maximum number of registered outbound agents. Each server keeps all of them in memory. */

@@ -135,12 +135,11 @@ const stopTexts: Readonly<Record<StopReason, string>> = {
   replaced: 'stopped: replaced by a newer run',
 };
 
-/**
- * Returns the line that is appended to the output of a stopped execution. It starts with a newline if the output
- * doesn't end with one.
- */
-export const stopLine = (reason: StopReason, output: Uint8Array): Uint8Array =>
-  encodeText(`${output.length === 0 || output.at(-1) === NEWLINE ? '' : '\n'}[carillon: ${stopTexts[reason]}]\n`);
+/** Returns a line that Carillon appends to an output. It starts with a newline if the output doesn't end with one. */
+export const closingLine = (text: string, output: Uint8Array): Uint8Array =>
+  encodeText(`${output.length === 0 || output.at(-1) === NEWLINE ? '' : '\n'}[carillon: ${text}]\n`);
+
+export const stopLine = (reason: StopReason, output: Uint8Array): Uint8Array => closingLine(stopTexts[reason], output);
 
 export const createNotStartedOutput = (reason: StopReason): Uint8Array =>
   encodeText(`[carillon: ${stopTexts[reason]}, before it was started]\n`);
@@ -159,7 +158,11 @@ export interface OutputMark {
  * are closest together in time is removed.
  */
 export class OutputClock {
-  readonly #marks: OutputMark[] = [];
+  readonly #marks: OutputMark[];
+
+  constructor(marks: readonly OutputMark[] = []) {
+    this.#marks = [...marks];
+  }
 
   /** `keptBytes`: how many bytes at the end of the output are kept. Marks for earlier bytes aren't needed. */
   wrote(offset: number, atMs: number, keptBytes: number): void {

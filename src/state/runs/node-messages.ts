@@ -123,7 +123,15 @@ export const leaderRequests = {
    * copied from `leaseRenewal`. `lastStamp` is the highest stamp (launch number) that the leader has seen. By comparing
    * it, a node can detect that the servers were restored from an old copy, even if the node itself has run no jobs.
    */
-  leaseGranted: { epoch: count<Epoch>(), sentAtMs: amount<MonoMs>(), lastStamp: optional(long<Stamp>()) },
+  leaseGranted: {
+    epoch: count<Epoch>(),
+    sentAtMs: amount<MonoMs>(),
+    lastStamp: optional(long<Stamp>()),
+    /** Set if the log has recorded a handover for this node. The lease lasts this long, or until the next `attach`. */
+    handoverMs: later(count()),
+    /** True if the node is the only server. Nobody else can start its jobs, so the lease lasts until the next `attach`. */
+    isEndless: later(flag),
+  },
   /** Sets whether a client follows the output of all executions. Reset when a leader sends `attach`. */
   watchAllOutput: { isWanted: flag },
   /**
@@ -153,13 +161,15 @@ export const workerEvents = {
     running: ids,
     /** Executions that have ended, but whose results may not be committed yet. The results follow this report. */
     finished: ids,
-    /** Executions that were running when the node stopped. Their processes have been killed. */
+    /** Executions that were running when the node or their keeper ended. Their processes have been killed. */
     interrupted: listOf(record({ id: text<ExecutionId>(), startedAtNs: long<WallNs>() })),
     seen: optional(seenState),
     /** True if the journal had a wrong checksum when the node started, so that its later records were ignored. */
     isJournalDamaged: optional(flag),
     /** The job of each running execution, so that the leader can find those that are recorded as lost. */
     runningJobs: optional(listOf(text<JobName>())),
+    /** True if the node has announced its absence. Otherwise, its lease is no longer than usual. */
+    isHandingOver: later(flag),
   },
   /** Requests a renewal of the lease under which the node runs its executions. */
   leaseRenewal: {
@@ -179,6 +189,8 @@ export const workerEvents = {
     outside: optional(listOf(record({ id: text<ExecutionId>(), progress: outsideProgress }))),
     /** True if the node has ignored starts because it had no lease. The leader repeats them after the grant. */
     awaitsStarts: later(flag),
+    /** `preparing`: the node waits for the executions that no keeper runs. `ready`: its absence must be recorded now. */
+    handover: later(oneOf('preparing', 'ready')),
   },
   startAcknowledged: { id: text<ExecutionId>(), startedAtNs: long<WallNs>() },
   /** The node refuses the request, and has definitely not started the execution. */

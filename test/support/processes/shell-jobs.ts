@@ -2,10 +2,13 @@ import { createShellExecutor, type ShellExecutorOptions } from '../../../src/exe
 import { interpreterFor } from '../../../src/state/jobs/definition/script-config.ts';
 import type { ExecutionHandle, ExecutionResult, Executor, ProcessIdentity } from '../../../src/state/jobs/executors.ts';
 import type { ParentRun } from '../../../src/state/runs/chains/after.ts';
+import { sampleOf } from '../sample.ts';
+import { inKeeper } from './kept-executor.ts';
 
 export type Config = Readonly<Record<string, string>>;
 
-export const modes = ['pool', 'spawn'] as const;
+/** `keeper`: pre-forked shells in a keeper. */
+export const modes = sampleOf(['pool', 'spawn', 'keeper'] as const, 2);
 
 /** Returns the settings in which a script is stored. */
 export function scriptConfig(command: string): Config {
@@ -35,8 +38,9 @@ export class ShellJobs {
   readonly executor: Executor;
   #count = 0;
 
-  constructor(options: ShellExecutorOptions) {
-    this.executor = createShellExecutor(options);
+  constructor({ mode, ...options }: Omit<ShellExecutorOptions, 'mode'> & { readonly mode: (typeof modes)[number] }) {
+    const executor = createShellExecutor({ ...options, mode: mode === 'keeper' ? 'pool' : mode });
+    this.executor = mode === 'keeper' ? inKeeper(executor) : executor;
   }
 
   start(config: Config, jobName = 'bell', params: Config = {}, parents: readonly ParentRun[] = []): RunningJob {

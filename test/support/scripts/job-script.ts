@@ -612,8 +612,6 @@ function changeText(change: Change): string | null {
       return `may have run up to ${timeText(change.untilMs)}`;
     case 'timezoneSet':
       return `schedules without a time zone follow ${change.timezone}`;
-    case 'handoverRecorded':
-      return `${change.handover.node}: hands over until ${timeText(change.handover.untilMs)}`;
     case 'agentChanged':
       return `${change.node}: its registration or session has changed`;
     case 'cordonSet':

@@ -6,8 +6,9 @@ import { describe, expect, it } from 'vitest';
 import { LogFrames } from '../../../../../src/executors/container/engine.ts';
 import { createContainerExecutor } from '../../../../../src/executors/container/executor.ts';
 import { executionLimits } from '../../../../../src/executors/limits.ts';
-import type { ExecutionResult } from '../../../../../src/state/jobs/executors.ts';
+import type { ExecutionResult, Executor } from '../../../../../src/state/jobs/executors.ts';
 import { HeldTimers } from '../../../../support/fakes/held-timers.ts';
+import { places } from '../../../../support/processes/kept-executor.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 import { waitUntil } from '../../../../support/wait-until.ts';
 
@@ -42,6 +43,7 @@ describe('log frames of a container engine', () => {
  * while the executor is busy until its time for the rest of the output is over.
  */
 async function runOnEngine(
+  place: (executor: Executor) => Executor,
   state: Readonly<Record<string, unknown>>,
   silentAt: string | null = null,
   lateOutput: string | null = null,
@@ -72,7 +74,7 @@ async function runOnEngine(
   });
   server.listen(socket);
   await once(server, 'listening');
-  const executor = createContainerExecutor({ socket, nodeKey: 'bells', stopGraceMs: 10_000, timers });
+  const executor = place(createContainerExecutor({ socket, nodeKey: 'bells', stopGraceMs: 10_000, timers }));
   const request = { executionId: '1-n0', jobName: 'bell', scheduledAtMs: 0, attempt: 1, outputLimitBytes: 1_000 };
   const result = await new Promise<ExecutionResult>((ended) => {
     const handle = executor.start(
@@ -92,14 +94,14 @@ async function runOnEngine(
   return result;
 }
 
-describe('a container job', () => {
+describe.each(places)('a container job in %s', (_place, place) => {
   const ended = { Status: 'exited', ExitCode: 0 };
 
   it.each([
     ['a short rest', 4],
     ['a rest that needs many reads', 8 << 20],
   ])('loses no output if the executor is busy when the container ends: %s', async (_, bytes) => {
-    const { output, droppedBytes } = await runOnEngine(ended, null, 'x'.repeat(bytes));
+    const { output, droppedBytes } = await runOnEngine(place, ended, null, 'x'.repeat(bytes));
     expect(output.length + droppedBytes).toBe('ding'.length + bytes);
   });
 
@@ -117,7 +119,7 @@ describe('a container job', () => {
       expect.stringMatching(/no exit code.*created/),
     ],
   ])('%s', async (_, state, error) => {
-    const result = await runOnEngine(state);
+    const result = await runOnEngine(place, state);
     expect(result).toMatchObject({ success: error === '', error });
     expect(Buffer.from(result.output).toString()).toBe('ding');
   });
@@ -126,7 +128,7 @@ describe('a container job', () => {
     ['pull', 'stopped while its image was being pulled'],
     ['wait', 'the engine does not report that the killed container has ended'],
   ])('a container job can be stopped while the engine does not respond to its %s', async (call, error) => {
-    const result = await runOnEngine({ Status: 'running' }, call);
+    const result = await runOnEngine(place, { Status: 'running' }, call);
     expect(result).toMatchObject({ success: false, error: `container: ${error}` });
   });
 });

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, realpathSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { writeEnvironment } from '../../../../../src/state/jobs/definition/environment-config.ts';
@@ -133,6 +133,21 @@ describe.each(modes)('scripts in %s mode', (mode) => {
     folder.delete('new');
     expect(await pwd('')).toBe(`chdir ${jobDirectory}: no such file or directory\n`);
     await separate.close();
+  });
+
+  it.each([
+    ["the user's home if the folder for jobs is closed", 0o750, {}, 'home'],
+    ['the folder for jobs if the user can read it', 0o755, {}, 'folder'],
+    ['its own cwd, even if the user cannot read it', 0o711, { cwd: '.' }, 'folder'],
+  ])('starts a job with su in %s', needsRoot, async (_, permissions, more, place) => {
+    const shared = new TemporaryFolder();
+    chmodSync(shared.path, permissions);
+    const own = new ShellJobs({ mode, jobDirectory: shared.path });
+    const command = 'if [ . -ef "$HOME" ]; then echo home; else echo folder; fi';
+    const { output } = await own.record({ shell: 'true', su: 'daemon', command, ...more });
+    await own.close();
+    shared.remove();
+    expect(output).toBe(`${place}\n`);
   });
 
   it('replaces ~ by the home of the user in su', needsRoot, async () => {

@@ -1,0 +1,200 @@
+import { assertNever } from '../../../src/common/assert.ts';
+import { countLines } from '../../../src/common/tail-buffer.ts';
+import { type ExecutionId, type WallNs, wallMsOf } from '../../../src/common/units.ts';
+import type { Timers } from '../../../src/platform/timers.ts';
+import type { ExecutionHandle, ExecutionResult, Executor, ProcessIdentity } from '../../../src/state/jobs/executors.ts';
+import { OutputClock } from '../../../src/state/outputs/outputs.ts';
+import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
+import { executorLimits } from '../core/limits.ts';
+import { type AttemptFacts, type KeeperOrder, type KeptEnd, keeperProtocol, type LinkToNode } from './messages.ts';
+import { startWork, type Work } from './work.ts';
+
+export interface KeeperPorts {
+  readonly executors: ReadonlyMap<string, Executor>;
+  readonly timers: Timers;
+  /** The monotonic clock that all processes of the machine share. */
+  machineMs(): number;
+  wallNowNs(): WallNs;
+  /** Called with the size of each piece of output. */
+  outputPassed?(bytes: number): void;
+  /** Called once, when the keeper is no longer needed, and its executors are closed. */
+  exit(): void;
+}
+
+interface Attempt {
+  readonly facts: AttemptFacts;
+  readonly clock: OutputClock;
+  /** Null after the end. */
+  handle: ExecutionHandle | null;
+  process: ProcessIdentity | null;
+  writtenBytes: number;
+  writtenLines: number;
+  /** `absent`: no node has requested the events. `behind`: the node has missed some output. */
+  reader: 'absent' | 'behind' | 'current';
+  isRevoked: boolean;
+  end: KeptEnd | null;
+}
+
+/** Runs attempts for a node, and holds their results until a process of this node has written them to its journal. */
+export class Keeper {
+  readonly #ports: KeeperPorts;
+  readonly #attempts = new Map<ExecutionId, Attempt>();
+  #node: LinkToNode | null = null;
+  #leaseEndMs: number | null = null;
+  #cancelLease: () => void = () => undefined;
+  #phase: 'serving' | 'terminating' | 'exiting' = 'serving';
+
+  constructor(ports: KeeperPorts) {
+    this.#ports = ports;
+  }
+
+  /** Only one process can use a data directory, so a new connection replaces the previous one. */
+  connect(node: LinkToNode): void {
+    const previous = this.#node;
+    this.#setNode(node);
+    previous?.close();
+    node.listen({
+      received: (order) => {
+        if (this.#node === node && this.#phase !== 'exiting') this.#obey(order);
+      },
+      drained: () => {
+        for (const attempt of this.#attempts.values()) this.#catchUp(attempt);
+      },
+      closed: () => {
+        if (this.#node === node) this.#setNode(null);
+        this.#exitIfDone();
+      },
+    });
+    const attempts = [...this.#attempts.values()].map(({ facts, end }) => ({ facts, hasEnded: end !== null }));
+    node.send({ type: 'hello', protocol: keeperProtocol, leaseEndMs: this.#leaseEndMs, attempts });
+  }
+
+  /** Stops all attempts, and exits even if no node has received their results. */
+  terminate(graceMs: number): void {
+    if (this.#phase === 'serving') this.#phase = 'terminating';
+    for (const { handle } of this.#attempts.values()) handle?.stop(graceMs);
+    this.#exitIfDone();
+  }
+
+  #setNode(node: LinkToNode | null): void {
+    this.#node = node;
+    for (const attempt of this.#attempts.values()) attempt.reader = 'absent';
+  }
+
+  #obey(order: KeeperOrder): void {
+    switch (order.type) {
+      case 'start':
+        this.#start(order);
+        break;
+      case 'stop':
+        this.#attempts.get(order.id)?.handle?.stop(order.graceMs);
+        break;
+      case 'follow':
+        this.#follow(order.id);
+        break;
+      case 'forget':
+        for (const id of order.ids) this.#attempts.delete(id);
+        break;
+      case 'lease':
+        this.#setLease(order.leaseEndMs);
+        break;
+      default:
+        assertNever(order);
+    }
+  }
+
+  #start({ facts, work: json, webhookBody }: Extract<KeeperOrder, { type: 'start' }>): void {
+    const given = JSON.parse(json) as Work;
+    const work = webhookBody === undefined ? given : { ...given, request: { ...given.request, webhookBody } };
+    const attempt: Attempt = {
+      facts,
+      clock: new OutputClock(),
+      handle: null,
+      process: null,
+      writtenBytes: 0,
+      writtenLines: 0,
+      reader: 'current',
+      isRevoked: false,
+      end: null,
+    };
+    this.#attempts.set(facts.id, attempt);
+    attempt.handle = startWork(this.#ports.executors, work, {
+      started: (process) => {
+        attempt.process = process;
+        if (attempt.reader !== 'absent') this.#node?.send({ type: 'started', id: facts.id, process });
+      },
+      output: (chunk) => this.#output(attempt, chunk),
+      ended: (result) => this.#ended(attempt, result),
+    });
+    if (this.#phase === 'terminating') attempt.handle.stop(0);
+  }
+
+  #output(attempt: Attempt, chunk: Uint8Array): void {
+    const { id, outputLimitBytes } = attempt.facts;
+    attempt.clock.wrote(attempt.writtenBytes, wallMsOf(this.#ports.wallNowNs()), outputLimitBytes);
+    attempt.writtenBytes += chunk.length;
+    attempt.writtenLines += countLines(chunk);
+    if (attempt.reader === 'current' && this.#node?.isCongested === true) attempt.reader = 'behind';
+    if (attempt.reader === 'current') this.#node?.send({ type: 'output', id, chunk });
+    this.#ports.outputPassed?.(chunk.length);
+  }
+
+  #ended(attempt: Attempt, result: ExecutionResult): void {
+    const { facts, isRevoked } = attempt;
+    attempt.handle = null;
+    attempt.end = { type: 'ended', id: facts.id, result, finishedAtNs: this.#ports.wallNowNs(), isRevoked };
+    this.#catchUp(attempt);
+    if (attempt.reader === 'current') this.#node?.send(attempt.end);
+    this.#exitIfDone();
+  }
+
+  #follow(id: ExecutionId): void {
+    const attempt = this.#attempts.get(id);
+    if (attempt === undefined) return;
+    attempt.reader = 'behind';
+    this.#catchUp(attempt);
+    this.#node?.send(attempt.end ?? { type: 'started', id, process: attempt.process });
+  }
+
+  #catchUp(attempt: Attempt): void {
+    if (attempt.reader !== 'behind') return;
+    attempt.reader = 'current';
+    const { facts, handle, writtenBytes, writtenLines, clock } = attempt;
+    const tail = handle?.written?.().output ?? new Uint8Array(0);
+    this.#node?.send({ type: 'skipped', id: facts.id, tail, writtenBytes, writtenLines, times: clock.packed(0) });
+  }
+
+  #setLease(endMs: number | null): void {
+    const { timers, machineMs } = this.#ports;
+    this.#cancelLease();
+    this.#leaseEndMs = endMs;
+    if (endMs === null) return;
+    this.#cancelLease = timers.after(Math.max(0, endMs - machineMs()), () => {
+      // If the whole machine was suspended, the node may still get its lease renewed.
+      this.#cancelLease = timers.after(scheduleLimits.punctualMs, () => this.#revoke());
+    });
+  }
+
+  #revoke(): void {
+    for (const attempt of this.#attempts.values()) {
+      if (!attempt.facts.needsLease) continue;
+      attempt.isRevoked = true;
+      attempt.handle?.stop(executorLimits.leaseStopMs);
+    }
+  }
+
+  #exitIfDone(): void {
+    const isAbandoned = this.#phase === 'serving' && this.#node === null && this.#attempts.size === 0;
+    const isTerminated = this.#phase === 'terminating' && [...this.#attempts.values()].every(({ end }) => end !== null);
+    if (!isAbandoned && !isTerminated) return;
+    this.#phase = 'exiting';
+    this.#cancelLease();
+    this.#node?.close();
+    const open = new Set(this.#ports.executors.values());
+    for (const executor of [...open])
+      executor.close(() => {
+        open.delete(executor);
+        if (open.size === 0) this.#ports.exit();
+      });
+  }
+}

@@ -1,0 +1,157 @@
+import { spawn } from 'node:child_process';
+import { closeSync, mkdirSync, mkdtempSync, openSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { connect, Socket } from 'node:net';
+import { basename, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { removeAgentVariables } from '../../../src/executors/shell/environment.ts';
+import { removeLeftovers } from '../../../src/executors/shell/executor.ts';
+import { jobOpenFiles } from '../../../src/executors/shell/job-open-files.ts';
+import { SHELL_OWNER_VARIABLE } from '../../../src/executors/shell/pooled-shell.ts';
+import { machineMs, systemTimers } from '../../../src/platform/timers.ts';
+import { StoreFiles } from '../../../src/store/store-files.ts';
+import { type KeeperProcess, Keepers } from './keepers.ts';
+import { keeperEvent, keeperOrder, keeperProtocol } from './messages.ts';
+import { openSocketPath, SocketLink } from './socket-link.ts';
+
+export const limits = {
+  /** A keeper that doesn't respond to a connection within this time is killed. */
+  keeperAnswerMs: 15_000,
+  /** How long a keeper gets to exit by itself. */
+  keeperExitMs: 2_000,
+} as const;
+
+/** The argument of a keeper, as JSON. */
+export interface KeeperSettings {
+  readonly folder: string;
+  /** Marks the keeper, its pre-forked shells and its files in the temporary folder. */
+  readonly owner: string;
+  readonly nodeKey: string;
+  readonly mode: 'pool' | 'spawn';
+  readonly stopGraceMs: number;
+  readonly jobDirectory: string | null;
+  readonly containerSocket: string;
+  readonly openFiles: number | null;
+}
+
+interface KeepersOptions {
+  /** Contains a folder for each keeper. */
+  readonly directory: string;
+  /** The path of the compiled `main.ts`. */
+  readonly program: string;
+  readonly executors: ReadonlySet<string>;
+  readonly settings: Omit<KeeperSettings, 'folder' | 'owner' | 'openFiles'>;
+}
+
+type Place = Pick<KeeperSettings, 'folder' | 'owner'>;
+
+const placeOf = (folder: string, { settings }: KeepersOptions): Place => ({
+  folder,
+  owner: `keeper-${basename(folder)}-${settings.nodeKey}`,
+});
+
+/** Connects to the keepers that are still running, and removes what the others have left. */
+export async function openKeepers(options: KeepersOptions): Promise<Keepers> {
+  const { directory, program, executors } = options;
+  const entries = statSync(directory, { throwIfNoEntry: false })?.isDirectory()
+    ? readdirSync(directory, { withFileTypes: true })
+    : [];
+  const folders = entries.filter((entry) => entry.isDirectory()).map(({ name }) => join(directory, name));
+  const found = await Promise.all(folders.map((folder) => connectTo(placeOf(folder, options)).catch(messageOf)));
+  const ownVersion = versionOf(program);
+  const start = async (): Promise<KeeperProcess | string> =>
+    versionOf(program) === ownVersion ? startKeeper(options) : 'the files of Carillon have changed; restart the node';
+  return new Keepers({
+    older: found.filter((keeper) => typeof keeper !== 'string'),
+    executors,
+    spawn: (done) => void start().catch(messageOf).then(done),
+    timers: systemTimers,
+    machineMs,
+  });
+}
+
+const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+function versionOf(program: string): string {
+  const found = statSync(program, { throwIfNoEntry: false });
+  return `${found?.ino} ${found?.mtimeMs}`;
+}
+
+async function connectTo(place: Place): Promise<KeeperProcess | string> {
+  const { path, release } = openSocketPath(place.folder);
+  try {
+    return await awaitHello(connect(path), place);
+  } finally {
+    release();
+  }
+}
+
+/** Few objects of a keeper live long, so a small heap is enough. It collects the buffers of long outputs itself. */
+const nodeFlags = ['--max-semi-space-size=2', '--v8-pool-size=1', '--expose-gc'];
+
+/** The first connection is inherited, so a keeper also notices if the node dies during its start. */
+function startKeeper(options: KeepersOptions): Promise<KeeperProcess | string> {
+  mkdirSync(options.directory, { recursive: true, mode: 0o700 });
+  const place = placeOf(mkdtempSync(`${options.directory}/`), options);
+  const settings: KeeperSettings = { ...options.settings, ...place, openFiles: jobOpenFiles(process.env) };
+  const errors = openSync(join(place.folder, 'errors'), 'w', 0o600);
+  const storeFiles = new StoreFiles();
+  try {
+    const child = spawn(process.execPath, [...nodeFlags, options.program, JSON.stringify(settings)], {
+      stdio: storeFiles.hide(['ignore', 'ignore', errors, 'pipe']),
+      env: { ...removeAgentVariables(process.env), [SHELL_OWNER_VARIABLE]: place.owner },
+      detached: true,
+    });
+    child.unref();
+    const socket = child.pid === undefined ? null : child.stdio[3];
+    if (socket instanceof Socket) return awaitHello(socket, place);
+    return new Promise((resolve) => child.on('error', (error) => destroy(place).then(() => resolve(error.message))));
+  } finally {
+    closeSync(errors);
+    storeFiles.close();
+  }
+}
+
+/** Kills a keeper that doesn't respond or can't be understood, and returns the reason. */
+function awaitHello(socket: Socket, place: Place): Promise<KeeperProcess | string> {
+  const link = new SocketLink(socket, keeperOrder, keeperEvent);
+  return new Promise((resolve) => {
+    const timer = setTimeout(() => socket.destroy(), limits.keeperAnswerMs);
+    link.listen({
+      received: (hello) => {
+        clearTimeout(timer);
+        if (hello.type !== 'hello' || hello.protocol > keeperProtocol) socket.destroy();
+        else resolve({ link, hello, remove: (done) => void remove(place).then(done) });
+      },
+      closed: () => {
+        clearTimeout(timer);
+        void destroy(place).then((error) => resolve(error || 'it did not respond'));
+      },
+    });
+  });
+}
+
+async function remove(place: Place): Promise<string> {
+  const untilMs = machineMs() + limits.keeperExitMs;
+  const pid = readText(join(place.folder, 'pid')).trim();
+  // A process that has exited has no command line, even if its parent hasn't waited for it yet.
+  while (pid !== '' && readText(`/proc/${pid}/cmdline`) !== '' && machineMs() < untilMs) await sleep(10);
+  return destroy(place);
+}
+
+/** Returns the end of what the keeper has written to its standard error. */
+async function destroy({ folder, owner }: Place): Promise<string> {
+  const errors = readText(join(folder, 'errors')).trim().slice(-2_000);
+  removeLeftovers(owner);
+  // If this fails, the next start of the node tries again.
+  await rm(folder, { recursive: true, force: true }).catch(() => undefined);
+  return errors;
+}
+
+function readText(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    return '';
+  }
+}

@@ -1,0 +1,38 @@
+import { assert } from '../../../src/common/assert.ts';
+import { withMeaningOfExitCode } from '../../../src/executors/exit-codes.ts';
+import { type OutputOrder, recordOutput } from '../../../src/executors/output-recorder.ts';
+import type {
+  ExecutionEvents,
+  ExecutionHandle,
+  ExecutionRequest,
+  Executor,
+} from '../../../src/state/jobs/executors.ts';
+import { MaskedRun, OutputMask } from '../core/output-mask.ts';
+
+/** Everything that is needed to run an attempt, in the node or in a keeper. */
+export interface Work {
+  readonly executor: string;
+  readonly request: ExecutionRequest;
+  /** The texts to mask. */
+  readonly secrets: readonly string[];
+  /** Null if the output isn't written to a file. */
+  readonly recording: OutputOrder | null;
+}
+
+/** Starts an attempt. Its output is masked before it reaches a file or `events`. */
+export function startWork(
+  executors: ReadonlyMap<string, Executor>,
+  { executor: name, request, secrets, recording }: Work,
+  events: ExecutionEvents,
+): ExecutionHandle {
+  const executor = executors.get(name);
+  assert(executor !== undefined, 'only executions with a known executor may be started');
+  const recorded = recording === null ? events : recordOutput(recording, events);
+  const judged: ExecutionEvents = {
+    ...recorded,
+    ended: (result) => recorded.ended(withMeaningOfExitCode(result, request.config)),
+  };
+  if (secrets.length === 0) return executor.start(request, judged);
+  const masked = new MaskedRun(new OutputMask(secrets), judged);
+  return masked.handle(executor.start(request, masked.events));
+}

@@ -1,0 +1,190 @@
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
+import { needsProc } from '../support/processes/programs.ts';
+import { waitUntil } from '../support/wait-until.ts';
+import { DkronClient } from './support/dkron-client.ts';
+import { isAlive, keepersFolderOf, keepersOf } from './support/keepers.ts';
+import { endProcesses } from './support/marked-processes.ts';
+
+const flags = [fewThreads, '--keep-jobs'];
+const untilGo = 'until test -e go; do sleep 0.05; done';
+const cleanExit = { code: 0, signal: null };
+
+const fileOf = (node: NodeProcess, name: string): string => path.join(node.dataDir, name);
+const go = (node: NodeProcess): void => writeFileSync(fileOf(node, 'go'), '');
+const untilGone = (...pids: readonly number[]) =>
+  waitUntil(() => !pids.some(isAlive), { what: 'the processes have ended', deadlineMs: 30_000 });
+
+interface More {
+  readonly job?: object;
+  readonly config?: object;
+  readonly server?: NodeProcess;
+}
+
+/** Runs a script in the folder of the node, and returns its PID. */
+async function begin(node: NodeProcess, name: string, script: string, more: More = {}): Promise<number> {
+  const dkron = new DkronClient(more.server ?? node);
+  const executor_config = { shell: 'true', command: `echo $$ >${name}.pid; ${script}`, ...more.config };
+  await dkron.create({ name, concurrency: 'forbid', executor_config, ...more.job });
+  await dkron.run(name);
+  const file = fileOf(node, `${name}.pid`);
+  return waitUntil(() => (existsSync(file) && Number(readFileSync(file, 'utf8'))) || false, { what: `${name} runs` });
+}
+
+async function outputOf(node: NodeProcess, name: string): Promise<string> {
+  const executions = await new DkronClient(node).untilEnded(name, 1);
+  expect(executions).toHaveLength(1);
+  return executions[0]?.output ?? '';
+}
+
+describe('a node with a keeper', { ...needsProc, timeout: 120_000 }, () => {
+  it('reports a job once, with its output and exit code, after a handover and a crash', () =>
+    withNode({ flags }, async (node) => {
+      await begin(node, 'backup', `echo before; ${untilGo}; echo after >/dev/stderr; exit 7`);
+      const first = keepersOf(node);
+      expect(statSync(keepersFolderOf(node)).mode & 0o777).toBe(0o700);
+      expect(await node.stop('SIGUSR2')).toEqual(cleanExit);
+      await node.boot();
+      await node.kill();
+      await node.boot();
+      go(node);
+      expect(await outputOf(node, 'backup')).toBe('exit status 7\nbefore\nafter\n');
+      await untilGone(...first);
+      expect(await node.stop()).toEqual(cleanExit);
+      expect(readdirSync(keepersFolderOf(node))).toEqual([]);
+    }));
+
+  it('applies limits, masks the whole output and collects values while it is away', () =>
+    withNode({ flags }, async (node) => {
+      const dkron = new DkronClient(node);
+      await node.request({ method: 'PUT', path: '/v1/secrets/word', body: '{"value": "open-sesame"}' });
+      const script = `${untilGo}; echo $WORD; seq 100000; echo $WORD; echo rows=5 >>$CARILLON_VALUES`;
+      const parent = await begin(node, 'parent', script, { job: { env_secrets: { WORD: 'word' } } });
+      await dkron.create({ name: 'child', parent_job: 'parent', executor_config: { command: 'env' } });
+      const hog = `${untilGo}; x=$(head -c 40000000 /dev/zero | tr '\\0' x); sleep 1000; :`;
+      const large = await begin(node, 'large', hog, { config: { mem_limit: '20MB' } });
+      const slow = await begin(node, 'slow', 'sleep 1000', { config: { timeout: '3s' } });
+      await node.kill();
+      go(node);
+      await untilGone(parent, large, slow);
+      const returnedAtMs = Date.now();
+      await node.boot();
+      expect(await outputOf(node, 'slow')).toContain('exceeding defined timeout');
+      expect(await outputOf(node, 'large')).toContain('exceeding defined limit');
+      expect(await outputOf(node, 'child')).toMatch(/ROWS=5$/im);
+      const [ended] = await dkron.executions('parent');
+      expect(Date.parse(ended?.finished_at ?? '')).toBeLessThan(returnedAtMs);
+      const whole = await node.request({
+        method: 'GET',
+        path: `/v1/jobs/parent/executions/${ended?.id}/output?full=true`,
+      });
+      const lines = Array.from({ length: 100_000 }, (_, at) => `${at + 1}\n`).join('');
+      expect(whole.text === `***\n${lines}***\n`, whole.text.slice(0, 200)).toBe(true);
+    }));
+
+  it('stops jobs of older keepers on request and after TERM, and names the shutdown', () =>
+    withNode({ flags: [...flags, '--drain-timeout=100ms'] }, async (node) => {
+      await begin(node, 'stopped', 'exec sleep 1000');
+      const pid = await begin(node, 'drained', 'exec sleep 1000');
+      await node.stop('SIGUSR2');
+      await node.boot();
+      const [running] = await new DkronClient(node).executions('stopped');
+      await node.request({ method: 'POST', path: `/v1/jobs/stopped/executions/${running?.id}/stop` });
+      expect(await outputOf(node, 'stopped')).toContain('stopped by request');
+      expect(isAlive(pid)).toBe(true);
+      const keepers = keepersOf(node);
+      expect(await node.stop()).toEqual(cleanExit);
+      await untilGone(pid, ...keepers);
+      await node.boot();
+      expect(await outputOf(node, 'drained')).toContain('its node shut down');
+    }));
+
+  it('kills a job whose keeper has died, records it as lost, and starts another keeper', () =>
+    withNode({ flags }, async (node) => {
+      const pid = await begin(node, 'first', 'sleep 1000');
+      endProcesses([...keepersOf(node)]);
+      expect(await outputOf(node, 'first')).toContain('was running when its keeper process died');
+      expect(isAlive(pid)).toBe(false);
+      const second = await begin(node, 'second', 'sleep 1000');
+      await node.kill();
+      expect(keepersOf(node)).toHaveLength(1);
+      endProcesses([...keepersOf(node)]);
+      await node.boot();
+      expect(await outputOf(node, 'second')).toContain('was running when its node was restarted');
+      expect(isAlive(second)).toBe(false);
+    }));
+
+  it('kills a kept job that its journal does not list', () =>
+    withNode({ flags }, async (node) => {
+      const pid = await begin(node, 'unknown', 'sleep 1000');
+      await node.kill();
+      rmSync(fileOf(node, 'data/work'), { recursive: true });
+      await node.boot();
+      expect(await outputOf(node, 'unknown')).toContain('may have been running');
+      expect(isAlive(pid)).toBe(false);
+    }));
+
+  it('leaves no job behind if its keeper gets TERM', () =>
+    withNode({ flags }, async (node) => {
+      const pid = await begin(node, 'left', 'sleep 1000');
+      await node.stop('SIGUSR2');
+      const keepers = keepersOf(node);
+      for (const keeper of keepers) process.kill(keeper, 'SIGTERM');
+      await untilGone(pid, ...keepers);
+      expect(readdirSync(keepersFolderOf(node))).toEqual([]);
+    }));
+
+  it('lets a daemon write to its output after the keeper has exited', () =>
+    withNode({ flags }, async (node) => {
+      await begin(node, 'starter', `setsid sh -c '${untilGo}; seq 100000 && touch alive' &`);
+      await outputOf(node, 'starter');
+      const keepers = keepersOf(node);
+      await node.stop('SIGUSR2');
+      await untilGone(...keepers);
+      go(node);
+      await waitUntil(() => existsSync(fileOf(node, 'alive')), { what: 'the daemon has written its output' });
+    }));
+
+  it('runs a job itself if no keeper can be started, and waits for it in a handover', () =>
+    withNode({ flags: [...flags, '--drain-timeout=100ms'] }, async (node) => {
+      await node.stop();
+      rmSync(keepersFolderOf(node), { recursive: true });
+      writeFileSync(keepersFolderOf(node), '');
+      await node.boot();
+      const pid = await begin(node, 'own', 'exec sleep 1000');
+      expect(await node.stop('SIGUSR2')).toEqual(cleanExit);
+      expect(isAlive(pid)).toBe(false);
+      expect(node.log).toContain("a keeper can't be started");
+    }));
+
+  it('as an agent, gets the runs that were requested during its handover', async () => {
+    const nodes = await NodeProcess.startCluster({ servers: 1, agents: 1, flags });
+    const [server, agent] = nodes as [NodeProcess, NodeProcess];
+    try {
+      const dkron = new DkronClient(server);
+      const job = { tags: { node: agent.name } };
+      await dkron.create({ name: 'probe', schedule: '@every 1s', executor_config: { command: 'true' }, ...job });
+      await dkron.untilEnded('probe', 1);
+      await begin(agent, 'backup', `${untilGo}; echo done`, { server, job });
+      expect(await agent.stop('SIGUSR2')).toEqual(cleanExit);
+      await dkron.create({ name: 'asked', executor_config: { command: 'echo late' }, ...job });
+      await dkron.run('asked');
+      await agent.boot();
+      expect(await outputOf(server, 'asked')).toBe('late\n');
+      go(agent);
+      expect(await outputOf(server, 'backup')).toBe('done\n');
+    } finally {
+      await Promise.all(nodes.map((node) => node.dispose()));
+    }
+  });
+});
+
+it('a node without a keeper treats USR2 like TERM', needsProc, () =>
+  withNode({ flags: [fewThreads, '--drain-timeout=100ms'] }, async (node) => {
+    const pid = await begin(node, 'own', 'exec sleep 1000');
+    expect(await node.stop('SIGUSR2')).toEqual(cleanExit);
+    expect(isAlive(pid)).toBe(false);
+  }),
+);
