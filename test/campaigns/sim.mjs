@@ -7,6 +7,10 @@ const options = readOptions('npm run sim -- [options]', {
   fleet: { about: 'simulate three or five servers with agents instead of a single node' },
   etcd: { about: 'like --fleet, but with the log in etcd' },
   outbound: { about: 'like --fleet, but with outbound agents; can be combined with --etcd' },
+  keepers: {
+    about: 'like --fleet, but with keepers that fail, and handovers; can be combined with --etcd and --outbound',
+  },
+  handovers: { about: 'instead: handovers during long jobs that are short, too long, or never recorded' },
   model: { about: 'instead: compare drawn combinations of jobs, actions and faults with the model' },
   boundaries: {
     about:
@@ -24,15 +28,17 @@ const options = readOptions('npm run sim -- [options]', {
     about: 'with --boundaries: only crash after this number of events',
   },
 });
-const isFleet = options.fleet || options.etcd || options.outbound;
+const isFleet = options.fleet || options.etcd || options.outbound || options.keepers;
 const ofOneNode = options.boundaries ? 'boundaries.test.ts' : 'one-node.test.ts';
-const file = options.model ? 'model.test.ts' : isFleet ? 'fleet-storm.test.ts' : ofOneNode;
+const ofFaults = isFleet ? 'fleet-storm.test.ts' : ofOneNode;
+const file = options.model ? 'model.test.ts' : options.handovers ? 'handovers.test.ts' : ofFaults;
 await runSimulation(`test/simulation/${file}`, ['test/simulation/seeds.txt'], {
   SIM_SEED: options.seed,
   SIM_SEEDS: options.seeds,
   SIM_BOUNDARIES: 'all',
   ...(options.etcd ? { SIM_ETCD: '1' } : {}),
   ...(options.outbound ? { SIM_OUTBOUND: '1' } : {}),
+  ...(options.keepers ? { SIM_KEEPERS: '1' } : {}),
   ...(options.victim === undefined ? {} : { SIM_VICTIM: options.victim }),
   ...(options.event === undefined ? {} : { SIM_EVENT: options.event }),
 });

@@ -9,13 +9,14 @@ const first = Number(process.env.SIM_SEED ?? 12);
 const count = Number(process.env.SIM_SEEDS ?? 1);
 
 const isInEtcd = process.env.SIM_ETCD !== undefined;
+const hasKeepers = process.env.SIM_KEEPERS !== undefined;
 /** `npm run sim` selects one kind of cluster. By default, both are simulated. */
 const kinds = process.env.SIM_SEED === undefined ? [false, true] : [process.env.SIM_OUTBOUND !== undefined];
 
 describe.each(kinds)('a cluster with failing nodes, clocks and links (outbound agents: %s)', (hasOutbound) => {
   for (let seed = first; seed < first + count; seed += 1) {
     it(`keeps its guarantees and recovers (seed ${seed})`, () => {
-      const storm = new FleetStorm(seed, { isInEtcd, hasOutbound });
+      const storm = new FleetStorm(seed, { isInEtcd, hasOutbound, hasKeepers });
       try {
         storm.run();
       } catch (error) {

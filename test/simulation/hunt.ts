@@ -8,6 +8,7 @@ import { type Scenario, savedScenarios } from './model/scenario.ts';
 import { ourFault } from './support/disk-faults.ts';
 import { complaining, stormOfEtcd } from './support/etcd-storm.ts';
 import { FleetStorm } from './support/fleet-storm.ts';
+import { stormOfHandovers } from './support/handover-storm.ts';
 import { stormOfMembership } from './support/membership-storm.ts';
 import { stormOfPauses } from './support/pause-storm.ts';
 import { stormOfRaft } from './support/raft-storm.ts';
@@ -102,6 +103,7 @@ const clusterStorms: Readonly<Record<string, (seed: number) => unknown>> = {
   membership: stormOfMembership,
   rollback: stormOfRollback,
   pause: stormOfPauses,
+  handover: stormOfHandovers,
   rerun: stormOfReruns,
   rollout: stormOfRollouts,
   result: stormOfResults,

@@ -58,9 +58,11 @@ const etcdFaultNames = [
 /** Faults of the connections of outbound agents, and of the actors that only they need. */
 const lineFaultNames = ['line reset', 'line dead', 'lines of a server reset', 'actor of a line failed'] as const;
 const lineActors = ['transport', 'relay', 'hub'] as const;
+const keeperFaultNames = ['handed over', 'keepers killed'] as const;
+type KeeperFault = (typeof keeperFaultNames)[number];
 type LineFault = (typeof lineFaultNames)[number];
 type EtcdFault = (typeof etcdFaultNames)[number];
-type NodeFault = (typeof faultNames)[number];
+type NodeFault = (typeof faultNames)[number] | KeeperFault;
 export type FleetFault = NodeFault | EtcdFault | LineFault;
 
 export function drawOne<One>(random: Prng, among: readonly One[]): One {
@@ -98,7 +100,8 @@ export class FleetFaults {
       this.#strikeLine(drawOne(this.#random, lineFaultNames));
       return;
     }
-    const fault = drawOne(this.#random, faultNames);
+    const isOfKeeper = this.#fleet.hasKeepers && this.#random.below(3) === 0;
+    const fault = drawOne<NodeFault>(this.#random, isOfKeeper ? keeperFaultNames : faultNames);
     if (!under.node.running || this.#fleet.simulation.nowMs < (this.#pausedUntilMs.get(under) ?? 0)) return;
     this.#note(under, fault);
     this.#act(under, fault);
@@ -242,6 +245,13 @@ export class FleetFaults {
       case 'stopped':
         under.stop();
         this.#startLater(under);
+        return;
+      case 'handed over':
+        under.handOver();
+        this.#startLater(under);
+        return;
+      case 'keepers killed':
+        under.keepers?.killAll();
         return;
       case 'disconnected':
         this.#cut([...from, ...to]);

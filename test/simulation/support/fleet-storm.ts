@@ -50,10 +50,15 @@ const jobsWithOutbound = jobs.map((job) => (staysInside(job.name) ? job : { ...j
 export interface StormOptions {
   readonly isInEtcd?: boolean;
   readonly hasOutbound?: boolean;
+  readonly hasKeepers?: boolean;
 }
 
-const shapeOf = (seed: number, { isInEtcd = false, hasOutbound = false }: StormOptions): FleetShape => ({
+const shapeOf = (
+  seed: number,
+  { isInEtcd = false, hasOutbound = false, hasKeepers = false }: StormOptions,
+): FleetShape => ({
   isInEtcd,
+  hasKeepers,
   outbound: hasOutbound ? 3 : 0,
   servers: seed % 3 === 0 ? 5 : 3,
   agents: (hasOutbound ? 0 : 1) + (seed % 2),

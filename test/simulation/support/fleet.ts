@@ -28,6 +28,8 @@ export interface FleetShape {
   /** The log is stored in an etcd that all servers share. */
   readonly isInEtcd?: boolean;
   readonly hasLogOnly?: boolean;
+  /** All nodes run their jobs in keepers. */
+  readonly hasKeepers?: boolean;
   /** If this is given, the servers have notifiers. */
   readonly receivers?: Receivers;
   /** Returns the command level that a server is seen to announce, so that it can pose as one of an earlier release. */
@@ -53,6 +55,7 @@ export class Fleet {
   readonly agents: readonly OneNode[];
   readonly outbound: readonly OneNode[];
   readonly etcd: EtcdTwin | null;
+  readonly hasKeepers: boolean;
   readonly #adapt: (table: SimulationTable) => SimulationTable;
 
   constructor(
@@ -61,6 +64,7 @@ export class Fleet {
   ) {
     const { keepsFewEntries = false, hasLogOnly = false, onEnded = () => undefined, adapt = (table) => table } = shape;
     this.#adapt = adapt;
+    this.hasKeepers = shape.hasKeepers === true;
     this.simulation = new Simulation(seed, { networkCodec: (envelope, to) => carry(envelope, to, shape.levelOf) });
     this.etcd = isInEtcd ? new EtcdTwin(this.simulation, this.simulation.random.fork('etcd')) : null;
     const log = this.etcd === null ? {} : { etcd: this.etcd };
@@ -80,6 +84,7 @@ export class Fleet {
         hasLogOnly,
         receivers: shape.receivers,
         adapt,
+        hasKeepers: this.hasKeepers,
         hasHub: outbound > 0,
         ...log,
       });
@@ -100,6 +105,7 @@ export class Fleet {
       expect: 0,
       nodes: [],
       outbound,
+      hasKeepers: this.hasKeepers,
       adapt: this.#adapt,
     });
   }

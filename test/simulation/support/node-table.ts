@@ -44,6 +44,7 @@ export interface NodePlace {
   readonly outbound?: { readonly host: string; readonly ports: SimulatedHost; readonly servers: readonly string[] };
   /** Whether this server accepts outbound agents. */
   readonly hasHub?: boolean;
+  readonly hasKeepers?: boolean | undefined;
   /** Changes the table of the node's actors. */
   readonly adapt?: (table: SimulationTable) => SimulationTable;
 }
@@ -193,7 +194,7 @@ export function nodeTable(place: NodePlace, isWatched: boolean, maxExecutions: n
         id: 'dispatcher',
         ...scheduling,
         definition: dispatcherDefinition,
-        config: { nodeName: name, region: 'global', stopGraceMs: 1_000 },
+        config: { nodeName: name, region: 'global', stopGraceMs: 1_000, keepsJobs: place.hasKeepers === true },
       }),
       worker,
       simulationRow({ id: 'processor', ...work, definition: processorActor, config: { nodeName: name } }),

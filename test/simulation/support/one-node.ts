@@ -1,4 +1,5 @@
 import { noGuard } from '../../../actors/executor/guard.ts';
+import type { ExecutorCommand } from '../../../actors/executor/protocol.ts';
 import { localRules } from '../../../actors/local-rules.ts';
 import type { ProposalOutcome } from '../../../actors/log/client.ts';
 import type { Processor } from '../../../actors/processor/types.ts';
@@ -22,6 +23,7 @@ import { loneServer, type NodePlace, nodeTable } from './node-table.ts';
 import type { Receivers } from './receivers.ts';
 import { createSimulatedExecutor, SimulatedMachine } from './simulated-executor.ts';
 import { SimulatedHttp } from './simulated-http.ts';
+import { SimulatedKeepers, sharingMachine } from './simulated-keepers.ts';
 import { type SimulatedHost, simulatedKeys, simulatedTls } from './simulated-lines.ts';
 
 export const zones = new IntlZones('UTC');
@@ -50,6 +52,8 @@ export const onlooker = { onEnd: () => undefined, whenAwake: (act: () => void) =
 export class OneNode {
   readonly node: SimulatedNode;
   readonly machine: SimulatedMachine;
+  /** Null unless jobs run in keepers. */
+  readonly keepers: SimulatedKeepers | null;
   readonly http = new SimulatedHttp();
   /** Null unless the node is an outbound agent. */
   readonly host: SimulatedHost | null;
@@ -87,6 +91,8 @@ export class OneNode {
     this.host = place.outbound?.ports ?? null;
     const name = place.outbound?.host ?? place.name;
     this.machine = new SimulatedMachine(`${name}-boot-${this.#boots}`, () => simulation.nowMs);
+    this.keepers =
+      place.hasKeepers === true ? new SimulatedKeepers(simulation, this.machine, () => this.node.wallNow()) : null;
     this.isWatched = isWatched;
     this.maxExecutions = maxExecutions;
     this.#localZone = place.localZone ?? 'UTC';
@@ -146,6 +152,11 @@ export class OneNode {
     this.node.stop();
   }
 
+  /** Like the signal USR2. */
+  handOver(): void {
+    this.node.send(localRef<ExecutorCommand>('executor'), { type: 'handOver' });
+  }
+
   crash(): void {
     this.#world = null;
     this.node.crash();
@@ -155,6 +166,7 @@ export class OneNode {
   crashMachine(): void {
     this.#world = null;
     this.node.crashMachine();
+    this.keepers?.killAll();
     this.#boots += 1;
     this.machine.reboot(`boot-${this.#boots}`);
   }
@@ -176,12 +188,14 @@ export class OneNode {
         return { store, zones: new IntlZones(this.#localZone), localZone: this.#localZone, extensions: cronExtensions };
       case 'executor': {
         const timer = (delayMs: number, fire: () => void) => ({ cancel: world.after(delayMs, fire) });
-        const simulated = createSimulatedExecutor(this.machine, timer, slowestDeathMs);
+        const own = createSimulatedExecutor(this.machine, timer, slowestDeathMs);
+        const simulated = this.keepers === null ? own : sharingMachine(own, world);
         return {
           journal: world.disk.openJournal(world),
           executors: new Map(['simulated', 'shell', 'http'].map((name) => [name, simulated])),
           bootId: this.machine.bootId,
           guard: noGuard,
+          keepers: this.keepers?.openFor(world),
         };
       }
       case 'processor':

@@ -1,0 +1,121 @@
+import { describe, expect, it } from 'vitest';
+import { FleetStorm } from './support/fleet-storm.ts';
+import { HandoverScene, stormOfHandovers } from './support/handover-storm.ts';
+import type { OneNode } from './support/one-node.ts';
+
+const first = Number(process.env.SIM_SEED ?? 1);
+const seeds = Array.from({ length: Number(process.env.SIM_SEEDS ?? 3) }, (_, at) => first + at);
+const slow = { timeout: 600_000 };
+
+it.each(seeds)('no attempt starts twice or overlaps during drawn handovers (seed %i)', slow, stormOfHandovers);
+
+it('a cluster keeps its guarantees if keepers fail and nodes hand over among other faults', slow, () => {
+  const storm = new FleetStorm(1, { hasKeepers: true });
+  storm.run();
+  expect([...storm.faults.counts.keys()]).toEqual(expect.arrayContaining(['handed over', 'keepers killed']));
+});
+
+describe('the only server', slow, () => {
+  it('needs no lease for its own jobs after a crash', () => {
+    const scene = new HandoverScene(1, { servers: 1, agents: 1 });
+    scene.startSlow({ kind: 'server:1' });
+    const { under, id } = scene.awaitSlow();
+    under.crash();
+    scene.pass(900_000);
+    scene.restart(under);
+    scene.pass(40_000);
+    expect([under.machine.isRunning(id), scene.outcomeOf(id)]).toEqual([true, 'running']);
+  });
+
+  it('needs a lease again when other servers have joined', () => {
+    const scene = new HandoverScene(1, { servers: 3, agents: 0, expects: [1, 0, 0] });
+    const founder = scene.fleet.node('s1');
+    scene.startSlow({ expect: '1:1' });
+    const { id } = scene.awaitSlow();
+    founder.crash();
+    scene.pass(25_000);
+    expect(founder.machine.isRunning(id)).toBe(false);
+  });
+
+  it('needs a lease if the log is in etcd', () => {
+    const scene = new HandoverScene(1, { servers: 1, agents: 0, isInEtcd: true });
+    scene.startSlow({ kind: 'server:1' });
+    const { under, id } = scene.awaitSlow();
+    under.crash();
+    scene.pass(25_000);
+    expect(under.machine.isRunning(id)).toBe(false);
+  });
+
+  it.each([
+    ['gossip', { agents: 2 }],
+    ['connect to it', { agents: 0, outbound: 2 }],
+  ])('extends the leases of agents that %s, and respects them after its return', (_, shape) => {
+    const scene = new HandoverScene(1, { servers: 1, ...shape });
+    const server = scene.fleet.node('s1');
+    scene.startSlow({ kind: 'agent:1' });
+    const { under, id } = scene.awaitSlow();
+    scene.handOver(server);
+    scene.pass(120_000);
+    scene.isolate(under);
+    scene.restart(server);
+    scene.pass(60_000);
+    scene.fleet.simulation.network.mendAll();
+    scene.pass(200_000);
+    expect([under.machine.isRunning(id), scene.outcomeOf(id)]).toEqual([true, 'running']);
+  });
+});
+
+describe('an agent', slow, () => {
+  function open(): { readonly scene: HandoverScene; readonly agent: OneNode } {
+    const scene = new HandoverScene(1, {
+      servers: 1,
+      agents: 2,
+      adapt: ({ groups, children }) => ({
+        groups,
+        children: children.map((row) =>
+          row.id === 'executor'
+            ? { ...row, shutdownMs: 700_000, config: { ...Object(row.config), drainMs: 600_000 } }
+            : row,
+        ),
+      }),
+    });
+    return { scene, agent: scene.fleet.node('a1') };
+  }
+
+  it.each([
+    ['only it', { node: 'a1' }],
+    ['all agents', { kind: 'agent' }],
+  ])('misses no run for %s during a handover of four minutes', (_, tags) => {
+    const { scene, agent } = open();
+    scene.create('minutely', { schedule: '@every 1m', tags });
+    scene.handOver(agent);
+    scene.pass(250_000);
+    scene.restart(agent);
+    expect(agent.machine.begunOf('minutely')).toHaveLength(4);
+  });
+
+  it.each(['stop', 'handOver'] as const)('waits for an HTTP job, and misses no run meanwhile (%s)', (how) => {
+    const { scene, agent } = open();
+    const tags = { node: 'a1' };
+    const executor_config = { url: 'http://app.example/', method: 'GET', run_ms: '400000' };
+    scene.create('call', { schedule: '@manually', executor: 'http', executor_config, tags });
+    scene.fleet.request(scene.fleet.awaitLeader(), 'POST', '/v1/jobs/call/run');
+    scene.create('minutely', { schedule: '@every 1m', tags });
+    scene.pass(1_000);
+    const [id = ''] = agent.machine.running;
+    agent[how]();
+    scene.fleet.simulation.runUntil(() => !agent.node.running, 500_000);
+    scene.restart(agent);
+    expect([scene.outcomeOf(id, 'call'), agent.machine.begunOf('minutely').length]).toEqual(['success', 6]);
+  });
+
+  it('ends its idle keeper, and starts another one for the next job', () => {
+    const { scene, agent } = open();
+    scene.create('rare', { schedule: '@every 6m', tags: { node: 'a1' } });
+    expect(agent.keepers?.count).toBe(1);
+    scene.pass(330_000);
+    expect(agent.keepers?.count).toBe(0);
+    scene.pass(40_000);
+    expect([agent.keepers?.count, agent.machine.begun.length]).toEqual([1, 1]);
+  });
+});
