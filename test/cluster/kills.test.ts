@@ -1,8 +1,12 @@
 import { describe, expect, it } from 'vitest';
+import type { NodeProcess } from '../support/processes/node-process.ts';
 import { needsProc } from '../support/processes/programs.ts';
 import { runSeed } from '../support/seed.ts';
+import { waitUntil } from '../support/wait-until.ts';
+import { isAlive, keepersOf } from './support/keepers.ts';
 import { runEpisode } from './support/kills/episode.ts';
 import { wrongRuns } from './support/kills/hand-runs.ts';
+import { endProcesses } from './support/marked-processes.ts';
 
 /**
  * Number of times that the node is killed with `kill -9`, at random moments while jobs run. `npm run kills` uses more
@@ -15,7 +19,25 @@ const killsPerEpisode = 10;
 const isCampaign = process.env.KILLS_TIMES !== undefined;
 const clients = isCampaign ? { clientPauseMs: 0 } : {};
 
-describe('a node that is killed repeatedly', needsProc, () => {
+/** Kills the keepers, and every second time also their node. */
+async function killKeepers(node: NodeProcess, at: number): Promise<void> {
+  const hasOthers = (known: readonly number[]): boolean => keepersOf(node).some((pid) => !known.includes(pid));
+  await waitUntil(() => hasOthers([]), { what: 'the node has a keeper' });
+  if (at % 2 === 1) await node.kill();
+  const keepers = keepersOf(node);
+  endProcesses([...keepers]);
+  await waitUntil(() => (node.running ? hasOthers(keepers) : !keepers.some(isAlive)), { what: 'the keepers are gone' });
+}
+
+const node = { flags: ['--keep-jobs'] };
+const victims = [
+  ['node', {}],
+  ['node-with-keeper', { node }],
+  ['keeper', { node, strike: killKeepers }],
+] as const;
+const chosen = victims.filter(([victim]) => victim === (process.env.KILLS_VICTIM ?? victim));
+
+describe.each(chosen)('repeated kills (victim: %s)', needsProc, (victim, options) => {
   const total = new Map<string, number>();
 
   it('a node that is killed repeatedly starts each job once per due time, and loses no acknowledged change', {
@@ -23,11 +45,15 @@ describe('a node that is killed repeatedly', needsProc, () => {
   }, async () => {
     for (let seed = firstSeed, left = times; left > 0; seed += 1) {
       const kills = Math.min(left, killsPerEpisode);
-      const { wrong, counts } = await runEpisode({ seed, kills, perSecond, ...clients });
+      const { wrong, counts } = await runEpisode({ seed, kills, perSecond, ...clients, ...options });
       left -= counts.kills ?? left;
       for (const [what, count] of Object.entries(counts)) total.set(what, (total.get(what) ?? 0) + count);
-      if (isCampaign) console.log(`seed ${seed}: ${JSON.stringify(counts)}`);
-      expect(wrong.slice(0, 50), `npm run kills -- --seed ${seed} --times ${counts.kills}`).toEqual([]);
+      if (isCampaign) console.log(`${victim}, seed ${seed}: ${JSON.stringify(counts)}`);
+      expect(wrong.slice(0, 50), `npm run kills -- --victim ${victim} --seed ${seed} --times ${counts.kills}`).toEqual(
+        [],
+      );
+      // Only attempts that were on their way to the keeper may be lost.
+      if (victim === 'node-with-keeper') expect(counts.lost ?? 0).toBe(counts['lost without an observed start']);
     }
   });
 

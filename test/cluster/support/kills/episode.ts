@@ -6,6 +6,7 @@ import { Prng } from '../../../../bench/support/prng.ts';
 import { Observer } from '../../../support/observer/observer.ts';
 import { type NodeOptions, NodeProcess } from '../../../support/processes/node-process.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
+import { keepersOf } from '../keepers.ts';
 import { endProcesses, processesWith } from '../marked-processes.ts';
 import { type FleetJob, handJob, isEndless, isSteady, MARKER, makeFleet } from './fleet.ts';
 import { judge, type Verdict } from './judge.ts';
@@ -112,7 +113,8 @@ export async function runEpisode({
       const fromMs = Date.now();
       await strike(node, outages.length);
       const struckMs = Date.now();
-      const orphans = node.running ? [] : processesWith(`${MARKER}=${mark}`);
+      // A keeper's jobs are meant to survive.
+      const orphans = node.running || keepersOf(node).length > 0 ? [] : processesWith(`${MARKER}=${mark}`);
       if (!node.running) await node.boot();
       outages.push({ fromMs, struckMs, toMs: Date.now() });
       survivors.push(...(await untilGone(orphans, mark)));
