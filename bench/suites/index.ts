@@ -1,6 +1,7 @@
 import type { Suite } from '../frame/suite.ts';
 import { apiSuite } from './api.ts';
 import { clusterSuite, etcdSuite } from './cluster.ts';
+import { keeperSuite } from './keeper.ts';
 import { latenessSuite } from './lateness.ts';
 import { launchesSuite } from './launches.ts';
 import { linksSuite } from './links.ts';
@@ -32,6 +33,7 @@ export const suites: readonly Suite[] = [
   listsSuite,
   morningSuite,
   launchesSuite,
+  keeperSuite,
   plannedSuite,
   outageSuite,
   pingsSuite,

@@ -6,6 +6,7 @@ const bytesPerKibibyte = 1_024;
 const bytesPerMegabyte = 1e6;
 
 interface ProcessTimes {
+  readonly name: string;
   readonly parent: number;
   /** Processor time of the process and of all child processes that have ended. */
   readonly ticks: number;
@@ -59,6 +60,11 @@ export function anonymousMegabytes(roots: readonly number[]): number {
   }, 0);
 }
 
+export function descendantNamed(root: number, name: string): number | undefined {
+  const processes = readProcesses();
+  return withDescendants([root], processes).find((pid) => processes.get(pid)?.name === name);
+}
+
 function withDescendants(roots: readonly number[], processes: ReadonlyMap<number, ProcessTimes>): readonly number[] {
   const children = new Map<number, number[]>();
   for (const [pid, { parent }] of processes) children.set(parent, [...(children.get(parent) ?? []), pid]);
@@ -83,7 +89,8 @@ function readProcesses(): ReadonlyMap<number, ProcessTimes> {
 function timesOf(stat: string): ProcessTimes {
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const field = (number: number): number => Number(fields[number - 3]);
-  return { parent: field(4), ticks: field(14) + field(15) + field(16) + field(17), threads: field(20) };
+  const name = stat.slice(stat.indexOf('(') + 1, stat.lastIndexOf(')'));
+  return { name, parent: field(4), ticks: field(14) + field(15) + field(16) + field(17), threads: field(20) };
 }
 
 export interface MemoryUse {
