@@ -105,7 +105,7 @@ const changedFiles = (patch) =>
  */
 function stormFor(patch) {
   if (options.fleet || basename(patch).startsWith('fleet-')) return 'fleet';
-  const [, named] = /^(rollback|pause|rerun|result|rollout|model|outbound)-/.exec(basename(patch)) ?? [];
+  const [, named] = /^(rollback|pause|rerun|result|rollout|handover|model|outbound)-/.exec(basename(patch)) ?? [];
   if (named !== undefined) return named;
   const files = changedFiles(patch).filter((path) => path !== '');
   if (files.every((path) => path.startsWith('actors/log/core/'))) return 'raft';

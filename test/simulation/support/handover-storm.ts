@@ -45,7 +45,7 @@ export class HandoverScene {
     return this.fleet
       .awaitLeader()
       .read()
-      ?.execution(jobName(job), id as ExecutionId)?.outcome;
+      ?.execution(jobName(job), id as ExecutionId)?.state.result;
   }
 
   pass(durationMs: number): void {
