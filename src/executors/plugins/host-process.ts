@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { type Duplex, PassThrough } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { TailBuffer } from '../../common/tail-buffer.ts';
+import { oomProtection } from '../../platform/processes/oom-protection.ts';
 import { system } from '../../platform/system.ts';
 import { systemTimers } from '../../platform/timers.ts';
 import type { ExecutionHandle, ExecutionResult } from '../../state/jobs/executors.ts';
@@ -107,13 +108,15 @@ export class HostProcess implements PluginRunner {
   #begin(): HostRun {
     const { program, settings, environment, printed, heapMib } = this.#options;
     const flags = heapMib === undefined ? [] : [`--max-old-space-size=${heapMib}`];
-    const child = spawn(process.execPath, [...flags, fileURLToPath(program)], {
-      stdio: this.#storeFiles.hide(['ignore', 'pipe', 'pipe', 'pipe']),
-      env: environment,
-      // Ctrl-C in the node's terminal must not end this process, because calls may continue while the node shuts down.
-      detached: system.hasProcessGroups,
-      windowsHide: true,
-    });
+    const child = oomProtection.without(() =>
+      spawn(process.execPath, [...flags, fileURLToPath(program)], {
+        stdio: this.#storeFiles.hide(['ignore', 'pipe', 'pipe', 'pipe']),
+        env: environment,
+        // Ctrl-C in the node's terminal must not end this process, because calls may continue while the node shuts down.
+        detached: system.hasProcessGroups,
+        windowsHide: true,
+      }),
+    );
     const messages = messagesOf(child);
     const run: HostRun = {
       process: child,
