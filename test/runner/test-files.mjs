@@ -109,6 +109,7 @@ export const notInSample = [
     'open-files',
     'outbound',
     'outbound-networks',
+    'whole-outputs',
     'output-events',
     'overload',
     'production-page',

@@ -186,7 +186,7 @@ describe('a job in the web UI', needsBrowser, () => {
       await page.getByRole('link', { name: 'follows' }).waitFor();
       const follow = page.getByRole('button', { name: 'Follow' });
       const find = async (text: string, count: string): Promise<void> => {
-        await page.getByLabel('Search all output').fill(text);
+        await page.getByLabel('Search stored output').fill(text);
         await page.locator('.log-bar .found').getByText(count, { exact: true }).waitFor();
         await page.keyboard.press('Enter');
         await page.locator(`#L${text} mark.at`).waitFor();
@@ -211,7 +211,7 @@ describe('a job in the web UI', needsBrowser, () => {
       });
       await find('50', '2');
       await staysWhileItGrows();
-      await page.getByLabel('Search all output').fill('more');
+      await page.getByLabel('Search stored output').fill('more');
       const found = page.locator('.log-bar .found', { hasText: /\d/ });
       const first = Number(await found.textContent());
       await expect.poll(async () => Number(await found.textContent())).toBeGreaterThan(first);
@@ -228,6 +228,10 @@ describe('a job in the web UI', needsBrowser, () => {
       await page.getByRole('link', { name: 'Open log' }).click();
       // The job writes 588,895 bytes, of which the last 256,000 are stored.
       await page.getByText("100,000 lines. The first 57,333 weren't stored: the limit is 256 KB").waitFor();
+      await page.getByText('The search only covers the stored part. The download contains all 589 KB').waitFor();
+      const href = await page.getByRole('link', { name: 'Download log' }).getAttribute('href');
+      const download = await page.request.get(new URL(href ?? '', page.url()).href);
+      expect(await download.body()).toHaveLength(588_895);
     });
   });
 

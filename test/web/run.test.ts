@@ -58,7 +58,7 @@ describe('the page of a run', needsBrowser, () => {
       ),
     });
     await visit(await run('backup', '?wait'), async (page) => {
-      const field = page.getByRole('searchbox', { name: 'Search all output' });
+      const field = page.getByRole('searchbox', { name: 'Search stored output' });
       await page.getByText('2 errors').waitFor();
       await seen(page, 2_501);
       await field.fill(':1990');

@@ -11,6 +11,7 @@ import { OutputPrinter } from './output-printer.ts';
 
 interface LogsOptions extends ApiOptions {
   readonly follow?: true;
+  readonly full?: true;
 }
 
 export function addLogsCommand(parent: Command, host: CliHost): void {
@@ -19,6 +20,7 @@ export function addLogsCommand(parent: Command, host: CliHost): void {
       .command('logs <job> [attempt]')
       .description('Show the output of an attempt (default: the latest one)')
       .usage('<job> [attempt] [options]')
+      .option('--full', 'If only the end of the output is stored, fetch all of it from its node')
       .option('-f, --follow', 'Show new output until the attempt ends. The exit code is 5 if it fails'),
   ).action((job: string, execution: string | undefined, options: LogsOptions) =>
     showOutput(job, execution, options, host),
@@ -28,16 +30,22 @@ export function addLogsCommand(parent: Command, host: CliHost): void {
 async function showOutput(
   job: string,
   execution: string | undefined,
-  { api, json, follow }: LogsOptions,
+  { api, json, follow, full }: LogsOptions,
   host: CliHost,
 ): Promise<void> {
   if (follow && json) throw new CliError('--follow and --json cannot be used together');
+  if (full && (follow || json))
+    throw new CliError(`--full and ${follow ? '--follow' : '--json'} cannot be used together`);
   await withApi(api, host, async (client) => {
     if (follow) {
       await followOutput(client, job, execution ?? null, host);
       return;
     }
     const id = execution ?? (await newestExecution(client, job));
+    if (full) {
+      await printWholeOutput(client, job, id, host);
+      return;
+    }
     const answer = await client.ask({
       method: 'GET',
       path: executionPath(job, id),
@@ -63,6 +71,25 @@ async function showOutput(
     const missing = `The first ${found.dropped_bytes.toLocaleString('en')} bytes of the output are missing`;
     host.output.error(`${missing}, because it was too long. ${await describeRest(client, job, found)}\n`);
   });
+}
+
+async function printWholeOutput(client: ApiClient, job: string, id: string, host: CliHost): Promise<void> {
+  const about = `attempt ${visible(id)} of job ${visible(job)}`;
+  const request = { method: 'GET', path: executionPath(job, id, '/output?full'), about } as const;
+  const printer = new OutputPrinter(host);
+  let bytes = 0;
+  try {
+    for await (const piece of client.follow(request, new AbortController().signal)) {
+      bytes += piece.length;
+      await printer.print(piece);
+    }
+  } catch (error) {
+    if (bytes === 0 || !(error instanceof CliError)) throw error;
+    const lost = `the server, the node or its file became unavailable after ${bytes.toLocaleString('en')} bytes`;
+    throw new CliError(`the output is incomplete: ${lost}. Repeat the command`, exitCodes.unreachable);
+  } finally {
+    printer.end();
+  }
 }
 
 /** The replacement character of Unicode. In JSON, the output contains it in place of bytes that aren't valid UTF-8. */

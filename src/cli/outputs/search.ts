@@ -74,6 +74,6 @@ const rowOf = (match: Answer<'GET /v1/executions/matches'>['matches'][number]) =
 function summaryOf(found: number, result: Answer<'GET /v1/executions/matches'>): string {
   const outputs = quantity(numberOf(result, 'searched'), 'output');
   const reached = textOf(result, 'reached');
-  const what = `${found === 0 ? 'No matches' : found === 1 ? '1 match' : `${found} matches`} in ${outputs}`;
+  const what = `${found === 0 ? 'No matches' : found === 1 ? '1 match' : `${found} matches`} in ${outputs} (of long outputs, only the stored end is searched)`;
   return reached === '' ? what : `${what}. To search earlier runs, add --before ${visible(reached)}`;
 }

@@ -122,7 +122,7 @@ function Part({ text, from, before, team, searchOn }: PartProps) {
         <p className="quiet nothing">
           {matches.length === 0 && 'No matches. '}
           Searched {countText(searched, 'output')}
-          {end}
+          {end}. Of long outputs, only the stored end is searched.
           {reached !== null && (
             <button className="button low" type="button" onClick={() => searchOn(reached)}>
               Search earlier runs

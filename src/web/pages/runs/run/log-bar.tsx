@@ -34,8 +34,8 @@ export function LogBar({ field, search, setSearch, enter, matches, errors, follo
     <div className="log-bar">
       <SearchField
         ref={field}
-        label="Search all output"
-        placeholder="Search all output"
+        label="Search stored output"
+        placeholder="Search stored output"
         title="Searches every stored line. Type :1234 to go to a line"
         value={search}
         onChange={setSearch}

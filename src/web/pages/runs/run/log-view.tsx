@@ -12,6 +12,7 @@ import { LogBar } from './log-bar.tsx';
 import { Overview } from './overview.tsx';
 import { useLogAddress } from './use-log-address.ts';
 import { useMatches, type VisibleLines } from './use-matches.ts';
+import { useWholeOutput } from './use-whole-output.ts';
 
 /** Shows the output of a run. Users can search it, link to a line, and jump to errors. */
 export function LogView({ run }: { readonly run: RecentExecution }) {
@@ -24,9 +25,11 @@ export function LogView({ run }: { readonly run: RecentExecution }) {
   const [isWrapped, setWrapped] = useState(true);
   const field = useRef<HTMLInputElement>(null);
   const times = useLogTimes(startedMs);
+  const whole = useWholeOutput(job, execution, !isRunning && page !== null && page.written_bytes > page.stored_bytes);
+  const storedQuery = times.timeOf === undefined ? {} : { times: true };
   const download = addressOf('GET /v1/jobs/{job}/executions/{execution}/output', {
     path: { job, execution },
-    query: times.timeOf === undefined ? {} : { times: true },
+    query: whole?.bytes === undefined ? storedQuery : { full: true },
   });
   const goToStart = (): Promise<void> => loader.goTo(page?.first_line ?? 1);
   const toggleWrap = (): void => setWrapped(!isWrapped);
@@ -55,7 +58,7 @@ export function LogView({ run }: { readonly run: RecentExecution }) {
         times={times}
         download={{ href: download, name: `${execution}.log` }}
       />
-      {page !== null && <Dropped page={page} />}
+      {page !== null && <Dropped page={page} whole={whole} />}
       {page !== null && page.lines.length > 0 && (
         <div className="log-frame">
           <LogLines
@@ -123,7 +126,7 @@ function useLog({ id: execution, job_name: job, state }: RecentExecution) {
 }
 
 /** Explains which part of a long output is missing. */
-function Dropped({ page }: { readonly page: OutputPage }) {
+function Dropped({ page, whole }: { readonly page: OutputPage; readonly whole: ReturnType<typeof useWholeOutput> }) {
   const { first_line: first, last_line: last, dropped_lines: dropped, written_bytes: written } = page;
   const { stored_bytes: stored } = page;
   if (written === stored) return null;
@@ -134,7 +137,9 @@ function Dropped({ page }: { readonly page: OutputPage }) {
   return (
     <p className="dropped">
       {missing}: the limit is {bytes(stored)}
-      <span className="only-wide"> per run (--output-limit)</span>.
+      <span className="only-wide"> per run (--output-limit)</span>. The search only covers the stored part.
+      {whole?.bytes !== undefined && ` The download contains all ${bytes(whole.bytes)}.`}
+      {whole?.problem !== undefined && ` ${whole.problem}.`}
       {page.longer_output !== undefined && ` ${page.longer_output}.`}
       {dropped === null && ' Line numbers count from the first stored line.'}
     </p>

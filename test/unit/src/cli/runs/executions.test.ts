@@ -67,8 +67,10 @@ describe('carillon executions search', () => {
     api.harness.runToEnd();
     const { out, error } = await api.cli(['executions', 'search', 'ONE', '--since', '1h']);
     expect(out).toMatch(/^JOB +ID +STARTED +STATUS +LINE +TEXT\na +\d+-n0 +2026-\S+ +succeeded +1 +one\n$/);
-    expect(error).toBe('1 match in 2 outputs\n');
-    expect((await api.cli(['executions', 'search', 'ONE', '--match-case'])).error).toBe('No matches in 2 outputs\n');
+    expect(error).toBe('1 match in 2 outputs (of long outputs, only the stored end is searched)\n');
+    expect((await api.cli(['executions', 'search', 'ONE', '--match-case'])).error).toBe(
+      'No matches in 2 outputs (of long outputs, only the stored end is searched)\n',
+    );
   });
 
   it('executions search rejects an invalid time', async () => {
@@ -199,12 +201,18 @@ describe('carillon executions logs for an output that was too long', () => {
     expect((await logs({ s3 })).error).toMatch(expected);
   });
 
-  it('says how much is missing, and how to keep more', async () => {
+  it('says how much is missing, and that the node does not have it', async () => {
     const { out, error } = await logs({});
     expect(out).toBe('the end\n');
     expect(error).toMatch(
-      /^The first 9,744,000 bytes of the output are missing.* processor files, or set --output-limit/,
+      /^The first 9,744,000 bytes of the output are missing.* The node n0 doesn't have the whole output/,
     );
+  });
+
+  it('names --full if the node has the whole output', async () => {
+    api.harness.wholeOutput = encode('the beginning and the end');
+    const { error } = await logs({});
+    expect(error).toContain(`To get all of it: carillon logs --full a ${(await ids())[0]}\n`);
   });
 
   it('says where more of the output is', async () => {
@@ -234,7 +242,7 @@ describe('carillon executions logs -f', () => {
     const { out, error } = await api.cli(['executions', 'logs', '-f', 'a']);
     expect([out, error]).toEqual([
       'the end\n',
-      expect.stringMatching(/^9,744 bytes of the output are missing. To keep/),
+      expect.stringMatching(/^9,744 bytes of the output are missing. The node n0/),
     ]);
   });
 
