@@ -40,7 +40,14 @@ import { readInbound } from './inbound.ts';
 import { jobDirectoryNotice } from './job-directory.ts';
 import { loginNotices, readLogin } from './login.ts';
 import { pluginDirectories, readPlugins } from './plugins.ts';
-import { configPath, type GivenFlags, mergeSettings, type Settings, unknownVariables } from './settings.ts';
+import {
+  configPath,
+  type GivenFlags,
+  mergeSettings,
+  overriddenKeys,
+  type Settings,
+  unknownVariables,
+} from './settings.ts';
 import { readStatsd, readTracing } from './telemetry.ts';
 import { ConfigError, type Notice } from './values.ts';
 
@@ -376,5 +383,8 @@ export async function loadConfig(given: GivenFlags, host: ConfigHost): Promise<L
   const settings = mergeSettings(given, host, file);
   const reader = new ConfigReader(host, settings, file);
   const config = await reader.read();
-  return { config, notices: [...file.notices, ...unknownVariables(host), ...reader.notices] };
+  return {
+    config,
+    notices: [...file.notices, ...unknownVariables(host), ...overriddenKeys(given, host, file), ...reader.notices],
+  };
 }

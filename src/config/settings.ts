@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { assert } from '../common/assert.ts';
 import type { ConfigFile } from './file.ts';
 import { environmentNames, type FlagDefinition, type FlagNameOf, flags } from './flag-table.ts';
@@ -111,7 +112,27 @@ function findValue(flag: FlagDefinition, given: GivenFlags, host: ConfigHost, fi
   if (value !== undefined) {
     return { parsed: parseFileValue(flag, value), source: `key ${flag.name} in ${file.path}`, written: value };
   }
+  const text = host.environment[defaultVariable(flag.name)] ?? '';
+  if (text !== '') return { parsed: parseTexts(flag, [text]), source: defaultVariable(flag.name), written: text };
   return { parsed: parseTexts(flag, flag.default === '' ? [] : [flag.default]), source: null, written: flag.default };
+}
+
+/** With this variable, a service file changes a default, so that the configuration file still takes precedence. */
+const defaultVariable = (flagName: string): string => `${environmentNames(flagName)[0]}_DEFAULT`;
+
+/** Returns a warning for each key of the file that has no effect, because a flag or a variable sets another value. */
+export function overriddenKeys(given: GivenFlags, host: ConfigHost, file: ConfigFile): readonly Notice[] {
+  const noticeOf = (key: string, source: string | null): Notice => ({
+    level: 'warn',
+    message: `ignoring the key ${key} in ${file.path}, because ${source} overrides it`,
+  });
+  return flags.flatMap((flag) => {
+    const { parsed, source } = findValue(flag, given, host, file);
+    const value = file.values.get(flag.name);
+    const keys = value === undefined || isDeepStrictEqual(parseFileValue(flag, value), parsed) ? [] : [flag.name];
+    if (flag.name === 'tag' && source !== null && file.values.has('tags')) keys.push('tags');
+    return keys.map((key) => noticeOf(key, source));
+  });
 }
 
 /** Returns the path of the configuration file from the command line or the environment. Empty if none is given. */
@@ -129,7 +150,7 @@ const foreignVariable =
 
 /** Returns warnings about environment variables that are probably misspelt. */
 export function unknownVariables(host: ConfigHost): readonly Notice[] {
-  const known = new Set(flags.flatMap(({ name }) => environmentNames(name)));
+  const known = new Set(flags.flatMap(({ name }) => [...environmentNames(name), defaultVariable(name)]));
   return Object.keys(host.environment)
     .filter((name) => name.startsWith('CARILLON_') && !known.has(name) && !foreignVariable.test(name))
     .sort()

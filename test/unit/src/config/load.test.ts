@@ -117,6 +117,8 @@ describe('the default settings', () => {
       tags: {},
       logLevel: 'info',
       logFormat: 'auto',
+      wholeOutputBytes: 2 ** 30,
+      wholeOutputMs: 14 * 86_400_000,
       ui: true,
       threads: 'actors',
       executorMode: 'auto',
@@ -560,5 +562,25 @@ describe('the inbound address', () => {
     [{ 'inbound-url': 'in.example.com' }, '--inbound-url: in.example.com is not valid'],
   ])('%j is refused', async (flags, problem) => {
     expect(await problems(flags)).toEqual([expect.stringContaining(problem)]);
+  });
+});
+
+describe('a setting that is given in several places', () => {
+  const files = { '/work/c.yml': 'server: true\ndrain-timeout: 1h\nregion: eu\ntags: { a: b }\n' };
+
+  it("the file takes precedence over the service's default", async () => {
+    const environment = { CARILLON_DRAIN_TIMEOUT_DEFAULT: '10m' };
+    expect(await load({}, { environment })).toMatchObject({ config: { drainTimeoutMs: 600_000 }, notices: [{ level: 'info' }] });
+    expect((await load({ config: 'c.yml' }, { environment, files })).config.drainTimeoutMs).toBe(3_600_000);
+  });
+
+  it('the node names each key that is overridden with another value', async () => {
+    const machine = { files, environment: { DKRON_REGION: 'us' } };
+    const { notices } = await load({ config: 'c.yml', 'drain-timeout': '5s', tag: 'c=d' }, machine);
+    expect(notices.flatMap(({ level, message }) => (level === 'warn' ? [message] : [])).sort()).toEqual([
+      'ignoring the key drain-timeout in /work/c.yml, because --drain-timeout overrides it',
+      'ignoring the key region in /work/c.yml, because DKRON_REGION overrides it',
+      'ignoring the key tags in /work/c.yml, because --tag overrides it',
+    ]);
   });
 });
