@@ -3,6 +3,7 @@ import { type LogIndex, logIndex, type MonoMs, monoMs, type NodeName } from '../
 import { type Address, describeServedAddresses, formatAddress } from '../../src/config/addresses.ts';
 import type { LoginConfig } from '../../src/config/login.ts';
 import type { CalendarReader } from '../../src/importers/calendars/calendar-reader.ts';
+import { listenAdvice } from '../../src/platform/listen-errors.ts';
 import { Timers } from '../../src/runtime/callback-timers.ts';
 import type { MetricsSource } from '../../src/runtime/counters.ts';
 import { exitCodes } from '../../src/runtime/exit-codes.ts';
@@ -612,7 +613,14 @@ class ApiActor implements Actor<ApiCommand> {
     server.listen(host, port, (outcome) =>
       this.#context.enter(() => {
         if (outcome.ok) listening({ host, port: outcome.port });
-        else this.#context.stopNode(exitCodes.httpAddress, `cannot serve HTTP on ${host}:${port}: ${outcome.error}`);
+        else {
+          const flag = server === this.#server ? '--http-addr' : '--inbound-addr';
+          const advice = listenAdvice(outcome.error, { host: flag, port: flag });
+          this.#context.stopNode(
+            exitCodes.httpAddress,
+            `cannot serve HTTP on ${host}:${port}: ${outcome.error}; ${advice}`,
+          );
+        }
       }),
     );
   }

@@ -3,6 +3,7 @@ import { describeOldRelease, hasOldRelease } from '../../src/common/old-releases
 import type { StringMap } from '../../src/common/string-map.ts';
 import { epoch, type MonoMs, monoMs, type NodeName } from '../../src/common/units.ts';
 import { httpLimits } from '../../src/http/limits.ts';
+import { listenAdvice } from '../../src/platform/listen-errors.ts';
 import { exitCodes } from '../../src/runtime/exit-codes.ts';
 import {
   type Actor,
@@ -490,11 +491,11 @@ class MembershipActor implements Actor<MembershipCommand> {
           this.#gossip.opened(network);
           this.#joiner?.begin();
         } else if (gossip.isNeeded) {
-          const way = 'stop the program that uses this port, or set another address with --bind-addr';
+          const way = listenAdvice(network.message, { host: '--bind-addr', port: '--bind-addr' });
           this.#context.stopNode(exitCodes.gossipAddress, `can't listen for other nodes: ${network.message}; ${way}`);
         } else {
           const fields = { address: `${host}:${port}`, reason: network.message };
-          this.#context.log.info('no other node can join this one, because its port is in use', fields);
+          this.#context.log.info('no other node can join this one, because it cannot listen on its address', fields);
           this.#tried();
         }
       }),

@@ -3,6 +3,7 @@ import { describeOldRelease } from '../../src/common/old-releases.ts';
 import { monoMs, nodeName } from '../../src/common/units.ts';
 import { type Address, formatAddress, parseAddress } from '../../src/config/addresses.ts';
 import { DecodeError } from '../../src/encoding/msgpack.ts';
+import { listenAdvice } from '../../src/platform/listen-errors.ts';
 import { isLoopback } from '../../src/platform/loopback.ts';
 import type { Carry, Envelope } from '../../src/runtime/envelope.ts';
 import { exitCodes } from '../../src/runtime/exit-codes.ts';
@@ -424,7 +425,8 @@ class TransportActor implements Actor<TransportCommand> {
     const address = formatAddress(this.#config.address);
     this.#listenFailures += 1;
     if (this.#config.isNeeded && this.#listenFailures >= LISTEN_TRIES) {
-      const message = `can't listen for other nodes on ${address} (${why}); choose a different port with --rpc-port`;
+      const advice = listenAdvice(why, { host: '--bind-addr', port: '--rpc-port' });
+      const message = `can't listen for other nodes on ${address} (${why}); ${advice}`;
       this.#context.stopNode(exitCodes.gossipAddress, message);
       return;
     }

@@ -498,7 +498,7 @@ describe('the API at startup', () => {
     api.start({}, { ok: false, error: 'in use' });
     expect(api.actor.stoppedNode).toEqual({
       exitCode: exitCodes.httpAddress,
-      message: 'cannot serve HTTP on 127.0.0.1:8080: in use',
+      message: expect.stringMatching(/^cannot serve HTTP on 127.0.0.1:8080: in use; .* --http-addr/),
     });
     expect(api.actor.isReady).toBe(false);
   });
