@@ -1,5 +1,6 @@
 import { type MonoMs, monoMs, type WallMs } from '../common/units.ts';
 import { writeSynchronously } from '../platform/printer.ts';
+import { isSystemJournal } from '../platform/system-journal.ts';
 import type { Context, LogFields, Logger, LogLevel } from './types.ts';
 
 /** A log message that an actor's thread sends to the thread that writes the log. */
@@ -46,26 +47,39 @@ export function describeError(error: unknown): string {
 
 export type LogFormat = 'text' | 'json';
 
-/** Formats a log line as text, with the time of day, the level, the message and the actor. */
-export function readableLine({ level, at, actor, fields, message }: LogLine): string {
-  const time = new Date(at).toTimeString().slice(0, 8);
+/** Formats a log line as text, with the level, the message and the actor. */
+function readableLine({ level, actor, fields, message }: LogLine): string {
   const mark = level === 'info' ? '' : `${level.toUpperCase()} `;
   const details = Object.entries(fields ?? {}).map(([name, value]) => `${name}=${valueText(value)}`);
-  return `${time} ${mark}${[message, ...details].join('  ')}  (${actor})\n`;
+  return `${mark}${[message, ...details].join('  ')}  (${actor})\n`;
 }
 
 const valueText = (value: unknown): string =>
   typeof value === 'string' && /^[^\s"]+$/.test(value) ? value : JSON.stringify(value);
 
 /** Formats a log line as JSON with the same field names as pino. */
-export function formatLine(node: string, line: LogLine): string {
+function jsonLine(node: string, line: LogLine): string {
   const { level, at, actor, fields, message } = line;
   return `${JSON.stringify({ level: LEVEL_NUMBERS[level], node, time: at, actor, ...fields, msg: message })}\n`;
 }
 
+/** The levels of syslog. */
+const PRIORITIES: Readonly<Record<LogLevel, number>> = { debug: 7, info: 6, warn: 4, error: 3, fatal: 2 };
+
+/** The journal of systemd reads the level from the beginning of each line, and removes it there. */
+export const withPriority = (level: LogLevel, lines: string): string =>
+  lines.replace(/[^\n]+/g, `<${PRIORITIES[level]}>$&`);
+
+/** `isJournal`: whether the line is for the journal of systemd, which adds the time itself. */
+export function formatLine(format: LogFormat, isJournal: boolean, node: string, line: LogLine): string {
+  const text = format === 'text' ? readableLine(line) : jsonLine(node, line);
+  if (isJournal) return withPriority(line.level, text);
+  return format === 'text' ? `${new Date(line.at).toTimeString().slice(0, 8)} ${text}` : text;
+}
+
 /** Writes a log line synchronously. This is necessary if the thread or process ends directly after it. */
 export function writeFatal(descriptor: number, format: LogFormat, node: string, line: LogLine): void {
-  writeSynchronously(descriptor, Buffer.from(format === 'text' ? readableLine(line) : formatLine(node, line)));
+  writeSynchronously(descriptor, Buffer.from(formatLine(format, isSystemJournal(descriptor), node, line)));
 }
 
 const AGAIN_MS = 60_000;

@@ -18,6 +18,8 @@ export const limits = {
   forcedEndMs: 30_000,
   /** Time limit for each actor to stop after a fault. It is long enough for short jobs to finish. */
   faultStopMs: 30_000,
+  /** How often a slow start of a node gets more time. This must end, because an endless loop also looks like progress. */
+  startExtensions: 30,
 } as const;
 
 /**
@@ -122,7 +124,8 @@ export type SupervisorInput =
   | { readonly type: 'ended'; readonly actor: string; readonly incarnation: number; readonly error: string | null }
   /** The actor's thread hasn't responded within `hangMs`. */
   | { readonly type: 'hung'; readonly actor: string; readonly incarnation: number }
-  | { readonly type: 'deadline' }
+  /** `hasProgressed`: whether the process has been working since the previous deadline. */
+  | { readonly type: 'deadline'; readonly hasProgressed?: boolean }
   /**
    * Stops the node, because of a signal or because an actor called `stopNode`. Only the first call determines the exit
    * code.
@@ -150,6 +153,7 @@ export class SupervisorCore {
   /** All actors in the order in which they start. */
   readonly #children: readonly Child[];
   #phase: NodePhase = 'new';
+  #startExtensions = 0;
   #exit: { exitCode: number; message: string } = { exitCode: 0, message: '' };
 
   constructor(table: SupervisionTable, random: Random) {
@@ -175,6 +179,7 @@ export class SupervisorCore {
         this.#hung(this.#child(input.actor), input.incarnation, now, out);
         break;
       case 'deadline':
+        if (input.hasProgressed === true) this.#extendStart(now);
         this.#deadlines(now, out);
         break;
       case 'shutdown':
@@ -252,6 +257,7 @@ export class SupervisorCore {
     const actor = child.spec.id;
     // If an actor was killed only because it didn't stop in time, it doesn't count as failed.
     const asked = child.phase === 'stopping' || child.missed === 'stop';
+    const isLate = child.missed === 'start';
     child.phase = 'down';
     child.missed = null;
     child.deadline = null;
@@ -259,7 +265,10 @@ export class SupervisorCore {
       out.push({ type: 'inspect', event: { type: 'actorStopped', actor, incarnation, error } });
       this.#stopNext(now, out);
     } else if (this.#phase === 'starting') {
-      const reason = error ?? 'ended by itself';
+      // The error of a killed thread only says that it was aborted.
+      const reason = isLate
+        ? 'it did not become ready in time. Check the disk and the load of this host'
+        : (error ?? 'ended by itself');
       out.push({ type: 'inspect', event: { type: 'actorFailed', actor, incarnation, error: reason } });
       this.#shutdown(exitCodes.startFailed, `${actor} failed while the node was starting: ${reason}`, now, out);
     } else if (asked) {
@@ -286,6 +295,14 @@ export class SupervisorCore {
     unit.resumeAt = monoMs(now + pause.delayMs);
     out.push({ type: 'inspect', event: { type: 'restartPlanned', actor, delayMs: pause.delayMs } });
     this.#advance(unit, now, out);
+  }
+
+  /** On a slow host, another start would take just as long. */
+  #extendStart(now: MonoMs): void {
+    const child = this.#children.find(({ phase }) => phase === 'starting');
+    if (this.#phase !== 'starting' || child === undefined || this.#startExtensions >= limits.startExtensions) return;
+    this.#startExtensions += 1;
+    child.deadline = monoMs(now + startLimitMs(child.spec));
   }
 
   #deadlines(now: MonoMs, out: SupervisorEffect[]): void {
@@ -430,6 +447,8 @@ interface SupervisorWorld {
   readonly random: Random;
   readonly inspect: Inspect;
   monoNow(): MonoMs;
+  /** Whether the process has been working since the previous call. */
+  hasProgressed?(): boolean;
   /** Calls `wake` once, soon after this call has returned. If `defer` is called several times, the order is kept. */
   defer(wake: () => void): void;
   /** Calls `wake` at the time `at`. This replaces the previous request, and null cancels it. */
@@ -469,7 +488,9 @@ export class Supervisor {
     this.#core.step(input, this.#world.monoNow(), out);
     this.#core.check();
     for (const effect of out) this.#perform(effect);
-    this.#world.wakeAt(this.#core.nextDeadline(), () => this.#step({ type: 'deadline' }));
+    this.#world.wakeAt(this.#core.nextDeadline(), () =>
+      this.#step({ type: 'deadline', hasProgressed: this.#world.hasProgressed?.() ?? false }),
+    );
   }
 
   #perform(effect: SupervisorEffect): void {

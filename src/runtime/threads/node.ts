@@ -3,6 +3,7 @@ import { type Logger as Pino, pino } from 'pino';
 import { assertNever } from '../../common/assert.ts';
 import { type MonoMs, monoMs, wallMs } from '../../common/units.ts';
 import { Printer } from '../../platform/printer.ts';
+import { isSystemJournal } from '../../platform/system-journal.ts';
 import { ActorHost, ExternalCaller } from '../actor-host.ts';
 import { Counters, makeSharedMetrics } from '../counters.ts';
 import { endProcess } from '../exit-codes.ts';
@@ -13,7 +14,7 @@ import {
   type LogFormat,
   type LogLine,
   makeLogger,
-  readableLine,
+  withPriority,
   writeFatal,
 } from '../log.ts';
 import type { HostEvent, Metrics } from '../platform.ts';
@@ -30,6 +31,7 @@ import {
   WorkerLauncher,
 } from './launchers.ts';
 import { type ClosablePlatform, makeThreadPlatform, Peers, systemRandom } from './platform.ts';
+import { watchProgress } from './start-progress.ts';
 import { armTestFaults } from './test-faults.ts';
 
 interface LogOptions {
@@ -50,6 +52,7 @@ export class LogSink {
   readonly descriptor: number;
   readonly format: LogFormat;
   readonly #node: string;
+  readonly #isJournal: boolean;
   readonly #printer: Printer;
   readonly #pino: Pino;
   readonly #atExit = () => this.#printer.flush();
@@ -59,11 +62,12 @@ export class LogSink {
     this.#node = node;
     this.format = options.format ?? 'json';
     this.descriptor = typeof destination === 'string' ? openSync(destination, 'a') : destination;
+    this.#isJournal = isSystemJournal(this.descriptor);
     this.#printer = new Printer(this.descriptor, {
       formatLostLines: (lines, code) => {
         const message = 'some log lines are missing here, because they could not be written';
         const line: LogLine = { level: 'warn', at: wallMs(Date.now()), actor: MAIN, message, fields: { lines, code } };
-        return this.format === 'text' ? readableLine(line) : formatLine(node, line);
+        return formatLine(this.format, this.#isJournal, node, line);
       },
     });
     const destinationOfPino = { write: (line: string) => this.#printer.print(Buffer.from(line)) };
@@ -78,13 +82,14 @@ export class LogSink {
       writeFatal(this.descriptor, this.format, this.#node, line);
       return;
     }
-    if (this.format === 'json') this.#pino[level]({ node: this.#node, time: at, actor, ...fields }, message);
-    else this.#printer.print(Buffer.from(readableLine(line)));
+    if (this.format === 'json' && !this.#isJournal)
+      this.#pino[level]({ node: this.#node, time: at, actor, ...fields }, message);
+    else this.#printer.print(Buffer.from(formatLine(this.format, this.#isJournal, this.#node, line)));
   }
 
   /** Writes text to the log without converting it to the log format. */
   print(lines: string): void {
-    this.#printer.print(Buffer.from(lines));
+    this.#printer.print(Buffer.from(this.#isJournal ? withPriority('info', lines) : lines));
   }
 
   /** Writes all remaining lines. Nothing may be logged after this. */
@@ -262,6 +267,7 @@ export class RunningNode {
       },
       {
         random: systemRandom,
+        hasProgressed: watchProgress(),
         inspect: (event) => this.#inspect(event),
         monoNow: () => this.#platform.monoNow(),
         defer: (wake) => setImmediate(wake),

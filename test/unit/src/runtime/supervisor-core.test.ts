@@ -62,11 +62,11 @@ class Drive {
   shutdown = (exitCode = 0) => this.step({ type: 'shutdown', exitCode, message: '' });
 
   /** Lets time pass to the next deadline. */
-  deadline(): string[] {
+  deadline(hasProgressed = false): string[] {
     const at = this.#core.nextDeadline();
     expect(at).not.toBe(null);
     this.now = at ?? 0;
-    return this.step({ type: 'deadline' });
+    return this.step({ type: 'deadline', hasProgressed });
   }
 
   get nextDeadline(): number | null {
@@ -81,6 +81,16 @@ class Drive {
 }
 
 describe('starting a node', () => {
+  it.each([
+    ['until it stops making progress', 2, false],
+    ['but not forever', limits.startExtensions, true],
+  ])('a slow start gets more time, %s', (_, extensions, hasProgressed) => {
+    const drive = new Drive();
+    drive.step({ type: 'start' });
+    for (let count = 0; count < extensions; count += 1) expect(drive.deadline(true)).toEqual([]);
+    expect(drive.deadline(hasProgressed)).toEqual(['killActor a']);
+  });
+
   it('starts its actors group by group, each once the previous one is ready', () => {
     const drive = new Drive();
     expect(drive.step({ type: 'start' })).toEqual(['startActor a']);

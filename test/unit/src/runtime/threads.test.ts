@@ -159,7 +159,7 @@ describe('a thread', () => {
 
   it('a thread that never becomes ready is killed at its start deadline', async () => {
     const node = await start({ actors: [{ id: 'first', startMs: 100, config: { neverReady: true } }] });
-    expect((await node.node.ended).exitCode).toBe(71);
+    expect(await node.node.ended).toEqual({ exitCode: 71, message: expect.stringMatching(/ready in time.*host$/) });
     expect(node.actorsOf('actorKilled')).toEqual(['first']);
   });
 
