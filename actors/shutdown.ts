@@ -9,6 +9,8 @@ import type { LogCommand } from './log/protocol.ts';
 
 const LOOK_MS = 100;
 const REPEAT_MS = 1_000;
+/** How long jobs may still run when the host shuts down. Short jobs end by themselves within this time. */
+const POWER_OFF_WAIT_MS = 10_000;
 
 type Config = Pick<AgentConfig, 'server' | 'dataDirectory' | 'drainTimeoutMs' | 'stopGraceMs'>;
 
@@ -73,6 +75,15 @@ export class Shutdown {
     const fromMs = this.#handoverFromMs;
     if (fromMs === null || this.#hasBegun || !this.#config.server) return;
     storeShutdownWait(this.#config.dataDirectory, { fromMs, untilMs: wallMs(Date.now() + nodeLimits.handoverMs) });
+  }
+
+  /** Only waits briefly, because the other services of the host are already stopping. */
+  beforePowerOff(): void {
+    this.#node.log.info(
+      `the host is shutting down, so running jobs are stopped in ${POWER_OFF_WAIT_MS / 1_000} seconds`,
+    );
+    this.begin();
+    setTimeout(() => this.hurry(), POWER_OFF_WAIT_MS).unref();
   }
 
   /** Stops the running jobs. */

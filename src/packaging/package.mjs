@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { npmCommand } from './build/ensure.mjs';
@@ -16,7 +16,12 @@ import { compileLmdb, prebuiltGlibc } from './compile-lmdb.mjs';
 import { oldestGlibc } from './conda.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const packages = join(root, 'packages');
+/**
+ * With `--for-tests FOLDER`, the Debian and RPM packages are only built for this machine, without compression and with the
+ * prebuilt lmdb, which is much faster.
+ */
+const isForTests = process.argv.length === 4 && process.argv[2] === '--for-tests';
+const packages = join(isForTests ? resolve(process.argv[3]) : root, 'packages');
 /**
  * The version of Node.js in the packages. Update it with each security release. `docs/reference/dependencies.md` says who
  * publishes it in the npm registry, and why it doesn't come from conda-forge.
@@ -88,7 +93,9 @@ async function makePackages(work) {
   for (const shell of ['bash', 'zsh', 'fish']) texts.completion[shell] = await carillon('completion', shell);
   const context = { work, source, env, npm, nodeFolder, texts, date, version: build.version };
   const skipped = [];
-  for (const arch of Object.keys(architectures)) skipped.push(...(await makeSystemPackages(context, arch)));
+  for (const arch of isForTests ? [process.arch] : Object.keys(architectures))
+    skipped.push(...(await makeSystemPackages(context, arch)));
+  if (isForTests) return;
   if (isInstalled('zip')) await makeWindowsArchive(context);
   else skipped.push('skipped the archive for Windows: zip is not installed');
   for (const file of fs.readdirSync(packages)) process.stdout.write(`packages/${file}\n`);
@@ -152,7 +159,7 @@ async function makeSystemPackages(context, arch) {
   fs.copyFileSync(join(nodeFolder, 'LICENSE'), join(tree, 'LICENSE.node'));
   const archive = join(packages, `${name}.tar.gz`);
   const same = ['--sort=name', `--mtime=@${date}`, '--owner=0', '--group=0', '--numeric-owner', '--mode=u=rwX,go=rX'];
-  await run(work, env, 'tar', ...same, '--use-compress-program=gzip -n', '-cf', archive, name);
+  if (!isForTests) await run(work, env, 'tar', ...same, '--use-compress-program=gzip -n', '-cf', archive, name);
 
   const layout = {
     ...context,
@@ -183,7 +190,7 @@ async function installModules(context, { arch, tree, nodeFolder, skipped }) {
   const folder = await installFor(context, 'linux', arch);
   const modules = join(folder, 'node_modules');
   let glibc = prebuiltGlibc;
-  if (isInstalled('micromamba')) {
+  if (!isForTests && isInstalled('micromamba')) {
     say(`lmdb for ${arch}`);
     try {
       await compileLmdb({ run, env, npm, modules, nodeFolder, arch, work });
@@ -215,7 +222,8 @@ function writeFile(folder, path, text, mode = 0o644) {
 function layOutFiles({ settings, files, texts }, tree) {
   const write = (path, text) => writeFile(files, path, text);
   write('usr/lib/systemd/system/carillon.service', fs.readFileSync(join(settings, 'debian', 'carillon.service')));
-  write('usr/share/carillon/job-directory.conf', fs.readFileSync(join(settings, 'debian', 'job-directory.conf')));
+  for (const name of ['job-directory.conf', 'package-steps'])
+    write(`usr/share/carillon/${name}`, fs.readFileSync(join(settings, 'debian', name)));
   write('usr/share/bash-completion/completions/carillon', texts.completion.bash);
   write('usr/share/fish/vendor_completions.d/carillon.fish', texts.completion.fish);
   write('usr/share/man/man1/carillon.1.gz', gzipSync(texts.man));
@@ -234,8 +242,6 @@ async function makeDebianPackage({ work, env, version, settings, arch, glibc, fi
   fs.mkdirSync(join(own, 'etc', 'carillon'), { recursive: true });
   write('usr/share/carillon/carillon.yml', from('carillon.yml'));
   write('usr/share/zsh/vendor-completions/_carillon', texts.completion.zsh);
-  write('etc/needrestart/conf.d/carillon.conf', from('needrestart.conf'));
-  write('DEBIAN/conffiles', '/etc/needrestart/conf.d/carillon.conf\n');
   const sizes = fs.readdirSync(own, { recursive: true }).map((path) => fs.lstatSync(join(own, path)));
   const kibibytes = sizes.reduce((sum, entry) => sum + (entry.isFile() ? Math.ceil(entry.size / 1024) : 1), 0);
   const control = from('control')
@@ -244,8 +250,8 @@ async function makeDebianPackage({ work, env, version, settings, arch, glibc, fi
     .replace('GLIBC', glibc)
     .replace('SIZE', String(kibibytes));
   write('DEBIAN/control', control);
-  for (const script of ['postinst', 'prerm', 'postrm']) write(`DEBIAN/${script}`, from(script), 0o755);
-  await run(work, env, 'dpkg-deb', '--root-owner-group', '-Zgzip', '--build', own, packages);
+  for (const script of ['preinst', 'postinst', 'prerm', 'postrm']) write(`DEBIAN/${script}`, from(script), 0o755);
+  await run(work, env, 'dpkg-deb', '--root-owner-group', isForTests ? '-Znone' : '-Zgzip', '--build', own, packages);
   fs.rmSync(own, { recursive: true });
 }
 
@@ -263,7 +269,7 @@ async function makeRpmPackage({ work, env, version, settings, arch, glibc, files
   const settingsOf = {
     _topdir: top,
     _rpmdir: top,
-    _binary_payload: 'w9.gzdio',
+    _binary_payload: isForTests ? 'w.ufdio' : 'w9.gzdio',
     _buildhost: 'localhost',
     use_source_date_epoch_as_buildtime: '1',
     clamp_mtime_to_source_date_epoch: '1',
@@ -290,7 +296,7 @@ async function fetchNode(work, target) {
   return folder;
 }
 
-if (process.argv.length > 2) {
+if (process.argv.length > 2 && !isForTests) {
   say('this script has no options. It writes all packages to packages/, which takes some minutes');
   process.exit(2);
 }

@@ -29,7 +29,7 @@ if [ "${1-}" != inside ]; then
   mkdir -p "$work/old/etc/carillon"
   grep -v '^untagged-jobs:' "$work/old/usr/share/carillon/carillon.yml" >"$work/old/etc/carillon/carillon.yml"
   chmod 640 "$work/old/etc/carillon/carillon.yml"
-  rm -r "$work/old/usr/share/carillon" "$work/old/etc/needrestart" "$work/old/DEBIAN/postrm"
+  rm -rf "$work/old/usr/share/carillon/carillon.yml" "$work/old/etc/needrestart" "$work/old/DEBIAN/postrm"
   echo /etc/carillon/carillon.yml >"$work/old/DEBIAN/conffiles"
   dpkg-deb --root-owner-group -Znone --build "$work/old" "$work/root/old.deb" >/dev/null
   touch "$work/root/is-test-root"
@@ -58,13 +58,14 @@ setting() {
 start() {
   # Starts the node in the same way as the systemd unit.
   for name in $(setting StateDirectory); do debian install -d -o carillon -g carillon -m 750 "/var/lib/$name"; done
+  if [ -n "$(setting ExecStartPre)" ]; then debian install -d -o carillon -g carillon -m 750 /var/lib/carillon-jobs; fi
   home=$(debian getent passwd carillon | cut -d: -f6)
   : >"$root/log"
   chroot "$root" setpriv --reuid=carillon --regid=carillon --init-groups \
-    env -C "$(setting WorkingDirectory | tail -n 1)" HOME="$home" \
-    carillon agent --data-dir=/var/lib/carillon --drain-timeout=10m >"$root/log" 2>&1 &
+    env -C "$(setting WorkingDirectory | sed -n '$s/^-*//p')" HOME="$home" \
+    $(setting ExecStart) >"$root/log" 2>&1 &
   node=$!
-  until grep -q '"ready: ' "$root/log"; do
+  until grep -q '[" ]ready: ' "$root/log"; do
     kill -0 "$node" || { cat "$root/log" >&2; exit 1; }
     sleep 0.2
   done

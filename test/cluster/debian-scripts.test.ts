@@ -1,7 +1,9 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { switchMarkOf } from '../../src/importers/crontab/crontab.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 
 const settings = path.resolve(import.meta.dirname, '../../src/packaging/debian');
@@ -40,11 +42,41 @@ mkdir -p /run/systemd/system
 PATH="$1/bin:$PATH" exec dpkg --root="$1/root" --force-script-chrootless --no-force-confold --log=/dev/null "$2" "$3"
 `;
 
+/** Stands in for a node or a keeper. For each line of its input, it reads another of its files. */
+const program = 'printf %s "$1" >/proc/$$/comm; while read -r _; do cat "$(dirname "$0")/../code"; done';
+
 describe.skipIf(!canRun)('the maintainer scripts of the Debian package', () => {
   let folder: TemporaryFolder;
 
-  const dpkg = (action: string, what: string): number | null =>
-    spawnSync('unshare', ['--mount', 'sh', '-c', install, 'sh', folder.path, action, what]).status;
+  let printed = '';
+  const started: ChildProcess[] = [];
+
+  function dpkg(action: string, what: string): number | null {
+    const { status, stderr } = spawnSync('unshare', ['--mount', 'sh', '-c', install, 'sh', folder.path, action, what]);
+    printed = stderr.toString();
+    return status;
+  }
+
+  /** Starts the installed program with this process name. */
+  async function startProgram(name: string) {
+    const child = spawn('sh', [path.join(folder.path, 'root/usr/lib/carillon/bin/carillon'), name]);
+    started.push(child);
+    const loadCode = async (): Promise<string> => {
+      child.stdin.write('\n');
+      return String(await once(child.stdout, 'data'));
+    };
+    await loadCode();
+    return { child, loadCode };
+  }
+
+  /** Installs a release that must be stopped before an upgrade. */
+  function installOldRelease(): void {
+    expect(dpkg('--purge', 'carillon')).toBe(0);
+    expect(dpkg('--install', build('0.9.1'))).toBe(0);
+    folder.write('service', 'active');
+    folder.write('calls', '');
+  }
+
   const read = (file: string): string => readFileSync(path.join(folder.path, file), 'utf8').trim();
 
   /**
@@ -60,8 +92,15 @@ describe.skipIf(!canRun)('the maintainer scripts of the Debian package', () => {
       `${source}/DEBIAN/control`,
       `Package: carillon\nVersion: ${version}\nArchitecture: all\nMaintainer: a <a@b>\nDescription: a\n`,
     );
-    for (const script of isConffile ? ['prerm', 'postinst'] : ['prerm', 'postinst', 'postrm']) {
-      folder.write(`${source}/DEBIAN/${script}`, readFileSync(path.join(settings, script), 'utf8'));
+    const textOf = (name: string): string => readFileSync(path.join(settings, name), 'utf8');
+    folder.write(`${source}/usr/share/carillon/package-steps`, textOf('package-steps'));
+    folder.write(`${source}/usr/lib/carillon/bin/carillon`, textOf('../../../bin/carillon'));
+    folder.write(`${source}/usr/lib/carillon/bin/carillon.cjs`, program);
+    folder.write(`${source}/usr/lib/carillon/code`, version);
+    for (const script of isConffile ? ['prerm', 'postinst'] : ['preinst', 'prerm', 'postinst', 'postrm']) {
+      // The `prerm` of an earlier release stops the node for every upgrade.
+      const text = version.startsWith('0.') ? textOf(script).replace(/dpkg --compare-versions .*/, '') : textOf(script);
+      folder.write(`${source}/DEBIAN/${script}`, text);
       execFileSync('chmod', ['755', path.join(folder.path, source, 'DEBIAN', script)]);
     }
     const file = path.join(folder.path, `${version}.deb`);
@@ -84,9 +123,55 @@ describe.skipIf(!canRun)('the maintainer scripts of the Debian package', () => {
     folder.write('service', 'active');
   });
 
-  afterEach(() => folder.remove());
+  afterEach(() => {
+    for (const child of started.splice(0)) child.kill('SIGKILL');
+    folder.remove();
+  });
 
-  it('the package scripts stop the service before an upgrade, and start it again afterwards', () => {
+  it('an upgrade restarts a running service without stopping it first, and without waiting', () => {
+    expect(dpkg('--install', build('2'))).toBe(0);
+    expect(read('calls')).toMatch(/--no-block try-restart carillon.service$/);
+    expect(read('calls')).not.toContain('stop');
+    folder.write('service', 'inactive');
+    expect(dpkg('--install', build('3'))).toBe(0);
+    expect(read('service')).toBe('inactive');
+  });
+
+  it('a running program keeps the files of its version, and unused versions are removed', async () => {
+    const first = await startProgram('carillon');
+    expect(dpkg('--unpack', build('2'))).toBe(0);
+    expect(await (await startProgram('carillon')).loadCode()).toBe('1');
+    expect(dpkg('--configure', 'carillon')).toBe(0);
+    for (const version of ['3', '4']) expect(dpkg('--install', build(version))).toBe(0);
+    expect([await first.loadCode(), await (await startProgram('carillon')).loadCode()]).toEqual(['1', '4']);
+    const versions = 'root/usr/lib/carillon/versions';
+    const kept = readdirSync(path.join(folder.path, versions)).map((name) => read(`${versions}/${name}/code`));
+    expect(new Set(kept)).toEqual(new Set(['1', '3', '4']));
+  });
+
+  it('removing the package ends the keepers of all its versions, and no other program', async () => {
+    const [keeper, other] = [await startProgram('carillon-keeper'), await startProgram('other')];
+    expect([dpkg('--install', build('2')), dpkg('--remove', 'carillon')]).toEqual([0, 0]);
+    other.child.stdin.end();
+    const ends = await Promise.all([once(keeper.child, 'exit'), once(other.child, 'exit')]);
+    expect(ends.map(([code, signal]) => signal ?? code)).toEqual(['SIGTERM', 0]);
+    expect(existsSync(path.join(folder.path, 'root/usr/lib/carillon'))).toBe(false);
+    expect(printed).not.toContain('WARNING');
+  });
+
+  it('removing the package names the switched crontabs, with commands that return them to cron', () => {
+    const files = ['etc/crontab', 'etc/anacrontab', "etc/cron.d/ann's shop", 'var/spool/cron/crontabs/ann'];
+    for (const file of files) folder.write(`root/${file}`, `# note\n${switchMarkOf('1a2b3c4d')}one\n#carillon# two\n`);
+    folder.write('root/etc/cron.d/untouched', '# carillon\n');
+    expect(dpkg('--remove', 'carillon')).toBe(0);
+    const commands = printed.match(/^ {2}sed .*/gm) ?? [];
+    expect(commands).toHaveLength(files.length);
+    execFileSync('sh', ['-ec', commands.join('\n')]);
+    for (const file of files) expect(read(`root/${file}`)).toBe('# note\none\ntwo');
+  });
+
+  it('the package scripts stop a node of 0.9 before an upgrade, and start it again afterwards', () => {
+    installOldRelease();
     expect(dpkg('--install', build('2'))).toBe(0);
     expect(read('service')).toBe('active');
     expect(read('calls')).toMatch(/stop carillon[\s\S]*start carillon.service$/);
@@ -94,6 +179,7 @@ describe.skipIf(!canRun)('the maintainer scripts of the Debian package', () => {
   });
 
   it('the package scripts also start the service again if it was running without being enabled', () => {
+    installOldRelease();
     folder.write('unit', 'disabled');
     expect(dpkg('--install', build('2'))).toBe(0);
     expect(read('calls')).toContain('stop carillon');
@@ -112,6 +198,7 @@ describe.skipIf(!canRun)('the maintainer scripts of the Debian package', () => {
   );
 
   it('the package scripts complete an upgrade even if the first attempt to stop the service was interrupted', () => {
+    installOldRelease();
     folder.write('interrupted', 'once\n');
     expect(dpkg('--install', build('2'))).toBe(0);
     expect(read('service')).toBe('active');
@@ -120,11 +207,12 @@ describe.skipIf(!canRun)('the maintainer scripts of the Debian package', () => {
   });
 
   it('the package scripts leave the service running and enabled if an upgrade is aborted', () => {
+    installOldRelease();
     folder.write('interrupted', 'once\ntwice\n');
     expect(dpkg('--install', build('2'))).not.toBe(0);
     expect(read('service')).toBe('active');
     expect(read('calls')).not.toContain('disable');
-    expect(read('root/var/lib/dpkg/status')).toContain('Version: 1');
+    expect(read('root/var/lib/dpkg/status')).toContain('Version: 0.9.1');
   });
 
   it('the package scripts disable the service when the package is removed', () => {

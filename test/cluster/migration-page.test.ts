@@ -30,8 +30,8 @@ cp '${repository}/src/packaging/debian/carillon.service' /run/units/
  */
 const systemctl = `#!/bin/sh
 case "$*" in
-  daemon-reload) exit ;;
-  'enable --now carillon' | 'restart carillon') ;;
+  daemon-reload | 'enable carillon') exit ;;
+  'restart carillon') ;;
   *) exit 1 ;;
 esac
 if [ -e /run/carillon.pid ]; then

@@ -86,16 +86,10 @@ describe('a stopping node', () => {
     for (const { shutdownMs, hangMs } of unstoppable) expect(shutdownMs).toBe(hangMs);
   });
 
-  it('ends within the timeout of its systemd unit', async () => {
-    const unit = readFileSync(new URL('../../src/packaging/debian/carillon.service', import.meta.url), 'utf8');
-    const [, drainMinutes = ''] = /--drain-timeout=(\d+)m/.exec(unit) ?? [];
-    const [, stopMinutes] = /TimeoutStopSec=(\d+)min/.exec(unit) ?? [];
-    const { config } = await loadConfig(
-      given({ server: 'true', 'drain-timeout': `${drainMinutes}m` }),
-      fakeConfigHost(),
-    );
-    const stopMs = nodeTree(config, 'UTC').children.reduce((sum, { shutdownMs }) => sum + shutdownMs, 0);
-    expect(stopMs).toBeLessThan(Number(stopMinutes) * 60_000);
+  it('is not cut short by its systemd unit, whichever drain-timeout the file sets', () => {
+    const unit = readFileSync('src/packaging/debian/carillon.service', 'utf8');
+    expect(unit).toContain('\nTimeoutStopSec=infinity\n');
+    expect(unit).not.toContain('--drain-timeout');
   });
 });
 

@@ -12,6 +12,9 @@ untagged-jobs: one
 # In a new cluster, a job runs once if daylight saving time skips or repeats its time, as with cron. `wall_clock` is as in Dkron.
 clock-change: once
 
+# `json` is for programs that collect the log.
+log-format: text
+
 # Only this machine reaches the node, unless these say otherwise. A cluster also needs a token of `carillon certs` for each node.
 # http-addr: ":8080"
 # bind-addr: 10.0.0.1

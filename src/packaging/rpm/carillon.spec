@@ -11,6 +11,7 @@ License: Unspecified
 AutoReqProv: no
 Requires: libc.so.6(GLIBC_MINIMUM)(64bit), libstdc++.so.6()(64bit), libgcc_s.so.1()(64bit)
 Requires(pre): /usr/sbin/useradd, /usr/bin/getent
+Requires: coreutils, grep, sed
 
 %description
 Runs jobs on a schedule, on one machine or on a cluster, and keeps running
@@ -23,8 +24,9 @@ cp -a 'TREE/.' %{buildroot}
 if ! getent passwd carillon >/dev/null; then
   useradd --system --user-group --home-dir /var/lib/carillon-jobs --shell /sbin/nologin carillon
 fi
-# The node is stopped before its files change, because it loads code while it is running. It first waits for its jobs.
-if [ "$1" -gt 1 ] && [ -d /run/systemd/system ]; then
+# Releases before 0.10 don't have this file. They can't hand over their jobs, and load code from the files that rpm is
+# about to replace, so they are stopped first.
+if [ "$1" -gt 1 ] && [ -d /run/systemd/system ] && [ ! -e /usr/share/carillon/package-steps ]; then
   if systemctl --quiet is-active carillon; then
     touch /run/carillon.upgrade
   fi
@@ -35,29 +37,42 @@ if [ "$1" -gt 1 ] && [ -d /run/systemd/system ]; then
 fi
 
 %post
-# If the user is left from an installation whose jobs started in the data directory, they may have files there.
-if [ "$1" -eq 1 ] && [ "$(getent passwd carillon | cut -d: -f6)" = /var/lib/carillon-jobs ]; then
-  install -D -m 644 /usr/share/carillon/job-directory.conf /etc/systemd/system/carillon.service.d/10-job-directory.conf
+if [ "$1" -eq 1 ]; then
+  sh /usr/share/carillon/package-steps job-directory new
+else
+  sh /usr/share/carillon/package-steps job-directory upgraded
 fi
 
 %postun
 if [ "$1" -eq 0 ]; then
   rm -f /etc/systemd/system/carillon.service.d/10-job-directory.conf
 fi
+# After a downgrade to a release before 0.10, nothing else would remove the copies.
+if [ ! -e /usr/share/carillon/package-steps ]; then
+  rm -rf /usr/lib/carillon/versions
+fi
 
 %preun
-if [ "$1" -eq 0 ] && [ -d /run/systemd/system ]; then
-  systemctl --quiet disable --now carillon
+if [ "$1" -eq 0 ]; then
+  if [ -d /run/systemd/system ]; then
+    systemctl --quiet disable --now carillon
+  fi
+  sh /usr/share/carillon/package-steps deactivate
+  sh /usr/share/carillon/package-steps warn-of-crontabs
 fi
 
 %posttrans
 # At this point, the files of the old version have been removed. The service is only started if it was running before. A
 # scheduler runs commands, so users first decide who can access it, and then start it.
+sh /usr/share/carillon/package-steps activate || exit
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload
   if [ -e /run/carillon.upgrade ]; then
     rm /run/carillon.upgrade
     systemctl start carillon
+  elif systemctl --quiet is-active carillon; then
+    # A job may be running this upgrade, and its node may have to wait for it. So this script must not wait for the node.
+    systemctl --no-block try-restart carillon
   fi
 fi
 

@@ -44,6 +44,15 @@
       ansible.builtin.include_tasks: token.yml
       when: not carillon_is_outbound
 
+    # A new package logs text. An older installation keeps JSON, because programs may read its log.
+    - name: Find out whether the node logs text
+      ansible.builtin.command:
+        argv: [grep, -qx, "log-format: text", /etc/carillon/carillon.yml]
+      register: carillon_text_log
+      check_mode: false
+      changed_when: false
+      failed_when: false
+
     - name: Write the configuration
       ansible.builtin.copy:
         dest: /etc/carillon/carillon.yml

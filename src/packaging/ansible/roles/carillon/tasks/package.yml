@@ -3,7 +3,7 @@
     deb: "{{ carillon_copy.dest }}"
     allow_downgrade: true
   when: ansible_facts.pkg_mgr == 'apt'
-  notify: &wait "{{ ['Wait until the server is ready'] if carillon_state.stdout == 'active' else [] }}"
+  notify: &wait "{{ ['Wait until the new version runs', 'Wait until the server is ready'] if carillon_state.stdout == 'active' else [] }}"
 
 # The module `dnf` needs the system's own Python, which is too old for ansible-core 2.17 and later on RHEL 8.
 - name: Install the RPM package

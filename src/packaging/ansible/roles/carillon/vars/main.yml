@@ -19,4 +19,5 @@ carillon_configuration: >-
   {{ {'server': carillon_is_server, 'node-name': inventory_hostname} | combine(
     lookup('vars', 'carillon_outbound_keys' if carillon_is_outbound else 'carillon_gossip_keys'),
     carillon_server_keys if carillon_is_server else {},
+    {'log-format': 'text'} if carillon_text_log.rc | default(1) == 0 else {},
     carillon_settings) }}
