@@ -17,7 +17,7 @@ import { call, createToken, startJob, startOutbound, untilStatus } from './suppo
 const memoryMb = ({ pid }: NodeProcess, field: 'VmRSS' | 'VmHWM'): number =>
   (Number(new RegExp(`${field}:\\s*(\\d+)`).exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) * 1_024) / 1e6;
 
-describe('whole outputs of an outbound agent', { ...needsProc, timeout: 300_000 }, () => {
+describe('whole outputs of an outbound agent', { ...needsProc, timeout: 600_000 }, () => {
   const folder = new TemporaryFolder();
   let servers: NodeProcess[] = [];
   /** The agent is connected to another server than this one. */

@@ -136,6 +136,8 @@ export function tuneGarbageCollection(): void {
   setFlagsFromString('--heap-growing-percent=25');
   // The helper threads would mostly wait for each other, which takes a tenth of the CPU time of a burst.
   setFlagsFromString('--no-parallel-scavenge');
+  // For `BufferCollector`.
+  setFlagsFromString('--expose-gc');
 }
 
 /** Starts to monitor the heap of this thread. Returns a function that stops it. */

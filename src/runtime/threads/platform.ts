@@ -6,6 +6,7 @@ import type { Batch } from '../envelope.ts';
 import type { LogLine } from '../log.ts';
 import type { HostEvent, Metrics, Platform } from '../platform.ts';
 import type { LogLevel, Random } from '../types.ts';
+import { BufferCollector } from './buffer-collector.ts';
 
 /** Source of the current time. Tests replace it. */
 export interface TimeSource {
@@ -106,6 +107,7 @@ export interface ClosablePlatform extends Platform {
 export function makeThreadPlatform(options: ThreadPlatformOptions): ClosablePlatform {
   const { metrics, logLevel, checkAlways, log, report } = options;
   const clock = new Clock();
+  const buffers = new BufferCollector();
   let immediate: NodeJS.Immediate | null = null;
   let timeout: NodeJS.Timeout | null = null;
   let armedFor: MonoMs | null = null;
@@ -116,6 +118,7 @@ export function makeThreadPlatform(options: ThreadPlatformOptions): ClosablePlat
     immediate = setImmediate(() => {
       immediate = null;
       options.pump();
+      buffers.look(performance.now());
     });
   };
   const disarm = () => {
