@@ -97,6 +97,7 @@ export const notInSample = [
     'follow-and-stop',
     'generated-clients',
     'heavy',
+    'host',
     'http-server-selection',
     'inbound-clients',
     'kubernetes-results',
