@@ -1,4 +1,5 @@
 import type { StringMap } from '../../../src/common/string-map.ts';
+import { escapedForms } from '../../../src/encoding/escaped-forms.ts';
 import type { ExecutionEvents, ExecutionHandle } from '../../../src/state/jobs/executors.ts';
 import { encodeText } from '../../../src/state/outputs/outputs.ts';
 import { secretLimits } from '../../../src/state/secrets/limits.ts';
@@ -34,24 +35,13 @@ function base64Forms(value: string): readonly string[] {
   });
 }
 
-const quoted = (text: string): string => JSON.stringify(text).slice(1, -1);
-
-/**
- * Returns the ways in which a text can be written: unchanged, in JSON, in JSON inside a JSON string, and in a URL or
- * HTML form.
- */
-const writtenForms = (text: string): readonly string[] => {
-  const inUrl = encodeURIComponent(text.replace(/\p{Surrogate}/gu, '\ufffd'));
-  return [text, quoted(text), quoted(quoted(text)), inUrl, inUrl.replaceAll('%20', '+')];
-};
-
 /**
  * All ways in which a secret can appear in the output. If the secret has several lines, each line is also searched for,
  * because programs often print a single line or indent them.
  */
 function formsOf(value: string): readonly string[] {
   const lines = value.includes('\n') ? value.split('\n').map((line) => line.trim()) : [];
-  return [...[value, value.trim(), ...lines].flatMap(writtenForms), ...base64Forms(value)];
+  return [...[...new Set([value, value.trim(), ...lines])].flatMap(escapedForms), ...base64Forms(value)];
 }
 
 /** The parts of a secret that remain if a code page lacks its other characters, as in `Secret?2026` for `Secret€2026`. */

@@ -1,6 +1,8 @@
+import { spawnSync } from 'node:child_process';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MaskedStream, OutputMask } from '../../../../actors/executor/core/output-mask.ts';
+import { needs } from '../../../support/processes/programs.ts';
 
 const bytesOf = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
 const whole = { isCut: false, isOver: true };
@@ -86,4 +88,41 @@ it('the output mask hides a long secret that base64(1) has split into several li
       .match(/.{1,76}/g) ?? [];
   const shown = new OutputMask([secret]).text(lines.join('\n'));
   expect(shown.replaceAll('***', '').length).toBeLessThan(8);
+});
+
+describe('secrets that a program has escaped', () => {
+  const secrets = ['Winter!2031', 'ab/cd+efgh=', `it's a "$ecret" \\ (*~<&>)`, "Grüße'2031€", 'tab\tand😀'];
+
+  /** Each line of the output must contain the secret between `from-` and `-to`. */
+  function expectMasked(program: string, script: string, lines: number, locale = 'C.UTF-8'): void {
+    for (const secret of secrets) {
+      const env = { PATH: process.env.PATH, LC_ALL: locale, VALUE: `from-${secret}-to` };
+      const { stdout } = spawnSync(program, ['-c', script], { env, stdio: ['ignore', 'pipe', 'ignore'] });
+      const shown = Buffer.from(new OutputMask([secret]).whole(stdout, whole)).toString();
+      expect(shown.match(/from-.*-to/g)).toEqual(Array(lines).fill('from-***-to'));
+    }
+  }
+
+  it.each(['C', 'C.UTF-8'])('are masked in the quotes of bash with the locale %s', (locale) => {
+    expectMasked('bash', 'exec 2>&1; printf "%q\\n" "$VALUE"; export -p; set -x; : "$VALUE"', 3, locale);
+  });
+
+  it('are masked in the URLs, JSON and quotes of Python', needs('python3'), () => {
+    const script = `import json, os, shlex, urllib.parse as url
+for write in url.quote, url.quote_plus, json.dumps, repr, shlex.quote: print(write(os.environ["VALUE"]))`;
+    expectMasked('python3', script, 5);
+  });
+
+  it.each([
+    ['curl', 'Winter!2031', 'Winter%212031'],
+    ['curl, in a query', 'ab/cd+efgh=', 'ab%2fcd%2befgh%3d'],
+    ['an HTML form', 'a b*c~!', 'a+b*c%7E%21'],
+    ['PHP', 'ab/cd+efgh=', 'ab\\/cd+efgh='],
+    ['Go', 'a<b>&ü', 'a\\u003cb\\u003e\\u0026ü'],
+    ['Gson', 'ab/cd+efgh=', 'ab/cd+efgh\\u003d'],
+    ['.NET', 'ab/cd+e"fgh=', 'ab/cd\\u002Be\\u0022fgh='],
+    ['bash -x, in JSON', `it's "it"`, `it'\\''s \\"it\\"`],
+  ])('are masked as written by %s', (_, secret, written) => {
+    expect(new OutputMask([secret]).text(`<${written}>`)).toBe('<***>');
+  });
 });
