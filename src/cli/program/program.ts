@@ -36,6 +36,7 @@ import { addCompletionCommand } from './completion.ts';
 import { addDocCommand } from './doc.ts';
 import { groupCommands, helpConfiguration } from './help.ts';
 import { acceptYes, addAliases } from './other-names.ts';
+import { keepRepeatedOptions } from './repeated-options.ts';
 import type { ServerOptions } from './shared.ts';
 import type { CliHost } from './types.ts';
 
@@ -107,6 +108,7 @@ export function buildProgram(given: Omit<CliHost, keyof ServerOptions>): Command
   addWhyCommand(program, host);
   addAliases(program);
   acceptYes(program);
+  keepRepeatedOptions(program);
   groupCommands(program);
   return program.helpCommand('help [command]', 'Help about any command');
 }

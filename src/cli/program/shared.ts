@@ -91,7 +91,11 @@ const pairsOf =
   (text: string, before: ReadonlyMap<string, string> = new Map()): ReadonlyMap<string, string> => {
     const separator = text.indexOf('=');
     if (separator < 1) throw new CliError(`${option}: "${text}" must have the form key=value, such as team=billing`);
-    return new Map([...before, [text.slice(0, separator), text.slice(separator + 1)]]);
+    const [key, value] = [text.slice(0, separator), text.slice(separator + 1)];
+    const first = before.get(key) ?? value;
+    if (first !== value)
+      throw new CliError(`${option}: ${key} can only have one value, but got "${first}" and "${value}"`);
+    return new Map([...before, [key, value]]);
   };
 
 export const addSelector = pairsOf('--selector');

@@ -17,7 +17,7 @@ import {
   withApi,
 } from '../../client/api-client.ts';
 import { withStoredIds } from '../../crontabs/piped-crontabs.ts';
-import { type ApiOptions, addApiOptions, addSelector, answersYes } from '../../program/shared.ts';
+import { type ApiOptions, addApiOptions, addSelector, answersYes, collect } from '../../program/shared.ts';
 import { CliError, type CliHost, exitCodes, untilInterrupted } from '../../program/types.ts';
 import { plannedRunWarnings } from '../../runs/planned-runs.ts';
 import { Progress, painter } from '../../show/table.ts';
@@ -41,7 +41,7 @@ import { planSettings, refuseLockout, refuseUsedDeletions } from './settings-pla
 import { permissionsOfCaller, storedSettings, storeSetting } from './stored-settings.ts';
 
 interface DiffOptions extends ApiOptions {
-  readonly file?: string;
+  readonly file?: readonly string[];
   readonly prune?: true;
   readonly selector?: ReadonlyMap<string, string>;
   readonly strict?: true;
@@ -63,47 +63,47 @@ const maxListedNames = 20;
 
 export function addApplyCommand(parent: Command, host: CliHost): void {
   const apply = parent
-    .command('apply [path]')
+    .command('apply [path...]')
     .description('Create, update and optionally delete jobs to match a file, a folder or standard input');
   addPlanOptions(apply)
     .option('--dry-run', 'Only show the changes')
     .option('--yes', 'Apply the changes without asking for confirmation')
-    .action((path: string | undefined, options: ApplyOptions) => applyFiles(path, options, host));
+    .action((paths: readonly string[], options: ApplyOptions) => applyFiles(paths, options, host));
 }
 
 export function addDiffCommand(parent: Command, host: CliHost): void {
   const diff = parent
-    .command('diff [path]')
+    .command('diff [path...]')
     .description('Show the changes that apply would make')
     .option('--exit-code', `Exit with code ${exitCodes.differences} if there are any`);
-  addPlanOptions(diff).action((path: string | undefined, options: DiffOptions) =>
-    applyFiles(path, { ...options, dryRun: true }, host),
+  addPlanOptions(diff).action((paths: readonly string[], options: DiffOptions) =>
+    applyFiles(paths, { ...options, dryRun: true }, host),
   );
 }
 
 const fileTexts = [
   '-f, --file <path>',
-  'YAML or JSON file with one or more jobs, a folder with such files, or - for standard input',
+  'YAML or JSON file with one or more jobs, a folder with such files, or - for standard input; can be repeated',
 ] as const;
 const strictTexts = ['--strict', 'Treat warnings as errors'] as const;
 
 interface CheckOptions {
-  readonly file?: string;
+  readonly file?: readonly string[];
   readonly strict?: true;
 }
 
 export function addCheckCommand(parent: Command, host: CliHost): void {
   parent
-    .command('check [path]')
+    .command('check [path...]')
     .description('Check files with jobs, without a server')
     .usage('-f <path> [options]')
-    .option(...fileTexts)
+    .option(...fileTexts, collect)
     .option(...strictTexts)
-    .action((path: string | undefined, options: CheckOptions) => checkFiles(path, options, host));
+    .action((paths: readonly string[], options: CheckOptions) => checkFiles(paths, options, host));
 }
 
-async function checkFiles(path: string | undefined, options: CheckOptions, host: CliHost): Promise<void> {
-  const files = await readJobs(fileIn(path, options), host);
+async function checkFiles(paths: readonly string[], options: CheckOptions, host: CliHost): Promise<void> {
+  const files = await readJobs(allPaths(paths, options), host);
   const jobs = files.jobs.map(({ job }) => job);
   const names = new Set(jobs.map((job) => textOf(job, 'name')));
   // Parents that aren't in the files may exist on the server.
@@ -129,16 +129,16 @@ function report(warnings: string, { strict }: Pick<DiffOptions, 'strict'>, host:
 
 export const plainRules = (): ScheduleRules => new ScheduleRules(new IntlZones('UTC'), cronExtensions);
 
-function fileIn(path: string | undefined, { file = path }: { readonly file?: string }): string {
-  if (file === undefined) throw new CliError('give the file or folder with the jobs, such as -f jobs.yaml');
-  if (path !== undefined && path !== file) throw new CliError(`give either ${path} or --file, but not both`);
-  return file;
+function allPaths(paths: readonly string[], { file = [] }: CheckOptions): readonly string[] {
+  const all = [...new Set([...file, ...paths])];
+  if (all.length === 0) throw new CliError('give the file or folder with the jobs, such as -f jobs.yaml');
+  return all;
 }
 
 function addPlanOptions(command: Command): Command {
   command
     .usage('-f <path> [options]')
-    .option(...fileTexts)
+    .option(...fileTexts, collect)
     .option(...strictTexts)
     .option(
       '--prune',
@@ -152,17 +152,17 @@ function addPlanOptions(command: Command): Command {
   return addApiOptions(command);
 }
 
-async function applyFiles(path: string | undefined, options: ApplyOptions, host: CliHost): Promise<void> {
+async function applyFiles(paths: readonly string[], options: ApplyOptions, host: CliHost): Promise<void> {
   const { api, prune, selector, dryRun, json } = options;
-  const file = fileIn(path, options);
+  const sources = allPaths(paths, options);
+  const isPiped = sources.includes(standardInput);
   if (selector !== undefined && !prune)
     throw new CliError('--selector limits what --prune deletes, so it requires --prune');
   // If jobs are piped into the command, only deletions require confirmation.
-  const yes = options.yes === true || (file === standardInput && !prune);
-  if (!yes && !dryRun) checkThatItCanAsk(file, host);
-  if (file === standardInput && host.terminal.ask !== null)
-    host.output.error('Reading jobs from standard input; end with Ctrl-D\n');
-  const read = await readJobs(file, host);
+  const yes = options.yes === true || (isPiped && !prune);
+  if (!yes && !dryRun) checkThatItCanAsk(isPiped, host);
+  if (isPiped && host.terminal.ask !== null) host.output.error('Reading jobs from standard input; end with Ctrl-D\n');
+  const read = await readJobs(sources, host);
   const prunesSettings = prune === true && selector === undefined;
   if (prunesSettings && read.blankSections.length > 0) throw new CliError(read.blankSections);
   await withApi(api, host, async (client) => {
@@ -243,10 +243,9 @@ export async function storedJobs(client: ApiClient, isLatest: boolean): Promise<
   return answer;
 }
 
-function checkThatItCanAsk(file: string, { terminal }: CliHost): void {
+function checkThatItCanAsk(isPiped: boolean, { terminal }: CliHost): void {
   const advice = 'use --yes to apply the changes without confirmation, or --dry-run to only show them';
-  if (file === standardInput)
-    throw new CliError(`can't ask for confirmation, because standard input contains the jobs: ${advice}`);
+  if (isPiped) throw new CliError(`can't ask for confirmation, because standard input contains the jobs: ${advice}`);
   if (terminal.ask === null) throw new CliError(`can't ask for confirmation without a terminal: ${advice}`);
 }
 

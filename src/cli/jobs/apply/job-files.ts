@@ -325,32 +325,54 @@ export interface FileContents extends JobFiles, Gaps {
   readonly shortJobs: ReadonlySet<string>;
 }
 
-/** Reads all files of `--file`. Throws a `CliError` with all problems. */
-export async function readJobs(path: string, host: Pick<CliHost, 'config' | 'input'>): Promise<FileContents> {
+type Reader = Pick<CliHost, 'config' | 'input'>;
+
+const linesIn = (
+  files: readonly FiledContent[],
+  key: 'warnings' | 'notes' | 'skipped' | 'blankSections',
+): readonly string[] => files.flatMap((one) => one[key].map((line) => visible(`${one.file}: ${line}`)));
+
+interface PathContents {
+  readonly files: readonly FiledContent[];
+  readonly skipped: readonly string[];
+}
+
+/** Each path must contain something. Otherwise, `--prune` would delete the jobs of a folder that is empty by accident. */
+async function readPath(path: string, host: Reader): Promise<PathContents> {
   const isPiped = path === standardInput;
   const { workingDirectory } = host.config;
   const found = isPiped ? { files: [], skipped: [] } : filesUnder(path, workingDirectory);
   const files = isPiped ? [await contentOfInput(host.input)] : contentOfFiles(found.files, workingDirectory);
+  const skipped = found.skipped.map(visible);
+  if (files.some(({ jobs, sections }) => jobs.length + sections.length > 0)) return { files, skipped };
+  const empty = isPiped
+    ? `${inputName} contains no jobs: expected jobs in YAML or JSON`
+    : `${path} contains no jobs: expected a .yaml, .yml or .json file with jobs, or a folder with such files`;
+  throw new CliError([...skipped, ...linesIn(files, 'warnings'), empty]);
+}
+
+/** Reads all files of `--file`. A file that several paths contain counts once. Throws a `CliError` with the problems. */
+export async function readJobs(paths: readonly string[], host: Reader): Promise<FileContents> {
+  const byPath = new Map<string, FiledContent>();
+  const skipped: string[] = [];
+  for (const path of paths) {
+    const read = await readPath(path, host);
+    for (const one of read.files) byPath.set(resolve(host.config.workingDirectory, one.file), one);
+    skipped.push(...read.skipped);
+  }
+  const files = [...byPath.values()];
   const jobs = files.flatMap(({ file, jobs: all }) => all.map((job) => filedJob(file, job)));
   const sections = new Set(files.flatMap((one) => one.sections));
-  const linesOf = (key: 'warnings' | 'notes' | 'skipped' | 'blankSections'): readonly string[] =>
-    files.flatMap((one) => one[key].map((line) => visible(`${one.file}: ${line}`)));
-  const warnings = [...found.skipped.map(visible), ...linesOf('warnings')];
-  if (jobs.length === 0 && sections.size === 0) {
-    const empty = isPiped
-      ? `${inputName} contains no jobs: expected jobs in YAML or JSON`
-      : `${path} contains no jobs: expected a .yaml, .yml or .json file with jobs, or a folder with such files`;
-    throw new CliError([...warnings, empty]);
-  }
+  const warnings = [...skipped, ...linesIn(files, 'warnings')];
   return {
     ...withoutScopes(jobs),
     settings: files.flatMap(({ file, settings }) => settings.map((setting) => ({ ...setting, file }))),
     sections,
-    skipped: [...found.skipped.map(visible), ...linesOf('skipped')],
-    blankSections: linesOf('blankSections'),
+    skipped: [...skipped, ...linesIn(files, 'skipped')],
+    blankSections: linesIn(files, 'blankSections'),
     warnings: [
       ...warnings.map((warning) => `Warning: ${warning}\n`),
-      ...firstNotes(linesOf('notes')).map((note) => `Note: ${note}\n`),
+      ...firstNotes(linesIn(files, 'notes')).map((note) => `Note: ${note}\n`),
     ].join(''),
     shortJobs: new Set(files.flatMap((one) => one.shortJobs)),
   };

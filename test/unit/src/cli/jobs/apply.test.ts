@@ -639,3 +639,28 @@ it('plans changes in linear time if 100,000 jobs run after the same job', () => 
   const { prunes } = makePlan({ files, stored, prune: new Map(), rules: plainRules() });
   expect(prunes.map((names) => names.length)).toEqual([100_000, 1]);
 });
+
+describe('several paths', () => {
+  const carillon = (line: string) => api.cli(line.split(' '), noTerminal, folder.path);
+  beforeEach(() => {
+    for (const name of ['common', 'staging']) {
+      api.create({ ...job(name) });
+      folder.write(`${name}/a.json`, job(name));
+    }
+  });
+
+  it.each(['-f common -f staging', 'common staging', 'common -f staging', '. ./common/a.json'])(
+    '--prune keeps the jobs of %s',
+    async (paths) => {
+      const { out } = await carillon(`apply ${paths} --prune --yes`);
+      expect(out).toBe('0 to create, 0 to change, 0 to delete, 2 unchanged\n');
+    },
+  );
+
+  it.each(['{', '[]'])('are refused if the first one contains %s', async (text) => {
+    folder.write('common/a.json', text);
+    for (const command of ['jobs check', 'apply --prune --yes'])
+      expect((await carillon(`${command} -f common -f staging`)).error).toMatch(/^Error: common/);
+    expect(writes()).toEqual([]);
+  });
+});
