@@ -35,7 +35,7 @@ import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
 import { findJob, type Services } from '../server/services.ts';
-import { eachSchema, editOf, patchSchema, previewEdit, previewSchema } from './bulk-edits.ts';
+import { checkChannelSecrets, eachSchema, editOf, patchSchema, previewEdit, previewSchema } from './bulk-edits.ts';
 import { limitSelector, maySelect, selectorJson } from './job-selection.ts';
 
 export const limits = {
@@ -206,6 +206,7 @@ const undoBulkChange = route('POST /v1/bulk-changes/:change/undo', {
     const edit = change.edit && {
       edit: { ...change.edit, ...(moves && { moves }), secrets: prefixesFor(caller, 'operator') },
     };
+    if (edit) checkChannelSecrets(call, services.state, { selector, names, ...edit });
     return begin(call, services, { action, selector, names, named, undoes: id, ...edit });
   },
 });
@@ -222,8 +223,14 @@ interface GivenEdit {
   readonly each?: Readonly<Record<string, JobPatch>> | undefined;
 }
 
+function requestedEdit(call: Call, services: Changing, given: GivenEdit) {
+  const change = readEdit(call, services, given);
+  checkChannelSecrets(call, services.state, change);
+  return change;
+}
+
 /** Reads which settings of which jobs a client wants to change. */
-function requestedEdit(call: Call, services: Changing, { selector, names, settings, each }: GivenEdit) {
+function readEdit(call: Call, services: Changing, { selector, names, settings, each }: GivenEdit) {
   const { caller } = call;
   const named = { action: 'change', role: 'operator' } as const;
   if (each !== undefined) {

@@ -21,6 +21,7 @@ import { type JobSelector, selectsJob } from '../../../src/state/jobs/job-select
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
 import { jobNotAllowed, local, mayAccessJob } from '../access/authentication.ts';
+import { belongsToChannel, findSecretAmong, forbiddenChannelSecrets } from '../secrets/secrets.ts';
 import type { Call } from '../server/call.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import type { Services } from '../server/services.ts';
@@ -70,6 +71,27 @@ export function editOf(call: Call, { secrets }: Pick<Services, 'secrets'>, patch
   }
   const keys = [...new Set(patches.flatMap((patch) => Object.keys(patch)))];
   return { keys, patches: texts, secrets: prefixesFor(caller, 'operator') };
+}
+
+/**
+ * Refuses a change that gives jobs the secret of a channel, or edits a job that has one, unless the caller is an admin.
+ * The state can't check this, because it only knows the caller's prefixes.
+ */
+export function checkChannelSecrets({ caller }: Call, state: Services['state'], change: Selected): void {
+  const forbidden = forbiddenChannelSecrets(state, caller);
+  if (forbidden.length === 0) return;
+  for (const patch of new Set(change.edit.patches)) {
+    const secret = findSecretAmong(forbidden, settingsIn(JSON.parse(patch)));
+    if (secret !== undefined) refuse('not_allowed', belongsToChannel(secret));
+  }
+  const names = new Set(change.names);
+  const isSelected = (job: JobRecord): boolean =>
+    names.size > 0 ? names.has(job.name) : selectsJob(change.selector, job);
+  for (const secret of forbidden) {
+    const users = state.jobsNaming('secretUsers', secret).flatMap((name) => state.job(name) ?? []);
+    const user = users.find(isSelected);
+    if (user !== undefined) refuse('not_allowed', `job ${user.name}: ${belongsToChannel(secret)}`);
+  }
 }
 
 const examples = {

@@ -10,7 +10,7 @@ import type { Services } from '../server/services.ts';
  * and its secrets, and the definition must be valid. `pathName`: the name of the job in the path, if there is one.
  */
 export function refuseDraft(
-  { rules }: Pick<Services, 'rules'>,
+  { rules, state }: Pick<Services, 'rules' | 'state'>,
   caller: Caller | null,
   draft: JobDraft,
   pathName?: string,
@@ -21,7 +21,7 @@ export function refuseDraft(
     const field = forbidden === draft.name ? 'name' : 'parent_job';
     return { code: 'not_allowed', message: jobNotAllowed(caller ?? local, forbidden), field };
   }
-  const secret = refusedSecret({ caller }, draft);
+  const secret = refusedSecret(state, caller, draft);
   if (secret !== null) return secret;
   const invalid = findJobError(draft, rules);
   if (invalid !== null) {

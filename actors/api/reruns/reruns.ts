@@ -208,7 +208,7 @@ const planned =
   ({ reply }) => {
     const planner: Planner = {
       prefixes: runnablePrefixes(caller ?? local),
-      mayUseInput: (job, input) => refuseOverrides(caller, job, input) === null,
+      mayUseInput: (job, input) => refuseOverrides(state, caller, job, input) === null,
     };
     const sources = { state, rules, nowMs: nowMs() };
     const listed = selectUnrepeated(state, {

@@ -169,7 +169,7 @@ const runOnFailedNodes = route('POST /v1/jobs/:job/run-failed', {
     const found = findFailedNodes(services, job);
     if (typeof found === 'string') return refuse('run_invalid', `job ${job.name} ${found}`);
     const { runStamp: _, hasSeveral: __, ...rerun } = found;
-    if (rerun.input !== undefined) checkOverrides(input.caller, job, rerun.input);
+    if (rerun.input !== undefined) checkOverrides(services.state, input.caller, job, rerun.input);
     return showJob(input, services, job, rerun);
   },
 });
@@ -213,7 +213,7 @@ interface GivenInput {
  * Reads the input for a run. Clients written for Dkron may send anything here, which is ignored if the job has no
  * `params`.
  */
-function readInput({ caller, request: { body } }: Call, { cluster }: Running, job: JobRecord): GivenInput {
+function readInput({ caller, request: { body } }: Call, { cluster, state }: Running, job: JobRecord): GivenInput {
   const json = jsonBody(body);
   const keys = Object.keys(json ?? {});
   if (keys.includes('at')) reject('at', startsNow);
@@ -236,7 +236,7 @@ function readInput({ caller, request: { body } }: Call, { cluster }: Running, jo
     ...(env === undefined ? {} : { env }),
     ...(node === undefined ? {} : { node: nodeName(node) }),
   };
-  checkOverrides(caller, job, input);
+  checkOverrides(state, caller, job, input);
   return { input: checkInput(input), unknownKeys };
 }
 
@@ -250,8 +250,8 @@ function jsonBody(body: Uint8Array): JsonObject | null {
   }
 }
 
-function checkOverrides(caller: Caller | null, job: JobRecord, input: RunInput): void {
-  const failure = refuseOverrides(caller, job, input);
+function checkOverrides(state: Services['state'], caller: Caller | null, job: JobRecord, input: RunInput): void {
+  const failure = refuseOverrides(state, caller, job, input);
   if (failure !== null) throw new Refusal(failure);
 }
 
@@ -260,12 +260,17 @@ function checkOverrides(caller: Caller | null, job: JobRecord, input: RunInput):
  * command could read all secrets of the job, so the caller must be allowed to use these secrets. Input that is repeated
  * from an earlier run must be checked too, because somebody else may have started that run.
  */
-export function refuseOverrides(caller: Caller | null, job: JobRecord, input: RunInput): Failure | null {
+export function refuseOverrides(
+  state: Services['state'],
+  caller: Caller | null,
+  job: JobRecord,
+  input: RunInput,
+): Failure | null {
   if (overrideKeys.every((key) => input[key] === undefined)) return null;
   if (!hasRoleFor(caller, 'operator', job.name)) {
     const message = 'changing the command, environment or node of a run requires the role operator';
     return { code: 'not_allowed', message };
   }
   // Placeholders for secrets are not replaced in `command` and `env`, so the input can't add further secrets.
-  return refusedSecret({ caller }, job);
+  return refusedSecret(state, caller, job);
 }

@@ -134,6 +134,7 @@ const setSecret = route('PUT /v1/secrets/:secret', {
     if (!isJobName(name)) reject('name', 'the name of a secret must consist of lower-case letters, digits, - and _');
     checkValue(value);
     checkAccess(caller, name);
+    if (forbiddenChannelSecrets(services.state, caller).includes(name)) refuse('not_allowed', belongsToChannel(name));
     checkCapacity(services, 'secrets', name);
     const { state, secretKeys, nowMs, writes } = services;
     return ({ reply }) =>
@@ -260,12 +261,26 @@ function checkAccess(caller: Caller | null, name: string): void {
   if (!mayAccessJob(caller, name)) refuse('not_allowed', secretNotAllowed(caller ?? local, name));
 }
 
+/** Whoever sets or reads the secret of a channel can divert or forge the alerts of all teams, so only admins may. */
+export const forbiddenChannelSecrets = (state: Services['state'], caller: Caller | null): readonly string[] =>
+  hasRoleFor(caller, 'admin', '') ? [] : state.list('webhooks').flatMap(secretsIn);
+
+export const belongsToChannel = (secret: string): string =>
+  `the secret ${secret} belongs to a channel, so only an admin can set it, or change a job that uses it`;
+
+/** Also finds references that the job's executor ignores, because a bulk change can replace the executor later. */
+export const findSecretAmong = (secrets: readonly string[], user: SecretUser): string | undefined =>
+  secrets.length === 0
+    ? undefined
+    : findReferencedSecrets({ ...user, executor: 'http' }).find((name) => secrets.includes(name));
+
 /**
- * Checks the secrets that a job uses. Whoever can change a job can read its secrets, so the caller must have the
- * operator role for all of them. Returns null if that is the case.
+ * Checks the secrets that a job uses. Whoever can change a job can read its secrets, so the caller must be allowed to
+ * set all of them. Returns null if that is the case.
  */
-export function refusedSecret({ caller }: { readonly caller: Caller | null }, user: SecretUser): Failure | null {
-  const secret = findReferencedSecrets(user).find((name) => !hasRoleFor(caller, 'operator', name));
+export function refusedSecret(state: Services['state'], caller: Caller | null, user: SecretUser): Failure | null {
+  const foreign = findReferencedSecrets(user).find((name) => !hasRoleFor(caller, 'operator', name));
+  const secret = foreign ?? findSecretAmong(forbiddenChannelSecrets(state, caller), user);
   if (secret === undefined) return null;
   const { envSecrets, executorConfig } = user;
   const isVariable = Object.values(envSecrets ?? {}).includes(secret);
@@ -275,7 +290,8 @@ export function refusedSecret({ caller }: { readonly caller: Caller | null }, us
     ) ?? [];
   const inSettings = `executor_config.${key ?? 'sign'}`;
   const field = isVariable ? 'env_secrets' : user.trigger?.secret === secret ? 'trigger.secret' : inSettings;
-  return { code: 'not_allowed', message: secretNotAllowed(caller ?? local, secret), field };
+  const message = foreign === undefined ? belongsToChannel(secret) : secretNotAllowed(caller ?? local, secret);
+  return { code: 'not_allowed', message, field };
 }
 
 const secretNotAllowed = ({ name, jobs }: Caller, secret: string): string =>

@@ -195,3 +195,44 @@ describe('secrets', () => {
     ]);
   });
 });
+
+describe('the secret of a channel', () => {
+  const uses = { env_secrets: { URL: 'webhook-ops' } };
+  const plain = { name: 'plain', schedule: '@daily', executor: 'shell', executor_config: { command: 'true' } };
+  const sendAs = (role: 'operator' | 'admin', route: string, body: object) => {
+    const [method = '', path = ''] = route.split(' ');
+    return api.send(method, `/v1/${path}`, { headers: personWithRoles(api, [role, '']), body: JSON.stringify(body) });
+  };
+  beforeEach(() => {
+    api.state.adoptRules();
+    set('https://chat.example.com/key', 'webhook-ops');
+    send('PUT', '/v1/webhooks/ops', { url: '${secret.webhook-ops}' });
+    job(plain);
+    job({ ...plain, ...uses, name: 'user' });
+  });
+
+  describe.each([
+    ['PUT secrets/webhook-ops', { value: 'https://other.example.com/' }],
+    ['POST jobs', { ...plain, ...uses }],
+    ['POST jobs', { ...plain, executor: 'http', executor_config: { method: 'GET', url: '${secret.webhook-ops}' } }],
+    ['POST jobs/user/run', { command: 'env' }],
+    ['POST bulk-changes', { action: 'change', names: ['plain'], settings: uses }],
+    ['POST bulk-changes', { action: 'change', selector: { jobs: 'u' }, settings: { retries: 1 } }],
+  ])('%s %j', (route, body) => {
+    it('is refused for an operator', () => {
+      const answer = sendAs('operator', route, body);
+      expect([answer.status, textOf(answer)]).toEqual([403, expect.stringContaining('belongs to a channel')]);
+    });
+
+    it('is allowed for an admin', () => expect(sendAs('admin', route, body).status).toBeLessThan(300));
+  });
+
+  it.each([
+    ['POST jobs/user/run', {}],
+    ['POST jobs/user/toggle', {}],
+    ['PUT secrets/other', { value: VALUE }],
+    ['POST bulk-changes', { action: 'change', names: ['plain'], settings: { retries: 1 } }],
+  ])('does not keep an operator from %s', (route, body) => {
+    expect(sendAs('operator', route, body).status).toBeLessThan(300);
+  });
+});
