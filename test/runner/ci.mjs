@@ -114,15 +114,13 @@ async function runItem(name) {
 
 async function runAll() {
   const today = new Date();
-  const { due, others } = rotation(
-    [...filesInRotation(), ...mutantNames(), ...Object.keys(inStandIn.inRotation)],
-    today,
-  );
+  const tests = [...filesInRotation(), ...Object.keys(inStandIn.inRotation)];
+  const { due, others } = rotation({ tests, mutants: mutantNames() }, today);
   const always = [...guarantees, ...Object.keys(inStandIn.always)];
   console.log(`guarantees: ${guarantees.join(', ')}`);
   console.log(`due on ${today.toISOString().slice(0, 10)}: ${due.join(', ')}`);
   await ensure();
-  const notStarted = [];
+  const notStarted = others.filter((name) => runAlone.includes(name));
   for (const name of due.filter((one) => runAlone.includes(one))) await runItem(name);
   const shared = [...always, ...due, ...others].filter((name) => !runAlone.includes(name));
   await inParallel(shared, concurrentItems, async (name) => {
@@ -130,6 +128,7 @@ async function runAll() {
     if (minutesSpent() < limit) await runItem(name);
     else notStarted.push(name);
   });
+  rows.push(...notStarted.map((name) => row(name, { skipped: 1 })));
   for (const [title, names] of Object.entries({ 'due on other days': others, 'due today': due })) {
     const left = notStarted.filter((name) => names.includes(name));
     if (left.length > 0)

@@ -1,9 +1,10 @@
 // The results of a test run are rows: one for each test file, check or mutant.
-import { withRealProcesses } from './test-files.mjs';
+import { judgesOfGuarantees, withRealProcesses } from './test-files.mjs';
 
 /**
  * `error` is the first error of the row. `firstError` is that of the first attempt, if the file was run again. `needed`
- * has an item for each test that was skipped because the machine lacks something.
+ * has an item for each test that was skipped because the machine lacks something. `hasOnlyTimeouts` is true if each
+ * error of the row is a missed deadline of the test.
  */
 export const row = (name, fields) => ({
   name,
@@ -13,6 +14,7 @@ export const row = (name, fields) => ({
   error: '',
   firstError: '',
   needed: [],
+  hasOnlyTimeouts: false,
   durationMs: 0,
   processorMs: 0,
   ...fields,
@@ -23,11 +25,19 @@ export const failure = (name, error) => row(name, { failed: 1, error });
 /** If more files than this fail, none is run again, because a busy machine doesn't cause so many failures. */
 const maxRetriedFiles = 8;
 
+/** Whether this is the error of `waitUntil`, of a request or of Vitest when their time is over. */
+export const isTimeout = (message) =>
+  /^(?:Waited \d+ ms in vain|(?:Test|Hook) timed out|The operation was aborted due to timeout)/.test(message);
+
+/** A guarantee must hold on a busy machine too, and the race that has violated it may not happen again. */
+const mayBeViolation = ({ name, hasOnlyTimeouts }) => judgesOfGuarantees.includes(name) && !hasOnlyTimeouts;
+
 /** Returns the names of the failed files that get a second attempt. */
 export function filesToRetry(rows) {
-  const failed = rows.filter(({ failed }) => failed > 0).map(({ name }) => name);
+  const failed = rows.filter(({ failed }) => failed > 0);
   if (failed.length > maxRetriedFiles) return [];
-  return failed.filter((name) => withRealProcesses.some((path) => name.startsWith(path)));
+  const names = failed.filter((one) => !mayBeViolation(one)).map(({ name }) => name);
+  return names.filter((name) => withRealProcesses.some((path) => name.startsWith(path)));
 }
 
 /**
@@ -64,7 +74,7 @@ export function slowestLines(files) {
   ];
 }
 
-/** The end of the output. Its last line is `N passed, N failed`. */
+/** The end of the output. Its last line is `N passed, N failed`, and ends with `, N skipped` if there are any. */
 export function summaryLines(rows, seed) {
   const lines = [];
   const indented = (error) => error.split('\n', 5).map((line) => `    ${line}`);
@@ -76,6 +86,6 @@ export function summaryLines(rows, seed) {
   for (const { name, failed, error } of rows) if (failed > 0) lines.push(`failed: ${name}`, ...indented(error));
   if (seed !== undefined && rows.some(({ failed, firstError }) => failed > 0 || firstError !== ''))
     lines.push(`to repeat with the same random input: npm test -- --seed ${seed} PATH`);
-  if (sum(rows, 'skipped') > 0) lines.push(`${sum(rows, 'skipped')} skipped`);
-  return [...lines, `${sum(rows, 'passed')} passed, ${sum(rows, 'failed')} failed`];
+  const skipped = sum(rows, 'skipped') > 0 ? `, ${sum(rows, 'skipped')} skipped` : '';
+  return [...lines, `${sum(rows, 'passed')} passed, ${sum(rows, 'failed')} failed${skipped}`];
 }

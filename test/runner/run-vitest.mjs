@@ -1,7 +1,7 @@
 import { relative, sep } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { chooseMark, endLeftProcesses } from './left-processes.mjs';
-import { afterRetry, failure, filesToRetry, row } from './results.mjs';
+import { afterRetry, failure, filesToRetry, isTimeout, row } from './results.mjs';
 import { root } from './test-files.mjs';
 
 /** Runs the tests below these paths, and then those failed files that may be run again, without other tests. */
@@ -48,10 +48,9 @@ function rowOf(module) {
   const failed = inState('failed');
   // A file also fails if it can't be loaded, if a hook fails, or if its process ends early.
   const isBroken = !['passed', 'skipped'].includes(module.state());
-  const errors = [
-    ...failed.map((test) => `${test.fullName}: ${textOf(test.result().errors[0])}`),
-    ...[module, ...module.children.allSuites()].flatMap((suite) => suite.errors().map(textOf)),
-  ];
+  const ofSuites = [module, ...module.children.allSuites()].flatMap((suite) => suite.errors().map(textOf));
+  const errors = [...failed.map((test) => `${test.fullName}: ${textOf(test.result().errors[0])}`), ...ofSuites];
+  const messages = [...failed.flatMap((test) => test.result().errors.map(textOf)), ...ofSuites];
   const [before, after] = module.meta().processorMs ?? [0, 0];
   const { duration, collectDuration, setupDuration, prepareDuration } = module.diagnostic();
   return row(relative(root, module.moduleId).replaceAll(sep, '/'), {
@@ -59,6 +58,7 @@ function rowOf(module) {
     failed: Math.max(failed.length, isBroken ? 1 : 0),
     skipped: inState('skipped').length,
     error: errors[0] ?? (isBroken ? 'the file did not run to its end' : ''),
+    hasOnlyTimeouts: messages.length > 0 && messages.every(isTimeout),
     needed: inState('skipped').flatMap((test) => test.meta().needed?.join(' and ') ?? []),
     durationMs: duration + collectDuration + setupDuration + prepareDuration,
     // A process that runs only one file has also started for it.

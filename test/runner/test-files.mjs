@@ -36,6 +36,22 @@ export const guarantees = filesIn('test/cluster', [
   'windows',
 ]);
 
+/** The files that compare what real nodes have done with the guarantees. They are only run again after a timeout. */
+export const judgesOfGuarantees = [
+  ...guarantees,
+  ...filesIn('test/cluster', [
+    'disasters',
+    'endurance',
+    'etcd',
+    'faults',
+    'kubernetes-faults',
+    'leased-jobs',
+    'payments',
+    'thread-deaths',
+    'upgrade',
+  ]),
+];
+
 /** The tests below these paths need no programs of Linux. `npm run test:portable` runs them on Windows. */
 export const portable = [
   'test/unit/src/common/',

@@ -1,9 +1,19 @@
 import { describe, expect, it } from 'vitest';
 import { cycleDays, rotation } from '../../../runner/rotation.mjs';
-import { filesInRotation, guarantees, notInSample, testFiles, withRealProcesses } from '../../../runner/test-files.mjs';
+import {
+  filesInRotation,
+  guarantees,
+  judgesOfGuarantees,
+  mutantNames,
+  notInSample,
+  testFiles,
+  withRealProcesses,
+} from '../../../runner/test-files.mjs';
 
-const names = Array.from({ length: 100 }, (_, index) => `item-${index}`);
-const onDay = (day: number, items = names, hour = 0) => rotation(items, new Date(Date.UTC(2030, 0, day, hour)));
+const [tests, mutants] = [filesInRotation(), mutantNames()];
+const names = [...tests, ...mutants];
+const onDay = (day: number, items = { tests, mutants }, hour = 0) =>
+  rotation(items, new Date(Date.UTC(2030, 0, day, hour)));
 
 describe('the rotation', () => {
   it.each([1, 2, 30, 364])('makes each item due once in the consecutive days from day %i', (first) => {
@@ -18,22 +28,31 @@ describe('the rotation', () => {
   });
 
   it('only depends on the date, not on the hour or the order of the items', () => {
-    expect(onDay(1, names.toReversed(), 23)).toEqual(onDay(1));
+    expect(onDay(1, { tests: tests.toReversed(), mutants }, 23)).toEqual(onDay(1));
   });
 
-  it('keeps the days of items when others are added', () => {
-    expect(onDay(1, ['new', ...names]).due.filter((name) => name !== 'new')).toEqual(onDay(1).due);
+  it('puts test files before mutants', () => {
+    for (const items of Object.values(onDay(1))) {
+      const areMutants = items.map((name) => mutants.includes(name));
+      expect(areMutants.lastIndexOf(false) + 1).toBe(areMutants.indexOf(true));
+    }
   });
 
-  it('begins with the items that came last in the previous cycle', () => {
-    expect(onDay(1 + cycleDays).due).toEqual(onDay(1).due.toReversed());
+  it('gives each item its turn, even if only 40 % of the due ones fit', () => {
+    const waiting = new Set(names);
+    for (let days = 1; days <= 365 && waiting.size > 0; days += 1) {
+      const { due } = onDay(days);
+      for (const name of due.slice(0, Math.floor(0.4 * due.length))) waiting.delete(name);
+      if (days === cycleDays) expect(tests.filter((name) => waiting.has(name))).toEqual([]);
+    }
+    expect([...waiting]).toEqual([]);
   });
 });
 
 describe('the lists of test files', () => {
   it('only contain paths that exist', () => {
     const files = testFiles();
-    const paths = [...notInSample, ...withRealProcesses];
+    const paths = [...notInSample, ...withRealProcesses, ...judgesOfGuarantees];
     expect(paths.filter((path) => !files.some((file) => file.startsWith(path)))).toEqual([]);
   });
 

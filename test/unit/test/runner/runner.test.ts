@@ -34,7 +34,7 @@ function run(script: string, ...args: readonly string[]) {
 const npmTest = (...args: readonly string[]) => run('main', '--no-checks', ...args);
 
 /** Writes a test that fails in its first attempts. Returns a function that lists the seed of each attempt. */
-function writeTest(file: string, failures: number): () => string[] {
+function writeTest(file: string, failures: number, error = 'attempt '): () => string[] {
   const log = path.join(project.path, `${file}.log`);
   project.write(
     file,
@@ -42,7 +42,7 @@ function writeTest(file: string, failures: number): () => string[] {
     it('works', () => {
       appendFileSync(${JSON.stringify(log)}, process.env.TEST_SEED + ' ');
       const attempt = readFileSync(${JSON.stringify(log)}, 'utf8').trim().split(' ').length;
-      if (attempt <= ${failures}) throw new Error('attempt ' + attempt);
+      if (attempt <= ${failures}) throw new Error('${error}' + attempt);
     });`,
   );
   return () => readFileSync(log, 'utf8').trim().split(' ');
@@ -140,6 +140,13 @@ describe('npm test', { timeout: 120_000 }, () => {
     expect([npmTest().status, readdirSync(folder)]).toEqual([0, cached]);
   });
 
+  it('only runs the test of a guarantee again after a timeout', () => {
+    const violated = writeTest(guarantees[0]!, 1, 'started twice');
+    const late = writeTest(guarantees[1]!, 1, 'Waited 20 ms in vain');
+    expect(npmTest('--full')).toMatchObject({ status: 1, total: '1 passed, 1 failed' });
+    expect([violated().length, late().length]).toEqual([1, 2]);
+  });
+
   it('gives its seed to all properties', () => {
     expect(fc.check(fc.property(fc.nat(), () => true)).seed).toBe(runSeed);
   });
@@ -166,8 +173,8 @@ describe('the last part of .ci/run', { timeout: 240_000 }, () => {
   });
 
   it.each([
-    ['fails', 1, '11 passed, 1 failed', 'failed: macOS\n    the reason'],
-    ['cannot be created', 77, '11 passed, 0 failed', 'skipped: macOS, because the reason'],
+    ['fails', 1, '11 passed, 1 failed, 1 skipped', 'failed: macOS\n    the reason'],
+    ['cannot be created', 77, '11 passed, 0 failed, 2 skipped', 'skipped: macOS, because the reason'],
   ])('reports that the stand-in for macOS %s, even if it is late', (_, code, total, line) => {
     appendFileSync(path.join(project.path, 'test/runner/test-files.mjs'), 'inStandIn.always = { macOS: [] };');
     project.write('test/macos/run', `echo the reason >&2; exit ${code}`);
@@ -177,12 +184,12 @@ describe('the last part of .ci/run', { timeout: 240_000 }, () => {
 
   it('only runs the guarantees if it is late, and names what it leaves out', () => {
     const { status, stdout, total } = run('ci', '--spent-seconds', String(24 * 60), 'earlier');
-    expect([status, total]).toEqual([0, '11 passed, 0 failed']);
+    expect([status, total]).toEqual([0, '11 passed, 0 failed, 1 skipped']);
     expect(stdout).toMatch(/^no time for 1 of 1 items .*: undetected$/m);
   });
 
   it('counts a stopped guarantee, a missing report and a wrong version of Node.js as failures', () => {
     const result = run('ci', '--spent-seconds', String(29 * 60), '--node', '1', 'earlier', 'missing');
-    expect(result).toMatchObject({ status: 1, total: '10 passed, 3 failed' });
+    expect(result).toMatchObject({ status: 1, total: '10 passed, 3 failed, 1 skipped' });
   });
 });
