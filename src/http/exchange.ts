@@ -437,6 +437,8 @@ interface ExchangeOptions {
   readonly sent?: () => void;
   /** Whether to follow a redirect of this request. If not, it is the final response. By default, all are followed. */
   readonly follows?: (status: number, request: HttpRequest) => boolean;
+  /** True if the URL is a secret, which the target of a redirect must not get as `Referer`. */
+  readonly isUrlSecret?: boolean;
   /** Called with the target of each redirect that is followed, without its password. */
   readonly redirected?: (url: string) => void;
 }
@@ -463,6 +465,7 @@ export class ExchangeError extends Error {
 
 const withoutBody = new Set([301, 302, 303]);
 const withBody = new Set([307, 308]);
+export const dropsBody = (status: number): boolean => withoutBody.has(status);
 /** Headers that are no longer sent after a redirect to a different host. */
 const credentials = new Set([
   'Authorization',
@@ -503,7 +506,8 @@ export async function exchange(first: HttpRequest, options: ExchangeOptions): Pr
     if (!isSameOrSubdomain(next.url, first.url)) headers = without(headers, credentials);
     // The `Host` header is only meant for the original server. curl does the same.
     if (hostName(next.url) !== hostName(first.url)) headers = without(headers, siteName);
-    request = httpRequest({ ...next, headers: withReferer(headers, request.url, next.url) }, options.userAgent);
+    const nextHeaders = options.isUrlSecret ? headers : withReferer(headers, request.url, next.url);
+    request = httpRequest({ ...next, headers: nextHeaders }, options.userAgent);
     if (sent === limits.httpRedirects) {
       throw failure(first.method, location, `stopped after ${limits.httpRedirects} redirects`);
     }

@@ -3,6 +3,7 @@ import { version } from '../common/version.ts';
 import { HttpClients } from '../http/client.ts';
 import {
   BodyBroken,
+  dropsBody,
   ExchangeError,
   exchange,
   Interruption,
@@ -33,6 +34,8 @@ export interface HttpMessage {
    * the message.
    */
   readonly accepted?: string;
+  /** Chats never accept a message with a redirect. Slack redirects an incomplete URL to its documentation. */
+  readonly isChat?: boolean;
   /** Whether to connect to the server directly, even if the environment variables specify a proxy. */
   readonly ignoresProxy?: boolean;
 }
@@ -46,6 +49,15 @@ let clients: HttpClients | null = null;
  */
 export const withApiVersion = (url: string): string =>
   url.replace(/^(https?:\/\/(?:\w+\.)?discord(?:app)?\.com\/api)(?:\/v[67])?(?=\/webhooks\/)/i, '$1/v10');
+
+/** Without `wait=true`, Discord reports success before it knows whether it can save the message. */
+export function withConfirmation(url: string): string {
+  const isDiscord = /^https?:\/\/(?:\w+\.)?discord(?:app)?\.com\/api\/(?:v\d+\/)?webhooks\//i.test(url);
+  if (!isDiscord) return url;
+  const confirmed = new URL(url);
+  confirmed.searchParams.set('wait', 'true');
+  return confirmed.href;
+}
 
 /** Whether a request that was answered with this status may succeed later. */
 const isTemporary = (status: number): boolean => status >= 500 || status === 408 || status === 425 || status === 429;
@@ -62,6 +74,10 @@ export function retryAfterMs(value: string, nowMs: number): number | null {
 
 /** DingTalk reports with status 200 and one of these codes that a robot has sent too many messages. */
 const dingTalkLimit = /"errcode": ?(130101|410100)\b/;
+
+/** Almost each web page contains the letters of Slack's `ok`, as in "webhook", so these must be a word. */
+const isAccepted = (response: string, accepted: string): boolean =>
+  accepted === 'ok' ? /\bok\b/.test(response) : response.includes(accepted);
 
 /** Returns the error for a response that shows that the message was not accepted. */
 function rejectionOf({ status, retryAfter }: Pick<ResponseHead, 'status' | 'retryAfter'>, body: string): Error {
@@ -87,9 +103,10 @@ export async function sendHttp({
   headers,
   body,
   accepted = '',
+  isChat = false,
   ignoresProxy = false,
 }: HttpMessage): Promise<string> {
-  const url = withApiVersion(givenUrl);
+  const url = withConfirmation(withApiVersion(givenUrl));
   const parsed = parseGoUrl(url);
   if (!parsed.ok) throw new SendRefused(parsed.message);
   clients ??= new HttpClients(new FileWork(systemTimers));
@@ -107,9 +124,15 @@ export async function sendHttp({
       interruption,
       body: answer,
       methodChanged: (change) => checkRedirect(new URL(url), change),
+      follows: (status) => !(isChat && dropsBody(status)),
+      isUrlSecret: true,
     }).catch(headOfBroken);
+    if (isChat && dropsBody(head.status))
+      throw new SendRefused(
+        'the server redirected the message instead of accepting it: check that the URL is complete',
+      );
     const whole = Buffer.from(answer.bytes()).toString();
-    if (head.status >= 200 && head.status < 300 && whole.includes(accepted)) return whole;
+    if (head.status >= 200 && head.status < 300 && isAccepted(whole, accepted)) return whole;
     throw rejectionOf(head, whole);
   } catch (error) {
     if (!(error instanceof ExchangeError)) throw error;

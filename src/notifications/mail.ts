@@ -1,6 +1,7 @@
 import { createTransport } from 'nodemailer';
 import { fullHostName } from '../platform/full-host-name.ts';
 import { isLoopback } from '../platform/loopback.ts';
+import { systemRoots } from '../platform/system-roots.ts';
 import { notificationLimits } from './limits.ts';
 import type { MailThread } from './notification.ts';
 import { SendLater, SendRefused, SendTimeout } from './outbox.ts';
@@ -39,6 +40,9 @@ export async function sendMail(account: MailAccount, mail: Mail): Promise<void> 
   const transport = createTransport({
     host,
     port,
+    // Without this, a host whose name has no dot would introduce itself as [127.0.0.1], which Gmail's relay refuses.
+    name: fullHostName(),
+    tls: { ca: systemRoots() },
     secure: port === 465,
     // TLS isn't used for a mail server on this machine, because its certificate is usually self-signed.
     ignoreTLS: isLoopback(host),

@@ -18,6 +18,8 @@ export interface JobLabel {
 
 /** A longer command isn't a good title. */
 const TITLE_CHARACTERS = 80;
+/** A longer name would leave no space in the first line of a message to say what has happened. */
+const DISPLAY_NAME_CHARACTERS = 150;
 
 /**
  * Returns the name under which people know a job. If the job is a line of a crontab, that is its command, which they
@@ -30,6 +32,7 @@ export function titleOf({
   metadata,
   executorConfig,
 }: Pick<JobRecord, 'name' | 'displayname' | 'metadata' | 'executorConfig'>): string {
+  if (displayname.length > DISPLAY_NAME_CHARACTERS) return `${shorten(displayname, DISPLAY_NAME_CHARACTERS)}…`;
   if (displayname !== '') return displayname;
   const command = metadata?.crontab === undefined ? '' : (executorConfig?.command ?? '').trim();
   const isShort = command !== '' && command.length <= TITLE_CHARACTERS && !command.includes('\n');
@@ -185,9 +188,17 @@ export function chatText(notification: Notification, label: JobLabel, publicUrl:
 /** Returns the whole message in Slack's markup. The output of a job can't add links or mention people. */
 export function slackText({ line, output, link }: ChatText): string {
   const shown = escapeSlack(toPlainText(output).trim().replaceAll('```', "'''"));
-  const text = shown === '' ? line : `${line}\n\`\`\`${shown}\`\`\``;
+  // Mattermost reads this as Markdown, in which the backticks of a code block need their own lines.
+  const text = [withoutMarkdown(line), ...(shown === '' ? [] : ['```', shown, '```'])].join('\n');
   return link === '' ? text : `${text}\n<${link}|Open in Carillon>`;
 }
+
+/**
+ * The first line quotes the job's error. Mattermost would act on `@channel` and `[text](URL)` in it, and Slack would show
+ * backslashes, so a zero-width space separates their parts.
+ */
+const withoutMarkdown = (line: string): string =>
+  line.replace(/(?<![a-z0-9])@(?=\w)|\](?=\()/gi, '$&\u200b').replaceAll('```', "'''");
 
 /** Escapes the three characters that have a special meaning in Slack's markup. */
 export const escapeSlack = (text: string): string =>

@@ -61,7 +61,14 @@ export function fillWebhook(
   const headers = new Map([['Content-Type', 'application/json']]);
   for (const [name, value] of Object.entries(given))
     headers.set(name.toLowerCase() === 'content-type' ? 'Content-Type' : name, value);
-  return { method: 'POST', url, headers, body: fill(webhook.body), accepted: webhook.accepted };
+  return {
+    method: 'POST',
+    url,
+    headers,
+    body: fill(webhook.body),
+    accepted: webhook.accepted,
+    isChat: isForPeople(webhook),
+  };
 }
 
 /**
@@ -70,13 +77,34 @@ export function fillWebhook(
  */
 const SHOWN_CHARACTERS = 1_500;
 
+/** ntfy accepts 4,096 bytes. What the summary and the output leave of them is for a remark and a link. */
+const limits = { summaryBytes: 1_000, outputBytes: 2_400 } as const;
+
+/** Returns as many of the first characters as fit into this size in UTF-8. */
+function fitting(characters: readonly string[], bytes: number): string[] {
+  let left = bytes;
+  return characters.filter((character) => {
+    left -= Buffer.byteLength(character);
+    return left >= 0;
+  });
+}
+
+/** Returns the first line of a message, in a size that all services accept. It can be put in a Markdown code block. */
+export function summaryLine(summary: string): string {
+  const shown = fitting([...summary], limits.summaryBytes).join('');
+  return `${shown.replaceAll('```', "'''")}${shown === summary ? '' : '…'}`;
+}
+
 /**
  * Returns the end of an output. Templates can put this text in a Markdown code block. The text never contains the
  * characters that would end the block, so an output can't add links or mention people.
  */
-export const outputEnd = (output: string): string =>
-  [...toPlainText(output).trim()].slice(-SHOWN_CHARACTERS).join('').replaceAll('```', "'''");
+export function outputEnd(output: string): string {
+  const lastFirst = [...toPlainText(output).trim()].slice(-SHOWN_CHARACTERS).reverse();
+  const shown = fitting(lastFirst, limits.outputBytes).reverse();
+  return shown.join('').replaceAll('```', "'''");
+}
 
 /** Returns the summary and the end of the output, which can also be put in a Markdown code block. */
 export const messageText = (summary: string, output: string): string =>
-  [summary.replaceAll('```', "'''"), outputEnd(output)].filter((part) => part !== '').join('\n\n');
+  [summaryLine(summary), outputEnd(output)].filter((part) => part !== '').join('\n\n');

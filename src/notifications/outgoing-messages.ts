@@ -24,7 +24,7 @@ import {
   shownOutput,
   slackText,
 } from './message-texts.ts';
-import { fillWebhook, messageText, outputEnd } from './named-webhooks.ts';
+import { fillWebhook, messageText, outputEnd, summaryLine } from './named-webhooks.ts';
 import type { Notification, NotifiedExecution } from './notification.ts';
 import { failureNotification, notificationJson, runNotification, templateData, timeOf } from './notifications.ts';
 import { type Message, refuse, SendRefused } from './outbox.ts';
@@ -113,7 +113,7 @@ function alertData(
     Title: isRunSummary ? text : `${words[event]}: ${about}`,
     Text: text,
     Message: `${messageText(text, list === undefined ? output : shownJobs(list, CHATTED_JOBS))}${footer}`,
-    Headline: headlineOf(notification, labelOf(job)).replaceAll('```', "'''"),
+    Headline: summaryLine(headlineOf(notification, labelOf(job))),
     OutputEnd: `${outputEnd(shownOutput(notification, CHATTED_JOBS))}${footer}`.trim(),
     SlackText: slackText(chatText(notification, labelOf(job), publicUrl)),
     Link: hasLinks ? link : '',

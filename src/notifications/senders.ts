@@ -29,6 +29,7 @@ const http = async (message: HttpMessage): Promise<void> => {
 export const slackRequest = ({ webhookUrl, botName }: SlackTeam, { channel, text }: SlackMessage): HttpMessage => ({
   method: 'POST',
   url: webhookUrl,
+  isChat: true,
   headers: new Map([['Content-Type', 'application/json']]),
   body: JSON.stringify({
     text,

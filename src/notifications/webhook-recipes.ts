@@ -57,6 +57,7 @@ export const webhookRecipes: readonly WebhookRecipe[] = [
     service: 'Slack',
     secret: 'Webhook URL',
     hint: 'At api.slack.com/apps, create an app, turn on Incoming Webhooks, and add a webhook for your channel',
+    accepted: 'ok',
     body: '{"text":{{json .SlackText}}}',
   }),
   recipe({

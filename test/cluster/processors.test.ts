@@ -53,7 +53,7 @@ it('the output of a job passes through processors that send it, and through cust
       });
       expect(JSON.parse((await receivers.request('/chat')).body)).toMatchObject({
         channel: '#ops',
-        text: expect.stringMatching(/^\*report\* succeeded on n0 at \d\d:\d\d UTC\n```the word is \*\*\*\nb```$/),
+        text: expect.stringMatching(/^\*report\* succeeded on n0 at \d\d:\d\d UTC\n```\nthe word is \*\*\*\nb\n```$/),
       });
     });
   } finally {

@@ -39,7 +39,7 @@ export class MessageReceivers {
       this.requests.push({ method, path: pathname, query: searchParams, headers, body });
       const status = /^\/status\/(\d+)$/.exec(pathname)?.[1];
       if (status !== undefined) response.writeHead(Number(status)).end('pool exhausted');
-      else if (pathname !== '/silent') response.writeHead(this.answers.shift() ?? 200).end('{}');
+      else if (pathname !== '/silent') response.writeHead(this.answers.shift() ?? 200).end('{"ok":true}');
     });
   });
   readonly #mail = new SMTPServer({

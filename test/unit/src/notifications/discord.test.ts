@@ -18,5 +18,5 @@ it('messages to Discord are sent with an API version, even if the webhook URL ha
   const url = 'https://discord.com/api/webhooks/1/x';
   await senders.http({ method: 'POST', url, headers: new Map(), body: '{}' });
   await senders.slack({ webhookUrl: `${url}/slack`, botName: '' }, { channel: '', text: 'a' });
-  expect(requested).toEqual(['/api/v10/webhooks/1/x', '/api/v10/webhooks/1/x/slack']);
+  expect(requested).toEqual(['/api/v10/webhooks/1/x?wait=true', '/api/v10/webhooks/1/x/slack?wait=true']);
 });

@@ -82,7 +82,7 @@ it('emails and chat messages show output as a terminal does, but without colours
   const [mail] = await textsFor('mail:ann@example.com', failure);
   const line = 'failed on n0: exit status 12 (ERROR: connection lost)';
   expect(mail).toBe(`backup ${line}\n\nERROR: connection lost\n`);
-  expect(await textsFor('slack:ops', failure)).toEqual([`*backup* ${line}\n\`\`\`ERROR: connection lost\`\`\``]);
+  expect(await textsFor('slack:ops', failure)).toEqual([`*backup* ${line}\n\`\`\`\nERROR: connection lost\n\`\`\``]);
 });
 
 it.each([

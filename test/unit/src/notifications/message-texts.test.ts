@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { jobName, nodeName, stamp, wallMs, wallNsOf } from '../../../../src/common/units.ts';
-import { chatText, mailTexts, titleOf } from '../../../../src/notifications/message-texts.ts';
+import { chatText, mailTexts, slackText, titleOf } from '../../../../src/notifications/message-texts.ts';
+import { messageText, summaryLine } from '../../../../src/notifications/named-webhooks.ts';
 import type { Notification, NotifiedExecution } from '../../../../src/notifications/notification.ts';
 import {
   deadlineNotification,
@@ -212,6 +213,26 @@ it('a chat message has a link, and shows all texts literally', async () => {
   const [first, second] = ['rm *.log', '*&lt;b&gt;*'].map(
     (title) => `${title} failed on db1 at 02:14: exit status 3 (disk full)`,
   );
-  const rest = '```copying\ndisk full```\n<https://jobs.example.com/ui/jobs/backup/runs/1-db1|Open in Carillon>';
+  const rest = '```\ncopying\ndisk full\n```\n<https://jobs.example.com/ui/jobs/backup/runs/1-db1|Open in Carillon>';
   expect(senders.sent).toMatchObject([{ text: `${first}\n${rest}` }, { text: `${second}\n${rest}` }]);
+});
+
+it('mentions and links stay text for a chat that reads Markdown', () => {
+  const error = '@channel [log in](https://example.com) as root@db1';
+  expect(slackText({ line: `failed (${error})`, output: `first\n${error}`, link: '' }).split('\n')).toEqual([
+    'failed (@\u200bchannel [log in]\u200b(https://example.com) as root@db1)',
+    '```',
+    'first',
+    error,
+    '```',
+  ]);
+});
+
+it.each(['x', '错', '😀'])('long names and outputs of %s fit into a message of ntfy or Telegram', (character) => {
+  const long = character.repeat(5_000);
+  const title = titleOf({ name: jobName('a'), displayname: long, metadata: null, executorConfig: null });
+  expect(summaryLine(`${title} failed`)).toMatch(/… failed$/);
+  const message = messageText(long, `${long}end`);
+  expect(message).toMatch(new RegExp(`^${character}+…\n\n${character}+end$`, 'u'));
+  expect(Buffer.byteLength(message)).toBeLessThan(3_500);
 });

@@ -2,10 +2,13 @@ import { createServer } from 'node:http';
 import { type AddressInfo, createServer as createTcpServer } from 'node:net';
 import { SMTPServer } from 'smtp-server';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { retryAfterMs, sendHttp, withApiVersion } from '../../../../src/notifications/http.ts';
+import { retryAfterMs, sendHttp, withApiVersion, withConfirmation } from '../../../../src/notifications/http.ts';
 import { notificationLimits } from '../../../../src/notifications/limits.ts';
 import { sendMail } from '../../../../src/notifications/mail.ts';
+import { fillWebhook } from '../../../../src/notifications/named-webhooks.ts';
 import { SendLater, SendLimited, SendRefused, SendTimeout } from '../../../../src/notifications/outbox.ts';
+import { slackRequest } from '../../../../src/notifications/senders.ts';
+import { webhookRecipes } from '../../../../src/notifications/webhook-recipes.ts';
 
 const ended = (sent: Promise<unknown>): Promise<unknown> =>
   sent.then(
@@ -225,4 +228,38 @@ it.each([
   ['http://127.0.0.1/https://discord.com/api/webhooks/1/x', 'http://127.0.0.1/https://discord.com/api/webhooks/1/x'],
 ])('a request to a Discord webhook uses an API version with `Retry-After` in seconds: %s', (url, expected) => {
   expect(withApiVersion(url)).toBe(expected);
+});
+
+describe('a chat with an incomplete URL', () => {
+  const referers: unknown[] = [];
+  const server = createServer(({ url = '', headers }, response) => {
+    referers.push(headers.referer);
+    if (url === '/docs') response.end('<h1>Incoming webhooks</h1>');
+    else response.writeHead(Number(url.slice(1)), { Location: '/docs' }).end();
+  });
+  beforeAll(() => new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve)));
+  afterAll(() => server.close());
+  const urlOf = (status: number): string => `http://127.0.0.1:${(server.address() as AddressInfo).port}/${status}`;
+  const slack = webhookRecipes.find(({ service }) => service === 'Slack')!;
+  const ofRecipe = (url: string) => fillWebhook({ ...slack, url }, { SlackText: 'failed' }, () => '');
+
+  it.each([301, 302, 303])('has refused a message that it redirects with %i', async (status) => {
+    const direct = slackRequest({ webhookUrl: urlOf(status), botName: '' }, { channel: '', text: 'failed' });
+    for (const message of [direct, ofRecipe(urlOf(status))])
+      expect(await ended(sendHttp(message))).toEqual([true, expect.stringContaining('that the URL is complete')]);
+  });
+
+  it("has not accepted a message without Slack's ok, and doesn't pass on its URL", async () => {
+    referers.length = 0;
+    await expect(sendHttp(ofRecipe(urlOf(307)))).rejects.toThrow('did not accept the message');
+    expect(referers).toEqual([undefined, undefined]);
+  });
+});
+
+it.each([
+  ['https://discord.com/api/v10/webhooks/1/x', '?wait=true'],
+  ['https://discord.com/api/v10/webhooks/1/x?thread_id=2', '&wait=true'],
+  ['https://example.com/api/webhooks/1/x', ''],
+])('only Discord is asked to confirm a message: %s', (url, added) => {
+  expect(withConfirmation(url)).toBe(url + added);
 });
