@@ -1,4 +1,5 @@
 import { toPlainText } from '../encoding/plain-text.ts';
+import { withoutGuards } from '../state/crontabs/line-conditions.ts';
 import type { JobRecord } from '../state/jobs/records.ts';
 import { shorten } from '../state/problems/causes.ts';
 import { formatDuration, type LocalTimes } from '../state/schedules/local-time.ts';
@@ -34,7 +35,7 @@ export function titleOf({
 }: Pick<JobRecord, 'name' | 'displayname' | 'metadata' | 'executorConfig'>): string {
   if (displayname.length > DISPLAY_NAME_CHARACTERS) return `${shorten(displayname, DISPLAY_NAME_CHARACTERS)}…`;
   if (displayname !== '') return displayname;
-  const command = metadata?.crontab === undefined ? '' : (executorConfig?.command ?? '').trim();
+  const command = metadata?.crontab === undefined ? '' : withoutGuards(executorConfig?.command ?? '').trim();
   const isShort = command !== '' && command.length <= TITLE_CHARACTERS && !command.includes('\n');
   return isShort ? maskPasswords(command) : name;
 }

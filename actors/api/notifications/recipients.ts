@@ -6,6 +6,7 @@ import {
   findDefaultRecipientsProblem,
 } from '../../../src/state/notifications/default-recipients.ts';
 import {
+  failureWays,
   recipientSourceOf,
   recipientSources,
   recipientsOfJob,
@@ -67,14 +68,16 @@ const listJobRecipients = route('GET /v1/jobs/:job/recipients', {
   },
 });
 
-/** Whether somebody learns of the failures of jobs that have no recipients of their own. */
-function coversAllJobs(defaults: readonly string[], configured: readonly NotificationChannel[]): boolean {
+/** Returns the `failureWays` that lead to somebody. Null if a channel gets the failures of all jobs anyway. */
+function workingWays(defaults: readonly string[], configured: readonly NotificationChannel[]): number | null {
   const has = (wanted: NotificationChannel['kind']): boolean => configured.some(({ kind }) => kind === wanted);
   const getsFailures = (text: string): boolean => {
     const read = readRecipient(text);
     return read.ok && (read.event ?? 'failure') === 'failure' && (read.recipient.type !== 'mail' || has('mail'));
   };
-  return has('webhook') || has('cronitor') || defaults.some(getsFailures);
+  if (has('webhook') || has('cronitor')) return null;
+  const byMail = has('mail') ? failureWays.mailServer : 0;
+  return failureWays.direct | byMail | (defaults.some(getsFailures) ? failureWays.defaults : 0);
 }
 
 const countUnheardJobs = route('GET /v1/unheard-jobs', {
@@ -94,12 +97,11 @@ const countUnheardJobs = route('GET /v1/unheard-jobs', {
     const dismissed = state.single('isUnheardDismissed') === true;
     return ({ whenDone }) =>
       jobIndex((index) => {
-        const count = index.countNeedingDefaultRecipients(prefix);
         requests.listChannels(
-          whenDone((channels) => ({
-            count: coversAllJobs(defaultRecipientsIn(state), channels) ? 0 : count,
-            dismissed,
-          })),
+          whenDone((channels) => {
+            const ways = workingWays(defaultRecipientsIn(state), channels);
+            return { count: ways === null ? 0 : index.countUnheard(prefix, ways), dismissed };
+          }),
         );
       });
   },

@@ -70,8 +70,6 @@ export function channelUses({ state, job: readJob, isConfigured, hasSlackTeam }:
     isUsedBy(name, channel) {
       const job = name === '' ? undefined : readJob(currentName(state, jobName(name)));
       if (job === undefined) return false;
-      // In Dkron, many jobs only have `owner_email` as a contact. That there is no mail server is no problem for them.
-      if (job.notify === null && channel.key === mailServerChannel.key) return false;
       return contains(recipientsOfJob(job, []), channel);
     },
   };

@@ -1,5 +1,5 @@
 import { hashOf, labelOf } from '../../../src/state/notifications/channels.ts';
-import { type Addressee, recipientSourceOf } from '../../../src/state/notifications/job-recipients.ts';
+import { type Addressee, DEFAULT, recipientSourceOf } from '../../../src/state/notifications/job-recipients.ts';
 import { alarmEvents, type ReportedEvent } from '../../../src/state/notifications/notify-policy.ts';
 import {
   isMailbox,
@@ -102,21 +102,26 @@ function subscriptionsOf(job: Addressee, channels: Channels): readonly Subscript
   const { on = ['failure'], to = [] } = job.notify ?? {};
   switch (recipientSourceOf(job)) {
     case 'job':
-      return to.flatMap((text) => readSubscription(text, on, 0));
+      return to.flatMap((text) =>
+        text === DEFAULT ? defaultSubscriptions(on, channels) : readSubscription(text, on, 0),
+      );
     case 'owner': {
       const dkronTopics = channels.combinesOwnerMails() ? topicsOf(usualEvents) : [];
       const topics = job.notify === null ? (['unlaunched', ...dkronTopics] as const) : topicsOf(on);
       return [{ recipient: { type: 'mail', to: job.ownerEmail }, topics, addedOrder: 0 }];
     }
-    case 'default': {
-      // A job that only sets an alarm has the default of `notify.on`. An on-call service must still get its recoveries.
-      const events = on.join() === 'failure' ? usualEvents : on;
-      const defaults = Object.entries(channels.defaultRecipients());
-      return defaults.flatMap(([text, index]) => readSubscription(text, events, index * EVENTS_PER_COMMAND));
-    }
+    case 'default':
+      return defaultSubscriptions(on, channels);
     default:
       return [];
   }
+}
+
+function defaultSubscriptions(on: readonly ReportedEvent[], channels: Channels): readonly Subscription[] {
+  // A job that only sets an alarm has the default of `notify.on`. An on-call service must still get its recoveries.
+  const events = on.join() === 'failure' ? usualEvents : on;
+  const defaults = Object.entries(channels.defaultRecipients());
+  return defaults.flatMap(([text, index]) => readSubscription(text, events, index * EVENTS_PER_COMMAND));
 }
 
 const usualEvents: readonly ReportedEvent[] = ['failure', 'recovery'];

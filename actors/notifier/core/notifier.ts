@@ -135,7 +135,9 @@ export class NotifierCore {
     this.recipients = new ToldRecipients(reads.tables);
     this.#listeners = new Listeners({
       isChat: (one) => this.#isChat(one),
-      combinesOwnerMails: () => this.#combinesOwnerMails,
+      // Without any mail server, the email fails, which the default recipients then learn.
+      combinesOwnerMails: () =>
+        this.#settings.mail === null ? !reads.hasChannelElsewhere('mail-host') : this.#combinesOwnerMails,
       defaultRecipients: () => reads.tables.single('defaultRecipientsAdded') ?? {},
     });
     const sources: NewsSources = {

@@ -4,6 +4,7 @@ import { type OwnerRule, ownerByRules } from '../../importers/crontab/job-owners
 import { crontabKey } from '../../state/crontabs/crontab-key.ts';
 import { hashKey, onceKey } from '../../state/crontabs/crontab-switches.ts';
 import { crontabLimits } from '../../state/crontabs/limits.ts';
+import { mailAddressesIn } from '../../state/notifications/recipients.ts';
 import { type ApiClient, listOf, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { execute, plainRules, storedJobs } from '../jobs/apply/command.ts';
 import type { FiledJob } from '../jobs/apply/job-files.ts';
@@ -155,13 +156,13 @@ async function checkEmail(
   client: ApiClient,
   host: CliHost,
 ): Promise<void> {
-  const recipients = recipientsOf(jobs).filter((to) => to.startsWith('mail:'));
+  const recipients = mailAddressesIn(recipientsOf(jobs));
   const [first = ''] = recipients.filter((to) => to.includes('@'));
   if (recipients.length === 0) return;
   const settings = await client.send({ method: 'GET', path: 'v1/settings', about: 'the settings' });
   const hasServer = settings.status !== 200 || objectIn(settings).mail_server !== false;
   if (!hasServer) {
-    const problem = `cron sends the output of these lines by email to ${hostsText(recipients.map((to) => to.slice('mail:'.length)))}, but the servers have no mail server`;
+    const problem = `cron sends the output of these lines by email to ${hostsText(recipients)}, but the servers have no mail server`;
     if (first !== '' && !options.withoutEmail)
       throw new CliError(
         `nothing was changed, because ${problem}. Set mail-host on each server, or add --without-email`,
@@ -171,8 +172,8 @@ async function checkEmail(
     return;
   }
   if (first === '' || options.yes || host.terminal.ask === null) return;
-  const recipient = visible(first.slice('mail:'.length));
+  const recipient = visible(first);
   if (!(await answersYes(`Send a test email to ${recipient}?`, host))) return;
-  const failure = await sendTestEmail(first, client, host.output);
+  const failure = await sendTestEmail(`mail:${first}`, client, host.output);
   if (failure !== null) host.output.error(`Warning: ${failure}. Check mail-host on each server\n`);
 }

@@ -2,13 +2,14 @@ import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-objec
 import { withoutLock } from '../../importers/crontab/machine-lock.ts';
 import { crontabKey } from '../../state/crontabs/crontab-key.ts';
 import { lineKey } from '../../state/crontabs/crontab-switches.ts';
+import { withoutGuards } from '../../state/crontabs/line-conditions.ts';
 import type { JobFiles } from '../jobs/apply/job-files.ts';
 import { metadataOf, originOf } from '../jobs/apply/scopes.ts';
 
 /** Returns a text that is equal for the jobs of two crontab lines whose commands only differ in spaces at the end. */
 export function workOf(job: JsonObject): string {
   const settings = isJsonObject(job.executor_config) ? job.executor_config : {};
-  const command = withoutLock(textOf(settings, 'command'));
+  const command = withoutLock(withoutGuards(textOf(settings, 'command')));
   const input = Buffer.from(textOf(settings, 'payload'), 'base64').toString('latin1');
   return JSON.stringify([textOf(settings, 'su'), command.trimEnd(), input.trimEnd()]);
 }

@@ -2,6 +2,7 @@ import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-objec
 import { visible } from '../../encoding/visible-text.ts';
 import { type Need, needsOf, testCommands } from '../../importers/crontab/job-needs.ts';
 import type { MachineSource } from '../../importers/crontab/machine-crontabs.ts';
+import { mailAddressesIn } from '../../state/notifications/recipients.ts';
 import { type ApiClient, codeOf, listOf, objectIn, objectsIn, sentenceOf } from '../client/api-client.ts';
 import { findLocalMailProblemOf } from '../jobs/job-notes.ts';
 import type { CliOutput } from '../program/types.ts';
@@ -122,10 +123,10 @@ const mailedLines = (taken: readonly SwitchedLines[]): readonly MailedLine[] =>
 
 /** Sends a test email to the first recipient of these lines. Returns the same as `sendTestEmail`. */
 async function testEmailOf(lines: readonly MailedLine[], client: ApiClient, output: CliOutput): Promise<string | null> {
-  const to = lines
-    .flatMap(({ job: { notify } }) => (isJsonObject(notify) ? listOf(notify, 'to') : []))
-    .find((recipient) => recipient.startsWith('mail:'));
-  return to === undefined ? null : await sendTestEmail(to, client, output);
+  const [to] = mailAddressesIn(
+    lines.flatMap(({ job: { notify } }) => (isJsonObject(notify) ? listOf(notify, 'to') : [])),
+  );
+  return to === undefined ? null : await sendTestEmail(`mail:${to}`, client, output);
 }
 
 /**

@@ -26,8 +26,9 @@ export function addAlertsCommand(program: Command, host: CliHost): void {
       .description(
         `Set who is notified about jobs without recipients, such as ann@example.com, webhook:NAME or ${NOBODY}`,
       )
-      .usage('<recipients…> [options]'),
-  ).action((recipients: readonly string[], options: ApiOptions) => setDefault(recipients, options, host));
+      .usage('<recipients…> [options]')
+      .option('--add', 'Keep the current default recipients'),
+  ).action((recipients: readonly string[], options: DefaultOptions) => setDefault(recipients, options, host));
   addApiOptions(
     alerts.command('test <recipient>').description('Send a test message').usage('<recipient> [options]'),
   ).action((to: string, options: ApiOptions) => sendTest(to, options, host));
@@ -67,14 +68,28 @@ async function listChannels(options: ApiOptions, host: CliHost): Promise<void> {
   });
 }
 
-async function setDefault(given: readonly string[], { api, json }: ApiOptions, host: CliHost): Promise<void> {
-  const body = JSON.stringify({ default_recipients: given.join() === NOBODY ? [] : given });
+interface DefaultOptions extends ApiOptions {
+  readonly add?: true;
+}
+
+const listed = (recipients: readonly string[]): string =>
+  visible(recipients.map(withoutUrlPath).join(', ') || 'nobody');
+
+async function setDefault(given: readonly string[], { api, json, add }: DefaultOptions, host: CliHost): Promise<void> {
   await withApi(api, host, async (client) => {
-    const answer = await client.ask({ method: 'PUT', path: 'v1/settings', body, about: 'the default recipients' });
-    const recipients = objectIn(answer).default_recipients.map(withoutUrlPath).join(', ');
-    host.output.out(
-      json ? `${answer.text}\n` : `Jobs without recipients now notify ${visible(recipients || 'nobody')}\n`,
-    );
+    const request = { path: 'v1/settings', about: 'the default recipients' } as const;
+    const before = objectIn(await client.ask({ method: 'GET', ...request })).default_recipients;
+    const wanted = [...(add ? before : []), ...(given.join() === NOBODY ? [] : given)];
+    const answer = await client.ask({
+      method: 'PUT',
+      ...request,
+      body: JSON.stringify({ default_recipients: wanted }),
+    });
+    const after = objectIn(answer).default_recipients;
+    host.output.out(json ? `${answer.text}\n` : `Jobs without recipients now notify ${listed(after)}\n`);
+    const removed = before.filter((to) => !after.includes(to));
+    if (removed.length > 0)
+      host.output.error(`No longer notified: ${listed(removed)}. To add recipients and keep the others, use --add\n`);
   });
 }
 

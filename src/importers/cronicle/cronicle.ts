@@ -1,4 +1,5 @@
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { DEFAULT } from '../../state/notifications/job-recipients.ts';
 import { wallClockOf } from '../clock-change.ts';
 import { legal } from '../crontab/cron-job-names.ts';
 import {
@@ -163,7 +164,7 @@ function notifyOf(event: TrackedValue, inherited: Inherited): JsonObject | null 
     ...wordsIn(inherited('notify_success')).map((address) => `success:mail:${address}`),
     ...webhooks,
   ];
-  return to.length === 0 ? null : { to: [...new Set(to)] };
+  return to.length === 0 ? null : { to: [DEFAULT, ...new Set(to)] };
 }
 
 function poolOf(category: TrackedValue): string | null {

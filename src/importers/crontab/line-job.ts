@@ -5,7 +5,11 @@ import { hasUnknownSunday, sixFieldsOfBusybox } from '../../schedule/busybox.ts'
 import { descriptors, sixFields } from '../../schedule/parse.ts';
 import { crontabKey } from '../../state/crontabs/crontab-key.ts';
 import { hashKey, lineKey } from '../../state/crontabs/crontab-switches.ts';
+import { conditionStart, falseConditionCode, guardedCondition } from '../../state/crontabs/line-conditions.ts';
+import { jobLimits } from '../../state/jobs/limits.ts';
+import { hasSetE } from '../../state/jobs/spelling/script-lists.ts';
 import { nodeTag } from '../../state/nodes/targets.ts';
+import { DEFAULT } from '../../state/notifications/job-recipients.ts';
 import { readRecipient } from '../../state/notifications/recipients.ts';
 import { findPasswordsInVariable, maskPasswords } from '../../state/secrets/masked-command.ts';
 import { Refusal, type TrackedValue } from '../tracked-value.ts';
@@ -17,6 +21,7 @@ import { carriageReturn, opensSession, splitAtPercent } from './crontab.ts';
 import { bytesOf, hasForeignBytes, readable, shellWord } from './foreign-bytes.ts';
 import { defaultOwner, type OwnerRule, ownerByRules } from './job-owners.ts';
 import { withLock } from './machine-lock.ts';
+import { andListOf } from './simple-commands.ts';
 
 /** Home directories of the machine's accounts, by account name. */
 export type Homes = ReadonlyMap<string, string>;
@@ -78,11 +83,16 @@ export const translateSchedule = (schedule: readonly string[], kind: CronKind): 
   kind === 'busybox' ? sixFieldsOfBusybox(schedule) : sixFields(schedule);
 
 /**
- * Whether a command probably fails if there is nothing to do, as in `[ -x /srv/report ] && /srv/report`. The exit code
- * is then that of the condition.
+ * Lets a line such as `[ -x /srv/report ] && /srv/report` end with `falseConditionCode` if its condition is false. A test
+ * after other work, as in `dump && [ -s file ] && upload`, checks that work, so it still fails the job.
  */
-const failsWithoutReason = (command: string): boolean =>
-  /^(?:(?:\/usr)?\/bin\/)?(?:test|\[\[?|command\s+-v)\s[^;]*?&&/.test(command) && !command.includes('||');
+function withGuardedConditions(command: string): string {
+  const parts = andListOf(command);
+  const work = parts.findIndex(
+    (part, at) => at === parts.length - 1 || !(conditionStart.test(part) || /^\s*cd\s/.test(part)),
+  );
+  return parts.map((part, at) => (at < work && conditionStart.test(part) ? guardedCondition(part) : part)).join('&&');
+}
 
 export const shown = (text: string): string => visible(readable(text).replaceAll('\t', ' '));
 
@@ -117,11 +127,6 @@ export function jobOf(
   // Anacron and BusyBox give `%` no special meaning.
   const work =
     isAnacron(line) || cron.kind === 'busybox' ? { command: written, input: null } : splitAtPercent(written, cron.kind);
-  if (failsWithoutReason(work.command))
-    line.note(
-      `${source}, line ${place.number}: the job will fail whenever its condition is false, because cron ignores exit codes, but Carillon doesn't. ` +
-        'To prevent this, write "if CONDITION; then COMMAND; fi" in the crontab',
-    );
   const comments = textsIn(line.at('comments'));
   const what = line.at('anacron', 'name').text() || cronJobName({ command: readable(work.command), source, comments });
   const description = maskPasswords(readable(comments.join(' ')));
@@ -205,9 +210,11 @@ function notifyOf(line: TrackedValue, user: string, kind: CronKind): JsonObject 
     throw new Refusal(
       `${shown(invalid)} would receive no email, because it is neither an email address nor the name of a user: correct MAILTO in the crontab`,
     );
-  return recipients.length === 0
-    ? {}
-    : { notify: { on: [event, 'not_run'], to: recipients.map((text) => `mail:${text}`) } };
+  if (recipients.length === 0) return {};
+  // A line that discards its output fails silently for these recipients, so the default ones get its failures.
+  const events = 2 * recipients.length < jobLimits.recipientsPerJob ? [event, 'not_run'] : [event];
+  const mailed = recipients.flatMap((text) => events.map((one) => `${one}:mail:${text}`));
+  return { notify: { to: [DEFAULT, ...mailed] } };
 }
 
 /** Returns the time zone in which cron interprets the schedule of a line. `variable`: the value of `CRON_TZ`. */
@@ -309,7 +316,13 @@ function configOf(
   const start = isAnacron(line)
     ? `${anacronCondition(command, cron)}${waitForAllowedHours(line, cron.timezone)}`
     : `${delaySeconds === 0 ? '' : `sleep ${delaySeconds}; `}${home === null ? 'cd; ' : ''}`;
-  const text = command.trimEnd();
+  const written = command.trimEnd();
+  const guarded = withGuardedConditions(written);
+  const text = hasSetE(shell) ? guarded : written;
+  if (text !== guarded)
+    line.note(
+      `${origin.source}: with ${shown(shell)}, a job fails whenever the condition before && is false. Use "if" instead`,
+    );
   const umask = session.umask === serviceUmask ? '' : `umask ${session.umask.toString(8).padStart(3, '0')}; `;
   const preparation = `${limitCommands(session.limits)}${umask}${exports.join('')}${start}`;
   const prepared = `${preparation}${hasForeignBytes(text) ? `eval ${shellWord(text)}` : text}`;
@@ -321,6 +334,7 @@ function configOf(
     su: user,
     cwd: folderOf(line, user, home, origin),
     env: env.join(','),
+    ...(text === written ? {} : { nothing_to_do_codes: String(falseConditionCode) }),
     ...(input === null ? {} : { payload: bytesOf(input).toString('base64') }),
   };
 }

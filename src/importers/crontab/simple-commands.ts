@@ -71,3 +71,30 @@ function commandOf(all: readonly string[]): SimpleCommand {
   const prefix = start < 0 ? all : all.slice(0, start);
   return { words: all.slice(prefix.length), isCondition: prefix.some((word) => conditionKeywords.has(word)) };
 }
+
+/** Operators, and the keywords at the start of a command that open or close a group of commands. */
+const structure =
+  /(?<opens>\(|(?<=(?:^|[;&|({]|\b(?:then|else|do))\s{0,20})(?:\{|\[\[|if|for|while|until)(?=\s))|(?<closes>\)|(?<=\s)\]\]|(?<=[;&]\s{0,20})(?:\}|fi\b|done\b))|&&|\|\||&|;(?!\s*$)/g;
+
+/**
+ * Splits a line at each `&&` outside of groups and quotes. It stays whole if it has other operators than pipes there,
+ * because then it doesn't end when one of the parts fails.
+ */
+export function andListOf(line: string): readonly string[] {
+  const visibleTokens = [...line.matchAll(tokens)].map(({ 0: token, groups = {} }) => {
+    const isCode = groups.operator !== undefined || groups.text?.length === 1;
+    return isCode ? token : (groups.blank === undefined ? '_' : ' ').repeat(token.length);
+  });
+  const parts: string[] = [];
+  let [depth, start] = [0, 0];
+  for (const { 0: token, index, groups = {} } of visibleTokens.join('').matchAll(structure)) {
+    if (groups.opens !== undefined) depth += 1;
+    else if (groups.closes !== undefined) depth -= 1;
+    else if (depth === 0) {
+      if (token !== '&&') return [line];
+      parts.push(line.slice(start, index));
+      start = index + token.length;
+    }
+  }
+  return depth === 0 ? [...parts, line.slice(start)] : [line];
+}

@@ -1,5 +1,6 @@
 import { isJsonObject, type JsonObject } from '../../encoding/json-object.ts';
 import { YamlFault, YamlText } from '../../encoding/yaml.ts';
+import { DEFAULT } from '../../state/notifications/job-recipients.ts';
 import {
   type Converted,
   convertEach,
@@ -123,7 +124,7 @@ function convert(job: TrackedValue, { id, title }: Identity, defaults: RundeckDe
       // A later step must not be skipped, because the steps before it have already run.
       ...(at > 0 && 'concurrency' in overlap ? { concurrency: 'queue', queue_limit: 1000 } : overlap),
       ...retry,
-      notify: recipients.length === 0 ? null : { to: recipients },
+      notify: recipients.length === 0 ? null : { to: [DEFAULT, ...recipients] },
       params: at === 0 && params.length > 0 ? params : null,
       env_secrets: secretsOf(options),
       metadata: withoutEmpty({ group, description: job.at('description').text(), step: description }),

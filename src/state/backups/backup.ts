@@ -20,6 +20,7 @@ import type { JobRecord } from '../jobs/records.ts';
 import type { Backup, BackupOrigin } from '../machine/reads.ts';
 import { StoredTables } from '../machine/stored-tables.ts';
 import { type OutboundRecord, outboundRecord } from '../nodes/records.ts';
+import { defaultRecipientsIn } from '../notifications/default-recipients.ts';
 import type { SchedulePause } from '../pauses/records.ts';
 import { pausedJobKey } from '../pauses/schedule-pauses.ts';
 import { formerId } from '../problems/causes.ts';
@@ -35,7 +36,7 @@ import { isEarlier } from '../runs/run-ledger.ts';
 import { type BackedUpWork, backedUpWork } from '../runs/unrepeated/saved-records.ts';
 import { type SecretRecord, secretRecord } from '../secrets/records.ts';
 import { deliveriesOf, workOf } from './export-work.ts';
-import { runForPreviousRelease, workForPreviousRelease } from './previous-format.ts';
+import { jobForPreviousRelease, runForPreviousRelease, workForPreviousRelease } from './previous-format.ts';
 import {
   type BackedUpDelivery,
   type BackedUpSettings,
@@ -403,7 +404,8 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
       yield null;
       continue;
     }
-    yield writer.frame(frameKinds.job, jobFields(encodeJob(stored), attachmentsOf(stored.name)));
+    const written = isPrevious ? jobForPreviousRelease(stored, defaultRecipientsIn(snapshot)) : stored;
+    yield writer.frame(frameKinds.job, jobFields(encodeJob(written), attachmentsOf(stored.name)));
     yield* historyFrames(snapshot, writer, stored, isPrevious);
     for (const run of plansOf(snapshot, stored.name))
       yield runFrame(writer, isPrevious ? runForPreviousRelease(run) : run);

@@ -1,3 +1,6 @@
+import { jobLimits } from '../jobs/limits.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import { namesDefault, recipientsOfJob } from '../notifications/job-recipients.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
 import { isNotDone } from '../runs/reason-rows.ts';
 import { because, type Reason, reasonCodes } from '../runs/reasons.ts';
@@ -20,3 +23,10 @@ const reasonForPreviousRelease = (reason: Reason): Reason =>
   newerReasons.has(reason.code)
     ? { ...because('refused', reasonText(reason)), ...(isNotDone(reason) && { isOwed: true }) }
     : reason;
+
+/** The previous release doesn't know the recipient `default`, so the job gets the current default recipients instead. */
+export function jobForPreviousRelease(job: JobRecord, defaults: readonly string[]): JobRecord {
+  if (job.notify === null || !namesDefault(job)) return job;
+  const to = recipientsOfJob(job, defaults).slice(0, jobLimits.recipientsPerJob);
+  return { ...job, notify: { ...job.notify, to } };
+}

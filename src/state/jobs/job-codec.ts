@@ -14,7 +14,7 @@ import type { CalendarRule } from '../../schedule/calendars.ts';
 import { type ClockChangeRule, clockChangeRules } from '../../schedule/zone-table.ts';
 import { encodeFieldsAfter, field, fields, type RecordCodec } from '../machine/table-row.ts';
 import { kubernetesTag } from '../nodes/targets.ts';
-import { reportingProcessors } from '../notifications/job-recipients.ts';
+import { failureWays, failureWaysOf, reportingProcessors } from '../notifications/job-recipients.ts';
 import { runsOutsideNodes } from './executors.ts';
 import { definitionFields, type FieldType, jobRecordOf, namedFields, type Part, settingNames } from './job-fields.ts';
 import { type ListedJob, metadataPair, timingText } from './listed-job.ts';
@@ -275,7 +275,7 @@ export function decodeListedJob(bytes: Uint8Array, progress: Progress): ListedJo
   const startsAt = readNullableInstant(cursor);
   const expiresAt = readNullableInstant(cursor);
   cursor.skip(FIELDS_TO_NOTIFY - FIELDS_TO_EXPIRY);
-  const hasNotifyTo = count > FIELDS_TO_NOTIFY && !cursor.isNull() && hasRecipients(cursor);
+  const notify = count > FIELDS_TO_NOTIFY && !cursor.isNull() ? readNotify(cursor) : null;
   cursor.skip(Math.min(count, FIELDS_TO_DAY_RULES) - FIELDS_TO_NOTIFY - 1);
   const clockChange = count <= FIELDS_TO_DAY_RULES || cursor.isNull() ? null : clockChangeOf(cursor.string());
   const calendars = count <= FIELDS_TO_DAY_RULES + 1 || cursor.isNull() ? null : readCalendars(cursor);
@@ -296,7 +296,7 @@ export function decodeListedJob(bytes: Uint8Array, progress: Progress): ListedJo
     timing,
     isPaused: isPausedByFailures({ pauseAfterFailures, failuresInRow }),
     isBlocked: progress.blocked !== null,
-    needsDefaultRecipients: !(disabled || hasOwnerEmail || hasReporter || hasNotifyTo),
+    failureWays: disabled || hasReporter ? failureWays.direct : failureWaysOf(hasOwnerEmail, notify),
     unrepeatedUntilMs: progress.unrepeated?.expiresMs ?? 0,
     command,
     successCount,
@@ -310,13 +310,13 @@ export function decodeListedJob(bytes: Uint8Array, progress: Progress): ListedJo
 
 const clockChangeOf = (text: string): ClockChangeRule | null => clockChangeRules.find((rule) => rule === text) ?? null;
 
-/** Reads `notify`, and returns whether its `to` has entries. */
-function hasRecipients(cursor: PlainCursor): boolean {
+const readTexts = (cursor: PlainCursor): string[] => Array.from({ length: cursor.tuple() }, () => cursor.string());
+
+function readNotify(cursor: PlainCursor): Record<'on' | 'to', readonly string[]> {
   const parts = cursor.tuple();
-  cursor.skip(1);
-  const recipients = cursor.tuple();
-  cursor.skip(recipients + parts - 2);
-  return recipients > 0;
+  const notify = { on: readTexts(cursor), to: readTexts(cursor) };
+  cursor.skip(parts - 2);
+  return notify;
 }
 
 function hasReportingProcessor(cursor: PlainCursor): boolean {
@@ -330,9 +330,8 @@ function hasReportingProcessor(cursor: PlainCursor): boolean {
 }
 
 function readCalendars(cursor: PlainCursor): CalendarRule {
-  const texts = (): string[] => Array.from({ length: cursor.tuple() }, () => cursor.string());
   cursor.tuple();
-  return { except: texts(), only: texts() };
+  return { except: readTexts(cursor), only: readTexts(cursor) };
 }
 
 /**

@@ -27,8 +27,8 @@ export interface ListedJob extends Pick<JobRecord, ListedField> {
   /** The result of `isPausedByFailures`. */
   readonly isPaused: boolean;
   readonly isBlocked: boolean;
-  /** Whether the job is enabled, and only the default recipients would learn that it fails. */
-  readonly needsDefaultRecipients: boolean;
+  /** The result of `failureWaysOf`. A disabled job needs nobody, so it counts as `direct`. */
+  readonly failureWays: number;
   /** When the first of its unrepeated runs may expire. 0 if it has none. */
   readonly unrepeatedUntilMs: number;
 }

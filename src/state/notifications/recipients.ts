@@ -104,3 +104,9 @@ export const webhookNamesIn = (recipients: readonly string[]): readonly string[]
     const read = readRecipient(text);
     return read.ok && read.recipient.type === 'namedWebhook' ? [read.recipient.name] : [];
   });
+
+/** Returns the email addresses and local users in a list of recipients, whatever their events. */
+export function mailAddressesIn(recipients: readonly string[]): readonly string[] {
+  const all = recipients.map(readRecipient);
+  return [...new Set(all.flatMap((read) => (read.ok && read.recipient.type === 'mail' ? read.recipient.to : [])))];
+}

@@ -20,6 +20,8 @@ export class NotifiedWorld {
   readonly requests: { readonly url: string; readonly body: string }[] = [];
   mailServer: Receiver = 'works';
   webServer: Receiver = 'works';
+  /** Whether the next leader has `--mail-host`. */
+  hasMailHost = true;
   /** The error with which a URL or an email address fails. */
   readonly errors = new Map<string, Error>();
   /** The error with which requests fail if their body contains a text. */
@@ -80,7 +82,7 @@ export class NotifiedWorld {
       slack: ({ webhookUrl }, { text }) => reach(webhookUrl, 'works', () => this.chats.push(text)),
     };
     const account = { host: 'mx', port: 25, username: '', password: '', from: '', subjectPrefix: '' };
-    const mail = { account, payload: '' };
+    const mail = this.hasMailHost ? { account, payload: '' } : null;
     const settings = { mail, preWebhook: null, webhook: null, cronitorEndpoint: '', slackTeams: {} };
     notifier.start(
       definition,

@@ -302,7 +302,7 @@ export class JobColumns {
   /** Whether the schedule is paused after failures. */
   readonly paused = new FlagColumn();
   readonly blocked = new FlagColumn();
-  readonly needsDefaultRecipients = new FlagColumn();
+  readonly failureWays = new NumberColumn();
   readonly unrepeated = new FlagColumn();
   readonly unrepeatedUntilMs = new NumberColumn();
   /** Whether the slot contains a job. */
@@ -324,7 +324,7 @@ export class JobColumns {
     this.disabled.set(slot, job.disabled);
     this.paused.set(slot, job.isPaused);
     this.blocked.set(slot, job.isBlocked);
-    this.needsDefaultRecipients.set(slot, job.needsDefaultRecipients);
+    this.failureWays.set(slot, job.failureWays);
     this.unrepeated.set(slot, job.unrepeatedUntilMs > 0);
     this.unrepeatedUntilMs.set(slot, job.unrepeatedUntilMs);
     this.alive.set(slot, true);
@@ -341,7 +341,7 @@ export class JobColumns {
 
   #grow(capacity: number): void {
     this.#capacity = capacity;
-    for (const column of [this.disabled, this.paused, this.blocked, this.needsDefaultRecipients]) column.grow(capacity);
+    for (const column of [this.disabled, this.paused, this.blocked, this.failureWays]) column.grow(capacity);
     for (const column of [this.unrepeated, this.alive]) column.grow(capacity);
     for (const column of [this.statuses, this.metadata, this.tags, this.owners, this.timings, this.commands])
       column.grow(capacity);

@@ -406,12 +406,13 @@ export class JobIndex {
     return this.#names([...this.#slots.values()].filter((slot) => owners.get(slot) === owner));
   }
 
-  /** Counts the jobs with this prefix whose failures only the default recipients would learn of. */
-  countNeedingDefaultRecipients(prefix: string): number {
-    const { needsDefaultRecipients, names } = this.#columns;
+  /** Counts the jobs with this prefix whose failures take none of these `failureWays`. */
+  countUnheard(prefix: string, workingWays: number): number {
+    const { failureWays, names } = this.#columns;
     let count = 0;
     for (const slot of this.#slots.values())
-      if (needsDefaultRecipients.get(slot) && (prefix === '' || names.get(slot).startsWith(prefix))) count += 1;
+      if ((failureWays.get(slot) & workingWays) === 0 && (prefix === '' || names.get(slot).startsWith(prefix)))
+        count += 1;
     return count;
   }
 

@@ -6,7 +6,7 @@ import type { ScheduleSpec } from '../../../schedule/schedule.ts';
 import type { ClockChangeRule } from '../../../schedule/zone-table.ts';
 import type { CalendarRecord } from '../../calendars/records.ts';
 import { findInboundError } from '../../inbound/job-rules.ts';
-import { NOBODY } from '../../notifications/job-recipients.ts';
+import { DEFAULT, NOBODY } from '../../notifications/job-recipients.ts';
 import { readRecipient } from '../../notifications/recipients.ts';
 import type { ConfigKey } from '../executor-keys.ts';
 import { executorKeys } from '../executor-keys.ts';
@@ -386,7 +386,7 @@ function notifyError({ notify }: JobDraft, rules: OwnRules): JobError | null {
     return at('notify.to', `notify.to can have at most ${jobLimits.recipientsPerJob} recipients`);
   if (notify.to.includes(NOBODY) && notify.to.length > 1)
     return at('notify.to', `notify.to: ${NOBODY} means that nobody is notified: remove it, or the other recipients`);
-  for (const recipient of notify.to.filter((one) => one !== NOBODY)) {
+  for (const recipient of notify.to.filter((one) => one !== NOBODY && one !== DEFAULT)) {
     const read = readRecipient(recipient);
     if (!read.ok) return at('notify.to', `notify.to: ${read.problem}`);
   }

@@ -18,9 +18,9 @@ import {
   outboundTag,
   parseTags,
 } from '../../nodes/targets.ts';
-import { recipientSourceOf } from '../../notifications/job-recipients.ts';
+import { namesDefault, recipientSourceOf } from '../../notifications/job-recipients.ts';
 import { alarmEvents, type NotifyPolicy, type ReportedEvent } from '../../notifications/notify-policy.ts';
-import { readAddresses, readRecipient } from '../../notifications/recipients.ts';
+import { mailAddressesIn, readAddresses, readRecipient } from '../../notifications/recipients.ts';
 import { findUnusedKeys } from '../../runs/entrance/unused-keys.ts';
 import { isDueInDefaultZone } from '../../schedules/local-time.ts';
 import { HIDDEN, hasHiddenPassword } from '../../secrets/masked-command.ts';
@@ -250,7 +250,7 @@ const alarmKeys = {
 function* unheardWarnings(notify: NotifyPolicy): Generator<string> {
   const prefixes = notify.to.map(readRecipient).flatMap((read) => (read.ok ? [read.event] : []));
   const isUnheard = (event: ReportedEvent): boolean =>
-    prefixes.length > 0 && prefixes.every((prefix) => prefix !== null && prefix !== event);
+    !namesDefault({ notify }) && prefixes.length > 0 && prefixes.every((prefix) => prefix !== null && prefix !== event);
   const unheard = (what: string, event: string): string =>
     `${what} notifies nobody, because each recipient in notify.to is limited to another event: add a recipient that begins with "${event}:"`;
   for (const event of alarmEvents) {
@@ -281,10 +281,7 @@ function nobodyWarnings(job: CheckedJob): readonly JobWarning[] {
  */
 export function findMailRecipients({ ownerEmail, notify }: NotifiedPeople): readonly string[] {
   if (notify === null || notify.to.length === 0) return readAddresses(ownerEmail).addresses;
-  return notify.to.flatMap((text) => {
-    const read = readRecipient(text);
-    return read.ok && read.recipient.type === 'mail' ? [read.recipient.to] : [];
-  });
+  return mailAddressesIn(notify.to);
 }
 
 function webhookWarnings({ notify }: NotifiedPeople, hasWebhook: (name: string) => boolean): readonly string[] {

@@ -227,3 +227,17 @@ describe('emails', () => {
     expect(state.reader.get('channelStates', 'mail')).toMatchObject({ failure: null });
   });
 });
+
+it("the default recipients learn that a job's owner can't be told of its failure without a mail server", async () => {
+  world.hasMailHost = false;
+  world.killLeader();
+  setDefaults(`slack:${SLACK}`);
+  create('a', { ownerEmail: 'ann@b.c' });
+  run('a', null);
+  await world.pass(35);
+  expect(channelProblems()).toEqual([]);
+  run('a');
+  await world.pass(70);
+  const told = [expect.stringContaining('there is no mail server')];
+  expect([channelProblems(), world.chats]).toEqual([told, told]);
+});

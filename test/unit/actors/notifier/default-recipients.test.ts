@@ -39,6 +39,7 @@ describe('default recipients', () => {
 
   it.each<[string, Partial<SubmittedJob>]>([
     ['without notify', {}],
+    ['that names them', { notify: { on: ['failure'], to: ['default', 'mail:ops@b.c'] } }],
     ['with only an alarm', { notify: { on: ['failure'], to: [], slowAfter: '1h' } }],
   ])('get the failure and the recovery of a job %s', async (_, fields) => {
     create('a', fields);
@@ -57,6 +58,13 @@ describe('default recipients', () => {
     run('a');
     await world.pass(4);
     expect(world.attempts).toEqual(notified);
+  });
+
+  it('get the failure of an imported line, whose own recipient only gets output', async () => {
+    create('a', { notify: { on: ['failure'], to: ['default', 'output:mail:ann@b.c'] } });
+    run('a', '');
+    await world.pass(4);
+    expect(world.attempts.toSorted()).toEqual(['http://pager/', 'ops@b.c']);
   });
 
   it('follow the events and the limits of the job', async () => {

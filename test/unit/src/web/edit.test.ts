@@ -13,6 +13,7 @@ import {
   settings,
   startKeys,
   withEvents,
+  withTeamRecipients,
   withValue,
   writePairs,
 } from '../../../../src/web/pages/jobs/edit/draft.ts';
@@ -415,4 +416,13 @@ describe('adding the first recipient to a job', () => {
     // The API's default remains in effect for jobs that already have recipients.
     expect(withEvents({ notify: { to } }, { notify: { to: ['mail:bob@b.c'] } }, false)).toEqual({ notify: { to } });
   });
+});
+
+it("the team's email is notified in addition to the default recipients, unless the user has chosen others", () => {
+  const typed = (before: Record<string, unknown>, email: string) =>
+    withEvents(withTeamRecipients({ ...before, owner_email: email }, before), before, true);
+  const filled = ['a', 'a@b', 'a@b.c'].reduce(typed, {});
+  expect(filled).toEqual({ owner_email: 'a@b.c', notify: { to: ['default', 'mail:a@b.c'] } });
+  expect(withTeamRecipients({ ...filled, owner_email: undefined }, filled).notify).toBeUndefined();
+  expect(typed({ notify: { to: ['webhook:ops'] } }, 'a@b.c').notify).toEqual({ to: ['webhook:ops'] });
 });

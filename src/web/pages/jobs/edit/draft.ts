@@ -3,7 +3,8 @@ import { notForHeartbeats } from '../../../../state/inbound/job-rules.ts';
 import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
 import { importKeys } from '../../../../state/jobs/import-keys.ts';
 import { keyOf } from '../../../../state/jobs/job-fields.ts';
-import { NOBODY } from '../../../../state/notifications/job-recipients.ts';
+import { DEFAULT, NOBODY } from '../../../../state/notifications/job-recipients.ts';
+import { readAddresses } from '../../../../state/notifications/recipients.ts';
 import { readInterval } from '../../../format/schedule-text.ts';
 
 /** A job in the form. It only contains settings that differ from their defaults. */
@@ -119,6 +120,20 @@ export function settings(draft: Draft, prefix = ''): readonly (readonly [path: s
   });
 }
 
+/**
+ * `owner_email` alone would replace the default recipients. So the recipients follow it, together with `default`, until
+ * the user edits them.
+ */
+export function withTeamRecipients(draft: Draft, before: Draft): Draft {
+  const recipientsFor = (job: Draft): readonly string[] | undefined => {
+    const email = textAt(job, 'owner_email');
+    return email === '' ? undefined : [DEFAULT, ...readAddresses(email).addresses.map((address) => `mail:${address}`)];
+  };
+  const follows =
+    draft.owner_email !== before.owner_email && isSame(valueAt(before, 'notify.to'), recipientsFor(before));
+  return follows ? withValue(draft, 'notify.to', recipientsFor(draft)) : draft;
+}
+
 /** The events that are selected automatically when the user adds the first recipient of notifications. */
 const usualEvents = ['failure', 'not_run'];
 
@@ -127,6 +142,8 @@ const usualEvents = ['failure', 'not_run'];
  * wanted.
  */
 export function withEvents(draft: Draft, before: Draft, isNew: boolean): Draft {
+  // With selected events, the default recipients would get no recoveries.
+  if ([valueAt(draft, 'notify.to')].flat().includes(DEFAULT)) return draft;
   const isFirst = (path: string): boolean => valueAt(before, path) === undefined && valueAt(draft, path) !== undefined;
   const hasRecipients = (job: Draft): boolean =>
     String(valueAt(job, 'notify.to')) !== NOBODY && (valueAt(job, 'notify.to') ?? job.owner_email) !== undefined;

@@ -1,5 +1,5 @@
 import { withoutUrlPath } from '../../../../state/notifications/channels.ts';
-import { NOBODY } from '../../../../state/notifications/job-recipients.ts';
+import { DEFAULT, NOBODY } from '../../../../state/notifications/job-recipients.ts';
 import { DocLink } from '../../../components/doc-link.tsx';
 import { useChannels, useDefaultRecipients } from '../../notifications/channels.ts';
 import { recipientWords } from '../../notifications/recipient-words.ts';
@@ -17,12 +17,17 @@ export function Recipients({ form }: { readonly form: FormState }) {
   const { path } = recipientsField;
   const value = valueAt(form.draft, path);
   const chosen = Array.isArray(value) ? value.map(String) : [];
+  const inherits = defaults.length > 0 && chosen.length === 0 && textAt(form.draft, 'owner_email') === '';
   const toggle = (to: string): void => {
-    const others = chosen.filter((one) => one !== to && one !== NOBODY && to !== NOBODY);
+    const others = (inherits ? [DEFAULT] : chosen).filter((one) => one !== to && one !== NOBODY && to !== NOBODY);
     form.set(path, chosen.includes(to) ? others : [...others, to]);
   };
   const mayOptOut = defaults.length > 0 || chosen.includes(NOBODY);
-  const choices = [...channels.map(({ to }) => to), ...(mayOptOut ? [NOBODY] : [])];
+  const choices = [
+    ...(defaults.length > 0 && !inherits ? [DEFAULT] : []),
+    ...channels.map(({ to }) => to),
+    ...(mayOptOut ? [NOBODY] : []),
+  ];
   const inherited = defaults.map(withoutUrlPath).map(recipientWords).join(', ');
   const fallback = defaults.length === 0 ? 'nobody' : `the default recipients: ${inherited}`;
   const empty = textAt(form.draft, 'owner_email') === '' ? fallback : "the team's email";

@@ -5,7 +5,7 @@ import { chosenShellOf, withScript } from '../../../../state/jobs/spelling/edit-
 import { hasScript, scriptNotes } from '../../../../state/jobs/spelling/script-notes.ts';
 import { ApiError, request, textOfHeader } from '../../../api/client.ts';
 import type { LeftOutTime } from '../../../components/due-times.tsx';
-import { bodyOf, type Draft, type Kind, kindOf, textAt, withEvents, withValue } from './draft.ts';
+import { bodyOf, type Draft, type Kind, kindOf, textAt, withEvents, withTeamRecipients, withValue } from './draft.ts';
 import { commandField } from './fields.ts';
 import type { FormState, SavingQuery, Warning } from './form-state.ts';
 import { inWordsOfForm } from './form-words.ts';
@@ -86,7 +86,7 @@ export function useForm(start: Draft, isNew: boolean, query: SavingQuery): Form 
       const isAnswer = path === 'latest_only';
       const value = isAnswer && given !== '' ? given === 'true' : given;
       if (isAnswer) setAnswered(true);
-      setDraft((before) => withEvents(withValue(before, path, value), before, isNew));
+      setDraft((before) => withEvents(withTeamRecipients(withValue(before, path, value), before), before, isNew));
     },
     swap: (paths, from, to, initial) => {
       aside.current = new Map([...aside.current, [from, Object.fromEntries(paths.map((path) => [path, draft[path]]))]]);

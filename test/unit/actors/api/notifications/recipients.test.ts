@@ -100,6 +100,19 @@ describe('the jobs that notify nobody', () => {
     expect(unheard().count).toBe(0);
   });
 
+  it.each([
+    [{ on: ['output'], to: ['ann@b.c'] }, 1, 1],
+    [{ on: ['success'] }, 1, 1],
+    [{ to: ['default', 'output:mail:ann@b.c'] }, 1, 0],
+    [{ to: ['default', 'ann@b.c'] }, 0, 0],
+    [{ on: ['success'], to: ['ping:https://monitor.example/'] }, 0, 0],
+  ])('with %j are %i, and %i with default recipients', (notify, before, after) => {
+    expect(create('a', { notify }).status).toBe(201);
+    expect(unheard().count).toBe(before);
+    setDefaults('ops@b.c');
+    expect(unheard().count).toBe(after);
+  });
+
   it('stay dismissed until there have been default recipients', () => {
     create('plain');
     expect(send('PUT', '/v1/unheard-jobs/dismissal', undefined, ['operator', '']).status).toBe(403);

@@ -323,7 +323,7 @@ describe('an imported crontab', () => {
     ['MAILTO=""\n* * * * * true', undefined],
   ])('the output of the crontab %j is sent to %j, as by cron', async (crontab, to) => {
     const job = await jobOf(`${crontab}\n`, '--user', 'ann', crontab.includes('www-data') ? '--system' : '--no-system');
-    expect(job.notify).toEqual(to === undefined ? undefined : { on: ['output', 'not_run'], to });
+    expect(job.notify).toEqual(to && { to: ['default', ...to.flatMap((one) => [`output:${one}`, `not_run:${one}`])] });
   });
 
   it('a line with an invalid recipient in MAILTO is refused', async () => {
@@ -507,8 +507,8 @@ describe('carillon jobs import --machine', () => {
       '    executor_config.cwd: "/home/ann"',
       expect.stringMatching(/^ {4}executor_config.env: "HOME=/),
       '    executor_config.su: "ann"',
-      '    notify.on: ["output","not_run"]',
-      '    notify.to: ["mail:ann"]',
+      '    notify.on: ["failure"]',
+      '    notify.to: ["default","output:mail:ann","not_run:mail:ann"]',
       '    schedule: "0 0 2 * * *"',
       '',
     ]);

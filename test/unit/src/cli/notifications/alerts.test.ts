@@ -139,3 +139,11 @@ describe('default recipients in files', () => {
     expect((await apply(`${jobs}\ncluster: { default_recipients: [ann@b.c] }`)).error).not.toContain(note);
   });
 });
+
+it('alerts default adds recipients with --add, and otherwise names those that it removes', async () => {
+  await run('alerts', 'default', 'slack:https://chat.example/SECRET');
+  expect((await run('alerts', 'default', '--add', 'ann@b.c')).error).toBe('');
+  expect(defaults()).toEqual(['slack:https://chat.example/SECRET', 'mail:ann@b.c']);
+  const { error } = await run('alerts', 'default', 'ann@b.c');
+  expect(error).toContain('No longer notified: slack:https://chat.example/***. ');
+});

@@ -66,7 +66,7 @@ describe('carillon jobs import, with an export of Cronicle', () => {
         catchup: { policy: 'all', window: '720h' },
         retries: 3,
         retry: { interval: '30s' },
-        notify: { to: ['failure:mail:ops@example.com', 'failure:mail:ann@example.com'] },
+        notify: { to: ['default', 'failure:mail:ops@example.com', 'failure:mail:ann@example.com'] },
         metadata: {
           category: 'General',
           description: 'Copies the shop',
@@ -166,12 +166,12 @@ describe('carillon jobs import, with an export of Cronicle', () => {
     expect(jobs).toMatchObject([
       {
         pool: 'general',
-        notify: { to: ['failure:mail:ops@example.com', ...hooks] },
+        notify: { to: ['default', 'failure:mail:ops@example.com', ...hooks] },
         executor_config: { mem_limit: '5000' },
       },
       {
         pool: 'general',
-        notify: { to: ['failure:mail:ann@example.com', ...hooks] },
+        notify: { to: ['default', 'failure:mail:ann@example.com', ...hooks] },
         executor_config: { mem_limit: '7000' },
       },
     ]);

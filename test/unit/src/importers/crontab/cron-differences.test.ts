@@ -7,6 +7,7 @@ import { needsOf } from '../../../../../src/importers/crontab/job-needs.ts';
 import { withoutLock } from '../../../../../src/importers/crontab/machine-lock.ts';
 import { system } from '../../../../../src/platform/system.ts';
 import { findServerZone } from '../../../../../src/schedule/time-zones.ts';
+import { withoutGuards } from '../../../../../src/state/crontabs/line-conditions.ts';
 import { cli, noTerminal } from '../../../../support/cli/cli.ts';
 import { needs } from '../../../../support/processes/programs.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
@@ -63,7 +64,7 @@ describe('the user column of a crontab', () => {
     const { jobs } = await importOf(`${line}\n`);
     expect(jobs[0]?.executor_config).toMatchObject({
       su: user,
-      command: expect.stringMatching(`^(?:cd; )?${escaped(command)}`),
+      command: expect.stringMatching(`^(?:cd; )?(?:[{] )?${escaped(command)}`),
     });
   });
 
@@ -477,7 +478,7 @@ describe('a crontab of Alpine', () => {
 
   it("jobs of Alpine's crontabs only send emails if MAILTO is set", async () => {
     const { jobs } = await importOf('* * * * * a\nMAILTO=ann\n* * * * * b\n', alpine);
-    expect(jobs[1]).toMatchObject({ notify: { to: ['mail:ann'] } });
+    expect(jobs[1]).toMatchObject({ notify: { to: ['default', 'output:mail:ann', 'not_run:mail:ann'] } });
     expect(jobs[0]).not.toHaveProperty('notify');
   });
 
@@ -491,16 +492,25 @@ describe('a crontab of Alpine', () => {
 
 describe('a crontab line that relies on cron ignoring exit codes', () => {
   it.each([
-    ['test -x /usr/bin/certbot -a \\! -d /run/systemd/system && certbot -q renew', true],
-    ['[ "$(date +\\%u)" = 1 ] && /srv/report', true],
-    ['command -v debian-sa1 >/dev/null 2>&1 && debian-sa1 1 1', true],
-    ['[ -x /srv/report ] || exit 0; /srv/report', false],
-    ['[ -x /srv/report ] && /srv/report || true', false],
-    ['if [ -x /srv/report ]; then /srv/report && /srv/send; fi', false],
-    ['/srv/test && /srv/report', false],
-  ])('a note says whether the job of a crontab line fails if its condition is false: %s', async (command, isNoted) => {
-    const { error } = await importOf(`* * * * * ${command}\n`, { flags: ['--no-system'] });
-    expect(error.includes('ann, line 1: the job will fail whenever its condition is false')).toBe(isNoted);
+    ['test -x /missing -a \\! -d /missing && exit 3', 'nothing to do'],
+    ['[ "$(date +\\%u; :)" = 9 ] && exit 3 # a; b', 'nothing to do'],
+    ['command -v missing >/dev/null 2>&1 && exit 3', 'nothing to do'],
+    ['cd / && [ -d / ] && [ -d missing ] && exit 3;', 'nothing to do'],
+    ['[ -x /missing ] && if [ -d / ]; then exit 3; fi', 'nothing to do'],
+    ['[ -x /missing ] && { true; false || exit 3; }', 'nothing to do'],
+    ['[ -d / ] && false', 1],
+    ["[ 'a && b' ] && exit 3", 3],
+    ['[ 1 -eq ] && true', 2],
+    ['true && [ -s /missing ] && true', 1],
+    ['[ -d / ] && [ -d /missing ]', 1],
+    ['[ -x /missing ] && true || exit 4', 4],
+    ['[ -x /missing ] && echo if ; exit 4', 4],
+  ])('%s ends with %s', async (line, result) => {
+    const { jobs } = await importOf(`* * * * * ${line}\n`, { flags: ['--no-system'] });
+    const { command = '', nothing_to_do_codes: code } = jobs[0]!.executor_config as Record<string, string>;
+    const { status } = spawnSync('/bin/sh', ['-c', command], { stdio: 'ignore' });
+    expect(String(status) === code ? 'nothing to do' : status).toBe(result);
+    expect(withoutGuards(command)).toContain(line.replace('\\%', '%'));
   });
 });
 
@@ -577,7 +587,7 @@ describe('options and settings in a crontab', () => {
 
   it('with -n, cronie only sends emails about failures', async () => {
     expect((await importOf('* * * * * -n report\n', cronie)).jobs).toMatchObject([
-      { notify: { on: ['failure', 'not_run'] }, executor_config: { command: 'report' } },
+      { notify: { to: ['default', 'failure:mail:ann', 'not_run:mail:ann'] }, executor_config: { command: 'report' } },
     ]);
   });
 

@@ -69,7 +69,7 @@ describe('carillon jobs import', () => {
         name: 'belfry-100-done-mail',
         latest_only: true,
         owner: 'ops',
-        notify: { on: ['output', 'not_run'], to: ['mail:ops@example.com'] },
+        notify: { to: ['default', 'output:mail:ops@example.com', 'not_run:mail:ops@example.com'] },
         metadata: { crontab: 'belfry:ann', crontab_line: line },
         executor_config: {
           command: 'export HOSTS=\'a:1,b:2\'; mail -s "100% done" ann',

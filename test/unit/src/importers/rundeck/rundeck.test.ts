@@ -51,7 +51,7 @@ describe('carillon jobs import, with job definitions of Rundeck', () => {
     concurrency: 'forbid',
     retries: 2,
     retry: { interval: '90s' },
-    notify: { to: ['failure:mail:ops@example.com', 'failure:mail:ann@example.com'] },
+    notify: { to: ['default', 'failure:mail:ops@example.com', 'failure:mail:ann@example.com'] },
     params: [{ name: 'target_dir', default: '/backups', help: 'Folder', required: true }],
     env_secrets: { PARAM_PASSWORD: 'password' },
     metadata: {
@@ -620,7 +620,10 @@ describe('jobs of Rundeck with several steps', () => {
     const email = { email: { recipients: 'a@example.com' } };
     const { jobs } = await importJob(steps.slice(1), { notification: { onfailure: email, onsuccess: email } });
     const [failure, success] = ['failure:mail:a@example.com', 'success:mail:a@example.com'];
-    expect(jobs.map(({ notify }) => notify.to)).toEqual([[failure], [failure, success]]);
+    expect(jobs.map(({ notify }) => notify.to)).toEqual([
+      ['default', failure],
+      ['default', failure, success],
+    ]);
   });
 
   it.each([

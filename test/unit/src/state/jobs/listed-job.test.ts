@@ -7,7 +7,11 @@ import { withProgress } from '../../../../../src/state/jobs/job-fields.ts';
 import { type ListedJob, metadataPair, timingText } from '../../../../../src/state/jobs/listed-job.ts';
 import { isPausedByFailures, type JobRecord } from '../../../../../src/state/jobs/records.ts';
 import { tables } from '../../../../../src/state/machine/tables.ts';
-import { recipientSourceOf, reportingProcessors } from '../../../../../src/state/notifications/job-recipients.ts';
+import {
+  failureWays,
+  failureWaysOf,
+  reportingProcessors,
+} from '../../../../../src/state/notifications/job-recipients.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
 const text = fc.oneof(
@@ -67,10 +71,10 @@ const listed = (job: JobRecord): ListedJob => ({
   timing: timingText(job),
   isPaused: isPausedByFailures(job),
   isBlocked: job.blocked !== null,
-  needsDefaultRecipients:
-    !job.disabled &&
-    recipientSourceOf(job) === 'default' &&
-    !reportingProcessors.some((name) => Object.hasOwn(job.processors ?? {}, name)),
+  failureWays:
+    job.disabled || reportingProcessors.some((name) => Object.hasOwn(job.processors ?? {}, name))
+      ? failureWays.direct
+      : failureWaysOf(job.ownerEmail !== '', job.notify),
   unrepeatedUntilMs: job.unrepeated?.expiresMs ?? 0,
   successCount: job.successCount,
   errorCount: job.errorCount,
