@@ -25,6 +25,7 @@ import { drainRoutes } from './nodes/drains.ts';
 import { encryptionKeyRoutes } from './nodes/encryption-keys.ts';
 import { nodeLoadRoutes } from './nodes/load.ts';
 import { memberRoutes } from './nodes/members.ts';
+import { nodeWorkRoutes } from './nodes/node-work.ts';
 import { outboundAgentRoutes } from './nodes/outbound-agents.ts';
 import { registrationTokenRoutes } from './nodes/registration-tokens.ts';
 import { serverRoutes } from './nodes/servers.ts';
@@ -110,6 +111,7 @@ export const routes: readonly Route[] = [
   ...serverRoutes,
   ...nodeLoadRoutes,
   ...cordonRoutes,
+  ...nodeWorkRoutes,
   ...jobRoutes,
   ...submissionPauseRoutes,
   ...runRoutes,

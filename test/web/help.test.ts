@@ -60,7 +60,7 @@ describe('the documentation in the web interface', needsBrowser, () => {
       await page.reload();
       await enter(id, /of db-backupRun$/, `/jobs/db-backup/runs/${id}`);
       await enter('disk is full', /error: disk is fullProblem$/, `/problems/${problem}`);
-      await enter('n0', /^n0Node$/, '/nodes?node=n0');
+      await enter('n0', /^n0Node$/, '/nodes/n0');
       await enter('secret', /^SecretsSettings$/, '/settings#secrets');
       await enter('undo', /^Activity/, '/activity');
     });

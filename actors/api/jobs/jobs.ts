@@ -37,6 +37,7 @@ import {
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { type JobQuery, type JobSortField, jobSortFields } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import { mayRunOn } from '../../../src/state/nodes/job-places.ts';
 import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';
 import { type Caller, mayAccessJob } from '../access/authentication.ts';
@@ -120,6 +121,7 @@ const listJobs = route('GET /v1/jobs', {
       blocked: { ...flag, description: '`true` lists only jobs that their parents have blocked in the latest cycle.' },
       disabled: { ...flag, description: '`true` lists only disabled jobs, and `false` only enabled ones.' },
       owner: { ...text, description: 'Only jobs with exactly this owner.' },
+      node: { ...text, description: 'Only jobs that may run on this node, by their tags or as steps of other jobs.' },
     }),
     metadata: {
       ...stringMap,
@@ -139,7 +141,7 @@ const listJobs = route('GET /v1/jobs', {
     ],
   },
   emptyErrors: ['sort_unknown'],
-  handle({ query, caller, call }, services: Listed & Pick<Services, 'jobPage' | 'after'>) {
+  handle({ query, caller, call }, services: Listed & Pick<Services, 'jobPage' | 'after' | 'cluster'>) {
     const wantsSecrets = query.secrets === 'shown';
     checkSecretsWanted(caller, wantsSecrets);
     const { _sort: sortName = 'id', status = '', owner = '', disabled = '' } = query;
@@ -159,6 +161,7 @@ const listJobs = route('GET /v1/jobs', {
       prefix: caller?.jobs ?? '',
       metadata: Object.entries(query.metadata ?? {}),
       tags: Object.entries(query.tags ?? {}),
+      place: query.node ? mayRunOn(services.cluster.regionMembers(), query.node) : undefined,
       owner: owner === '' ? null : owner,
       status: status === '' ? null : status === 'untriggered' ? '' : status,
       disabled: disabled === '' ? null : disabled === 'true',

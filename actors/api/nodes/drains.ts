@@ -1,7 +1,6 @@
 import { count, flag, listOf, mapOf, named, objectOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { sortedMap } from '../../../src/encoding/json-writer.ts';
-import { hasNode, liveTags } from '../../../src/state/nodes/live-tags.ts';
-import { tagsOf } from '../jobs/job-index/columns.ts';
+import { runsOnlyOn } from '../../../src/state/nodes/job-places.ts';
 import { askCodes } from '../server/documentation.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
@@ -101,18 +100,10 @@ const previewDrain = route('GET /v1/members/:node/drain', {
   errors: ['node_not_found'],
   handle({ path }, services: Pick<Services, 'cluster' | 'jobIndex'>) {
     const { name: node } = findMember(services, path.node);
-    const members = services.cluster.regionMembers();
-    const others = members.filter(({ name }) => name !== node);
-    const itself = members.filter(({ name }) => name === node).map(({ cordon: _, ...member }) => member);
-    const [before, after] = [liveTags([...others, ...itself]), liveTags(others)];
-    const isLost = (tagPairs: string): boolean => {
-      const tags = tagsOf(tagPairs);
-      return hasNode(tags, before) && !hasNode(tags, after);
-    };
     return ({ answer }) =>
       services.jobIndex((index) => {
-        const { total, names } = index.requiring(isLost, limits.listedLostJobs);
-        answer({ total, jobs: names });
+        const jobs = index.enabledWhere(runsOnlyOn(services.cluster.regionMembers(), node));
+        answer({ total: jobs.length, jobs: jobs.slice(0, limits.listedLostJobs) });
       });
   },
 });

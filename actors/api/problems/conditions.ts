@@ -11,6 +11,7 @@ import {
   wallNs,
 } from '../../../src/common/units.ts';
 import type { KnownLine } from '../../../src/importers/crontab/reported-lines.ts';
+import { tagsOf } from '../../../src/state/jobs/listed-job.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { limits as changeLimits } from '../../../src/state/machine/changes.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
@@ -23,7 +24,6 @@ import type { HeldRun } from '../../../src/state/runs/held-runs.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { CrontabJobs, findDeletedJobs } from '../crontabs/crontab-jobs.ts';
 import type { HostCrontabs } from '../crontabs/host-crontabs.ts';
-import { tagsOf } from '../jobs/job-index/columns.ts';
 import type { JobIndex } from '../jobs/job-index/job-index.ts';
 import type { JobListing } from '../jobs/job-index/listing.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';

@@ -1,5 +1,6 @@
 import { oncePerKey } from '../../../src/common/caches.ts';
 import { type JobName, jobName } from '../../../src/common/units.ts';
+import type { Placement } from '../../../src/state/nodes/job-places.ts';
 import type { JobColumns, Slot } from '../jobs/job-index/columns.ts';
 import { agendaLimits } from './limits.ts';
 
@@ -9,8 +10,8 @@ export interface AgendaFilter {
   readonly prefix: string;
   /** Only jobs of this owner. Null for all. */
   readonly owner: string | null;
-  /** Whether jobs with these tags can run on the requested nodes. Only affects future runs. */
-  readonly hasNode: (tagPairs: string) => boolean;
+  /** Whether a job may run on the requested nodes. Only affects future runs. */
+  readonly hasNode: (job: Placement) => boolean;
   /** Past runs are only included for jobs whose latest execution ended at this Unix time (in seconds) or later. */
   readonly endedSince: number;
 }
@@ -52,19 +53,19 @@ export function selectAgendaJobs(columns: JobColumns, orders: Orders, filter: Ag
 }
 
 function upcomingJobs(
-  { names, disabled, timings, tags }: JobColumns,
+  columns: JobColumns,
   byName: Int32Array,
   hasNode: AgendaFilter['hasNode'],
   isSelected: (slot: Slot) => boolean,
 ): Pick<AgendaJobs, 'scheduled' | 'triggered'> {
   const groups = new Map<string, ScheduledJobs & { readonly jobs: JobName[] }>();
   const triggered: JobName[] = [];
-  // Many jobs have the same tags and schedules.
-  const canRun = oncePerKey(hasNode);
+  const { names, disabled, timings } = columns;
+  // Many jobs have the same schedules.
   const dependsOnName = oncePerKey((timing: string) => /[~H]/.test(timing.split('\0', 2)[1] ?? ''));
   for (const slot of byName) {
     const timing = timings.get(slot);
-    if (disabled.get(slot) || !isSelected(slot) || !canRun(tags.get(slot))) continue;
+    if (disabled.get(slot) || !isSelected(slot) || !hasNode(columns.placementOf(slot))) continue;
     const name = jobName(names.get(slot));
     if (timing === '') {
       if (triggered.length < agendaLimits.agendaPastJobs) triggered.push(name);

@@ -1,15 +1,13 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { executionId, type JobName, type WallMs, wallMs } from '../../../src/common/units.ts';
+import { executionId, type JobName, jobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { flag, integer, moment, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import { isPausedByFailures } from '../../../src/state/jobs/records.ts';
-import { hasNode, liveTags } from '../../../src/state/nodes/live-tags.ts';
-import { tagsWithName } from '../../../src/state/nodes/targets.ts';
+import { mayRunOn, placeTest, selectedNodes } from '../../../src/state/nodes/job-places.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { skippedDueMs } from '../../../src/state/pauses/skipped-run.ts';
 import { describeReason, pauseReasonOf } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { isPause, type Reason } from '../../../src/state/runs/reasons.ts';
-import { tagsOf } from '../jobs/job-index/columns.ts';
 import { shownRepetition } from '../reruns/repetitions.ts';
 import { durationMs, usualDurations } from '../runs/execution-texts.ts';
 import { explainedJson } from '../runs/launch-schemas.ts';
@@ -35,6 +33,11 @@ export const limits = {
 } as const;
 
 const HOUR_MS = 3_600_000;
+
+export type AgendaServices = Pick<
+  Services,
+  'state' | 'rules' | 'cluster' | 'activeWork' | 'jobIndex' | 'nowMs' | 'after'
+>;
 
 /**
  * Finds the jobs that are running or waiting, and passes them to `done` as the keys of a map. The value is the due time
@@ -78,7 +81,7 @@ const parameters = {
 };
 
 function agendaQuery(
-  { nowMs, cluster }: Pick<Services, 'nowMs' | 'cluster'>,
+  { nowMs, cluster, state }: AgendaServices,
   { from, to, owner = '', node = '', frequent = false, jobs: jobsPerEntry }: QueryValues<typeof parameters>,
   prefix: string,
 ): AgendaQuery {
@@ -87,12 +90,8 @@ function agendaQuery(
   if (toMs <= fromMs) reject('to', '`to` must be after `from`');
   if (toMs - fromMs > limits.agendaMs)
     reject('to', `\`to\` can be at most ${limits.agendaMs / HOUR_MS} hours after \`from\``);
-  // `node` is the name of a node, or a tag such as `role=web`. Names of nodes don't contain an equals sign.
-  const [, key, value] = /^([^=]+)=(.*)$/.exec(node) ?? [];
-  const members = cluster
-    .regionMembers()
-    .filter(({ name, tags }) => (key === undefined ? name === node : tagsWithName(name, tags)[key] === value));
-  const live = liveTags(members);
+  const members = cluster.regionMembers();
+  const mayRun = placeTest(mayRunOn(members, node), (name) => state.listedJob(jobName(name)));
   return {
     fromMs,
     toMs,
@@ -100,9 +99,31 @@ function agendaQuery(
     prefix,
     hasFrequent: frequent,
     owner: owner === '' ? null : owner,
-    nodes: node === '' ? null : new Set([node, ...members.map(({ name }) => name)]),
-    hasNode: (tagPairs) => node === '' || hasNode(tagsOf(tagPairs), live),
+    nodes: node === '' ? null : new Set([node, ...selectedNodes(members, node).map(({ name }) => name)]),
+    hasNode: (job) => node === '' || mayRun(job),
   };
+}
+
+export type FirstDue = Pick<AgendaEntry['items'][number], 'job' | 'atMs'>;
+
+/** Finds the next `limit` jobs that may run on a node within 24 hours, each with its first time, in this order. */
+export function findDueOnNode(
+  services: AgendaServices,
+  { node, prefix, limit }: { readonly node: string; readonly prefix: string; readonly limit: number },
+  done: (due: readonly FirstDue[]) => void,
+): void {
+  const from = services.nowMs();
+  const wanted = { from, to: wallMs(from + 24 * HOUR_MS), owner: '', node, frequent: true, jobs: limit };
+  const query = agendaQuery(services, wanted, prefix);
+  services.jobIndex((index) => {
+    const jobs = index.agenda({ ...query, endedSince: Number.POSITIVE_INFINITY });
+    runInSlices(readAgenda(services, query, jobs, new Map()), services.after, ({ entries }) => {
+      const first = new Map<JobName, FirstDue>();
+      for (const { items } of entries.filter(({ state }) => state === 'upcoming'))
+        for (const item of items) if (!first.has(item.job)) first.set(item.job, item);
+      done([...first.values()].sort((a, b) => a.atMs - b.atMs).slice(0, limit));
+    });
+  });
 }
 
 /** Number of jobs to read in one slice, which takes a few milliseconds. */
@@ -208,10 +229,7 @@ const getAgenda = route('GET /v1/agenda', {
   query: parameters,
   answers: { 200: ['The entries in chronological order.', agendaSchema] },
   errors: ['query_invalid'],
-  handle(
-    { query: given, caller },
-    services: Pick<Services, 'state' | 'rules' | 'cluster' | 'activeWork' | 'jobIndex' | 'nowMs' | 'after'>,
-  ) {
+  handle({ query: given, caller }, services: AgendaServices) {
     const { jobIndex, nowMs, after } = services;
     const query = agendaQuery(services, given, caller?.jobs ?? '');
     const filter = { ...query, endedSince: Math.floor(query.fromMs / 1_000) };

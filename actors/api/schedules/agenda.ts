@@ -188,7 +188,7 @@ function addPlanned({ state }: Sources, query: AgendaQuery, { entries, nowMs }: 
   for (const { job: name, scheduledAtMs: atMs } of plans) {
     if (atMs < Math.max(query.fromMs, nowMs) || atMs >= query.toMs) continue;
     const job = state.listedJob(name);
-    if (job !== undefined && isSelected(job, query) && query.hasNode(job.tagPairs))
+    if (job !== undefined && isSelected(job, query) && query.hasNode(job))
       entries.add('upcoming', undefined, [name], { atMs, run: null, isPlanned: true });
   }
 }
@@ -240,7 +240,7 @@ function* addPast(sources: Sources, query: AgendaQuery, names: ReadonlySet<JobNa
 function addRunsOf(
   { state, rules }: Sources,
   { fromMs, toMs, nodes, hasNode }: AgendaQuery,
-  { name, tagPairs }: ListedJob,
+  { name, tagPairs, placedBy }: ListedJob,
   { entries, active }: Found,
 ): void {
   /** The entries in which this job was already counted. */
@@ -259,7 +259,9 @@ function addRunsOf(
   // If a run was repeated, the agenda shows the first result.
   for (const run of stored) if (!runs.has(run.scheduledAtMs)) runs.set(run.scheduledAtMs, run);
   const isSelectedRun = (run: StoredRun | undefined): boolean =>
-    nodes === null || run === undefined ? hasNode(tagPairs) : run.executions.some(({ node }) => nodes.has(node));
+    nodes === null || run === undefined
+      ? hasNode({ tagPairs, placedBy })
+      : run.executions.some(({ node }) => nodes.has(node));
   const open = new Set<WallMs>();
   for (const [dueMs, run] of runs) {
     const running = runningOf(run.executions);
@@ -271,7 +273,7 @@ function addRunsOf(
       add(running === undefined ? 'waiting' : 'running', undefined, dueMs, running ?? run.executions.at(-1) ?? null);
   }
   const heldMs = active.get(name) ?? null;
-  if (hasNode(tagPairs)) {
+  if (hasNode({ tagPairs, placedBy })) {
     if (heldMs !== null && isInPeriod(heldMs)) add('waiting', undefined, heldMs, null);
     for (const { scheduledAtMs } of waiting)
       if (!open.has(scheduledAtMs)) add('waiting', undefined, scheduledAtMs, null);

@@ -5,7 +5,7 @@ import { visible } from '../../encoding/visible-text.ts';
 import { jobSortFields } from '../../state/machine/reads.ts';
 import { nodeTag } from '../../state/nodes/targets.ts';
 import type { AnyJob, Listed } from '../client/answer-types.ts';
-import { type ApiClient, listOf, objectIn, objectsIn, objectsOf, withApi } from '../client/api-client.ts';
+import { type ApiClient, codeOf, listOf, objectIn, objectsIn, objectsOf, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { addUrlCommand } from '../inbound/url.ts';
 import { type PauseEnds, readPauseEnds } from '../pauses/paused-jobs.ts';
@@ -139,7 +139,7 @@ function addListCommand(jobs: Command, host: CliHost): void {
     .option('--owner <name>', 'Only jobs of this owner', nonEmpty('--owner'))
     .option(
       '--host <name>',
-      'Only jobs that always run on this node, such as those from its crontabs',
+      'Only jobs that may run on this node: by its name, by tags, or as steps of such jobs',
       nonEmpty('--host'),
     )
     .option('--tag <key=value>', 'Only jobs with this tag; can be repeated', addTag)
@@ -162,9 +162,9 @@ async function listJobs(options: ListOptions, host: CliHost): Promise<void> {
   if (options.notDone) query.set('not_repeated', 'true');
   if (options.owner !== undefined) query.set('owner', options.owner);
   for (const [key, value] of options.tag ?? []) query.set(`tags[${key}]`, value);
-  if (options.host !== undefined) query.set(`tags[${nodeTag}]`, options.host);
   for (const [key, value] of options.selector ?? []) query.set(`metadata[${key}]`, value);
   await withApi(options.api, host, async (client) => {
+    if (options.host !== undefined) query.set(await nodeParameter(client), options.host);
     const answer = await client.ask({ method: 'GET', path: `v1/jobs?${query}`, about: 'list of jobs' });
     const jobs = objectsIn(answer);
     if (options.json) host.output.out(`${answer.text}\n`);
@@ -186,6 +186,12 @@ async function listJobs(options: ListOptions, host: CliHost): Promise<void> {
       host.output.out(renderTable(isTold ? [...jobColumns, 'WHY'] : jobColumns, rows, painter(host)));
     }
   });
+}
+
+/** A server without the route for the work of a node would ignore the parameter `node`, and list all jobs. */
+async function nodeParameter(client: ApiClient): Promise<string> {
+  const answer = await client.send({ method: 'GET', path: 'v1/members/-/work', about: 'the nodes' });
+  return answer.status === 404 && codeOf(answer) !== 'node_not_found' ? `tags[${nodeTag}]` : 'node';
 }
 
 const jobColumns: readonly Column[] = [

@@ -4,6 +4,7 @@ import { objectIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
 import { shownTime } from '../show/table.ts';
+import { readStrandedText } from './node-work.ts';
 
 /** Commands for the maintenance of a node that remains in the cluster. */
 export function addCordonCommands(program: Command, host: CliHost): void {
@@ -18,6 +19,7 @@ export function addCordonCommands(program: Command, host: CliHost): void {
           ? `${name} starts new jobs again`
           : `${name} starts no new jobs (cordoned by ${visible(String(by))} on ${shownTime(String(since))}). Its running jobs continue. To undo this: carillon uncordon ${name}`;
       host.output.out(json ? `${answer.text}\n` : `${text}\n`);
+      if (method === 'POST') host.output.error(await readStrandedText(client, node));
     });
   addApiOptions(program.command('cordon <node>'))
     .description('Start no new jobs on a node. Its running jobs continue, and it stays in the cluster')

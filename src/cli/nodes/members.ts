@@ -11,7 +11,8 @@ import { type ApiOptions, addApiOptions, addServerOptions, settingsDifferencesIn
 import { CliError, type CliHost } from '../program/types.ts';
 import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
-import { addOutboundCommands } from './outbound-agents.ts';
+import { readStrandedText, showNode } from './node-work.ts';
+import { addOutboundCommands, revoke } from './outbound-agents.ts';
 
 const columns: readonly Column[] = ['NAME', 'ADDRESS', 'STATUS', 'ROLE', 'VERSION', 'LAST CONTACT', 'TAGS'];
 
@@ -47,7 +48,22 @@ export function addMembersCommand(program: Command, host: CliHost): void {
         'Set the default time zone of schedules, such as Europe/Berlin, then list the nodes',
       ),
   ).action((options: MembersOptions) => listMembers(options, host));
+  addApiOptions(members.command('show <node>'))
+    .description('Show what runs on a node, what is due next, what can run nowhere else, and what it owes')
+    .action((node: string, _, command: Command) => showNode(node, command.optsWithGlobals(), host));
+  addApiOptions(members.command('remove <node>'))
+    .description('Revoke an outbound agent, or remove an offline node that will not return')
+    .action((node: string, _, command: Command) => removeNodeOrToken(node, command.optsWithGlobals(), host));
   addOutboundCommands(members, host);
+}
+
+/** `members remove` is also another name of `members revoke`. */
+async function removeNodeOrToken(name: string, options: ApiOptions, host: CliHost): Promise<void> {
+  const tokens = await withApi(options.api, host, (client) =>
+    client.send({ method: 'GET', path: 'v1/registration-tokens', about: 'the tokens' }),
+  );
+  if (tokens.status === 200 && objectsIn(tokens).some(({ id }) => id === name)) await revoke(name, options, host);
+  else await listMembers({ ...options, remove: name }, host);
 }
 
 interface MembersOptions extends ApiOptions {
@@ -143,12 +159,13 @@ async function adoptNode(client: ApiClient, node: string, host: CliHost): Promis
 
 async function removeNode(client: ApiClient, node: string, host: CliHost): Promise<void> {
   const path = `v1/members/${encodeURIComponent(node)}` as const;
+  const stranded = await readStrandedText(client, node);
   const answer = await client.ask({ method: 'DELETE', path, about: `the node ${node}` });
   const { outbound, registration_token: token } = objectIn(answer);
   const sequel = outbound
     ? ', and its key was revoked'
     : ' from the list. If it is started again, it rejoins the cluster';
-  host.output.error(`${visible(node)} was removed${sequel}\n`);
+  host.output.error(`${visible(node)} was removed${sequel}\n${stranded}`);
   if (token !== undefined)
     host.output.error(
       `Whoever has its token can still register hosts. To prevent this: carillon members revoke ${visible(token)}\n`,
@@ -215,7 +232,9 @@ export function addDrainCommand(program: Command, host: CliHost): void {
       await withApi(api, host, async (client) => {
         const path = `v1/members/${encodeURIComponent(node)}/drain`;
         const isAsked = wait && (await nameOfServer(client)) === node;
+        const stranded = await readStrandedText(client, node);
         await client.ask({ method: 'POST', path, about: `the node ${node}` });
+        host.output.error(stranded);
         host.output.out(`${node} accepts no new jobs, and will leave the cluster when its running jobs have ended\n`);
         if (!wait) return;
         try {

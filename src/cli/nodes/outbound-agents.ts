@@ -83,7 +83,7 @@ async function setTags(
   });
 }
 
-async function revoke(id: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
+export async function revoke(id: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
   await withApi(api, host, async (client) => {
     const path = `v1/registration-tokens/${encodeURIComponent(id)}` as const;
     const answer = await client.ask({ method: 'DELETE', path, about: `the token ${id}` });

@@ -238,12 +238,7 @@ export const { encode: encodeJob, decode: decodeJob } = field(jobWithProgress);
 
 /** Number of definition fields up to and including `expiresAt`. */
 const FIELDS_TO_EXPIRY = 18;
-/** Number of definition fields before `notify`. */
-const FIELDS_TO_NOTIFY = ALWAYS_WRITTEN;
-/** Number of definition fields before `clockChange` and `calendars`. */
-const FIELDS_TO_DAY_RULES = 27;
-/** Number of definition fields before `pauseAfterFailures`. */
-const FIELDS_TO_PAUSE = definitionFields.findIndex(({ property }) => property === 'pauseAfterFailures');
+const positions = new Map(definitionFields.map(({ property }, at) => [property, at]));
 const KEPT_BYTES = 256;
 const KEPT_PAIRS = 1_024;
 
@@ -274,14 +269,14 @@ export function decodeListedJob(bytes: Uint8Array, progress: Progress): ListedJo
   cursor.skip(1);
   const startsAt = readNullableInstant(cursor);
   const expiresAt = readNullableInstant(cursor);
-  cursor.skip(FIELDS_TO_NOTIFY - FIELDS_TO_EXPIRY);
-  const notify = count > FIELDS_TO_NOTIFY && !cursor.isNull() ? readNotify(cursor) : null;
-  cursor.skip(Math.min(count, FIELDS_TO_DAY_RULES) - FIELDS_TO_NOTIFY - 1);
-  const clockChange = count <= FIELDS_TO_DAY_RULES || cursor.isNull() ? null : clockChangeOf(cursor.string());
-  const calendars = count <= FIELDS_TO_DAY_RULES + 1 || cursor.isNull() ? null : readCalendars(cursor);
-  const hasPause = count > FIELDS_TO_PAUSE;
-  if (hasPause) cursor.skip(FIELDS_TO_PAUSE - FIELDS_TO_DAY_RULES - 2);
-  const pauseAfterFailures = !hasPause || cursor.isNull() ? null : cursor.number();
+  const moveTo = laterFields(cursor, count);
+  const notify = moveTo('notify') ? readNotify(cursor) : null;
+  const followsParent = moveTo('placement') && cursor.string() === 'parent';
+  const clockChange = moveTo('clockChange') ? clockChangeOf(cursor.string()) : null;
+  const calendars = moveTo('calendars') ? readCalendars(cursor) : null;
+  const followed = followsParent ? (moveTo('after') ? readFollowedParents(cursor) : [parentJob]) : null;
+  const pauseAfterFailures = moveTo('pauseAfterFailures') ? cursor.number() : null;
+  const placedBy = moveTo('heartbeat') ? [] : followed;
   const { successCount, errorCount, lastSuccess, lastError, status, next, failuresInRow, anchorMs } = progress;
   const timing = timingText({ parentJob, timezone, schedule, startsAt, expiresAt, anchorMs, clockChange, calendars });
   // Lists all fields, because object spread makes reading all jobs 10 % slower.
@@ -292,6 +287,7 @@ export function decodeListedJob(bytes: Uint8Array, progress: Progress): ListedJo
     owner,
     disabled,
     tagPairs,
+    placedBy,
     metadataPairs,
     timing,
     isPaused: isPausedByFailures({ pauseAfterFailures, failuresInRow }),
@@ -306,6 +302,29 @@ export function decodeListedJob(bytes: Uint8Array, progress: Progress): ListedJo
     status,
     next,
   };
+}
+
+/**
+ * Returns a function that moves the cursor forward to a field after `expiresAt`. If it returns true, the field has a
+ * value, which must be read before the next call. `count`: the number of stored fields.
+ */
+function laterFields(cursor: PlainCursor, count: number): (property: keyof JobDefinition) => boolean {
+  let next = FIELDS_TO_EXPIRY;
+  return (property) => {
+    const position = positions.get(property) ?? count;
+    if (position >= count) return false;
+    cursor.skip(position - next);
+    next = position + 1;
+    return !cursor.isNull();
+  };
+}
+
+/** Reads `after`. A step follows the first of its parents or, with `when: any`, the one that has started it. */
+function readFollowedParents(cursor: PlainCursor): readonly string[] {
+  const parts = cursor.tuple();
+  const [jobs, when] = [readTexts(cursor), cursor.string()];
+  cursor.skip(parts - 2);
+  return when === 'any' ? jobs : jobs.slice(0, 1);
 }
 
 const clockChangeOf = (text: string): ClockChangeRule | null => clockChangeRules.find((rule) => rule === text) ?? null;

@@ -20,6 +20,8 @@ export interface ListedJob extends Pick<JobRecord, ListedField> {
   readonly metadataPairs: string;
   /** The job's tags in the same format as `metadataPairs`. */
   readonly tagPairs: string;
+  /** The parents on whose nodes the job runs. Null if its tags decide, and empty if it needs no node. */
+  readonly placedBy: readonly string[] | null;
   /** The first part of the job's command, in lower case. */
   readonly command: string;
   /** Everything that determines the job's due times, as returned by `timingText`. */
@@ -80,3 +82,9 @@ export function readTimingText(text: string): ReadTiming {
  * else, so a search for a pair can't match in the middle of another one.
  */
 export const metadataPair = (key: string, value: string): string => `\n${JSON.stringify([key, value])}`;
+
+/** Parses the results of `metadataPair`. */
+export function tagsOf(pairs: string): Record<string, string> {
+  const lines = pairs.split('\n').slice(1);
+  return Object.fromEntries(lines.map((line) => JSON.parse(line) as [string, string]));
+}

@@ -2,6 +2,7 @@ import { type ExecutionId, type JobName, type NodeName, type WallMs, wallNsOf } 
 import { noNode } from '../inbound/records.ts';
 import type { DeletedJobRecord, JobChangeRecord } from '../jobs/history-records.ts';
 import type { JobRecord } from '../jobs/records.ts';
+import type { TagTest } from '../nodes/job-places.ts';
 import { runLimits } from '../runs/limits.ts';
 import type { ExecutionRecord, RunNote, RunRef } from '../runs/records.ts';
 import type { EndState } from '../runs/run-results.ts';
@@ -130,6 +131,8 @@ export interface JobQuery {
   readonly metadata: readonly (readonly [key: string, value: string])[];
   /** Tags that the job must have, without node counts: `web` instead of `web:1`. */
   readonly tags: readonly (readonly [key: string, value: string])[];
+  /** Only jobs for which `placeTest` returns true with this. */
+  readonly place?: TagTest | undefined;
   /** The job's owner, which must match exactly. Null for no filter. */
   readonly owner: string | null;
   /** The stored status, which must match exactly; '' for jobs that never finished. Null for no filter. */

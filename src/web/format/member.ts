@@ -120,3 +120,5 @@ export function toleranceOf(servers: number, live: number): string {
   if (spare === 0) return 'If one more fails, no jobs start';
   return `${spare} of ${live} can fail without missed runs`;
 }
+
+export const nodePath = (name: string): string => `/nodes/${encodeURIComponent(name)}`;

@@ -27,6 +27,7 @@ const SchedulePage = lazy(() => import('../pages/schedules/schedule.tsx'));
 const CrontabsPage = lazy(() => import('../pages/crontabs/crontabs.tsx'));
 const DocsPage = lazy(() => import('../pages/docs/docs.tsx'));
 const Settings = lazy(() => import('../pages/settings/settings.tsx'));
+const NodePage = lazy(() => import('../pages/nodes/node.tsx'));
 const NodesPage = lazy(() => import('../pages/nodes/nodes.tsx'));
 
 /** Pages that were renamed or merged: their previous and current paths. Bookmarks may contain the previous ones. */
@@ -81,6 +82,7 @@ export function App() {
               <Route path="/runs" component={RunsPage} />
               <Route path="/schedule" component={SchedulePage} />
               <Route path="/nodes" component={NodesPage} />
+              <Route path="/nodes/:name" component={NodePage} />
               <Route path="/crontabs" component={CrontabsPage} />
               <Route path="/settings" component={Settings} />
               <Route path="/docs/*" component={DocsPage} />

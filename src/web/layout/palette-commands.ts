@@ -9,6 +9,7 @@ import type { IconName } from '../components/icon.tsx';
 import { askToStop } from '../components/stop-run.tsx';
 import { countText, locale } from '../format/formats.ts';
 import { jobPath, jobState, runPath, whyPath } from '../format/job-state.ts';
+import { nodePath } from '../format/member.ts';
 import type { StateName } from '../format/states.ts';
 import { ownZone } from '../format/zone.ts';
 import { isInternal, titleOf } from '../pages/docs/sections.ts';
@@ -227,7 +228,7 @@ function useThings(enabled: boolean, go: Go) {
       words: Name,
       kind: 'Node',
       icon: 'nodes',
-      run: go(`/nodes?node=${encodeURIComponent(Name)}`),
+      run: go(nodePath(Name)),
     })),
     [
       ...(open?.body.causes ?? []).filter(hasPage).map((cause) => problem(cause, 'Problem', stateOfCause(cause))),

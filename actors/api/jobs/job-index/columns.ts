@@ -1,6 +1,7 @@
 import { assert } from '../../../../src/common/assert.ts';
 import type { Instant } from '../../../../src/common/units.ts';
 import type { ListedJob } from '../../../../src/state/jobs/listed-job.ts';
+import type { Placement } from '../../../../src/state/nodes/job-places.ts';
 
 /**
  * Stores a text for each slot, which stands for a job. Each different text is stored and searched only once, because
@@ -294,6 +295,8 @@ export class JobColumns {
    */
   readonly metadata = new SharedTextColumn();
   readonly tags = new SharedTextColumn();
+  /** Only for the few jobs whose tags don't decide where they run. */
+  readonly #placedBy = new Map<Slot, readonly string[]>();
   readonly owners = new SharedTextColumn();
   readonly timings = new SharedTextColumn();
   /** The commands of all jobs in lower case, for searching. */
@@ -318,6 +321,8 @@ export class JobColumns {
     this.statuses.set(slot, job.status);
     this.metadata.set(slot, job.metadataPairs);
     this.tags.set(slot, job.tagPairs);
+    if (job.placedBy === null) this.#placedBy.delete(slot);
+    else this.#placedBy.set(slot, job.placedBy);
     this.owners.set(slot, job.owner);
     this.commands.set(slot, job.command);
     this.timings.set(slot, job.timing);
@@ -337,6 +342,10 @@ export class JobColumns {
       last_error: this.lastErrors.set(slot, job.lastError),
       next: this.nexts.set(slot, job.next),
     };
+  }
+
+  placementOf(slot: Slot): Placement {
+    return { tagPairs: this.tags.get(slot), placedBy: this.#placedBy.get(slot) ?? null };
   }
 
   #grow(capacity: number): void {
@@ -366,9 +375,3 @@ const sortKey = (text: string): string =>
 const bytesOf = (text: string): string => (BEYOND_ASCII.test(text) ? Buffer.from(text).toString('latin1') : text);
 
 const BEYOND_ASCII = /[^\0-\x7f]/;
-
-/** Parses the metadata of a job, which `metadataPair` has stored with one JSON list per line. */
-export function tagsOf(pairs: string): Record<string, string> {
-  const lines = pairs.split('\n').slice(1);
-  return Object.fromEntries(lines.map((line) => JSON.parse(line) as [string, string]));
-}

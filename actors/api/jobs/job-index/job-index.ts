@@ -6,6 +6,7 @@ import type { TimedJobs } from '../../../../src/state/jobs/definition/job-rules.
 import { jobLimits } from '../../../../src/state/jobs/limits.ts';
 import { type ListedJob, metadataPair, readTimingText } from '../../../../src/state/jobs/listed-job.ts';
 import type { JobQuery, JobSortField } from '../../../../src/state/machine/reads.ts';
+import { placeTest, type TagTest } from '../../../../src/state/nodes/job-places.ts';
 import { type AgendaFilter, type AgendaJobs, selectAgendaJobs } from '../../schedules/agenda-jobs.ts';
 import { JobColumns, type SharedTextColumn, type Slot } from './columns.ts';
 import { compareCounts, compareTexts, compareTimes } from './stored-order.ts';
@@ -501,16 +502,20 @@ export class JobIndex {
     }
   }
 
-  /** Enabled jobs that require nodes with certain tags, if `isWanted` returns true for these tags. */
-  requiring(isWanted: (tagPairs: string) => boolean, limit: number): NamePage {
-    const active = this.#active();
-    const found = new Uint8Array(active.length);
-    this.#columns.tags.findWhere((text) => text !== '' && isWanted(text), found);
-    const total = keepCommon(active, found);
-    const slots: Slot[] = [];
-    for (let slot = active.indexOf(1); slot !== -1 && slots.length < limit; slot = active.indexOf(1, slot + 1))
-      slots.push(slot);
-    return { total, names: this.#names(slots).sort() };
+  /** The enabled jobs for which `placeTest` returns true, by name. */
+  enabledWhere(place: TagTest): readonly JobName[] {
+    const isPlaced = this.#placeTest(place);
+    return this.#names(
+      [...this.#orders.name.slots()].filter((slot) => !this.#columns.disabled.get(slot) && isPlaced(slot)),
+    );
+  }
+
+  #placeTest(place: TagTest): (slot: Slot) => boolean {
+    const test = placeTest(place, (name) => {
+      const slot = this.#slots.get(name);
+      return slot === undefined ? undefined : this.#columns.placementOf(slot);
+    });
+    return (slot) => test(this.#columns.placementOf(slot));
   }
 
   /** Sets `marks` to 1 for all slots with an enabled job. */
@@ -535,6 +540,11 @@ export class JobIndex {
   /** The jobs that match the filter of a query. Null if the query has no filter. */
   #selection(query: JobQuery): Selection | null {
     const conditions = this.#conditions(query);
+    if (query.place !== undefined) {
+      // This result isn't cached, because it also changes with the nodes, and with the parents of a job.
+      const placed = testingEach(this.#placeTest(query.place));
+      return new Selection([equal(this.#columns.alive, true), ...conditions, placed], this.#slotCount);
+    }
     if (conditions.length === 0) return null;
     const { sort: _sort, descending: _descending, start: _start, end: _end, ...filter } = query;
     const key = JSON.stringify(filter);
@@ -587,12 +597,15 @@ function tagged(column: SharedTextColumn, key: string, value: string): Condition
   };
 }
 
-const beginning = (column: Column<string> | SearchedColumn, prefix: string): Condition => ({
-  holds: (slot) => column.get(slot).startsWith(prefix),
+const testingEach = (holds: Condition['holds']): Condition => ({
+  holds,
   mark: (marks) => {
-    for (let slot = 0; slot < marks.length; slot += 1) if (column.get(slot).startsWith(prefix)) marks[slot] = 1;
+    for (let slot = 0; slot < marks.length; slot += 1) if (holds(slot)) marks[slot] = 1;
   },
 });
+
+const beginning = (column: Column<string> | SearchedColumn, prefix: string): Condition =>
+  testingEach((slot) => column.get(slot).startsWith(prefix));
 
 /**
  * Jobs that contain this word in their name, display name, command, owner, tags or metadata, in upper or lower case.

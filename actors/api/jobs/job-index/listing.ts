@@ -182,7 +182,9 @@ const isOfAllByName = ({
   disabled,
   hasUnrepeated,
   isBlocked,
+  place,
 }: JobQuery): boolean =>
+  place === undefined &&
   sort === 'name' &&
   search === '' &&
   prefix === '' &&

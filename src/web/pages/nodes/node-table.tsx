@@ -16,7 +16,16 @@ import { useNow } from '../../components/use-now.ts';
 import { roughly } from '../../format/duration.ts';
 import { countText, locale } from '../../format/formats.ts';
 import { jobPath } from '../../format/job-state.ts';
-import { capacityOf, isDead, isLive, isOutbound, isServer, memberState, tagsOf } from '../../format/member.ts';
+import {
+  capacityOf,
+  isDead,
+  isLive,
+  isOutbound,
+  isServer,
+  memberState,
+  nodePath,
+  tagsOf,
+} from '../../format/member.ts';
 import { noLossWords } from '../../format/outage.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
 
@@ -119,7 +128,10 @@ export function NodeTable({ title, note, nodes, leader, loads, log, onDone, tool
                 <td className="cell-runs">
                   <Runs node={node} load={loads.get(node.Name)} />
                 </td>
-                <td className="cell-actions">{actionOf(node)}</td>
+                <td className="cell-actions">
+                  <WorkLink node={node.Name} />
+                  {actionOf(node)}
+                </td>
               </tr>
               {isDead(node) && (
                 <DeadNode
@@ -135,6 +147,7 @@ export function NodeTable({ title, note, nodes, leader, loads, log, onDone, tool
               {node.Name === selected && isOutbound(node) && <Connection node={node} columns={columns.length + 1} />}
               {node.Name === selected && (
                 <NodeRuns name={node.Name} columns={columns.length + 1}>
+                  <WorkLink node={node.Name} />
                   {actionOf(node)}
                 </NodeRuns>
               )}
@@ -146,6 +159,12 @@ export function NodeTable({ title, note, nodes, leader, loads, log, onDone, tool
     </section>
   );
 }
+
+const WorkLink = ({ node }: { readonly node: string }) => (
+  <Link className="button low plain" href={nodePath(node)} aria-label={`View work of ${node}`}>
+    View work
+  </Link>
+);
 
 /** Shows how far a server has replicated the log. */
 function Place({ node, log }: { readonly node: Member; readonly log: Servers }) {
@@ -357,12 +376,14 @@ interface ActionOnNode {
  * Lets the node start no new runs, or start them again. There is no question before, because another click undoes the
  * action.
  */
-function CordonButton({
+export function CordonButton({
   node: { Name: node, cordon },
   onDone,
+  look = 'button low plain',
 }: {
   readonly node: Member;
   readonly onDone: () => void;
+  readonly look?: string;
 }) {
   const { attempt, error, isBusy } = useAttempt();
   const path = { node };
@@ -377,7 +398,7 @@ function CordonButton({
           {error}
         </span>
       )}
-      <ActionButton className="button low plain" disabled={isBusy} onClick={() => attempt(() => change().then(onDone))}>
+      <ActionButton className={look} disabled={isBusy} onClick={() => attempt(() => change().then(onDone))}>
         {cordon === undefined ? 'Start no new runs' : 'Start new runs again'}
         <span className="only-reader"> on {node}</span>
       </ActionButton>

@@ -302,6 +302,8 @@ const nodeCases: Case[] = [
     { ask: 'DELETE /v1/members/n1', code: 'server_needed' },
     ...failing('DELETE /v1/members/a1', asks),
   ].map(withGiven(withFailedNodes)),
+  { ask: 'GET /v1/members/n0/work' },
+  { ask: 'GET /v1/members/n9/work', code: 'node_not_found' },
   { ask: 'GET /v1/members/n0/drain' },
   { ask: 'GET /v1/members/n9/drain', code: 'node_not_found' },
   { ask: 'POST /v1/members/n0/drain' },

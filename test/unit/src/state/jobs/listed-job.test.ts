@@ -70,6 +70,7 @@ const listed = (job: JobRecord): ListedJob => ({
   command: searchedCommand(job.executorConfig?.command ?? ''),
   timing: timingText(job),
   isPaused: isPausedByFailures(job),
+  placedBy: null,
   isBlocked: job.blocked !== null,
   failureWays:
     job.disabled || reportingProcessors.some((name) => Object.hasOwn(job.processors ?? {}, name))

@@ -1,0 +1,175 @@
+import { oncePerKey } from '../../../src/common/caches.ts';
+import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
+import { executionId, type JobName, jobName, type NodeName, wallMs } from '../../../src/common/units.ts';
+import {
+  count,
+  flag,
+  listOf,
+  objectOf,
+  optional,
+  type Schema,
+  text,
+  time,
+  type ValueOf,
+} from '../../../src/encoding/json-schema.ts';
+import { placeTest, runsOnlyOn } from '../../../src/state/nodes/job-places.ts';
+import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
+import { unrepeatedByJob } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { usualDurations } from '../runs/execution-texts.ts';
+import { type AgendaServices, type FirstDue, findDueOnNode } from '../schedules/agenda-routes.ts';
+import { timeOf } from '../server/answers.ts';
+import { route } from '../server/route.ts';
+import type { ClusterMember } from './cluster-view.ts';
+import { findMember, isRunning } from './members.ts';
+
+const limits = {
+  /** Maximum number of rows in each list about the work of a node. */
+  listedRows: 20,
+} as const;
+
+/** Number of jobs whose missing work is read in one slice, which takes a few milliseconds. */
+const JOBS_PER_SLICE = 100;
+
+const section = <Row>(description: string, row: Schema<Row>) => ({
+  ...objectOf({ total: count, rows: listOf(row) }),
+  description: `${description} At most ${limits.listedRows} are listed.`,
+});
+
+const workSchema = objectOf({
+  node: text,
+  answer: { ...listOf(text), description: 'Sentences that say what a reboot of the host would affect.' },
+  running: section(
+    'The running attempts.',
+    objectOf({ job: text, execution: text, started_at: time, usual_ms: optional(count) }),
+  ),
+  due: {
+    ...objectOf({
+      has_more: flag,
+      rows: listOf(objectOf({ job: text, at: time, only_here: flag, usual_ms: optional(count) })),
+    }),
+    description: 'The next jobs that may run here and are due within 24 hours, each with its first time.',
+  },
+  only_here: section('The enabled jobs that no other node can run now.', objectOf({ job: text })),
+  owed: section(
+    'The runs that wait for this node, or whose work on it was not done.',
+    objectOf({ job: text, scheduled_at: time, state: text }),
+  ),
+});
+type Work = ValueOf<typeof workSchema>;
+
+const firstRows = <Item, Row>(items: readonly Item[], rowOf: (item: Item) => Row) => ({
+  total: items.length,
+  rows: items.slice(0, limits.listedRows).map(rowOf),
+});
+
+interface Found {
+  readonly member: ClusterMember;
+  /** The caller may only see the jobs whose names begin with this text. */
+  readonly prefix: string;
+  readonly executions: readonly ExecutionRecord[];
+  readonly waiting: readonly UnplacedWork[];
+  readonly due: readonly FirstDue[];
+  readonly onlyHere: readonly JobName[];
+}
+
+function* readOwed({ state, cluster }: AgendaServices, { member, prefix, waiting }: Found): TimeSliced<Work['owed']> {
+  const find = (name: string) => state.listedJob(jobName(name));
+  const isOnlyHere = placeTest(runsOnlyOn(cluster.regionMembers(), member.name), find);
+  // A disabled job can owe work too, so `onlyHere` isn't enough.
+  const needsNode = oncePerKey((name: JobName) => [find(name)].some((job) => job !== undefined && isOnlyHere(job)));
+  const isOwed = (job: JobName, nodes: readonly NodeName[] | undefined): boolean =>
+    job.startsWith(prefix) && (nodes?.includes(member.name) ?? needsNode(job));
+  const owed = [];
+  for (const [at, { job, node, scheduledAtMs }] of waiting.entries()) {
+    if (isOwed(job, node === null ? undefined : [node])) owed.push({ job, atMs: scheduledAtMs, state: 'waiting' });
+    if (at % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
+  }
+  let jobs = 0;
+  for (const runs of unrepeatedByJob(state)) {
+    owed.push(...runs.filter(({ job, nodes }) => isOwed(job, nodes)));
+    jobs += 1;
+    if (jobs % JOBS_PER_SLICE === 0) yield;
+  }
+  return firstRows(owed, (run) => ({ job: run.job, scheduled_at: timeOf(run.atMs), state: run.state }));
+}
+
+function rebootSentences({ cluster }: AgendaServices, { member, prefix, onlyHere }: Found, running: number): string[] {
+  const { name, tags, cordon } = member;
+  const sentences: string[] = [];
+  if (!isRunning(member)) sentences.push(`${name} is offline.`);
+  else if (running === 0) sentences.push(`Nothing is running on ${name}.`);
+  else sentences.push(`A reboot now would interrupt ${running === 1 ? '1 run' : `${running} runs`} on ${name}.`);
+  if (cordon !== undefined) sentences.push('It is cordoned, so it starts no new runs.');
+  if (onlyHere.length > 0)
+    sentences.push(`${onlyHere.length === 1 ? '1 job' : `${onlyHere.length} jobs`} can't run while it is away.`);
+  if (tags.server === 'true') {
+    const others = cluster
+      .regionMembers()
+      .filter((one) => one.tags.server === 'true' && one.name !== name && one.status !== 'left');
+    sentences.push(
+      others.length === 0
+        ? 'It is the only server, so no jobs start anywhere while it is down.'
+        : `It is a server. Other servers that are running: ${others.filter(isRunning).length} of ${others.length}.`,
+    );
+  }
+  if (prefix !== '') sentences.push(`Only jobs whose names begin with ${prefix} are included.`);
+  return sentences;
+}
+
+function* workJson(services: AgendaServices, found: Found): TimeSliced<Work> {
+  const { member, prefix, executions, due, onlyHere } = found;
+  const usualMs = usualDurations(services.state);
+  const bound = new Set(onlyHere);
+  const running = executions.filter(({ job, node }) => node === member.name && job.startsWith(prefix));
+  return {
+    node: member.name,
+    answer: rebootSentences(services, found, running.length),
+    running: firstRows(running, ({ job, stamp, node, startedAtNs }) => ({
+      job,
+      execution: executionId(stamp, node),
+      started_at: timeOf(wallMs(Number(startedAtNs / 1_000_000n))),
+      usual_ms: usualMs(job) ?? undefined,
+    })),
+    due: {
+      has_more: due.length > limits.listedRows,
+      rows: due
+        .slice(0, limits.listedRows)
+        .map(({ job, atMs }) => ({
+          job,
+          at: timeOf(atMs),
+          only_here: bound.has(job),
+          usual_ms: usualMs(job) ?? undefined,
+        })),
+    },
+    only_here: firstRows(onlyHere, (job) => ({ job })),
+    owed: yield* readOwed(services, found),
+  };
+}
+
+const getNodeWork = route('GET /v1/members/:node/work', {
+  id: 'getMemberWork',
+  tag: 'members',
+  summary: 'Get what runs on a node, what is due there, what can run nowhere else, and what it owes.',
+  access: 'viewer of their jobs',
+  answers: { 200: ['The work of the node.', workSchema] },
+  errors: ['node_not_found'],
+  handle({ path, caller }, services: AgendaServices) {
+    const { activeWork, cluster, jobIndex, after } = services;
+    const member = findMember(services, path.node);
+    const prefix = caller?.jobs ?? '';
+    return ({ answer }) =>
+      findDueOnNode(services, { node: member.name, prefix, limit: limits.listedRows + 1 }, (due) =>
+        activeWork.executions(null, (executions) =>
+          activeWork.waiting(null, (waiting) =>
+            jobIndex((index) => {
+              const all = index.enabledWhere(runsOnlyOn(cluster.regionMembers(), member.name));
+              const onlyHere = all.filter((job) => job.startsWith(prefix));
+              runInSlices(workJson(services, { member, prefix, executions, waiting, due, onlyHere }), after, answer);
+            }),
+          ),
+        ),
+      );
+  },
+});
+
+export const nodeWorkRoutes = [getNodeWork];

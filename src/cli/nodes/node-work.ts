@@ -1,0 +1,60 @@
+import { visible } from '../../encoding/visible-text.ts';
+import { formatDuration } from '../../state/schedules/local-time.ts';
+import { type ApiClient, objectIn } from '../client/api-client.ts';
+import { timeFormatFor } from '../client/time-zones.ts';
+import { type ApiOptions, showAnswer } from '../program/shared.ts';
+import type { CliHost } from '../program/types.ts';
+import { painter, renderTable } from '../show/table.ts';
+import { quantity } from '../show/words.ts';
+
+const usualText = (usualMs: number | undefined): string => (usualMs === undefined ? '' : formatDuration(usualMs));
+
+/** Answers whether the host of a node can be rebooted now. */
+export async function showNode(node: string, options: ApiOptions, host: CliHost): Promise<void> {
+  const request = { path: `v1/members/${encodeURIComponent(node)}/work`, about: `the node ${visible(node)}` } as const;
+  await showAnswer(request, options, host, async (response, client) => {
+    const { answer, running, due, only_here: onlyHere, owed } = objectIn(response);
+    const time = await timeFormatFor(client);
+    const print = (
+      columns: readonly string[],
+      total: number,
+      rows: readonly (readonly string[])[],
+      none: string,
+    ): void => {
+      const more = total > rows.length ? `and ${total - rows.length} more\n` : '';
+      host.output.out(total === 0 ? none : `\n${renderTable(columns, rows, painter(host))}${more}`);
+    };
+    host.output.out(answer.map((sentence) => `${visible(sentence)}\n`).join(''));
+    const runningRows = running.rows.map((run) => [run.job, time(run.started_at), usualText(run.usual_ms)]);
+    print(['RUNNING', 'STARTED', 'USUALLY'], running.total, runningRows, '');
+    const dueRows = due.rows.map((run) => [run.job, time(run.at), usualText(run.usual_ms), run.only_here ? 'yes' : '']);
+    print(
+      ['DUE WITHIN 24 HOURS', 'NEXT', 'USUALLY', 'ONLY HERE'],
+      dueRows.length,
+      dueRows,
+      '\nNothing is due within 24 hours.\n',
+    );
+    if (due.has_more)
+      host.output.out(`and more. To list all: carillon jobs list --host ${visible(node)} --sort next\n`);
+    print(
+      ['CAN RUN NOWHERE ELSE'],
+      onlyHere.total,
+      onlyHere.rows.map(({ job }) => [job]),
+      '',
+    );
+    const owedRows = owed.rows.map((run) => [run.job, time(run.scheduled_at), run.state.replace('_', ' ')]);
+    print(['NOT DONE', 'DUE', 'STATE'], owed.total, owedRows, '\nIt owes no work.\n');
+  });
+}
+
+/** Names the jobs that lose their only node. Empty if there are none, or if the server doesn't know the node. */
+export async function readStrandedText(client: ApiClient, node: string): Promise<string> {
+  const path = `v1/members/${encodeURIComponent(node)}/drain` as const;
+  const answer = await client.send({ method: 'GET', path, about: `the node ${visible(node)}` });
+  if (answer.status !== 200) return '';
+  const { total, jobs } = objectIn(answer);
+  if (total === 0) return '';
+  const more =
+    total > jobs.length ? ` and ${total - jobs.length} more. To list them: carillon jobs list --host ${node}` : '';
+  return `Warning: ${quantity(total, 'job')} can't run on any other node: ${visible(jobs.join(', ') + more)}\n`;
+}

@@ -1,0 +1,78 @@
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { nodeName, wallMs } from '../../../../../src/common/units.ts';
+import { testMember, textOf } from '../../../../support/api/api-harness.ts';
+import { HttpApi } from '../../../../support/api/http-api.ts';
+import { personWithRoles } from '../../../../support/api/login-provider.ts';
+
+let api: HttpApi;
+const bound = ['by-name', 'by-tag', 'step', 'step-any', 'step-two'];
+const step = { schedule: '', placement: 'parent', tags: { kind: 'web' } };
+
+beforeEach(async () => {
+  api = await HttpApi.start();
+  api.harness.state.adoptRules();
+  api.harness.members = [
+    { ...testMember, tags: { ...testMember.tags, kind: 'db', zone: 'a' } },
+    { ...testMember, name: nodeName('web1'), tags: { kind: 'web', zone: 'a' } },
+  ];
+  const jobs = {
+    'by-name': { tags: { node: 'n0' } },
+    'by-tag': { tags: { kind: 'db:1' } },
+    web: { tags: { kind: 'web' } },
+    zone: { tags: { zone: 'a:1' } },
+    step: { ...step, parent_job: 'by-tag' },
+    'step-two': { ...step, parent_job: 'step' },
+    'step-any': { ...step, after: { jobs: ['web', 'by-name'], when: 'any' } },
+    'web-step': { ...step, tags: {}, after: { jobs: ['web', 'by-name'] } },
+    ping: { heartbeat: { grace: '1h' }, executor: undefined, executor_config: undefined },
+  };
+  for (const [name, fields] of Object.entries(jobs)) api.create({ name, schedule: '0 0 * * * *', ...fields });
+});
+afterEach(() => api.close());
+
+const run = (line: string) => api.cli(line.split(' '));
+const json = async (line: string) => JSON.parse((await run(`${line} --json`)).out);
+const jobsIn = (rows: readonly { job: string }[]): string[] => [...new Set(rows.map(({ job }) => job))].sort();
+
+it.each(['alive', 'failed'] as const)('all views find the same jobs for a node that is %s', async (status) => {
+  api.harness.members = api.harness.members.map((one) => (one.name === 'n0' ? { ...one, status } : one));
+  const possible = [...bound, 'zone'];
+  expect((await json('jobs list --host n0')).map(({ name }: { name: string }) => name)).toEqual(possible);
+  const { due, only_here: onlyHere } = await json('members show n0');
+  expect([jobsIn(due.rows), jobsIn(onlyHere.rows)]).toEqual([possible, bound]);
+  const { entries } = JSON.parse(textOf(api.harness.send('GET', '/v1/agenda?node=n0&to=2026-11-21T10:00:00Z')));
+  expect(jobsIn(entries.flatMap(({ jobs }: { jobs: unknown }) => jobs))).toEqual(possible);
+});
+
+it.each(['cordon n0', 'drain n0 --no-wait'])('%s names the jobs that have no other node', async (line) => {
+  expect((await run(line)).error).toBe(`Warning: 5 jobs can't run on any other node: ${bound.join(', ')}\n`);
+});
+
+it.each(['remove', '--remove'])('members %s names them too', async (word) => {
+  api.harness.members = api.harness.members.map((one) => (one.name === 'web1' ? { ...one, status: 'failed' } : one));
+  expect((await run(`members ${word} web1`)).error).toMatch(/was removed.*other node: step-any, web, web-step\n/s);
+});
+
+it('members show says what a reboot would interrupt, and what the node owes', async () => {
+  const { state } = api.harness;
+  expect((await run('members show n0')).out).toMatch(
+    /^Nothing is running on n0\.\n5 jobs .*only server.*owes no work/s,
+  );
+  // The server caches the running attempts for a moment.
+  state.nowMs = wallMs(state.nowMs + 5_000);
+  state.launch('by-name', 0);
+  expect((await run('members show n0')).out).toMatch(/^A reboot now would interrupt 1 run .*\nRUNNING .*\nby-name /s);
+  for (const record of state.running('by-name')) state.finish(record, 'failed');
+  expect((await run('members show n0')).out).toMatch(/\nNOT DONE .*\nby-name +\S+ +failed\n/);
+  expect(jobsIn((await json('members show web1')).owed.rows)).not.toContain('by-name');
+});
+
+it('the work of a node contains no jobs of another team', () => {
+  const { state } = api.harness;
+  for (const name of ['by-name', 'by-tag']) state.launch(name, 0);
+  for (const record of state.running('by-name')) state.finish(record, 'failed');
+  const headers = personWithRoles(api.harness, ['viewer', 'step']);
+  const text = textOf(api.harness.send('GET', '/v1/members/n0/work', { headers }));
+  expect(text).toContain('step-two');
+  expect(text).not.toMatch(/by-|zone/);
+});
