@@ -161,4 +161,23 @@ describe('the page about production', {
       JSON.parse(await runOn('s1', 'carillon jobs get deploy --json')).success_count;
     await until('each webhook has run once', async () => (await successes()) === 1 + statuses.length / 2);
   });
+
+  it('passes on each webhook in time and once while a server hangs, and logs no URL', async () => {
+    const hook = (await runOn('s1', 'carillon jobs url deploy')).trim();
+    const successes = async (): Promise<number> =>
+      JSON.parse(await runOn('s1', 'carillon jobs get deploy --json')).success_count;
+    const before = await successes();
+    const { pid } = JSON.parse(readFileSync(fileOn('s3', 'data/carillon.lock'), 'utf8'));
+    const send = (): Promise<string> => statusOn('web1', `-m 10 -d '{}' ${hook}`);
+    await runOn('s3', `kill -STOP ${pid}`);
+    const statuses = await Promise.all(Array.from({ length: 9 }, send)).finally(() => runOn('s3', `kill -CONT ${pid}`));
+    expect(statuses).toEqual(Array(9).fill('200'));
+    // When s3 has accepted this one, it has also read those that have waited in its sockets.
+    const direct = `-H 'Idempotency-Key: last' -d '{}' http://localhost:8090${new URL(hook).pathname}`;
+    await until('s3 accepts webhooks', async () => (await statusOn('s3', direct)) === '200');
+    await until('all have run', async () => (await successes()) >= before + 10);
+    await until('nothing runs', async () => /\b0 running +0 waiting/.test(await runOn('s1', 'carillon status')));
+    expect(await successes()).toBe(before + 10);
+    expect(logOf('proxy')).not.toContain(new URL(hook).pathname);
+  });
 });
