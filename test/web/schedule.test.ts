@@ -179,9 +179,8 @@ describe('the Schedule page', needsBrowser, () => {
           await page.goto('/ui/schedule');
           await page.getByRole('img', { name: /^Active runs in the next 24 hours. Peak of 14 at Sat 02:00/ }).waitFor();
           await page.getByRole('heading', { name: 'Today, Friday 26 March' }).waitFor();
-          const earlier = hourOf(page, 'Earlier');
-          await earlier.getByText('The previous run was still active').waitFor();
-          await earlier.getByText('Kernel update on db-4. 1 run skipped').waitFor();
+          await page.getByText("42 runs earlier today, of which 2 failed or didn't start").waitFor();
+          expect(await hourOf(page, '03:00').count(), 'its jobs are already listed at 15:00').toBe(0);
           const current = hourOf(page, '14:00');
           await current.getByText('No runs until 14:30').waitFor();
           await current.getByText('Now', { exact: true }).waitFor();
@@ -196,7 +195,9 @@ describe('the Schedule page', needsBrowser, () => {
 
           await current.getByText('4 jobs failed').click();
           await current.getByRole('link', { name: 'ledger-close-check' }).waitFor();
-          await earlier.getByRole('button', { name: 'Show all 42 runs' }).press('Enter');
+          await page.getByRole('button', { name: 'Show all runs' }).press('Enter');
+          await page.getByText('The previous run was still active').waitFor();
+          await page.getByText('Kernel update on db-4. 1 run skipped').waitFor();
           await hourOf(page, '03:00').getByText('currency-rates').waitFor();
           await page.getByLabel('From').selectOption('18:00');
           await page.getByLabel('To', { exact: true }).selectOption('19:00');

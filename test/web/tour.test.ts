@@ -452,7 +452,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     const outages = page.getByRole('listitem').filter({ hasText: /No server (?:at|from)/ });
     await outages.nth(1).waitFor();
     const outage = outages.first();
-    await outage.getByText(/^\d+ jobs missed a run/).click();
+    await outage.getByText(/^\d+ jobs missed runs/).click();
     await look('now outage');
     await outage.getByRole('button', { name: /^(?:Run|Rerun) \d+ (?:jobs|runs)/ }).click();
     await dialogOf(page).getByRole('button', { name: 'Start', disabled: false }).waitFor();

@@ -1,7 +1,10 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { type ExecutionId, type JobName, nodeOf, wallMs } from '../../../src/common/units.ts';
 import { listOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import { toPlainText } from '../../../src/encoding/plain-text.ts';
 import { errorOfRun, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import { SEARCHED_BYTES } from '../../../src/state/outputs/failure-line.ts';
 import { jobOfCause, kindOf, nodeOfCause } from '../../../src/state/problems/causes.ts';
 import {
   findProblem,
@@ -21,6 +24,7 @@ import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { visibleJobs } from '../access/authentication.ts';
 import { actionsOnJob } from '../jobs/job-actions.ts';
 import { notifiedJson } from '../notifications/notified-recipients.ts';
+import { storedEnd } from '../outputs/open-outputs.ts';
 import { unrepeatedJson } from '../reruns/not-repeated.ts';
 import type { DateSources } from '../reruns/repeated-params.ts';
 import { readActivity } from '../runs/activity.ts';
@@ -126,7 +130,7 @@ interface Action {
 }
 
 /** Returns the lines that explain the latest failure among these jobs. */
-function latestLog(jobs: readonly OwnedJob[]): ValueOf<typeof accountSchema>['log'] {
+function latestLog(state: StateReads, jobs: readonly OwnedJob[]): ValueOf<typeof accountSchema>['log'] {
   const [latest] = jobs
     .flatMap((one) => {
       const failure = lastFailureOf(one);
@@ -135,8 +139,16 @@ function latestLog(jobs: readonly OwnedJob[]): ValueOf<typeof accountSchema>['lo
     .sort((a, b) => b.failure.run.atMs - a.failure.run.atMs);
   if (latest === undefined) return null;
   const { run, line, context } = latest.failure;
-  const lines = [...new Set([errorOfRun(latest.failure), line, ...context])].filter((one) => one !== '');
-  return { job: latest.job, execution: run.execution, lines };
+  // The context precedes the line if that is the last one, which only the output shows.
+  const output = storedEnd(state, latest.job, run.execution as ExecutionId)?.bytes ?? new Uint8Array();
+  const lastLine =
+    toPlainText(Buffer.from(output.subarray(-SEARCHED_BYTES)).toString())
+      .trim()
+      .split('\n')
+      .at(-1) ?? '';
+  const excerpt = lastLine.trim().startsWith(line.replace(/…$/, '')) ? [...context, line] : [line, ...context];
+  const lines = [...new Set([errorOfRun(latest.failure), ...excerpt])].filter((one) => one !== '');
+  return { job: latest.job, execution: run.execution, node: run.execution.replace(/^\d+-/, ''), lines };
 }
 
 /** Nobody knows what a lost run has done, so the account names it even if its job has succeeded since. */
@@ -233,7 +245,7 @@ function* readAccount(
     cause,
     runs: { failed: total('failed'), missed: total('missed'), late: total('late') },
     not_repeated: { ...counts, runs: unrepeated.map((run) => unrepeatedJson(sources, run)) },
-    log: latestLog(open) ?? latestLog(jobs),
+    log: latestLog(state, open) ?? latestLog(state, jobs),
     jobs: shown,
     blocked: cause?.blocked ?? [],
     notified: notifiedJson(state, {

@@ -217,7 +217,7 @@ export const accountSchema = named(
         'The runs whose work is still missing, also after the end of the problem: their number, the number of their jobs, and some of them. To repeat them, pass `problem` to `POST /v1/reruns/plan`.',
     },
     log: {
-      ...nullable(objectOf({ job: text, execution: text, lines: listOf(text) })),
+      ...nullable(objectOf({ job: text, execution: text, node: text, lines: listOf(text) })),
       description:
         'The lines that explain the latest failure, if possible of an affected job. They remain when its attempt is deleted.',
     },

@@ -120,7 +120,7 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
       <div className="columns">
         <div className="stack">
           {log !== null && (
-            <Section title={`Error of ${log.job}`}>
+            <Section title={`Error of ${log.job}${log.node && ` on ${log.node}`}`}>
               <div className="tail whole">
                 <pre>{terminalLines(log.lines.join('\n')).map(plainText).join('\n')}</pre>
                 <Link className="link" href={runPath(log.job, log.execution)}>

@@ -102,7 +102,7 @@ function effectOnJobs(cause: Cause): string {
   const from = since === null ? '' : ` since ${timeOfDay(since)}`;
   if (cause.kind === 'outage' && state !== 'late') {
     const others = count - (cause.started_late ?? 0);
-    return `${others === 1 ? '1 job missed a run or was' : `${number(others)} jobs missed a run or were`} interrupted${lateStartsOf(cause)}`;
+    return `${others === 1 ? '1 job missed a run or was' : `${number(others)} jobs missed runs or were`} interrupted${lateStartsOf(cause)}`;
   }
   if (cause.kind === 'node' && (state !== 'lost' || cause.is_node_down === true))
     return `${jobs} were interrupted, or need this node`;
@@ -110,7 +110,7 @@ function effectOnJobs(cause: Cause): string {
     case 'lost':
       return `${runs} lost${until === null ? '' : ` ${atClock(until)}`}, outcome unknown`;
     case 'missed':
-      return `${jobs} missed a run`;
+      return `${jobs} ${latest.blocked ? 'were blocked' : 'missed runs'}`;
     case 'late':
       if (isUnstarted(latest)) return `${jobs} are due${from}, but have not started`;
       return `${runs} started up to ${roughly(lateMs)} late${from}`;
@@ -132,6 +132,7 @@ function effectOnJob(problem: Problem): string {
     case 'lost':
       return `lost a run${when}, outcome unknown`;
     case 'missed':
+      if (problem.blocked) return `was blocked${count === 1 ? '' : ` ${number(count)} times, last`}${when}`;
       return `missed ${count === 1 ? 'a run' : `${number(count)} runs, the last one`}${when}`;
     case 'late':
       if (isUnstarted(problem)) return `has been due for ${roughly(lateMs)}, but has not started`;

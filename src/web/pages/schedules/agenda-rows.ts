@@ -72,8 +72,28 @@ export function hoursOf(entries: readonly Entry[], startsMs: readonly number[] =
  */
 const problems: readonly State[] = ['failed', 'partially_failed', 'lost', 'missed', 'skipped'];
 
-/** Whether a run needs attention. If it does, it is shown even if other runs before the current hour are hidden. */
-export const isNotable = ({ state }: Entry): boolean => state !== 'succeeded' && state !== 'upcoming';
+export const isProblem = ({ state }: Entry): boolean => problems.includes(state);
+
+/**
+ * Only keeps the first upcoming run of each job, so that hourly jobs don't bury the others. Planned runs stay, and so do
+ * entries that don't name all their jobs.
+ */
+export function withoutRepeats(entries: readonly Entry[]): readonly Entry[] {
+  const seen = new Set<string>();
+  const isFirst = ({ job, planned, skipped, paused_until: pausedUntil }: Item): boolean => {
+    if (planned) return true;
+    const key = [job, skipped, pausedUntil].join();
+    const isNew = !seen.has(key);
+    seen.add(key);
+    return isNew;
+  };
+  return entries.flatMap((entry) => {
+    if (entry.state !== 'upcoming') return entry;
+    const jobs = entry.jobs.filter(isFirst);
+    if (entry.jobs.length < entry.count || jobs.length === entry.count) return entry;
+    return jobs.length === 0 ? [] : { ...entry, jobs, count: jobs.length };
+  });
+}
 
 /** Combines consecutive entries about the same problem. */
 function joined(entries: readonly Entry[]): readonly (readonly [Entry, ...Entry[]])[] {

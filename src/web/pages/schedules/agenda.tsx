@@ -9,9 +9,10 @@ import {
   type Hour,
   hourStart,
   hoursOf,
-  isNotable,
+  isProblem,
   type Row,
   rowsOf,
+  withoutRepeats,
 } from './agenda-rows.ts';
 import { AgendaRow, type RowContext } from './run-rows.tsx';
 import { includesHour, isWholeDay, type View } from './use-view.ts';
@@ -33,7 +34,8 @@ export const Agenda = memo(function Agenda({ nowMs, earlier, later, view, change
   const isFolded = isWholeDay(view) && !view.isWhole;
   const currentMs = hourStart(nowMs);
   const pastHours = useMemo(() => hoursOf(earlier), [earlier]);
-  const comingHours = useMemo(() => hoursOf(later, [currentMs]), [later, currentMs]);
+  const listed = useMemo(() => (isFolded ? withoutRepeats(later) : later), [later, isFolded]);
+  const comingHours = useMemo(() => hoursOf(listed, [currentMs]), [listed, currentMs]);
   const past = isFolded ? [] : pastHours.filter(isSelected);
   const coming = comingHours.filter(isSelected);
   const tomorrowMs = dayStart(nowMs, 1);
@@ -44,13 +46,17 @@ export const Agenda = memo(function Agenda({ nowMs, earlier, later, view, change
   return (
     <div className="panel agenda">
       {(today.length > 0 || (isFolded && earlier.length > 0)) && <h2>Today, {dayWords(nowMs)}</h2>}
-      {isFolded && earlier.length > 0 && (
-        <Earlier entries={earlier} context={context} showAll={() => change({ isWhole: true })} />
+      {isFolded && (
+        <Hidden
+          earlier={earlier}
+          repeats={countRuns(later) - countRuns(listed)}
+          showAll={() => change({ isWhole: true })}
+        />
       )}
       {!isFolded && view.isWhole && isWholeDay(view) && (
         <p>
           <button className="row-button link" type="button" onClick={() => change({ isWhole: false })}>
-            Hide earlier runs
+            Show only the next run of each job
           </button>
         </p>
       )}
@@ -71,37 +77,31 @@ const dayWords = (atMs: number): string =>
 
 const runWords = (count: number): string => countText(count, 'run');
 
-/**
- * Maximum number of rows before the current hour, and in each hour. More rows would make the page slow, and hide what
- * comes next.
- */
-const earlierRows = 8;
+/** Maximum number of rows in each hour. More rows would make the page slow, and hide what comes next. */
 const hourRows = 12;
+/** Maximum number of them before the current time. */
+const pastRows = 4;
 
-interface EarlierProps {
-  readonly entries: readonly Entry[];
-  readonly context: RowContext;
+interface HiddenProps {
+  readonly earlier: readonly Entry[];
+  /** Number of upcoming runs that aren't the next one of their job. */
+  readonly repeats: number;
   readonly showAll: () => void;
 }
 
-/** Shows what went wrong before the current hour. */
-function Earlier({ entries, context, showAll }: EarlierProps) {
-  const count = countRuns(entries);
+/** Says which runs the list leaves out. */
+function Hidden({ earlier, repeats, showAll }: HiddenProps) {
+  if (earlier.length === 0 && repeats === 0) return null;
+  const problems = countRuns(earlier.filter(isProblem));
   return (
-    <section>
-      <h3>
-        Earlier<span className="quiet">{runWords(count)}</span>
-      </h3>
-      <ol>
-        <Rows rows={rowsOf(entries.filter(isNotable)).slice(-earlierRows)} context={context} />
-        <li className="rest">
-          <time />
-          <button className="row-button link" type="button" onClick={showAll}>
-            {count === 1 ? 'Show run' : `Show all ${runWords(count)}`}
-          </button>
-        </li>
-      </ol>
-    </section>
+    <p className="quiet">
+      {repeats > 0 && 'Only the next run of each job is listed. '}
+      {earlier.length > 0 &&
+        `${runWords(countRuns(earlier))} earlier today${problems > 0 ? `, of which ${problems} failed or didn't start` : ''}. `}
+      <button className="row-button link" type="button" onClick={showAll}>
+        Show all runs
+      </button>
+    </p>
   );
 }
 
@@ -126,7 +126,7 @@ function HourRuns({ hour: { startMs, entries }, nowMs, context }: HourProps) {
   const [isWhole, setWhole] = useState(false);
   const count = countRuns(entries);
   const rows = nowMs === null ? rowsOf(entries) : currentRows(entries, nowMs);
-  const shown = isWhole || rows.length <= hourRows ? rows : aroundNow(rows);
+  const shown = isWhole ? rows : aroundNow(rows);
   return (
     <section>
       <h3>
@@ -151,7 +151,7 @@ function HourRuns({ hour: { startMs, entries }, nowMs, context }: HourProps) {
 /** Returns the first rows or, in the current hour, those around the current time. */
 function aroundNow(rows: readonly Row[]): readonly Row[] {
   const now = rows.findIndex(({ type }) => type === 'now');
-  const first = Math.max(0, Math.min(now - hourRows / 2, rows.length - hourRows));
+  const first = Math.max(0, now - pastRows);
   return rows.slice(first, first + hourRows);
 }
 

@@ -553,3 +553,12 @@ it('the activity has the note of an acknowledgement, and its problem', () => {
   acknowledge(id, { note: 'restarts' });
   expect(get('/v1/activity').entries).toMatchObject([{ text: 'Problem acknowledged: a (restarts)', problem: id }]);
 });
+
+it.each([
+  ['connecting', 'copying', 'error: disk full'],
+  ['error: disk full', 'cleaning up', 'giving up'],
+])('the excerpt of a problem has the order of the output, and names the node: %s', (...lines) => {
+  api.state.setJob('a');
+  run('a', 'failed', lines.join('\n'));
+  expect(get(`/v1/problems/${onlyId()}`).log).toMatchObject({ node: 'n0', lines: ['exit status 1', ...lines] });
+});
