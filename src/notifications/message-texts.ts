@@ -112,7 +112,7 @@ export function mailTexts(
       ...(hint === undefined ? [] : [hint]),
       ...(run === null || label.times === null ? [] : [describeRun(run, label.times)]),
       ...(label.title === job || list !== undefined || notification.isTest ? [] : [`Job: ${job}`]),
-      ...(isCut && link === '' ? [`To print the whole output: carillon executions logs ${job} ${run?.id}`] : []),
+      ...(isCut && link === '' ? [`To print the whole output: carillon logs ${job} ${run?.id}`] : []),
       ...(link === '' ? [] : [isOpenProblem ? `To see the problem, acknowledge it or rerun its jobs: ${link}` : link]),
     ].join('\n'),
   ];

@@ -72,10 +72,25 @@ function translateCrontab(fields: readonly string[]): Translation | null {
   const translated = fields.includes('?') ? null : sixFields(fields);
   const schedule = translated?.ok ? translated.schedule : convertFields(['0', ...fields], 0);
   // With a field for seconds, the same fields would be valid, but due on other days.
-  if (translated?.ok === false && translated.reason === bothDaysReason) return { schedule: null, note: bothDaysReason };
+  if (translated?.ok === false && translated.reason === bothDaysReason) return withBothDays(fields);
   if (schedule === null) return null;
   const cause = translated?.ok === false ? { cause: translated.reason } : {};
   return { schedule, note: 'The first field is for seconds', ...cause };
+}
+
+/** For a day of the month such as a star with a step, gives the schedule and the check that together do what cron does. */
+function withBothDays([minute, hour, day = '', month, weekday]: readonly string[]): Translation {
+  const step = Number(/^\*\/([1-9]\d?)$/.exec(day)?.[1] ?? 0);
+  if (step === 0)
+    return {
+      schedule: null,
+      cause: bothDaysReason,
+      note: `Write "${minute} ${hour} ${day} ${month} *", and check the weekday with date +%w`,
+    };
+  const days = Array.from({ length: Math.ceil(31 / step) }, (_, at) => String(1 + at * step).padStart(2, '0'));
+  const check = `case $(date +%d) in ${step === 2 ? '?[13579]' : days.join('|')}) ;; *) exit 0 ;; esac;`;
+  const note = `Write "${minute} ${hour} * ${month} ${weekday}", and begin the command with: ${check}`;
+  return { schedule: null, cause: bothDaysReason, note };
 }
 
 /** Converts seven fields. The last one is the year, which Carillon doesn't have. */

@@ -21,7 +21,8 @@ export function explainScheduleError(written: string, error: string, isValid: (s
   const translated = translateSchedule(plain);
   if (translated === null) return reason;
   const { note } = translated;
-  if (translated.schedule === null) return `${reason}; ${note}`;
+  if (translated.schedule === null)
+    return translated.cause === undefined ? `${reason}; ${note}` : `${translated.cause}. ${note}`;
   const schedule = `${translated.schedule}${weeks}`;
   if (!isValid(schedule)) return reason;
   return `${translated.cause ?? reason}; did you mean ${quoteAsGo(schedule)}?${note === '' ? '' : ` ${note}`}`;

@@ -84,7 +84,7 @@ describe('a long-running job', needsProc, () => {
         await waitUntil(() => processesWith(marker).length >= 6, { what: 'all processes of both jobs are running' });
         expect(await carillon('jobs', 'delete', 'gone', '--stop')).toMatchObject({ code: 0, error: '' });
         const deleted = await carillon('jobs', 'delete', 'ghost');
-        expect(deleted.error).toMatch(/^Still running: \d+-n0. To stop: carillon executions stop --all ghost\n$/);
+        expect(deleted.error).toMatch(/^Still running: \d+-n0. To stop: carillon stop --all ghost\n$/);
         await waitUntil(() => processesWith(marker).length <= 4, { what: 'the stopped job has ended' });
         expect((await carillon('executions', 'stop', '--all', '--wait', 'ghost')).code).toBe(0);
         expect(processesWith(marker)).toEqual([]);

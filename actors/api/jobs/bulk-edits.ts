@@ -8,6 +8,7 @@ import {
   mapOf,
   nullable,
   objectOf,
+  optional,
   type Schema,
   text,
   type ValueOf,
@@ -18,6 +19,7 @@ import { bulkEditor, findPatchError, type JobPatch, settingsIn } from '../../../
 import { isSameSetting } from '../../../src/state/jobs/job-changes.ts';
 import { definitionFields } from '../../../src/state/jobs/job-fields.ts';
 import { type JobSelector, selectsJob } from '../../../src/state/jobs/job-selector.ts';
+import { OwnerChanges } from '../../../src/state/jobs/owner-change.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
 import { jobNotAllowed, local, mayAccessJob } from '../access/authentication.ts';
@@ -116,6 +118,7 @@ export const previewSchema = objectOf({
     ...listOf(objectOf({ ...examples, problem: text })),
     description: 'Why jobs cannot be changed.',
   },
+  notes: optional({ ...listOf(text), description: 'What stays as it is, although the jobs get another owner.' }),
 });
 type Preview = ValueOf<typeof previewSchema>;
 
@@ -201,6 +204,7 @@ function* comparison(
   const edited = bulkEditor(change, rules);
   const changes = new Groups<{ readonly before: JobRecord; readonly after: SubmittedJob }>();
   const problems = new Groups<string>();
+  const owners = new OwnerChanges();
   const total = { jobs: 0, changed: 0, refused: 0 };
   for (const [at, name] of names.entries()) {
     if (at % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
@@ -217,13 +221,16 @@ function* comparison(
     }
     total.changed += 1;
     const { job: after } = result;
+    owners.add(before, after);
     const different = properties.flatMap((key) =>
       before[key] === after[key] ? [] : differences(key, before[key], after[key]),
     );
     changes.add(JSON.stringify(different), name, { before, after });
   }
+  const notes = owners.notes();
   return {
     ...total,
+    notes: notes.length === 0 ? undefined : notes,
     changes: changes.largest().map(({ value: { before, after }, ...group }) => ({
       ...group,
       settings: settingsJson(before, after, (job) => secrets.hide(job)),

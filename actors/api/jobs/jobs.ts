@@ -591,7 +591,7 @@ function stillRunning(state: StateReads, job: JobName): readonly Header[] {
   return [
     [
       'Carillon-Warning',
-      headerText(`still running: ${ids.join(', ')}${more}. To stop them: carillon executions stop --all ${job}`),
+      headerText(`still running: ${ids.join(', ')}${more}. To stop them: carillon stop --all ${job}`),
     ],
   ];
 }

@@ -132,14 +132,12 @@ function* workJson(services: AgendaServices, found: Found): TimeSliced<Work> {
     })),
     due: {
       has_more: due.length > limits.listedRows,
-      rows: due
-        .slice(0, limits.listedRows)
-        .map(({ job, atMs }) => ({
-          job,
-          at: timeOf(atMs),
-          only_here: bound.has(job),
-          usual_ms: usualMs(job) ?? undefined,
-        })),
+      rows: due.slice(0, limits.listedRows).map(({ job, atMs }) => ({
+        job,
+        at: timeOf(atMs),
+        only_here: bound.has(job),
+        usual_ms: usualMs(job) ?? undefined,
+      })),
     },
     only_here: firstRows(onlyHere, (job) => ({ job })),
     owed: yield* readOwed(services, found),

@@ -42,6 +42,7 @@ const parameters = {
   },
   before: { ...instant, description: 'Only attempts that were started before this time. Default: now.' },
   owner: { ...text, description: 'Only jobs of this owner.' },
+  job: { ...text, description: 'Only this job.' },
   limit: {
     ...integer(1, runListLimits.executionsPerPage),
     default: runListLimits.executionsPerPage,
@@ -89,7 +90,11 @@ const findInOutputs = route('GET /v1/executions/matches', {
     };
     return ({ answer }) =>
       jobIndex((jobs) => {
-        const own = isListed(caller, '') && asked.owner === '' ? null : ownJobs(jobs, asked.owner, asked.since, caller);
+        const { job } = query;
+        const isAll = isListed(caller, '') && asked.owner === '' && job === undefined;
+        const own = isAll
+          ? null
+          : ownJobs(jobs, asked.owner, asked.since, caller).filter((name) => name === (job ?? name));
         runInSlices(searchOutputs(state, { ...asked, jobs: own, isOver, isCancelled }), after, (outputs) => {
           running.searches -= 1;
           if (!isAborted) answer(outputsJson(outputs, (name) => jobs.find(name)?.owner ?? ''));

@@ -37,8 +37,8 @@ const notFoundCodes: ReadonlySet<string> = new Set([
 /** Advice that is added to some of the server's error messages, by error code. */
 const hints: ReadonlyMap<string, string> = new Map([
   ['job_not_found', "'carillon jobs list' lists all jobs"],
-  ['execution_not_found', "'carillon executions list' lists the stored attempts"],
-  ['run_not_found', "'carillon executions list' lists the stored runs"],
+  ['execution_not_found', "'carillon status JOB' lists the latest attempts"],
+  ['run_not_found', "'carillon runs JOB' lists the runs"],
   ['route_not_found', 'check the name and --api'],
   ['job_disabled', "use 'carillon jobs enable JOB'"],
   ['has_dependents', "'carillon jobs list' shows the dependent jobs"],

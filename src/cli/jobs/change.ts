@@ -2,7 +2,10 @@ import type { Command } from 'commander';
 import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { type FieldType, keyOf, namedFields, type Part } from '../../state/jobs/job-fields.ts';
-import { renamedFromKey, shortKeys } from '../../state/jobs/spelling/short-keys.ts';
+import { inShortSpelling } from '../../state/jobs/spelling/short-keys.ts';
+import { mainParts, splitAt, withUsualForms } from '../../state/jobs/spelling/usual-forms.ts';
+import { nodeTag } from '../../state/nodes/targets.ts';
+import { withRecipientKind } from '../../state/notifications/recipients.ts';
 import type { Answer } from '../client/answer-types.ts';
 import { listOf, objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import {
@@ -15,10 +18,18 @@ import {
   selectorOf,
 } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import { someNames } from '../show/groups.ts';
 import { lineDifferences } from '../show/line-differences.ts';
 import { quantity } from '../show/words.ts';
 import { changeLine } from './apply/plan.ts';
 import { requestBulkChange } from './bulk-changes.ts';
+import {
+  configPatchOf,
+  findForeignKey,
+  isShortSetting,
+  readSelectedJobs,
+  type ShortSetting,
+} from './short-settings.ts';
 
 interface ChangeOptions extends ApiOptions, SelectorOptions {
   readonly set?: readonly string[];
@@ -37,7 +48,7 @@ export function addChangeSettingsCommand(jobs: Command, host: CliHost): void {
     .usage('[names...] --set <key=value> [options]')
     .option(
       '--set <key=value>',
-      'New value of a setting, such as retries=3, tags.zone=eu or notify.on=failure,recovery; can be repeated',
+      'New value of a setting, such as timeout=5m, node=db2, env.TZ=UTC or notify.on=failure,recovery; can be repeated',
       collect,
     )
     .option('--unset <key>', 'Remove a setting, such as pool or tags.zone; can be repeated', collect)
@@ -59,13 +70,14 @@ async function changeJobs(names: readonly string[], options: ChangeOptions, host
     throw new CliError(
       "can't ask for confirmation without a terminal: use --yes to change the jobs, or --dry-run to only show the differences",
     );
-  const wish = { ...(names.length > 0 ? { names } : { selector }), settings: settingsIn(set, unset) };
+  const wish = await readWish(names, options, host);
   const preview = await withApi(api, host, (client) =>
     client.ask({ method: 'POST', path: 'v1/bulk-changes/preview', about: 'the jobs', body: JSON.stringify(wish) }),
   );
   const plan = objectIn(preview);
   if (dryRun && json) host.output.out(`${preview.text}\n`);
   else if (!json) host.output.out(planText(plan));
+  for (const note of plan.notes ?? []) host.output.error(`Note: ${visible(note)}\n`);
   const [changed, refused] = [numberOf(plan, 'changed'), numberOf(plan, 'refused')];
   if (dryRun) {
     if (refused > 0) throw new CliError(`${quantity(refused, 'job')} can't have these settings`, exitCodes.refused);
@@ -83,6 +95,52 @@ async function changeJobs(names: readonly string[], options: ChangeOptions, host
   await requestBulkChange('v1/bulk-changes', JSON.stringify({ action: 'change', ...wish }), options, host);
 }
 
+/** Returns which jobs get which settings, as the API expects it. */
+async function readWish(names: readonly string[], options: ChangeOptions, host: CliHost): Promise<JsonObject> {
+  const { set = [], unset = [], api } = options;
+  const selection = names.length > 0 ? { names } : { selector: selectorOf(options) };
+  const isLong = (text: string): boolean => !isShortSetting(text);
+  const settings = settingsIn(set.filter(isLong), unset.filter(isLong));
+  const short = [
+    ...set.filter(isShortSetting).map(pairIn),
+    ...unset.filter(isShortSetting).map((path) => [path, null] as const),
+  ];
+  if (short.length === 0) return { ...selection, settings };
+  const stored = await withApi(api, host, (client) => readSelectedJobs(client, names, options));
+  const jobs = stored.map((job): JsonObject => ({ ...job, executor: settings.executor ?? job.executor }));
+  const fitting = jobsWithKeys(jobs, short, host);
+  const given = isJsonObject(settings.executor_config) ? settings.executor_config : {};
+  const patches = fitting.map(
+    (job) => [job.name, { ...settings, executor_config: { ...configPatchOf(job, short), ...given } }] as const,
+  );
+  // A selector isn't limited to a number of jobs, as names are.
+  const isUniform =
+    fitting.length === jobs.length && new Set(patches.map(([, patch]) => JSON.stringify(patch))).size === 1;
+  return isUniform ? { ...selection, settings: patches[0]?.[1] } : { each: Object.fromEntries(patches) };
+}
+
+/** Leaves out the jobs that can't have one of the settings, such as heartbeats, with a warning. */
+function jobsWithKeys(
+  jobs: readonly JsonObject[],
+  short: readonly ShortSetting[],
+  host: CliHost,
+): readonly JsonObject[] {
+  if (jobs.length === 0) throw new CliError('no job matches the options', exitCodes.notFound);
+  const others = new Set(jobs.filter((job) => findForeignKey(job, short) !== undefined));
+  if (others.size === 0) return jobs;
+  const keys = new Set([...others].map((job) => findForeignKey(job, short)));
+  const names = visible(someNames([...others].map((job) => textOf(job, 'name'))));
+  const problem = `${names} can't be changed, because such jobs have no ${[...keys].join(' or ')}`;
+  if (others.size === jobs.length) throw new CliError(problem, exitCodes.refused);
+  host.output.error(`Warning: ${problem}\n`);
+  return jobs.filter((job) => !others.has(job));
+}
+
+function pairIn(text: string): readonly [path: string, value: string] {
+  if (text.indexOf('=') < 1) throw new CliError(`--set: "${text}" must have the form key=value, such as retries=3`);
+  return splitAt(text, '=');
+}
+
 type Preview = Answer<'POST /v1/bulk-changes/preview'>;
 
 /** Lists the differences, with the names of the first jobs for each of them. */
@@ -91,7 +149,7 @@ function planText(plan: Preview): string {
   const lines = changes.flatMap((group) => [
     namesText(group),
     ...objectsOf(group, 'settings').map((setting) => {
-      const key = textOf(setting, 'key');
+      const key = inShortSpelling(textOf(setting, 'key'));
       const [before, after] = [shownValue(setting.before), shownValue(setting.after)];
       return lineDifferences(key, before, after) ?? changeLine({ key, before, after });
     }),
@@ -120,19 +178,19 @@ function namesText(group: Preview['changes'][number] | Preview['problems'][numbe
 /** Converts the options to the JSON merge patch that the API expects. */
 export function settingsIn(set: readonly string[], unset: readonly string[]): JsonObject {
   const settings: Record<string, unknown> = {};
-  for (const text of set) {
-    const separator = text.indexOf('=');
-    if (separator < 1) throw new CliError(`--set: "${text}" must have the form key=value, such as retries=3`);
-    const { path, type } = settingAt(text.slice(0, separator), '--set');
-    put(settings, path, valueIn(text.slice(separator + 1), type, path.join('.')));
+  for (const [key, value] of set.map(pairIn)) {
+    const { path, type } = settingAt(key, '--set');
+    put(settings, path, valueIn(value, type, path.join('.')));
   }
   for (const key of unset) put(settings, settingAt(key, '--unset').path, null);
-  return settings;
+  return withUsualForms(settings);
 }
 
 function put(settings: Record<string, unknown>, [key = '', ...rest]: readonly string[], value: unknown): void {
   if (rest.length === 0) {
-    settings[key] = value;
+    const before = settings[key];
+    const addsUp = ['add', 'remove'].includes(key) && Array.isArray(before) && Array.isArray(value);
+    settings[key] = addsUp ? [...before, ...value] : value;
     return;
   }
   const inner = { ...(isJsonObject(settings[key]) ? settings[key] : {}) };
@@ -148,18 +206,11 @@ interface Setting {
 
 const text: FieldType = { kind: 'text' };
 
-/** The other short keys have the same name in `executor_config`. */
-const fullPaths: Readonly<Record<string, string>> = { node: 'tags.node', script: 'executor_config.command' };
-
 /** Finds the setting for a path such as `tags.zone`. Keys of tags can contain dots themselves. */
 function settingAt(path: string, option: string): Setting {
-  const [key = '', ...rest] = path.split('.');
+  const [key = '', ...rest] = path === 'node' ? ['tags', nodeTag] : path.split('.');
   const field = namedFields.find((one) => one.key === key);
   if (field === undefined) {
-    if (Object.hasOwn(shortKeys, key) && key !== renamedFromKey)
-      throw new CliError(
-        `${option}: "${key}" is the short form for job files; here, write ${fullPaths[key] ?? `executor_config.${key}`}`,
-      );
     const known = namedFields
       .filter(({ isComputed, key }) => isComputed !== true && key !== 'name')
       .map(({ key }) => key);
@@ -195,7 +246,7 @@ function valueIn(given: string, type: FieldType, key: string): unknown {
     case 'flag':
       return given === 'true' || given === 'false' ? given === 'true' : given;
     case 'texts':
-      return given.split(',').map((one) => one.trim());
+      return given.split(',').map((one) => withRecipientKind(one.trim()));
     case 'textMap':
     case 'textMaps':
     case 'parts':
@@ -203,6 +254,7 @@ function valueIn(given: string, type: FieldType, key: string): unknown {
       try {
         return JSON.parse(given);
       } catch {
+        if (Object.hasOwn(mainParts, key) && !given.startsWith('{')) return given;
         throw new CliError(`--set: the value of ${key} must be JSON. To set only one of its keys: tags.zone=eu`);
       }
     default:

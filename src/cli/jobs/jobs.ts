@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander';
 import { oncePerKey } from '../../common/caches.ts';
 import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { inShortSpelling } from '../../state/jobs/spelling/short-keys.ts';
 import { jobSortFields } from '../../state/machine/reads.ts';
 import { nodeTag } from '../../state/nodes/targets.ts';
 import type { AnyJob, Listed } from '../client/answer-types.ts';
@@ -61,7 +62,7 @@ export function jobDocument(job: AnyJob, time: TimeFormat): string {
     ['children', children.join(', ')],
   ] as const;
   const comments = facts.filter(([, text]) => text !== '').map(([title, text]) => `# ${title}: ${visible(text)}\n`);
-  return `${comments.join('')}${jobYaml(job)}`;
+  return `${comments.join('')}${jobYaml(job, 'short')}`;
 }
 
 interface ListOptions extends ApiOptions {
@@ -183,7 +184,9 @@ async function listJobs(options: ListOptions, host: CliHost): Promise<void> {
         ...jobRow(job, host.clock.nowMs(), time, pauseEnds),
         ...(isTold ? [notes.get(textOf(job, 'name')) ?? ''] : []),
       ]);
-      host.output.out(renderTable(isTold ? [...jobColumns, 'WHY'] : jobColumns, rows, painter(host)));
+      host.output.out(
+        renderTable(isTold ? [...jobColumns, { title: 'WHY', ifNarrow: 'below' }] : jobColumns, rows, painter(host)),
+      );
     }
   });
 }
@@ -196,12 +199,12 @@ async function nodeParameter(client: ApiClient): Promise<string> {
 
 const jobColumns: readonly Column[] = [
   'NAME',
-  'SCHEDULE',
+  { title: 'SCHEDULE', ifNarrow: 'omit' },
   'NEXT',
-  'LAST RUN',
+  { title: 'LAST RUN', ifNarrow: 'omit' },
   'STATUS',
-  { title: 'SUCCESSES', align: 'right' },
-  { title: 'ERRORS', align: 'right' },
+  { title: 'SUCCESSES', align: 'right', ifNarrow: 'omit' },
+  { title: 'ERRORS', align: 'right', ifNarrow: 'omit' },
 ];
 
 function jobRow(job: AnyJob, nowMs: number, time: TimeFormat, pauseEnds: PauseEnds): readonly Cell[] {
@@ -289,7 +292,7 @@ async function stillRunning(client: ApiClient, name: string): Promise<string> {
   const answer = await client.send({ method: 'GET', path, about: `job ${visible(name)}` });
   const ids = answer.status === 200 ? objectsIn(answer).map(idOf) : [];
   if (ids.length === 0) return '';
-  return `Still running: ${ids.map(visible).join(', ')}. To stop: carillon executions stop --all ${visible(name)}\n`;
+  return `Still running: ${ids.map(visible).join(', ')}. To stop: carillon stop --all ${visible(name)}\n`;
 }
 
 async function toggleJob(name: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
@@ -351,12 +354,13 @@ function changeText(change: Listed<'GET /v1/jobs/{job}/changes'>): string {
   return `${visible(`${textOf(change, 'id')}  ${by}`)}\n${lines.join('')}`;
 }
 
-function settingText({ key, before, after }: Listed<'GET /v1/jobs/{job}/changes'>['settings'][number]): string {
-  const lines = before === after ? null : lineDifferences(String(key), before, after);
+function settingText({ key: path, before, after }: Listed<'GET /v1/jobs/{job}/changes'>['settings'][number]): string {
+  const key = inShortSpelling(path);
+  const lines = before === after ? null : lineDifferences(key, before, after);
   if (lines !== null) return `${lines}\n`;
   const shown = (value: unknown): string => (typeof value === 'string' ? visible(value) : '(not set)');
   const values = before === after ? 'changed (value hidden)' : `${shown(before)} → ${shown(after)}`;
-  return `    ${visible(String(key))}: ${values}\n`;
+  return `    ${visible(key)}: ${values}\n`;
 }
 
 async function takeBack(

@@ -11,7 +11,7 @@ export async function readUnheardText(client: ApiClient): Promise<string> {
   if (answer.status !== 200) return '';
   const { count, dismissed } = objectIn(answer);
   if (count === 0 || dismissed) return '';
-  return `Nobody is notified about failures of ${quantity(count, 'job')}: run 'carillon alerts default RECIPIENT',\n  and add default to notify.to of jobs that have other recipients. To hide this hint: carillon alerts dismiss\n`;
+  return `Nobody is notified about failures of ${quantity(count, 'job')}: run 'carillon alerts default'\n  with a recipient, and add default to notify.to of jobs that have others.\n  To hide this hint: carillon alerts dismiss\n`;
 }
 
 /** Returns a line for each recipient of the job whose messages don't arrive. */

@@ -63,9 +63,7 @@ async function showOutput(
     printer.end();
     reportHttpStatus(found, host);
     if (isRunning(found)) {
-      host.output.error(
-        `${visible(id)} is still running. To follow its output: carillon executions logs -f ${visible(job)}\n`,
-      );
+      host.output.error(`${visible(id)} is still running. To follow its output: carillon logs -f ${visible(job)}\n`);
     } else if (output === '') host.output.error(`${visible(id)} has no output\n`);
     if (typeof found.dropped_bytes !== 'number') return;
     const missing = `The first ${found.dropped_bytes.toLocaleString('en')} bytes of the output are missing`;

@@ -232,7 +232,7 @@ class Follower {
     if (missing === 0) return;
     const advice = isCut
       ? await describeRest(this.#client, this.#job, execution)
-      : `To get all of it: carillon executions logs ${visible(this.#job)} ${visible(idOf(execution))}`;
+      : `To get all of it: carillon logs ${visible(this.#job)} ${visible(idOf(execution))}`;
     this.#host.output.error(`${missing.toLocaleString('en')} bytes of the output are missing. ${advice}\n`);
   }
 

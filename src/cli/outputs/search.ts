@@ -5,6 +5,7 @@ import type { Answer } from '../client/answer-types.ts';
 import { objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, nonEmpty, parseDurationMs } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
+import { jobPath } from '../runs/execution-requests.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import { quantity } from '../show/words.ts';
 
@@ -12,6 +13,8 @@ interface SearchOptions extends ApiOptions {
   readonly since: string;
   readonly before?: string;
   readonly owner?: string;
+  readonly job?: string | undefined;
+  readonly count?: number;
   readonly matchCase?: true;
 }
 
@@ -31,16 +34,32 @@ export function addSearchCommand(executions: Command, host: CliHost): void {
   addApiOptions(search).action((text: string, options: SearchOptions) => searchOutputs(text, options, host));
 }
 
-const columns: readonly Column[] = ['JOB', 'ID', 'STARTED', 'STATUS', { title: 'LINE', align: 'right' }, 'TEXT'];
+const columns: readonly Column[] = [
+  'JOB',
+  'ID',
+  'STARTED',
+  'STATUS',
+  { title: 'LINE', align: 'right' },
+  { title: 'TEXT', ifNarrow: 'below' },
+];
 
-async function searchOutputs(text: string, options: SearchOptions, host: CliHost): Promise<void> {
-  const { api, json, since, before, owner, matchCase } = options;
+/** The server returns at most this number of matches for each request. */
+const maxMatches = 100;
+
+export async function searchOutputs(text: string, options: SearchOptions, host: CliHost): Promise<void> {
+  const { api, json, since, before, owner, job, count = maxMatches, matchCase } = options;
   if (text === '') throw new CliError('the text to search for is empty');
   const query = new URLSearchParams({ text, from: timeOf(since, host.clock.nowMs()) });
-  if (before !== undefined) query.set('before', before);
+  if (before !== undefined) query.set('before', timeOf(before, host.clock.nowMs()));
+  if (count < maxMatches) query.set('limit', String(count));
   if (owner !== undefined) query.set('owner', owner);
   if (matchCase) query.set('match_case', '1');
   await withApi(api, host, async (client) => {
+    if (job !== undefined) {
+      // A misspelled name must not look like a job that has never printed the text.
+      const found = await client.ask({ method: 'GET', path: jobPath(job), about: `job ${visible(job)}` });
+      query.set('job', objectIn(found).name);
+    }
     const answer = await client.ask({ method: 'GET', path: `v1/executions/matches?${query}`, about: 'outputs' });
     const result = objectIn(answer);
     if (json) {
@@ -49,7 +68,7 @@ async function searchOutputs(text: string, options: SearchOptions, host: CliHost
     }
     const matches = objectsOf(result, 'matches');
     if (matches.length > 0) host.output.out(renderTable(columns, matches.map(rowOf), painter(host)));
-    host.output.error(`${summaryOf(matches.length, result)}\n`);
+    host.output.error(`${summaryOf(matches.length, since, result)}\n`);
   });
 }
 
@@ -71,9 +90,17 @@ const rowOf = (match: Answer<'GET /v1/executions/matches'>['matches'][number]) =
   textOf(match, 'text').trim(),
 ];
 
-function summaryOf(found: number, result: Answer<'GET /v1/executions/matches'>): string {
+function summaryOf(found: number, since: string, result: Answer<'GET /v1/executions/matches'>): string {
   const outputs = quantity(numberOf(result, 'searched'), 'output');
   const reached = textOf(result, 'reached');
   const what = `${found === 0 ? 'No matches' : found === 1 ? '1 match' : `${found} matches`} in ${outputs} (of long outputs, only the stored end is searched)`;
-  return reached === '' ? what : `${what}. To search earlier runs, add --before ${visible(reached)}`;
+  return reached === ''
+    ? `${what}. ${periodText(since)}`
+    : `${what}. To search earlier runs, add --before ${visible(reached)}`;
+}
+
+/** Names the period to which an answer is limited, and says how to widen it. */
+export function periodText(since: string): string {
+  const period = parseDurationMs(since) === null ? `the time since ${visible(since)}` : `the last ${since}`;
+  return `This covers ${period}. To look further back, ${since === '24h' ? 'add --since 30d' : 'change --since'}`;
 }

@@ -17,7 +17,7 @@ export const causeColumns: readonly Column[] = [
   { title: 'JOBS', align: 'right' },
   'STATE',
   'WHAT',
-  'ACKNOWLEDGED BY',
+  { title: 'ACKNOWLEDGED BY', ifNarrow: 'below' },
 ];
 
 interface AcknowledgeOptions extends ApiOptions {
@@ -99,7 +99,8 @@ function causeRow(cause: Answer<'GET /v1/problems'>['causes'][number], time: Tim
   const [only = ''] = jobs;
   const { acknowledged } = cause;
   const title = textOf(cause, 'title');
-  const state = problemStateWords(textOf(cause, 'state'));
+  const state =
+    cause.state === 'missed' && cause.latest?.blocked ? 'blocked' : problemStateWords(textOf(cause, 'state'));
   return [
     textOf(cause, 'id'),
     time(textOf(cause, 'since')),

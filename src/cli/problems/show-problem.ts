@@ -40,9 +40,9 @@ function accountText(problem: Account, host: CliHost): string {
     log === null
       ? ''
       : paragraph([
-          `Error of ${log.job}:`,
+          `Error of ${log.job}${log.node ? ` on ${log.node}` : ''}:`,
           ...log.lines.map((line) => `  ${line}`),
-          `To print the whole output: carillon executions logs ${log.job} ${log.execution}`,
+          `To print the whole output: carillon logs ${log.job} ${log.execution}`,
         ]),
     table(
       ['JOB', 'OWNER', 'SINCE', 'STATE'],

@@ -15,7 +15,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'What happened?': {
     status: 'How is a job, or the cluster, doing now?',
     problems: 'What is broken, and who is working on it?',
-    runs: 'What failed or did not run last night?',
+    runs: 'What failed or did not run? Which run printed a text?',
     why: 'Why did a job run at some time, or not?',
     chain: 'Where did a chain of jobs wait or stop?',
     executions: 'Which attempts ran on which nodes? Also searches outputs',
@@ -34,7 +34,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   Nodes: {
     agent: 'Start a node',
-    members: 'List the nodes',
+    members: 'List, add and remove nodes, and show their work',
     cordon: 'Start no new jobs on a node',
     uncordon: 'Start new jobs on a node again',
     drain: 'Remove a node when its jobs have ended',
@@ -65,6 +65,14 @@ const groups: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
 };
 
+/** The commands that `--help` shows without `--all`. */
+const mainCommands: ReadonlySet<string> = new Set(
+  [
+    ['apply', 'run', 'logs', 'stop', 'jobs', 'pause', 'resume', 'status', 'problems', 'runs', 'why'],
+    ['secrets', 'alerts', 'agent', 'members', 'backup', 'restore', 'login', 'tokens'],
+  ].flat(),
+);
+
 const examples = `
 Examples:
   carillon apply backup.yaml     Create or change the jobs in a file
@@ -93,16 +101,24 @@ export const helpConfiguration: HelpConfiguration = {
 };
 
 /** Must be called when the program has all its commands. */
-export function groupCommands(program: Command): void {
+export function groupCommands(program: Command, showsAll: boolean): void {
   program.configureHelp({
     ...helpConfiguration,
     groupItems<Item extends Command | Option>(all: Item[], visible: Item[], groupOf: (item: Item) => string) {
       if (visible.some((item) => item instanceof Option)) return new Help().groupItems(all, visible, groupOf);
       const commandsOf = (names: readonly string[]): Item[] =>
         names.flatMap((name) => visible.filter((command) => command.name() === name));
-      return new Map(Object.entries(groups).map(([group, commands]) => [group, commandsOf(Object.keys(commands))]));
+      const shown = Object.entries(groups).map(([group, commands]) => {
+        const names = Object.keys(commands).filter((name) => showsAll || mainCommands.has(name));
+        return [group, commandsOf(names)] as const;
+      });
+      return new Map(shown);
     },
     subcommandDescription: (command) => summaries.get(command.name()) ?? '',
   });
-  program.addHelpText('after', examples);
+  program.addHelpText('after', showsAll ? examples : `${examples}\nTo list all commands: carillon help --all\n`);
 }
+
+/** `--all` can't be an option of the program, which would take it away from commands such as `runs`. */
+export const asksForAllCommands = (args: readonly string[]): boolean =>
+  args.includes('--all') && args.every((word) => ['help', '--help', '-h', '--all'].includes(word));

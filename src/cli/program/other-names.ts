@@ -41,6 +41,7 @@ const guesses: Readonly<Record<string, readonly string[]>> = {
   runs: ['report', 'summary', 'night'],
   'problems list': ['failed', 'failures', 'errors', 'incidents'],
   'alerts list': ['alert', 'notify', 'notifications', 'channels'],
+  'runs --search TEXT': ['search', 'grep', 'find'],
   'jobs list': ['job', 'tasks', 'task', 'cronjobs', 'dags', 'timers', 'list-timers', 'list-jobs'],
   'jobs get JOB': ['get', 'show', 'describe', 'inspect', 'cat'],
   'apply -f FILE': ['create', 'add', 'new', 'edit', 'update', 'replace', 'deploy', 'install', 'load', 'schedule'],
@@ -94,10 +95,14 @@ export function findCommand(program: Command, args: readonly string[]): readonly
  * Returns the command that a user probably means, if the command line contains a name from another tool, or a name
  * without its group. Null if it isn't known.
  */
-export function adviseCommand(program: Command, args: readonly string[]): string | null {
+function adviseCommand(program: Command, args: readonly string[]): string | null {
   const [group, word] = findCommand(program, args);
   if (word === undefined || word.startsWith('-') || group.commands.length === 0) return null;
   if (group.registeredArguments.length > 0 || word === 'help') return null;
+  if (group.name() === 'alerts' && ['add', 'create', 'new'].includes(word))
+    return 'carillon alerts default --add RECIPIENT';
+  if (group.name() === 'alerts' && ['set', 'remove', 'rm', 'delete'].includes(word))
+    return 'carillon alerts default RECIPIENTS';
   // In a group, the same name means something else, such as `secrets update`.
   const isAboutJobs = group === program || ['jobs', 'executions'].includes(group.name());
   const known = isAboutJobs ? byGuess.get(word) : undefined;
@@ -106,4 +111,41 @@ export function adviseCommand(program: Command, args: readonly string[]): string
   const [only, other] = program.commands.some((one) => one.name() === word) ? [program] : groups;
   if (only === undefined || other !== undefined) return null;
   return only === program ? `carillon ${word}` : `carillon ${only.name()} ${word}`;
+}
+
+/** The words of the web interface and of other tools, with the options that may be meant. */
+const guessedOptions: ReadonlyMap<string, readonly string[]> = new Map([
+  ['--team', ['--owner', '--jobs']],
+  ['--node', ['--host']],
+  ['--host', ['--node']],
+  ['--label', ['--selector']],
+  ['--limit', ['--count']],
+  ['--grep', ['--search']],
+  ['--from', ['--since']],
+  ['--since', ['--from']],
+]);
+
+/** Says what to write instead of a command or option that doesn't exist. Null if nothing is known about it. */
+export function adviseUsage(program: Command, args: readonly string[]): string | null {
+  const meant = adviseCommand(program, args);
+  if (meant !== null) {
+    const aboutChannels = meant.includes('alerts default --add')
+      ? '. To add a chat, open Settings in the web interface'
+      : '';
+    return `there is no such command. Use '${meant}'${aboutChannels}`;
+  }
+  const [{ options }] = findCommand(program, args);
+  const optionOf = (flag = '') => options.find(({ long, short }) => flag === long || flag === short);
+  for (const [at, word] of args.entries()) {
+    if (word === '--') break;
+    const [flag = ''] = word.split('=');
+    const own = guessedOptions
+      .get(flag)
+      ?.map((one) => optionOf(one))
+      .find((one) => one !== undefined);
+    const isValue = optionOf(args[at - 1])?.required === true;
+    if (own !== undefined && !isValue && optionOf(flag) === undefined)
+      return `unknown option '${flag}'. Use '${own.flags}'`;
+  }
+  return null;
 }

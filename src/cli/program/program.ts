@@ -44,7 +44,7 @@ import type { CliHost } from './types.ts';
  * Builds the complete command line of `carillon`. It has all commands of Dkron, and additional ones. `host` provides
  * files, terminal, clock and output to the commands.
  */
-export function buildProgram(given: Omit<CliHost, keyof ServerOptions>): Command {
+export function buildProgram(given: Omit<CliHost, keyof ServerOptions>, listsAllCommands = false): Command {
   let server: ServerOptions = {};
   const host: CliHost = {
     ...given,
@@ -109,7 +109,7 @@ export function buildProgram(given: Omit<CliHost, keyof ServerOptions>): Command
   addAliases(program);
   acceptYes(program);
   keepRepeatedOptions(program);
-  groupCommands(program);
+  groupCommands(program, listsAllCommands);
   return program.helpCommand('help [command]', 'Help about any command');
 }
 

@@ -7,7 +7,8 @@ import { type Command, CommanderError } from 'commander';
 import { type ConfigHost, systemConfigHost } from '../../config/host.ts';
 import { ConfigError } from '../../config/values.ts';
 import { bindBooleans } from './agent.ts';
-import { adviseCommand, findCommand, withSynonym } from './other-names.ts';
+import { asksForAllCommands } from './help.ts';
+import { adviseUsage, findCommand, withSynonym } from './other-names.ts';
 import { buildProgram } from './program.ts';
 import {
   type CliClock,
@@ -31,6 +32,7 @@ function systemTerminal(): Terminal {
   const hasScreen = stdin.isTTY === true && stdout.isTTY === true;
   return {
     isOutputTty: stdout.isTTY === true,
+    columns: stdout.columns || undefined,
     isErrorTty: stderr.isTTY === true,
     ask: canAsk ? askOnStderr : null,
     onInterrupt: (listener) => {
@@ -170,7 +172,9 @@ export async function runCli(options: CliOptions): Promise<number> {
 
 async function runOn(output: CliOutput, options: CliOptions): Promise<number> {
   let agentExitCode = 0;
-  const program = buildProgram({
+  const args = withSynonym(options.args ?? process.argv.slice(2));
+  const listsAll = asksForAllCommands(args);
+  const host: Parameters<typeof buildProgram>[0] = {
     config: options.configHost ?? systemConfigHost(),
     input: options.input ?? processInput,
     output,
@@ -181,15 +185,15 @@ async function runOn(output: CliOutput, options: CliOptions): Promise<number> {
       agentExitCode = await options.runAgent(config, session);
       return agentExitCode;
     },
-  });
-  const args = withSynonym(options.args ?? process.argv.slice(2));
-  const advice = adviseCommand(program, args);
+  };
+  const program = buildProgram(host, listsAll);
+  const advice = adviseUsage(program, args);
   if (advice !== null) {
-    output.error(`Error: there is no such command. Use '${advice}'\n`);
+    output.error(`Error: ${advice}\n`);
     return exitCodes.usage;
   }
   try {
-    await program.parseAsync(args.length === 0 ? ['--help'] : bindBooleans(args), { from: 'user' });
+    await program.parseAsync(args.length === 0 || listsAll ? ['--help'] : bindBooleans(args), { from: 'user' });
     return agentExitCode;
   } catch (error) {
     if (error instanceof CommanderError) {

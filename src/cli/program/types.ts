@@ -50,6 +50,8 @@ export interface CliInput {
 /** Properties of stdin, stdout and stderr, and the interaction with the user. */
 export interface Terminal {
   readonly isOutputTty: boolean;
+  /** The width of the terminal. Undefined if the output goes to a file or a pipe. */
+  readonly columns?: number | undefined;
   readonly isErrorTty: boolean;
   /**
    * Shows a question on stderr and returns what the user types. With `hidden`, the typed characters aren't shown, and

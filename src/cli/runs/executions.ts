@@ -103,6 +103,9 @@ async function listAll(job: string | undefined, options: ListOptions, host: CliH
         whyCell(execution),
       ]);
       host.output.out(renderTable(['JOB', ...executionColumns, 'WHY'], rows, painter(host)));
+      if (!isPeriod) host.output.error('These are only the latest attempts. For earlier ones, add --since 7d\n');
+      else if (lists.some((list) => objectsIn(list).length >= runLimits.listedLaunches))
+        host.output.error(`The list ends after ${runLimits.listedLaunches} attempts. For earlier ones, add --before\n`);
     }
   });
 }
@@ -113,9 +116,9 @@ export const executionColumns: readonly Column[] = [
   { title: 'DURATION', align: 'right' },
   'STATUS',
   'NODE',
-  { title: 'ATTEMPT', align: 'right' },
-  'RUN',
-  'TRIGGER',
+  { title: 'ATTEMPT', align: 'right', ifNarrow: 'omit' },
+  { title: 'RUN', ifNarrow: 'omit' },
+  { title: 'TRIGGER', ifNarrow: 'omit' },
 ];
 
 /** If the execution is still running, its duration is the time since its start. */

@@ -1,17 +1,20 @@
 import type { Command } from 'commander';
+import { Option } from 'commander';
 import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { runLimits } from '../../state/runs/limits.ts';
 import type { Answer, Listed } from '../client/answer-types.ts';
-import { objectIn, objectsIn, withApi } from '../client/api-client.ts';
+import { type ApiClient, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { reasonOf } from '../jobs/job-notes.ts';
+import { periodText, searchOutputs } from '../outputs/search.ts';
 import { type ApiOptions, addApiOptions, nonEmpty, parseCount } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
 import { someNames } from '../show/groups.ts';
 import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
-import { nestedText, shownReason } from './execution-requests.ts';
+import { executionsOf, jobPath, nestedText, shownReason } from './execution-requests.ts';
+import { executionColumns, executionRow } from './executions.ts';
 import { readUnrepeatedText } from './unrepeated.ts';
 
 interface RunsOptions extends ApiOptions {
@@ -20,6 +23,7 @@ interface RunsOptions extends ApiOptions {
   readonly owner?: string;
   readonly reason?: string;
   readonly status?: string;
+  readonly search?: string;
   readonly all?: true;
   readonly count: number;
 }
@@ -46,12 +50,22 @@ export function addRunsCommand(program: Command, host: CliHost): void {
       '--status <list>',
       `succeeded, failed, recovered, stopped, missed (also lists blocked runs) or skipped (default: ${notable})`,
     )
+    .addOption(
+      new Option('--search <text>', 'List the runs whose stored output contains this text').conflicts([
+        'status',
+        'reason',
+      ]),
+    )
     .option('--all', 'List all runs, also successful and skipped ones')
     .option('-n, --count <number>', 'Maximum number of listed runs', parseCount, 100);
-  addApiOptions(runs).action((job: string | undefined, options: RunsOptions) => showRuns(job, options, host));
+  addApiOptions(runs).action((job: string | undefined, options: RunsOptions) =>
+    options.search === undefined
+      ? showRuns(job, options, host)
+      : searchOutputs(options.search, { ...options, job }, host),
+  );
 }
 
-const columns: readonly Column[] = ['JOB', 'DUE', 'STATUS', 'RUN', 'WHY'];
+const columns: readonly Column[] = ['JOB', 'DUE', 'STATUS', 'RUN', { title: 'WHY', ifNarrow: 'below' }];
 const styles: Readonly<Record<string, StyleName>> = {
   failed: 'red',
   missed: 'red',
@@ -103,11 +117,27 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
     const time = await timeFormatFor(client, job);
     const rows = runs.map((run) => rowOf(run, time));
     if (rows.length > 0) host.output.out(`\n${renderTable(columns, rows, painter(host))}`);
+    else if (job !== undefined && filter.status === '' && (reason ?? before) === undefined)
+      host.output.out(await readLatestRunsText(client, job, time, host));
     host.output.out(await readUnrepeatedText(client, { job, owner }, time, host));
     const advice =
       total > runLimits.listedLaunches ? 'use --count, or choose a shorter period' : 'use --count to show them';
     if (total > runs.length) host.output.error(`${total - runs.length} more; ${advice}\n`);
+    host.output.error(`${periodText(since)}\n`);
   });
+}
+
+const latestAttempts = 5;
+
+/** A job that runs once a month is hardly ever in the period. Its latest run may also have been missed. */
+async function readLatestRunsText(client: ApiClient, job: string, time: TimeFormat, host: CliHost): Promise<string> {
+  const answer = await client.send({ method: 'GET', path: jobPath(job, '/why'), about: `job ${visible(job)}` });
+  if (answer.status !== 200) return '';
+  const latest = objectIn(answer);
+  const attempts = (await executionsOf(client, job)).slice(0, latestAttempts);
+  const rows = attempts.map((one) => executionRow(one, host.clock.nowMs(), time));
+  const table = rows.length === 0 ? '' : `\n${renderTable(executionColumns, rows, painter(host))}`;
+  return `Latest run, ${time(latest.at)}: ${visible(latest.answer)}\n${table}`;
 }
 
 /** For example `1,200 succeeded, 3 failed, 2 missed`. */

@@ -126,10 +126,10 @@ async function runJob(name: string, options: RunOptions, host: CliHost): Promise
     }
     const outcome = await readRunResult(client, name, answer, host);
     if (outcome === null) {
-      throw new CliError(`${shown} did not run. To see why: carillon launches ${shown}`, exitCodes.jobFailed);
+      throw new CliError(`${shown} did not run. To see why: carillon why ${shown}`, exitCodes.jobFailed);
     }
     if (outcome !== 'succeeded') {
-      const advice = `to see its output: carillon executions logs ${shown}`;
+      const advice = `to see its output: carillon logs ${shown}`;
       throw new CliError(`${shown} ${endWords[outcome]}; ${advice}`, exitCodes.jobFailed);
     }
     if (!json) host.output.out(`${shown} succeeded\n`);
@@ -144,7 +144,7 @@ async function showRun(client: ApiClient, name: string, answer: Started, host: C
   const ended = await followRun(client, run, host);
   if (ended === null) {
     if (objectIn(answer).ephemeral === true && (await isGone(client, name))) return;
-    const advice = `${visible(name)} may still be running. To see its result: carillon executions show ${run}`;
+    const advice = `${visible(name)} may still be running. To see its result: carillon status ${visible(name)}`;
     throw new CliError(advice, exitCodes.interrupted);
   }
   const [state, text] = [textOf(ended, 'state'), textOf(ended, 'answer')];
@@ -154,14 +154,14 @@ async function showRun(client: ApiClient, name: string, answer: Started, host: C
 /** Says that a job has started, or why it still has to wait. `launch` is empty if the server doesn't report launches. */
 async function describeStart(client: ApiClient, name: string, launch: string): Promise<string> {
   const shown = visible(name);
-  const follow = `Started ${shown}. To follow its output: carillon executions logs -f ${shown}`;
+  const follow = `Started ${shown}. To follow its output: carillon logs -f ${shown}`;
   if (launch === '') return follow;
   const own = (await executionsOf(client, name)).find((execution) => textOf(execution, 'group') === launch);
   if (own !== undefined) return `${follow} ${visible(idOf(own))}`;
   const run = runId(stamp(BigInt(launch)));
   const found = await client.send({ method: 'GET', path: `v1/runs/${run}`, about: `run ${run}` });
   if (found.status !== 200 || textOf(objectIn(found), 'state') !== 'waiting') return follow;
-  return `${shown}: ${visible(textOf(objectIn(found), 'answer'))}. To see its progress: carillon executions show ${run}`;
+  return `${shown}: ${visible(textOf(objectIn(found), 'answer'))}. To see its progress: carillon status ${shown}`;
 }
 
 /**

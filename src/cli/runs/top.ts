@@ -82,7 +82,7 @@ const runningColumns: readonly Column[] = [
   'NODE',
   { title: 'ATTEMPT', align: 'right' },
   'ID',
-  'WRITES',
+  { title: 'WRITES', ifNarrow: 'below' },
 ];
 const waitingColumns: readonly Column[] = ['JOB', 'DUE', 'REASON'];
 const queueColumns: readonly Column[] = [{ title: 'RUNS', align: 'right' }, 'WAIT FOR', 'ESTIMATE'];
@@ -163,7 +163,9 @@ export function bodyLines({ nowMs, snapshot, recent, isBrief }: Frame, view: Vie
   const causes = problems === null ? [] : causeRows(problems, time);
   const unlisted = problems === null ? 0 : (problems.open?.causes ?? 0) - objectsOf(problems, 'causes').length;
   const listed = (title: string, columns: readonly Column[], rows: Rows, total: number, brief = briefRows) =>
-    isBrief && total === 0 ? [] : section(title, columns, rows.slice(0, isBrief ? brief : maxRows), total, paint);
+    isBrief && total === 0
+      ? []
+      : section(title, columns, rows.slice(0, isBrief ? brief : maxRows), total, paint, isBrief);
   const queueRows = queues.map(({ runs, text, remaining_ms: ms }) => [String(runs), text, remainingText(ms)]);
   // A few waiting runs are clearer one by one.
   const hasQueues = queues.length > 0 && totals.waiting > briefRows;
@@ -176,7 +178,8 @@ export function bodyLines({ nowMs, snapshot, recent, isBrief }: Frame, view: Vie
     ...(hasQueues ? listed('Queues', queueColumns, queueRows, queues.length) : []),
     ...listed(`Running, ${order}`, runningColumns, runningRows, totals.running),
     ...(showsRuns ? listed('Waiting', waitingColumns, waitingRows, totals.waiting) : []),
-    ...listed('Failing', failingColumns, failingRows, totals.failing),
+    // Each failing job belongs to one of the problems above.
+    ...(isBrief && causes.length > 0 ? [] : listed('Failing', failingColumns, failingRows, totals.failing)),
     ...(recent === null ? [] : [paint('bold', 'Recent events'), ...(recent.length === 0 ? [nothing] : recent), '']),
   ];
 }
@@ -191,12 +194,13 @@ function section(
   rows: Rows,
   total: number,
   paint: Paint,
+  wraps = false,
 ): readonly string[] {
   if (total === 0) return [paint('bold', title), nothing, ''];
-  const table = renderTable(columns, rows, (style, text) =>
-    // Column titles are dimmed instead of bold, so that section titles are more prominent.
-    paint(style === 'bold' ? 'dim' : style, text),
-  );
+  // Column titles are dimmed instead of bold, so that section titles are more prominent.
+  const dimmed: Paint = (style, text) => paint(style === 'bold' ? 'dim' : style, text);
+  const width = wraps && paint.width !== undefined ? paint.width - '  '.length : undefined;
+  const table = renderTable(columns, rows, Object.assign(dimmed, { width }));
   const more = total > rows.length ? [`  and ${total - rows.length} more`] : [];
   return [
     paint('bold', title),

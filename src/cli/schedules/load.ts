@@ -45,7 +45,9 @@ async function showLoad(options: ApiOptions, host: CliHost): Promise<void> {
       durationOf(job, 'before_ms'),
       durationOf(job, 'now_ms'),
     ]);
-    host.output.out(renderTable(columns, rows, painter(host)));
+    const changes = rows.filter((row, hour) => row.slice(1).join() !== rows[hour - 1]?.slice(1).join());
+    host.output.out(renderTable(columns, changes, painter(host)));
+    host.output.out(`These are the hourly peaks of the next ${rows.length} hours. Each row lasts until the next.\n`);
     if (slower.length > 0) host.output.out(`\n${renderTable(slowerColumns, slower, painter(host))}`);
   });
 }

@@ -7,7 +7,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job_name }} failed"
-          description: "carillon executions list {{ $labels.job_name }} shows why."
+          description: "carillon why {{ $labels.job_name }} shows why."
       - alert: CarillonJobKeepsFailing
         expr: increase(carillon_job_failures_total[1h]) > 3 and increase(carillon_job_successes_total[1h]) == 0
         labels: { severity: critical }
@@ -18,7 +18,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Due times were missed: no server was there to start them in time"
-          description: "carillon launches --state missed names them."
+          description: "carillon runs --status missed names them."
       - alert: CarillonRunsHeld
         expr: max(carillon_launches_held) > 0
         for: 2m

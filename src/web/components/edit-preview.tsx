@@ -51,6 +51,11 @@ export function EditPreview({ preview }: { readonly preview: Preview }) {
           <Diff settings={settings} />
         </section>
       ))}
+      {preview.notes?.map((note) => (
+        <p key={note} className="wraps">
+          {note}.
+        </p>
+      ))}
       {others > 0 && <p className="quiet">{countText(others, 'job')} with other differences</p>}
       {unchanged > 0 && <p className="quiet">{countText(unchanged, 'job')} already up to date</p>}
     </div>

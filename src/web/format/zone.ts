@@ -1,3 +1,4 @@
+import { isDueInDefaultZone } from '../../state/schedules/local-time.ts';
 import { dateFormat } from './formats.ts';
 
 /** Returns the UTC offset of a time zone in ms, positive east of Greenwich. */
@@ -24,7 +25,7 @@ interface Timed {
  */
 export function zoneLabel({ schedule, timezone, parent_job: parent, next }: Timed, clusterZone = ''): string {
   if (parent !== '' || !/^(?:[\d*~H]|@(?:yearly|annually|monthly|weekly|daily|midnight))/.test(schedule)) return '';
-  const zone = timezone || clusterZone;
+  const zone = isDueInDefaultZone(schedule) ? clusterZone : timezone || clusterZone;
   const atMs = Date.parse(next) > 0 ? Date.parse(next) : Date.now();
   return zone === '' || !isZone(zone) || offsetMs(atMs, zone) === offsetMs(atMs, ownZone) ? '' : zone;
 }

@@ -216,6 +216,7 @@ export class JobTimes {
       atMs,
       nowMs: this.#nowMs,
       times,
+      defaultZone: this.#sources.rules.defaultTimezone(),
       jobTimes: new LocalTimes(this.#jobZone, atMs),
       definition,
       createdLater: definition === null ? (this.#versions.at(-1)?.by ?? null) : null,

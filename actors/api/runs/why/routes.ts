@@ -38,6 +38,7 @@ import {
   type Neighbour,
   type Situation,
   whyOutcomes,
+  zoneOfSchedule,
 } from './situation.ts';
 import { reachVerdict, runningOf } from './verdict.ts';
 
@@ -182,11 +183,11 @@ const neighbourOf = (situation: Situation): Neighbour => ({
   run: runningOf(situation.runs) ?? situation.runs.at(-1) ?? null,
 });
 
-function definitionJson({ job, by, isCreated }: DefinitionInForce, { jobTimes }: Situation) {
+function definitionJson({ job, by, isCreated }: DefinitionInForce, situation: Situation) {
   const who = by === null || by.who === 'local' ? '' : by.who;
   return {
     schedule: job.schedule,
-    timezone: jobTimes.zone.name,
+    timezone: zoneOfSchedule(job.schedule, situation),
     has_parents: job.parentJob !== '' || undefined,
     created: isCreated,
     by: who,

@@ -28,12 +28,14 @@ import { type FileContents, type JobFiles, readJobs, standardInput } from './job
 import {
   countsOf,
   makePlan,
+  ownerNotes,
   type Plan,
   type PlannedWrite,
   planJson,
   planText,
   type Rehearsals,
   type SettingStep,
+  withShortKeys,
 } from './plan.ts';
 import { rehearsePlan } from './rehearsals.ts';
 import { refuseUnstorable } from './settings-checks.ts';
@@ -192,7 +194,8 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
     if (!dryRun && caller !== null) await refuseUnstorable(plan.settings, caller, client);
     await refuseFormerNames(plan, client);
     const rehearsals = await rehearsePlan(plan, client);
-    showPlan(plan, rehearsals, yes ? { ...options, yes } : options, host);
+    showPlan(withShortKeys(plan, read.shortJobs), rehearsals, yes ? { ...options, yes } : options, host);
+    for (const note of ownerNotes(plan, stored)) host.output.error(`Note: ${visible(note)}\n`);
     noteScopes(plan, files, options, host);
     noteOutdated(maybeOutdated, host);
     noteReplaced(plan, host);

@@ -9,6 +9,8 @@ import { withPlaceholderMode } from '../../../state/jobs/definition/placeholder-
 import { findAwsSchedule } from '../../../state/jobs/definition/schedule-warnings.ts';
 import { importKeys } from '../../../state/jobs/import-keys.ts';
 import { definitionFields, keyOf } from '../../../state/jobs/job-fields.ts';
+import { OwnerChanges } from '../../../state/jobs/owner-change.ts';
+import { inShortSpelling } from '../../../state/jobs/spelling/short-keys.ts';
 import { findParentCycle } from '../../../state/runs/chains/after.ts';
 import { describeLostSecret, JobSecrets, type SecretRestoreResult } from '../../../state/secrets/job-secrets.ts';
 import { parentsIn } from '../../client/api-client.ts';
@@ -453,6 +455,30 @@ function inWaves<Item>(items: readonly Item[], depth: (item: Item) => number): r
     else wave.push(item);
   }
   return [...waves].sort(([a], [b]) => a - b).map(([, wave]) => wave);
+}
+
+/** Says what stays with the former team of the jobs whose owner the plan changes. */
+export function ownerNotes({ writes, formerNames }: Plan, stored: readonly JsonObject[]): readonly string[] {
+  const owners = new OwnerChanges();
+  const byName = new Map(stored.map((job) => [job.name, job]));
+  for (const { name, changes, body } of writes.flat()) {
+    if (!changes?.some(({ key }) => key === 'owner')) continue;
+    const [before, after] = [decode(byName.get(formerNames.get(name) ?? name) ?? {}), decode(JSON.parse(body))];
+    if (before.ok && after.ok) owners.add(submittedJob(before.value), submittedJob(after.value));
+  }
+  return owners.notes();
+}
+
+/** Names the changed settings of these jobs as their files do. */
+export function withShortKeys(plan: Plan, shortJobs: ReadonlySet<string>): Plan {
+  const shorten = (write: PlannedWrite): PlannedWrite => ({
+    ...write,
+    changes: write.changes?.map((change) => ({ ...change, key: inShortSpelling(change.key) })) ?? null,
+  });
+  return {
+    ...plan,
+    writes: plan.writes.map((wave) => wave.map((one) => (shortJobs.has(one.name) ? shorten(one) : one))),
+  };
 }
 
 const maxValueLength = 60;

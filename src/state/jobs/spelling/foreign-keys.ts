@@ -86,9 +86,12 @@ const examples: Readonly<Record<string, string>> = {
   nice: 'command: nice -n 19 backup --full',
   ionice: 'command: ionice -c 3 backup --full',
   user: 'su: backup',
-  on: 'schedule: 0 0 6 * * *',
+  on: 'schedule: 0 6 * * *',
   catchupwindow: 'catchup:\n  policy: once\n  window: 6h',
-  steps: 'command: first && second',
+  ...sameFor(
+    'steps stages',
+    'jobs:\n  - name: first\n    schedule: 30 2 * * *\n    command: ./first.sh\n  - name: second\n    parent_job: first\n    placement: parent\n    command: ./second.sh',
+  ),
   tasks: 'name: second\nafter: first',
   ...sameFor('team teams maintainer author contact responsible', 'owner: billing'),
   ...sameFor(
@@ -100,7 +103,7 @@ const examples: Readonly<Record<string, string>> = {
     'notification notifications alert alerts slack webhook',
     'notify:\n  on:\n    - failure\n  to:\n    - webhook:chat',
   ),
-  ...sameFor('at time when frequency', 'schedule: 0 30 2 * * *'),
+  ...sameFor('at time when frequency', 'schedule: 30 2 * * *'),
   ...sameFor('holidays calendar', 'calendars:\n  except:\n    - holidays'),
   ...sameFor('history keep', 'retention:\n  count: 50'),
   ...sameFor('memory memorylimit', 'mem_limit: 512MB'),

@@ -91,7 +91,7 @@ it.each([
     'only the end of a long output if the job has failed',
     'failure',
     {},
-    /\n\n\[The first 30,000 characters are not shown\]\nx{20000}\n\nTo print the whole output: carillon executions logs backup 1-n0\n$/,
+    /\n\n\[The first 30,000 characters are not shown\]\nx{20000}\n\nTo print the whole output: carillon logs backup 1-n0\n$/,
   ],
   [
     'a hint if the output was too long to be stored',

@@ -36,7 +36,7 @@ ${job('backup', '_ _ _ _ 240 240')}${job('old', '-300x5')}
           - exp_labels: { severity: warning, job_name: backup }
             exp_annotations:
               summary: backup failed
-              description: carillon executions list backup shows why.
+              description: carillon why backup shows why.
       - eval_time: 5m
         alertname: CarillonNoLeader
         exp_alerts: []

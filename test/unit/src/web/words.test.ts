@@ -155,6 +155,9 @@ it("a schedule without a time zone is labelled with the cluster's zone, whatever
   // No test machine has one of these zones.
   expect(zoneLabel(job, 'Pacific/Chatham')).toBe('Pacific/Chatham');
   expect(zoneLabel({ ...job, timezone: 'Pacific/Marquesas' }, 'Pacific/Chatham')).toBe('Pacific/Marquesas');
+  expect(zoneLabel({ ...job, schedule: '@daily', timezone: 'Pacific/Marquesas' }, 'Pacific/Chatham')).toBe(
+    'Pacific/Chatham',
+  );
   expect([zoneLabel(job, ownZone), zoneLabel(job, '')]).toEqual(['', '']);
 });
 

@@ -82,7 +82,7 @@ describe('carillon jobs apply', () => {
     folder.write('a.yaml', shown.out);
     expect((await run('diff')).out).toBe('0 to create, 0 to change, 0 to delete, 1 unchanged\n');
     folder.write('a.yaml', shown.out.replace('password: "***"', 'password: two'));
-    expect((await run('apply', '--yes')).out).toContain('    executor_config.password: "***" → "***"\n');
+    expect((await run('apply', '--yes')).out).toContain('    password: "***" → "***"\n');
     expect((await api.cli(['jobs', 'list', '--json', '--secrets'])).out).toContain('"password":"two"');
   });
 
@@ -663,4 +663,13 @@ describe('several paths', () => {
       expect((await carillon(`${command} -f common -f staging`)).error).toMatch(/^Error: common/);
     expect(writes()).toEqual([]);
   });
+});
+
+it('the plan has the spelling of the file, and says what stays with a former owner', async () => {
+  const notify = { to: ['billing@b.c'] };
+  api.create({ ...job('a', { owner: 'billing', notify }) });
+  folder.write('a.json', { name: 'a', schedule: '@every 1h', command: 'date', owner: 'shop', notify });
+  const { out, error } = await run('diff');
+  expect(out).toContain('    command: "true" → "date"');
+  expect(error).toMatch(/keep their access.*\nNote: Alerts still go to mail:billing@b\.c\./);
 });

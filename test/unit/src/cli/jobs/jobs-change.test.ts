@@ -37,7 +37,7 @@ it.each([
   [['--set', 'retries=3'], 'give either names of jobs, or options that select jobs'],
   [['a'], 'give at least one setting'],
   [['a', '--set', 'retries=3'], "can't ask for confirmation without a terminal"],
-  [['a', '--yes', '--set', 'cwd=/x'], 'write executor_config.cwd'],
+  [['a', '--yes', '--set', 'url=http://x/'], 'such jobs have no url'],
   [['a', '--yes', '--set', 'retrys=3'], 'unknown setting "retrys"'],
   [['a', '--yes', '--set', 'retry.delay=3s'], 'retry has no setting "delay"'],
   [['a', '--yes', '--set', 'retries=many'], 'retries'],
@@ -80,4 +80,37 @@ describe('settingsIn', () => {
       pool: null,
     });
   });
+});
+
+describe('the spelling of the guide', () => {
+  const change = (...args: string[]) => api.cli(['jobs', 'change', '--yes', ...args]);
+  beforeEach(() => {
+    api.create({ name: 'my-script', executor_config: { command: 'date', env: 'A=1' } });
+    api.create({ name: 'my-call', executor: 'http', executor_config: { method: 'POST', url: 'http://app/' } });
+  });
+
+  it('gives each executor its own form of a timeout', async () => {
+    expect((await change('--jobs', 'my-', '--set', 'timeout=5m')).out).toContain('    timeout: not set → 5m');
+    const timeouts = ['my-script', 'my-call', 'a'].map((name) => api.harness.state.job(name).executorConfig?.timeout);
+    expect(timeouts).toEqual(['5m', '300', undefined]);
+  });
+
+  it.each([
+    ['node=db2', { tags: { node: 'db2' } }],
+    ['schedule=30 2 * * *', { schedule: '0 30 2 * * *' }],
+    ['env.B=2', { executorConfig: { env: 'A=1,B=2' } }],
+    ['script=#!/bin/bash\ndate', { executorConfig: { interpreter: '/bin/bash', env: 'A=1' } }],
+    ['command=echo $HOME', { executorConfig: { shell: 'true' } }],
+    ['retry=1 min', { retry: { interval: '1m' } }],
+  ])('accepts %j', async (setting, stored) => {
+    expect(await change('my-script', '--set', setting)).toMatchObject({ exitCode: 0 });
+    expect(api.harness.state.job('my-script')).toMatchObject(stored);
+  });
+});
+
+it('the plan for another owner says that access and alerts stay', async () => {
+  api.harness.state.setJob('a', { owner: 'billing', ownerEmail: 'billing@b.c' });
+  const args = ['jobs', 'change', '--owner', 'billing', '--set', 'owner=shop', '--dry-run'];
+  expect((await api.cli(args)).error).toMatch(/keep their access.*\nNote: Alerts still go to mail:billing@b\.c\./);
+  expect((await api.cli([...args, '--set', 'owner_email=shop@b.c'])).error).not.toContain('Alerts');
 });

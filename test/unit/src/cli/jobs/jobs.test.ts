@@ -3,6 +3,7 @@ import { createServer } from 'node:http';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { wallMs } from '../../../../../src/common/units.ts';
+import { readJob } from '../../../../../src/state/jobs/spelling/read-job.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 import { cli, noTerminal } from '../../../../support/cli/cli.ts';
 
@@ -122,7 +123,7 @@ describe('carillon jobs get', () => {
     api.create({ name: 'a', executor_config: config });
     const { out } = await api.cli(['jobs', 'get', 'a']);
     expect(out.replaceAll('\n', '')).not.toMatch(/\p{Cc}/u);
-    expect(parse(out).executor_config).toEqual(config);
+    expect(readJob(parse(out)).job.executor_config).toEqual(config);
   });
 
   it('jobs get prints YAML that `carillon jobs apply` accepts, with computed fields as comments', async () => {
@@ -133,8 +134,8 @@ describe('carillon jobs get', () => {
       name: 'a',
       schedule: '@manually',
       retries: 2,
-      executor: 'shell',
-      executor_config: { command: 'echo "x"', shell: 'true' },
+      command: 'echo "x"',
+      shell: 'true',
     });
     expect(JSON.parse((await api.cli(['jobs', 'get', 'a', '--json'])).out)).toMatchObject({ name: 'a', status: '' });
   });
@@ -186,7 +187,7 @@ describe('carillon jobs run and backfill', () => {
     const { exitCode, out } = await api.cli(['jobs', 'run', 'a']);
     expect([exitCode, out]).toEqual([
       0,
-      expect.stringMatching(/^Started a. To follow its output: carillon executions logs -f a \d{19}-\S+\n$/),
+      expect.stringMatching(/^Started a. To follow its output: carillon logs -f a \d{19}-\S+\n$/),
     ]);
     expect(api.requests[0]).toBe('POST /v1/jobs/a/run');
   });
@@ -195,7 +196,7 @@ describe('carillon jobs run and backfill', () => {
     api.create({ name: 'a', max_executions: 1 });
     await api.cli(['jobs', 'run', 'a']);
     expect((await api.cli(['jobs', 'run', 'a'])).out).toMatch(
-      /^a: Not started yet: .+\. To see its progress: carillon executions show \w+\n$/,
+      /^a: Not started yet: .+\. To see its progress: carillon status a\n$/,
     );
   });
 
@@ -250,8 +251,8 @@ describe('carillon jobs run and backfill', () => {
   it.each([
     ['echo one', false, 0, 'a succeeded\n', ''],
     ['echo one', true, 0, 'a succeeded\n', ''],
-    ['false', false, 5, '', 'Error: a failed; to see its output: carillon executions logs a\n'],
-    ['false', true, 5, '', 'Error: a failed; to see its output: carillon executions logs a\n'],
+    ['false', false, 5, '', 'Error: a failed; to see its output: carillon logs a\n'],
+    ['false', true, 5, '', 'Error: a failed; to see its output: carillon logs a\n'],
   ])('run --wait reports the result: %s, ephemeral: %s', async (command, ephemeral, code, said, complained) => {
     api.create({ name: 'a', ephemeral, executor_config: { command } });
     endRuns();
@@ -501,7 +502,7 @@ it('carillon jobs history lists the changed lines of a script', async () => {
   }
   const { out } = await api.cli(['jobs', 'history', 'sync']);
   expect(out.split('\n').slice(1, 7)).toEqual([
-    '    executor_config.command:',
+    '    command:',
     '        cd /srv',
     '      - ./fetch',
     '      + ./fetch --new',

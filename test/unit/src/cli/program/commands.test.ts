@@ -11,23 +11,7 @@ describe('carillon', () => {
   it('carillon prints its help if no command is given', async () => {
     const { exitCode, out, error } = await cli([]);
     expect([exitCode, error]).toEqual([0, '']);
-    for (const name of [
-      'agent',
-      'completion',
-      'doc',
-      'events',
-      'executions',
-      'jobs',
-      'keygen',
-      'keys',
-      'leave',
-      'members',
-      'pools',
-      'raft',
-      'top',
-      'version',
-      'help',
-    ]) {
+    for (const name of ['agent', 'apply', 'jobs', 'logs', 'members', 'runs', 'status', 'why']) {
       expect(out).toMatch(new RegExp(`^  ${name}\\b`, 'm'));
     }
     expect((await cli(['help'])).out).toBe(out);

@@ -221,7 +221,10 @@ it.each([
 });
 
 it('the help shows each command once, in a group, with a summary', async () => {
-  const { out } = await cli(['--help']);
+  const brief = (await cli(['--help'])).out;
+  expect(brief.match(/^ {2}[a-z]+ {2,}[A-Z]/gm)?.length).toBeLessThanOrEqual(20);
+  expect(brief).toContain('To list all commands: carillon help --all');
+  const { out } = await cli(['help', '--all']);
   const listed = [...out.matchAll(/^ {2}([a-z]+) {2,}[A-Z]/gm)].map(([, name]) => name);
   const all = /"carillon"\) words="([a-z ]+) --/.exec((await cli(['completion', 'bash'])).out)?.[1]?.split(' ') ?? [];
   expect(listed.toSorted()).toEqual([...all, 'help'].toSorted());
@@ -258,6 +261,8 @@ it('apply suggests no schedule that is due on other days than in cron', async ()
   folder.write('odd.yaml', 'name: odd\nschedule: 0 2 */2 * 1\ncommand: "true"\n');
   const { error } = await type('apply odd.yaml --yes');
   expect(error).toContain('only if the day of the month and the weekday both match');
+  expect(error).toMatch(/Write "\S+ \S+ \* \* \S+", and begin the command with: case \$\(date \+%d\) in /);
+  expect(error).not.toContain('6 fields');
   expect(error).not.toContain('did you mean');
 });
 
@@ -266,4 +271,13 @@ it('the import of a Rundeck job accepts enabled steps, and says that it was disa
   folder.write('jobs.json', JSON.stringify([{ name: 'old', executionEnabled: false, sequence: { commands } }]));
   const { exitCode, error } = await type('jobs import jobs.json');
   expect([exitCode, error]).toEqual([0, expect.stringContaining('old: it was disabled or suspended')]);
+});
+
+it.each([
+  ['alerts add ann@example.com', "Use 'carillon alerts default --add RECIPIENT'"],
+  ['jobs list --team billing', "unknown option '--team'. Use '--owner <name>'"],
+  ['pause --team=billing', "Use '--owner <name>'"],
+  ['jobs list --node db1', "Use '--host <name>'"],
+])('%s says what to write instead', async (line, advice) => {
+  expect(await cli(line.split(' '))).toMatchObject({ exitCode: 1, error: expect.stringContaining(advice) });
 });

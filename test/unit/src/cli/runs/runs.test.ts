@@ -2,6 +2,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { jobName, wallMs } from '../../../../../src/common/units.ts';
 import { textOf } from '../../../../support/api/api-harness.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
+import { noTerminal } from '../../../../support/cli/cli.ts';
 
 const HOUR = 3_600_000;
 const at = (hour: number) => wallMs(Date.UTC(2026, 10, 21) + hour * HOUR);
@@ -67,4 +68,36 @@ it('the list of runs that were not repeated, the plan and the progress of a reru
   await api.cli(['jobs', 'rerun', '--not-done', '--run']);
   const { steps } = JSON.parse(textOf(api.harness.send('GET', '/v1/reruns/1')));
   expect(steps[0].params).toEqual({ day: '2026-11-20' });
+});
+
+it('carillon runs names its period, and shows the latest runs of a job that has none in it', async () => {
+  const { state } = api.harness;
+  api.create({ name: 'invoices', schedule: '0 0 3 21 * *' });
+  state.nowMs = at(3);
+  state.launch('invoices', 0);
+  for (const record of state.running('invoices')) state.finish(record, 'success', 'No space left');
+  state.nowMs = at(100);
+  const { out, error } = await api.cli(['runs', 'invoices']);
+  expect(out).toMatch(/^No runs .*\nLatest run, 2026-11-21T03:00:00Z: Succeeded.*\n\nID .*\n.* succeeded /);
+  expect(error).toBe('This covers the last 24h. To look further back, add --since 30d\n');
+  const search = (job: string) => api.cli(['runs', job, '--search', 'no space', '--since', '2026-11-01T00:00:00Z']);
+  expect((await search('invoices')).out).toMatch(/^invoices .* No space left$/m);
+  expect((await search('orders')).error).toMatch(/^No matches .* since 2026-11-01/);
+  expect((await search('invoice')).exitCode).toBe(2);
+});
+
+it.each(['jobs list', 'status', 'runs'])('%s fits a terminal with 80 columns, and keeps the reason', async (line) => {
+  const { state } = api.harness;
+  const reason = 'FATAL: there are too many connections for the role export';
+  api.create({ name: 'catalogue-search-index', schedule: '0 0 * * * *' });
+  state.nowMs = at(3);
+  state.launch('catalogue-search-index', 0);
+  for (const record of state.running('catalogue-search-index'))
+    state.finish(record, 'failed', `exit status 1\n${reason}\n`);
+  state.nowMs = at(3.1);
+  const { out } = await api.cli(line.split(' '), { ...noTerminal, columns: 80 });
+  expect(out.split('\n').filter(({ length }) => length > 80)).toEqual([]);
+  expect(out.replace(/\s+/g, ' ')).toContain(reason);
+  expect(out).not.toContain('Failing');
+  expect((await api.cli(line.split(' '))).out).toContain(reason);
 });

@@ -36,4 +36,5 @@ it('carillon load shows the busy nodes of each hour', async () => {
   const { out } = await api.cli(['load']);
   expect(out).toMatch(/^FROM +BUSY NODES +RUNS\n/);
   expect(out).toMatch(/T02:\d\d:00Z +1 of 1 +\d\n/);
+  expect(out, 'equal hours share a row').not.toMatch(/Z( .*\n)\S+Z\1/);
 });
