@@ -1,8 +1,9 @@
 import { STATUS_CODES } from 'node:http';
-import { assertNever } from '../common/assert.ts';
+import type { CauseCode, CauseValues } from '../state/problems/cause-rows.ts';
+import { namedValuesOf, reasonOfCause } from '../state/problems/causes.ts';
 import type { Problem, ProblemCause, RunEvidence } from '../state/problems/records.ts';
 import { explainSkip, reasonText } from '../state/runs/explanations/reason-texts.ts';
-import { reasonCodes } from '../state/runs/reasons.ts';
+import type { Reason } from '../state/runs/reasons.ts';
 import type { LateStartCause } from '../state/runs/records.ts';
 import type { LocalTimes } from '../state/schedules/local-time.ts';
 import { describeEnding } from './ending-texts.ts';
@@ -12,102 +13,76 @@ export const capital = (text: string): string => text.slice(0, 1).toUpperCase() 
 /** The word with which the title of a problem with a channel begins. */
 export const UNDELIVERED_SUBJECT = 'Notifications';
 
-/** Takes the values of the cause `undelivered`, and returns a text such as `to webhook:ops`. */
-export const describeChannel = ([label = '', , job = '']: readonly string[]): string =>
-  job === '' ? `to ${label}` : `of ${job} to ${label}`;
+/** Returns a text such as `to webhook:ops`. */
+export const describeChannel = ({ channel, job = '' }: CauseValues<'undelivered'>): string =>
+  job === '' ? `to ${channel}` : `of ${job} to ${channel}`;
 
-export function titleOfCause({ code, values }: ProblemCause): string {
-  const [first = '', second, third, fourth = ''] = values;
-  switch (code) {
-    case 'error':
-      return first;
-    case 'http_status':
-      return `HTTP ${first} ${STATUS_CODES[first] ?? ''}`.trim();
-    case 'exit':
-      return second === undefined ? capital(first) : `Exit code ${second}`;
-    case 'signal':
-      return `Ended by a signal (${first})`;
-    case 'time_limit':
-      return capital(describeEnding({ code: third === 'no_response' ? third : code, value: second ?? '' }));
-    case 'memory_limit':
-      return 'Memory limit exceeded';
-    case 'silence':
-      if (first === 'no_ping') return capital(describeEnding({ code: first, value: second ?? '' }));
-      return first === 'unheard'
-        ? 'No result arrived, possibly because no server was available'
-        : 'No result arrived in time';
-    case 'unknown_error':
-      return 'Error no longer stored';
-    case 'incomplete': {
-      const reason = reasonCodes.find((known) => known === first);
-      return reason === undefined ? first : reasonText({ code: reason, values: values.slice(1) });
-    }
-    case 'node_down':
-      return `Node ${first} went down`;
-    case 'no_contact':
-      return `Node ${first} lost contact with the leader`;
-    case 'no_server':
-      return values.length === 0 ? 'Runs started late, after an outage or under high load' : 'No server was available';
-    case 'no_node':
-      if (second === undefined) return first === '' ? 'No node was available' : `No node matches ${first}`;
-      return capital(second);
-    case 'obstacle': {
-      const reason = reasonCodes.find((known) => known === first);
-      return reason === undefined ? first : capital(explainSkip({ code: reason, values: values.slice(1) }).text);
-    }
-    case 'full_pool':
-      return `Late starts, because the pool ${first} was full`;
-    case 'busy_node':
-      return `Late starts on ${first}`;
-    case 'busy_host':
-      return `Late starts, because all connections to ${first} were in use`;
-    case 'burst':
-      return 'Late starts, because many jobs were due at the same time';
-    case 'awaited_node':
-      return 'Late starts, because no node was available';
-    case 'not_started':
-      return capital(first);
-    case 'no_leader':
-      return 'No leader';
-    case 'runs_twice':
-      return 'Also run by cron';
-    case 'runs_nowhere':
-      return 'Run by neither cron nor Carillon';
-    case 'quarantine':
-      return 'Disabled because of an internal error';
-    case 'earlier_runs':
-      return `${first} started late, because earlier runs were still active`;
-    case 'no_next_run':
-      return 'No next run';
-    case 'slow':
-      return `${first} is taking longer than usual`;
-    case 'overdue':
-      return `${first} has not succeeded for ${second}`;
-    case 'deadline':
-      return `${first} was not done by ${second}`;
-    case 'uploads_refused':
-      return `${third === '1' ? `Node ${second}` : `${third} nodes`} can't store outputs in S3: ${first}`;
-    case 'disk_filling':
-      return `The disk of ${second} has only ${first} free. Outputs take about ${third}${fourth === '' ? '' : `: ${fourth}`}. Lower the retention of these jobs or --output-limit, or add space`;
-    case 'other_cluster': {
-      const subject =
-        third === '1'
-          ? `Node ${second} belongs to another cluster, and refuses`
-          : `${third} nodes belong to another cluster, and refuse`;
-      const condition =
-        first === 'has_leader' ? 'Stop the servers of that cluster, and' : 'If this cluster replaces that one,';
-      return `${subject} all jobs. ${condition} run: carillon members --adopt ${second}`;
-    }
-    case 'delivery_refused':
-      return `A webhook for ${first} was refused, and must be sent again: ${second}`;
-    case 'delivery_unverified':
-      return `A webhook for ${first} could not be verified: ${second}`;
-    case 'undelivered':
-      return `${UNDELIVERED_SUBJECT} ${describeChannel(values)} are not delivered: ${second}`;
-    default:
-      return assertNever(code);
-  }
+function textOfReason(cause: ProblemCause, describe: (reason: Reason) => string): string {
+  const reason = reasonOfCause(cause);
+  return reason === undefined ? cause.key : describe(reason);
 }
+
+const titles: { readonly [Code in CauseCode]: (values: CauseValues<Code>, cause: ProblemCause) => string } = {
+  error: ({ line = '' }) => line,
+  http_status: ({ status = '' }) => `HTTP ${status} ${STATUS_CODES[status] ?? ''}`.trim(),
+  exit: ({ error = '', exitCode }) => (exitCode === undefined ? capital(error) : `Exit code ${exitCode}`),
+  signal: ({ signal }) => `Ended by a signal (${signal})`,
+  time_limit: ({ limitMs = '', ending }) =>
+    capital(describeEnding({ code: ending === 'no_response' ? ending : 'time_limit', value: limitMs })),
+  memory_limit: () => 'Memory limit exceeded',
+  silence: ({ ending, value = '' }) => {
+    if (ending === 'no_ping') return capital(describeEnding({ code: ending, value }));
+    return ending === 'unheard'
+      ? 'No result arrived, possibly because no server was available'
+      : 'No result arrived in time';
+  },
+  unknown_error: () => 'Error no longer stored',
+  incomplete: (_, cause) => textOfReason(cause, reasonText),
+  node_down: ({ node }) => `Node ${node} went down`,
+  no_contact: ({ node }) => `Node ${node} lost contact with the leader`,
+  no_server: ({ effect }) =>
+    effect === undefined ? 'Runs started late, after an outage or under high load' : 'No server was available',
+  no_node: ({ tags = '', explanation }) => {
+    if (explanation !== undefined) return capital(explanation);
+    return tags === '' ? 'No node was available' : `No node matches ${tags}`;
+  },
+  obstacle: (_, cause) => textOfReason(cause, (reason) => capital(explainSkip(reason).text)),
+  full_pool: ({ pool }) => `Late starts, because the pool ${pool} was full`,
+  busy_node: ({ busyNode }) => `Late starts on ${busyNode}`,
+  busy_host: ({ host }) => `Late starts, because all connections to ${host} were in use`,
+  burst: () => 'Late starts, because many jobs were due at the same time',
+  awaited_node: () => 'Late starts, because no node was available',
+  not_started: ({ explanation = '' }) => capital(explanation),
+  no_leader: () => 'No leader',
+  runs_twice: () => 'Also run by cron',
+  runs_nowhere: () => 'Run by neither cron nor Carillon',
+  quarantine: () => 'Disabled because of an internal error',
+  earlier_runs: ({ job }) => `${job} started late, because earlier runs were still active`,
+  no_next_run: () => 'No next run',
+  slow: ({ job }) => `${job} is taking longer than usual`,
+  overdue: ({ job, limit }) => `${job} has not succeeded for ${limit}`,
+  deadline: ({ job, limit }) => `${job} was not done by ${limit}`,
+  uploads_refused: ({ error, node, nodes }) =>
+    `${nodes === '1' ? `Node ${node}` : `${nodes} nodes`} can't store outputs in S3: ${error}`,
+  disk_filling: ({ free, node, outputs, largestJobs = '' }) =>
+    `The disk of ${node} has only ${free} free. Outputs take about ${outputs}${largestJobs && `: ${largestJobs}`}. Lower the retention of these jobs or --output-limit, or add space`,
+  other_cluster: ({ refusal, node, nodes }) => {
+    const subject =
+      nodes === '1'
+        ? `Node ${node} belongs to another cluster, and refuses`
+        : `${nodes} nodes belong to another cluster, and refuse`;
+    const condition =
+      refusal === 'has_leader' ? 'Stop the servers of that cluster, and' : 'If this cluster replaces that one,';
+    return `${subject} all jobs. ${condition} run: carillon members --adopt ${node}`;
+  },
+  delivery_refused: ({ job, explanation }) =>
+    `A webhook for ${job} was refused, and must be sent again: ${explanation}`,
+  delivery_unverified: ({ job, explanation }) => `A webhook for ${job} could not be verified: ${explanation}`,
+  undelivered: (values) => `${UNDELIVERED_SUBJECT} ${describeChannel(values)} are not delivered: ${values.error}`,
+  end_date: ({ thing = '', date, advice }) => `${capital(thing)} only lasts until ${date}. ${advice}`,
+};
+
+export const titleOfCause = (cause: ProblemCause): string => titles[cause.code](namedValuesOf(cause), cause);
 
 /** A run that has only failed because it didn't start on all nodes has no error of an executor. */
 export const errorOfRun = ({ cause, error }: RunEvidence): string =>
@@ -116,7 +91,8 @@ export const errorOfRun = ({ cause, error }: RunEvidence): string =>
 /** The title of a problem on its page, in lists and in messages. Without `times`, it contains no time of day. */
 export function titleOfProblem({ cause, downTags, openedMs, lastMs }: Problem, times: LocalTimes | null): string {
   if (downTags !== null) return `Node ${cause.key} is down`;
-  if (cause.code !== 'no_server' || cause.values.length === 0 || times === null) return titleOfCause(cause);
+  if (cause.code !== 'no_server' || namedValuesOf(cause).effect === undefined || times === null)
+    return titleOfCause(cause);
   const [from, to] = [times.at(openedMs), times.at(lastMs)];
   return from === to ? `No server at ${from}` : `No server from ${from} to ${to}`;
 }

@@ -2,7 +2,7 @@ import { keepRecent } from '../../../src/common/caches.ts';
 import { type JobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import { causeOf, groupOf, jobOfCause } from '../../../src/state/problems/causes.ts';
+import { causeOf, groupOf, jobOfCause, namedValuesOf } from '../../../src/state/problems/causes.ts';
 import { openSince, problemKeys } from '../../../src/state/problems/problem-reads.ts';
 import type { Problem, ProblemCause, ReportFinding } from '../../../src/state/problems/records.ts';
 import type { Writes } from '../server/writes.ts';
@@ -40,13 +40,13 @@ export class RefusedDeliveries {
 
   /** For a delivery that is authentic, or that was refused before its sender could be checked. */
   refused(job: JobName, reason: string): void {
-    const cause = causeOf('delivery_refused', [job, reason]);
+    const cause = causeOf('delivery_refused', { job, explanation: reason });
     if (this.#tryLog(cause)) this.#add({ cause, isReported: true });
   }
 
   /** Anybody who knows the URL can cause this, so it opens at most one problem a day. */
   unverified(job: JobName, reason: string): void {
-    const cause = causeOf('delivery_unverified', [job, reason]);
+    const cause = causeOf('delivery_unverified', { job, explanation: reason });
     if (!this.#tryLog(cause)) return;
     const latest = this.#latestProblem(cause);
     const isRecent = latest !== undefined && this.#sources.nowMs() - openSince(latest) < limits.refusalProblemMs;
@@ -55,7 +55,7 @@ export class RefusedDeliveries {
 
   /** An authentic delivery shows that the sender has the right secret again. */
   verified(job: JobName): void {
-    const cause = causeOf('delivery_unverified', [job]);
+    const cause = causeOf('delivery_unverified', { job });
     if (this.#latestProblem(cause)?.isReported === true) this.#add({ cause, isReported: false });
   }
 
@@ -79,7 +79,7 @@ export class RefusedDeliveries {
     const lastMs = this.#reportedMs.get(groupOf(cause));
     if (lastMs !== undefined && Math.abs(nowMs - lastMs) < limits.refusalReportMs) return false;
     keepRecent(this.#reportedMs, groupOf(cause), nowMs, limits.rememberedRefusals);
-    const [job = '', reason = ''] = cause.values;
+    const { job = '', explanation: reason = '' } = namedValuesOf(cause);
     this.#sources.warn('refused a webhook', { job, reason });
     return true;
   }

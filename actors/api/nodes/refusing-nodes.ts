@@ -41,5 +41,7 @@ export class RefusingNodes {
 /** All such nodes have one problem, because one take-over moves all nodes of a cluster. */
 function causeOfRefusals(nodes: readonly RefusingNode[]): ProblemCause | null {
   const [first] = nodes.toSorted((a, b) => (a.node < b.node ? -1 : 1));
-  return first === undefined ? null : causeOf('other_cluster', [first.reason, first.node, String(nodes.length)], '');
+  return first === undefined
+    ? null
+    : causeOf('other_cluster', { refusal: first.reason, node: first.node, nodes: String(nodes.length) }, '');
 }

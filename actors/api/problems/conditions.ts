@@ -111,7 +111,8 @@ class ConditionSearch {
       const noNode = explainMissingNode(job, this.#live);
       const awaitsItsTurn = awaitsNode !== true && dueAtMs <= launchedUntilMs && nowMs() - dueAtMs < BURST_MS;
       if (noNode === null && awaitsItsTurn) continue;
-      const cause = noNode === null ? causeOf('not_started', [reason], '') : causeOfMissingNode(job, noNode.title);
+      const cause =
+        noNode === null ? causeOf('not_started', { explanation: reason }, '') : causeOfMissingNode(job, noNode.title);
       this.#add(job, cause, {
         state: 'late',
         sinceMs: dueAtMs,
@@ -185,7 +186,7 @@ class ConditionSearch {
       if (job === undefined || progress === undefined) continue;
       const execution = executionId(stamp, node);
       const explanation = `${progress.waitingFor}: carillon stop ${name}`;
-      this.#add(job, causeOf('node_down', [node]), {
+      this.#add(job, causeOf('node_down', { node }), {
         state: 'slow',
         sinceMs: wallMsOf(startedAtNs),
         explanation,
@@ -217,7 +218,12 @@ class ConditionSearch {
       if (ranMs < SLOW_MS || failing.has(name)) continue;
       const [usual, job] = [usualMs(name), state.job(name)];
       if (job === undefined || usual === null || ranMs < Math.max(SLOW_FACTOR * usual, usual + SLOW_MS)) continue;
-      this.#add(job, causeOf('slow', [name]), { state: 'slow', sinceMs, node, execution: executionId(stamp, node) });
+      this.#add(job, causeOf('slow', { job: name }), {
+        state: 'slow',
+        sinceMs,
+        node,
+        execution: executionId(stamp, node),
+      });
     }
   }
 
@@ -252,7 +258,7 @@ class ConditionSearch {
       if (reason !== null)
         this.#add(job, causeOfMissingNode(job, reason.title), { state: 'never_runs', explanation: reason.text });
       else if (lacks === 'dueTime')
-        this.#add(job, causeOf('no_next_run', [name]), { state: 'never_runs', explanation: noTime });
+        this.#add(job, causeOf('no_next_run', { job: name }), { state: 'never_runs', explanation: noTime });
     }
   }
 

@@ -62,7 +62,11 @@ export class DiskWatch {
     const { freeBytes, outputs } = measured;
     // A large disk that other programs have mostly filled can still have plenty of space for Carillon.
     if (freeBytes >= limits.lowDiskBytes && outputs.bytes + outputs.growthBytes < freeBytes) return null;
-    return causeOf('disk_filling', [sizeText(freeBytes), node, sizeText(outputs.bytes), jobsText(outputs)], '');
+    return causeOf(
+      'disk_filling',
+      { free: sizeText(freeBytes), node, outputs: sizeText(outputs.bytes), largestJobs: jobsText(outputs) },
+      '',
+    );
   }
 }
 

@@ -32,7 +32,7 @@ export function readCurrentOutage(
         } as const;
         return { ...unaffected(job, dueAtMs), condition, owner };
       });
-    const cause = causeOf('no_leader', [], 'not started');
+    const cause = causeOf('no_leader', {}, 'not started');
     done([{ problem: newProblem(formerId(cause, 'late'), cause, sinceMs), jobs }]);
   });
 }

@@ -12,9 +12,9 @@ import {
   time,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
-import { problemKinds } from '../../../src/state/problems/causes.ts';
+import { causeCodes, problemKinds } from '../../../src/state/problems/cause-rows.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
-import { causeCodes, runTroubles } from '../../../src/state/problems/records.ts';
+import { runTroubles } from '../../../src/state/problems/records.ts';
 import { notifiedSchema } from '../notifications/notified-recipients.ts';
 import { unrepeatedSchema } from '../reruns/not-repeated.ts';
 import { endingSchema } from '../runs/execution-texts.ts';

@@ -206,7 +206,11 @@ function changedReports(
   const refused = members.filter(({ status, tags }) => status === 'alive' && tags[uploadErrorTag] !== undefined);
   const [first] = refused.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   if (first === undefined) return changedReport(known, null);
-  const cause = causeOf('uploads_refused', [first.tags[uploadErrorTag] ?? '', first.name, String(refused.length)], '');
+  const cause = causeOf(
+    'uploads_refused',
+    { error: first.tags[uploadErrorTag] ?? '', node: first.name, nodes: String(refused.length) },
+    '',
+  );
   return changedReport(known, cause);
 }
 

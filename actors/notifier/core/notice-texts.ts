@@ -7,7 +7,7 @@ import {
   titleOfCause,
   UNDELIVERED_SUBJECT,
 } from '../../../src/notifications/problem-titles.ts';
-import { jobOfCause, shortHash } from '../../../src/state/problems/causes.ts';
+import { jobOfCause, namedValuesOf, shortHash } from '../../../src/state/problems/causes.ts';
 import type { Problem } from '../../../src/state/problems/records.ts';
 import type { NoticeCause, NoticeEvent } from './news.ts';
 
@@ -55,7 +55,7 @@ function sentenceOf({ code, problem: { cause }, event }: Notice): string {
   if (code === 'node_down') return `Node ${cause.key} is ${stateOfNode(event)}`;
   if (event !== 'recovery') return titleOfCause(cause);
   if (code === 'other_cluster') return 'All nodes that are online belong to this cluster again';
-  return `${UNDELIVERED_SUBJECT} ${describeChannel(cause.values)} no longer fail`;
+  return `${UNDELIVERED_SUBJECT} ${describeChannel(namedValuesOf(cause))} no longer fail`;
 }
 
 /** `count`: the number of notices that are like the first one. */

@@ -23,7 +23,7 @@ import {
 import { describeDelay, errorOfRun, titleOfCause, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
 import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
 import { findBlockedJobs } from '../../../src/state/problems/blocked-jobs.ts';
-import { kindOf, shorten } from '../../../src/state/problems/causes.ts';
+import { kindOf, namedValuesOf, shorten } from '../../../src/state/problems/causes.ts';
 import type { JobEvent, TroubleEvent } from '../../../src/state/problems/job-events.ts';
 import type { JobInProblem } from '../../../src/state/problems/problem-reads.ts';
 import { openDurationMs, openSince } from '../../../src/state/problems/problem-reads.ts';
@@ -62,7 +62,13 @@ function runOfEvidence(job: JobName, evidence: RunEvidence): NotifiedExecution {
   const outcome = run.state === 'lost' ? 'lost' : 'failed';
   const ended = { node, outcome, startedAtNs: wallNsOf(startedMs), finishedAtNs: wallNsOf(run.atMs) } as const;
   const { execution: id, runStamp } = run;
-  const ending = way && { ...plainEnding(way, error), line, cause: cause?.values[0] ?? '', key: cause?.key ?? '' };
+  const named = cause && namedValuesOf(cause);
+  const ending = way && {
+    ...plainEnding(way, error),
+    line,
+    cause: named?.line ?? named?.error ?? named?.status ?? named?.signal ?? '',
+    key: cause?.key ?? '',
+  };
   return soleExecution({
     ...ended,
     id,
@@ -138,9 +144,14 @@ const waitsByCause: Partial<Record<Problem['cause']['code'], LateStartCause>> = 
   earlier_runs: 'queue',
 };
 
+function awaitedNameOf(cause: ProblemCause): string {
+  const { pool, host, busyNode } = namedValuesOf(cause);
+  return pool ?? host ?? busyNode ?? '';
+}
+
 function lateReasonOf(cause: ProblemCause, problem: Problem | undefined, { node }: RunEvidence): string {
   const wait = waitsByCause[cause.code];
-  if (wait !== undefined) return describeDelay(wait, cause.values[0] ?? '', node);
+  if (wait !== undefined) return describeDelay(wait, awaitedNameOf(cause), node);
   return kindOf(cause) === 'late' || problem === undefined ? '' : titleOfProblem(problem, null);
 }
 
@@ -279,8 +290,9 @@ const countUndone = (sources: TextSources, jobs: readonly AffectedJob[]): number
   jobs.reduce((sum, { job }) => sum + countUnrepeated(sources.job(job) ?? { unrepeated: null }), 0);
 
 /** The verb already says that the jobs started late. */
-function lateCauseOf({ cause: { code, values } }: Problem, title: string): string {
-  const [name = ''] = values;
+function lateCauseOf({ cause }: Problem, title: string): string {
+  const { code } = cause;
+  const name = awaitedNameOf(cause);
   if (code === 'full_pool' || code === 'busy_node' || code === 'busy_host' || code === 'burst')
     return describeDelay(waitsByCause[code] ?? null, name, name);
   return code === 'awaited_node' ? 'no node was available' : title;

@@ -8,11 +8,11 @@ import type { ChannelState } from './records.ts';
 export function applyChannelState(ledger: Ledger, state: ChannelState, nowMs: WallMs): void {
   const { key, label, failure, job, isShared } = state;
   ledger.overlay.table('channelStates').put(key, state);
-  const cause = causeOf('undelivered', [label, failure?.reason ?? '', isShared ? '' : job], key);
+  const cause = causeOf('undelivered', { channel: label, error: failure?.reason ?? '', job: isShared ? '' : job }, key);
   applyReportFinding(ledger, { cause, isReported: failure !== null }, nowMs);
 }
 
 export function forgetChannel(ledger: Ledger, key: string, nowMs: WallMs): void {
   ledger.overlay.table('channelStates').delete(key);
-  applyReportFinding(ledger, { cause: causeOf('undelivered', [], key), isReported: false }, nowMs);
+  applyReportFinding(ledger, { cause: causeOf('undelivered', {}, key), isReported: false }, nowMs);
 }

@@ -12,7 +12,7 @@ import type { JobAlarm, JobCondition, JobFinding, NodeFinding, Problem, ReportFi
 export const ALARMS_PER_JOB = 10;
 
 export function applyNodeFinding({ problems }: Ledger, { node, tags }: NodeFinding, nowMs: WallMs): void {
-  const cause = causeOf('node_down', [node]);
+  const cause = causeOf('node_down', { node });
   const problem = tags === null ? problems.latest(cause) : problems.withCause(cause, nowMs);
   if (problem === undefined || (problem.downTags === null) === (tags === null)) return;
   problems.put({ ...problem, downTags: tags, lastMs: nowMs }, nowMs);
@@ -100,7 +100,7 @@ export function applyAlarm(ledger: Ledger, name: JobName, alarm: JobAlarm): void
     );
   const problem =
     (event === 'slow' ? undefined : explaining?.problem) ??
-    problems.withCause(causeOf(event, event === 'slow' ? [name] : [name, limit]), raisedMs);
+    problems.withCause(causeOf(event, { job: name, limit }), raisedMs);
   const occurrence = { job: name, sinceMs: event === 'slow' ? sinceMs : raisedMs, atMs: raisedMs };
   const order = problems.nextOrder();
   problems.report({ type: event, job: name, problem: problem.id, order, alarm });

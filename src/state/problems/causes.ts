@@ -5,74 +5,22 @@ import { neededTags, parseTags } from '../nodes/targets.ts';
 import { endingRows } from '../runs/ending-rows.ts';
 import type { Ending } from '../runs/endings.ts';
 import type { Reason } from '../runs/reasons.ts';
-import type { CauseCode, ProblemCause } from './records.ts';
+import { reasonCodes } from '../runs/reasons.ts';
+import { type CauseCode, type CauseValues, causeRows, type ProblemKind } from './cause-rows.ts';
+import type { ProblemCause } from './records.ts';
 
 /** Longer values and keys are cut off, so that they fit into a title and into a key of the store. */
 const CAUSE_CHARACTERS = 300;
 
-/** The kinds of problems in the API and in metrics. */
-export const problemKinds = [
-  'failure',
-  'node',
-  'outage',
-  'cannot_run',
-  'late',
-  'slow',
-  'overdue',
-  'crontab',
-  'upload',
-  'disk',
-  'delivery',
-  'channel',
-] as const;
-export type ProblemKind = (typeof problemKinds)[number];
+export const kindOf = ({ code }: ProblemCause): ProblemKind => causeRows[code].kind;
 
-const kinds: Readonly<Record<CauseCode, ProblemKind>> = {
-  error: 'failure',
-  http_status: 'failure',
-  exit: 'failure',
-  signal: 'failure',
-  time_limit: 'failure',
-  memory_limit: 'failure',
-  unknown_error: 'failure',
-  silence: 'failure',
-  incomplete: 'failure',
-  node_down: 'node',
-  no_contact: 'node',
-  no_server: 'outage',
-  no_node: 'cannot_run',
-  obstacle: 'cannot_run',
-  quarantine: 'cannot_run',
-  no_next_run: 'cannot_run',
-  other_cluster: 'cannot_run',
-  full_pool: 'late',
-  busy_node: 'late',
-  busy_host: 'late',
-  burst: 'late',
-  awaited_node: 'late',
-  not_started: 'late',
-  no_leader: 'late',
-  earlier_runs: 'late',
-  runs_twice: 'crontab',
-  runs_nowhere: 'crontab',
-  slow: 'slow',
-  overdue: 'overdue',
-  deadline: 'overdue',
-  uploads_refused: 'upload',
-  disk_filling: 'disk',
-  delivery_refused: 'delivery',
-  delivery_unverified: 'delivery',
-  undelivered: 'channel',
-};
+const namesOf = (code: CauseCode): readonly string[] => causeRows[code].values;
 
-export const kindOf = ({ code }: ProblemCause): ProblemKind => kinds[code];
+export const namedValuesOf = ({ code, values }: ProblemCause): CauseValues =>
+  Object.fromEntries(namesOf(code).map((name, at) => [name, values[at]]));
 
-/** Returns the node that a problem is about. Everybody who may see the nodes may see such a problem. */
-export const nodeOfCause = (cause: ProblemCause): string | undefined =>
-  kindOf(cause) === 'node' ? cause.key : isOfOneNode(cause) ? cause.values[1] : undefined;
-
-const isOfOneNode = ({ code }: ProblemCause): boolean =>
-  code === 'uploads_refused' || code === 'disk_filling' || code === 'other_cluster';
+/** Returns the node that a problem is about. */
+export const nodeOfCause = (cause: ProblemCause): string | undefined => namedValuesOf(cause).node;
 
 /** Returns the job that a problem is about, although none of its runs is affected. */
 export const jobOfCause = (cause: ProblemCause): JobName | undefined =>
@@ -84,24 +32,29 @@ export const jobOfCause = (cause: ProblemCause): JobName | undefined =>
  */
 export function isVisibleWithoutJobs(cause: ProblemCause, prefix: string): boolean {
   if (kindOf(cause) !== 'channel') return nodeOfCause(cause) !== undefined;
-  const [, , job = ''] = cause.values;
+  const { job = '' } = namedValuesOf(cause);
   return job === '' || job.startsWith(prefix);
 }
 
 /** Returns the cause for readers who may not know all jobs. */
 export const withoutJobNames = (cause: ProblemCause): ProblemCause =>
-  cause.code === 'disk_filling' ? { ...cause, values: cause.values.slice(0, 3) } : cause;
+  namesOf(cause.code).includes('largestJobs')
+    ? causeOf(cause.code, { ...namedValuesOf(cause), largestJobs: undefined }, cause.key)
+    : cause;
 
 /** Cuts a text off without leaving half of a character. */
 export const shorten = (text: string, characters = CAUSE_CHARACTERS): string =>
   text.length <= characters ? text : text.slice(0, characters).replace(/[\ud800-\udbff]$/, '');
 
 /** By default, jobs share the cause if its first value is the same. */
-export const causeOf = (code: CauseCode, values: readonly string[] = [], key = values[0] ?? ''): ProblemCause => ({
-  code,
-  values: values.map((value) => shorten(value)),
-  key: shorten(key),
-});
+export function causeOf<Code extends CauseCode>(code: Code, given: CauseValues<Code> = {}, key?: string): ProblemCause {
+  const named: Readonly<Record<string, string | undefined>> = given;
+  const all = namesOf(code).map((name) => named[name]);
+  const values = all
+    .slice(0, all.findLastIndex((value) => value !== undefined) + 1)
+    .map((value) => shorten(value ?? ''));
+  return { code, values, key: shorten(key ?? values[0] ?? '') };
+}
 
 /** Returns a text that is the same for all causes that make up one problem. */
 export function groupOf(cause: ProblemCause): string {
@@ -125,10 +78,22 @@ export function causeOfFailure(job: JobName, node: string, ending: Ending): Prob
 }
 
 /** `explanation`: why no node can run the job, if that is known. */
-export function causeOfMissingNode(job: PlacedJob, ...explanation: readonly string[]): ProblemCause {
+export function causeOfMissingNode(job: PlacedJob, explanation?: string): ProblemCause {
   const tags = parseTags(neededTags(job)).tags.map(([key, value]) => `${key}=${value}`);
-  return causeOf('no_node', [tags.join(' and '), ...explanation]);
+  return causeOf('no_node', { tags: tags.join(' and '), explanation });
 }
 
-export const causeOfObstacle = ({ code, values }: Reason): ProblemCause =>
-  causeOf('obstacle', [code, ...values], [code, ...values].join(' '));
+export const causeOfReason = (code: 'obstacle' | 'incomplete', reason: Reason, key: string): ProblemCause => ({
+  code,
+  values: [reason.code, ...reason.values].map((value) => shorten(value)),
+  key: shorten(key),
+});
+
+/** Reverses `causeOfReason`. Undefined if a later release has stored the reason. */
+export function reasonOfCause({ values: [stored, ...values] }: ProblemCause): Reason | undefined {
+  const code = reasonCodes.find((known) => known === stored);
+  return code && { code, values };
+}
+
+export const causeOfObstacle = (reason: Reason): ProblemCause =>
+  causeOfReason('obstacle', reason, [reason.code, ...reason.values].join(' '));

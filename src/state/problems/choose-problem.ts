@@ -3,8 +3,9 @@ import { wallMs } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { limits as changeLimits } from '../machine/changes.ts';
 import { matchesTags, neededTags, parseTags } from '../nodes/targets.ts';
-import type { ProblemKind } from './causes.ts';
-import { causeOf, groupOf, kindOf } from './causes.ts';
+import type { ProblemKind } from './cause-rows.ts';
+import type {} from './causes.ts';
+import { causeOf, groupOf, kindOf, namedValuesOf } from './causes.ts';
 import type { ProblemLedger } from './problem-ledger.ts';
 import { clearedAt, withEvent } from './problem-ledger.ts';
 import {
@@ -51,7 +52,7 @@ export function findReturnedNode({ reads }: ProblemLedger, job: JobName, dueMs: 
 
 /** Returns the problem of the node on which a run has started late, if the node was down while the run waited. */
 function findDelayingNode(problems: ProblemLedger, { node, run }: RunEvidence): Problem | undefined {
-  const problem = problems.latest(causeOf('node_down', [node]));
+  const problem = problems.latest(causeOf('node_down', { node }));
   return problem !== undefined && run.atMs >= openSince(problem) && wasDownAt(problem, run.dueMs) ? problem : undefined;
 }
 
@@ -81,7 +82,10 @@ const ownProblem = (problems: ProblemLedger, { name }: JobRecord, kind: ProblemK
   problems.ofJob(name).find(({ problem }) => kindOf(problem.cause) === kind)?.problem;
 
 const latestOutage = (problems: ProblemLedger): Problem | undefined => problems.latest(causeOf('no_server'));
-const withMissedRuns = (outage: Problem): Problem => ({ ...outage, cause: causeOf('no_server', ['missed'], '') });
+const withMissedRuns = (outage: Problem): Problem => ({
+  ...outage,
+  cause: causeOf('no_server', { effect: 'missed' }, ''),
+});
 
 /** Whether the job fails with another error than that of its problem. */
 const isOtherError = ({ cause: known }: Problem, cause: ProblemCause): boolean =>
@@ -125,7 +129,7 @@ function problemOfOutage(
   const isSame =
     outage !== undefined && (nowMs === null || run.dueMs <= outage.lastMs + changeLimits.lateNotificationThresholdMs);
   if (!isSame) return problems.create(cause, run.dueMs);
-  return cause.values.length > 0 ? withMissedRuns(outage) : outage;
+  return namedValuesOf(cause).effect !== undefined ? withMissedRuns(outage) : outage;
 }
 
 /** A run that was lost on a living node belongs to the outage of the servers that has interrupted it. */

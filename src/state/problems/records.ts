@@ -16,6 +16,7 @@ import {
 } from '../../encoding/shapes.ts';
 import { wayOfEnding } from '../runs/endings.ts';
 import { reasonShape } from '../runs/reasons.ts';
+import { causeCodes } from './cause-rows.ts';
 
 /** A user has acknowledged a problem, or wants to be reminded of it later. */
 export const acknowledgement = record({
@@ -39,69 +40,6 @@ export const acknowledgement = record({
   names: later(listOf(text<JobName>())),
 });
 export type Acknowledgement = Static<typeof acknowledgement>;
-
-/** What causes a problem. The comments name the values. Codes must never change. */
-export const causeCodes = [
-  /** The line of the output that explains the failure. */
-  'error',
-  /** The status of the response. */
-  'http_status',
-  /** The error of the executor, such as `exit status 1`, and the exit code. The output reveals no cause. */
-  'exit',
-  /** The signal. */
-  'signal',
-  /** The error, the limit in milliseconds, and the code of the ending. */
-  'time_limit',
-  'memory_limit',
-  'unknown_error',
-  /** The code of the reason why a run hasn't started on all its nodes, and its values. */
-  'incomplete',
-  /** The node. */
-  'node_down',
-  'no_contact',
-  /** `missed` if runs were missed or interrupted. No value if they only started late. */
-  'no_server',
-  /** The tags that the jobs need and, if it is known, why no node can run them. */
-  'no_node',
-  /** The code of the reason why runs can't start, and its values. */
-  'obstacle',
-  /** The pool. */
-  'full_pool',
-  /** The node that has started runs late. */
-  'busy_node',
-  'awaited_node',
-  /** Why the leader hasn't started the runs that are due. */
-  'not_started',
-  'runs_twice',
-  'runs_nowhere',
-  'quarantine',
-  /** The job. */
-  'earlier_runs',
-  'no_next_run',
-  'slow',
-  /** The job, and its `overdue_after` or `done_by`. */
-  'overdue',
-  'deadline',
-  /** Why outputs can't be stored in S3, a node that has tried it, and the number of such nodes. */
-  'uploads_refused',
-  /** The code and the value of the ending of an attempt that runs elsewhere. */
-  'silence',
-  /** An outage that still lasts. It is never stored. */
-  'no_leader',
-  /** The host to which all connections were in use. */
-  'busy_host',
-  'burst',
-  /** The free space, the server, the size of the stored outputs, and the jobs that have most of them. */
-  'disk_filling',
-  /** The job, and why a server has refused a webhook. `unverified`: it isn't known who has sent it. */
-  'delivery_refused',
-  'delivery_unverified',
-  /** The reason in `RefusingNode`, a node that belongs to another cluster, and the number of such nodes. */
-  'other_cluster',
-  /** The label of a channel, why it doesn't deliver, and its job if it isn't shared. */
-  'undelivered',
-] as const;
-export type CauseCode = (typeof causeCodes)[number];
 
 /** Causes only become sentences where they are shown. */
 export const problemCause = record({

@@ -13,7 +13,7 @@ import type { Reason } from '../runs/reasons.ts';
 import type { ExecutionRecord, Run, RunNote } from '../runs/records.ts';
 import type { RunLedger } from '../runs/run-ledger.ts';
 import { hasSucceeded, lastAttempts } from '../runs/run-results.ts';
-import { causeOf, causeOfFailure, causeOfMissingNode, causeOfObstacle, shorten } from './causes.ts';
+import { causeOf, causeOfFailure, causeOfMissingNode, causeOfObstacle, causeOfReason, shorten } from './causes.ts';
 import type { ProblemLedger } from './problem-ledger.ts';
 import type { AffectedRun, ProblemCause, RunEvidence } from './records.ts';
 import { readFailure } from './stored-failure.ts';
@@ -73,7 +73,7 @@ export function troubleOfFailure(runs: RunLedger, run: Run): Trouble {
   const { node = nodeName(''), attempt = 0 } = last ?? {};
   const cause =
     failure == null && reason !== undefined
-      ? causeOf('incomplete', [reason.code, ...reason.values], reason.code)
+      ? causeOfReason('incomplete', reason, reason.code)
       : causeOfFailure(job, node, ending);
   const others = unsuccessful.filter((one) => one !== last);
   const named = others
@@ -108,11 +108,14 @@ function causeOfMiss(job: JobRecord, reason: Reason): ProblemCause {
   const { problem } = reasonRows[reason.code];
   switch (problem) {
     case 'no_server':
-      return causeOf(problem, ['missed'], '');
+      return causeOf(problem, { effect: 'missed' }, '');
     case 'no_node':
-      return causeOfMissingNode(job, ...(reason.code === 'node_cordoned' ? reason.values.map(cordonEffect) : []));
+      return causeOfMissingNode(
+        job,
+        reason.code === 'node_cordoned' ? cordonEffect(reason.values[0] ?? '') : undefined,
+      );
     case 'absent_node':
-      return causeOf('node_down', reason.values.slice(1));
+      return causeOf('node_down', { node: reason.values[1] });
     case 'quarantine':
       return causeOf(problem);
     case 'obstacle':
@@ -142,14 +145,14 @@ export function troubleOfLateStart(job: JobRecord, run: Run, first: ExecutionRec
   const [atMs, execution] = [wallMsOf(first.startedAtNs), executionId(first.stamp, first.node)];
   const causes = {
     launch: causeOf('no_server'),
-    pool: causeOf('full_pool', [job.pool ?? '']),
+    pool: causeOf('full_pool', { pool: job.pool ?? '' }),
     nodes: causeOf('awaited_node'),
-    node: causeOf('busy_node', [first.node]),
-    connection: causeOf('busy_host', [hostOf(job) ?? '']),
+    node: causeOf('busy_node', { busyNode: first.node }),
+    connection: causeOf('busy_host', { host: hostOf(job) ?? '' }),
     burst: causeOf('burst'),
   };
   const isOwn = waitedFor === 'queue' || waitedFor === 'replace' || waitedFor === 'job';
-  const cause = isOwn ? causeOf('earlier_runs', [job.name]) : causes[waitedFor];
+  const cause = isOwn ? causeOf('earlier_runs', { job: job.name }) : causes[waitedFor];
   const late: AffectedRun = { state: 'late', runStamp, dueMs, atMs, count: 1, execution };
   return {
     cause,

@@ -1,5 +1,6 @@
 import type { JobName } from '../../common/units.ts';
-import type { CauseCode } from '../problems/records.ts';
+import type { CauseCode, CauseValues } from '../problems/cause-rows.ts';
+import type {} from '../problems/records.ts';
 import type { Ending, WayOfEnding } from './endings.ts';
 
 type EndingClass =
@@ -17,7 +18,7 @@ interface Ended extends Ending {
 }
 
 /** Jobs share a problem if its code and its key are the same. By default, the key is the first value. */
-type Cause = readonly [code: CauseCode, values: readonly string[], key?: string];
+type Cause = readonly [code: CauseCode, values: CauseValues, key?: string];
 
 /** The value of an ending, in each of the forms that a text may need. */
 export interface EndingWords {
@@ -41,20 +42,28 @@ const ofExecutor = (): string => '';
 const ofOutputOr =
   (otherwise: (ended: Ended) => Cause) =>
   (ended: Ended): Cause =>
-    ended.cause === '' ? otherwise(ended) : ['error', [ended.cause], ended.key];
+    ended.cause === '' ? otherwise(ended) : ['error', { line: ended.cause }, ended.key];
 
-const ofOutput = ofOutputOr(() => ['unknown_error', []]);
+const ofOutput = ofOutputOr(() => ['unknown_error', {}]);
 
-const ofTimeLimit = ({ cause, value, code, key }: Ended): Cause => ['time_limit', [cause, value, code], key];
+const ofTimeLimit = ({ cause, value, code, key }: Ended): Cause => [
+  'time_limit',
+  { error: cause, limitMs: value, ending: code },
+  key,
+];
 
 /** Recipients hear of each of these endings as the event `failure`. */
 export const endingRows: Readonly<Record<WayOfEnding['code'], EndingRow>> = {
   exit: {
     class: 'failure',
-    problem: ofOutputOr(({ error, value, job }) => ['exit', [error, value], job]),
+    problem: ofOutputOr(({ error, value, job }) => ['exit', { error, exitCode: value }, job]),
     text: ofExecutor,
   },
-  signal: { class: 'failure', problem: ofOutputOr(({ value, job }) => ['signal', [value], job]), text: ofExecutor },
+  signal: {
+    class: 'failure',
+    problem: ofOutputOr(({ value, job }) => ['signal', { signal: value }, job]),
+    text: ofExecutor,
+  },
   time_limit: {
     class: 'intervention',
     problem: ofTimeLimit,
@@ -63,32 +72,32 @@ export const endingRows: Readonly<Record<WayOfEnding['code'], EndingRow>> = {
   no_response: { class: 'failure', problem: ofTimeLimit, text: ({ limit }) => `no response within ${limit}` },
   memory_limit: {
     class: 'intervention',
-    problem: ({ cause, key }) => ['memory_limit', [cause], key],
+    problem: ({ cause, key }) => ['memory_limit', { error: cause }, key],
     text: () => 'memory limit exceeded',
   },
   http_status: {
     class: 'failure',
-    problem: ({ value }) => ['http_status', [value], `HTTP ${value}`],
+    problem: ({ value }) => ['http_status', { status: value }, `HTTP ${value}`],
     text: ({ value, statusName }) => `HTTP ${value} ${statusName}`.trim(),
   },
   connection: { class: 'failure', problem: ofOutput, text: ofExecutor },
-  no_contact: { class: 'failure', problem: ({ node }) => ['no_contact', [node]], text: ofExecutor },
-  lost: { class: 'intervention', problem: ({ node }) => ['node_down', [node]], text: ({ value }) => value },
+  no_contact: { class: 'failure', problem: ({ node }) => ['no_contact', { node }], text: ofExecutor },
+  lost: { class: 'intervention', problem: ({ node }) => ['node_down', { node }], text: ({ value }) => value },
   error: { class: 'failure', problem: ofOutput, text: ofExecutor },
   no_ping: {
     class: 'failure',
-    problem: ({ code, value, job }) => ['silence', [code, value], value === '' ? code : `${code} ${job}`],
+    problem: ({ code, value, job }) => ['silence', { ending: code, value }, value === '' ? code : `${code} ${job}`],
     text: ({ value, offset }) => (value === '' ? 'no ping arrived' : `no ping arrived in time; ${offset}`),
   },
   no_result: {
     class: 'silence',
-    problem: ({ code, job }) => ['silence', [code, ''], `${code} ${job}`],
+    problem: ({ code, job }) => ['silence', { ending: code, value: '' }, `${code} ${job}`],
     text: ({ limit }) => `no result within ${limit}`,
   },
   unheard: {
     class: 'silence',
     // An outage of the servers is a common cause.
-    problem: ({ code }) => ['silence', [code, ''], code],
+    problem: ({ code }) => ['silence', { ending: code, value: '' }, code],
     text: ({ limit }) => `no result within ${limit}, but no server could receive one for a part of this time`,
   },
 };

@@ -32,8 +32,11 @@ export type ProblemCase = (typeof problemCases)[number];
 
 const ENTRIES_PER_CHECK = 100;
 const nodes = ['s1', 's2', 's3'].map(nodeName);
-const uploadCause = causeOf('uploads_refused', ['refused', 's1', '1'], '');
-const foundCauses = [causeOf('no_node', ['gpu=yes']), causeOf('not_started', ['the leader is busy'], '')];
+const uploadCause = causeOf('uploads_refused', { error: 'refused', node: 's1', nodes: '1' }, '');
+const foundCauses = [
+  causeOf('no_node', { tags: 'gpu=yes' }),
+  causeOf('not_started', { explanation: 'the leader is busy' }, ''),
+];
 
 /** The log of a simulated `cluster` contains the findings of its leaders. To random `commands`, the judge adds its own. */
 type LogSource = 'cluster' | 'commands';

@@ -21,7 +21,8 @@ function report(cause: ProblemCause, isReported = true): void {
 const posts = (): readonly Readonly<Record<string, string>>[] => world.requests.map(({ body }) => JSON.parse(body));
 
 describe('a refused webhook', () => {
-  const refusal = (job: string): ProblemCause => causeOf('delivery_refused', [job, 'the body is too large']);
+  const refusal = (job: string): ProblemCause =>
+    causeOf('delivery_refused', { job, explanation: 'the body is too large' });
   const refused = 'A webhook for pay was refused, and must be sent again: the body is too large';
 
   it('is reported once to the recipients of its job that hear of missed runs', async () => {
@@ -49,7 +50,7 @@ describe('a refused webhook', () => {
     for (const job of ['pay', 'ship', 'deploy']) world.state.setJob(job);
     report(refusal('pay'));
     report(refusal('ship'));
-    report(causeOf('delivery_unverified', ['deploy', 'wrong signature']));
+    report(causeOf('delivery_unverified', { job: 'deploy', explanation: 'wrong signature' }));
     expect(await world.pass(70)).toEqual(['Webhooks for 2 jobs were refused, and must be sent again']);
   });
 
@@ -62,7 +63,7 @@ describe('a refused webhook', () => {
 });
 
 it('a node of another cluster is reported to the default recipients, and so is its take-over', async () => {
-  const cause = causeOf('other_cluster', ['other_cluster', 'web1', '1'], '');
+  const cause = causeOf('other_cluster', { refusal: 'other_cluster', node: 'web1', nodes: '1' }, '');
   report(cause);
   expect(await world.pass(40)).toEqual([expect.stringMatching(/^Node web1 belongs to another cluster/)]);
   expect(world.mails[0]?.text).toContain('carillon members --adopt web1');

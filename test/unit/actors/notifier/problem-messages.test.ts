@@ -257,7 +257,7 @@ it('a missed run names its dead node, and gets an all-clear if the job succeeds 
   const [job, node] = [jobName(name), nodeName('n0')];
   const unset = { explanation: '', node, execution: '', owner: '' };
   const condition = { ...unset, state: 'never_runs', sinceMs: state.nowMs } as const;
-  const jobs = [{ job, found: { cause: causeOf('no_node', ['gpu=yes']), condition } }];
+  const jobs = [{ job, found: { cause: causeOf('no_node', { tags: 'gpu=yes' }), condition } }];
   state.apply({ ...findings, nowMs: state.nowMs, nodes: [{ node, tags: { gpu: 'yes' } }], jobs });
   state.launch(name, 1, []);
   expect(await pass(105)).toEqual(['job0 did not run: Node n0 is down']);

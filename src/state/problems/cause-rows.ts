@@ -1,0 +1,85 @@
+/** The kinds of problems in the API and in metrics. */
+export const problemKinds = [
+  'failure',
+  'node',
+  'outage',
+  'cannot_run',
+  'late',
+  'slow',
+  'overdue',
+  'crontab',
+  'upload',
+  'disk',
+  'delivery',
+  'channel',
+  'expiry',
+] as const;
+export type ProblemKind = (typeof problemKinds)[number];
+
+interface CauseRow {
+  readonly kind: ProblemKind;
+  /**
+   * The names of its values, in the order in which they are stored. Everybody who may see the nodes may see a problem
+   * with the value `node`. Only those who may see all jobs get `largestJobs`.
+   */
+  readonly values: readonly string[];
+}
+
+/** What causes a problem. Codes must never change. */
+export const causeRows = {
+  /** The line of the output that explains the failure. */
+  error: { kind: 'failure', values: ['line'] },
+  http_status: { kind: 'failure', values: ['status'] },
+  /** The output reveals no cause. */
+  exit: { kind: 'failure', values: ['error', 'exitCode'] },
+  signal: { kind: 'failure', values: ['signal'] },
+  time_limit: { kind: 'failure', values: ['error', 'limitMs', 'ending'] },
+  memory_limit: { kind: 'failure', values: ['error'] },
+  unknown_error: { kind: 'failure', values: [] },
+  /** A run hasn't started on all its nodes. The values of the reason follow its code. */
+  incomplete: { kind: 'failure', values: ['reason'] },
+  /** An attempt that runs elsewhere has no result. */
+  silence: { kind: 'failure', values: ['ending', 'value'] },
+  node_down: { kind: 'node', values: ['node'] },
+  no_contact: { kind: 'node', values: ['node'] },
+  /** `effect` is `missed`, or absent if runs only started late. */
+  no_server: { kind: 'outage', values: ['effect'] },
+  no_node: { kind: 'cannot_run', values: ['tags', 'explanation'] },
+  /** The values of the reason follow its code. */
+  obstacle: { kind: 'cannot_run', values: ['reason'] },
+  quarantine: { kind: 'cannot_run', values: [] },
+  no_next_run: { kind: 'cannot_run', values: ['job'] },
+  /** `refusal`: see `RefusingNode`. */
+  other_cluster: { kind: 'cannot_run', values: ['refusal', 'node', 'nodes'] },
+  full_pool: { kind: 'late', values: ['pool'] },
+  busy_node: { kind: 'late', values: ['busyNode'] },
+  busy_host: { kind: 'late', values: ['host'] },
+  burst: { kind: 'late', values: [] },
+  awaited_node: { kind: 'late', values: [] },
+  not_started: { kind: 'late', values: ['explanation'] },
+  /** An outage that still lasts. It is never stored. */
+  no_leader: { kind: 'late', values: [] },
+  earlier_runs: { kind: 'late', values: ['job'] },
+  runs_twice: { kind: 'crontab', values: [] },
+  runs_nowhere: { kind: 'crontab', values: [] },
+  slow: { kind: 'slow', values: ['job'] },
+  overdue: { kind: 'overdue', values: ['job', 'limit'] },
+  deadline: { kind: 'overdue', values: ['job', 'limit'] },
+  uploads_refused: { kind: 'upload', values: ['error', 'node', 'nodes'] },
+  disk_filling: { kind: 'disk', values: ['free', 'node', 'outputs', 'largestJobs'] },
+  delivery_refused: { kind: 'delivery', values: ['job', 'explanation'] },
+  /** It isn't known who has sent the webhook. */
+  delivery_unverified: { kind: 'delivery', values: ['job', 'explanation'] },
+  /** `job` is only set if the channel isn't shared. */
+  undelivered: { kind: 'channel', values: ['channel', 'error', 'job'] },
+  /** A calendar, a certificate or a token runs out. */
+  end_date: { kind: 'expiry', values: ['thing', 'date', 'advice'] },
+} as const satisfies Record<string, CauseRow>;
+
+export type CauseCode = keyof typeof causeRows;
+export const causeCodes = Object.keys(causeRows) as readonly CauseCode[];
+
+/** A value is absent if it isn't known. */
+export type CauseValues<Code extends CauseCode = CauseCode> = {
+  readonly [Name in (typeof causeRows)[Code]['values'][number]]?: string | undefined;
+};
