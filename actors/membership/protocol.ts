@@ -20,6 +20,8 @@ export interface Member {
   readonly hasLeft?: true;
   /** True if an outbound agent only counts as left because it has been away for `--serf-reconnect-timeout`. */
   readonly isLongAway?: true;
+  /** Set if such an agent wasn't shut down. It is down until it returns or is removed. */
+  readonly hasDied?: true;
   /** The epoch of the node's process. 0 until the node's executor has announced it. */
   readonly epoch: Epoch;
   /** The Raft ID of a server's store. Null for agents, and for servers whose log has not announced it yet. */
@@ -97,7 +99,7 @@ export interface MemberRemoval {
 }
 
 export type LeaveReply =
-  | { readonly type: 'leaves'; readonly members: readonly Omit<Member, 'hasLeft' | 'isLongAway'>[] }
+  | { readonly type: 'leaves'; readonly members: readonly Omit<Member, 'hasLeft' | 'isLongAway' | 'hasDied'>[] }
   /** `no_majority`: the remaining servers would have no majority. `not_leader`: no leader responded. */
   | { readonly type: 'refused'; readonly reason: 'no_majority' | 'not_leader' };
 

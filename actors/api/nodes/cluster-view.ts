@@ -11,7 +11,8 @@ import type { DispatcherCommand } from '../../dispatcher/protocol.ts';
 import type { LeadershipEvent } from '../../log/protocol.ts';
 import type { Member, MemberStatus, MembersEvent, MembershipCommand } from '../../membership/protocol.ts';
 
-export interface ClusterMember extends Pick<Member, 'name' | 'address' | 'port' | 'tags' | 'status' | 'hasLeft'> {
+export interface ClusterMember
+  extends Pick<Member, 'name' | 'address' | 'port' | 'tags' | 'status' | 'hasLeft' | 'hasDied'> {
   /** Set if the node may not start new executions. */
   readonly cordon?: Cordon;
 }

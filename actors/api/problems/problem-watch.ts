@@ -1,9 +1,18 @@
 import { runInSlices } from '../../../src/common/time-slices.ts';
-import { type JobName, type NodeName, wallMs } from '../../../src/common/units.ts';
+import {
+  executionId,
+  type JobName,
+  type NodeName,
+  nodeName,
+  type WallMs,
+  wallMs,
+  wallMsOf,
+} from '../../../src/common/units.ts';
 import type { MetricsSource } from '../../../src/runtime/counters.ts';
-import { tagsWithName, uploadErrorTag } from '../../../src/state/nodes/targets.ts';
-import { hasExpired, waitsForNode } from '../../../src/state/problems/apply-findings.ts';
+import { outboundTag, tagsWithName, uploadErrorTag } from '../../../src/state/nodes/targets.ts';
+import { findExpiredJobs, waitsForNode } from '../../../src/state/problems/apply-findings.ts';
 import { causeOf, groupOf, kindOf } from '../../../src/state/problems/causes.ts';
+import { problemLimits } from '../../../src/state/problems/limits.ts';
 import { raisedAlarms } from '../../../src/state/problems/problem-reads.ts';
 import type {
   JobFinding,
@@ -12,6 +21,8 @@ import type {
   ProblemCause,
   ReportFinding,
 } from '../../../src/state/problems/records.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { formatDuration } from '../../../src/state/schedules/local-time.ts';
 import { endedRefusals } from '../inbound/refused-deliveries.ts';
 import type { ClusterRequests } from '../nodes/cluster-requests.ts';
@@ -32,6 +43,8 @@ export const limits = {
   /** A run counts as hanging when it has taken this many times as long as usual, and at least this long. */
   hangFactor: 10,
   hangMs: 3_600_000,
+  /** The same for a job that has no usual duration yet. */
+  firstHangMs: 86_400_000,
   /** Maximum number of jobs whose expired runs one log entry deletes. Each can have more than a thousand. */
   expiringJobsPerEntry: 50,
 } as const;
@@ -43,6 +56,8 @@ const MAX_REST_MS = 30_000;
 const SETTLING_SECONDS = 5;
 /** A search waits this long for the launches of a burst, because it would read each job that is about to start. */
 const BURST_SECONDS = 20;
+
+const CLOCK_JUMP_MS = 3_600_000;
 
 interface Findings {
   readonly nodes: readonly NodeFinding[];
@@ -71,6 +86,8 @@ export class ProblemWatch {
   #isSearching = false;
   #secondsAsLeader = 0;
   #secondsInBurst = 0;
+  #secondsSinceJump = Number.POSITIVE_INFINITY;
+  #checkedMs = 0;
   #endedMs = 0;
   #restMs = 0;
 
@@ -83,6 +100,8 @@ export class ProblemWatch {
   /** Must be called every second. */
   check(): void {
     const { cluster, node, metrics, nowMs } = this.#sources;
+    this.#secondsSinceJump = Math.abs(nowMs() - this.#checkedMs) > CLOCK_JUMP_MS ? 0 : this.#secondsSinceJump + 1;
+    this.#checkedMs = nowMs();
     // That jobs don't start during a shutdown is expected, and they catch up afterwards.
     if (isStopping(cluster, node.name)) return;
     this.#secondsAsLeader = cluster.isLeader() && cluster.isReady() ? this.#secondsAsLeader + 1 : 0;
@@ -102,23 +121,23 @@ export class ProblemWatch {
         const tookMs = sources.nowMs() - begunMs;
         this.#restMs = Math.min(Math.max(limits.problemSearchMs, REST_FACTOR * tookMs), MAX_REST_MS);
         const members = sources.cluster.regionMembers();
+        // Nothing may expire while the clock is briefly ahead.
+        const settledMs = this.#secondsSinceJump * 1_000 >= scheduleLimits.clockSettlesMs ? sources.nowMs() : wallMs(0);
         const expired = stored.filter(
-          ({ problem, jobs }) =>
-            hasExpired(problem, sources.nowMs()) &&
-            jobs.some(({ awaits, failures }) => awaits !== null && failures === 0),
+          ({ problem, jobs }) => findExpiredJobs(sources.state, problem, jobs, settledMs).length > 0,
         );
         const ids = expired.slice(0, limits.findingsPerEntry).map(({ problem }) => problem.id);
         const open = stored.map(({ problem }) => problem);
-        const refusals = endedRefusals(sources.state, open, sources.nowMs()).slice(0, limits.findingsPerEntry);
-        this.#raiseHangs(conditions);
+        const refusals = endedRefusals(sources.state, open, settledMs).slice(0, limits.findingsPerEntry);
+        sources.activeWork.running(({ executions }) => this.#raiseHangs(executions, sources.nowMs()));
         this.#checkNodes(stored, (ofNodes) =>
           sources.jobIndex((index) =>
             this.#propose({
-              nodes: changedNodes(stored, members),
+              nodes: changedNodes(stored, members, sources.nowMs()),
               reports: [...changedReports(stored, members), ...ofNodes, ...refusals],
               jobs: changedJobs(stored, conditions),
               expired: ids,
-              expiredRuns: index.withExpiredRuns(sources.nowMs()).slice(0, limits.expiringJobsPerEntry),
+              expiredRuns: index.withExpiredRuns(settledMs).slice(0, limits.expiringJobsPerEntry),
             }),
           ),
         );
@@ -143,18 +162,28 @@ export class ProblemWatch {
   }
 
   /** A run that hangs never fails, so people who only want to hear of failures would never hear of it. */
-  #raiseHangs(conditions: Conditions): void {
-    const { state, writes, nowMs } = this.#sources;
+  #raiseHangs(executions: readonly ExecutionRecord[], nowMs: WallMs): void {
+    const { state, writes } = this.#sources;
     const usualMs = usualDurations(state);
-    const alarms = [...conditions].flatMap(([job, { condition }]) => {
-      const { state: kind, sinceMs, execution } = condition;
-      if (kind !== 'slow' || state.job(job)?.notify?.slowAfter != null) return [];
-      const limitMs = Math.max(limits.hangMs, limits.hangFactor * (usualMs(job) ?? 0));
-      if (nowMs() - sinceMs < limitMs || raisedAlarms(state, job).some(({ isUnasked }) => isUnasked)) return [];
-      const raised = { sinceMs, raisedMs: wallMs(Math.trunc(nowMs())), limit: formatDuration(limitMs), execution };
+    // The list has the latest attempts first, so the oldest one of each job remains.
+    const long = executions.filter(({ startedAtNs }) => nowMs - wallMsOf(startedAtNs) >= limits.hangMs);
+    const alarms = [...new Map(long.map((one) => [one.job, one]))].flatMap(([job, { stamp, node, startedAtNs }]) => {
+      const stored = raisedAlarms(state, job).some(({ isUnasked }) => isUnasked) ? undefined : state.job(job);
+      if (stored === undefined || stored.notify?.slowAfter != null) return [];
+      const usual = usualMs(job);
+      const limitMs = usual === null ? limits.firstHangMs : Math.max(limits.hangMs, limits.hangFactor * usual);
+      const sinceMs = wallMsOf(startedAtNs);
+      if (nowMs - sinceMs < limitMs) return [];
+      const raised = {
+        sinceMs,
+        raisedMs: wallMs(Math.trunc(nowMs)),
+        limit: formatDuration(limitMs),
+        execution: executionId(stamp, node),
+      };
       return [{ job, alarm: { event: 'slow', explanation: '', isUnasked: true, ...raised } as const }];
     });
-    if (alarms.length > 0) writes.propose({ type: 'raiseAlarms', alarms }, () => undefined);
+    if (alarms.length > 0)
+      writes.propose({ type: 'raiseAlarms', alarms: alarms.slice(0, limits.findingsPerEntry) }, () => undefined);
   }
 
   #propose({ nodes, reports, jobs, expired, expiredRuns }: Findings): void {
@@ -186,16 +215,32 @@ export class ProblemWatch {
 }
 
 /** A node that was shut down, drained or removed is not down. */
-function changedNodes(stored: readonly ProblemWithJobs[], members: readonly ClusterMember[]): readonly NodeFinding[] {
-  const known = new Set(
-    stored.flatMap(({ problem }) => (problem.downTags === null ? [] : (problem.cause.key as NodeName))),
+function changedNodes(
+  stored: readonly ProblemWithJobs[],
+  members: readonly ClusterMember[],
+  nowMs: WallMs,
+): readonly NodeFinding[] {
+  const known = new Map(
+    stored.flatMap(({ problem: { cause, downTags } }) =>
+      downTags === null ? [] : [[nodeName(cause.key), downTags] as const],
+    ),
   );
-  const down = new Map(members.filter(({ status }) => status === 'failed').map(({ name, tags }) => [name, tags]));
-  return [
-    ...[...down].flatMap(([node, tags]) => (known.has(node) ? [] : { node, tags: tagsWithName(node, tags) })),
-    ...[...known].flatMap((node) => (down.has(node) ? [] : { node, tags: null })),
-  ];
+  const listed = new Map(members.map((member) => [member.name, member]));
+  const findings: NodeFinding[] = [];
+  for (const { name: node, tags, hasDied } of members.filter(isDown)) {
+    const since = hasDied ? { sinceMs: wallMs(Math.trunc(nowMs) - problemLimits.longOpenMs) } : {};
+    if (!known.has(node)) findings.push({ node, tags: tagsWithName(node, tags), ...since });
+  }
+  for (const [node, tags] of known) {
+    const member = listed.get(node);
+    if (member === undefined)
+      findings.push({ node, tags: null, end: tags[outboundTag] === undefined ? 'forgotten' : 'removed' });
+    else if (!isDown(member)) findings.push({ node, tags: null });
+  }
+  return findings;
 }
+
+const isDown = ({ status, hasDied }: ClusterMember): boolean => status === 'failed' || hasDied === true;
 
 /** All nodes that can't store outputs have one problem, because they usually share the storage. */
 function changedReports(

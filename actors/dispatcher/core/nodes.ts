@@ -138,6 +138,7 @@ function indexByTag(nodes: Iterable<NodeRecord>, key: string): ReadonlyMap<strin
 /** All nodes of the cluster, and which of them can be given work right now. */
 export class Nodes {
   untagged: UntaggedRule = 'all';
+  hasLongAway = false;
   /** Like `excusedUntilMs`, for all nodes. */
   allExcusedUntilMs = Number.NEGATIVE_INFINITY;
   readonly #chooser: Chooser;
@@ -202,6 +203,7 @@ export class Nodes {
 
   /** Sets the tags of all nodes that membership lists, including offline ones. */
   setListed(nowMs: MonoMs, listed: ReadonlyMap<NodeName, StringMap>, longAway: ReadonlySet<NodeName>): void {
+    this.hasLongAway = longAway.size > 0;
     this.#unreported = null;
     this.#byTag.clear();
     for (const name of listed.keys()) this.of(name);

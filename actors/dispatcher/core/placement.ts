@@ -387,6 +387,12 @@ export class Placement {
     return targets.length + absentNodes.length > 1 ? { targets, absentNodes } : { targets: chosen, absentNodes: [] };
   }
 
+  #deadNodes(tags: StringMap | null, awaited: readonly NodeName[]): Pick<AssignItem, 'deadNodes'> {
+    if (!this.#nodes.hasLongAway) return {};
+    const dead = this.#nodes.absent(tags).filter(({ name, isLongAway }) => isLongAway && !awaited.includes(name));
+    return dead[0] === undefined ? {} : { deadNodes: { count: dead.length, first: dead[0].name } };
+  }
+
   #only(node: NodeName): readonly Target[] {
     const worker = this.#nodes.available(node);
     return worker === undefined ? [] : [{ node, epoch: worker.epoch }];
@@ -432,6 +438,7 @@ export class Placement {
         ...launch,
         ...(this.#nodeQueues.isOverloaded(due.name, host, placed) ? { isOverloaded: true as const } : {}),
         ...(awaitsNode ? { awaitsNode } : {}),
+        ...this.#deadNodes(tags, absentNodes),
         ...(absentNodes.length > 0 ? { absentNodes } : {}),
       };
       const items = jobs.get(due.name);
@@ -472,6 +479,7 @@ export class Placement {
       ...(key === undefined ? {} : { key }),
       ...(series === undefined ? {} : { series }),
       ...(absentNodes.length > 0 && { absentNodes }),
+      ...(only === undefined && this.#deadNodes(request.tags, absentNodes)),
     };
     const proposal = this.#proposals.propose(command, out, { origin });
     this.#runs.proposed(proposal);
@@ -526,7 +534,7 @@ export class Placement {
     const { absentNodes, ...nodes } = isForAll ? this.#withAbsent(job, tags, chosen) : { ...noNodes, targets: chosen };
     const targets = this.#capacity.take(nodes.targets, waiting.host, queues);
     if (absentNodes.length > 0) return { job, stamp, targets, absentNodes };
-    if (targets.length > 0) return { job, stamp, targets };
+    if (targets.length > 0) return { job, stamp, targets, ...(isForAll && this.#deadNodes(tags, [])) };
     const untilMs = waiting.nodeUntilMs ?? nodeUntilMs(now, waiting);
     const returnUntilMs = this.#returnUntilMs(job, tags, needsItsNode === true ? work.node : null, isForOneNode(work));
     // No run waits for a node that somebody has cordoned.

@@ -180,7 +180,10 @@ export class Roster {
     };
   }
 
-  #statusOf({ session, downSinceMs }: Entry, nowMs: MonoMs): Pick<Member, 'status' | 'hasLeft' | 'isLongAway'> {
+  #statusOf(
+    { session, downSinceMs }: Entry,
+    nowMs: MonoMs,
+  ): Pick<Member, 'status' | 'hasLeft' | 'isLongAway' | 'hasDied'> {
     const how = session?.end?.how;
     const isWithin = (durationMs: number): boolean => {
       const untilMs = (downSinceMs ?? Number.POSITIVE_INFINITY) + durationMs;
@@ -191,7 +194,8 @@ export class Roster {
     const returnMs =
       (how === 'lost' ? limits.agentReturnMs : limits.orphanReturnMs) + returnSpreadMs(this.#entries.size);
     if (how !== 'stopped' && isWithin(returnMs)) return { status: session.report.isLeaving ? 'leaving' : 'alive' };
-    if (!isWithin(this.#options.forgetFailedMs)) return { status: 'left', hasLeft: true, isLongAway: true };
+    if (!isWithin(this.#options.forgetFailedMs))
+      return { status: 'left', hasLeft: true, isLongAway: true, ...(how !== 'stopped' && { hasDied: true }) };
     return { status: how === 'stopped' ? 'left' : 'failed' };
   }
 }

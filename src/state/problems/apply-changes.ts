@@ -1,14 +1,16 @@
 import { executionId, type JobName, type WallMs, wallMs, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { type Change, isLateStart } from '../machine/changes.ts';
+import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { hasDefaultRecipientFor } from '../notifications/default-recipients.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
+import { activePauses } from '../pauses/pause-rules.ts';
 import { isAbandoned, isCutShort } from '../runs/conclude-run.ts';
 import { reaches } from '../runs/job-health.ts';
 import { isPart, purposeOf } from '../runs/purposes.ts';
 import { reasonRows } from '../runs/reason-rows.ts';
-import { because } from '../runs/reasons.ts';
+import { because, type Reason } from '../runs/reasons.ts';
 import type { LateStartCause, RunNote } from '../runs/records.ts';
 import { newRun, type Run } from '../runs/records.ts';
 import { isFailedResult } from '../runs/run-results.ts';
@@ -75,7 +77,7 @@ function recordAbsence(ledger: Ledger, note: RunNote, nowMs: WallMs): void {
   const isMissed = note.result === 'missed' && !isUnneeded;
   // The problem of a blocked job is that of its parent, unless its team wouldn't learn of that one.
   const isBlockedByOthers = row.subject === 'parent' && hasParentOfOtherTeam(ledger, job);
-  const opensProblem = isMissed && (row.problem !== null || isBlockedByOthers);
+  const opensProblem = isMissed && (row.problem !== null || isBlockedByOthers || isOwnBlock(ledger, note.reason));
   if (!opensProblem && (row.notification === null || note.startedBy?.how === 'ping')) return;
   const trouble = troubleOfMiss(job, note);
   // The grace time of a heartbeat can end long after the outage.
@@ -85,6 +87,14 @@ function recordAbsence(ledger: Ledger, note: RunNote, nowMs: WallMs): void {
     const event = runEventOf(job.name, undefined, asEvent(problems, job, trouble.evidence));
     problems.report(isMissed ? event : { ...event, isSkipped: true });
   }
+}
+
+/** A block without a failed parent belongs to the child, because nobody would hear of it otherwise. */
+function isOwnBlock(ledger: Ledger, { code, values: parents }: Reason): boolean {
+  if (!ledger.hasRules(release010Level)) return false;
+  return (
+    code === 'results_expired' || (code === 'blocked' && parents.every((name) => ledger.job(name)?.unrepeated === null))
+  );
 }
 
 /** Returns the problem that the success of the run has ended for its job. */
@@ -122,10 +132,16 @@ function recordEnd(
   }
   const isNewFailure = isFailedResult(result) && (!isCorrection || isOverturned === true || hasNewError === true);
   const job = isNewFailure && !isTrialRun(run) ? ledger.job(name) : undefined;
-  if (job !== undefined && !isAbandoned(job, run))
+  if (job !== undefined && !isAbandoned(job, run) && !isPausedHeartbeat(ledger, job, run.scheduledAtMs))
     recordTrouble(problems, job, troubleOfFailure(runs, { ...run, result }), nowMs);
   if (result === 'replaced') recordReplacement(ledger, run, nowMs);
   return recoveries[0]?.problem;
+}
+
+/** A pause can't stop a job that runs elsewhere. Its failures are recorded, and only told if it fails again after the pause. */
+function isPausedHeartbeat(ledger: Ledger, job: JobRecord, atMs: WallMs): boolean {
+  const pauses = job.heartbeat !== null && ledger.hasRules(release010Level) ? activePauses(ledger, job, atMs) : [];
+  return pauses.length > 0;
 }
 
 /** A job that replaces a run now and then works as its owner has chosen. It has a problem if work is lost that way. */
@@ -179,7 +195,8 @@ function runEnded(ledger: Ledger, run: Run, nowMs: WallMs): readonly Recovery[] 
   const recoveries: Recovery[] = [];
   let order: number | undefined;
   for (const { problem, affected } of problems.ofJob(run.job)) {
-    const stillLacksNode = run.absentNodes !== undefined && kindOf(problem.cause) === 'node';
+    const stillLacksNode =
+      kindOf(problem.cause) === 'node' && (run.absentNodes !== undefined || run.reason?.code === 'nodes_long_away');
     const hasRecovered = hasSucceeded && !stillLacksNode && isCaughtUp(job, affected, run, nowMs);
     const isOver = affected.awaits === 'success' ? hasRecovered : wasPunctual();
     const awaits = isOver ? null : affected.awaits;

@@ -1,21 +1,33 @@
 import type { ExecutionId, JobName, WallMs } from '../../common/units.ts';
 import { nodeOf, stampOf } from '../../common/units.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { causeOf, kindOf } from './causes.ts';
 import { findDownNode, findReturnedNode } from './choose-problem.ts';
 import { problemLimits } from './limits.ts';
 import { clearedAt } from './problem-ledger.ts';
 import { jobsOf } from './problem-reads.ts';
-import type { JobAlarm, JobCondition, JobFinding, NodeFinding, Problem, ReportFinding } from './records.ts';
+import type {
+  AffectedJob,
+  JobAlarm,
+  JobCondition,
+  JobFinding,
+  NodeFinding,
+  Problem,
+  ReportFinding,
+} from './records.ts';
 
 /** Maximum number of alarms of a job in one problem. Each slow run has its own. */
 export const ALARMS_PER_JOB = 10;
 
-export function applyNodeFinding({ problems }: Ledger, { node, tags }: NodeFinding, nowMs: WallMs): void {
+export function applyNodeFinding({ problems }: Ledger, { node, tags, end, sinceMs }: NodeFinding, nowMs: WallMs): void {
   const cause = causeOf('node_down', { node });
-  const problem = tags === null ? problems.latest(cause) : problems.withCause(cause, nowMs);
-  if (problem === undefined || (problem.downTags === null) === (tags === null)) return;
-  problems.put({ ...problem, downTags: tags, lastMs: nowMs }, nowMs);
+  const problem = tags === null ? problems.latest(cause) : problems.withCause(cause, sinceMs ?? nowMs);
+  if (problem === undefined) return;
+  // The leader can notice that a node is gone before its removal is recorded.
+  const isCorrection = end === 'removed' && problem.nodeEnd === 'forgotten';
+  if ((problem.downTags === null) === (tags === null) && !isCorrection) return;
+  problems.put({ ...problem, downTags: tags, lastMs: nowMs, nodeEnd: end ?? null }, nowMs);
 }
 
 export function applyReportFinding({ problems }: Ledger, { cause, isReported }: ReportFinding, nowMs: WallMs): void {
@@ -58,16 +70,29 @@ export function applyJobFinding(ledger: Ledger, { job: name, found }: JobFinding
   problems.affect(problem, occurrence, (before) => ({ ...before, condition }));
 }
 
-/** Whether the problem only consists of missed and late runs, and the last one is long ago. */
-export const hasExpired = ({ cause, lastMs, downTags }: Problem, nowMs: WallMs): boolean =>
-  kindOf(cause) !== 'failure' && downTags === null && nowMs - lastMs > problemLimits.missedRunsMs;
+/** Returns the jobs whose trouble is long ago, and has left nothing to do. Time ends no other problem. */
+export function findExpiredJobs(
+  jobs: { job(name: JobName): JobRecord | undefined },
+  { cause, lastMs, downTags }: Problem,
+  all: readonly AffectedJob[],
+  nowMs: WallMs,
+): readonly AffectedJob[] {
+  if (kindOf(cause) === 'failure' || downTags !== null || nowMs - lastMs <= problemLimits.missedRunsMs) return [];
+  const lacksWork = (job: JobRecord | undefined): boolean =>
+    job !== undefined && (job.unrepeated !== null || job.replacedInRow > 0);
+  return all.filter(
+    ({ job, awaits, failures, misses }) =>
+      awaits !== null && failures === 0 && (misses === 0 || !lacksWork(jobs.job(job))),
+  );
+}
 
-export function expireMissedRuns({ problems }: Ledger, id: string, nowMs: WallMs): void {
+export function expireMissedRuns(ledger: Ledger, id: string, nowMs: WallMs): void {
+  const { problems } = ledger;
   const problem = problems.reads.get('problems', id);
-  if (problem === undefined || !hasExpired(problem, nowMs)) return;
-  for (const affected of jobsOf(problems.reads, id))
-    if (affected.awaits !== null && affected.failures === 0)
-      problems.relieve(id, { ...affected, awaits: null }, clearedAt(nowMs));
+  for (const affected of problem === undefined
+    ? []
+    : findExpiredJobs(ledger, problem, jobsOf(problems.reads, id), nowMs))
+    problems.relieve(id, { ...affected, awaits: null }, clearedAt(nowMs));
 }
 
 /** Called when a user has dismissed all work that a job hasn't done. If the job is failing, that remains a problem. */

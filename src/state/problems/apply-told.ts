@@ -7,6 +7,9 @@ const KEPT_MS = 8 * 86_400_000;
 /** Number of other records that are checked with each new one. It is more than one, so that old ones can't accumulate. */
 const CHECKED_PER_RECORD = 2;
 
+/** The weekly summary is recorded like the message about a problem with this ID. */
+export const WEEKLY_SUMMARY = 'weekly';
+
 export const toldKey = ({ jobId, recipient }: Pick<ToldJob, 'jobId' | 'recipient'>): string => `${jobId}\0${recipient}`;
 
 /** A former leader may still report a message when the next one has sent a later one. */
@@ -14,7 +17,8 @@ export function applyToldRecipient({ overlay }: Ledger, told: ToldRecipient): vo
   const [table, key] = [overlay.table('toldRecipients'), partKey(told.problem, told.recipient)];
   const { revision = 0, sentMs = 0 } = table.get(key) ?? {};
   const isLatest = told.revision > revision || (told.revision === revision && told.sentMs >= sentMs);
-  if (isLatest && overlay.table('problems').get(told.problem) !== undefined) table.put(key, told);
+  if (told.problem === WEEKLY_SUMMARY || (isLatest && overlay.table('problems').get(told.problem) !== undefined))
+    table.put(key, told);
 }
 
 /** Returns the position of the latest event that a recipient knows. */

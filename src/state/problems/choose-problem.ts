@@ -27,6 +27,7 @@ import type { Trouble } from './run-troubles.ts';
 
 /** After an outage, the new leader needs up to this time to find out which runs were interrupted. */
 const AFTERMATH_MS = 2 * 60_000;
+const TOGETHER_MS = 10 * 60_000;
 
 /** Returns the problem of a node that is down and has the tags of the job. */
 export function findDownNode(problems: ProblemLedger, job: JobRecord): Problem | undefined {
@@ -113,11 +114,19 @@ export function leaveOtherError(
 function problemOfFailure(problems: ProblemLedger, job: JobRecord, { cause, evidence }: Trouble): Problem {
   const { atMs } = evidence.run;
   const known = ownProblem(problems, job, 'failure');
-  if (known === undefined) return problems.withCause(cause, atMs);
+  if (known === undefined)
+    return isCoincidence(problems, job, cause, atMs) ? problems.create(cause, atMs) : problems.withCause(cause, atMs);
   if (!isOtherError(known, cause)) return groupOf(known.cause) === groupOf(cause) ? { ...known, cause } : known;
   if (known.jobs > 1) return known;
   const changed = { ...known, cause, acknowledgements: [] };
   return known.acknowledgements.length === 0 ? changed : withEvent(changed, { type: 'worsened', atMs });
+}
+
+/** A timeout alone doesn't show a common cause, unless the jobs began to time out together. */
+function isCoincidence(problems: ProblemLedger, { name }: JobRecord, cause: ProblemCause, atMs: WallMs): boolean {
+  const latest = cause.code === 'time_limit' ? problems.latest(cause) : undefined;
+  if (latest === undefined || atMs - openSince(latest) <= TOGETHER_MS) return false;
+  return problems.reads.get('affectedJobs', partKey(latest.id, name)) === undefined;
 }
 
 function problemOfOutage(

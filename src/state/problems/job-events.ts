@@ -19,6 +19,8 @@ export interface RunEvent extends Event {
   readonly evidence: RunEvidence;
   /** Set if a rule of the job has prevented the run on purpose. */
   readonly isSkipped?: true;
+  /** Set if a person is reminded of the event: when. */
+  readonly remindedMs?: WallMs;
 }
 
 export interface AlarmEvent extends Event {

@@ -78,6 +78,7 @@ export const newProblem = (id: string, cause: ProblemCause, atMs: WallMs): Probl
   openJobs: 0,
   downTags: null,
   isReported: false,
+  nodeEnd: null,
   acknowledgements: [],
   events: [],
   mergedInto: null,

@@ -63,6 +63,9 @@ export const problemEvent = record({
 });
 export type ProblemEvent = Static<typeof problemEvent>;
 
+/** Why a node no longer counts as down, although it hasn't returned. */
+const nodeEnd = oneOf('removed', 'forgotten');
+
 /** The record of a problem, from its beginning until some time after its end. Its jobs are in `affectedJobs`. */
 export const problem = record({
   id: text(),
@@ -88,6 +91,7 @@ export const problem = record({
   mergedInto: nullable(text()),
   /** When the problem last came back, and for how long it was resolved in total before that. */
   relapse: later(record({ atMs: amount<WallMs>(), resolvedForMs: amount() })),
+  nodeEnd: later(nodeEnd, null),
 });
 export type Problem = Static<typeof problem>;
 
@@ -270,6 +274,10 @@ export const toldJob = record({
   notRunMs: amount(),
   /** The name that the job had when it began to fail. On-call services find their incidents by it. */
   knownAs: nullable(text<JobName>()),
+  /** A hash of the cause of the latest failure. */
+  error: later(text()),
+  /** Since when the job hasn't run, as far as the recipient knows. */
+  notRunSinceMs: later(amount()),
 });
 export type ToldJob = Static<typeof toldJob>;
 
@@ -289,5 +297,11 @@ export const reportFinding = record({ cause: problemCause, isReported: flag });
 export type ReportFinding = Static<typeof reportFinding>;
 
 /** `tags`: null if the node is back, or isn't expected to return. */
-export const nodeFinding = record({ node: text<NodeName>(), tags: nullable(sortedStringMap) });
+export const nodeFinding = record({
+  node: text<NodeName>(),
+  tags: nullable(sortedStringMap),
+  end: later(nodeEnd),
+  /** Only if the node has been down for long, but had no problem: a time at which it was already down. */
+  sinceMs: later(amount<WallMs>()),
+});
 export type NodeFinding = Static<typeof nodeFinding>;

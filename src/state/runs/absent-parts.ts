@@ -1,16 +1,18 @@
 import { type JobName, type NodeName, type WallMs, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { ignoresPauses } from '../pauses/pause-rules.ts';
 import { recordAbsence, skippedAt } from './absences.ts';
+import type { AssignItem } from './command-fields.ts';
 import { dropWork, waitingWorkOf } from './drop-work.ts';
 import type { StartRequest } from './entrance/requests.ts';
 import { awaitsNode, boundToNode, isFirstAttempt } from './launch-rules.ts';
 import { type Opening, openUnplacedWork } from './open-attempt.ts';
 import { isPart, partOf, purposeOf, repairing, wholeOf } from './purposes.ts';
-import { type Reason, reasonOfAbsence } from './reasons.ts';
-import type { EndedRun, Run, UnplacedWork } from './records.ts';
+import { because, type Reason, reasonOfAbsence } from './reasons.ts';
+import type { EndedRun, Run, RunRef, UnplacedWork } from './records.ts';
 import { isRunResult, isStoppedResult } from './run-results.ts';
 import { isRequestedRun } from './runs.ts';
 import { laterWorkIn } from './unrepeated/later-work.ts';
@@ -120,4 +122,13 @@ export function resumeParts(ledger: Ledger, name: JobName, out: Change[]): void 
   if (job === undefined) return;
   for (const work of waitingWorkOf(ledger, name))
     if (work.isPart === true && work.waits === null) openUnplacedWork(ledger, work, job, out);
+}
+
+/** A run that leaves out dead nodes says so. Otherwise, it would seem to have succeeded everywhere. */
+export function noteDeadNodes(ledger: Ledger, run: RunRef, { deadNodes }: Pick<AssignItem, 'deadNodes'>): void {
+  if (deadNodes === undefined || !ledger.hasRules(release010Level)) return;
+  ledger.runs.change(run, (open) => ({
+    ...open,
+    reason: because('nodes_long_away', deadNodes.count, deadNodes.first),
+  }));
 }

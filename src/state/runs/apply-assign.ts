@@ -5,7 +5,7 @@ import type { Change } from '../machine/changes.ts';
 import { release010Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { giveUpPart, openParts, postponePart } from './absent-parts.ts';
+import { giveUpPart, noteDeadNodes, openParts, postponePart } from './absent-parts.ts';
 import { queueFull, waitOf } from './capacity.ts';
 import { followsParentNodes, unknownParentNode } from './chains/parent-nodes.ts';
 import { nodesOfChild } from './chains/parent-parts.ts';
@@ -183,6 +183,7 @@ function place(
   if (only !== undefined && others.length === 0) placeOne(ledger, work, only, nowNs, out);
   else for (const target of targets) openOrQueue(ledger, opening, target, nowNs, out);
   openParts(ledger, job, opening, absent, nowNs, out);
+  noteDeadNodes(ledger, work, item);
 }
 
 /** Assigns the attempt to one node. If it still has to wait, it keeps its position in the queue. */

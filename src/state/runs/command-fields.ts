@@ -21,6 +21,9 @@ import { runInput, runSeries, target, workRef } from './records.ts';
 /** If there are no targets: a suitable node that is online, but cordoned. */
 const cordonedNode = later(text<NodeName>());
 
+/** The matching nodes that have been down for so long that runs no longer wait for them. */
+const deadNodes = later(record({ count: count(), first: text<NodeName>() }));
+
 export const launchItem = record({
   name: job,
   scheduleRevision: count(),
@@ -35,6 +38,7 @@ export const launchItem = record({
   isBehindOthers: later(constant(true)),
   /** Whether the run is missed instead of waiting, because too many runs already wait for one of its targets. */
   isOverloaded: later(constant(true)),
+  deadNodes,
 });
 export type LaunchItem = Static<typeof launchItem>;
 export const launchFields = record({ nowNs: wallNs, items: listOf(launchItem) });
@@ -56,6 +60,7 @@ export const runFields = record({
   cordonedNode,
   /** The matching nodes that are away. The run doesn't wait for them. */
   absentNodes: later(listOf(text<NodeName>())),
+  deadNodes,
 });
 export type RunRequest = Static<typeof runFields>;
 
@@ -93,6 +98,7 @@ export const assignItem = record({
   isUnmatched: later(constant(true)),
   /** Set if the run can't wait for this part any longer, although its `catchup` window is still open. */
   catchesUp: later(constant(true)),
+  deadNodes,
 });
 export type AssignItem = Static<typeof assignItem>;
 export const assignFields = record({

@@ -32,7 +32,8 @@ function withMissedNodes(run: Run): Run {
 function withAbsentNodes(run: Run): Run {
   if (run.absentNodes === undefined) return run;
   const { absentNodes, ...rest } = run;
-  return run.succeeded + run.failed === 0 ? rest : { ...run, reason: run.reason ?? reasonOfAbsence(absentNodes) };
+  const own = run.reason?.code === 'nodes_long_away' ? undefined : run.reason;
+  return run.succeeded + run.failed === 0 ? rest : { ...run, reason: own ?? reasonOfAbsence(absentNodes) };
 }
 
 /** While a run is open, `failedNodes` only has the nodes that it has left out. */

@@ -500,6 +500,22 @@ export const reasonRows: Readonly<Record<ReasonCode, ReasonRow>> = {
     subject: 'run',
     text: 'it was stopped before it had ended',
   },
+  nodes_long_away: {
+    class: 'remark',
+    problem: null,
+    notification: null,
+    subject: 'nodes',
+    text: (count, first) =>
+      `runs no longer wait for ${count === '1' ? `${first}, which is` : `${count} nodes such as ${first}, which are`} still away`,
+  },
+  parents_apart: {
+    class: 'obstacle',
+    problem: 'obstacle',
+    notification: 'not_run',
+    subject: 'parent',
+    text: (within, ...parents) =>
+      `${parents.join(' and ')} had no due time within ${within} of the other parents: raise after.within`,
+  },
 };
 
 export const classOf = ({ code }: Pick<Reason, 'code'>): ReasonClass => reasonRows[code].class;

@@ -97,6 +97,10 @@ export const reasonCodes = [
   'node_unmatched',
   /** Somebody has stopped a run of a job with `latest_only: false`. */
   'stopped_unfinished',
+  /** Like `nodes_away`, for nodes for which runs no longer wait. */
+  'nodes_long_away',
+  /** The job's `after.within`, and the parents that weren't due in this time. */
+  'parents_apart',
 ] as const;
 export type ReasonCode = (typeof reasonCodes)[number];
 
@@ -137,6 +141,7 @@ export const leavesOutNodes = (reason: Reason | undefined): boolean =>
 
 /** Whether the reason belongs to a run that has started, and adds something to its result. */
 export const explainsResult = (reason: Reason | undefined): boolean =>
+  reason?.code === 'nodes_long_away' ||
   leavesOutNodes(reason) ||
   reason?.code === 'nothing_to_do' ||
   reason?.code === 'nodes_away' ||
@@ -144,7 +149,7 @@ export const explainsResult = (reason: Reason | undefined): boolean =>
 
 /** Whether a child didn't start because of its parents. */
 export const isBlocked = (reason: Reason | undefined): boolean =>
-  reason?.code === 'blocked' || reason?.code === 'results_expired';
+  reason?.code === 'blocked' || reason?.code === 'results_expired' || reason?.code === 'parents_apart';
 
 export const reasonOfAbsence = (nodes: readonly string[]): Reason =>
   because('nodes_away', nodes.length, nodes[0] ?? '');

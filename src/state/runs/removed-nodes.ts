@@ -1,7 +1,7 @@
 import { type NodeName, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { endMissesOf } from '../problems/apply-findings.ts';
+import { applyNodeFinding, endMissesOf } from '../problems/apply-findings.ts';
 import { withdrawPart } from './absent-parts.ts';
 import { settleRun } from './entrance/enter-run.ts';
 import { because } from './reasons.ts';
@@ -17,6 +17,7 @@ export function releaseNode(ledger: Ledger, node: NodeName, nowNs: WallNs, out: 
   });
   for (const part of parts) withdrawPart(ledger, part, because('node_removed', node), nowNs, out);
   for (const part of parts) settleRun(ledger, part, nowNs, out);
+  applyNodeFinding(ledger, { node, tags: null, end: 'removed' }, wallMsOf(nowNs));
   for (const job of settlePartsOfNode(ledger, node))
     if (ledger.job(job)?.unrepeated === null) endMissesOf(ledger, job, wallMsOf(nowNs));
 }

@@ -214,8 +214,8 @@ export function parentBegan(ledger: Ledger, parent: JobRecord, purpose: RunPurpo
 }
 
 /**
- * Called when a result with which a job waits has expired. If the missing parent is disabled, the cycle can never be
- * completed, so the job is blocked. Other parents may just be due less often.
+ * Called when a result with which a job waits has expired. If the missing parent is disabled, or wasn't due in
+ * time, the cycle can never be completed, so the job is blocked.
  */
 export function expireCycles(ledger: Ledger, name: JobName, atMs: WallMs, out: Change[]): void {
   const stored = ledger.job(name);
@@ -227,11 +227,15 @@ export function expireCycles(ledger: Ledger, name: JobName, atMs: WallMs, out: C
   const blocked: RunPurpose[] = [];
   for (const cycle of isNeeded ? cycles.expiredAt(atMs) : []) {
     const parents = cycles.disabledParents(cycle);
-    if (parents.length === 0) continue;
+    const distant = cycles.distantParents(cycle);
+    if (parents.length + distant.length === 0) continue;
     const purpose = withoutRepair(purposeOfCycle(cycle.results));
     const blockedBy = parents.map((job) => ({ job, work: { forMs: purpose.forMs, id: purpose.id } }));
     const follows = parentRunsOf(child, cycle);
-    const reason = because('blocked', ...parents);
+    const reason =
+      parents.length > 0
+        ? because('blocked', ...parents)
+        : because('parents_apart', child.after?.within ?? '', ...distant);
     block(ledger, { job: name, purpose, atMs: purpose.forMs, recordedMs: atMs, reason, follows, blockedBy }, out);
     cycles.put({ ...cycle, blocked: purpose });
     blocked.push(purpose);

@@ -100,6 +100,32 @@ export class WaitingCycles {
     return missing.filter((line) => line.some(({ disabled }) => disabled)).flatMap((line) => line[0]?.name ?? []);
   }
 
+  /**
+   * Returns the parents without a result that weren't due around an expired one. Empty if that is normal, because the other
+   * parents are due more often, or if the same gap has already blocked the previous cycle.
+   */
+  distantParents(cycle: Cycle): readonly JobName[] {
+    if (!this.#ledger.hasRules(release010Level) || !cycle.results.every((one) => hasDueTime(one) && this.isWanted(one)))
+      return [];
+    const missing = [...this.#lines.keys()]
+      .filter((parent) => resultOf(cycle, parent) === undefined)
+      .map((parent) => this.#latestDue(parent));
+    const isExpected = (latest: (typeof missing)[number]): boolean =>
+      hasDueTime(latest) &&
+      cycle.results.some((one) => !isMoreFrequent(one, latest)) &&
+      !this.#cycles.some(
+        (other) =>
+          other.blocked !== undefined &&
+          !this.isComplete(other) &&
+          resultOf(other, latest.parent)?.purpose.forMs === latest.purpose.forMs,
+      );
+    if (!missing.every(isExpected)) return [];
+    const sinceMs = Math.min(...cycle.results.map(({ purpose }) => purpose.forMs)) - this.#withinMs;
+    return missing.flatMap(({ parent, purpose }) =>
+      purpose.forMs <= sinceMs ? (this.#lines[parent]?.[0]?.name ?? []) : [],
+    );
+  }
+
   /** Adds a result to its cycle, and returns that cycle. Undefined if nothing has changed. */
   add(given: ParentResult): Cycle | undefined {
     const result = given.outcome === 'idle' ? this.#carryOver(given) : given;

@@ -6,7 +6,7 @@ import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { continueLatestRun } from '../../reruns/node-parts.ts';
 import { restartInterval } from '../../schedules/interval-after-end.ts';
-import { openParts } from '../absent-parts.ts';
+import { noteDeadNodes, openParts } from '../absent-parts.ts';
 import { awaitsPool } from '../capacity.ts';
 import { parentBegan } from '../chains/apply-after.ts';
 import { checkRun } from '../check-run.ts';
@@ -41,6 +41,8 @@ export function openRun(
   else if (origin.type === 'ping' || origin.type === 'silence')
     openElsewhere(ledger, job, { origin, run }, runStamp, out);
   else openOnNodes(ledger, job, run, runStamp, { targets, absent, isCatchUp: origin.type === 'absent_parts' }, out);
+  if (origin.type === 'schedule') noteDeadNodes(ledger, { job: job.name, runStamp }, origin.launch);
+  else if (origin.type === 'manual') noteDeadNodes(ledger, { job: job.name, runStamp }, origin.command);
   return { type: 'starts', runStamp };
 }
 
