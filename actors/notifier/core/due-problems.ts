@@ -28,7 +28,13 @@ export class DueProblems {
   /** When to look for problems that the former leader has left. Null if that is done. */
   #handoverMs: number | null = null;
 
-  constructor(state: ProblemReads) {
+  readonly #maxAgeMs: number;
+  /** How long ago the problems of the next search may have ended. */
+  #searchedMs = ENDED_MS;
+
+  /** `maxAgeMs`: for how long after its end a problem can be news. */
+  constructor(state: ProblemReads, maxAgeMs = ENDED_MS) {
+    this.#maxAgeMs = maxAgeMs;
     this.#state = state;
   }
 
@@ -40,6 +46,7 @@ export class DueProblems {
   /** Makes all open and recently resolved problems due, because their recipients have changed, or work again. */
   examineAll(nowMs: WallMs): void {
     this.#handoverMs ??= nowMs;
+    this.#searchedMs = this.#maxAgeMs;
   }
 
   examineAt(id: string, atMs: number): void {
@@ -57,7 +64,8 @@ export class DueProblems {
   take(nowMs: WallMs, isClockSettled: boolean): readonly Problem[] {
     if (this.#handoverMs !== null && this.#handoverMs <= nowMs) {
       this.#handoverMs = null;
-      const resolved = resolvedProblems(this.#state, wallMs(Math.max(0, nowMs - ENDED_MS)));
+      const resolved = resolvedProblems(this.#state, wallMs(Math.max(0, nowMs - this.#searchedMs)));
+      this.#searchedMs = ENDED_MS;
       for (const { id } of [...openProblems(this.#state), ...resolved]) this.examineAt(id, nowMs);
     }
     for (const [id, untilMs] of this.#resting) if (untilMs <= nowMs) this.#resting.delete(id);
@@ -70,7 +78,7 @@ export class DueProblems {
       // The scheduler records runs as missed while the clock is ahead, and starts them after it was corrected.
       if (problem?.cause.code === 'no_server' && !isClockSettled) continue;
       this.#due.delete(id);
-      if (problem === undefined || nowMs - (problem.resolvedMs ?? nowMs) > ENDED_MS) continue;
+      if (problem === undefined || nowMs - (problem.resolvedMs ?? nowMs) > this.#maxAgeMs) continue;
       due.push(problem);
       // A large problem rests afterwards instead, so that it doesn't delay the messages about the others.
       if (problem.jobs > JOBS_PER_SECOND) this.#resting.set(id, nowMs + (2_000 * problem.jobs) / JOBS_PER_SECOND);

@@ -29,6 +29,8 @@ export interface Listener {
   readonly afterFailures: number;
   /** The minimum time between two messages about failures in a row. */
   readonly repeatMs: number;
+  /** Whether the age of a problem decides when it is news again. That is so for people, unless the job sets `repeat`. */
+  readonly followsAge: boolean;
   /** For a default recipient, the position in the log at which it was added (see `eventOrder`). Otherwise 0. */
   readonly addedOrder: number;
 }
@@ -94,7 +96,16 @@ function listenersOf(job: Addressee, channels: Channels): readonly Listener[] {
     // A job that hangs or doesn't start never fails. Programs only get the events that they have asked for.
     if (isPerson && topics.has('failure')) topics.add('hang');
     if (!isPerson) topics.delete('absence');
-    return { recipient, hash, isPerson, topics, ends: new Set(endsOf(topics, isPerson)), addedOrder, ...limits };
+    return {
+      recipient,
+      hash,
+      isPerson,
+      topics,
+      ends: new Set(endsOf(topics, isPerson)),
+      addedOrder,
+      followsAge: isPerson && repeat === null,
+      ...limits,
+    };
   });
 }
 

@@ -1,6 +1,7 @@
 import type { JobName } from '../../../src/common/units.ts';
-import { kindOf } from '../../../src/state/problems/causes.ts';
+import { groupOf, kindOf, shortHash } from '../../../src/state/problems/causes.ts';
 import type { JobEvent, Recovery, RunEvent, TroubleEvent } from '../../../src/state/problems/job-events.ts';
+import { problemLimits } from '../../../src/state/problems/limits.ts';
 import { openSince } from '../../../src/state/problems/problem-reads.ts';
 import type { Problem, ToldJob, ToldRecipient } from '../../../src/state/problems/records.ts';
 import type { Listener } from './listeners.ts';
@@ -13,6 +14,7 @@ export interface Knowledge extends ToldJob {
 }
 
 export function isNews(event: JobEvent, listener: Listener, told: Knowledge): boolean {
+  if ('remindedMs' in event) return needsReminder(event, listener, told);
   if (event.order <= told.orders[event.type]) return false;
   // A program gets a message for each job, so a new default recipient would be flooded with earlier events.
   if (!listener.isPerson && event.order < listener.addedOrder) return false;
@@ -20,8 +22,42 @@ export function isNews(event: JobEvent, listener: Listener, told: Knowledge): bo
   if (!concerns(event, listener)) return false;
   if (event.type === 'failure') return !isRepeatedFailure(event, listener, told);
   if (event.type !== 'missed' || !wantsOnlyFirstMiss(listener)) return true;
-  return told.notRunMs === 0 || (event.evidence.lastEndMs ?? 0) > told.notRunMs;
+  if (isFirstMiss(event, listener, told)) return true;
+  // While a host is away, the daily message is enough: the first one has already said that its jobs don't run.
+  return (
+    listener.followsAge &&
+    daysOf(event.evidence.run.atMs - notRunSince(told)) > daysOf(told.notRunMs - notRunSince(told))
+  );
 }
+
+/** If only the parts of absent nodes are missed, the job's runs on the other nodes don't end that. */
+function isFirstMiss({ evidence }: RunEvent, listener: Listener, told: Knowledge): boolean {
+  if (
+    listener.followsAge &&
+    evidence.reason?.code === 'nodes_away' &&
+    awaitsEnd(told, 'missed') &&
+    listener.ends.has('missed')
+  )
+    return false;
+  return told.notRunMs === 0 || (evidence.lastEndMs ?? 0) > told.notRunMs;
+}
+
+const notRunSince = (told: Knowledge): number => told.notRunSinceMs ?? told.notRunMs;
+
+/** The ages at which the same error is news again. After them, it is news once a day. */
+const REMINDING_AGES_MS = [10 * 60_000, 3_600_000];
+/** A daily job can fail a little earlier than on its first day, also by the hour of daylight saving time. */
+const DAY_SLACK_MS = 90 * 60_000;
+
+const daysOf = (ageMs: number): number => Math.floor((ageMs + DAY_SLACK_MS) / 86_400_000);
+const stageOf = (ageMs: number): number =>
+  REMINDING_AGES_MS.filter((stageMs) => ageMs >= stageMs).length + daysOf(ageMs);
+
+const errorOf = ({ evidence: { cause } }: RunEvent): string => (cause === undefined ? '' : shortHash(groupOf(cause)));
+
+/** With a duration in `notify.repeat`, people are reminded of known trouble even if the job isn't due again. */
+const needsReminder = ({ type }: RunEvent, { isPerson, repeatMs }: Listener, told: Knowledge): boolean =>
+  isPerson && repeatMs > 0 && Number.isFinite(repeatMs) && type !== 'late' && awaitsEnd(told, type);
 
 /** Whether the event would be news to this listener if it knew nothing. */
 export function concerns(event: TroubleEvent, { topics, afterFailures }: Listener): boolean {
@@ -61,8 +97,14 @@ function isKnownRow({ evidence: { row } }: RunEvent, { afterFailures }: Listener
 
 function isRepeatedFailure(event: RunEvent, listener: Listener, told: Knowledge): boolean {
   const { row, run } = event.evidence;
-  if (row?.hasPaused === true || listener.repeatMs === 0 || !isKnownRow(event, listener, told)) return false;
-  return run.atMs - Math.max(told.failedMs, told.untilMs) < listener.repeatMs;
+  if (row?.hasPaused === true || !isKnownRow(event, listener, told)) return false;
+  if (listener.followsAge) {
+    const sinceMs = row?.sinceMs ?? told.failingSinceMs;
+    const isSameError = (told.error ?? errorOf(event)) === errorOf(event);
+    // If the clock was ahead at the last message, the stage has decreased since.
+    return isSameError && stageOf(Math.max(0, run.atMs - sinceMs)) === stageOf(Math.max(0, told.failedMs - sinceMs));
+  }
+  return listener.repeatMs > 0 && run.atMs - Math.max(told.failedMs, told.untilMs) < listener.repeatMs;
 }
 
 function endsKnownTrouble(recovery: Recovery, { ends, topics, afterFailures }: Listener, told: Knowledge): boolean {
@@ -77,7 +119,7 @@ function endsKnownTrouble(recovery: Recovery, { ends, topics, afterFailures }: L
 }
 
 /** Problems with these causes needn't affect a run, and then have no events. A message about such a problem is a notice. */
-export const noticeCauses = ['undelivered', 'other_cluster', 'delivery_refused', 'node_down'] as const;
+export const noticeCauses = ['undelivered', 'other_cluster', 'delivery_refused', 'node_down', 'end_date'] as const;
 export type NoticeCause = (typeof noticeCauses)[number];
 export type NoticeEvent = 'failure' | 'recovery' | 'missed' | 'not_run';
 
@@ -89,15 +131,19 @@ export function newsOfProblem(
 ): NoticeEvent | null {
   if (kindOf(problem.cause) === 'node') return newsOfNode(problem, listener, last);
   if (problem.cause.code === 'delivery_refused') return newsOfRefusal(problem, listener, last);
+  // Programs get no new kinds of events unless they ask for them.
+  if (problem.cause.code === 'end_date' && !listener.isPerson) return null;
   const isKnown = last !== undefined && !last.isOver;
   if (problem.resolvedMs === null) return !isKnown && listener.topics.has('failure') ? 'failure' : null;
   return isKnown ? 'recovery' : null;
 }
 
 /** People who hear of runs that don't start can repair a host before its nightly jobs are due. */
-function newsOfNode({ downTags }: Problem, listener: Listener, last: ToldRecipient | undefined): NoticeEvent | null {
+function newsOfNode(problem: Problem, listener: Listener, last: ToldRecipient | undefined): NoticeEvent | null {
   const isKnown = last !== undefined && !last.isOver;
-  if (downTags === null) return isKnown ? 'recovery' : null;
+  if (problem.downTags === null) return isKnown ? 'recovery' : null;
+  // An earlier release has reported this node when it died. The weekly summary reminds of it.
+  if (problem.jobs === 0 && problem.lastMs - openSince(problem) >= problemLimits.longOpenMs) return null;
   return !isKnown && listener.isPerson && wantsOnlyFirstMiss(listener) ? 'failure' : null;
 }
 
@@ -138,7 +184,10 @@ export function withTold(told: Knowledge, event: JobEvent, listener: Listener): 
   const knownAs = belongsToIncident(event, listener) ? knownNameOf(event, listener, told) : told.knownAs;
   if (event.type === 'missed') {
     const { run, lastEndMs = 0 } = event.evidence;
-    return event.isSkipped ? told : { ...told, orders, knownAs, notRunMs: Math.max(run.atMs, lastEndMs) };
+    const notRunSinceMs = isFirstMiss(event, listener, told) ? run.atMs : notRunSince(told);
+    return event.isSkipped
+      ? told
+      : { ...told, orders, knownAs, notRunSinceMs, notRunMs: Math.max(run.atMs, lastEndMs) };
   }
   if (event.type !== 'failure') return { ...told, orders, knownAs };
   const { run, row } = event.evidence;
@@ -146,7 +195,8 @@ export function withTold(told: Knowledge, event: JobEvent, listener: Listener): 
     ...told,
     // A failure that arrives after its recovery opens an incident again, so the recovery has to follow once more.
     orders: event.order < orders.recovery ? { ...orders, recovery: event.order - 1 } : orders,
-    failedMs: run.atMs,
+    failedMs: event.remindedMs ?? run.atMs,
+    error: errorOf(event),
     failingSinceMs: row?.sinceMs ?? run.atMs,
     knownAs,
   };

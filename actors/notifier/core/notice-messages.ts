@@ -95,7 +95,9 @@ export class NoticeMessages {
     if (channels.some(({ key }) => key === cause.key) || this.pending.sending(id, listener.hash) !== undefined)
       return null;
     const last = this.#sources.recipients.last(id, recordedHashOf(code, listener));
-    const event = newsOfProblem(problem, listener, last);
+    // Whoever only knows of a dead node from its jobs must also learn that it was removed or forgotten.
+    const known = problem.nodeEnd === null ? last : (last ?? this.#sources.recipients.last(id, listener.hash));
+    const event = newsOfProblem(problem, listener, known);
     if (event === null) return null;
     const notice = { code, problem, event };
     if (isAboutDeadNode(notice) && this.#knowsFromJobs(problem, listener)) return null;

@@ -2,6 +2,7 @@ import { assert, assertNever } from '../../../src/common/assert.ts';
 import { type JobName, jobName } from '../../../src/common/units.ts';
 import type { Notification } from '../../../src/notifications/notification.ts';
 import {
+  capital,
   describeChannel,
   pageOfProblem,
   titleOfCause,
@@ -23,7 +24,12 @@ export function writeNotices(notices: readonly Notice[]): Notification {
   const first = troubles[0] ?? notices[0];
   assert(first !== undefined, 'a message must have a notice');
   const isSingle = notices.length === 1;
-  const sentence = isSingle ? sentenceOf(first) : sentenceOfSeveral(first, troubles.length || notices.length);
+  const sentence = isSingle
+    ? sentenceOf(first)
+    : sentenceOfSeveral(
+        first,
+        troubles.length || notices.filter(({ problem }) => problem.nodeEnd === first.problem.nodeEnd).length,
+      );
   // Messages begin with the name of their job. Here, the first noun of the sentence takes its place.
   const [subject = ''] = /^(?:A |All |\d+ )?\S+/.exec(sentence) ?? [];
   const summary = sentence.slice(subject.length + 1);
@@ -49,11 +55,18 @@ function jobOf({ code, problem: { cause } }: Notice): JobName {
   return jobOfCause(cause) ?? jobName(`channel-${shortHash(cause.key)}`);
 }
 
-const stateOfNode = (event: NoticeEvent): string => (event === 'recovery' ? 'no longer down' : 'down');
+function stateOfNode({ event, problem: { nodeEnd } }: Notice): string {
+  if (event !== 'recovery') return 'down';
+  if (nodeEnd === 'forgotten') return 'still away, and no longer listed (--serf-reconnect-timeout)';
+  return nodeEnd === 'removed' ? 'removed from the cluster' : 'no longer down';
+}
 
-function sentenceOf({ code, problem: { cause }, event }: Notice): string {
-  if (code === 'node_down') return `Node ${cause.key} is ${stateOfNode(event)}`;
+function sentenceOf(notice: Notice): string {
+  const { code, problem, event } = notice;
+  const { cause } = problem;
+  if (code === 'node_down') return `Node ${cause.key} is ${stateOfNode(notice)}`;
   if (event !== 'recovery') return titleOfCause(cause);
+  if (code === 'end_date') return `${capital(namedValuesOf(cause).thing ?? '')} was renewed, or is no longer in use`;
   if (code === 'other_cluster') return 'All nodes that are online belong to this cluster again';
   return `${UNDELIVERED_SUBJECT} ${describeChannel(namedValuesOf(cause))} no longer fail`;
 }
@@ -68,7 +81,11 @@ function sentenceOfSeveral(first: Notice, count: number): string {
     case 'delivery_refused':
       return `Webhooks for ${count} jobs were refused, and must be sent again`;
     case 'node_down':
-      return count === 1 ? sentenceOf(first) : `${count} nodes are ${stateOfNode(first.event)}`;
+      return count === 1 ? sentenceOf(first) : `${count} nodes are ${stateOfNode(first)}`;
+    case 'end_date':
+      return count === 1
+        ? sentenceOf(first)
+        : `${count} calendars, certificates or tokens ${first.event === 'recovery' ? 'no longer ' : ''}run out`;
     case 'other_cluster':
       return sentenceOf(first);
     default:

@@ -43,7 +43,7 @@ import { EventMessages } from './event-messages.ts';
 import { concernsJob, idOf, notificationOf, outputText, soleExecution, withOutput } from './executions.ts';
 import { type GeneralChannel, generalChannels } from './handed-messages.ts';
 import { GATHER_MS } from './job-lists.ts';
-import { eachAddressOf, hasSeenStart, Listeners } from './listeners.ts';
+import { eachAddressOf, hasSeenStart, type Listener, Listeners } from './listeners.ts';
 import type { Knowledge } from './news.ts';
 import { isNews, knownNameOf } from './news.ts';
 import { NoticeMessages } from './notice-messages.ts';
@@ -52,6 +52,7 @@ import type { Audience } from './told-jobs.ts';
 import { ToldJobs } from './told-jobs.ts';
 import { ToldRecipients } from './told-recipients.ts';
 import type { NewsSources } from './untold-events.ts';
+import { WeeklySummary } from './weekly-summary.ts';
 
 /** The part of the state that the notifier reads. */
 interface NotifierReads {
@@ -121,6 +122,7 @@ export class NotifierCore {
   readonly #ephemeral = new Map<JobName, Addressee>();
   /** Their permanent IDs, under which it is stored what recipients know of their failures. */
   readonly #ephemeralIds = new Map<JobName, string>();
+  readonly #weekly: WeeklySummary;
   readonly #combined: CombinedMessages;
   #settings: NotificationSettings;
   /** The index of the last log entry that has added a default recipient, as far as this core has noticed. */
@@ -161,9 +163,11 @@ export class NotifierCore {
       hasSlackTeam: (name) => Object.hasOwn(this.#settings.slackTeams, name),
     });
     this.health = new ChannelHealth(reads.tables, uses);
+    const defaultListeners = (): readonly Listener[] => this.#listeners.of({ ownerEmail: '', notify: null });
+    this.#weekly = new WeeklySummary({ ...sources, defaultListeners });
     this.#notices = new NoticeMessages({
       ...sources,
-      defaultListeners: () => this.#listeners.of({ ownerEmail: '', notify: null }),
+      defaultListeners,
       isBroken: (key) => this.health.last(key)?.failure != null,
     });
   }
@@ -180,11 +184,13 @@ export class NotifierCore {
   /** Must be called when this node becomes the leader, and when it may have missed changes. */
   begin(nowMs: WallMs): void {
     for (const due of this.#dueProblems) due.begin(nowMs);
+    this.#weekly.begin(nowMs);
   }
 
   /** Must be called when the clock was changed, because the ends of all pauses have lost their meaning. */
   clockChanged(nowMs: WallMs): void {
     for (const due of this.#dueProblems) due.clockChanged(nowMs);
+    this.#weekly.begin(nowMs);
     this.#endPauses();
   }
 
@@ -212,6 +218,9 @@ export class NotifierCore {
       ...this.#notifyPeople(this.#combined.check(nowMs)),
       ...this.#events.takeDue(nowMs, isClockSettled),
       ...this.#notices.takeDue(nowMs, isClockSettled).map((letter): Effect => ({ ...letter, type: 'notify' })),
+      ...(isLeader && isClockSettled ? this.#weekly.takeDue(nowMs) : []).map(
+        (letter): Effect => ({ ...letter, type: 'notify' }),
+      ),
     ];
   }
 

@@ -18,6 +18,9 @@ import type { NewsSources } from './untold-events.ts';
 
 type News = Exclude<Decision, { readonly type: 'wait' }>;
 
+const clearedKeysOf = (news: News): readonly string[] =>
+  news.type === 'allClear' ? news.items.map(({ jobId, listener }) => `${jobId} ${listener.hash}`) : [];
+
 /** A message about a problem that is on its way to a person. */
 interface Draft {
   /** Null if the message has become untrue. */
@@ -35,10 +38,12 @@ export class ProblemMessages {
   readonly pending = new PendingMessages<Draft>();
   readonly #sources: NewsSources;
   readonly #scans: ProblemScans;
+  /** The jobs whose all-clear is on its way to a person. One success can end two problems, but only needs one message. */
+  readonly #clearing = new Set<string>();
 
   constructor(sources: NewsSources) {
     this.#sources = sources;
-    this.due = new DueProblems(sources.state);
+    this.due = new DueProblems(sources.state, Number.POSITIVE_INFINITY);
     this.#scans = new ProblemScans(sources);
   }
 
@@ -92,6 +97,7 @@ export class ProblemMessages {
           ? decide(problem, subscriptions, sources.recipients.last(id, hash), nowMs, isFlush)
           : { type: 'wait', waitUntilMs: retryMs };
       if (decision.type === 'wait') this.due.examineAt(id, decision.waitUntilMs);
+      else if (clearedKeysOf(decision).some((key) => this.#clearing.has(key))) this.due.examineAt(id, nowMs + 1);
       else letters.push(this.#write(problem, first.listener, decision, nowMs));
     }
     return letters;
@@ -104,6 +110,7 @@ export class ProblemMessages {
     const record = { ...before, messages: messagesInRow(last, writtenMs) + 1, sentMs: writtenMs };
     const draft: Draft = { news, record };
     this.pending.begin(id, hash, draft);
+    for (const key of clearedKeysOf(news)) this.#clearing.add(key);
     const notification = this.#textOf(problem, news);
     return {
       recipient,
@@ -118,6 +125,7 @@ export class ProblemMessages {
       settled: (end, nowMs) => {
         const retryMs = nowMs + pauseAfterEndMs[end];
         this.pending.end(id, hash, retryMs, nowMs);
+        for (const key of clearedKeysOf(news)) this.#clearing.delete(key);
         this.due.examineAt(id, retryMs);
         if (end === 'delivered' && draft.news !== null)
           this.#recordDelivery(recipient, draft.record, draft.news, nowMs);
@@ -141,16 +149,17 @@ export class ProblemMessages {
     const subscriptions = subscriptionsOf(this.#sources, problem.id, parts, nowMs).get(hash) ?? [];
     const again = decide(problem, subscriptions, last, nowMs, true);
     // Only the examination of all jobs shows whether news has turned into an all-clear.
+    if (again.type === 'allClear' && news.type === 'allClear') return { ...news, items: again.items };
     return again.type === news.type ? again : null;
   }
 
   #recordDelivery(recipient: Recipient, record: ToldRecipient, news: News, nowMs: WallMs): void {
     const { told, recipients } = this.#sources;
-    const isOver = news.type === 'allClear' || news.isOver;
+    const isOver = news.type === 'allClear' ? news.isPartial !== true : news.isOver;
     const isRelapse = news.type === 'news' && news.sequel === 'relapse';
     for (const item of news.items) {
       // A job that has recovered early is still part of the all-clear.
-      const events = item.untold.filter(({ type }) => isOver || type !== 'recovery');
+      const events = item.untold.filter(({ type }) => isOver || news.type === 'allClear' || type !== 'recovery');
       told.record(item, events, nowMs);
     }
     const messages = isRelapse ? 1 : record.messages;

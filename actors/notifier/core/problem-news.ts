@@ -1,6 +1,12 @@
 import { stamp, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { kindOf } from '../../../src/state/problems/causes.ts';
-import { eventsIn, type JobEvent, recoveryIn, type TroubleEvent } from '../../../src/state/problems/job-events.ts';
+import {
+  eventsIn,
+  type JobEvent,
+  recoveryIn,
+  runEventOf,
+  type TroubleEvent,
+} from '../../../src/state/problems/job-events.ts';
 import { validAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob, Problem, ToldRecipient } from '../../../src/state/problems/records.ts';
 import { LONGEST_PAUSE_MS, pauseAfter } from './job-lists.ts';
@@ -31,7 +37,13 @@ type Item = Subscription & NewsItem;
 export type Decision =
   | { readonly type: 'wait'; readonly waitUntilMs: number }
   | { readonly type: 'news'; readonly items: readonly Item[]; readonly sequel: Sequel; readonly isOver: boolean }
-  | { readonly type: 'allClear'; readonly items: readonly Subscription[]; readonly endMs: WallMs };
+  | {
+      readonly type: 'allClear';
+      readonly items: readonly Subscription[];
+      readonly endMs: WallMs;
+      /** Set if other jobs of the recipient still have the problem. */
+      readonly isPartial?: true;
+    };
 
 const nothing: Decision = { type: 'wait', waitUntilMs: Number.POSITIVE_INFINITY };
 
@@ -111,7 +123,9 @@ export function decide(
       (first, one) => Math.min(first, one?.untilMs ?? first),
       Number.POSITIVE_INFINITY,
     );
-    return { type: 'wait', waitUntilMs };
+    return last === undefined
+      ? { type: 'wait', waitUntilMs }
+      : decideWhileQuiet(problem, subscriptions, last, nowMs, waitUntilMs);
   }
   const recovered = subscriptions.filter((one) => one.untold.some(({ type }) => type === 'recovery'));
   // An all-clear includes the news that has waited for it, unless the recipient knows nothing about the problem.
@@ -130,6 +144,42 @@ export function decide(
   const holdMs = last === undefined ? UNKNOWN_PROBLEM_HOLD_MS : ALL_CLEAR_HOLD_MS;
   const waitUntilMs = (last !== undefined && allClears === 0) || ignoresPauses ? 0 : endMs + holdMs;
   return waitUntilMs > nowMs ? { type: 'wait', waitUntilMs } : { type: 'allClear', items: recovered, endMs };
+}
+
+/** Called if a known problem continues without new trouble. Some of its jobs may have recovered, or a reminder is due. */
+function decideWhileQuiet(
+  problem: Problem,
+  subscriptions: readonly Subscription[],
+  { sentMs }: ToldRecipient,
+  nowMs: WallMs,
+  latestMs: number,
+): Decision {
+  const recovered = subscriptions.filter(
+    ({ affected, untold }) => affected.end !== null && untold.some(({ type }) => type === 'recovery'),
+  );
+  const endMs = recovered.reduce(
+    (first, { affected }) => Math.min(first, affected.end?.atMs ?? first),
+    Number.POSITIVE_INFINITY,
+  );
+  // Jobs with a common cause mostly recover together, and then get one message.
+  let waitUntilMs = endMs + LONGEST_PAUSE_MS;
+  if (waitUntilMs <= nowMs) return { type: 'allClear', items: recovered, endMs: wallMs(endMs), isPartial: true };
+  const items: Item[] = [];
+  for (const one of subscriptions) {
+    const { job, affected, listener, told } = one;
+    if (affected.latest === null || affected.awaits === null || listener.repeatMs === 0) continue;
+    const event = { ...runEventOf(job, problem.id, affected.latest), remindedMs: nowMs };
+    if (!isNews(event, listener, told)) continue;
+    const acknowledged = validAcknowledgement(problem, [job], nowMs);
+    const dueMs =
+      acknowledged === undefined
+        ? sentMs + Math.max(listener.repeatMs, LONGEST_PAUSE_MS)
+        : (acknowledged.untilMs ?? Number.POSITIVE_INFINITY);
+    if (dueMs <= nowMs) items.push({ ...one, event, untold: [event] });
+    waitUntilMs = Math.min(waitUntilMs, dueMs);
+  }
+  if (items.length > 0) return { type: 'news', items, sequel: 'reminder', isOver: false };
+  return { type: 'wait', waitUntilMs: Math.min(waitUntilMs, latestMs) };
 }
 
 function sequelOf(items: readonly Item[], { openedMs }: Problem): Sequel {

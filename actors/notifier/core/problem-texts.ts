@@ -53,7 +53,7 @@ export interface NewsItem {
 }
 
 /** How a message relates to the earlier ones. `more`: these jobs are new. `again`: they were reported before. */
-export type Sequel = 'first' | 'more' | 'again' | 'relapse';
+export type Sequel = 'first' | 'more' | 'again' | 'relapse' | 'reminder';
 
 /** Stands for an execution that retention has deleted, or whose output isn't needed. */
 function runOfEvidence(job: JobName, evidence: RunEvidence): NotifiedExecution {
@@ -185,10 +185,13 @@ export function writeNews(
   );
   const hints = [
     ...(times === null ? [] : describeTimes(problem, items, sequel, times)),
-    ...(isOver ? [] : [...describeRecovered(items), ...describeBlocked(sources, items)]),
+    ...(isOver
+      ? []
+      : [...describeCount(items, times), ...describeRecovered(items), ...describeBlocked(sources, items)]),
     ...[...runbooks].slice(0, LISTED_RUNBOOKS).map((runbook) => `Runbook: ${runbook}`),
   ];
   const whole = { ...message, problems: [problem.id], ...(hints.length === 0 ? {} : { hint: hints.join('\n') }) };
+  if (sequel === 'reminder') return withRemark(whole, 'this is a reminder');
   if (!isOver) return whole;
   const undoneRuns = countUndone(
     sources,
@@ -223,6 +226,19 @@ function describeTimes(
   return [
     problem.relapse === undefined ? `The problem began at ${first} (${times.zone.name}).` : cameBack,
     ...(sequel === 'relapse' && again !== since ? [`These jobs have been affected again since ${again}.`] : []),
+  ];
+}
+
+/** People don't hear of each failure, so they get the number. */
+function describeCount(items: readonly NewsItem[], times: LocalTimes | null): readonly string[] {
+  const rows = items.flatMap(({ event }) => (event.type === 'failure' ? (event.evidence.row ?? []) : []));
+  const count = rows.reduce((sum, row) => sum + row.count, 0);
+  const [first] = rows;
+  if (first === undefined || count === rows.length) return [];
+  return [
+    rows.length === 1 && times !== null
+      ? `${count} runs have failed since ${times.at(first.sinceMs)}.`
+      : `${count} runs have failed so far.`,
   ];
 }
 

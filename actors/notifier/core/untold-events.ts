@@ -4,6 +4,7 @@ import type { TableReader } from '../../../src/state/machine/overlay.ts';
 import { eventsIn, type JobEvent } from '../../../src/state/problems/job-events.ts';
 import { raisedAlarms } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob } from '../../../src/state/problems/records.ts';
+import { unrepeatedInProblem } from '../../../src/state/problems/unrepeated-work.ts';
 import { ENDED_MS } from './due-problems.ts';
 import type { Listener } from './listeners.ts';
 import { awaitsEnd, isNews, type Knowledge, withTold } from './news.ts';
@@ -38,6 +39,17 @@ export function isOutdated(sources: NewsSources, event: JobEvent, nowMs: WallMs)
   }
 }
 
+/** A channel can be down for days. Trouble from that time remains worth telling while its work is not done. */
+function isUnheardAndOwed(
+  { state, recipients }: NewsSources,
+  id: string,
+  affected: AffectedJob,
+  { hash }: Listener,
+): boolean {
+  const problem = recipients.last(id, hash) === undefined ? state.get('problems', id) : undefined;
+  return problem !== undefined && unrepeatedInProblem(state, problem, affected).length > 0;
+}
+
 /** Returns the stored events of a job in a problem that are news to a listener, if it gets them in this order. */
 export function untoldEvents(
   sources: NewsSources,
@@ -47,7 +59,9 @@ export function untoldEvents(
   nowMs: WallMs,
 ): readonly JobEvent[] {
   const { atMs: endMs = nowMs, order: endOrder = Number.POSITIVE_INFINITY } = affected.end ?? {};
-  const isLongOver = nowMs - endMs > ENDED_MS || endOrder < listener.addedOrder;
+  const isOld =
+    nowMs - endMs > ENDED_MS && !(listener.isPerson && isUnheardAndOwed(sources, problem, affected, listener));
+  const isLongOver = isOld || endOrder < listener.addedOrder;
   const isAwaited = (event: JobEvent): boolean =>
     event.type === 'recovery' && ['failure' as const, ...event.ended].some((type) => awaitsEnd(before, type));
   let told = before;

@@ -18,6 +18,8 @@ export const notificationTables = {
 } as const;
 
 export const notificationSingles = {
+  /** Absent unless somebody has changed it. The summary is then sent. */
+  hasWeeklySummary: single(field(flag), inBackups),
   notified: single(fields(notifiedMark), clusterInternals),
   /** The recipients of jobs that have none of their own, written as in `notify.to`. */
   defaultRecipients: single(field(listOf(text())), inBackups),
