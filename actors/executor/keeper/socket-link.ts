@@ -9,6 +9,8 @@ const limits = {
   backlogBytes: 1 << 20,
   /** Maximum number of messages in a frame. Each of them can contain a whole stored output. */
   messagesPerFrame: 16,
+  /** How long closing waits for the other side, which may be frozen. */
+  linkCloseMs: 5_000,
 } as const;
 
 /**
@@ -74,6 +76,7 @@ export class SocketLink<Sent, Received> implements Link<Sent, Received> {
   close(): void {
     this.flush();
     this.#socket.end();
+    setTimeout(() => this.#socket.destroy(), limits.linkCloseMs).unref();
   }
 
   #read(data: Uint8Array): void {

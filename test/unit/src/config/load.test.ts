@@ -126,6 +126,7 @@ describe('the default settings', () => {
       containerSocket: '',
       kubernetes: { mode: 'off', kubeconfig: '', namespace: '' },
       managesCrontabs: false,
+      keepsJobs: false,
       outputLimitBytes: 256_000,
       maxExecutions: 0,
       httpConnectionsPerHost: 20,
