@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { assert } from '../../src/common/assert.ts';
 import { atMost, type Findings } from '../frame/reading.ts';
 import type { Scope } from '../frame/scope.ts';
@@ -5,22 +6,31 @@ import { median } from '../frame/statistics.ts';
 import type { Suite } from '../frame/suite.ts';
 import { runDueJobs } from '../support/due-jobs.ts';
 import { openPool } from '../support/http.ts';
-import { clientConnections } from '../support/jobs.ts';
+import { clientConnections, createJobs } from '../support/jobs.ts';
+import { readMetrics } from '../support/node-metrics.ts';
 import { carillon, NodeProcess } from '../support/node-process.ts';
 import { descendantNamed, memoryOf, processorSeconds } from '../support/processes.ts';
 
 const memoryPollMs = 20;
+const launchPollMs = 1_000;
+
+const shellWork = (command: string) => ({ executor: 'shell', executor_config: { command } });
 
 async function openNode(scope: Scope, flags: readonly string[]) {
   const node = await NodeProcess.start(scope, carillon, flags);
   const pool = openPool(scope, node.url, clientConnections);
-  /** Runs jobs, and returns the CPU time of all processes for each of them. */
-  const cpuMsOf = async (count: number, command = '/usr/bin/true'): Promise<number> => {
-    const before = processorSeconds([node.pid]);
-    await runDueJobs(pool, count, { executor: 'shell', executor_config: { command } });
-    return ((processorSeconds([node.pid]) - before) * 1_000) / count;
+  const read = async () => ({
+    launches: (await readMetrics(pool)).started,
+    cpuMs: processorSeconds([node.pid]) * 1_000,
+  });
+  /** Waits for this many launches, and returns the CPU time of all processes for each of them. */
+  const cpuMsOf = async (count: number): Promise<number> => {
+    const before = await read();
+    while ((await readMetrics(pool)).started < before.launches + count) await pause(launchPollMs);
+    const after = await read();
+    return (after.cpuMs - before.cpuMs) / (after.launches - before.launches);
   };
-  return { node, cpuMsOf };
+  return { node, pool, cpuMsOf };
 }
 
 export const keeperSuite: Suite = {
@@ -29,9 +39,14 @@ export const keeperSuite: Suite = {
   async open(scope, effort) {
     const plain = await openNode(scope, []);
     const kept = await openNode(scope, ['--keep-jobs']);
-    const count = effort.amount(4_000, 20);
+    const count = effort.amount(2_000, 5);
+    const jobs = Array.from({ length: effort.amount(100, 5) }, (_, at) => ({
+      name: `each-second-${at}`,
+      schedule: '* * * * * *',
+      ...shellWork('/usr/bin/true'),
+    }));
     const run = async (): Promise<Findings> => {
-      await kept.cpuMsOf(1);
+      await runDueJobs(kept.pool, 1, shellWork('/usr/bin/true'));
       const keeper = descendantNamed(kept.node.pid, 'carillon-keeper');
       assert(keeper !== undefined, 'the node has a keeper');
       let peakMegabytes = 0;
@@ -40,11 +55,13 @@ export const keeperSuite: Suite = {
       }, memoryPollMs);
       const extrasMs: number[] = [];
       try {
-        for (let round = -effort.warmups; round < effort.amount(5, 1); round += 1) {
-          const extraMs = (await kept.cpuMsOf(count)) - (await plain.cpuMsOf(count));
-          if (round >= 0) extrasMs.push(extraMs);
+        await runDueJobs(kept.pool, 1, shellWork(`head -c ${effort.amount(200_000_000, 1_000)} /dev/zero`));
+        for (const { pool } of [plain, kept]) await createJobs(pool, jobs);
+        for (let round = -effort.warmups; round < effort.repetitions; round += 1) {
+          // Both nodes run at the same time, so that other load on the machine affects them equally.
+          const [keptMs, plainMs] = await Promise.all([kept.cpuMsOf(count), plain.cpuMsOf(count)]);
+          if (round >= 0) extrasMs.push(keptMs - plainMs);
         }
-        await kept.cpuMsOf(1, `head -c ${effort.amount(200_000_000, 1_000)} /dev/zero`);
       } finally {
         clearInterval(watch);
       }
@@ -69,6 +86,6 @@ export const keeperSuite: Suite = {
         curves: [],
       };
     };
-    return [{ type: 'experiment', name: `bursts of ${count} shell jobs, then a long output`, run }];
+    return [{ type: 'experiment', name: `a long output, then ${jobs.length} shell jobs each second`, run }];
   },
 };

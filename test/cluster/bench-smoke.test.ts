@@ -71,6 +71,7 @@ const names = [
   'lists',
   'morning',
   'launches',
+  'keeper',
   'planned',
   'outage',
   'pings',
