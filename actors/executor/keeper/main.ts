@@ -1,6 +1,7 @@
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, Socket } from 'node:net';
 import { join } from 'node:path';
+import { getHeapStatistics } from 'node:v8';
 import { createContainerExecutor } from '../../../src/executors/container/executor.ts';
 import { createShellExecutor } from '../../../src/executors/shell/executor.ts';
 import { machineMs, systemTimers } from '../../../src/platform/timers.ts';
@@ -13,6 +14,8 @@ import { openSocketPath, SocketLink } from './socket-link.ts';
 const limits = {
   /** Garbage is collected after this much output. V8 would wait until the buffers take tens of megabytes. */
   uncollectedBytes: 1 << 20,
+  /** Buffers that have waited for the node need a full collection. It runs when they have grown by this much. */
+  oldBufferBytes: 6 << 20,
   /** Interval at which a keeper checks whether its folder still exists. */
   folderCheckMs: 5_000,
 } as const;
@@ -21,11 +24,15 @@ const INHERITED_SOCKET = 3;
 
 function createCollector(): (bytes: number) => void {
   let uncollectedBytes = 0;
+  let usedBytes = 0;
   return (bytes) => {
     uncollectedBytes += bytes;
     if (uncollectedBytes < limits.uncollectedBytes) return;
     uncollectedBytes = 0;
     globalThis.gc?.({ type: 'minor' });
+    if (getHeapStatistics().external_memory < usedBytes + limits.oldBufferBytes) return;
+    globalThis.gc?.();
+    usedBytes = getHeapStatistics().external_memory;
   };
 }
 
@@ -59,7 +66,7 @@ function runKeeper({ folder, containerSocket, ...settings }: KeeperSettings): vo
   });
   for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => keeper.terminate(stopGraceMs));
   // `systemctl kill` sends the signals for the node to all processes of the service.
-  for (const signal of ['SIGHUP', 'SIGUSR2']) process.on(signal, () => undefined);
+  for (const signal of ['SIGHUP', 'SIGUSR2', 'SIGPWR']) process.on(signal, () => undefined);
   setInterval(() => {
     // If the data directory was deleted, no node can find this keeper any more.
     if (!existsSync(path)) keeper.terminate(stopGraceMs);

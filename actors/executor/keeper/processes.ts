@@ -87,7 +87,7 @@ async function connectTo(place: Place): Promise<KeeperProcess | string> {
 }
 
 /** Few objects of a keeper live long, so a small heap is enough. It collects the buffers of long outputs itself. */
-const nodeFlags = ['--max-semi-space-size=2', '--v8-pool-size=1', '--expose-gc'];
+const nodeFlags = ['--max-semi-space-size=2', '--v8-pool-size=1', '--single-threaded-gc', '--expose-gc'];
 
 /** The first connection is inherited, so a keeper also notices if the node dies during its start. */
 function startKeeper(options: KeepersOptions): Promise<KeeperProcess | string> {

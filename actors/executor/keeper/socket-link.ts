@@ -8,7 +8,7 @@ const limits = {
   /** If more bytes than this wait to be read, a keeper sends no further live output, so that its memory is bounded. */
   backlogBytes: 1 << 20,
   /** Maximum number of messages in a frame. Each of them can contain a whole stored output. */
-  messagesPerFrame: 16,
+  messagesPerFrame: 8,
   /** How long closing waits for the other side, which may be frozen. */
   linkCloseMs: 5_000,
 } as const;
