@@ -8,7 +8,6 @@ import type { ExecutorCommand } from './executor/protocol.ts';
 import type { LogCommand } from './log/protocol.ts';
 
 const LOOK_MS = 100;
-const REPEAT_MS = 1_000;
 /** How long jobs may still run when the host shuts down. Short jobs end by themselves within this time. */
 const POWER_OFF_WAIT_MS = 10_000;
 
@@ -62,12 +61,13 @@ export class Shutdown {
     if (this.#hasBegun || this.#handoverFromMs !== null) return;
     this.#handoverFromMs = wallMs(Date.now());
     if (this.#config.server) this.#node.send(localRef<LogCommand>('log'), { type: 'handOver' });
-    const request = (): void => {
-      if (!this.#hasBegun) this.#node.send(localRef<ExecutorCommand>('executor'), { type: 'handOver' });
-    };
-    request();
-    // The executor may not have started yet, or may be restarted.
-    setInterval(request, REPEAT_MS).unref();
+    this.requestHandover();
+  }
+
+  /** Must be repeated when the executor has started or restarted. Does nothing unless a handover has begun. */
+  requestHandover(): void {
+    if (this.#handoverFromMs !== null && !this.#hasBegun)
+      this.#node.send(localRef<ExecutorCommand>('executor'), { type: 'handOver' });
   }
 
   /** Called when the actors have ended. After a handover, the runs of the announced absence still start. */
