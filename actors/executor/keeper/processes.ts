@@ -17,6 +17,8 @@ import { openSocketPath, SocketLink } from './socket-link.ts';
 export const limits = {
   /** A keeper that doesn't respond to a connection within this time is killed. */
   keeperAnswerMs: 15_000,
+  /** The same for a new keeper. It first loads its code, which is slow while an overloaded host also starts the node. */
+  keeperStartMs: 300_000,
   /** How long a keeper gets to exit by itself. */
   keeperExitMs: 2_000,
 } as const;
@@ -80,7 +82,7 @@ function versionOf(program: string): string {
 async function connectTo(place: Place): Promise<KeeperProcess | string> {
   const { path, release } = openSocketPath(place.folder);
   try {
-    return await awaitHello(connect(path), place);
+    return await awaitHello(connect(path), place, limits.keeperAnswerMs);
   } finally {
     release();
   }
@@ -104,7 +106,7 @@ function startKeeper(options: KeepersOptions): Promise<KeeperProcess | string> {
     });
     child.unref();
     const socket = child.pid === undefined ? null : child.stdio[3];
-    if (socket instanceof Socket) return awaitHello(socket, place);
+    if (socket instanceof Socket) return awaitHello(socket, place, limits.keeperStartMs);
     return new Promise((resolve) => child.on('error', (error) => destroy(place).then(() => resolve(error.message))));
   } finally {
     closeSync(errors);
@@ -113,10 +115,10 @@ function startKeeper(options: KeepersOptions): Promise<KeeperProcess | string> {
 }
 
 /** Kills a keeper that doesn't respond or can't be understood, and returns the reason. */
-function awaitHello(socket: Socket, place: Place): Promise<KeeperProcess | string> {
+function awaitHello(socket: Socket, place: Place, timeoutMs: number): Promise<KeeperProcess | string> {
   const link = new SocketLink(socket, keeperOrder, keeperEvent);
   return new Promise((resolve) => {
-    const timer = setTimeout(() => socket.destroy(), limits.keeperAnswerMs);
+    const timer = setTimeout(() => socket.destroy(), timeoutMs);
     link.listen({
       received: (hello) => {
         clearTimeout(timer);
