@@ -17,24 +17,25 @@ if [ ! -d root ]; then
   mv new-root root
 fi
 
-rm -rf work base.img
-mkdir work
-node "$repository/src/packaging/package.mjs" --for-tests work
-cp -a root work/root
-root=$PWD/work/root
+rm -f base.img new.img
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+node "$repository/src/packaging/package.mjs" --for-tests "$work"
+cp -a root "$work"/root
+root="$work"/root
 
 # In the newer package, the files with the shared code have other names, so a process that mixes the versions fails.
-dpkg-deb --raw-extract work/packages/*.deb work/newer
-version=$(dpkg-deb --field work/packages/*.deb Version)
+dpkg-deb --raw-extract "$work"/packages/*.deb "$work"/newer
+version=$(dpkg-deb --field "$work"/packages/*.deb Version)
 newer=${version%.*}.$((${version##*.} + 1))
-bundle=work/newer/usr/lib/carillon/dist/bundle
+bundle="$work"/newer/usr/lib/carillon/dist/bundle
 mv "$bundle/chunks" "$bundle/newer-chunks"
 find "$bundle" -name '*.js' -exec sed -i -e 's,/chunks/,/newer-chunks/,g' -e "/version[^ ]* = /s/\"$version\"/\"$newer\"/" {} +
-sed -i "s/^Version: .*/Version: $newer/" work/newer/DEBIAN/control
-dpkg-deb --root-owner-group -Zzstd -z1 --build work/newer "$root/opt/newer.deb"
-cp work/packages/*.rpm "$root/opt/carillon.rpm"
+sed -i "s/^Version: .*/Version: $newer/" "$work"/newer/DEBIAN/control
+dpkg-deb --root-owner-group -Zzstd -z1 --build "$work"/newer "$root/opt/newer.deb"
+cp "$work"/packages/*.rpm "$root/opt/carillon.rpm"
 # In the emulator, this would take minutes.
-cp work/packages/*.deb "$root/carillon.deb"
+cp "$work"/packages/*.deb "$root/carillon.deb"
 chroot "$root" dpkg --force-unsafe-io --install /carillon.deb
 rm "$root/carillon.deb"
 
@@ -54,6 +55,5 @@ rm -f "$root"/etc/systemd/system/timers.target.wants/*
 install -d -m 1777 "$root/srv/case"
 cp "$root"/boot/vmlinuz-* kernel
 cp "$root"/boot/initrd.img-* initrd
-mke2fs -q -t ext4 -d "$root" work/base.img 4G
-mv work/base.img .
-rm -rf work
+mke2fs -q -t ext4 -d "$root" new.img 4G
+mv new.img base.img

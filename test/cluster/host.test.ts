@@ -61,6 +61,7 @@ describe('an agent', inGuest, () => {
     await node.start('hogs', `for n in 1 2 3; do ${hog} & pids="$pids $!"; done; ${waits}`);
     await node.guest.until('set hog.*; [ $# = 3 ]');
     expect(await node.guest.sh('cat /proc/$(cat hogs.starts)/oom_score_adj')).toBe('0');
+    expect(await node.guest.sh('ps -o oomadj= -C carillon,carillon-keeper')).toMatch(/^-900\s+-900$/);
     // If the memory were really used up, the guest would thrash for minutes before the kernel chooses.
     await node.guest.sh('echo f >/proc/sysrq-trigger');
     await node.guest.until('dmesg | grep "Killed process"');
@@ -102,8 +103,8 @@ describe('an agent', inGuest, () => {
   it("as root, leaves the jobs' folder to its owner, and starts the jobs of others in their homes", async () => {
     const node = current();
     await becomeRoot();
-    await node.start('ann', 'find /tmp -maxdepth 0; pwd', {}, { su: 'ann' });
-    expect(await node.results('ann')).toMatchObject([{ success: true, output: '/tmp\n/home/ann\n' }]);
+    await node.start('ann', 'find /tmp -maxdepth 0; pwd; cat /proc/self/oom_score_adj', {}, { su: 'ann' });
+    expect(await node.results('ann')).toMatchObject([{ success: true, output: '/tmp\n/home/ann\n0\n' }]);
     expect(await node.guest.sh('stat -c %U /var/lib/carillon-jobs')).toBe('carillon');
   });
 
@@ -241,6 +242,6 @@ describe.each(['agent', 'server'] as const)('patch night of one %s', inGuest, (r
     await expectCompleted(node, 'backup');
     expect(await node.results('verify')).toMatchObject([{ success: true, output: 'verified\n' }]);
     await guest.until('[ "$(pgrep -cx carillon-keeper)" -le 1 ]');
-    expect(await guest.sh('journalctl -t carillon')).not.toMatch(/actorFailed|Cannot find module/);
+    expect(await guest.sh('journalctl -t carillon')).not.toMatch(/actorFailed|can't outlive|Cannot find module/);
   });
 });
