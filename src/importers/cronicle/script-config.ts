@@ -1,10 +1,8 @@
+import { hasBashSyntax } from '../../state/jobs/spelling/shell-idioms.ts';
 import { shellQuoted } from '../crontab/foreign-bytes.ts';
 
 /** Interpreters that accept a script after `-c`. */
 const shells = /^(?:\/\S*\/)?(?:sh|ash|bash|dash|ksh|zsh)$/;
-
-export const hasBashSyntax = (script: string): boolean =>
-  /\[\[|<\(|<<<|&>|=\(|\bpipefail\b|\becho -e |^\s*(?:source|function|declare) /m.test(script);
 
 /** Settings of the executor `shell` that run a script as if it were an executable file. */
 export function scriptConfig(script: string): Readonly<Record<string, string>> {

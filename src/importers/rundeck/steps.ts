@@ -1,4 +1,4 @@
-import { hasBashSyntax } from '../cronicle/script-config.ts';
+import { hasBashSyntax } from '../../state/jobs/spelling/shell-idioms.ts';
 import { shellQuoted } from '../crontab/foreign-bytes.ts';
 import { manually, Refusal, type TrackedValue } from '../tracked-value.ts';
 import { shellContexts } from './shell-contexts.ts';

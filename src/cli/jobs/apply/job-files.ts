@@ -15,6 +15,7 @@ import { renamedFromKey } from '../../../state/jobs/spelling/short-keys.ts';
 import { jobInYaml } from '../../../state/jobs/spelling/yaml-types.ts';
 import { CliError, type CliHost, messageOf } from '../../program/types.ts';
 import { type FiledSetting, readSection, type Setting } from './file-settings.ts';
+import { foldedScriptNotes } from './folded-scripts.ts';
 import { type FoundFiles, filesAt } from './folders.ts';
 import { withPlaceholderModeInJson } from './placeholder-mode.ts';
 import { isImportedWith, originOf, readScope, type Scope } from './scopes.ts';
@@ -44,6 +45,7 @@ interface OuterKey {
 interface FileDocument {
   readonly jobs: readonly unknown[];
   readonly outer: readonly OuterKey[];
+  readonly notes?: readonly string[];
 }
 
 /** Reasons why something that is missing from the files may not be meant to be deleted. Each is a sentence. */
@@ -75,6 +77,7 @@ export function contentOfText(text: string, isJson: boolean | null): FileContent
   const notes: string[] = [];
   const shortJobs: string[] = [];
   const documents = (isJson ?? canBeJson(text)) ? jsonDocuments(text) : yamlDocuments(text);
+  for (const note of documents.flatMap((document) => document.notes ?? [])) notes.push(note);
   const values = documents.flatMap(({ jobs }) => jobs);
   if (values.length === 1 && !isJsonObject(values[0])) refuseCrontab(text);
   const jobs = values.map((value, index) => {
@@ -176,6 +179,7 @@ function yamlDocuments(text: string): readonly FileDocument[] {
     const { nodes, pairs } = partsOf(contents);
     return {
       jobs: reading(text, () => nodes.map((node) => jobIn(yaml, node))),
+      notes: nodes.flatMap((node) => foldedScriptNotes(node, text)),
       outer: pairs.map(({ key, value }) => ({
         key: String(key),
         read: () => reading(text, () => yaml.read(value, 'text')),

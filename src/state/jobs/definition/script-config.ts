@@ -1,20 +1,11 @@
 import type { StringMap } from '../../../common/string-map.ts';
 import { parseGoBool } from '../../../encoding/go-text.ts';
-import { SHELL, shellWordsOf } from './shell-config.ts';
+import { shellWordsOf } from './shell-config.ts';
 
 const firstLine = /^\uFEFF?#!(?<rest>[^\n]*)/;
 
-/**
- * Returns the value of `interpreter` for a script: the rest of its `#!` line. Null if it needs none, because it has no
- * such line, or because `/bin/sh -c` runs it correctly, which every agent can do.
- */
-export function interpreterFor(script: string): string | null {
-  const rest = firstLine.exec(script)?.groups?.rest ?? '';
-  const interpreter = rest.trim();
-  if (interpreter === '') return null;
-  const isCleanText = script.startsWith('#') && !rest.endsWith('\r');
-  return interpreter === SHELL && isCleanText ? null : interpreter;
-}
+/** Returns the value of `interpreter` for a script: the rest of its `#!` line. Null if it has no such line. */
+export const interpreterFor = (script: string): string | null => firstLine.exec(script)?.groups?.rest?.trim() || null;
 
 /** Returns the job's `interpreter`. Null if it has none, or if `shell` overrides it. */
 export function interpreterOf({ interpreter = '', shell = '' }: StringMap): string | null {
@@ -53,7 +44,7 @@ function splitInterpreter(interpreter: string): readonly string[] {
 }
 
 /** Removes what editors on Windows add. If the first line ends without CR, the others keep theirs, which may be data. */
-function withUnixLines(script: string): string {
+export function withUnixLines(script: string): string {
   const text = script.replace(/^\uFEFF/, '');
   return /^[^\n]*\r\n/.test(text) ? text.replaceAll('\r\n', '\n') : text;
 }

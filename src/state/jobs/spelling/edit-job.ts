@@ -1,5 +1,6 @@
 import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
 import { interpreterFor } from '../definition/script-config.ts';
+import { SHELL } from '../definition/shell-config.ts';
 import { type ReadJob, readJob } from './read-job.ts';
 import { writeJob } from './write-job.ts';
 
@@ -21,6 +22,9 @@ export function readValue(executor: string, path: string, text: string): unknown
 
 /** Returns the `shell` that a file would have to set for this job. Empty if it follows from the command. */
 export function chosenShellOf(job: JsonObject): string {
+  const stored = settingsOf(job);
+  // Earlier releases have stored a plain `#!/bin/sh` without an interpreter.
+  if (stored.shell === 'true' && interpreterFor(textOf(stored, 'command')) === SHELL) return '';
   const written = writeJob({ executor: job.executor, executor_config: job.executor_config });
   return textOf(written, 'shell') || textOf(settingsOf(written), 'shell');
 }

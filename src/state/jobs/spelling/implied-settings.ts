@@ -1,10 +1,11 @@
 import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
 import { canLoseBody } from '../definition/http-config.ts';
-import { interpreterFor } from '../definition/script-config.ts';
+import { interpreterFor, withUnixLines } from '../definition/script-config.ts';
 import {
   detectShellOperators,
   findExpansion,
   hasShellSyntax,
+  isForWindows,
   splitCommand,
   withoutQuotedText,
 } from '../definition/shell-config.ts';
@@ -69,6 +70,13 @@ export function withImpliedSettings(
       else warnings.push(...literalWarnings(command));
     }
   }
+  // The node only does this for a script with an interpreter.
+  const isWindows = isForWindows({
+    tags: { os: isJsonObject(job.tags) ? textOf(job.tags, 'os') : '' },
+    executorConfig: { shell: textOf(given, 'shell') },
+  });
+  if (isProgram && has('command') && command.includes('\r\n') && !('interpreter' in settings) && !isWindows)
+    settings.command = withUnixLines(command);
   return { job: { ...job, executor_config: settings }, warnings };
 }
 

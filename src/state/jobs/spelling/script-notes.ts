@@ -2,10 +2,11 @@ import type { StringMap } from '../../../common/string-map.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
 import { readEnvironment } from '../definition/environment-config.ts';
 import { interpreterFor, interpreterOf } from '../definition/script-config.ts';
-import { isForWindows, shellWordsOf, withoutQuotedText } from '../definition/shell-config.ts';
+import { isForWindows, SHELL, shellWordsOf, withoutQuotedText } from '../definition/shell-config.ts';
 import { importKeys } from '../import-keys.ts';
 import { hasInterpreterLine } from './implied-settings.ts';
 import { hasSetE } from './script-lists.ts';
+import { findBashSyntax, usesOfOwnPath } from './shell-idioms.ts';
 
 /** Where a note is shown, which decides how its advice is worded. */
 export type Place = 'file' | 'form';
@@ -29,6 +30,7 @@ export function scriptNotes(job: JsonObject, place: Place): readonly JobNote[] {
   const aboutCommand = [
     ignoredLineNote(job, place),
     isWindows || isImported ? null : (misplacedLineNote(config) ?? errorNote(config)),
+    ...(isWindows || isImported ? [] : [bashNote(config), ...ownPathNotes(config)]),
     remoteNote(job, config),
   ];
   return [
@@ -49,6 +51,7 @@ export function ignoredLineNote(job: JsonObject, place: Place): string | null {
   const named = interpreterFor(command);
   if (!hasScript(job) || named === null || named === interpreterOf(config)) return null;
   const ignored = `the line #!${named.slice(0, 100)} is ignored`;
+  if (named === SHELL && interpreterOf(config) === null && shellWordsOf(config)?.[0] === SHELL) return null;
   // Imported scripts often name the same program in both places.
   if (interpreterOf(config) === null && named.endsWith(`/${shell}`)) return null;
   if (named === shell || named.endsWith(`env ${shell}`)) return null;
@@ -64,6 +67,33 @@ const misplacedLineNote = ({ command = '' }: StringMap): string | null =>
   /^\uFEFF?[ \t\r\n]+#!/.test(command)
     ? 'the #! line is ignored, because the script does not begin with it. Remove the empty lines and spaces before it'
     : null;
+
+function bashNote(config: StringMap): string | null {
+  const { command = '', shell = '' } = config;
+  const program = interpreterOf(config) ?? (['', 'true'].includes(shell) ? SHELL : shell);
+  const found = /^(?:\S*\/)?(?:env )?(?:da)?sh(?: |$)/.test(program) ? findBashSyntax(command) : undefined;
+  if (found === undefined) return null;
+  return `${JSON.stringify(found)} needs bash. Without it, the job may succeed without doing its work. Begin the script with the line #!/bin/bash`;
+}
+
+function ownPathNotes(config: StringMap): readonly string[] {
+  const { folder, lock, name } = usesOfOwnPath(config.command ?? '');
+  const notes: string[] = [];
+  if (folder)
+    notes.push(
+      'the script looks for its own folder, but it runs from a temporary one. Set cwd, and use paths relative to it',
+    );
+  if (lock)
+    notes.push(
+      'the script seems to find its other runs by its own path, which differs in each run. To prevent overlaps, set concurrency: forbid',
+    );
+  const isArgument = interpreterOf(config) === null && hasSetE(config.shell ?? '') && shellWordsOf(config) !== null;
+  if (name && isArgument)
+    notes.push(
+      '$0 is the shell, not the script. To run it as a file, write it under "script", beginning with a line such as #!/bin/sh',
+    );
+  return notes;
+}
 
 const stopsAtErrors = /\bset\s+(?:-[a-z]+\s+)*(?:-[a-z]*e|-o\s+errexit)/;
 

@@ -253,7 +253,7 @@ describe('with a server', () => {
   it('shows the difference if a file now means something else than its stored job', async () => {
     api.create({ name: 'a', executor_config: { command: 'rm *.tmp' } });
     expect((await apply('{name: a, schedule: "@manually", command: rm *.tmp}')).out).toContain(
-      'executor_config.shell: not set → "true"',
+      'shell: not set → "true"',
     );
   });
 
@@ -265,8 +265,8 @@ describe('with a server', () => {
     const { out } = await apply(
       '{name: a, schedule: "@manually", url: "http://a/", method: POST, body: {dry_run: false}}',
     );
-    expect(out).toContain(String.raw`executor_config.body: "{\"dry_run\":\"false\"}" → "{\"dry_run\":false}"`);
-    expect(out).toContain(String.raw`executor_config.headers: not set → "[\"Content-Type: application/json\"]"`);
+    expect(out).toContain(String.raw`body: "{\"dry_run\":\"false\"}" → "{\"dry_run\":false}"`);
+    expect(out).toContain(String.raw`headers: not set → "[\"Content-Type: application/json\"]"`);
   });
 
   const withDate = { name: 'a', schedule: '@manually', executor: 'shell' };
@@ -328,7 +328,7 @@ describe('with a server', () => {
       expect(error).toContain('Note: out/a.yaml: job "a": the line #!/bin/bash -e is ignored in executor_config');
     }
     const { out } = await apply(JSON.stringify({ name: 'a', schedule: '@manually', script }));
-    expect(out).toContain('executor_config.interpreter: not set → "/bin/bash -e"');
+    expect(out).toContain('interpreter: not set → "/bin/bash -e"');
     await run('jobs export out --short');
     expect(readFileSync(join(folder.path, 'out/a.yaml'), 'utf8')).toContain(
       'name: a\nschedule: "@manually"\nscript: |\n  #!/bin/bash -e\n  false\n  echo done\n',
@@ -592,4 +592,18 @@ login_groups: {Billing Team: ["operator:billing-", viewer], "*": viewer}
     expect((await run('jobs schema')).out).toBe(jobFileSchemaText());
     expect(await (await fetch(`${api.url}/v1/job-file-schema`)).text()).toBe(jobFileSchemaText());
   });
+});
+
+it.each([
+  ['script:\n  echo start\n  backup\n', 1],
+  ['script:\r\n  echo start\r\n  backup\r\n', 1],
+  ['script:\n  #!/bin/bash\n  backup\n', 1],
+  ['script: >\n  echo start\n  backup\n', 1],
+  ['command: echo start\n  backup\n', 1],
+  ['script: |\n  echo start\n  backup\n', 0],
+  ['script:\n  backup\n', 0],
+  ['command: >\n  backup\n  --full\n', 0],
+])('%j gets %i notes that name the missing |', (text, count) => {
+  const { notes } = contentOfText(`name: a\n${text}`, false);
+  expect(notes.filter((note) => note.endsWith(': |"'))).toHaveLength(count);
 });

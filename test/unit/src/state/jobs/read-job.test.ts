@@ -11,7 +11,7 @@ describe('a #! line', () => {
     ['#!/bin/bash -e\nfalse\necho done', '/bin/bash -e'],
     ['#!/usr/bin/env python3\r\nprint(1)\r\n', '/usr/bin/env python3'],
     ['\ufeff#! /usr/bin/perl -w\nprint 1', '/usr/bin/perl -w'],
-    ['#!/bin/sh\ndate', undefined],
+    ['#!/bin/sh\ndate', '/bin/sh'],
   ])('in %j selects the interpreter %s', (script, interpreter) => {
     for (const keys of [{ script }, { command: script }])
       expect(settingsOf(keys)).toEqual({ command: script, shell: 'true', interpreter });
@@ -98,3 +98,45 @@ it.each([
   { command: 'docker exec app sleep 61' },
   { command: 'docker exec app timeout 3s sleep 61', timeout: '5s' },
 ])('%j needs no note', (keys) => expect(notesOf(keys)).toEqual([]));
+
+describe('the notes about a script', () => {
+  it.each([
+    ['tar czf a.tgz a &> log', '&>'],
+    ['[[ -d /srv ]] && backup', '[['],
+    ['cd /srv; source .env; backup', 'source'],
+    ['rm -f /tmp/{a,b}', '{a,b}'],
+    ['#!/bin/sh\nfor n in {1..3}; do backup; done', '{1..3}'],
+  ])('name bash for %j', (script, syntax) => {
+    expect(notesOf({ script })).toEqual([expect.stringContaining(`"${syntax}" needs bash`)]);
+    expect(notesOf({ script: `#!/bin/bash\n${script}` })).toEqual([]);
+  });
+
+  it.each([
+    ['#!/bin/sh\ncd "$(dirname "$0")"', 'Set cwd'],
+    ['#!/bin/sh\ncd "${0%/*}"', 'Set cwd'],
+    ['#!/bin/bash\nme=$(readlink -f "${BASH_SOURCE[0]}")', 'Set cwd'],
+    ['#!/usr/bin/env python3\nhere = Path(__file__).parent', 'Set cwd'],
+    ['#!/bin/sh\n[ "$HELD" ] || HELD=1 exec flock -w 5 "$0" "$0"', 'concurrency: forbid'],
+    ['#!/bin/sh\nexec 9< "$0"; flock -n 9', 'concurrency: forbid'],
+    ['#!/bin/sh\npidof -o $$ -x backup.sh && exit', 'concurrency: forbid'],
+    ['#!/bin/sh\nmkdir "$0.lock"', 'concurrency: forbid'],
+    ['[ "$HELD" ] || HELD=1 exec flock /run/a.lock "$0"', '$0 is the shell'],
+  ])('say why %j differs from a file', (script, advice) => {
+    expect(notesOf({ script })).toEqual([expect.stringContaining(advice)]);
+  });
+
+  it.each([
+    '#!/bin/sh\nexec flock "/run/$(basename "$0").lock" "$0"',
+    "ls | awk '{print $0,$1}' | grep '[[:digit:]]' # or &> log",
+    "bash -c 'source .env && backup'",
+    'find . -exec cp {} source /srv +',
+  ])('are empty for %j', (script) => {
+    expect(notesOf({ script })).toEqual([]);
+  });
+});
+
+it('a script without #! loses the line ends of Windows, unless it is for Windows', () => {
+  const script = 'cd /srv\r\nbackup\r\n';
+  expect(settingsOf({ script })).toMatchObject({ command: 'cd /srv\nbackup\n' });
+  expect(settingsOf({ script, shell: 'cmd' })).toMatchObject({ command: script });
+});
