@@ -2,8 +2,10 @@ import { existsSync } from 'node:fs';
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { text as textOf } from 'node:stream/consumers';
 import type { ContainerConfig } from '../../state/jobs/definition/container-config.ts';
+import { interpreterOf } from '../../state/jobs/definition/script-config.ts';
 import type { ExecutionRequest } from '../../state/jobs/executors.ts';
 import { executionLimits } from '../limits.ts';
+import { scriptFileName } from '../script-file.ts';
 import { jobEnvironment } from '../shell/environment.ts';
 
 const limits = {
@@ -302,14 +304,19 @@ export const labels = { node: 'carillon.node', execution: 'carillon.execution', 
 export const containerName = ({ executionId }: ExecutionRequest): string =>
   `carillon-${executionId.replace(/[^\w.-]/g, '_')}`;
 
+/** The name of a job's script in the root folder of its container. */
+export const scriptNameOf = ({ jobName, config }: ExecutionRequest): string =>
+  scriptFileName(jobName, interpreterOf(config));
+
 /** The body of `POST /containers/create` in the Docker API. */
 export function containerBody(config: ContainerConfig, request: ExecutionRequest, nodeKey: string): unknown {
   const { mounts, network, memoryBytes, nanoCpus } = config;
   const { executionId, jobName } = request;
+  const scriptPath = config.script === null ? [] : [`/${scriptNameOf(request)}`];
   return {
     Image: config.image,
     ...(config.entrypoint === null ? {} : { Entrypoint: config.entrypoint }),
-    ...(config.command === null ? {} : { Cmd: config.command }),
+    ...(config.command === null ? {} : { Cmd: [...config.command, ...scriptPath] }),
     // The container doesn't get the environment variable that identifies the node. Otherwise, the `shell` executor
     // would treat the container's processes as processes of shell jobs.
     Env: [...jobEnvironment(new Map(), request, '')].map((entry) => entry.join('=')),

@@ -2,11 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { TailBuffer } from '../../common/tail-buffer.ts';
 import { formatGoDuration } from '../../encoding/go-text.ts';
 import { systemTimers, type Timers } from '../../platform/timers.ts';
-import {
-  type ContainerConfig,
-  readContainerConfig,
-  SCRIPT_NAME,
-} from '../../state/jobs/definition/container-config.ts';
+import { type ContainerConfig, readContainerConfig } from '../../state/jobs/definition/container-config.ts';
 import type {
   ExecutionEvents,
   ExecutionHandle,
@@ -28,6 +24,7 @@ import {
   EngineSilent,
   LogFrames,
   labels,
+  scriptNameOf,
 } from './engine.ts';
 import { scriptArchive } from './script-archive.ts';
 
@@ -302,7 +299,7 @@ class ContainerExecution implements ExecutionHandle {
 
   async #runContainer(id: string, { script, successCodes }: ContainerConfig): Promise<string> {
     const { engine } = this.#tools;
-    if (script !== null) await engine.unpack(id, scriptArchive(SCRIPT_NAME, script));
+    if (script !== null) await engine.unpack(id, scriptArchive(scriptNameOf(this.#request), script));
     // The output is attached before the container starts, so that none is missed.
     const stream = await engine.attach(id, this.#over.signal);
     const drain = new OutputDrain(this.#tools.timers);

@@ -1,6 +1,7 @@
 import { userInfo } from 'node:os';
 import { jobSystem } from '../../platform/processes/job-system.ts';
 import { readEnvironment } from '../../state/jobs/definition/environment-config.ts';
+import { printsFromPython } from '../../state/jobs/definition/script-config.ts';
 import type { ExecutionRequest } from '../../state/jobs/executors.ts';
 import { createParamVariables } from '../../state/jobs/params.ts';
 import { createParentVariables } from '../../state/runs/chains/after.ts';
@@ -72,6 +73,8 @@ export function jobEnvironment(
   nodeKey: string,
 ): ReadonlyMap<string, string> {
   const environment = new Map(inherited);
+  // What Python has buffered is lost if it is killed. Without a buffer, it would write large files much more slowly.
+  if (printsFromPython(request.config)) environment.set('PYTHONUNBUFFERED', '1');
   for (const [name, value] of readEnvironment(request.config)) environment.set(name, value);
   for (const [name, value] of createParamVariables(request.params ?? {})) environment.set(name, value);
   for (const [name, value] of createParentVariables(request.parents ?? [])) environment.set(name, value);

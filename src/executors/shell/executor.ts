@@ -16,6 +16,7 @@ import type {
 import { nodeLimits } from '../../state/nodes/limits.ts';
 import type { ReadValues } from '../../state/runs/chains/after.ts';
 import { StoreFiles } from '../../store/store-files.ts';
+import { scriptFileName } from '../script-file.ts';
 import { BODY_VARIABLE, inheritedEnvironment, jobVariables, VALUES_VARIABLE } from './environment.ts';
 import { type ExecutionTools, findOrphan, MemoryWatch, ShellExecution, TreeKiller } from './execution.ts';
 import { prepareJob, withFullDirectory, withReadableDirectory } from './job.ts';
@@ -253,11 +254,14 @@ class ShellExecutor implements Executor {
   #start(request: ExecutionRequest, events: ExecutionEvents, hasOwnDirectory: boolean): ExecutionHandle {
     const prepared = prepareJob(request, this.#inherited, this.#tools.nodeKey);
     if (!prepared.ok) return refuse(prepared.error, events, prepared.shellCode);
-    const { plan, script: text } = prepared.job;
+    const { plan, script: text, interpreter } = prepared.job;
     const bytes = request.webhookBody;
     const body = bytes && this.#files.write([{ name: 'body', bytes, mode: 0o600 }], plan.account);
     if (typeof body === 'string') return refuse(`the body of the webhook can't be stored in a file: ${body}`, events);
-    const script = text === null ? null : this.#files.write(scriptFiles(text), plan.account);
+    const script =
+      text === null
+        ? null
+        : this.#files.write(scriptFiles(scriptFileName(request.jobName, interpreter), text), plan.account);
     if (typeof script === 'string') {
       body?.remove();
       return refuse(`the script can't be stored in a file: ${script}`, events);
@@ -345,8 +349,8 @@ class ShellExecutor implements Executor {
  * The interpreter reads the script, so this also works on a file system with `noexec`. The `package.json` keeps Node.js
  * from using one in a folder above, whose `type` would decide whether the script can call `require`.
  */
-const scriptFiles = (text: string): readonly [FileContent, FileContent] => [
-  { name: 'script', bytes: Buffer.from(text), mode: 0o700 },
+const scriptFiles = (name: string, text: string): readonly [FileContent, FileContent] => [
+  { name, bytes: Buffer.from(text), mode: 0o700 },
   { name: 'package.json', bytes: Buffer.from('{}'), mode: 0o600 },
 ];
 

@@ -3,9 +3,6 @@ import { parseGoDuration } from '../../../encoding/go-text.ts';
 import { scriptOf } from './script-config.ts';
 import { parseMemoryLimit, parseSuccessCodes, shellWordsOf, splitCommand } from './shell-config.ts';
 
-/** The name of a job's script in the root folder of its container. */
-export const SCRIPT_NAME = 'carillon-script';
-
 const pullPolicies = ['missing', 'always', 'never'] as const;
 
 /** Parsed `executor_config` of a `container` job, without `env`. */
@@ -17,7 +14,7 @@ export interface ContainerConfig {
   /** The container's entrypoint. Null to use that of the image. */
   readonly entrypoint: readonly string[] | null;
   readonly command: readonly string[] | null;
-  /** The text of the file `SCRIPT_NAME`. Null if the command needs no file. */
+  /** The text of a file, whose path must be added to `command`. Null if the command needs no file. */
   readonly script: string | null;
   /** The working directory. Empty to use that of the image. */
   readonly workingDirectory: string;
@@ -85,7 +82,7 @@ function commandOf(written: StringMap): Pick<ContainerConfig, 'command' | 'scrip
   const { command = '' } = written;
   if (command.trim() === '') return { command: null, script: null };
   const script = scriptOf(written);
-  if (script !== null) return { command: [...script.words, `/${SCRIPT_NAME}`], script: script.text };
+  if (script !== null) return { command: script.words, script: script.text };
   const shell = shellWordsOf(written, ['/bin/sh', '-c']);
   return { command: shell === null ? wordsOf('command', command) : [...shell, command], script: null };
 }

@@ -1,6 +1,6 @@
 import type { StringMap } from '../../../common/string-map.ts';
 import { parseGoBool } from '../../../encoding/go-text.ts';
-import { shellWordsOf } from './shell-config.ts';
+import { shellWordsOf, withoutQuotedText } from './shell-config.ts';
 
 const firstLine = /^\uFEFF?#!(?<rest>[^\n]*)/;
 
@@ -54,4 +54,15 @@ function withoutCommandFlag(shell: readonly string[]): readonly string[] {
   const flag = shell.at(-1) ?? '';
   const others = shell.slice(0, -1);
   return flag.length === 2 ? others : [...others, flag.replace('c', '')];
+}
+
+const python = /(?:^|[\s/\\])(?:(?:python|pypy)[\d.]*(?:\.exe)?|(?:uv|pipx|poetry|pipenv) run)(?:\s|$)/;
+const pythonFile = /(?:^|[;&])\s{0,20}[^\s;&]{1,500}\.py(?:\s|$)/;
+
+/** Whether Python is the job's interpreter or program, and writes to the output of the job instead of a file or pipe. */
+export function printsFromPython(config: StringMap): boolean {
+  const { command = '', shell = '' } = config;
+  if (python.test(interpreterOf(config) ?? shell)) return true;
+  if (!python.test(command) && !pythonFile.test(command)) return false;
+  return !/[>|]/.test(withoutQuotedText(command).replace(/2>&1|\|\|/g, ''));
 }

@@ -2,7 +2,9 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
+import { scriptFileName } from '../../../../../src/executors/script-file.ts';
 import { writeEnvironment } from '../../../../../src/state/jobs/definition/environment-config.ts';
+import { printsFromPython } from '../../../../../src/state/jobs/definition/script-config.ts';
 import { needs, needsFeature, needsProc, needsRoot } from '../../../../support/processes/programs.ts';
 import { type Config, modes, ShellJobs, scriptConfig } from '../../../../support/processes/shell-jobs.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
@@ -43,6 +45,21 @@ describe.each(modes)('scripts in %s mode', (mode) => {
     const command = '#!/bin/sh -e\nfalse\necho done';
     expect(await outputOf({ command })).toBe('done\n');
     expect(await run(command, { shell: 'sh' })).toBe('done\n');
+  });
+
+  it('lets a script start itself again, under the name of its job', async () => {
+    const config = scriptConfig('#!/bin/sh\n[ "$AGAIN" ] || AGAIN=1 exec "$0"\nbasename "$0"');
+    const nameIn = async (job: string): Promise<string> => (await jobs.record(config, job)).output;
+    expect(await nameIn('backup')).toBe('backup.job\n');
+    const long = [await nameIn(`${'a'.repeat(500)}1`), await nameIn(`${'a'.repeat(500)}2`)];
+    expect(long[0]).toMatch(/^a+-\w+\.job\n$/);
+    expect(long[0]).not.toBe(long[1]);
+  });
+
+  it('keeps what Python has printed before it is killed', needs('python3'), async () => {
+    const code = 'import email, os; print(1); os.kill(os.getpid(), 9)';
+    for (const config of [scriptConfig(`#!/usr/bin/env python3\n${code}`), { command: `python3 -c '${code}'` }])
+      expect((await jobs.record(config, 'email')).output).toMatch(/\n1\n$/);
   });
 
   it('passes the payload as standard input', async () => {
@@ -163,4 +180,24 @@ describe.each(modes)('scripts in %s mode', (mode) => {
       error: 'signal: signal 35',
     });
   });
+});
+
+it.each([
+  ['/usr/bin/env -S uv run', 'a.job.py'],
+  ['/usr/bin/env -S npx tsx', 'a.job.ts'],
+  ['/usr/bin/node', 'a.job.js'],
+  ['/bin/bash -e', 'a.job'],
+])('a script for %s is named %s', (interpreter, name) => {
+  expect(scriptFileName('a', interpreter)).toBe(name);
+});
+
+it.each([
+  [{ command: 'print(1 > 0)', shell: 'python3' }, true],
+  [{ command: 'cd /srv && venv/bin/python3.12 -m report 2>&1' }, true],
+  [{ command: '/srv/report.py --all' }, true],
+  [{ command: 'python3 dump.py > dump.csv' }, false],
+  [{ command: 'python3 dump.py | gzip' }, false],
+  [{ command: 'cp report.py /srv' }, false],
+])('Python is unbuffered for %j: %s', (config, isUnbuffered) => {
+  expect(printsFromPython(config)).toBe(isUnbuffered);
 });
