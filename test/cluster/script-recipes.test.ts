@@ -30,7 +30,9 @@ describe('the recipes of the guide to scripts', { timeout: 180_000 }, () => {
 
   /** Applies a job file of the guide. */
   async function apply(name: string, change = (text: string): string => text): Promise<void> {
-    const files = examplesIn(readText('docs/guide/scripts.md'));
+    const files = ['guide/scripts', 'operate/backup-and-restore'].flatMap((page) =>
+      examplesIn(readText(`docs/${page}.md`)),
+    );
     home.write(name, change(files.find((file) => file.type === 'file' && file.name === name)?.text ?? ''));
     const { code, out, error } = await run(server, home.path, ['apply', name, '--yes', '--strict']);
     expect(code, out + error).toBe(0);
@@ -55,6 +57,16 @@ describe('the recipes of the guide to scripts', { timeout: 180_000 }, () => {
     await Promise.all([server, ...agents].map((node) => node?.dispose()));
     if (typeof podman !== 'string') await podman.dispose();
     home.remove();
+  });
+
+  it('a job makes backups of Carillon, and replaces the earlier file', async () => {
+    const created = await run(server, home.path, ['tokens', 'create', 'backup', '--role', 'admin']);
+    const [value] = /carillon_[0-9a-f]{40}/.exec(created.out) ?? [];
+    await server.request({ method: 'PUT', path: '/v1/secrets/backup-token', body: JSON.stringify({ value }) });
+    const env = { CARILLON_API: server.url, PATH: `${path.resolve('bin')}:${process.env.PATH}` };
+    await apply('carillon-backup.yaml', (text) => `${text}\nnode: s1\ncwd: "~"\nenv: ${JSON.stringify(env)}\n`);
+    for (const _ of [1, 2]) expect(await run(server, home.path, ['run', 'carillon-backup'])).toMatchObject({ code: 0 });
+    expect(readdirSync(home.path)).toContainEqual(expect.stringMatching(/^carillon-[1-7]\.backup$/));
   });
 
   it('a checkout is removed after a success, a failure and a stop', async () => {

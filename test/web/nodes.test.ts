@@ -125,6 +125,13 @@ describe('the Nodes page', needsBrowser, () => {
       }
       await page.reload();
       await row.getByText(/(\d+) of the last \1 failed/).waitFor();
+      await page.getByRole('link', { name: 'View work of web-1' }).press('Enter');
+      await page.getByText('A reboot now would interrupt 1 run on web-1.').waitFor();
+      await page.getByRole('region', { name: 'Running' }).getByRole('link', { name: 'long' }).waitFor();
+      const bound = page.getByRole('region', { name: 'Can run nowhere else' }).getByRole('link');
+      expect(await bound.allTextContents()).toEqual(['breaks', 'long']);
+      expect(await barriersOf(page, 'node')).toEqual([]);
+      await page.goBack();
       await page.getByRole('button', { name: 'web-1', exact: true }).press('Enter');
       await page.getByRole('button', { name: 'Drain web-1' }).press('Enter');
       const question = page.getByRole('dialog');

@@ -118,7 +118,7 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
     const rows = runs.map((run) => rowOf(run, time));
     if (rows.length > 0) host.output.out(`\n${renderTable(columns, rows, painter(host))}`);
     else if (job !== undefined && filter.status === '' && (reason ?? before) === undefined)
-      host.output.out(await readLatestRunsText(client, job, time, host));
+      host.output.out(await readLatestRunsText(client, job, summary.to, time, host));
     host.output.out(await readUnrepeatedText(client, { job, owner }, time, host));
     const advice =
       total > runLimits.listedLaunches ? 'use --count, or choose a shorter period' : 'use --count to show them';
@@ -130,14 +130,22 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
 const latestAttempts = 5;
 
 /** A job that runs once a month is hardly ever in the period. Its latest run may also have been missed. */
-async function readLatestRunsText(client: ApiClient, job: string, time: TimeFormat, host: CliHost): Promise<string> {
+async function readLatestRunsText(
+  client: ApiClient,
+  job: string,
+  until: string,
+  time: TimeFormat,
+  host: CliHost,
+): Promise<string> {
   const answer = await client.send({ method: 'GET', path: jobPath(job, '/why'), about: `job ${visible(job)}` });
   if (answer.status !== 200) return '';
   const latest = objectIn(answer);
   const attempts = (await executionsOf(client, job)).slice(0, latestAttempts);
   const rows = attempts.map((one) => executionRow(one, host.clock.nowMs(), time));
   const table = rows.length === 0 ? '' : `\n${renderTable(executionColumns, rows, painter(host))}`;
-  return `Latest run, ${time(latest.at)}: ${visible(latest.answer)}\n${table}`;
+  // For a job that was never due, the server explains its first due time.
+  const title = Date.parse(latest.at) > Date.parse(until) ? 'Next run' : 'Latest run';
+  return `${title}, ${time(latest.at)}: ${visible(latest.answer)}\n${table}`;
 }
 
 /** For example `1,200 succeeded, 3 failed, 2 missed`. */

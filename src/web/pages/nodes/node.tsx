@@ -55,25 +55,29 @@ export default function NodePage() {
         error === null && <Loading />
       ) : (
         <>
-          <p className="node-answer">
+          <p className="panel">
             <strong>{work.answer[0]}</strong> {work.answer.slice(1).join(' ')}
           </p>
           <div className="node-work">
-            <Section title="Running" list={work.running} pathOf={({ job, execution }) => runPath(job, execution)}>
-              {(run) => (
-                <>
-                  started <FromNow at={run.started_at} />
-                  {usually(run.usual_ms)}
-                </>
-              )}
-            </Section>
-            <Section title="Not done" list={work.owed}>
-              {(run) => `${run.state.replace('_', ' ')}, due ${timeOfDay(run.scheduled_at)}`}
-            </Section>
-            <Section title="Due within 24 hours" list={work.due}>
-              {(run) => `${timeOfDay(run.at)}${usually(run.usual_ms)}${run.only_here ? ', only here' : ''}`}
-            </Section>
-            <Section title="Can run nowhere else" list={work.only_here} />
+            <div>
+              <Section title="Running" list={work.running} pathOf={({ job, execution }) => runPath(job, execution)}>
+                {(run) => (
+                  <>
+                    started <FromNow at={run.started_at} />
+                    {usually(run.usual_ms)}
+                  </>
+                )}
+              </Section>
+              <Section title="Due within 24 hours" list={work.due}>
+                {(run) => `${timeOfDay(run.at)}${usually(run.usual_ms)}${run.only_here ? ', only here' : ''}`}
+              </Section>
+            </div>
+            <div>
+              <Section title="Not done" list={work.owed}>
+                {(run) => `${run.state.replace('_', ' ')}, due ${timeOfDay(run.scheduled_at)}`}
+              </Section>
+              <Section title="Can run nowhere else" list={work.only_here} />
+            </div>
           </div>
         </>
       )}

@@ -3,8 +3,10 @@ import { Link } from 'wouter';
 import { useLiveQuery } from '../../api/live.ts';
 import { State } from '../../components/state.tsx';
 import { useNow } from '../../components/use-now.ts';
+import { countText } from '../../format/formats.ts';
 import { chainPath, runPath } from '../../format/job-state.ts';
 import { textOf as plainText, terminalLines } from '../../format/terminal-text.ts';
+import { useNotRepeated } from '../reruns/not-repeated.tsx';
 import { AcknowledgeButton } from './acknowledge.tsx';
 import { ProblemJobs } from './problem-jobs.tsx';
 import { Solution } from './solution.tsx';
@@ -39,6 +41,7 @@ export function ProblemItem({ cause, owner, fate, acknowledge, renew }: Props) {
         {cause.job_count === 1 ? (
           <p>
             <WithJob {...effect} />
+            {cause.state === 'missed' && <OtherRuns cause={cause} owner={owner} />}
             {team}
           </p>
         ) : (
@@ -64,6 +67,12 @@ export function ProblemItem({ cause, owner, fate, acknowledge, renew }: Props) {
       <Output cause={cause} about={textOf(title)} />
     </li>
   );
+}
+
+/** The button also repeats the runs of jobs that work again, which the problem no longer names. */
+function OtherRuns({ cause, owner }: Pick<Props, 'cause' | 'owner'>) {
+  const { repeatable = 0 } = useNotRepeated({ problem: cause.id, owner }, 0).answer?.body ?? {};
+  return repeatable > (cause.latest.count ?? 1) ? `. In all, ${countText(repeatable, 'run')} are not done` : null;
 }
 
 const namedBlockedJobs = 3;
