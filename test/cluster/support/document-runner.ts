@@ -167,7 +167,7 @@ function problemOf({ text, shown }: CommandsExample, output: string, code: numbe
 }
 
 const readOnlyCommand =
-  /^(?:#|$|curl (?:-G |(?!.* (?:-X|-d|-F|--data)))|carillon (?:jobs (?:list|get|next|diff)|executions (?:list|logs)|logs|pause list|launches|why)\b)/;
+  /^(?:#|$|curl (?:-G |(?!.* (?:-X|-d|-F|--data)))|carillon (?:jobs (?:list|get|next|diff)|executions (?:list|logs)|logs|pause list|launches|status|why)\b)/;
 
 const isReadOnly = (text: string): boolean =>
   text

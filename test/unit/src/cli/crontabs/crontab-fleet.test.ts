@@ -127,7 +127,7 @@ describe('importing a changed crontab', () => {
   it('a copy of an imported job under a different name is independent of the crontab', async () => {
     const copy = (await run(['get', 'web1-shop-run'])).out
       .replace('web1-shop-run', 'noon')
-      .replace('0 0 1 * * *', '0 0 12 * * *');
+      .replace('0 1 * * *', '0 12 * * *');
     folder.write('noon.yaml', copy);
     const applyCopy = () => run(['apply', '-f', 'noon.yaml', '--yes']);
     expect((await applyCopy()).out).toContain('+ noon\n1 to create, 0 to change');

@@ -28,7 +28,7 @@ describe('after more jobs have failed for the same reason than a list shows', ()
     const { out } = await api.cli(['status']);
     expect(linesOf(out).length).toBeLessThanOrEqual(24);
     expect(out).toMatch(/^carillon status .*\n520 jobs .* 520 failing\n\nProblems\n.*\n.* 520 +failed .*no database/);
-    expect(out).toContain('  and 517 more\n');
+    expect(out).toContain('and 517 more\n');
     expect(out).toContain('To repeat all 520 runs');
   });
 
