@@ -13,6 +13,7 @@ import {
 import { parseGoUrl } from '../http/go-url.ts';
 import { throughProxy } from '../http/proxy.ts';
 import { httpRequest } from '../http/request.ts';
+import { retryAfterMs } from '../http/retry-after.ts';
 import { FileWork } from '../platform/file-work.ts';
 import { systemTimers } from '../platform/timers.ts';
 import { notificationLimits } from './limits.ts';
@@ -61,16 +62,6 @@ export function withConfirmation(url: string): string {
 
 /** Whether a request that was answered with this status may succeed later. */
 const isTemporary = (status: number): boolean => status >= 500 || status === 408 || status === 425 || status === 429;
-
-/**
- * Converts the value of a `Retry-After` header, which is a number of seconds or a date, to a delay in milliseconds.
- * Null if it is invalid or requests no delay, so that the normal pauses between retries apply.
- */
-export function retryAfterMs(value: string, nowMs: number): number | null {
-  const atMs = /^[A-Z][a-z]+,? /.test(value) ? Date.parse(value) : Number.NaN;
-  const delayMs = /^[0-9]{1,9}(?:\.[0-9]+)?$/.test(value) ? Math.ceil(Number(value) * 1_000) : atMs - nowMs;
-  return delayMs > 0 ? delayMs : null;
-}
 
 /** DingTalk reports with status 200 and one of these codes that a robot has sent too many messages. */
 const dingTalkLimit = /"errcode": ?(130101|410100)\b/;

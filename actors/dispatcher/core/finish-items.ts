@@ -96,12 +96,15 @@ export function annotationOf(
 
 function nextAttemptAt(
   { attempt, retry }: ExecutionStart,
-  { startedAtNs, finishedAtNs, success }: FinishedWork,
+  { startedAtNs, finishedAtNs, success, retryDelayMs = 0 }: FinishedWork,
   nowMs: WallMs,
   chooser: Chooser,
 ): WallMs {
-  if (success || retry === null) return retryAt(startedAtNs, finishedAtNs, nowMs, attempt + 1);
-  return wallMs(nowMs + retryPauseMs(retry, attempt, chooser));
+  const usualMs =
+    success || retry === null
+      ? retryAt(startedAtNs, finishedAtNs, nowMs, attempt + 1)
+      : nowMs + retryPauseMs(retry, attempt, chooser);
+  return wallMs(Math.max(usualMs, nowMs + retryDelayMs));
 }
 
 /** Creates the log item that records an execution as lost, because nobody can find out how it ended. */

@@ -18,6 +18,7 @@ import {
 import { formatGoUrl, parseGoUrl } from '../../http/go-url.ts';
 import { httpLimits } from '../../http/limits.ts';
 import { type HttpRequest, httpRequest, isToken, parseHeaders } from '../../http/request.ts';
+import { requestedRetryDelayMs } from '../../http/retry-after.ts';
 import { FileWork } from '../../platform/file-work.ts';
 import { systemTimers } from '../../platform/timers.ts';
 import { durationMsOf } from '../../schedule/spelled-durations.ts';
@@ -306,6 +307,7 @@ class HttpRun {
     const { totalBytes = 0 } = this.#body ?? {};
     const output = joinTail(this.#body === null ? [preamble] : [preamble, this.#body.bytes()], outputLimitBytes);
     const response = this.#response;
+    const retryDelayMs = response === null || error === '' ? null : requestedRetryDelayMs(response, Date.now());
     const waited = this.#connectionWaitMs > 0 && { connectionWaitMs: this.#connectionWaitMs };
     return {
       success: error === '',
@@ -314,6 +316,7 @@ class HttpRun {
       droppedBytes: preamble.length + totalBytes - output.length,
       ...(response === null ? {} : { values: { [STATUS_VALUE]: String(response.status) } }),
       ...(isFinal ? { isFinal } : {}),
+      ...(retryDelayMs === null ? {} : { retryDelayMs }),
       ...(this.#requestText === '' ? {} : { measured: Object.assign(this.#measured(totalBytes), waited) }),
     };
   }

@@ -65,6 +65,8 @@ export interface ExecutionResult extends ResultDetails {
    * Whether a retry must be avoided, because the remote service had already done the work when the execution failed.
    */
   readonly isFinal?: boolean;
+  /** The other side has asked for at least this pause before a retry. */
+  readonly retryDelayMs?: number;
   /** Only if the job's program has exited by itself. */
   readonly exitCode?: number | undefined;
   /** How it has failed, if not with an exit code. */
