@@ -13,6 +13,7 @@ import type { CliHost } from '../program/types.ts';
 import { someNames } from '../show/groups.ts';
 import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
+import { quantity } from '../show/words.ts';
 import { executionsOf, jobPath, nestedText, shownReason } from './execution-requests.ts';
 import { executionColumns, executionRow } from './executions.ts';
 import { readUnrepeatedText } from './unrepeated.ts';
@@ -115,6 +116,10 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
         `Of the successful runs, ${summary.partly_done} ${summary.partly_done === 1 ? 'is' : 'are'} not done on all nodes\n`,
       );
     const time = await timeFormatFor(client, job);
+    if (summary.stored_since)
+      host.output.out(`Incomplete: not all runs before ${time(summary.stored_since)} are still stored\n`);
+    else if (summary.incomplete_jobs > 0)
+      host.output.out(`Incomplete: some runs of ${quantity(summary.incomplete_jobs, 'job')} are no longer stored\n`);
     const rows = runs.map((run) => rowOf(run, time));
     if (rows.length > 0) host.output.out(`\n${renderTable(columns, rows, painter(host))}`);
     else if (job !== undefined && filter.status === '' && (reason ?? before) === undefined)

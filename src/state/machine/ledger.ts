@@ -228,7 +228,8 @@ export class Ledger {
 
   /** For functions that also work with the committed state. */
   get reads() {
-    return { ...this.runs.reads, job: (name: string) => this.job(name) };
+    const single: TableReader['single'] = (name) => this.overlay.single(name);
+    return { ...this.runs.reads, single, job: (name: string) => this.job(name) };
   }
 
   /** Visits the jobs after the one with this name, in key order. */

@@ -2,6 +2,7 @@ import { type LogIndex, type WallMs, wallMs, ZERO_INSTANT } from '../../common/u
 import { putAndNotify } from '../jobs/apply-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release010Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { childrenOf } from '../runs/chains/after.ts';
@@ -9,6 +10,7 @@ import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { addRun } from '../runs/history/outcome-ranges.ts';
 import { runLimits } from '../runs/limits.ts';
 import { noteOf, type Run, type RunNote } from '../runs/records.ts';
+import { visitExecutions } from '../runs/run-ledger.ts';
 import { dropUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
 import type { RewindClock } from './command-fields.ts';
 import { scheduleLimits } from './limits.ts';
@@ -120,6 +122,14 @@ function aheadOf(ledger: Ledger, job: JobRecord, nowMs: WallMs): Ahead {
     return true;
   };
   ledger.runs.visit(job.name, look);
+  let attemptsAhead = 0;
+  visitExecutions(ledger.reads, job.name, ({ scheduledAtMs }) => {
+    attemptsAhead += Number(scheduledAtMs > nowMs);
+    return true;
+  });
+  // Retention keeps some older attempts, such as failed ones, while it deletes those after them.
+  if (ledger.hasRules(release010Level) && attemptsAhead >= runLimits.executionsPerJob && job.retention === null)
+    reachesBack = false;
   const dropsSome =
     job.executionsKept >= (job.retention?.count ?? runLimits.executionsPerJob) || job.retention?.age != null;
   return { missed, firstMs, isCut: !reachesBack && dropsSome };

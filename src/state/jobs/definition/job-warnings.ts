@@ -2,9 +2,9 @@ import { findNearest } from '../../../common/nearest-word.ts';
 import type { StringMap } from '../../../common/string-map.ts';
 import { type WallMs, wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import { SECONDS_PER_DAY } from '../../../encoding/calendar.ts';
-import { parseGoBool, parseGoInteger } from '../../../encoding/go-text.ts';
+import { goDurationMs, parseGoBool, parseGoInteger } from '../../../encoding/go-text.ts';
 import { calendarEndWarning } from '../../../schedule/calendars.ts';
-import { hasDueTimes } from '../../../schedule/kinds.ts';
+import { hasDueTimes, hasFixedDueTimes } from '../../../schedule/kinds.ts';
 import { descriptors } from '../../../schedule/parse.ts';
 import { durationMsOf } from '../../../schedule/spelled-durations.ts';
 import type { ClockChangeRule } from '../../../schedule/zone-table.ts';
@@ -22,6 +22,7 @@ import { namesDefault, recipientSourceOf } from '../../notifications/job-recipie
 import { alarmEvents, type NotifyPolicy, type ReportedEvent } from '../../notifications/notify-policy.ts';
 import { mailAddressesIn, readAddresses, readRecipient } from '../../notifications/recipients.ts';
 import { findUnusedKeys } from '../../runs/entrance/unused-keys.ts';
+import { runLimits } from '../../runs/limits.ts';
 import { isDueInDefaultZone } from '../../schedules/local-time.ts';
 import { HIDDEN, hasHiddenPassword } from '../../secrets/masked-command.ts';
 import { findReferencedSecrets } from '../../secrets/stored-secrets.ts';
@@ -72,6 +73,7 @@ type CheckedJob = Pick<
   | 'placement'
   | 'metadata'
   | 'latestOnly'
+  | 'retention'
 >;
 
 export interface WarningContext {
@@ -160,6 +162,7 @@ export function locateWarnings(
     ...warningsAbout('tags', nodes === null || !isPlacedByTags ? [] : tagWarnings(neededTags(job), nodes)),
     ...findUnusedKeys(job).map(({ key, text, isHarmless }) => ({ text, field: key, isNote: isHarmless })),
     ...latestOnlyNotes(job),
+    ...retentionNotes(job, rules, nowMs),
     ...everywhere.map((text) => ({ text, field: 'tags', untagged: true })),
     ...warningsAbout('notify', recipients),
     ...(hasDefaultRecipients === false ? nobodyWarnings(job) : []),
@@ -195,6 +198,22 @@ function latestOnlyNotes(job: CheckedJob): readonly JobWarning[] {
   const text =
     'latest_only ignores parameters: a success makes all earlier runs unnecessary, also those with other values';
   return [{ text, field: 'latest_only', isNote: true }];
+}
+
+/** `age` only deletes attempts earlier. It doesn't keep more of them. */
+function retentionNotes(job: CheckedJob, rules: JobRules, nowMs: WallMs): readonly JobWarning[] {
+  const { age = null, count = null } = job.retention ?? {};
+  const kept = runLimits.executionsPerJob;
+  if (age === null || (count ?? kept) !== kept || job.parentJob !== '' || !hasFixedDueTimes(job.schedule)) return [];
+  let dueMs = nowMs;
+  for (let runs = 0; runs < kept; runs += 1) {
+    const next = rules.next({ ...job, startsAt: null }, nowMs, dueMs);
+    if (next === null || wallMsOfInstant(next) <= dueMs) return [];
+    dueMs = wallMsOfInstant(next);
+  }
+  const needed = Math.ceil((kept * (goDurationMs(age) ?? 0)) / (dueMs - nowMs));
+  const text = `retention: only the latest ${kept} attempts are kept. Keeping all for ${age} takes a count of about ${needed}`;
+  return needed > kept ? [{ text, field: 'retention', isNote: true }] : [];
 }
 
 function calendarWarnings(

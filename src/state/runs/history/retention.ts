@@ -4,6 +4,7 @@ import { crc32c } from '../../../encoding/crc32c.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import { heldDeliveriesOf } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
+import { release010Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
@@ -13,11 +14,12 @@ import { followsParentNodes } from '../chains/parent-nodes.ts';
 import { readCycles } from '../chains/waiting-cycles.ts';
 import type { Prune } from '../command-fields.ts';
 import { runLimits } from '../limits.ts';
+import { purposeOf } from '../purposes.ts';
 import type { ExecutionRecord, Run } from '../records.ts';
 import { keyOfRun, startedRuns } from '../records.ts';
 import { visitExecutions } from '../run-ledger.ts';
 import { isFailedResult } from '../run-results.ts';
-import { unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
+import { findUnrepeated, unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 
 export const limits = {
   /**
@@ -25,6 +27,9 @@ export const limits = {
    * commit.
    */
   executionsPerPrune: 1_000,
+  /** Number of failed attempts that a job without `retention` keeps beside its latest attempts, and for how many days. */
+  keptFailures: 10,
+  keptFailureDays: 30,
 } as const;
 
 type Kept = Pick<JobRecord, 'executionsKept' | 'executionsRunning' | 'retention'>;
@@ -107,7 +112,7 @@ interface Dropping {
 const beganSince = ({ stamp, startedAtNs }: ExecutionRecord, before: WallNs, nowNs: WallNs): boolean =>
   stamp >= before && startedAtNs >= before && startedAtNs <= nowNs;
 
-export type RetentionReads = Pick<TableReader, 'get' | 'scan'> & Pick<StateReads, 'job'>;
+export type RetentionReads = Pick<TableReader, 'get' | 'scan' | 'single'> & Pick<StateReads, 'job'>;
 
 /**
  * Returns the executions of a job that have to be deleted, and the end of the next one that expires by its age. Those of
@@ -123,6 +128,8 @@ export function findExpired(
   let surplus = countSurplusExecutions(job);
   if (surplus === 0 && endedBefore === null) return { expired, nextEndNs };
   const needed = runsNeededByChildren(reads, job);
+  const failures: typeof expired = [];
+  const room = roomForFailures(reads, job);
   const isUnexamined = (run: Run | undefined): boolean =>
     run !== undefined && (run.result === null || (isFailedResult(run.result) && run.endedAtMs >= keptSinceMs));
   const isCurrent = ({ runStamp }: ExecutionRecord, run: Run | undefined): boolean =>
@@ -135,6 +142,11 @@ export function findExpired(
     // Runs that a child needs don't count towards the limit, so that they don't displace newer ones.
     surplus -= 1;
     if (needed.has(record.runStamp)) return surplus > 0 || endedBefore !== null;
+    if (room > 0 && isFailureOfInterest(reads, job, record)) {
+      failures.push([record, run]);
+      expired.push(...failures.splice(0, failures.length - room));
+      return expired.length < most && surplus > 0;
+    }
     const isLast = endedBefore === null || beganSince(record, endedBefore, nowNs);
     if (isSurplus || (!isLast && record.finishedAtNs < endedBefore)) expired.push([record, run]);
     else if (nextEndNs === null || record.finishedAtNs < nextEndNs) nextEndNs = record.finishedAtNs;
@@ -142,6 +154,27 @@ export function findExpired(
     return expired.length < most && (surplus > 0 || (isSurplus ? endedBefore !== null : !isLast));
   });
   return { expired, nextEndNs };
+}
+
+/** The failures of the current row are among the latest attempts, which are kept anyway. */
+function roomForFailures(reads: RetentionReads, { retention, errorCount, failuresInRow }: JobRecord): number {
+  const keepsFailures = retention === null && errorCount > 0 && (reads.single('ruleLevel') ?? 0) >= release010Level;
+  return keepsFailures ? limits.keptFailures - failuresInRow : 0;
+}
+
+const KEPT_FAILURE_NS = BigInt(limits.keptFailureDays * 86_400) * 1_000_000_000n;
+
+/** A job that runs every five minutes would otherwise lose Friday's error before anybody looks on Monday. */
+function isFailureOfInterest(
+  reads: RetentionReads,
+  job: JobRecord,
+  { state, stop, stamp, runStamp }: ExecutionRecord,
+): boolean {
+  if (state.result !== 'failed' || stop !== null) return false;
+  if (job.latestRun - stamp <= KEPT_FAILURE_NS) return true;
+  const run = reads.get('runs', keyOfRun(job.name, runStamp));
+  const purpose = run && purposeOf(run);
+  return purpose != null && findUnrepeated(reads, job, purpose) !== undefined;
 }
 
 /** Returns the runs of a job whose results a child is waiting with, or gets with its next attempt. */
