@@ -406,7 +406,16 @@ class ApiActor implements Actor<ApiCommand> {
     const renewed = (): void => {
       for (const server of this.#servers) server.renewCertificate();
     };
-    this.#certificate = look === null ? null : new CertificateWatch(context, { use: 'http', look, renewed });
+    this.#certificate =
+      look === null
+        ? null
+        : new CertificateWatch(context, {
+            use: 'http',
+            look,
+            renewed,
+            announceEnd: (of, date) =>
+              context.send(localRef<MembershipCommand>('membership'), { type: 'announceEndDate', of, date }),
+          });
     this.#server = ports.server(this.#handler(new Api(services)));
     this.#servers = [this.#server];
     const { inboundAddress = null } = config;

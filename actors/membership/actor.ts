@@ -17,6 +17,7 @@ import {
 import { type ClusterKey, Keyring } from '../../src/security/keyring.ts';
 import {
   crontabsTag,
+  endDateTags,
   httpConnectionsTag,
   inboundUrlTag,
   kubernetesTag,
@@ -419,6 +420,9 @@ class MembershipActor implements Actor<MembershipCommand> {
       case 'announceCertificate':
         this.#announce({ tags: this.#tags.with('cert_until', message.until) });
         return;
+      case 'announceEndDate':
+        this.#announceEndDate(endDateTags[message.of], message.date);
+        return;
       case 'announceSecretKeys':
         this.#announce({ tags: this.#tags.with(secretKeysTag, message.ids.join(',')) });
         return;
@@ -528,6 +532,10 @@ class MembershipActor implements Actor<MembershipCommand> {
     const next = { ...details, ...fields };
     // Unchanged details are not announced, because each announcement is sent to the whole cluster.
     if (JSON.stringify(next) !== JSON.stringify(details)) this.#gossip.announce({ details: next });
+  }
+
+  #announceEndDate(tag: OwnTag, date: string): void {
+    this.#announce({ tags: date === '' ? this.#tags.without(tag) : this.#tags.with(tag, date) });
   }
 
   #nameTaken({ address, port }: Endpoint): void {

@@ -2,6 +2,7 @@ import type { VoterId } from '../../src/common/servers.ts';
 import type { StringMap } from '../../src/common/string-map.ts';
 import type { Epoch, NodeName } from '../../src/common/units.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
+import type { endDateTags } from '../../src/state/nodes/targets.ts';
 import type { KeyQuestion } from './packets.ts';
 
 export type MemberStatus = 'none' | 'alive' | 'leaving' | 'left' | 'failed';
@@ -57,6 +58,8 @@ export type MembershipCommand =
     }
   /** Sent by this node's transport at startup and when the node has a new certificate: the day on which it expires. */
   | { readonly type: 'announceCertificate'; readonly until: string }
+  /** Sent while a certificate is near its end. `date` is empty after its renewal. */
+  | { readonly type: 'announceEndDate'; readonly of: keyof typeof endDateTags; readonly date: string }
   /** Sent by the API of a server at startup and after changes: the IDs of its keys for secrets. */
   | { readonly type: 'announceSecretKeys'; readonly ids: readonly string[] }
   /** Sent by this node's executor: why it can't store outputs in S3. Empty if it can. */

@@ -127,7 +127,14 @@ class TransportActor implements Actor<TransportCommand> {
     context.gauge('node_ports_open', isOpen ? 1 : 0);
     this.#keyring = new Keyring(config.join === null ? config.keys : []);
     const { certificate } = ports;
-    this.#certificate = certificate && new CertificateWatch(context, { use: 'nodes', ...certificate });
+    this.#certificate =
+      certificate &&
+      new CertificateWatch(context, {
+        use: 'nodes',
+        ...certificate,
+        announceEnd: (of, date) =>
+          context.send(localRef<MembershipCommand>('membership'), { type: 'announceEndDate', of, date }),
+      });
     this.#lookAtCertificate();
     this.#links = this.#makeLinks(this.#keyring);
     this.#listen();

@@ -1,5 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import type { Lifetime } from '../common/end-dates.ts';
 import { issue, type KeyPair, type Validity } from './certificates.ts';
 import { type ClusterKey, isClusterKey } from './keyring.ts';
 import { certificatesIn, FileChangeDetector } from './tls-files.ts';
@@ -25,6 +26,8 @@ export interface JoinToken {
   readonly gossipKey: ClusterKey;
   readonly validFromMs: number;
   readonly expiresAtMs: number;
+  /** That of the CA that has issued the node's certificate. */
+  readonly authorityLife?: Lifetime;
 }
 
 const gossipBlock = /-----BEGIN CARILLON GOSSIP KEY-----\s*([A-Za-z0-9+/=]+)\s*-----END CARILLON GOSSIP KEY-----/;
@@ -74,6 +77,7 @@ export function readJoinToken(text: string): JoinToken | string {
     if (authorities.length === 0) return 'it contains no CA certificate';
     const gossipKey = Buffer.from(gossipBlock.exec(text)?.[1] ?? '', 'base64');
     if (!isClusterKey(gossipKey)) return 'it contains no gossip key';
+    const issuer = authorities.find((one) => own.verify(one.publicKey));
     return {
       identity,
       certificates: certificatesIn(text).join('\n'),
@@ -82,6 +86,9 @@ export function readJoinToken(text: string): JoinToken | string {
       gossipKey,
       validFromMs: Date.parse(own.validFrom),
       expiresAtMs: Date.parse(own.validTo),
+      ...(issuer && {
+        authorityLife: { validFromMs: Date.parse(issuer.validFrom), expiresAtMs: Date.parse(issuer.validTo) },
+      }),
     };
   } catch {
     return "a certificate or the key in it can't be read";

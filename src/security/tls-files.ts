@@ -1,6 +1,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { endDateOf, isNearEnd, type Lifetime } from '../common/end-dates.ts';
 import type { WallMs } from '../common/units.ts';
 import type { Context } from '../runtime/types.ts';
 
@@ -147,9 +148,8 @@ const SOON_MS = 14 * DAY_MS;
  */
 const warnsBeforeMs = (lastsMs: number): number => Math.min(SOON_MS, lastsMs / 6);
 
-interface Lasting {
-  readonly validFromMs: number;
-  readonly expiresAtMs: number;
+interface Lasting extends Lifetime {
+  readonly authorityLife?: Lifetime | undefined;
 }
 
 /** The result of loading files that have changed. */
@@ -164,6 +164,8 @@ export interface CertificateWatchOptions {
    * remains in use.
    */
   readonly renewed: () => void;
+  /** Called repeatedly with the last day of a certificate while that is near, and with an empty text after its renewal. */
+  readonly announceEnd?: (of: CertificateUse | 'authority', date: string) => void;
 }
 
 /** Applies certificates when their files are replaced, and warns before a certificate expires. */
@@ -172,6 +174,7 @@ export class CertificateWatch {
   readonly #options: CertificateWatchOptions;
   #used: Lasting | null = null;
   #toldAt: WallMs | null = null;
+  readonly #announced = new Set<string>();
 
   /** Starts to monitor a certificate. Create this object before the certificate is first used. */
   constructor(context: World, options: CertificateWatchOptions) {
@@ -190,6 +193,15 @@ export class CertificateWatch {
     const found = this.#options.look();
     if (found !== null) this.#take(found);
     this.#tellOfEnd();
+    this.#announceEnd(this.#options.use, this.#used ?? undefined);
+    this.#announceEnd('authority', this.#used?.authorityLife);
+  }
+
+  #announceEnd(of: CertificateUse | 'authority', life: Lifetime | undefined): void {
+    if (life !== undefined && isNearEnd(life, this.#context.wallNow())) {
+      this.#announced.add(of);
+      this.#options.announceEnd?.(of, endDateOf(life));
+    } else if (this.#announced.delete(of)) this.#options.announceEnd?.(of, '');
   }
 
   #take(found: Renewal): void {
@@ -218,8 +230,8 @@ export class CertificateWatch {
     return isWorse ? `it expired at ${new Date(expiresAtMs).toISOString()}` : null;
   }
 
-  #use({ validFromMs, expiresAtMs }: Lasting): void {
-    this.#used = { validFromMs, expiresAtMs };
+  #use({ validFromMs, expiresAtMs, authorityLife }: Lasting): void {
+    this.#used = { validFromMs, expiresAtMs, authorityLife };
     this.#toldAt = null;
     this.#context.gauge(`certificate_expires_timestamp_seconds{use="${this.#options.use}"}`, expiresAtMs / 1_000);
   }

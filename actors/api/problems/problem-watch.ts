@@ -32,6 +32,7 @@ import { usualDurations } from '../runs/execution-texts.ts';
 import type { Writes } from '../server/writes.ts';
 import { type ConditionSources, type Conditions, findConditions } from './conditions.ts';
 import { DiskWatch } from './disk-watch.ts';
+import { EndDates } from './end-dates.ts';
 import type { OpenProblems, ProblemWithJobs } from './open-problems.ts';
 import { isStopping } from './stopping-servers.ts';
 
@@ -82,6 +83,7 @@ type Sources = ConditionSources & {
 export class ProblemWatch {
   readonly #sources: Sources;
   readonly #disk: DiskWatch;
+  readonly #endDates: EndDates;
   readonly #refusing: RefusingNodes;
   #isSearching = false;
   #secondsAsLeader = 0;
@@ -94,6 +96,7 @@ export class ProblemWatch {
   constructor(sources: Sources) {
     this.#sources = sources;
     this.#disk = new DiskWatch(sources.state);
+    this.#endDates = new EndDates(sources.state);
     this.#refusing = new RefusingNodes(sources);
   }
 
@@ -129,12 +132,18 @@ export class ProblemWatch {
         const ids = expired.slice(0, limits.findingsPerEntry).map(({ problem }) => problem.id);
         const open = stored.map(({ problem }) => problem);
         const refusals = endedRefusals(sources.state, open, settledMs).slice(0, limits.findingsPerEntry);
+        const ends = settledMs === 0 ? [] : this.#endDates.findChanges(open, members, settledMs);
         sources.activeWork.running(({ executions }) => this.#raiseHangs(executions, sources.nowMs()));
         this.#checkNodes(stored, (ofNodes) =>
           sources.jobIndex((index) =>
             this.#propose({
               nodes: changedNodes(stored, members, sources.nowMs()),
-              reports: [...changedReports(stored, members), ...ofNodes, ...refusals],
+              reports: [
+                ...changedReports(stored, members),
+                ...ofNodes,
+                ...refusals,
+                ...ends.slice(0, limits.findingsPerEntry),
+              ],
               jobs: changedJobs(stored, conditions),
               expired: ids,
               expiredRuns: index.withExpiredRuns(settledMs).slice(0, limits.expiringJobsPerEntry),

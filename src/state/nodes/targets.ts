@@ -42,6 +42,13 @@ export const sharedSettingsTag = 'carillon_settings';
 /** The tag in which a node announces why it can't store outputs in S3, as long as it can't. */
 export const uploadErrorTag = 'carillon_upload_error';
 
+/** The tags in which a node announces the last day of a certificate, while that is near. */
+export const endDateTags = {
+  nodes: 'carillon_token_end',
+  http: 'carillon_https_end',
+  authority: 'carillon_ca_end',
+} as const;
+
 /** The tag of outbound agents. Its value is the server that holds, or last held, the connection. */
 export const outboundTag = 'carillon_outbound';
 
@@ -58,6 +65,7 @@ export const inboundUrlTag = 'carillon_inbound';
 const reservedTags = [
   copyTag,
   crontabsTag,
+  ...Object.values(endDateTags),
   httpConnectionsTag,
   inboundUrlTag,
   kubernetesTag,

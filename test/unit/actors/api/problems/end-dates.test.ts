@@ -1,0 +1,65 @@
+import { beforeEach, expect, it } from 'vitest';
+import { nodeName, wallMs } from '../../../../../src/common/units.ts';
+import { endDateTags, outboundTag } from '../../../../../src/state/nodes/targets.ts';
+import { testMember } from '../../../../support/api/api-harness.ts';
+import { FateWorld } from '../../../../support/api/fate-world.ts';
+
+const DAY_MS = 86_400_000;
+
+let world: FateWorld;
+beforeEach(() => {
+  world = new FateWorld();
+});
+
+const inDays = (days: number): string => new Date(world.state.nowMs + days * DAY_MS).toISOString();
+
+function problemsAfter(days: number): readonly string[] {
+  for (const ms of [days * DAY_MS + 60_000, 60_000]) {
+    world.state.nowMs = wallMs(world.state.nowMs + ms);
+    world.watchProblems();
+  }
+  return world.problems.filter((title) => / only lasts | is down/.test(title));
+}
+
+it('a calendar in use is a problem from 30 days before its last day, until it gets later days', () => {
+  const last = inDays(90).slice(0, 10);
+  for (const name of ['paydays', 'unused']) world.ask('PUT', `/v1/calendars/${name}`, { days: { [last]: '' } });
+  world.save('salaries', { schedule: '@daily', calendars: { only: ['paydays'] } });
+  const title = `The calendar paydays only lasts until ${last}. Add later days: carillon calendars set paydays FILE`;
+  expect([problemsAfter(58), problemsAfter(3), problemsAfter(100)]).toEqual([[], [title], [title]]);
+  world.ask('PUT', '/v1/calendars/paydays', { days: { [inDays(365).slice(0, 10)]: '' } });
+  expect(problemsAfter(0)).toEqual([]);
+});
+
+it.each([
+  [365, 334, 0],
+  [365, 336, 1],
+  [20, 17, 0],
+  [20, 19, 1],
+  [7, 6.9, 0],
+])('an API token for %d days causes after %d days %d problems, which outlast it', (life, age, count) => {
+  world.ask('POST', '/v1/tokens', { name: 'ci', role: 'admin', expires_at: inDays(life) });
+  expect(problemsAfter(age)).toHaveLength(count);
+  expect(problemsAfter(100)).toHaveLength(count);
+});
+
+it('the certificates whose end a node announces are problems until they are renewed', () => {
+  const tags = Object.fromEntries(Object.values(endDateTags).map((tag) => [tag, '2027-01-31']));
+  world.members = [testMember, { ...testMember, name: nodeName('web1'), tags }];
+  expect(problemsAfter(0).toSorted()).toEqual([
+    expect.stringContaining("The cluster's CA only lasts until 2027-01-31"),
+    'The join token of web1 only lasts until 2027-01-31. Renew it: carillon certs agent web1',
+  ]);
+  world.members = [testMember];
+  expect(problemsAfter(0)).toEqual([]);
+});
+
+it('the problem of a registered host that has died has no end date', () => {
+  const host = { ...testMember, name: nodeName('web2'), tags: { [outboundTag]: 'n0' } };
+  world.members = [testMember, { ...host, status: 'failed' }];
+  expect(problemsAfter(0)).toEqual(['Node web2 is down']);
+  world.members = [testMember, { ...host, status: 'left', hasDied: true }];
+  expect(problemsAfter(40)).toEqual(['Node web2 is down']);
+  world.members = [testMember, host];
+  expect(problemsAfter(0)).toEqual([]);
+});
