@@ -5,7 +5,8 @@ import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { actionsOfKind } from '../../../src/state/runs/actions.ts';
 import { blockingParents } from '../../../src/state/runs/chains/after.ts';
-import { countUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { countUnrepeated, findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { timeOf } from '../server/answers.ts';
 import type { Services } from '../server/services.ts';
 
 /**
@@ -29,9 +30,21 @@ export function healthJson(
     blocked_by: (job && blockingParents(job)) ?? undefined,
     not_repeated: (progress && countUnrepeated(progress)) || undefined,
     only_earlier: isUndecided || undefined,
+    undone_due_time: progress && undoneDueTime(state, name, progress),
     first_due: job && firstDueOf(rules, job),
     actions: actionsOfKind({ runsElsewhere: job?.heartbeat != null, ...timingIn(json) }),
   };
+}
+
+function undoneDueTime(
+  state: Services['state'],
+  name: JobName,
+  { unrepeated, highWaterMs }: Pick<JobRecord, 'unrepeated' | 'highWaterMs'>,
+): string | undefined {
+  if (unrepeated === null || unrepeated.dueRecords === 0 || unrepeated.latestMs < highWaterMs) return undefined;
+  const job = state.job(name);
+  const listed = job && findUnrepeated(state, job, { forMs: highWaterMs, id: '' });
+  return listed && timeOf(listed.atMs);
 }
 
 /** Reads two keys without parsing the text. Users can have the same names in maps, but not in these places. */

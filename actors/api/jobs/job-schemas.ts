@@ -69,6 +69,7 @@ export const listedJobSchema = named('ListedJob', {
       description:
         'The parents because of which the job could not start in its latest cycle. Empty if their results had expired. Omitted if it is not blocked.',
     }),
+    undone_due_time: optional({ ...time, description: 'With `health`: the latest due time, if its work is not done.' }),
     not_repeated: optional({
       ...count,
       description: 'Number of runs whose work was not done. Omitted if there are none.',

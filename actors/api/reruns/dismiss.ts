@@ -1,11 +1,23 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { jobName, type WallMs } from '../../../src/common/units.ts';
-import { count, listOf, moment, objectOf, optional, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import {
+  count,
+  flag,
+  listOf,
+  moment,
+  objectOf,
+  optional,
+  text,
+  type ValueOf,
+} from '../../../src/encoding/json-schema.ts';
 import { prefixesFor } from '../../../src/state/access/sessions.ts';
 import { everyJob, givenSelector } from '../../../src/state/jobs/job-selector.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
+import { childrenOf } from '../../../src/state/runs/chains/after.ts';
 import type { DismissItem } from '../../../src/state/runs/command-fields.ts';
+import type { WorkRef } from '../../../src/state/runs/records.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
+import { unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { local } from '../access/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { reject } from '../server/refusals.ts';
@@ -29,6 +41,7 @@ const wish = {
     selector: optional({ ...givenSelector, description: 'All runs of these jobs. `{}` selects all jobs.' }),
     problem: optional({ ...text, description: 'Only runs of the problem with this ID.' }),
     earlier: optional(earlierFlag),
+    with_blocked: optional({ ...flag, description: 'Also dismiss the runs of other jobs that these runs block.' }),
     expected: optional({
       ...count,
       description: 'The number of runs that the user has seen. If another number is selected, nothing is dismissed.',
@@ -45,7 +58,19 @@ const dismissRuns = route('POST /v1/not-repeated-runs/dismiss', {
   access: 'operator of their jobs',
   body: wish,
   invalid: 'rerun_invalid',
-  answers: { 200: ['The number of dismissed runs, and of their jobs.', objectOf({ runs: count, jobs: count })] },
+  answers: {
+    200: [
+      'The number of dismissed runs, and of their jobs.',
+      objectOf({
+        runs: count,
+        jobs: count,
+        blocked_jobs: optional({
+          ...listOf(text),
+          description: 'Jobs with runs that were blocked by these, and stay listed.',
+        }),
+      }),
+    ],
+  },
   errors: ['problem_not_found', 'plan_changed', 'servers_too_old', ...writeCodes],
   handle({ body, caller }, { state, after, nowMs, writes }: Pick<Services, 'state' | 'after' | 'nowMs' | 'writes'>) {
     const { problem, earlier, expected } = body;
@@ -57,10 +82,14 @@ const dismissRuns = route('POST /v1/not-repeated-runs/dismiss', {
       earlier,
       isLatestOnly: false,
     });
+    function* select() {
+      const items = yield* itemsOf(selected, body);
+      const blocked = yield* blockedItemsOf(state, items);
+      return { items, blocked: blocked.filter(({ job }) => prefixes.some((prefix) => job.startsWith(prefix))) };
+    }
     return ({ reply, refuse }) =>
-      runInSlices(itemsOf(selected, body), after, (items) => {
-        const runs = items.reduce((sum, { works }) => sum + works.length, 0);
-        const jobs = new Set(items.map(({ job }) => job)).size;
+      runInSlices(select(), after, ({ items, blocked }) => {
+        const runs = countRuns(items);
         if ((expected ?? runs) !== runs)
           return refuse({
             code: 'plan_changed',
@@ -68,7 +97,10 @@ const dismissRuns = route('POST /v1/not-repeated-runs/dismiss', {
           });
         reply(() => {
           rejectSharedIds(body.runs ?? [], items);
-          return proposeInOrder(writes, commandsOf(items, nowMs()), () => ({ runs, jobs }));
+          const all = body.with_blocked === true ? [...items, ...blocked] : items;
+          const left = body.with_blocked === true || blocked.length === 0 ? undefined : jobsIn(blocked);
+          const answer = { runs: countRuns(all), jobs: jobsIn(all).length, blocked_jobs: left };
+          return proposeInOrder(writes, commandsOf(all, nowMs()), () => answer);
         });
       });
   },
@@ -112,17 +144,45 @@ function* itemsOf(
   const items: DismissItem[] = [];
   let readJobs = 0;
   for (const all of selected) {
-    const runs = all.filter(isChosen);
-    for (let at = 0; at < runs.length; at += RUNS_PER_COMMAND) {
-      const part = runs.slice(at, at + RUNS_PER_COMMAND);
-      const works = part.map(({ purpose: { forMs, id } }) => ({ forMs, id }));
-      if (part[0] !== undefined) items.push({ job: part[0].job, works, includesCounted });
-    }
+    items.push(...itemsOfJob(all.filter(isChosen), includesCounted));
     readJobs += 1;
     if (readJobs % JOBS_PER_SLICE === 0) yield;
   }
   return items;
 }
+
+function* itemsOfJob(runs: readonly UnrepeatedRun[], includesCounted: boolean): Generator<DismissItem> {
+  for (let at = 0; at < runs.length; at += RUNS_PER_COMMAND) {
+    const part = runs.slice(at, at + RUNS_PER_COMMAND);
+    const works = part.map(({ purpose: { forMs, id } }) => ({ forMs, id }));
+    if (part[0] !== undefined) yield { job: part[0].job, works, includesCounted };
+  }
+}
+
+/** Finds the runs that the selected ones block, all the way down their chains. */
+function* blockedItemsOf(
+  state: Services['state'],
+  selected: readonly DismissItem[],
+): TimeSliced<readonly DismissItem[]> {
+  const keyOf = (job: string, { forMs, id }: WorkRef): string => `${job} ${forMs} ${id}`;
+  const known = new Set(selected.flatMap(({ job, works }) => works.map((work) => keyOf(job, work))));
+  const isFurther = ({ job, purpose, blockedBy = [] }: UnrepeatedRun): boolean =>
+    !known.has(keyOf(job, purpose)) && blockedBy.some((parent) => known.has(keyOf(parent.job, parent.work)));
+  const all = [...selected];
+  for (const [at, { job }] of all.entries()) {
+    const parent = state.job(job);
+    for (const { name } of parent === undefined ? [] : childrenOf(state, parent)) {
+      const runs = unrepeatedRuns(state, name).filter(isFurther);
+      for (const { purpose } of runs) known.add(keyOf(name, purpose));
+      all.push(...itemsOfJob(runs, false));
+    }
+    if ((at + 1) % JOBS_PER_SLICE === 0) yield;
+  }
+  return all.slice(selected.length);
+}
+
+const countRuns = (items: readonly DismissItem[]): number => items.reduce((sum, { works }) => sum + works.length, 0);
+const jobsIn = (items: readonly DismissItem[]): readonly string[] => [...new Set(items.map(({ job }) => job))];
 
 function commandsOf(items: readonly DismissItem[], nowMs: WallMs): readonly Command[] {
   const batches: DismissItem[][] = [];

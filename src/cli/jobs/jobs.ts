@@ -27,7 +27,7 @@ import { addRerunCommand } from '../reruns/rerun.ts';
 import { idOf, jobPath } from '../runs/execution-requests.ts';
 import { addPlannedCommand, addSkipCommand, plannedRunWarnings } from '../runs/planned-runs.ts';
 import { addRunCommand } from '../runs/start-run.ts';
-import { healthText } from '../runs/unrepeated.ts';
+import { healthText, owedWorkWarnings } from '../runs/unrepeated.ts';
 import { addMoveCommand } from '../schedules/move.ts';
 import { addNextCommand, isPaused, markedNext, pausedText, timingText } from '../schedules/next.ts';
 import { lineDifferences } from '../show/line-differences.ts';
@@ -269,6 +269,7 @@ interface DeleteOptions extends ApiOptions {
 async function deleteJobs(names: readonly string[], { api, json, stop }: DeleteOptions, host: CliHost): Promise<void> {
   await withApi(api, host, async (client) => {
     const warnings = await plannedRunWarnings(client, names);
+    const owed = await owedWorkWarnings(client, names);
     await forEachJob(names, {
       waitsAt: 'has_dependents',
       send: (name) =>
@@ -280,6 +281,7 @@ async function deleteJobs(names: readonly string[], { api, json, stop }: DeleteO
       done: async (name, { text }) => {
         host.output.out(json ? `${text}\n` : `Deleted ${visible(name)}\n`);
         host.output.error(warnings.get(name) ?? '');
+        host.output.error(owed.get(name) ?? '');
         if (stop !== true) host.output.error(await stillRunning(client, name));
       },
     });

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { numberOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { objectIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, answersYes } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
@@ -14,6 +15,7 @@ interface DismissOptions extends ApiOptions {
   readonly owner?: string;
   readonly problem?: string;
   readonly earlier?: true;
+  readonly withBlocked?: true;
   readonly yes?: true;
 }
 
@@ -29,12 +31,13 @@ export function addDismissCommand(jobs: Command, host: CliHost): void {
     .option('--owner <owner>', 'Only the runs of jobs of this owner')
     .option('--problem <id>', 'Only the runs of this problem')
     .option('--earlier', 'Only runs from before a success of their job')
+    .option('--with-blocked', 'Also dismiss the runs of other jobs that these runs block')
     .option('--yes', 'Dismiss the runs without asking for confirmation');
   addApiOptions(dismiss).action((options: DismissOptions) => dismissRuns(options, host));
 }
 
 async function dismissRuns(
-  { job, only, owner, problem, earlier, yes, json, api }: DismissOptions,
+  { job, only, owner, problem, earlier, withBlocked, yes, json, api }: DismissOptions,
   host: CliHost,
 ): Promise<void> {
   const about = 'the runs';
@@ -67,9 +70,13 @@ async function dismissRuns(
   }
   const selector = { owner, names: job === undefined ? undefined : [job] };
   const selection = chosen === null ? { selector, problem, earlier } : selectionOf(chosen);
-  const body = JSON.stringify({ ...selection, expected: total });
+  const body = JSON.stringify({ ...selection, expected: total, with_blocked: withBlocked });
   const answer = await withApi(api, host, (client) =>
     client.ask({ method: 'POST', path: 'v1/not-repeated-runs/dismiss', about, body }),
   );
   host.output.out(json ? `${answer.text}\n` : `Dismissed ${quantity(numberOf(objectIn(answer), 'runs'), 'run')}\n`);
+  for (const name of (objectIn(answer).blocked_jobs ?? []).map(visible))
+    host.output.error(
+      `The blocked runs of ${name} stay listed. To dismiss them: carillon jobs dismiss --job ${name}\n`,
+    );
 }

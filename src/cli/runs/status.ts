@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import type { AnyJob } from '../client/answer-types.ts';
-import { type ApiClient, objectIn, withApi } from '../client/api-client.ts';
+import { type ApiClient, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { readUndeliveredText, readUnheardText } from '../notifications/recipient-texts.ts';
 import { readPauseEnds } from '../pauses/paused-jobs.ts';
@@ -33,17 +33,24 @@ async function showCluster(options: ApiOptions, host: CliHost): Promise<void> {
   // The server reads both at the same time.
   const [further] = await Promise.all([
     withApi(options.api, host, async (client) => {
-      const unrepeated = await readUnrepeatedText(
-        client,
-        { limit: briefUnrepeated },
-        await timeFormatFor(client),
-        host,
-      );
-      return unrepeated + (await readActiveRerunsText(client)) + (await readUnheardText(client));
+      const time = await timeFormatFor(client);
+      const unrepeated = await readUnrepeatedText(client, { limit: briefUnrepeated }, time, host);
+      const pauses = await readPausesText(client, time);
+      return unrepeated + pauses + (await readActiveRerunsText(client)) + (await readUnheardText(client));
     }),
     showTop({ ...options, once: true }, host, true),
   ]);
   host.output.out(further);
+}
+
+/** Deliveries and cycles wait during a pause, and no other part of the status shows them. */
+async function readPausesText(client: ApiClient, time: TimeFormat): Promise<string> {
+  const answer = await client.send({ method: 'GET', path: 'v1/schedule-pauses', about: 'the pauses' });
+  const pauses = answer.status === 200 ? objectsIn(answer).filter(({ ended }) => ended !== true) : [];
+  const lines = pauses.map(
+    ({ until, reason }) => `Jobs are paused until ${time(until)}${reason && `: ${visible(reason)}`}\n`,
+  );
+  return lines.length === 0 ? '' : `\n${lines.join('')}`;
 }
 
 const briefUnrepeated = 3;

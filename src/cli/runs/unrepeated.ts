@@ -7,11 +7,13 @@ import type { CliHost } from '../program/types.ts';
 import { painter, renderTable } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
 import { quantity, statusWord } from '../show/words.ts';
+import { jobPath } from './execution-requests.ts';
 import { shownParams } from './params.ts';
 
 /** Says whether a job works. Empty if it hasn't run yet. */
 export function healthText(job: AnyJob): string {
   const [status, parents] = [textOf(job, 'status'), listOf(job, 'blocked_by')];
+  if (job.undone_due_time !== undefined && !status.endsWith('failed')) return 'not done';
   if (job.blocked_by === undefined || status.endsWith('failed')) return statusWord(status);
   return parents.length === 0 ? 'blocked' : `blocked by ${parents.join(' and ')}`;
 }
@@ -72,7 +74,7 @@ export function unrepeatedText(
   const all =
     total === 1 ? 'this run' : `${total > Math.min(current.length, listedUnrepeated) ? 'all' : 'these'} ${total} runs`;
   const which = repeatable === runs.length ? all : 'the runs that Carillon can start';
-  return `\n${table}To repeat ${which}: ${plan} --run\n`;
+  return `\n${table}To repeat ${which}: ${plan}\n`;
 }
 
 /** The same for a job, an owner or the whole cluster. Empty if the server doesn't list such runs, like Dkron. */
@@ -86,10 +88,42 @@ export async function readUnrepeatedText(
   time: TimeFormat,
   host: CliHost,
 ): Promise<string> {
-  const query = new URLSearchParams({ limit: String(limit), ...(job && { job }), ...(owner && { owner }) });
+  // Otherwise, the earlier runs of a job that works again could take the place of more urgent ones.
+  const query = new URLSearchParams({
+    limit: String(limit),
+    earlier: 'false',
+    ...(job && { job }),
+    ...(owner && { owner }),
+  });
   const answer = await client.send({ method: 'GET', path: `v1/not-repeated-runs?${query}`, about: 'the runs' });
   const selection = ['--not-done', job && `--job ${job}`, owner && `--owner ${wordOf(owner)}`];
-  return answer.status === 200
-    ? unrepeatedText(objectIn(answer), selection.filter((one) => one).join(' '), time, host)
-    : '';
+  if (answer.status !== 200) return '';
+  const { total, runs, earlier } = objectIn(answer);
+  return unrepeatedText(
+    { total: total + earlier, runs, earlier },
+    selection.filter((one) => one).join(' '),
+    time,
+    host,
+  );
+}
+
+/** Returns a warning for each of these jobs whose deletion removes work from the list. */
+export async function owedWorkWarnings(
+  client: ApiClient,
+  names: readonly string[],
+): Promise<ReadonlyMap<string, string>> {
+  const warnings = new Map<string, string>();
+  for (const name of names) {
+    const answer = await client.send({
+      method: 'GET',
+      path: jobPath(name, '?health=true'),
+      about: `job ${visible(name)}`,
+    });
+    if (answer.status !== 200) continue;
+    const { not_repeated: listed = 0, waiting_deliveries: waiting = 0 } = objectIn(answer);
+    const undo = `To restore the job with its work: carillon jobs undo ${visible(name)}`;
+    if (listed + waiting > 0)
+      warnings.set(name, `Warning: ${visible(name)} still owes ${quantity(listed + waiting, 'run')}. ${undo}\n`);
+  }
+  return warnings;
 }

@@ -8,6 +8,7 @@ import { duration } from '../format/duration.ts';
 import { Jobs } from '../pages/jobs/list/jobs.tsx';
 import { Pauses } from '../pages/pauses/pauses.tsx';
 import { RerunDialog } from '../pages/reruns/dialog.tsx';
+import { RunNowQuestion } from '../pages/reruns/run-now.tsx';
 import { ErrorBoundary } from './error-boundary.tsx';
 import { OpenNotice, Session } from './session.tsx';
 import { Shortcuts } from './shortcuts.tsx';
@@ -60,6 +61,7 @@ export function App() {
         <Shortcuts />
         <StopRunDialog />
         <RerunDialog />
+        <RunNowQuestion />
       </ErrorBoundary>
       <main id="main" tabIndex={-1}>
         <OpenNotice />

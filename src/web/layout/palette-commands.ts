@@ -16,6 +16,7 @@ import { isInternal, titleOf } from '../pages/docs/sections.ts';
 import { useFoundSections } from '../pages/docs/use-sections.ts';
 import { openPauseDialog } from '../pages/pauses/pause-selection.ts';
 import { hasPage, problemPath, stateOfCause } from '../pages/problems/words.ts';
+import { runOrAsk } from '../pages/reruns/run-now.tsx';
 import { dialog } from '../pages/reruns/start.ts';
 import { switchTheme } from './theme.ts';
 
@@ -164,7 +165,8 @@ function actionsOn(job: ListedJob, renew: () => void, go: Go): readonly Command[
   const rerun = (): void => dialog.ask({ selector: { names: [name] } });
   const toggle = () => jobActions.setDisabled(name, !disabled).then(renew);
   return [
-    allows(job, 'run') && action(`Run ${name} now`, 'run', () => jobActions.run(name).then(renew), 'runner'),
+    allows(job, 'run') &&
+      action(`Run ${name} now`, 'run', async () => runOrAsk(job, () => jobActions.run(name).then(renew)), 'runner'),
     allows(job, 'rerun') &&
       unrepeated !== undefined &&
       action(`Rerun ${countText(unrepeated, 'run')} of ${name}…`, 'unrepeated', rerun, 'runner'),

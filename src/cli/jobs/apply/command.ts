@@ -20,6 +20,7 @@ import { withStoredIds } from '../../crontabs/piped-crontabs.ts';
 import { type ApiOptions, addApiOptions, addSelector, answersYes, collect } from '../../program/shared.ts';
 import { CliError, type CliHost, exitCodes, untilInterrupted } from '../../program/types.ts';
 import { plannedRunWarnings } from '../../runs/planned-runs.ts';
+import { owedWorkWarnings } from '../../runs/unrepeated.ts';
 import { Progress, painter } from '../../show/table.ts';
 import { quantity } from '../../show/words.ts';
 import { UnsupportedJobs, warningsOf, warningsWithoutServer } from '../job-notes.ts';
@@ -199,7 +200,8 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
     noteScopes(plan, files, options, host);
     noteOutdated(maybeOutdated, host);
     noteReplaced(plan, host);
-    host.output.error([...(await plannedRunWarnings(client, plan.prunes.flat())).values()].join(''));
+    for (const read of [plannedRunWarnings, owedWorkWarnings])
+      host.output.error([...(await read(client, plan.prunes.flat())).values()].join(''));
     const unsupported = new UnsupportedJobs();
     for (const job of jobs) unsupported.addJson(job);
     const warnings = await warningsOf(client, jobs, host, {

@@ -10,6 +10,7 @@ export const shownKeys: ReadonlySet<string> = new Set([
   'paused_after_failures',
   'blocked_by',
   'not_repeated',
+  'undone_due_time',
   'skips_next',
   'first_due',
   'only_earlier',

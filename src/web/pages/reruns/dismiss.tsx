@@ -22,10 +22,11 @@ interface Props {
 export function DismissButton({ asked, count, job, className, about }: Props) {
   const [isAsking, setAsking] = useState(false);
   const { attempt, error, isBusy } = useAttempt();
+  const [withBlocked, setWithBlocked] = useState(false);
   const queries = useQueryClient();
   const runs = countText(count, 'run');
   const dismiss = async (): Promise<void> => {
-    const body = { ...dismissalOf(asked), expected: count };
+    const body = { ...dismissalOf(asked), expected: count, ...(withBlocked && { with_blocked: true }) };
     await request('POST /v1/not-repeated-runs/dismiss', { body }).finally(() => queries.invalidateQueries());
   };
   return (
@@ -47,7 +48,16 @@ export function DismissButton({ asked, count, job, className, about }: Props) {
           onConfirm={() => attempt(dismiss)}
           onClose={() => setAsking(false)}
         >
-          This work will not be done. It is no longer listed, and reruns leave it out.
+          <p>This work will not be done. It is no longer listed, and reruns leave it out.</p>
+          <label>
+            <input
+              className="pick"
+              type="checkbox"
+              checked={withBlocked}
+              onChange={({ target }) => setWithBlocked(target.checked)}
+            />{' '}
+            Include the runs of other jobs that this work blocks
+          </label>
         </Confirm>
       )}
     </>

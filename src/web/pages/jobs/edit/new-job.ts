@@ -3,17 +3,13 @@ import { type Placement, writeRunOn } from '../../../format/run-on.ts';
 import { usualRepeat, writeRepeat } from '../../../format/schedule-text.ts';
 import { ownZone } from '../../../format/zone.ts';
 import { type Draft, isHeartbeat, valueAt, withValue } from './draft.ts';
-import { withProposal } from './latest-only.ts';
 import { scriptStart } from './script.ts';
 
 /** A new job runs on one node, even if the cluster runs jobs without tags on all nodes. */
 const onOneNode = (placement: Placement): Draft => ({ tags: writeRunOn({ count: 1, tags: {} }, placement) });
 
 export const newJob = (placement: Placement): Draft =>
-  withProposal(
-    readJob({ schedule: writeRepeat(usualRepeat), timezone: ownZone, script: scriptStart, ...onOneNode(placement) })
-      .job,
-  );
+  readJob({ schedule: writeRepeat(usualRepeat), timezone: ownZone, script: scriptStart, ...onOneNode(placement) }).job;
 
 /** Returns a further step of a chain. It runs where its parent has run, and notifies the same people. */
 export function newChild(parent: Draft, placement: Placement): Draft {

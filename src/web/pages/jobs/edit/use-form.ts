@@ -1,5 +1,5 @@
 import { queryOptions, useQuery, useQueryClient } from '@tanstack/react-query';
-import { type RefObject, useEffect, useMemo, useRef, useState } from 'react';
+import { type RefObject, useEffect, useRef, useState } from 'react';
 import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
 import { chosenShellOf, withScript } from '../../../../state/jobs/spelling/edit-job.ts';
 import { hasScript, scriptNotes } from '../../../../state/jobs/spelling/script-notes.ts';
@@ -10,7 +10,6 @@ import { commandField } from './fields.ts';
 import type { FormState, SavingQuery, Warning } from './form-state.ts';
 import { inWordsOfForm } from './form-words.ts';
 import { gapsIn, type Mistake } from './gaps.ts';
-import { proposedLatestOnly, withProposal } from './latest-only.ts';
 import { parentsIn } from './parents.ts';
 import { placeWarning, type ServerWarning } from './place-warnings.ts';
 import { fieldOf, isErrorOf, plainSentence } from './server-errors.ts';
@@ -49,10 +48,7 @@ interface Form {
 
 /** Manages the state of the form. The server validates it while the user is typing. */
 export function useForm(start: Draft, isNew: boolean, query: SavingQuery): Form {
-  const [typed, setDraft] = useState(start);
-  // The proposal for a new job follows its other settings, until the user has answered the question.
-  const [isAnswered, setAnswered] = useState(!isNew || start.latest_only !== proposedLatestOnly(start));
-  const draft = useMemo(() => (isAnswered ? typed : withProposal(typed)), [isAnswered, typed]);
+  const [draft, setDraft] = useState(start);
   const [kind, setKind] = useState(() => kindOf(start));
   // While a script is typed, it may happen to imply the chosen shell, so the draft alone doesn't show this choice.
   const [shell, setShell] = useState(() => chosenShellOf(start));
@@ -83,9 +79,7 @@ export function useForm(start: Draft, isNew: boolean, query: SavingQuery): Form 
     kind,
     setKind,
     set: (path, given) => {
-      const isAnswer = path === 'latest_only';
-      const value = isAnswer && given !== '' ? given === 'true' : given;
-      if (isAnswer) setAnswered(true);
+      const value = path === 'latest_only' && given !== '' ? given === 'true' : given;
       setDraft((before) => withEvents(withTeamRecipients(withValue(before, path, value), before), before, isNew));
     },
     swap: (paths, from, to, initial) => {
@@ -103,8 +97,6 @@ export function useForm(start: Draft, isNew: boolean, query: SavingQuery): Form 
   const check = async (): Promise<readonly Mistake[]> =>
     withGaps((await client.fetchQuery({ ...checkOf(draft, isNew, query), staleTime: 0 })).mistakes, gaps, kind);
   const replace = (next: Draft): void => {
-    // In the YAML view, the job must be exactly what the user has written.
-    if (next.latest_only !== proposedLatestOnly(next)) setAnswered(true);
     setDraft(next);
     setKind(kindOf(next));
     setShell(chosenShellOf(next));

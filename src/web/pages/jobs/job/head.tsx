@@ -14,6 +14,7 @@ import { scheduleWords } from '../../../format/schedule.ts';
 import type { StateName } from '../../../format/states.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
 import { zoneLabel } from '../../../format/zone.ts';
+import { RerunButton } from '../../reruns/not-repeated.tsx';
 import { JobMenu } from '../list/job-menu.tsx';
 import type { ActionKind } from '../list/use-job-actions.ts';
 
@@ -29,7 +30,7 @@ interface Props {
 }
 
 export function JobHead({ job, state, next, start, runWith, backfill, rename }: Props) {
-  const { name, displayname, owner, owner_email: email, disabled } = job;
+  const { name, displayname, owner, owner_email: email, disabled, undone_due_time: undone } = job;
   const isStartable = allows(job, 'run');
   const zone = zoneLabel(job, useClusterZone());
   const pause = pauseOf(usePauses(), job);
@@ -82,7 +83,21 @@ export function JobHead({ job, state, next, start, runWith, backfill, rename }: 
       <span className="push only-wide" />
       {isStartable && (
         <>
-          <ActionButton needs="runner" job={name} className="button main" onClick={() => start('run')}>
+          {undone !== undefined && (
+            <RerunButton
+              asked={{ runs: [{ job: name, scheduled_at: undone, id: '' }] }}
+              job={name}
+              className="button main"
+            >
+              Rerun {timeOfDay(undone)}
+            </RerunButton>
+          )}
+          <ActionButton
+            needs="runner"
+            job={name}
+            className={undone === undefined ? 'button main' : 'button'}
+            onClick={() => start('run')}
+          >
             <Icon name="run" />
             Run now
           </ActionButton>

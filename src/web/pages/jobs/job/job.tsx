@@ -21,6 +21,7 @@ import { historyOf, jobPath, jobState } from '../../../format/job-state.ts';
 import { useKeys } from '../../../layout/keys.ts';
 import { JobActivity } from '../../access/activity/job-activity.tsx';
 import { NotRepeated } from '../../reruns/not-repeated.tsx';
+import { runOrAsk } from '../../reruns/run-now.tsx';
 import { Refusal } from '../list/refusal.tsx';
 import { type ActionKind, useJobActions } from '../list/use-job-actions.ts';
 import { Definition } from './facts.tsx';
@@ -78,7 +79,7 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
   const mayChange = useRefusal('operator', name) === null;
   const start = (kind: ActionKind): void => {
     if (kind === 'delete') setDeleting(true);
-    else if (kind === 'run' && needsValues(job)) runWith();
+    else if (kind === 'run') runOrAsk(job, needsValues(job) ? runWith : () => void act(kind, [name]).then(renew));
     else void act(kind, [name]).then(renew);
   };
   useKeys({

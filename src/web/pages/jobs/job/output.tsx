@@ -33,6 +33,7 @@ export function OutputPane({ execution }: Props) {
       <div className="output-bar">
         <State state={runState(execution)} iconOnly />
         <Taken execution={execution} />
+        {!isRunning && <span className="quiet one-line">{whenWords(Date.parse(execution.started_at))}</span>}
         <span className="quiet one-line only-wide">
           {isRunning && usualMs !== null ? `usually ${roughly(usualMs)}, ` : ''}
           {awaitedWords(execution) ?? placeWords(node)}

@@ -15,6 +15,7 @@ import { BrokenChannels } from '../../notifications/undelivered.tsx';
 import { UnheardJobs } from '../../notifications/unheard-jobs.tsx';
 import { openPauseDialog } from '../../pauses/pause-selection.ts';
 import { RerunButton } from '../../reruns/not-repeated.tsx';
+import { runOrAsk } from '../../reruns/run-now.tsx';
 import { dialog } from '../../reruns/start.ts';
 import { Empty } from './empty.tsx';
 import { Filters } from './filters.tsx';
@@ -217,7 +218,7 @@ function useStableActions(
   latest.current = { start, selection };
   return useMemo(
     () => ({
-      run: ({ name }) => latest.current.start('run', [name]),
+      run: (job) => runOrAsk(job, () => latest.current.start('run', [job.name])),
       toggle: ({ name, disabled }) => latest.current.start(disabled ? 'enable' : 'disable', [name]),
       remove: ({ name }) => latest.current.start('delete', [name]),
       select: ({ name }, isRange) => {

@@ -126,7 +126,7 @@ function OtherCycles({ jobs, shown }: { readonly jobs: Graph['jobs']; readonly s
   return (
     <section className="panel chain-answer" aria-label="Not done">
       <StateIcon state="unrepeated" />
-      <p>In the last 7 days, {countText(total, 'run of this chain was', 'runs of this chain were')} not done.</p>
+      <p>In all, {countText(total, 'run of this chain was', 'runs of this chain were')} not done.</p>
       <RerunButton asked={{ selector: { names } }} job={names[0]} className="button low">
         Rerun all…
       </RerunButton>

@@ -10,7 +10,7 @@ export function Verdict({ summary, team }: { readonly summary: RunSummary; reado
   const { jobs, runs, before, not_repeated: unrepeated } = summary;
   const total = runs.succeeded + runs.failed + runs.missed;
   const usual = before.succeeded + before.failed;
-  const ofWeek = useNotRepeated({ owner: team }).answer?.body.total ?? 0;
+  const ofAllTimes = useNotRepeated({ owner: team }).answer?.body.total ?? 0;
   const failingNow = useJobCount('failed', team) + useJobCount('partially_failed', team);
   const failing = (
     <>
@@ -23,7 +23,7 @@ export function Verdict({ summary, team }: { readonly summary: RunSummary; reado
     <>
       <Figure count={unrepeated.total} className="missed" />
       {unrepeated.total === 1 ? 'run' : 'runs'} not done
-      {ofWeek > unrepeated.total && `, ${ofWeek.toLocaleString(locale)} in the last 7 days`}
+      {ofAllTimes > unrepeated.total && `, ${ofAllTimes.toLocaleString(locale)} including other times`}
     </>
   );
   return (

@@ -134,7 +134,7 @@ it('carillon runs counts the runs of a period, and lists those that need attenti
   api.harness.runToEnd();
   const { out } = await type('runs --since 1h --before 2026-11-22T00:00:00Z');
   expect(out).toMatch(
-    /^1 succeeded, 1 failed\n\nJOB +DUE +STATUS +RUN +WHY\nbreaks +\S+ +failed +\S+ +exit status 1\n\nNOT DONE.*\nbreaks .*\nTo repeat this run: carillon jobs rerun --not-done --run\n$/,
+    /^1 succeeded, 1 failed\n\nJOB +DUE +STATUS +RUN +WHY\nbreaks +\S+ +failed +\S+ +exit status 1\n\nNOT DONE.*\nbreaks .*\nTo repeat this run: carillon jobs rerun --not-done\n$/,
   );
   expect((await type('runs --since 1h --before 2026-11-22T00:00:00Z --all')).out).toMatch(/^works +/m);
   expect((await type('runs --since 1h --status missed')).out).not.toContain('JOB');

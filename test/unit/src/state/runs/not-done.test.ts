@@ -41,7 +41,7 @@ describe('a later success', () => {
     expect(world.notDone('sync')).toEqual([]);
   });
 
-  it('does not settle the cycle of a child that needs each run, which can then be repeated on its own', () => {
+  it('does not settle the cycle of a child that needs each run, which is only repeated if somebody selects it', () => {
     const world = new FateWorld();
     world.save('sync', { ...nightly, latest_only: true });
     world.save('report', { parent_job: 'sync', latest_only: false });
@@ -49,7 +49,10 @@ describe('a later success', () => {
     ran(world, 'sync', 'success');
     world.drain('report');
     expect([world.notDone('sync'), world.notDone('report')]).toEqual([[], ['blocked']]);
-    world.rerun('report');
+    expect(world.planRerun('report').steps).toEqual([]);
+    const [{ job, scheduled_at }] = world.ask('GET', '/v1/not-repeated-runs').runs;
+    const runs = [{ job, scheduled_at }];
+    world.ask('POST', '/v1/reruns', { runs, plan: world.ask('POST', '/v1/reruns/plan', { runs }).id });
     expect([world.running('sync'), world.drain('report'), world.notDone('report')]).toEqual([[], ['rerun'], []]);
   });
 
@@ -328,4 +331,38 @@ it('a failing job has its problem again when it is saved as enabled', () => {
   world.pass(1_000);
   world.save('a', { disabled: false });
   expect(world.problems).toHaveLength(1);
+});
+
+it.each([
+  [false, { runs: 1, jobs: 1, blocked_jobs: ['deploy', 'announce'] }, ['blocked']],
+  [true, { runs: 3, jobs: 3 }, []],
+])('a dismissal names the runs that its work has blocked, or includes them (%s)', (withBlocked, answer, left) => {
+  const world = new FateWorld();
+  world.save('test', nightly);
+  world.save('deploy', { parent_job: 'test' });
+  world.save('announce', { parent_job: 'deploy' });
+  ran(world, 'test', 'failed');
+  const wish = { selector: { names: ['test'] }, expected: 1, with_blocked: withBlocked };
+  expect(world.ask('POST', '/v1/not-repeated-runs/dismiss', wish)).toEqual(answer);
+  expect([world.notDone('deploy'), world.notDone('announce')]).toEqual([left, left]);
+});
+
+it('a job says that its latest due run is not done, until that run is repeated', () => {
+  const world = new FateWorld();
+  const undone = (): unknown => world.ask('GET', '/v1/jobs/payout?health=true').undone_due_time;
+  world.save('payout', nightly);
+  ran(world, 'payout', 'failed');
+  world.state.run('payout');
+  world.drain('payout');
+  expect(undone()).toBe(world.ask('GET', '/v1/not-repeated-runs').runs[0].scheduled_at);
+  world.rerun('payout');
+  world.drain('payout');
+  expect(undone()).toBeUndefined();
+});
+
+it('a payment for a disabled job is listed', () => {
+  const world = new FateWorld({ latest_only: false });
+  world.save('a', { disabled: true });
+  expect(world.deliver(1).outcome).toBe('not_done');
+  expect(world.notDone()).toEqual(['missed 1']);
 });

@@ -55,7 +55,7 @@ describe('the result of a run', () => {
     ['succeeded', ['a1 failed', 'a2 failed', 'a1 success 2', 'a1 success 2']],
     ['succeeded', ['a1 late']],
     ['partially_failed', ['a1 late', 'a2 failed']],
-    ['lost', ['a1 late-failure']],
+    ['failed', ['a1 late-failure']],
     ['stopped', ['a1 stopped']],
     ['stopped', ['a1 success', 'a2 stopped']],
     ['failed', ['a1 failed', 'a1 stopped 2']],
