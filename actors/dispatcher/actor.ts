@@ -412,7 +412,12 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     const work = this.#reader
       .list('work')
       .map((item) =>
-        dispatchedWork(item, this.#reader.job(item.job), this.#reader.get('runs', keyOfRun(item.job, item.runStamp))),
+        dispatchedWork(
+          item,
+          this.#reader.job(item.job),
+          this.#reader.get('runs', keyOfRun(item.job, item.runStamp)),
+          this.#reader.timezone(),
+        ),
       );
     this.#knownIndex = logIndex(Math.max(this.#knownIndex, this.#reader.appliedIndex()));
     this.#begunTerm = term;

@@ -347,7 +347,7 @@ class NotifierActor implements Actor<NotifierCommand> {
       if (this.#isLeader && !this.#isRaising) this.#raise(this.#alarms.check(this.#context.wallNow()));
     }
     this.#deliveries.perform(this.#core.check(this.#nowMs, { isLeader: this.#isLeader, isClockSettled }));
-    if (this.#isLeader && this.#whenStopped === null) this.#sendDueSummaries();
+    if (this.#isLeader && isClockSettled && this.#whenStopped === null) this.#sendDueSummaries();
     if (!this.#isRecording) this.#recordTold(() => undefined);
     this.#recordDeliveries();
     this.#context.gauge('notifications_waiting', this.#outbox.held);

@@ -17,7 +17,7 @@ import {
 import { type Actor, type ActorDefinition, type Context, localRef } from '../../src/runtime/types.ts';
 import type { DayExtensions } from '../../src/schedule/parse.ts';
 import { getNextRun, ScheduleInterner } from '../../src/schedule/schedule.ts';
-import { type ClockChangeRule, type ZoneSource, ZonesWithDefault } from '../../src/schedule/zone-table.ts';
+import { type ZoneSource, ZonesWithDefault } from '../../src/schedule/zone-table.ts';
 import { jobSchedule } from '../../src/state/jobs/apply-job.ts';
 import { ScheduleRules } from '../../src/state/jobs/definition/schedule-rules.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
@@ -29,6 +29,7 @@ import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { PauseEnds } from '../../src/state/pauses/pause-ends.ts';
 import type { PruneItem } from '../../src/state/runs/command-fields.ts';
 import { isSeenAhead, mayBeDueAgain } from '../../src/state/schedules/apply-rewind.ts';
+import { catchupWindowOf } from '../../src/state/schedules/catchup.ts';
 import type { RewindItem } from '../../src/state/schedules/command-fields.ts';
 import { type PlannerEffect, type PlannerInput, plannerInput } from '../../src/state/schedules/schedule-changes.ts';
 import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
@@ -44,7 +45,7 @@ import { ClockTrust } from './core/clock-trust.ts';
 import { schedulerLimits } from './core/limits.ts';
 import { ClockRewinds, Planner } from './core/planner.ts';
 import { RetentionSchedule } from './core/retention.ts';
-import { DefaultZone } from './default-zone.ts';
+import { DefaultZone, type InitialRules } from './default-zone.ts';
 import { PlannedStarts } from './planned-starts.ts';
 import type { SchedulerCommand } from './protocol.ts';
 import { RuleAdoption } from './rule-adoption.ts';
@@ -78,10 +79,8 @@ class ClockWatch {
   }
 }
 
-export interface SchedulerConfig {
+export interface SchedulerConfig extends InitialRules {
   readonly nodeName: NodeName;
-  /** The default rule for clock changes in a new cluster. */
-  readonly clockChange?: ClockChangeRule;
 }
 
 export interface SchedulerPorts {
@@ -143,7 +142,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     this.#reader = new StateReader(ports.store.open('state', 'read'));
     this.#proposer = new Proposer(context, config.nodeName, { mayForward: false });
     this.#rules = new RuleAdoption(context, this.#reader, config.nodeName);
-    this.#zone = new DefaultZone(context, this.#reader, ports.localZone, config.clockChange ?? 'wall_clock');
+    this.#zone = new DefaultZone(context, this.#reader, ports.localZone, config);
     this.#pauseEnds = new PauseEnds(this.#reader);
     this.#plannedStarts = new PlannedStarts(this.#reader);
     this.#awaited = new AwaitedDeadlines(this.#reader);
@@ -274,7 +273,8 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     this.#scanned = true;
     this.#knownIndex = logIndex(Math.max(this.#knownIndex, this.#reader.appliedIndex()));
     const zone = this.#zone.readChange();
-    if (zone !== null) this.#step({ type: 'defaultZoneSet', sinceMs: zone.sinceMs });
+    if (zone !== null)
+      this.#step({ type: 'defaultZoneSet', sinceMs: zone.sinceMs, catchupWindow: catchupWindowOf(zone) });
     this.#step({ type: 'scanStarted' });
     this.#step({ type: 'rolledBack', untilMs: this.#reader.rollback()?.untilMs ?? wallMs(0) });
     this.#retention.scanStarted();

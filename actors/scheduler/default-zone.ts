@@ -6,11 +6,17 @@ import type { JobRecord } from '../../src/state/jobs/records.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import { scheduleLimits } from '../../src/state/schedules/limits.ts';
-import type { DefaultTimezone } from '../../src/state/settings/records.ts';
+import type { CatchupWindow, DefaultTimezone } from '../../src/state/settings/records.ts';
 import { findCorrection, NextRunCorrections } from './core/next-run-corrections.ts';
 
 type Reader = Pick<StateReader, 'timezone' | 'job' | 'meta'>;
 type ZoneContext = Pick<Context<never>, 'log'>;
+
+/** The rules that apply if this server is the first leader of a new cluster. */
+export interface InitialRules {
+  readonly clockChange?: ClockChangeRule;
+  readonly catchupWindow?: CatchupWindow;
+}
 
 const isSameZone = (one: string, other: string): boolean => one === other || (isNameOfUtc(one) && isNameOfUtc(other));
 
@@ -23,14 +29,13 @@ export class DefaultZone {
   readonly #reader: Reader;
   /** The time zone of this server, from TZ or /etc/localtime. */
   readonly #localZone: string;
-  /** The rule for clock changes if this server is the first leader of a new cluster. */
-  readonly #initialClockChange: ClockChangeRule;
+  readonly #initial: InitialRules;
   readonly #corrections = new NextRunCorrections();
   #current: DefaultTimezone | null = null;
   #proposeAtMs = 0;
 
-  constructor(context: ZoneContext, reader: Reader, localZone: string, initialClockChange: ClockChangeRule) {
-    this.#initialClockChange = initialClockChange;
+  constructor(context: ZoneContext, reader: Reader, localZone: string, initial: InitialRules) {
+    this.#initial = initial;
     this.#context = context;
     this.#reader = reader;
     this.#localZone = localZone;
@@ -84,7 +89,11 @@ export class DefaultZone {
     this.#proposeAtMs = atMs + scheduleLimits.dueRetryMs;
     // The earliest releases have stored no time zone either, and their jobs must keep their times.
     const { origin, jobCount } = this.#reader.meta();
-    if (this.#initialClockChange === 'once' && (origin === 0 || jobCount === 0))
+    const { clockChange = 'wall_clock', catchupWindow = 'minute' } =
+      origin === 0 || jobCount === 0 ? this.#initial : {};
+    if (catchupWindow !== 'minute')
+      return { type: 'adoptScheduleDefaults', timezone: this.#localZone, clockChange, catchupWindow };
+    if (clockChange === 'once')
       return { type: 'setClockChange', clockChange: 'once', timezone: this.#localZone, isChosen: false };
     return { type: 'setTimezone', timezone: this.#localZone, changedAtMs: null };
   }

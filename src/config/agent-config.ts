@@ -7,7 +7,7 @@ import type { ClockChangeRule } from '../schedule/zone-table.ts';
 import type { JoinToken } from '../security/join-token.ts';
 import type { SecretKeySource } from '../security/secret-keys.ts';
 import type { KeyPairPaths } from '../security/tls-files.ts';
-import type { UntaggedRule } from '../state/settings/records.ts';
+import type { CatchupWindow, UntaggedRule } from '../state/settings/records.ts';
 import type { Accounts } from './accounts.ts';
 import type { Address } from './addresses.ts';
 import type { LoginConfig } from './login.ts';
@@ -119,6 +119,7 @@ export interface AgentConfig {
   readonly untaggedJobs: UntaggedRule;
   /** The default rule for clock changes in a new cluster. */
   readonly clockChange: ClockChangeRule;
+  readonly catchupWindow: CatchupWindow;
   /** Settings for a server that stores the log in etcd. Null if it is stored on disk. */
   readonly etcd: EtcdConfig | null;
   readonly dataDirectory: string;

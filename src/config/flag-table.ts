@@ -239,6 +239,12 @@ export const flagTable = [
     'In a new cluster, the `clock_change` of jobs that set none. To change this later, use `carillon members --clock-change`. Not in Dkron.',
   ),
   choice(
+    'catchup-window',
+    'minute',
+    ['minute', 'half_interval'],
+    'In a new cluster, how late jobs without `catchup` may start. To change this later, use `carillon members --catchup-window`. Not in Dkron.',
+  ),
+  choice(
     'log',
     'own',
     ['own', 'etcd'],

@@ -8,7 +8,7 @@ import { isDotSegment } from '../state/jobs/params.ts';
 import { nodeLimits } from '../state/nodes/limits.ts';
 import { isReservedTag } from '../state/nodes/targets.ts';
 import { outputLimits } from '../state/outputs/limits.ts';
-import { untaggedRules } from '../state/settings/records.ts';
+import { catchupWindows, untaggedRules } from '../state/settings/records.ts';
 import { AccountFiles, readNotifications } from './accounts.ts';
 import {
   type Address,
@@ -194,6 +194,7 @@ class ConfigReader {
       bootstrapExpect: this.#bootstrapExpect(join.targets.length > 0),
       untaggedJobs: this.#choice('untagged-jobs', untaggedRules),
       clockChange: this.#choice('clock-change', clockChangeRules),
+      catchupWindow: this.#choice('catchup-window', catchupWindows),
       etcd: readEtcd(this.#host, settings, { isWanted: keepsLogInEtcd, isServer }, refuse),
       dataDirectory: resolvePath(this.#host, this.#required('data-dir')),
       datacenter: settings.text('datacenter'),

@@ -57,6 +57,7 @@ const settingNames: Readonly<Record<keyof AgentConfig, SettingName>> = {
   bootstrapExpect: 'bootstrap-expect',
   untaggedJobs: 'untagged-jobs',
   clockChange: 'clock-change',
+  catchupWindow: 'catchup-window',
   etcd: 'the settings for etcd',
   dataDirectory: 'data-dir',
   datacenter: 'datacenter',

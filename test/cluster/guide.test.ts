@@ -33,6 +33,7 @@ const podman = await Podman.start();
 const flags = [
   fewThreads,
   '--clock-change=once',
+  '--catchup-window=half_interval',
   ...(typeof podman === 'string' ? [] : [`--container-socket=${podman.socket}`]),
 ];
 const needsContainers = (document: string): boolean => read(document).includes('\nimage: ');

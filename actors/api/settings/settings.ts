@@ -12,7 +12,8 @@ import {
 import { clockChangeRules, isDefaultZone } from '../../../src/schedule/zone-table.ts';
 import { tokenRules } from '../../../src/state/access/records.ts';
 import { defaultRecipientsIn } from '../../../src/state/notifications/default-recipients.ts';
-import { untaggedRules } from '../../../src/state/settings/records.ts';
+import { catchupWindowOf } from '../../../src/state/schedules/catchup.ts';
+import { catchupWindows, untaggedRules, weeklySummaryRules } from '../../../src/state/settings/records.ts';
 import { checkDefaultRecipients, shownRecipients } from '../notifications/recipients.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { reject } from '../server/refusals.ts';
@@ -31,6 +32,15 @@ const properties = <Rule extends string>(rules: readonly Rule[]) => ({
   },
   timezone: { ...text, description: 'IANA time zone of schedules that do not set one.' },
   clock_change: { ...oneOf(clockChangeRules), description: 'The `clock_change` of jobs that do not set one.' },
+  catchup_window: {
+    ...oneOf(catchupWindows),
+    description:
+      'How late jobs without `catchup` may start. `half_interval`: half the time to their next due time, between a minute and an hour.',
+  },
+  weekly_summary: {
+    ...oneOf(weeklySummaryRules),
+    description: 'When the default emails and chats are told what has been open for over a day.',
+  },
   default_recipients: {
     ...listOf(text),
     description:
@@ -57,6 +67,8 @@ const currentSettings =
         tokens: services.access.rule(),
         timezone: services.rules.defaultTimezone(),
         clock_change: services.rules.defaultClockChange(),
+        catchup_window: catchupWindowOf(services.state.timezone()),
+        weekly_summary: services.state.single('hasWeeklySummary') === false ? 'never' : 'monday',
         default_recipients: shownRecipients(caller, defaultRecipientsIn(services.state)),
         ...(has === undefined ? {} : { mail_server: has }),
       }),
@@ -82,12 +94,16 @@ const setSettings = route('PUT /v1/settings', {
   errors: ['servers_too_old', ...writeCodes],
   handle({ body, caller }, services: Reads & Changing) {
     const { untagged_jobs: untagged, tokens: rule, timezone, clock_change: clockChange, default_recipients: to } = body;
+    const { catchup_window: catchupWindow, weekly_summary: weekly } = body;
     const { rules, nowMs, writes } = services;
     const answer = () => currentSettings({ caller }, services);
-    if ([untagged, rule, timezone, clockChange, to].filter((value) => value !== undefined).length !== 1)
+    if (
+      [untagged, rule, timezone, clockChange, catchupWindow, weekly, to].filter((value) => value !== undefined)
+        .length !== 1
+    )
       reject(
         '',
-        'the body must contain exactly one setting: untagged_jobs, tokens, timezone, clock_change or default_recipients',
+        'the body must contain exactly one setting: untagged_jobs, tokens, timezone, clock_change, catchup_window, weekly_summary or default_recipients',
       );
     if (to !== undefined)
       return propose(
@@ -103,6 +119,13 @@ const setSettings = route('PUT /v1/settings', {
         { type: 'setClockChange', clockChange, timezone: rules.defaultTimezone(), isChosen: true },
         answer,
       );
+    if (catchupWindow !== undefined)
+      return propose(
+        writes,
+        { type: 'setCatchupWindow', rule: catchupWindow, timezone: rules.defaultTimezone() },
+        answer,
+      );
+    if (weekly !== undefined) return propose(writes, { type: 'setWeeklySummary', isSent: weekly !== 'never' }, answer);
     const zone = timezone ?? '';
     const problem = isDefaultZone(zone) ? `"${zone}" is not a known time zone` : rules.timezoneError(zone);
     if (problem !== null) reject('timezone', `timezone: ${problem}`);

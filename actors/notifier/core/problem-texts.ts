@@ -29,8 +29,10 @@ import type { JobInProblem } from '../../../src/state/problems/problem-reads.ts'
 import { openDurationMs, openSince } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob, JobAlarm, Problem, ProblemCause, RunEvidence } from '../../../src/state/problems/records.ts';
 import { plainEnding } from '../../../src/state/runs/endings.ts';
+import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import type { ExecutionRecord, LateStartCause } from '../../../src/state/runs/records.ts';
 import { countUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { missedReason } from '../../../src/state/schedules/catchup.ts';
 import { formatDuration, type LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { soleExecution } from './executions.ts';
 import { countJobs, type JobNews, LISTED_JOBS, listOf, listVerbs, sortedByTitle, verbOf } from './job-lists.ts';
@@ -187,7 +189,12 @@ export function writeNews(
     ...(times === null ? [] : describeTimes(problem, items, sequel, times)),
     ...(isOver
       ? []
-      : [...describeCount(items, times), ...describeRecovered(items), ...describeBlocked(sources, items)]),
+      : [
+          ...describeCount(items, times),
+          ...describeRecovered(items),
+          ...describeBlocked(sources, items),
+          ...describeWindow(items),
+        ]),
     ...[...runbooks].slice(0, LISTED_RUNBOOKS).map((runbook) => `Runbook: ${runbook}`),
   ];
   const whole = { ...message, problems: [problem.id], ...(hints.length === 0 ? {} : { hint: hints.join('\n') }) };
@@ -240,6 +247,15 @@ function describeCount(items: readonly NewsItem[], times: LocalTimes | null): re
       ? `${count} runs have failed since ${times.at(first.sinceMs)}.`
       : `${count} runs have failed so far.`,
   ];
+}
+
+function describeWindow(items: readonly NewsItem[]): readonly string[] {
+  const usual = reasonText(missedReason(null));
+  const hadUsualWindow = ({ event }: NewsItem): boolean =>
+    event.type === 'missed' && event.evidence.reason !== null && reasonText(event.evidence.reason) === usual;
+  return items.some(hadUsualWindow)
+    ? ["To start such runs late, set the job's catchup, or the cluster's catchup_window."]
+    : [];
 }
 
 function describeRecovered(items: readonly NewsItem[]): readonly string[] {

@@ -16,7 +16,8 @@ import { nextDueMs } from '../../../src/schedule/schedule.ts';
 import type { ZoneTable } from '../../../src/schedule/zone-table.ts';
 import type { CatchupPolicy } from '../../../src/state/jobs/records.ts';
 import type { MissedItem } from '../../../src/state/runs/command-fields.ts';
-import { lateLaunches } from '../../../src/state/schedules/catchup.ts';
+import { defaultWindowMs, lateLaunches } from '../../../src/state/schedules/catchup.ts';
+import type { CatchupWindow } from '../../../src/state/settings/records.ts';
 
 export const limits = {
   /**
@@ -236,6 +237,8 @@ export interface DueBounds {
   readonly unknownUntilMs?: WallMs;
   /** This server has waited for its jobs before it last stopped. That time doesn't count against the default window. */
   readonly shutdownWait?: { readonly fromMs: WallMs; readonly untilMs: WallMs } | undefined;
+  /** Applies if the job has no `catchup`. */
+  readonly catchupWindow?: CatchupWindow;
   /** Due times from this time on are ignored. */
   readonly beforeMs?: WallMs;
   /**
@@ -279,7 +282,14 @@ export function planDue(
   const { windowMs, cap } = lateLaunches(catchup);
   const wait = catchup === null ? bounds.shutdownWait : undefined;
   const excusedMs = wait !== undefined && wait.untilMs >= nowMs - windowMs ? wait.untilMs - wait.fromMs : 0;
-  const sinceMs = wallMs(Math.max(afterMs, nowMs - windowMs - excusedMs - 1, bounds.unknownUntilMs ?? 0));
+  let earliestMs = nowMs - windowMs - excusedMs;
+  if (fromMs < earliestMs && catchup === null && bounds.catchupWindow === 'half_interval') {
+    // The windows of all other due times have ended before the latest one.
+    const latestMs = lastDueMs(of, afterMs, untilMs) ?? fromMs;
+    const gapMs = (nextDueMs(of.schedule, latestMs, of.anchorMs) ?? latestMs) - latestMs;
+    if (nowMs - latestMs <= defaultWindowMs(gapMs)) earliestMs = Math.min(earliestMs, latestMs);
+  }
+  const sinceMs = wallMs(Math.max(afterMs, earliestMs - 1, bounds.unknownUntilMs ?? 0));
   const lastMs = first.length > cap ? lastRunMs(of, bounds, sinceMs, untilMs) : untilMs;
   const isComplete = first.length < limits.walkedDueTimes;
   const launches = isComplete

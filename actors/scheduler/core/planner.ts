@@ -13,6 +13,7 @@ import { isSeenAhead } from '../../../src/state/schedules/apply-rewind.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch, PlannerEffect, PlannerInput } from '../../../src/state/schedules/schedule-changes.ts';
 import type { TimeRange } from '../../../src/state/schedules/time-range.ts';
+import type { CatchupWindow } from '../../../src/state/settings/records.ts';
 import { type AnchoredSchedule, type DueBounds, firstDueMs, planDue, planDueAfterEnd } from './due-times.ts';
 import { schedulerLimits } from './limits.ts';
 import { TimingWheel } from './timing-wheel.ts';
@@ -124,6 +125,7 @@ export class Planner {
   /** Increases when the default time zone changes, so that schedules are compiled again. */
   #zoneVersion = 0;
   #zoneSinceMs = 0;
+  #catchupWindow: CatchupWindow = 'minute';
   /** The times at which pauses of schedules begin or end. */
   #pauseLimitsMs: readonly WallMs[] = [];
 
@@ -166,6 +168,7 @@ export class Planner {
       case 'defaultZoneSet':
         this.#zoneVersion += 1;
         this.#zoneSinceMs = input.sinceMs;
+        this.#catchupWindow = input.catchupWindow;
         return;
       case 'pausesChanged':
         this.#pauseLimitsMs = input.limits.map(({ fromMs }) => fromMs);
@@ -434,6 +437,7 @@ export class Planner {
       unknownUntilMs: this.#unknownUntilMs,
       pauseLimitsMs: this.#pauseLimitsMs,
       shutdownWait: this.shutdownWait,
+      catchupWindow: job.isFromCrontab ? 'minute' : this.#catchupWindow,
       isSkipped: (atMs: WallMs) => this.#isSkipped(name, atMs),
     });
     const plan = isDueAfterEnd(job.schedule) ? planDueAfterEnd : planDue;

@@ -4,13 +4,22 @@ import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/
 import { visible } from '../../encoding/visible-text.ts';
 import { clockChangeRules } from '../../schedule/zone-table.ts';
 import { copyTag, isReservedTag, outboundTag } from '../../state/nodes/targets.ts';
+import { catchupWindows } from '../../state/settings/records.ts';
 import type { Listed } from '../client/answer-types.ts';
 import { type ApiClient, ConnectionFailedError, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
-import { type ApiOptions, addApiOptions, addServerOptions, settingsDifferencesIn } from '../program/shared.ts';
+import {
+  type ApiOptions,
+  addApiOptions,
+  addServerOptions,
+  answersYes,
+  parseDurationMs,
+  settingsDifferencesIn,
+} from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
 import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
+import { quantity } from '../show/words.ts';
 import { readStrandedText, showNode } from './node-work.ts';
 import { addOutboundCommands, revoke } from './outbound-agents.ts';
 
@@ -39,6 +48,10 @@ export function addMembersCommand(program: Command, host: CliHost): void {
         'Set the `clock_change` of jobs that set none to `once` or `wall_clock`, then list the nodes',
       )
       .option(
+        '--catchup-window <rule>',
+        'Let jobs without `catchup` start late by a `minute` or a `half_interval`, then list the nodes',
+      )
+      .option(
         '--remove <node>',
         'Revoke an outbound agent, or remove an offline node that will not return; then list the nodes',
       )
@@ -54,7 +67,43 @@ export function addMembersCommand(program: Command, host: CliHost): void {
   addApiOptions(members.command('remove <node>'))
     .description('Revoke an outbound agent, or remove an offline node that will not return')
     .action((node: string, _, command: Command) => removeNodeOrToken(node, command.optsWithGlobals(), host));
+  addApiOptions(members.command('prune <duration>'))
+    .description('Remove all outbound agents that have been away for this long, such as 7d')
+    .option('--yes', 'Remove them without asking for confirmation')
+    .action((duration: string, _, command: Command) => removeAbsentHosts(duration, command.optsWithGlobals(), host));
   addOutboundCommands(members, host);
+}
+
+async function removeAbsentHosts(
+  duration: string,
+  { api, json, yes }: ApiOptions & { readonly yes?: true },
+  host: CliHost,
+): Promise<void> {
+  const awayMs = parseDurationMs(duration);
+  if (awayMs === null || awayMs <= 0)
+    throw new CliError(`members prune: "${duration}" is not valid: expected a duration such as 7d or 12h`);
+  const isAbsent = ({ Tags, statusText, last_contact: contact }: Listed<'GET /v1/members'>): boolean =>
+    isJsonObject(Tags) &&
+    outboundTag in Tags &&
+    statusText !== 'alive' &&
+    Date.parse(contact ?? '') <= host.clock.nowMs() - awayMs;
+  const readNames = async (client: ApiClient): Promise<readonly string[]> =>
+    objectsIn(await client.ask({ method: 'GET', path: 'v1/members', about: 'the members' }))
+      .filter(isAbsent)
+      .map(({ Name }) => Name);
+  const shown = await withApi(api, host, readNames);
+  host.output.error(`Away for ${duration} or more: ${visible(shown.join(', ') || 'no outbound agent')}\n`);
+  if (shown.length > 0 && !yes) {
+    if (host.terminal.ask === null)
+      throw new CliError("can't ask for confirmation without a terminal: use --yes to remove these hosts");
+    if (!(await answersYes(`Remove ${quantity(shown.length, 'host')}?`, host))) return;
+  }
+  await withApi(api, host, async (client) => {
+    // A host may have returned while the user was reading the question.
+    const removed = (await readNames(client)).filter((name) => shown.includes(name));
+    for (const name of removed) await removeNode(client, name, host);
+    if (json) host.output.out(`${JSON.stringify(removed)}\n`);
+  });
 }
 
 /** `members remove` is also another name of `members revoke`. */
@@ -69,17 +118,20 @@ async function removeNodeOrToken(name: string, options: ApiOptions, host: CliHos
 interface MembersOptions extends ApiOptions {
   readonly untaggedJobs?: string;
   readonly clockChange?: string;
+  readonly catchupWindow?: string;
   readonly timezone?: string;
   readonly adopt?: string;
   readonly remove?: string;
 }
 
 async function listMembers(options: MembersOptions, host: CliHost): Promise<void> {
-  const { api, json, untaggedJobs: rule, clockChange, timezone, adopt, remove } = options;
+  const { api, json, untaggedJobs: rule, clockChange, catchupWindow, timezone, adopt, remove } = options;
   if (rule !== undefined && rule !== 'all' && rule !== 'one')
     throw new CliError(`--untagged-jobs: "${rule}" must be "all" or "one"`);
   if (clockChange !== undefined && !clockChangeRules.some((known) => known === clockChange))
     throw new CliError(`--clock-change: "${clockChange}" must be "once" or "wall_clock"`);
+  if (catchupWindow !== undefined && !catchupWindows.some((known) => known === catchupWindow))
+    throw new CliError(`--catchup-window: "${catchupWindow}" must be "minute" or "half_interval"`);
   await withApi(api, host, async (client) => {
     const settings = { path: 'v1/settings', about: 'the settings' };
     if (adopt !== undefined) await adoptNode(client, adopt, host);
@@ -89,6 +141,8 @@ async function listMembers(options: MembersOptions, host: CliHost): Promise<void
     if (rule !== undefined) await client.ask({ method: 'PUT', ...settings, body: `{"untagged_jobs":"${rule}"}` });
     if (clockChange !== undefined)
       await client.ask({ method: 'PUT', ...settings, body: JSON.stringify({ clock_change: clockChange }) });
+    if (catchupWindow !== undefined)
+      await client.ask({ method: 'PUT', ...settings, body: JSON.stringify({ catchup_window: catchupWindow }) });
     const answer = await client.ask({ method: 'GET', path: 'v1/members', about: 'the members' });
     const members = objectsIn(answer);
     if (json) {
@@ -123,6 +177,8 @@ async function listMembers(options: MembersOptions, host: CliHost): Promise<void
       if (zone !== '') host.output.out(`Schedules without a time zone use ${visible(zone)}\n`);
       if (textOf(objectIn(set), 'clock_change') === 'once')
         host.output.out('Jobs run once if daylight saving time skips or repeats their time\n');
+      if (textOf(objectIn(set), 'catchup_window') === 'half_interval')
+        host.output.out('After downtime, jobs start up to half their interval late, at most an hour\n');
     }
   });
 }

@@ -2,11 +2,13 @@ import type { Command } from 'commander';
 import { visible } from '../../encoding/visible-text.ts';
 import { withoutUrlPath } from '../../state/notifications/channels.ts';
 import { NOBODY } from '../../state/notifications/job-recipients.ts';
+import { weeklySummaryRules } from '../../state/settings/records.ts';
 import type { Listed } from '../client/answer-types.ts';
 import { objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
+import { CliError } from '../program/types.ts';
 import { painter, renderTable } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
 
@@ -32,6 +34,12 @@ export function addAlertsCommand(program: Command, host: CliHost): void {
   addApiOptions(
     alerts.command('test <recipient>').description('Send a test message').usage('<recipient> [options]'),
   ).action((to: string, options: ApiOptions) => sendTest(to, options, host));
+  addApiOptions(
+    alerts
+      .command('weekly <when>')
+      .description('Send the summary of what is still open each `monday`, or `never`')
+      .usage('<when> [options]'),
+  ).action((when: string, options: ApiOptions) => setWeeklySummary(when, options, host));
   addApiOptions(
     alerts.command('dismiss').description('Hide the hint that some jobs notify nobody').usage('[options]'),
   ).action((options: ApiOptions) => dismissHint(options, host));
@@ -90,6 +98,18 @@ async function setDefault(given: readonly string[], { api, json, add }: DefaultO
     const removed = before.filter((to) => !after.includes(to));
     if (removed.length > 0)
       host.output.error(`No longer notified: ${listed(removed)}. To add recipients and keep the others, use --add\n`);
+  });
+}
+
+async function setWeeklySummary(when: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
+  if (!weeklySummaryRules.some((known) => known === when))
+    throw new CliError(`alerts weekly: "${when}" must be "monday" or "never"`);
+  await withApi(api, host, async (client) => {
+    const body = JSON.stringify({ weekly_summary: when });
+    const answer = await client.ask({ method: 'PUT', path: 'v1/settings', body, about: 'the weekly summary' });
+    host.output.out(
+      json ? `${answer.text}\n` : `The weekly summary is ${when === 'never' ? 'not sent' : 'sent on Mondays'}\n`,
+    );
   });
 }
 

@@ -9,7 +9,17 @@ const lastOneWins: ReadonlySet<string> = new Set(
   [
     ['--api', '--cluster', '--ca-file', '--rpc-addr', '--context', '--data-dir', '--dir', '--output'],
     ['--at', '--before', '--from', '--to', '--since', '--until', '--expires', '--days', '--by', '--spread'],
-    ['--at-once', '--count', '--sort', '--timezone', '--clock-change', '--untagged-jobs', '--on-resume', '--cron'],
+    [
+      '--at-once',
+      '--count',
+      '--sort',
+      '--timezone',
+      '--clock-change',
+      '--catchup-window',
+      '--untagged-jobs',
+      '--on-resume',
+      '--cron',
+    ],
     ['--command', '--name', '--note', '--role', '--uuid', '--kubernetes-cluster', 'pause --reason'],
   ].flat(),
 );

@@ -215,6 +215,7 @@ spec:
             - --node-name=$(POD_NAME)
             - --bootstrap-expect=3
             - --clock-change=once
+            - --catchup-window=half_interval
             - --bind-addr=$(POD_IP)
             - --retry-join=carillon-servers
             - --retry-interval=2s

@@ -24,10 +24,12 @@ import type { Run } from '../runs/records.ts';
 import { isTrialRun } from '../runs/runs.ts';
 import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
 import { restoreWork } from '../runs/unrepeated/saved-work.ts';
+import { catchupWindowOf } from '../schedules/catchup.ts';
 import { restartInterval } from '../schedules/interval-after-end.ts';
-import { changeTimezone, setClockChange, setUntagged } from '../settings/apply-settings.ts';
+import { changeTimezone, setCatchupWindow, setClockChange, setUntagged } from '../settings/apply-settings.ts';
 import type { Import, ImportItem } from './command-fields.ts';
 import { importDelivery, importGap } from './import-work.ts';
+import type { BackedUpSettings } from './records.ts';
 
 type Item<Type extends ImportItem['type']> = Extract<ImportItem, { type: Type }>;
 
@@ -72,6 +74,7 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
         if (item.timezone !== undefined && ledger.timezone?.isChosen !== true)
           changeTimezone(ledger, index, item.timezone, command.nowMs, out);
         importClockChange(ledger, index, item.clockChange ?? 'wall_clock', out);
+        importLaterSettings(ledger, index, item, out);
         ledger.access.restore(item);
         importHolds(ledger, command.nowMs, item, out);
         importNamed(ledger, item);
@@ -280,4 +283,20 @@ function importPlan(plans: PlanLedger, nowMs: WallMs, run: PlannedRecord): void 
 function importClockChange(ledger: Ledger, index: LogIndex, rule: ClockChangeRule, out: Change[]): void {
   const { clockChange = 'wall_clock', isClockChangeChosen = false } = ledger.timezone ?? {};
   if (clockChange !== rule && !isClockChangeChosen) setClockChange(ledger, index, rule, true, out);
+}
+
+/** Servers of the previous release ignore these settings. */
+function importLaterSettings(
+  ledger: Ledger,
+  index: LogIndex,
+  { catchupWindow, weeklySummary }: BackedUpSettings,
+  out: Change[],
+): void {
+  const { overlay, timezone } = ledger;
+  if (!ledger.hasRules(release010Level)) return;
+  const rule = catchupWindow ?? 'minute';
+  if (catchupWindowOf(timezone) !== rule && timezone?.catchupWindow?.isChosen !== true)
+    setCatchupWindow(ledger, index, rule, true, out);
+  if (weeklySummary === 'never' && overlay.single('hasWeeklySummary') === undefined)
+    overlay.setSingle('hasWeeklySummary', false);
 }

@@ -34,6 +34,7 @@ import { decodeRun, encodeRun, executionCodec } from '../runs/run-codec.ts';
 import { isRunKey } from '../runs/run-keys.ts';
 import { isEarlier } from '../runs/run-ledger.ts';
 import { type BackedUpWork, backedUpWork } from '../runs/unrepeated/saved-records.ts';
+import { catchupWindowOf } from '../schedules/catchup.ts';
 import { type SecretRecord, secretRecord } from '../secrets/records.ts';
 import { deliveriesOf, workOf } from './export-work.ts';
 import { jobForPreviousRelease, runForPreviousRelease, workForPreviousRelease } from './previous-format.ts';
@@ -444,6 +445,8 @@ function settingsOf(snapshot: StoredTables, { defaultUntagged }: BackupOrigin): 
     ...ifAny('formerNames', snapshot.list('formerNames')),
     ...(meta.timezone?.clockChange === 'once' ? { clockChange: 'once' } : {}),
     ...ifAny('defaultRecipients', snapshot.single('defaultRecipients')),
+    ...(catchupWindowOf(meta.timezone) === 'half_interval' && { catchupWindow: 'half_interval' }),
+    ...(snapshot.single('hasWeeklySummary') === false && { weeklySummary: 'never' }),
   };
 }
 

@@ -49,6 +49,9 @@ export const backedUpSettings = record({
   clockChange: later(oneOf('once')),
   /** Absent if there are none. */
   defaultRecipients: later(listOf(text())),
+  /** These two are absent if they have their default values. */
+  catchupWindow: later(oneOf('half_interval')),
+  weeklySummary: later(oneOf('never')),
 });
 export type BackedUpSettings = Static<typeof backedUpSettings>;
 

@@ -38,6 +38,7 @@ import { keepWorkOfDeleted, restoreWorkOfDeleted } from '../runs/unrepeated/dele
 import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
 import { settleWorkBeforeSuccess } from '../runs/unrepeated/settle-work.ts';
 import { forgetUnrepeated, recountUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
+import { isFromCrontab } from '../schedules/catchup.ts';
 import type { SetDisabled, SetJob } from './command-fields.ts';
 import { formerNameInUse, releaseFormerName } from './former-names.ts';
 import { definitionChecksum } from './job-changes.ts';
@@ -284,6 +285,7 @@ export function jobSchedule(job: JobRecord): JobSchedule {
     hasSurplus: hasSurplusExecutions(job),
     active: isActive(job) && job.quarantine === null,
     ...placementOf(job),
+    ...(isFromCrontab(job) && { isFromCrontab: true }),
     ...(job.heartbeat !== null && { expectsPing: true }),
     ...(hasAlarm(job) ? { hasAlarm: true } : {}),
   };

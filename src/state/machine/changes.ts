@@ -89,6 +89,7 @@ export type JobSchedule = Pick<
     readonly retentionAgeMs: number | null;
     /** Whether more executions are stored than the job's `retention` allows. */
     readonly hasSurplus: boolean;
+    readonly isFromCrontab?: true;
     /** Whether the job is a heartbeat, and so needs no node. */
     readonly expectsPing?: true;
     /** Whether the job's `notify` has an alarm for slow or overdue runs. */

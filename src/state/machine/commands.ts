@@ -121,6 +121,7 @@ export type MaintenanceCommand = Extract<
       | 'adoptRules'
       | 'setTimezone'
       | 'setClockChange'
+      | 'adoptScheduleDefaults'
       | 'correctNextRuns'
       | 'resumeSchedules'
       | 'continueBulkChange'

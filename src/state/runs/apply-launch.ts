@@ -8,7 +8,7 @@ import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import { type Ledger, raiseHighWater } from '../machine/ledger.ts';
 import { dropPassedRanges } from '../schedules/apply-rewind.ts';
-import { missedReason } from '../schedules/catchup.ts';
+import { defaultCatchup, missedReason } from '../schedules/catchup.ts';
 import { isBeforeInterval } from '../schedules/interval-after-end.ts';
 import { currentSchedule } from '../schedules/past-schedules.ts';
 import { type Launch, type LaunchItem, type Missed, type MissedItem, rolledBackMark } from './command-fields.ts';
@@ -75,7 +75,8 @@ function missOne(ledger: Ledger, item: MissedItem, nowNs: WallNs, out: Change[])
     return;
   }
   const nextMs = nextDueMsOf(job, item);
-  const reason = item.reason === rolledBackMark ? because('rolled_back') : missedReason(catchupOf(job));
+  const catchup = catchupOf(job) ?? defaultCatchup(job, ledger.timezone, nextMs - toMs);
+  const reason = item.reason === rolledBackMark ? because('rolled_back') : missedReason(catchup);
   const origin = { type: 'past_due_times', due, nextMs, reason, isSkipped: stored.skipsNext && count === 1 } as const;
   const run = { job: name, cause: 'schedule', purpose: forDueTime(toMs, nextMs), scheduledAtMs: toMs, nowNs } as const;
   enterRun(ledger, { origin, run }, out);

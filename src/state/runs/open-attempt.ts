@@ -9,7 +9,8 @@ import type { Ledger } from '../machine/ledger.ts';
 import { neededTags } from '../nodes/targets.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
 import { withSeries } from '../reruns/run-series.ts';
-import { lateLaunches } from '../schedules/catchup.ts';
+import { defaultCatchup, lateLaunches } from '../schedules/catchup.ts';
+import type { DefaultTimezone } from '../settings/records.ts';
 import { plainStates } from './attempt-state.ts';
 import { waitOf } from './capacity.ts';
 import { executionStart } from './execution-start.ts';
@@ -107,16 +108,23 @@ export function openExecution(ledger: Ledger, opening: Opening, target: Target, 
 /** Stores an attempt that has no node yet, and notifies the dispatcher. */
 export function openUnplacedWork(ledger: Ledger, work: UnplacedWork, job: JobRecord, out: Change[]): void {
   ledger.putWork(work);
-  out.push({ type: 'workOpened', ...dispatchedWork(work, job, ledger.runs.open(work)) });
+  out.push({ type: 'workOpened', ...dispatchedWork(work, job, ledger.runs.open(work), ledger.timezone) });
 }
 
 /** Returns what the dispatcher needs to know about an attempt that has no node yet. */
-export const dispatchedWork = (work: UnplacedWork, job: JobRecord | undefined, run: Run | undefined) => ({
+export const dispatchedWork = (
+  work: UnplacedWork,
+  job: JobRecord | undefined,
+  run: Run | undefined,
+  defaults: DefaultTimezone | null,
+) => ({
   work,
   tags: job === undefined ? null : neededTags(job),
   retry: retryPauses(job?.retry ?? null),
   ...placementOf(job),
   ...poolOf(job),
   ...boundToNode(job, work, run),
-  late: lateLaunches(job?.catchup ?? null),
+  late: lateLaunches(
+    job === undefined ? null : (job.catchup ?? defaultCatchup(job, defaults, run?.purpose?.gapMs ?? 0)),
+  ),
 });

@@ -1,6 +1,8 @@
 import { goDurationMs } from '../../encoding/go-text.ts';
-import type { CatchupPolicy } from '../jobs/records.ts';
+import { crontabKey } from '../crontabs/crontab-key.ts';
+import type { CatchupPolicy, JobRecord } from '../jobs/records.ts';
 import { because, type Reason } from '../runs/reasons.ts';
+import type { CatchupWindow, DefaultTimezone } from '../settings/records.ts';
 import { scheduleLimits } from './limits.ts';
 
 /** Which missed due times of a job may still be launched: the latest `cap` of those in the last `windowMs`. */
@@ -21,4 +23,23 @@ export function lateLaunches(catchup: CatchupPolicy | null): LateLaunches {
 export function missedReason(catchup: CatchupPolicy | null): Reason {
   const { policy, window, cap } = catchup ?? { policy: 'all', window: '60s', cap: scheduleLimits.catchupCap };
   return because('not_in_time', ...[policy, window, cap].slice(0, { skip: 1, once: 2, all: 3 }[policy]));
+}
+
+const LONGEST_DEFAULT_WINDOW_MS = 3_600_000;
+
+export const catchupWindowOf = (defaults: DefaultTimezone | null): CatchupWindow =>
+  defaults?.catchupWindow?.rule ?? 'minute';
+
+/** The window of the rule `half_interval`. `gapMs`: the time until the next due time, or 0 if there is none. */
+export const defaultWindowMs = (gapMs: number): number =>
+  Math.min(Math.max(Math.floor(gapMs / 2), scheduleLimits.catchupWindowMs), LONGEST_DEFAULT_WINDOW_MS);
+
+/** Cron never starts a job late, and its jobs may rely on that. */
+export const isFromCrontab = ({ metadata }: Pick<JobRecord, 'metadata'>): boolean =>
+  metadata?.[crontabKey] !== undefined;
+
+/** Returns the policy that the cluster's setting gives to one due time of a job without `catchup`. Null for the usual minute. */
+export function defaultCatchup(job: JobRecord, defaults: DefaultTimezone | null, gapMs: number): CatchupPolicy | null {
+  if (catchupWindowOf(defaults) === 'minute' || job.parentJob !== '' || isFromCrontab(job)) return null;
+  return { policy: 'all', window: `${defaultWindowMs(gapMs) / 1_000}s`, cap: scheduleLimits.catchupCap };
 }

@@ -2,6 +2,7 @@ import type { StringMap } from '../../common/string-map.ts';
 import type { JobName, WallMs } from '../../common/units.ts';
 import type { Change, JobSchedule, PlacementWish } from '../machine/changes.ts';
 import type { LaunchItem, MissedItem } from '../runs/command-fields.ts';
+import type { CatchupWindow } from '../settings/records.ts';
 import type { TimeRange } from './time-range.ts';
 
 export type PlannerInput =
@@ -19,7 +20,7 @@ export type PlannerInput =
    * The default time zone has changed. It is followed by `jobSet` for each job. Due times before `sinceMs` are not
    * launched.
    */
-  | { readonly type: 'defaultZoneSet'; readonly sinceMs: WallMs }
+  | { readonly type: 'defaultZoneSet'; readonly sinceMs: WallMs; readonly catchupWindow: CatchupWindow }
   /**
    * The cluster was restored from an older copy of its data. Due times up to `untilMs` may already have run, so they
    * are recorded as missed and not launched.

@@ -5,7 +5,7 @@ import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { CorrectNextRuns } from '../schedules/command-fields.ts';
-import type { UntaggedRule } from './records.ts';
+import type { CatchupWindow, UntaggedRule } from './records.ts';
 
 export function setUntagged(ledger: Ledger, untagged: UntaggedRule, out: Change[]): void {
   ledger.untagged = untagged;
@@ -46,6 +46,20 @@ export function setClockChange(
   const stored = ledger.timezone;
   if (stored === null || (!isChosen && stored.clockChange !== undefined)) return;
   ledger.timezone = { ...stored, index, clockChange, isClockChangeChosen: isChosen };
+  out.push({ type: 'timezoneSet', timezone: stored.name });
+}
+
+/** Like `setClockChange`, for jobs without `catchup`. */
+export function setCatchupWindow(
+  ledger: Ledger,
+  index: LogIndex,
+  rule: CatchupWindow,
+  isChosen: boolean,
+  out: Change[],
+): void {
+  const stored = ledger.timezone;
+  if (stored === null || (!isChosen && stored.catchupWindow !== undefined)) return;
+  ledger.timezone = { ...stored, index, catchupWindow: { rule, isChosen } };
   out.push({ type: 'timezoneSet', timezone: stored.name });
 }
 

@@ -1,10 +1,11 @@
 import type { WallMs } from '../../common/units.ts';
 import { amount, flag, nullable, oneOf, record, text } from '../../encoding/shapes.ts';
 import { clockChangeRules } from '../../schedule/zone-table.ts';
+import { release010Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
-import { adoptTimezone, changeTimezone, setClockChange, setUntagged } from './apply-settings.ts';
-import { untaggedRules } from './records.ts';
+import { adoptTimezone, changeTimezone, setCatchupWindow, setClockChange, setUntagged } from './apply-settings.ts';
+import { catchupWindows, untaggedRules } from './records.ts';
 
 export const settingCommands = {
   setUntagged: command({
@@ -29,6 +30,48 @@ export const settingCommands = {
     apply(ledger, { clockChange, timezone, isChosen }, out, index) {
       adoptTimezone(ledger, index, timezone, out);
       setClockChange(ledger, index, clockChange, isChosen, out);
+      return DONE;
+    },
+  }),
+  setCatchupWindow: command({
+    code: 191,
+    /** `timezone` only applies if the cluster has no default time zone yet. */
+    fields: record({ rule: oneOf(...catchupWindows), timezone: text() }),
+    level: release010Level,
+    purpose: 'change',
+    audit: () => ({ action: 'settings_changed', about: 'catchup_window' }),
+    apply(ledger, { rule, timezone }, out, index) {
+      adoptTimezone(ledger, index, timezone, out);
+      setCatchupWindow(ledger, index, rule, true, out);
+      return DONE;
+    },
+  }),
+  /** The first leader of a new cluster proposes its configuration. It replaces nothing that is already set. */
+  adoptScheduleDefaults: command({
+    code: 192,
+    fields: record({
+      timezone: text(),
+      clockChange: oneOf(...clockChangeRules),
+      catchupWindow: oneOf(...catchupWindows),
+    }),
+    level: release010Level,
+    purpose: 'change',
+    isRequested: false,
+    apply(ledger, { timezone, clockChange, catchupWindow }, out, index) {
+      adoptTimezone(ledger, index, timezone, out);
+      setClockChange(ledger, index, clockChange, false, out);
+      setCatchupWindow(ledger, index, catchupWindow, false, out);
+      return DONE;
+    },
+  }),
+  setWeeklySummary: command({
+    code: 193,
+    fields: record({ isSent: flag }),
+    level: release010Level,
+    purpose: 'change',
+    audit: () => ({ action: 'settings_changed', about: 'weekly_summary' }),
+    apply(ledger, { isSent }) {
+      ledger.overlay.setSingle('hasWeeklySummary', isSent);
       return DONE;
     },
   }),

@@ -6,7 +6,13 @@ import { clockChangeRules } from '../../schedule/zone-table.ts';
 export const untaggedRules = ['all', 'one'] as const;
 export type UntaggedRule = (typeof untaggedRules)[number];
 
-/** The time zone and the rule for clock changes of jobs that don't specify them. */
+/** How late the runs of jobs without `catchup` may start. See `defaultWindowMs`. */
+export const catchupWindows = ['minute', 'half_interval'] as const;
+export type CatchupWindow = (typeof catchupWindows)[number];
+
+export const weeklySummaryRules = ['monday', 'never'] as const;
+
+/** The time zone, the rule for clock changes and the catch-up window of jobs that don't specify them. */
 export const defaultTimezone = record({
   name: text(),
   /**
@@ -25,5 +31,7 @@ export const defaultTimezone = record({
   clockChange: later(oneOf(...clockChangeRules)),
   /** Like `isChosen`, for `clockChange`. */
   isClockChangeChosen: later(flag),
+  /** Absent if it was never set, which means `minute`. */
+  catchupWindow: later(record({ rule: oneOf(...catchupWindows), isChosen: flag })),
 });
 export type DefaultTimezone = Static<typeof defaultTimezone>;

@@ -42,6 +42,14 @@ export class NotifiedWorld {
     this.#notifier = this.#startLeader(this.#notifier.context.wallNow() + 1_000);
   }
 
+  /** Lets time pass without a leader, which is much faster than `pass`. Returns the news of the next leader. */
+  skip(ms: number): Promise<readonly string[]> {
+    const settlingSeconds = 100;
+    this.state.changes.length = 0;
+    this.#notifier = this.#startLeader(this.#notifier.context.wallNow() + ms - settlingSeconds * 1_000);
+    return this.pass(settlingSeconds);
+  }
+
   sendTest(to: string): void {
     this.#notifier.deliverAsk({ type: 'sendTest', to });
   }

@@ -11,7 +11,7 @@ import {
 } from '../../../encoding/json-schema.ts';
 import { clockChangeRules } from '../../../schedule/zone-table.ts';
 import { roles, tokenRules } from '../../access/records.ts';
-import { untaggedRules } from '../../settings/records.ts';
+import { catchupWindows, untaggedRules, weeklySummaryRules } from '../../settings/records.ts';
 
 /**
  * A file only sets up variables, pools and the like if it contains this key and value. Otherwise, the keys next to
@@ -55,6 +55,8 @@ export const sections: Readonly<Record<SectionKey, Section>> = {
       untagged_jobs: oneOf(untaggedRules),
       tokens: oneOf(tokenRules),
       clock_change: oneOf(clockChangeRules),
+      catchup_window: oneOf(catchupWindows),
+      weekly_summary: oneOf(weeklySummaryRules),
       default_recipients: listOf(text),
     },
     isOptIn: true,

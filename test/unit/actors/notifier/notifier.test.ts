@@ -543,7 +543,7 @@ describe('the notifier', () => {
     const counts: number[] = [];
     for (const outcome of ['failed', 'failed', 'success', 'failed', 'failed', 'failed', 'failed', 'success'] as const)
       counts.push(await ran(outcome));
-    expect(counts).toEqual([0, 0, 0, 0, 0, 1, 1, 1]);
+    expect(counts).toEqual([0, 0, 0, 0, 0, 1, 0, 1]);
   });
 
   it('reports the failure that pauses the schedule, and how to resume it, even if failures are reported only once', async () => {

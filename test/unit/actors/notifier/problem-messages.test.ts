@@ -105,7 +105,8 @@ describe('a database that fails', () => {
     expect(await pass(57)).toEqual([]);
     expect(await pass(4)).toEqual([`2 more jobs failed: ${REFUSED}`]);
     end([first, ...others], 'failed');
-    expect(await pass(295)).toEqual([]);
+    expect(await pass(600)).toEqual([]);
+    end([first, ...others], 'failed');
     expect(await pass(6)).toEqual([`3 jobs failed again: ${REFUSED}`]);
   });
 
@@ -133,7 +134,7 @@ describe('a database that fails', () => {
 it('an acknowledged problem causes no messages until its time limit, or until it affects more jobs', async () => {
   const [first = '', second = ''] = create(2);
   end([first], 'failed', 'disk full');
-  await pass(5);
+  await pass(605);
   acknowledge(state.nowMs + 200_000);
   end([first], 'failed', 'disk full');
   expect(await pass(195)).toEqual([]);

@@ -127,6 +127,7 @@ spec:
             - --node-name=$(POD_NAME)
             - --bootstrap-expect={{ $role.replicaCount }}
             - --clock-change=once
+            - --catchup-window=half_interval
             {{- include "carillon.args" $context | nindent 12 }}
             {{- with ($role.inbound).url }}
             - --inbound-addr=:8090

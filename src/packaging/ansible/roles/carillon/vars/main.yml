@@ -13,6 +13,7 @@ carillon_server_keys:
   bootstrap-expect: "{{ carillon_servers | length }}"
   untagged-jobs: one
   clock-change: once
+  catchup-window: half_interval
 
 # The contents of the configuration file. `lookup` only evaluates the keys that this node needs.
 carillon_configuration: >-

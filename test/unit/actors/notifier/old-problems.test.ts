@@ -1,0 +1,79 @@
+import { beforeEach, expect, it } from 'vitest';
+import { NotifiedWorld } from '../../../support/state/notified-world.ts';
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+
+let world: NotifiedWorld;
+
+beforeEach(async () => {
+  world = new NotifiedWorld();
+  world.state.apply({ type: 'setDefaultRecipients', recipients: ['mail:ann@b.c'] });
+  world.state.apply({ type: 'setWeeklySummary', isSent: false });
+  world.state.setJob('payroll', {});
+  await world.pass(60);
+});
+
+function run(outcome: 'success' | 'failed', jobs = ['payroll']): Promise<readonly string[]> {
+  const { state } = world;
+  for (const job of jobs) {
+    state.launch(job, 0);
+    for (const attempt of state.running(job)) state.finish(attempt, outcome, 'exit status 1\ndisk full\n');
+  }
+  return world.pass(10);
+}
+
+async function passDays(days: number): Promise<readonly string[]> {
+  const news: string[] = [];
+  for (let day = 0; day < days; day += 1) news.push(...(await world.skip(DAY_MS)));
+  return news;
+}
+
+it('the same error is news after ten minutes, an hour, and then daily, with the count', async () => {
+  const toldAtMinutes: number[] = [];
+  const minutes = [0, 5, 10, 15, 30, 55, 60, 90, 600, 1_200, 1_440, 2_000, 2_880, 3_600];
+  for (const [at, minute] of minutes.entries()) {
+    if (at > 0) await world.skip((minute - (minutes[at - 1] ?? 0)) * 60_000);
+    if ((await run('failed')).length > 0) toldAtMinutes.push(minute);
+  }
+  expect(toldAtMinutes).toEqual([0, 10, 60, 1_440, 2_880]);
+  expect(world.mails).toHaveLength(5);
+  expect(world.mails.at(-1)?.text).toContain('13 runs have failed since');
+});
+
+it('notify.repeat reminds of a job that is not due again, once however often the leader changes', async () => {
+  world.state.setJob('payroll', { notify: { on: ['failure'], to: ['mail:ann@b.c'], repeat: '47h' } });
+  await run('failed');
+  expect(await passDays(7)).toEqual(Array(3).fill(expect.stringContaining('this is a reminder')));
+  await run('success');
+  expect(await passDays(3)).toEqual([]);
+});
+
+it('a job that recovers does not wait for a monthly job with the same problem', async () => {
+  world.state.setJob('daily', {});
+  await run('failed', ['payroll', 'daily']);
+  await run('success', ['daily']);
+  expect(await world.pass(620)).toEqual([expect.stringContaining('daily succeeded again')]);
+  expect(await passDays(1)).toEqual([]);
+  expect(await run('success')).toEqual([expect.stringContaining('payroll succeeded again')]);
+});
+
+it('a failure during a long outage of the only channel is told, because its work is still owed', async () => {
+  world.mailServer = 'is down';
+  await run('failed');
+  await run('success');
+  await world.skip(30 * HOUR_MS);
+  world.mailServer = 'works';
+  expect(await world.skip(HOUR_MS)).toContainEqual(expect.stringContaining('payroll failed'));
+});
+
+it('a summary is sent once a week while something is open, unless it is turned off', async () => {
+  world.state.apply({ type: 'setWeeklySummary', isSent: true });
+  expect(await passDays(8)).toEqual([]);
+  await run('failed');
+  await passDays(2);
+  expect(await passDays(14)).toEqual(Array(2).fill(expect.stringContaining('2 items have been open for over a day')));
+  expect(world.mails.at(-1)?.text).toContain('payroll: 1 run is not done');
+  world.state.apply({ type: 'setWeeklySummary', isSent: false });
+  expect(await passDays(8)).toEqual([]);
+});
