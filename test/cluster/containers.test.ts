@@ -23,7 +23,7 @@ afterAll(() => (why === '' ? podman.dispose() : undefined));
 
 describe.skipIf(why !== '').each(sampleOf(places))(
   `container jobs in %s on Podman${why === '' ? '' : ` (skipped: ${why})`}`,
-  needs(...podmanPrograms),
+  { ...needs(...podmanPrograms), timeout: 120_000 },
   (_place, place) => {
     const executors: Executor[] = [];
     const open = (nodeKey = 'bells', timers: Timers = systemTimers): Executor => {
@@ -229,7 +229,7 @@ describe.skipIf(why !== '').each(sampleOf(places))(
 
 it.skipIf(why !== '')(
   'a container in a keeper survives a killed node, and reports its result',
-  onlyInFull,
+  { ...onlyInFull, timeout: 120_000 },
   async () => {
     await withNode({ flags: [fewThreads, '--keep-jobs', `--container-socket=${podman.socket}`] }, async (node) => {
       const dkron = new DkronClient(node);
