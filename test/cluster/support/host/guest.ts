@@ -10,7 +10,7 @@ import { waitUntil } from '../../../support/wait-until.ts';
 export const serverAddress = '10.0.2.100:8090';
 
 /** The guest is emulated, so everything takes about thirty times as long, and each look costs it CPU time. */
-export const patience = { deadlineMs: 900_000, intervalMs: 3_000 } as const;
+export const patience = { deadlineMs: 1_800_000, intervalMs: 3_000 } as const;
 
 /** A virtual machine with a fresh copy of the disk that `test/campaigns/host-image.sh` has built. */
 export class Guest {
