@@ -8,7 +8,7 @@ import { errorOf } from './outputs.ts';
 import { checkOwedMessages } from './owed-messages.ts';
 import { FIRST_ALARM_MS, type Finding, GATHER_MS, Reader } from './reader.ts';
 import { addressOf, channelsOf, hasObserver, newcomers } from './recipients.ts';
-import { hasLimit, may, must, type Run } from './runs.ts';
+import { hasFailed, hasLimit, may, must, type Run } from './runs.ts';
 import { agentFaults, agents, msOf, serverFaults } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
@@ -65,11 +65,20 @@ function* checkFailures(reader: Reader): Generator<Finding> {
   const rows = possibleFailures.filter((run) => isFirst(run) || reader.maySucceed(run.fromMs, run.untilMs));
   const times = possibleFailures.flatMap(({ fromMs, untilMs }) => [fromMs, untilMs]);
   const spanMs = times.length === 0 ? 0 : Math.max(...times) - Math.min(...times);
-  const reminders = repeatMs === 0 ? times.length : Math.floor(spanMs / repeatMs);
+  // Without `repeat`, people only hear of another error, and of the return of the usual one.
+  const unusual = possibleFailures.filter(
+    ({ mayBeLate, processes }) => mayBeLate || processes.length === 0 || processes.some(({ end }) => end === 'stopped'),
+  );
+  const repetitions = reader.isPerson && job.notify?.repeat === undefined ? 2 * unusual.length : times.length;
+  const reminders = repeatMs === 0 ? repetitions : Math.floor(spanMs / repeatMs);
+  // The error of an attempt that has counted as lost is told too.
+  const lateErrors = possibleFailures.flatMap(({ mayBeLate, processes }) =>
+    mayBeLate ? processes.filter(hasFailed) : [],
+  );
   const pauses =
     job.pause_after_failures === undefined ? 0 : 1 + rows.length + books.timeline.deeds(job, ['resume']).length;
   const allowed = Math.min(
-    possibleFailures.length,
+    possibleFailures.length + lateErrors.length,
     rows.length + reminders + pauses + books.timeline.deeds(job, ['delete', 'restore']).length,
   );
   // An error that contains the job's name is another one after a rename.

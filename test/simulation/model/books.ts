@@ -2,7 +2,7 @@ import { awaitsAll } from './cycles.ts';
 import { mayBePausedByFailures } from './health-rules.ts';
 import type { Contradiction, History, Note } from './history.ts';
 import { type Case, type Reason, type Rival, reasons } from './reasons.ts';
-import { type Request, requestsFor } from './requests.ts';
+import { canBeHeld, isAlwaysOwed, type Request, requestsFor } from './requests.ts';
 import {
   followsUser,
   hasLimit,
@@ -31,7 +31,7 @@ export const describe = ({ job, work }: Purpose): string => `${job.name} for ${w
 
 /** Notes about runs that have started, or about cycles, which the list of work that wasn't done accounts for. */
 const isRemark = ({ reason }: Note): boolean =>
-  /not started on \d+ more|blocked by|its parents ended more than|nothing to do|before it had ended|were replaced|(was|were) away/.test(
+  /not started on \d+ more|blocked by|its parents ended more than|had no due time within|nothing to do|before it had ended|were replaced|(was|were) away/.test(
     reason,
   );
 
@@ -146,7 +146,7 @@ export class Books {
       if (job.pool !== undefined && run.job.pool !== undefined) return true;
       const waitsForOthers =
         (isInLine && (job.concurrency !== 'forbid' || isRepair)) ||
-        (origin !== 'manual' && isHeld(atMs) && (isInLine || origin === 'delivery'));
+        (origin !== 'manual' && isHeld(atMs) && (isInLine || canBeHeld(request)));
       return run.job === job && ((job.max_executions ?? job.rollout) !== undefined || waitsForOthers);
     };
     let lastMs = untilMs;
@@ -159,13 +159,13 @@ export class Books {
           ? ['delete']
           : origin === 'manual'
             ? []
-            : origin === 'delivery'
+            : canBeHeld(request)
               ? ['pause', 'disable']
               : ['pause'],
         fromMs,
         lastMs,
       );
-      const isPausedByFailures = origin === 'delivery' && mayBePausedByFailures(this, job, lastMs, lastMs);
+      const isPausedByFailures = canBeHeld(request) && mayBePausedByFailures(this, job, lastMs, lastMs);
       lastMs = Math.max(
         lastMs + (isPausedByFailures ? 1_000 : 0),
         timeline.disturbedUntil(fromMs, lastMs),
@@ -192,7 +192,11 @@ export class Books {
       if (isCertain) this.#contradict(rule, `${describe(purpose)}${own.map(({ reason }) => ` (${reason})`).join('')}`);
       return undefined;
     }
-    const outcomes = new Set<Outcome>(found.flatMap(({ fates }) => fates[origin] ?? []));
+    const outcomes = new Set<Outcome>(
+      found.flatMap(({ fates, keepsOwedWork }) =>
+        keepsOwedWork && isAlwaysOwed(request) ? 'absent' : (fates[origin] ?? []),
+      ),
+    );
     if (request.isTurnedAway === true && outcomes.has('absent')) outcomes.delete('none');
     const isDisturbed = this.timeline.isDisturbed(request.fromMs, untilMs);
     if (!isCertain || (outcomes.has('failure') && job.concurrency === 'replace')) outcomes.add('none');
@@ -228,7 +232,7 @@ export class Books {
       const mayAlsoRun =
         run === undefined ||
         note.reason.includes('paused') ||
-        given.request.origin === 'delivery' ||
+        canBeHeld(given.request) ||
         run.mayBeLate ||
         job.heartbeat !== undefined ||
         isOnAllNodes(job) ||

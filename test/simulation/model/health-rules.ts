@@ -1,7 +1,7 @@
 import type { Books } from './books.ts';
 import { awaitsAll } from './cycles.ts';
 import type { Contradiction } from './history.ts';
-import { isUnidentified, may, must, type Run } from './runs.ts';
+import { isUnidentified, lastAttempts, may, mayBeRetried, must, type Run } from './runs.ts';
 import { agentFaults, type Job } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
@@ -23,6 +23,22 @@ export const mayFailUnseen = ({ timeline }: Books, job: Job, atMs: number): bool
   timeline.isDisturbed(0, atMs, agentFaults) &&
   (timeline.lineOf(job).some((one) => awaitsAll(one) || one.schedule?.endsWith('after the last run')) ||
     timeline.has(job, ['pause'], 0, atMs));
+
+/** With `latest_only: true`, a failure doesn't count if a later run succeeds while it waits for its retry. */
+function mayBeAbandoned({ started }: Books, { job, processes, forMs, untilMs }: Run): boolean {
+  const awaitsRetry = job.latest_only === true && lastAttempts(job, processes).some((one) => mayBeRetried(job, one));
+  return (
+    awaitsRetry &&
+    started.some((run) => run.job === job && run.forMs > forMs && may(run, 'success', 'idle') && run.fromMs <= untilMs)
+  );
+}
+
+/** A pause can't stop a heartbeat. Its failures in that time are recorded, but are no problem. */
+const mayBeMuted = ({ timeline }: Books, { job, forMs }: Run): boolean =>
+  job.heartbeat !== undefined && timeline.has(job, ['pause'], forMs, forMs + 1_000);
+
+export const mayBeUntold = (books: Books, failure: Run): boolean =>
+  mayBeAbandoned(books, failure) || mayBeMuted(books, failure);
 
 /** A failure is ended by a success that repeats it, or that ends later and is for the same or a later time. */
 export function isFailing(books: Books, job: Job, atMs: number): Answer {
@@ -48,7 +64,10 @@ export function isFailing(books: Books, job: Job, atMs: number): Answer {
         success.forMs >= failure.forMs &&
         !isUnidentified(success)));
   const isOpen = (failure: Run): boolean =>
-    must(failure, 'failure') && failure.untilMs <= atMs && !runs.some((run) => mayEnd(run, failure));
+    must(failure, 'failure') &&
+    failure.untilMs <= atMs &&
+    !mayBeAbandoned(books, failure) &&
+    !runs.some((run) => mayEnd(run, failure));
   const isOver = (failure: Run): boolean =>
     failure.fromMs > atMs + SLACK_MS ||
     (failure.untilMs <= atMs && !may(failure, 'failure')) ||
@@ -82,7 +101,7 @@ export function isPausedByFailures(books: Books, job: Job, atMs: number): boolea
   const isInRow = ({ first, fromMs, untilMs }: (typeof runs)[number]): boolean =>
     first.cause === 'schedule' && fromMs > sinceMs && untilMs < atMs;
   return (
-    runs.filter((run) => must(run, 'failure') && isInRow(run)).length >=
+    runs.filter((run) => must(run, 'failure') && !mayBeAbandoned(books, run) && isInRow(run)).length >=
     (job.pause_after_failures ?? Number.POSITIVE_INFINITY)
   );
 }
@@ -101,7 +120,9 @@ function* checkStates(books: Books): Generator<Contradiction> {
       const hasProblem = view.problems.some((state) => /failed|lost/.test(state));
       // Only the most severe problem of a job is listed, which may be a node that is away.
       const mayBeHidden = view.problems.length > 0 && timeline.isDisturbed(atMs, atMs, agentFaults);
-      if (expected && !hasProblem && !isDisabled && !mayBeHidden)
+      const last = books.of(job).findLast((run) => must(run, 'failure') && run.untilMs <= atMs);
+      const isMuted = last !== undefined && mayBeMuted(books, last);
+      if (expected && !hasProblem && !isDisabled && !mayBeHidden && !isMuted)
         yield { rule: 'a failing job has no problem', details };
       if (!expected && (hasProblem || view.isPausedByFailures)) yield { rule: 'a working job has a problem', details };
     }

@@ -4,7 +4,7 @@ import { type Answer, mayComplete, mayFailUnseen } from './health-rules.ts';
 import type { Contradiction, Listed, Note } from './history.ts';
 import { unmet } from './matching.ts';
 import { isKnownDelivery } from './requests.ts';
-import { followsUser, hasLimit, isUnidentified, may, must, type Run } from './runs.ts';
+import { eachCounts, followsUser, hasLimit, isUnidentified, may, must, type Run } from './runs.ts';
 import { isOnAllNodes, type Job, msOf, serverFaults } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
@@ -38,7 +38,7 @@ function settles(success: Run, open: Run): boolean {
 /** Whether the work of a run that has failed or didn't start may be no longer open at this time. */
 function mayBeClosed(books: Books, run: Run, atMs: number): boolean {
   const { job, fromMs } = run;
-  return books.timeline.has(job, ['dismiss', 'delete'], fromMs, atMs) || mayBeSettled(books, run, atMs);
+  return books.timeline.has(job, ['dismiss'], fromMs, atMs) || mayBeSettled(books, run, atMs);
 }
 
 /** Whether other runs may have done the work, or made it unnecessary. */
@@ -88,16 +88,27 @@ export const isCutShort = ({ timeline }: Books, { request, run }: Entry): boolea
 /** Whether the list must have an item for this request. */
 function isListed(books: Books, entry: Entry, atMs: number): Answer {
   const { run, request } = entry;
-  if (run.work === '' || run.fromMs > atMs + SLACK_MS) return false;
+  if (run.work === '') return false;
+  // A deletion lists the unfinished runs, until they succeed.
+  const wasInterrupted = run.processes.length > 0 && books.timeline.has(run.job, ['delete'], request.fromMs, atMs);
+  if (wasInterrupted && atMs < run.untilMs) return null;
+  if (run.fromMs > atMs + SLACK_MS) return false;
   const isOver = run.untilMs <= atMs;
   // A late success is lost if retention has deleted its attempt.
   const mayCountAsLost = run.mayBeLate && (!isOver || run.job.retention !== undefined);
   const isReplaced =
     may(run, 'none') && run.processes.length > 0 && run.job.concurrency === 'replace' && request.origin !== 'due';
-  if (!may(run, 'failure', 'absent') && !mayCountAsLost && !isReplaced) return false;
+  const isStoppedButOwed =
+    eachCounts(run) &&
+    may(run, 'none') &&
+    run.processes.length > 0 &&
+    books.timeline.has(run.job, ['stop'], request.fromMs, run.untilMs);
+  if (!may(run, 'failure', 'absent') && !mayCountAsLost && !isReplaced && !isStoppedButOwed) return false;
   if (isOver && isClosed(books, run, atMs)) return false;
   return isOver &&
-    (must(run, 'failure', 'absent') || isCutShort(books, entry)) &&
+    (must(run, 'failure', 'absent') ||
+      isCutShort(books, entry) ||
+      (isStoppedButOwed && must(run, 'none') && run.job.concurrency !== 'replace')) &&
     !run.isPart &&
     !mayBeClosed(books, run, atMs)
     ? true
@@ -276,7 +287,7 @@ function* checkDeliveries(books: Books, job: Job): Generator<Contradiction> {
       run.processes.length > 0 &&
       deliveries.slice(0, at).some((one) => one.run.work === run.work && one.run.processes.length > 0)
     )
-      if (!books.timeline.has(job, ['delete'])) yield { rule: 'a delivery runs twice', details: describe(run) };
+      yield { rule: 'a delivery runs twice', details: describe(run) };
   for (const { request, run } of entries) {
     const original = deliveries.findLast((one) => one.run.work === run.work && one.request.fromMs < request.fromMs);
     const isRepeated = original !== undefined && run.processes.length > 0 && !books.timeline.has(job, ['delete']);

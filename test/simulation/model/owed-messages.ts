@@ -3,6 +3,7 @@ import { isPausedByFailures, mayBePausedByFailures } from './health-rules.ts';
 import { isCutShort } from './list-rules.ts';
 import { unmet } from './matching.ts';
 import { type Event, type Message, messagesOf } from './messages.ts';
+import { errorOf } from './outputs.ts';
 import { FIRST_ALARM_MS, FIRST_PAUSE_MS, type Finding, GATHER_MS, Reader } from './reader.ts';
 import { addressOf, eventsOf, hasObserver } from './recipients.ts';
 import { followsUser, may, must, type Run } from './runs.ts';
@@ -229,12 +230,31 @@ function endsOfTrouble(hook: Reader, problem: string | undefined, first: Event):
 const unaskedMissesOf = ({ history }: Books, job: Job): readonly Message[] =>
   hasObserver(job) ? messagesOf(history.received, job, 'observer').filter(({ problem }) => problem !== undefined) : [];
 
+/**
+ * Returns the messages of a webhook that are also news to people. Without `notify.repeat`, the same error is only news
+ * again after ten minutes, and no job fails for so long here.
+ */
+function newsOfHook(hook: Reader): readonly Message[] {
+  const { books, job, messages } = hook;
+  if (job.notify?.repeat !== undefined) return messages;
+  const hasOwnError = ({ text }: Message): boolean => text.includes(errorOf(books.history.scenario, job.name));
+  return messages.filter((message, at) => {
+    const before = messages.slice(0, at).findLast(({ event }) => event === 'failure');
+    if (message.event !== 'failure' || before === undefined || message.text.includes('paused')) return true;
+    const hasWorked = hook.runs.some(
+      (run) => run.fromMs > before.atMs && run.fromMs < message.atMs && hook.isCurrentSuccess(run),
+    );
+    const hasRecovered = hook.about('recovery', before.atMs + SLACK_MS, message.atMs).length > 0;
+    return hasWorked || hasRecovered || hasOwnError(message) !== hasOwnError(before);
+  });
+}
+
 function news(reader: Reader): readonly Owed[] {
   const { books, job, channel } = reader;
   const team = books.timeline.jobs.filter((one) => addressOf(one, channel) === addressOf(job, channel));
   const hooks = team.map((one) => new Reader(books, one, 'webhook'));
   const troubles = hooks.flatMap((hook) =>
-    [...hook.messages, ...unaskedMissesOf(books, hook.job)]
+    [...newsOfHook(hook), ...unaskedMissesOf(books, hook.job)]
       .filter(({ event }) => event !== 'recovery')
       .map(({ event, atMs, problem }) => {
         const key = problem ?? `${hook.job.name} ${event}`;
@@ -297,7 +317,7 @@ function includes(sent: Owed, other: Owed): boolean {
 
 /** Returns what programs were told about the problems of a job. */
 const troublesOf = (books: Books, job: Job): readonly Message[] =>
-  [...messagesOf(books.history.received, job, 'webhook'), ...unaskedMissesOf(books, job)]
+  [...newsOfHook(new Reader(books, job, 'webhook')), ...unaskedMissesOf(books, job)]
     .filter(({ event }) => event !== 'recovery')
     .sort((a, b) => a.atMs - b.atMs);
 

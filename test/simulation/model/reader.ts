@@ -1,6 +1,6 @@
 import type { Books } from './books.ts';
 import { awaitsAll } from './cycles.ts';
-import { isFailing, mayHaveFailed } from './health-rules.ts';
+import { isFailing, mayBeUntold, mayHaveFailed } from './health-rules.ts';
 import { type Event, type Message, messagesOf } from './messages.ts';
 import { addressOf, type Channel, eventsOf } from './recipients.ts';
 import { followsUser, isUnidentified, may, must, originsOf, type Run } from './runs.ts';
@@ -144,7 +144,9 @@ export class Reader {
 
   /** The runs that have certainly failed, and after enough others that the recipient has to know. */
   get reportableFailures(): readonly Run[] {
-    const failures = this.runs.filter((run) => must(run, 'failure') && !run.mayBeLate && Number.isFinite(run.untilMs));
+    const failures = this.runs.filter(
+      (run) => must(run, 'failure') && !run.mayBeLate && Number.isFinite(run.untilMs) && !mayBeUntold(this.books, run),
+    );
     // A backfill of earlier times doesn't extend the row.
     const isOwn = (run: Run): boolean => !followsUser(run) || run.isRequested;
     const mayBeReset = (fromMs: number, untilMs: number): boolean =>

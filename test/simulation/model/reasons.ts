@@ -1,7 +1,8 @@
 import type { Books } from './books.ts';
 import { mayBePausedByFailures } from './health-rules.ts';
 import type { Origin, Request } from './requests.ts';
-import { hasLimit, may, type Outcome, type StartedRun } from './runs.ts';
+import { canBeHeld } from './requests.ts';
+import { hasLimit, may, type Outcome, type Purpose, type StartedRun } from './runs.ts';
 import { agentFaults, type Job, msOf, msOfTime, serverFaults } from './scenario.ts';
 import { SLACK_MS, type Timeline } from './timeline.ts';
 
@@ -34,6 +35,8 @@ export interface Reason {
   readonly needsNoNote?: boolean;
   /** Whether a person has chosen it, so that it excuses a deadline. */
   readonly isChoice?: boolean;
+  /** Whether a delivery that counts is still listed, in each job of its chain. */
+  readonly keepsOwedWork?: boolean;
   /** The origins for which the event `missed` reports it at once. */
   readonly reportedFor?: readonly Origin[];
   /** The origins to which it applies, and what it means for each. */
@@ -123,10 +126,19 @@ const isHeld = (given: Case): boolean =>
 const isHeldForCertain = ({ timeline, job, request }: Case): boolean =>
   timeline.covering(job, ['pause'], request.fromMs, request.untilMs).length > 0;
 
+/** With `latest_only: true`, older work doesn't start after newer work has started. */
+export const mayBeOvertakenAt = ({ started }: Books, { job, work, forMs }: Purpose, atMs: number): boolean =>
+  job.latest_only === true &&
+  started.some(
+    (run) =>
+      run.job === job && ![work, ''].includes(run.work) && run.forMs >= forMs && run.first.startMs <= atMs + SLACK_MS,
+  );
+
 /** Every reason that the manual gives for a run that doesn't start. */
 export const reasons: readonly Reason[] = [
   {
     name: 'disabled',
+    keepsOwedWork: true,
     reportedFor: ['cycle', 'delivery'],
     text: /job (\w+ )?is disabled/,
     needsNoNote: true,
@@ -148,6 +160,7 @@ export const reasons: readonly Reason[] = [
   },
   {
     name: 'outside its period',
+    keepsOwedWork: true,
     reportedFor: ['cycle', 'delivery'],
     text: /not due to start yet|job is expired/,
     needsNoNote: true,
@@ -168,10 +181,11 @@ export const reasons: readonly Reason[] = [
   },
   {
     name: 'paused',
+    keepsOwedWork: true,
     text: /schedule paused$|paused again/,
     isChoice: true,
     fates: { due: skipped, cycle: skipped, blocked: skipped },
-    wasTrue: (given) => pausesOf(given).length > 0,
+    wasTrue: (given) => pausesOf(given).length > 0 && !canBeHeld(given.request),
   },
   {
     name: 'paused by failures',
@@ -196,17 +210,34 @@ export const reasons: readonly Reason[] = [
   {
     name: 'a pause that skips',
     reportedFor: ['delivery'],
-    fates: { delivery: skippedOrNotDone },
-    wasTrue: (given) => pausesOf(given).some(({ onResume }) => onResume === 'skip'),
+    text: /schedule paused$/,
+    fates: { delivery: skippedOrNotDone, cycle: notDone },
+    wasTrue: (given) => canBeHeld(given.request) && pausesOf(given).some(({ onResume }) => onResume === 'skip'),
   },
   {
     name: 'a later delivery in the pause',
-    text: /later delivery took its place/,
-    fates: { delivery: skippedOrNotDone },
+    text: /later \w+ took its place/,
+    fates: { delivery: skippedOrNotDone, cycle: skipped },
     wasTrue: (given) =>
       given.job.latest_only === true &&
+      canBeHeld(given.request) &&
       isHeld(given) &&
-      given.rivals.some(({ request }) => request.origin === 'delivery' && request.fromMs > given.fromMs),
+      given.rivals.some(({ request }) => canBeHeld(request) && request.untilMs > given.fromMs),
+  },
+  {
+    // It stays listed until the later run has succeeded.
+    name: 'overtaken',
+    text: /a later run .*latest_only/,
+    fates: Object.fromEntries(Object.keys(ofObstacle).map((origin) => [origin, skippedOrNotDone])),
+    wasTrue: ({ books, request, untilMs }) => mayBeOvertakenAt(books, request.purpose, untilMs),
+  },
+  {
+    name: 'deleted while it waited',
+    needsNoNote: true,
+    isChoice: true,
+    fates: ofObstacle,
+    wasTrue: ({ job, timeline, fromMs, untilMs }) =>
+      timeline.deeds(job, ['delete'], fromMs, untilMs).some(({ atMs }) => atMs > fromMs),
   },
   {
     name: 'overlap',

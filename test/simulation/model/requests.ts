@@ -1,6 +1,6 @@
 import type { Books } from './books.ts';
 import { cyclesOf } from './cycles.ts';
-import { type Purpose, purposeOfDueTime, purposeOfRequest, type StartedRun } from './runs.ts';
+import { eachCounts, isDelivered, type Purpose, purposeOfDueTime, purposeOfRequest, type StartedRun } from './runs.ts';
 import { CREATED_S, type Job, msOf, planOf } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
@@ -23,6 +23,14 @@ export interface Request {
   /** Whether this can be its run. */
   readonly fits: (run: StartedRun) => boolean;
 }
+
+/** A delivery waits through pauses, in each job of its chain. */
+export const canBeHeld = ({ origin, purpose }: Request): boolean =>
+  origin === 'delivery' || (origin === 'cycle' && isDelivered(purpose));
+
+/** Whether the work remains to be done even if its job is disabled, paused or outside its period. */
+export const isAlwaysOwed = ({ origin, purpose }: Request): boolean =>
+  origin !== 'step' && isDelivered(purpose) && eachCounts(purpose);
 
 /** Whether a run may be the one that follows a pause. It counts as requested. */
 export const followsPause = ({ timeline }: Books, { job, first }: StartedRun, requestMs: number): boolean =>

@@ -60,6 +60,17 @@ export const originsOf = (run: Run): readonly Run[] =>
 export const followsUser = (run: Pick<Run, 'inputs' | 'processes'>): boolean =>
   run.processes[0]?.cause === 'manual' || run.inputs.some(followsUser);
 
+/** Whether the work is a delivery, or a cycle that only deliveries have begun. */
+export const isDelivered = ({ order, inputs }: Purpose): boolean =>
+  inputs.length === 0 ? order.startsWith('h') : inputs.every(isDelivered);
+
+const followsCountingJob = ({ inputs }: Purpose): boolean =>
+  inputs.some((input) => input.job.latest_only === false || followsCountingJob(input));
+
+/** Whether no later run can take the place of this work. A child without `latest_only` follows the jobs before it. */
+export const eachCounts = (purpose: Purpose): boolean =>
+  purpose.job.latest_only === undefined ? followsCountingJob(purpose) : !purpose.job.latest_only;
+
 export const purposeOfDueTime = (job: Job, forMs: number): Purpose => ({
   ...{ job, forMs, work: String(forMs) },
   ...{ order: '', inputs: [], isRequested: false },

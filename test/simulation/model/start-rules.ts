@@ -2,7 +2,8 @@ import { type Books, describe, type Entry } from './books.ts';
 import { awaitsAll, cycleFinderOf } from './cycles.ts';
 import { isPausedByFailures, mayComplete } from './health-rules.ts';
 import type { Contradiction, Process } from './history.ts';
-import { followsPause } from './requests.ts';
+import { mayBeOvertakenAt } from './reasons.ts';
+import { canBeHeld, followsPause } from './requests.ts';
 import {
   followsUser,
   hasFailed,
@@ -201,11 +202,27 @@ function* checkAttempts(books: Books, job: Job, { run }: Start): Generator<strin
       if (job.retry?.elsewhere === true && next.node === attempt.node && !isPinned && job.rollout === undefined)
         yield 'a retry stays on its node';
     } else if (mayBeRetried(job, attempt) && retryMs < Math.min(limitMs, books.history.endMs) && !hasLimit(job)) {
-      const mayBeCancelled = job.concurrency === 'replace' || (job.ephemeral ?? job.expires_at) !== undefined;
+      const mayBeCancelled =
+        mayBeOvertakenAt(books, run, retryMs) ||
+        job.concurrency === 'replace' ||
+        (job.ephemeral ?? job.expires_at) !== undefined;
       if (!mayBeCancelled && !timeline.has(job, ['stop', 'disable', 'delete'], attempt.startMs, retryMs))
         yield 'a failed attempt is not retried';
     }
   }
+}
+
+/** With `latest_only: true`, no attempt starts after one for newer work. Backfills and runs that a user requests are exempt. */
+function* checkOrder({ started, timeline }: Books, job: Job, { request, run }: Start): Generator<string> {
+  const isKnown = (one: Run): boolean => one.work !== '' && !isUnidentified(one) && !one.mayBeLate && !one.isPart;
+  if (job.latest_only !== true || !isKnown(run) || request.origin === 'manual') return;
+  if (timeline.has(job, ['delete']) || timeline.lineOf(job).some((one) => timeline.has(one, ['backfill']))) return;
+  const newer = started.filter((one) => one.job === job && isKnown(one) && one.forMs > run.forMs + SLACK_MS);
+  const isOvertaken = ({ node, startMs }: Process): boolean =>
+    newer.some(({ processes }) =>
+      processes.some((one) => one.startMs < startMs - SLACK_MS && (one.node === node || !isOnAllNodes(job))),
+    );
+  if (run.processes.some(isOvertaken)) yield 'older work starts after newer work';
 }
 
 function* checkInputs(books: Books, job: Job, { request, run }: Start): Generator<string> {
@@ -255,10 +272,19 @@ function* checkPauses(books: Books, job: Job): Generator<Contradiction> {
       .entriesOf(job)
       .filter(isInPause)
       .sort((a, b) => a.request.fromMs - b.request.fromMs);
+    // The children of a rerun ignore pauses.
+    const isRepair = ({ inputs }: Run): boolean =>
+      inputs.some(
+        (input) =>
+          isRepair(input) ||
+          books
+            .entriesOf(input.job)
+            .some(({ run, request }) => run === input && ['step', 'manual'].includes(request.origin)),
+      );
     const details = `${job.name} after the pause of ${pause.atS}`;
     const startsMs = held
       .filter(isStart)
-      .flatMap(({ request, run }) => (request.origin === 'delivery' ? run.first.startMs : []));
+      .flatMap(({ request, run }) => (canBeHeld(request) && !isRepair(run) ? run.first.startMs : []));
     const isCalm =
       !timeline.isDisturbed(pause.atMs, pause.untilMs + 30_000) &&
       timeline.deeds(job, ['pause', 'deliverAgain']).length === 1;
@@ -269,7 +295,8 @@ function* checkPauses(books: Books, job: Job): Generator<Contradiction> {
       yield { rule: 'more than the last delivery of a pause runs', details };
     const ticks = held.filter(
       ({ request, run }) =>
-        request.origin === 'due' || (request.origin === 'cycle' && !followsUser({ ...run, processes: [] })),
+        request.origin === 'due' ||
+        (request.origin === 'cycle' && !canBeHeld(request) && !followsUser({ ...run, processes: [] })),
     );
     const madeUp = ticks.filter(isStart).filter(({ run }) => !isUnidentified(run) || run.first.startMs > pause.untilMs);
     if (madeUp.length > (pause.onResume === 'skip' ? 0 : 1))
@@ -325,7 +352,15 @@ function* checkPolls(books: Books, job: Job): Generator<Contradiction> {
   }
 }
 
-const checks: readonly Check[] = [checkPermission, checkCatchUp, checkLimits, checkNodes, checkAttempts, checkInputs];
+const checks: readonly Check[] = [
+  checkPermission,
+  checkCatchUp,
+  checkLimits,
+  checkNodes,
+  checkAttempts,
+  checkOrder,
+  checkInputs,
+];
 
 export function* checkStarts(books: Books): Generator<Contradiction> {
   for (const job of books.timeline.jobs) {

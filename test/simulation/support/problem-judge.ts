@@ -204,10 +204,10 @@ class ProblemJudge {
       if (result !== null) this.#followReplacements(job, result === 'replaced');
       // A success for an earlier time ends nothing. The model checks which successes end a failure.
       if (result === 'succeeded' && this.#isOver(job, runStamp)) this.#troubled.delete(job);
-      if (!['failed', 'partially_failed', 'lost'].includes(result ?? '') || change.isCorrection || !isEnabled(job))
-        return;
-      this.#troubled.add(job);
-      if (isStored(job))
+      if (!['failed', 'partially_failed', 'lost'].includes(result ?? '') || !isEnabled(job)) return;
+      // The error of a lost attempt is trouble even if it arrives late.
+      if (!change.isCorrection || change.hasNewError) this.#troubled.add(job);
+      if (!change.isCorrection && isStored(job))
         this.#expectOne(job, 'failed run in one problem', (run) => run.runStamp === runStamp && run.state !== 'late');
     } else if (change.type === 'launchNoted' && change.note.result === 'missed' && isEnabled(change.note.job)) {
       const { job, fromMs, toMs, reason } = change.note;

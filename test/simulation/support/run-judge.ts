@@ -205,7 +205,9 @@ class RunJudge {
       return;
     }
     const [wantedStatus] = effects[result];
-    if (stored !== undefined) this.#expect(stored.result, result, `the stored result of ${about}`);
+    // The same entry may have opened the run again, to retry a late failure.
+    if (stored !== undefined)
+      this.#expect(stored.result ?? stored.reopened?.result, result, `the stored result of ${about}`);
     this.#expect(status, wantedStatus, `the status after ${about}`);
     if (result === 'succeeded') this.#failing.delete(job);
     else if (effects[result][1].includes('failure') && !model.isTrial && !isCorrection) this.#failing.add(job);
@@ -239,6 +241,8 @@ class RunJudge {
       this.#count('late success in a run with retries on several nodes');
     model.wasCorrected = model.result !== undefined;
     if (model.result == null || stored === undefined || model.hasLostJob) return;
+    // A run that was opened again gets its result when its retry has ended.
+    if (stored.reopened !== undefined && stored.result === null) return;
     const result = this.#expectedResult(model, stored, model.result);
     this.#expect(stored.result, result, `the result of run ${runStamp} of ${model.job} after a late success`);
     const lost = model.last.filter(isLost);

@@ -47,7 +47,10 @@ export class RunModel {
       if (change.start.attempt > 1) this.#retries.add(change.start.id);
       this.unstarted.delete(change.start.stamp);
     } else if (change.type === 'workOpened') {
-      if (this.#retried !== null) this.#retried.next = change.work.stamp;
+      // A failure that is reported after the loss gets its retry without another end.
+      const reported = this.attempts.get(change.work.repeats ?? '');
+      const retried = this.#retried ?? (reported?.late === 'failed' ? reported : null);
+      if (retried !== null) retried.next = change.work.stamp;
       this.#retried = null;
       this.unstarted.set(change.work.stamp, change.work.attempt === 1);
     } else if (change.type === 'executionStopping') {
