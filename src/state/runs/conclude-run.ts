@@ -70,9 +70,11 @@ type Conclusion =
   | 'failed'
   | 'missed';
 
-function classify({ job, run, purpose, listed, lost }: Ended): Conclusion {
+function classify(ledger: Ledger, { job, run, purpose, listed, lost }: Ended): Conclusion {
   const { result } = run;
-  const isForSomeNodes = isPart(purpose) || run.series !== undefined;
+  // A rollout begins a series, but is the whole work.
+  const beginsSeries = run.series?.first === run.runStamp && ledger.hasRules(release010Level);
+  const isForSomeNodes = isPart(purpose) || (run.series !== undefined && !beginsSeries);
   if (result === 'skipped') return isForSomeNodes ? 'part_stopped' : 'skipped';
   if (isStoppedResult(result)) return isForSomeNodes ? 'part_stopped' : 'stopped';
   if (result === 'succeeded')
@@ -111,7 +113,7 @@ export function concludeRun(
 /** Updates the health of the job and the list. Returns what the children are told, or null if they are told nothing. */
 function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
   const { run, purpose } = ended;
-  const conclusion = classify(ended);
+  const conclusion = classify(ledger, ended);
   switch (conclusion) {
     case 'skipped':
     case 'abandoned':
