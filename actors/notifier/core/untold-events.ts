@@ -1,5 +1,6 @@
 import type { JobName, WallMs } from '../../../src/common/units.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
+import { isPausedByFailures } from '../../../src/state/jobs/records.ts';
 import type { TableReader } from '../../../src/state/machine/overlay.ts';
 import { eventsIn, type JobEvent } from '../../../src/state/problems/job-events.ts';
 import { raisedAlarms } from '../../../src/state/problems/problem-reads.ts';
@@ -50,6 +51,21 @@ function isUnheardAndOwed(
   return problem !== undefined && unrepeatedInProblem(state, problem, affected).length > 0;
 }
 
+/** Only the latest failure is stored. It stands for the one that has paused the job, if a person hasn't heard of that yet. */
+function hidesPause(
+  sources: NewsSources,
+  event: JobEvent,
+  { job: name, firstRevision }: AffectedJob,
+  { isPerson, hash, topics }: Listener,
+  told: Knowledge,
+): boolean {
+  if (event.type !== 'failure' || !isPerson || !topics.has('failure') || event.order <= told.orders.failure)
+    return false;
+  const last = sources.recipients.last(event.problem ?? '', hash);
+  const job = last !== undefined && last.revision < (firstRevision ?? 0) ? sources.job(name) : undefined;
+  return job !== undefined && isPausedByFailures(job);
+}
+
 /** Returns the stored events of a job in a problem that are news to a listener, if it gets them in this order. */
 export function untoldEvents(
   sources: NewsSources,
@@ -66,8 +82,8 @@ export function untoldEvents(
     event.type === 'recovery' && ['failure' as const, ...event.ended].some((type) => awaitsEnd(before, type));
   let told = before;
   return eventsIn(problem, affected).filter((event) => {
-    if ((isLongOver && !isAwaited(event)) || !isNews(event, listener, told) || isOutdated(sources, event, nowMs))
-      return false;
+    const isUntold = isNews(event, listener, told) || hidesPause(sources, event, affected, listener, told);
+    if ((isLongOver && !isAwaited(event)) || !isUntold || isOutdated(sources, event, nowMs)) return false;
     told = withTold(told, event, listener);
     return true;
   });
