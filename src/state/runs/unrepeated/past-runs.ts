@@ -1,6 +1,7 @@
 import type { JobName, Stamp, WallMs } from '../../../common/units.ts';
 import { jobName, wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
+import { release010Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { RecordOf, Table } from '../../machine/tables.ts';
 import { parentsOf } from '../chains/after.ts';
@@ -15,6 +16,7 @@ import type { Run, RunPurpose } from '../records.ts';
 import { timesIn } from '../report/due-times.ts';
 import { hadNothingToDo, isFailedResult, isRunResult, isStoppedResult } from '../run-results.ts';
 import { isTrialRun } from '../runs.ts';
+import { isBeforeSuccess } from './latest-only.ts';
 import { unrepeatedOf } from './record-of-run.ts';
 import { unrepeatedStates } from './records.ts';
 import { addUnrepeated, limits, takeUnrepeated } from './unrepeated-ledger.ts';
@@ -119,12 +121,16 @@ function deriveHealth(ledger: Ledger, name: JobName, stored: readonly Run[], end
   const counting = ended.filter((run) => !isStoppedResult(run.result) && !isTrialRun(run));
   const successMs = job.lastSuccess === null ? null : wallMsOfInstant(job.lastSuccess);
   const known = successMs === null ? null : { forMs: successMs, atMs: successMs, realForMs: successMs };
+  // Retention can delete the run that has failed, and keep an earlier success for a child.
+  const isDeleted = (runStamp = 0n): boolean => runStamp !== 0n && stored.every((run) => run.runStamp !== runStamp);
+  const keptFailure = ledger.hasRules(release010Level) && isDeleted(job.failure?.runStamp) ? job.failure : null;
   let health: JobRecord =
     counting.length === 0
       ? { ...job, failure: failureOfStatus(job) }
-      : { ...job, failure: null, lastDone: null, failuresInRow: 0 };
+      : { ...job, failure: keptFailure, lastDone: null, failuresInRow: Number(keptFailure !== null) };
   for (const run of counting) {
     const purpose = workDoneBy(run) ?? forDueTime(run.scheduledAtMs);
+    if (run.reason?.code === 'overtaken' && isBeforeSuccess(health, purpose)) continue;
     const changed = isFailedResult(run.result)
       ? afterFailure(health, purpose, { ...run, result: run.result }, run.endedAtMs)
       : afterSuccess(health, purpose, hadNothingToDo(run), run.endedAtMs);
