@@ -1,10 +1,10 @@
 import type { Books } from './books.ts';
 import { cyclesOf } from './cycles.ts';
 import { eachCounts, isDelivered, type Purpose, purposeOfDueTime, purposeOfRequest, type StartedRun } from './runs.ts';
-import { CREATED_S, type Job, msOf, planOf } from './scenario.ts';
+import { CREATED_S, isOnAllNodes, type Job, msOf, planOf } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
-/** `step`: of a rerun or a backfill. `blocked`: a cycle in which a parent lacks the required result. */
+/** `step`: of a rerun or a backfill, or a part that catches up. `blocked`: a cycle in which a parent lacks the required result. */
 export type Origin = 'due' | 'cycle' | 'blocked' | 'delivery' | 'plan' | 'manual' | 'step';
 
 /** Something that asks for a run, and so must have a fate. */
@@ -146,9 +146,29 @@ const steps = ({ timeline }: Books, job: Job): readonly Request[] =>
       ),
   );
 
+/** If a run can't wait for an absent host, the host's part may catch up once, in a run of its own. */
+function catchUps(books: Books, job: Job): readonly Request[] {
+  if (job.catchup === undefined || !isOnAllNodes(job)) return [];
+  const own = books.started.filter((run) => run.job === job);
+  return own.flatMap((whole): Request | readonly Request[] => {
+    const isMissingPart = ({ first, processes }: StartedRun): boolean =>
+      first.cause === 'manual' &&
+      first.scheduledMs === whole.first.scheduledMs &&
+      first.startMs > whole.first.startMs &&
+      processes.every(({ node }) => whole.processes.every((one) => one.node !== node));
+    const part = whole.mayBeLate ? own.find(isMissingPart) : undefined;
+    if (part === undefined || [...steps(books, job), ...manualRequests(books, job)].some(({ fits }) => fits(part)))
+      return [];
+    const times = { fromMs: whole.first.startMs, untilMs: part.first.startMs };
+    return { origin: 'step', purpose: part, ...times, isCertain: false, fits: (run) => run === part };
+  });
+}
+
 /**
  * Returns everything that has asked for a run of the job. Several requests can fit a run, so those that identify theirs
  * best come first, and of each kind the latest.
  */
 export const requestsFor = (books: Books, job: Job): readonly Request[] =>
-  [manualRequests, steps, deliveries, plans, dueRequests, cyclesOf].flatMap((find) => find(books, job).toReversed());
+  [manualRequests, steps, catchUps, deliveries, plans, dueRequests, cyclesOf].flatMap((find) =>
+    find(books, job).toReversed(),
+  );
