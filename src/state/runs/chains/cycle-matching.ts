@@ -77,6 +77,7 @@ export function purposeOfCycle(results: readonly Timed[]): RunPurpose {
   assert(first !== undefined, 'a cycle must have a result');
   const forks = [...new Map(purposes.flatMap((one) => one.forks ?? []).map((fork) => [fork.jobId, fork])).values()];
   const gapMs = Math.max(...purposes.map((one) => one.gapMs));
-  const combined = { ...first, gapMs, ...(forks.length > 0 && { forks }) };
+  const eachCounts = purposes.some((one) => one.eachCounts === true);
+  const combined = { ...first, gapMs, ...(eachCounts && { eachCounts }), ...(forks.length > 0 && { forks }) };
   return purposes.some(isBelated) ? belated(combined) : combined;
 }
