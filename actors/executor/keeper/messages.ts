@@ -66,6 +66,7 @@ const result = struct<ExecutionResult>({
   shellCode: later(amount()),
   remark: later(text()),
   ...resultDetails,
+  retryDelayMs: later(count()),
 });
 
 export const keeperEvent = tagged({
