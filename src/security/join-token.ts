@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import type { Lifetime } from '../common/end-dates.ts';
+import type { Lifetime } from './lifetimes.ts';
 import { issue, type KeyPair, type Validity } from './certificates.ts';
 import { type ClusterKey, isClusterKey } from './keyring.ts';
 import { certificatesIn, FileChangeDetector } from './tls-files.ts';

@@ -1,4 +1,4 @@
-import { endDateOf, isNearEnd, isShortLived } from '../../../src/common/end-dates.ts';
+import { endDateOf, isNearEnd, isShortLived } from '../../../src/security/lifetimes.ts';
 import type { WallMs } from '../../../src/common/units.ts';
 import { jobName } from '../../../src/common/units.ts';
 import { release010Level } from '../../../src/state/machine/command-levels.ts';
