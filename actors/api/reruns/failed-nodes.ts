@@ -78,7 +78,7 @@ export function findFailedNodes(services: Pick<Services, 'cluster' | 'state'>, j
   const ended = ofSeries.filter((one) => hasSucceeded(one) && workOf(one) === workOf(latest) && isTarget(one.node));
   const succeeded = new Set([...known.succeeded, ...nodesOf(ended)]);
   const wasStopped = state.runs(job.name).some(({ runStamp, reason }) => runStamp >= first && leavesOutNodes(reason));
-  const absent = absentNodesOf(state, job, latest);
+  const absent = most === UNLIMITED ? absentNodesOf(state, job, latest) : [];
   const hasRollout = job.rollout !== null || wasStopped;
   const nodes = nodesToRepeat(services, { most, hasRollout, ran: new Set([...ran, ...absent]), matching, succeeded });
   if (nodes.length === 0) return 'has succeeded on all nodes';
