@@ -21,6 +21,7 @@ process.on('exit', () => {
   // V8 only accepts the code with the flags that are set now. So this undoes `tuneGarbageCollection`.
   setFlagsFromString('--heap-growing-percent=0');
   setFlagsFromString('--parallel-scavenge');
+  setFlagsFromString('--no-expose-gc');
   const { cachePath } = require(join(dirname(process.argv[1]), '..', 'src', 'platform', 'code-cache.js'));
   for (const [filename, script] of scripts) {
     const path = cachePath(filename);
