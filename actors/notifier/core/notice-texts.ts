@@ -31,7 +31,7 @@ export function writeNotices(notices: readonly Notice[]): Notification {
         troubles.length || notices.filter(({ problem }) => problem.nodeEnd === first.problem.nodeEnd).length,
       );
   // Messages begin with the name of their job. Here, the first noun of the sentence takes its place.
-  const [subject = ''] = /^(?:A |All |\d+ )?\S+/.exec(sentence) ?? [];
+  const [subject = ''] = /^(?:A |All |The |\d+ )?\S+/.exec(sentence) ?? [];
   const summary = sentence.slice(subject.length + 1);
   const lines = isSingle ? [] : notices.map(sentenceOf);
   const page = isSingle ? pageOfProblem(first.problem.id) : 'ui/problems';

@@ -46,11 +46,13 @@ const Lines = ({ title, lines }: { readonly title: string; readonly lines: reado
 export function NodeProblems({ nodes }: Pick<Problems, 'nodes'>) {
   const ofWebhooks = nodes.filter(({ kind }) => kind === 'delivery');
   const ofChannels = nodes.filter(({ kind }) => kind === 'channel');
-  const ofNodes = nodes.filter(({ kind }) => kind !== 'delivery' && kind !== 'channel');
+  const ofEndDates = nodes.filter(({ kind }) => kind === 'expiry');
+  const ofNodes = nodes.filter(({ kind }) => !['delivery', 'channel', 'expiry'].includes(kind));
   return (
     <>
       <Lines title="Problems of channels" lines={linesOf(ofChannels, 'Its recipients get no alerts')} />
       <Lines title="Refused webhooks" lines={linesOf(ofWebhooks, 'No run was started')} />
+      <Lines title="Running out" lines={linesOf(ofEndDates, 'It must be renewed')} />
       <Lines title="Problems of nodes" lines={linesOf(ofNodes, 'No job is affected')} />
     </>
   );

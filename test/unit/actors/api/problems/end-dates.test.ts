@@ -18,7 +18,7 @@ function problemsAfter(days: number): readonly string[] {
     world.state.nowMs = wallMs(world.state.nowMs + ms);
     world.watchProblems();
   }
-  return world.problems.filter((title) => / only lasts | is down/.test(title));
+  return world.problems.filter((title) => / only lasts | went down/.test(title));
 }
 
 it('a calendar in use is a problem from 30 days before its last day, until it gets later days', () => {
@@ -27,6 +27,7 @@ it('a calendar in use is a problem from 30 days before its last day, until it ge
   world.save('salaries', { schedule: '@daily', calendars: { only: ['paydays'] } });
   const title = `The calendar paydays only lasts until ${last}. Add later days: carillon calendars set paydays FILE`;
   expect([problemsAfter(58), problemsAfter(3), problemsAfter(100)]).toEqual([[], [title], [title]]);
+  expect(world.ask('GET', '/v1/problems').nodes).toMatchObject([{ kind: 'expiry', title }]);
   world.ask('PUT', '/v1/calendars/paydays', { days: { [inDays(365).slice(0, 10)]: '' } });
   expect(problemsAfter(0)).toEqual([]);
 });
@@ -57,9 +58,9 @@ it('the certificates whose end a node announces are problems until they are rene
 it('the problem of a registered host that has died has no end date', () => {
   const host = { ...testMember, name: nodeName('web2'), tags: { [outboundTag]: 'n0' } };
   world.members = [testMember, { ...host, status: 'failed' }];
-  expect(problemsAfter(0)).toEqual(['Node web2 is down']);
+  expect(problemsAfter(0)).toEqual(['Node web2 went down']);
   world.members = [testMember, { ...host, status: 'left', hasDied: true }];
-  expect(problemsAfter(40)).toEqual(['Node web2 is down']);
+  expect(problemsAfter(40)).toEqual(['Node web2 went down']);
   world.members = [testMember, host];
   expect(problemsAfter(0)).toEqual([]);
 });
