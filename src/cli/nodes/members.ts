@@ -94,6 +94,9 @@ async function removeAbsentHosts(
   const shown = await withApi(api, host, readNames);
   host.output.error(`Away for ${duration} or more: ${visible(shown.join(', ') || 'no outbound agent')}\n`);
   if (shown.length > 0 && !yes) {
+    await withApi(api, host, async (client) => {
+      for (const name of shown) host.output.error(await readStrandedText(client, name));
+    });
     if (host.terminal.ask === null)
       throw new CliError("can't ask for confirmation without a terminal: use --yes to remove these hosts");
     if (!(await answersYes(`Remove ${quantity(shown.length, 'host')}?`, host))) return;
