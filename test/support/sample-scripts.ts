@@ -120,7 +120,8 @@ const ofNode = scriptsFor('node', [
 export const sampleScripts: readonly SampleScript[] = [...ofSh, ...ofBash, ...ofPython, ...ofPerl, ...ofNode];
 
 /** Error messages contain the path of the script, which is different in each run. */
-export const withoutScriptPath = (output: string): string => output.replace(/\/[\w./-]+\/script\b/g, 'SCRIPT');
+export const withoutScriptPath = (output: string): string =>
+  output.replace(/\/[\w./-]+\/(?:script|[\w-]+\.job(?:\.\w+)?)\b/g, 'SCRIPT');
 
 /** Runs a script as an executable file. The output contains both streams, after `withoutScriptPath`. */
 export function runAsFile(text: string): { readonly exitCode: number | null; readonly output: string } {

@@ -62,6 +62,8 @@ describe('membership of one node', () => {
     membership.deliver({ type: 'announceCertificate', until: '2030-01-31' });
     membership.deliver({ type: 'announceSecretKeys', ids: ['a', 'b'] });
     membership.deliver({ type: 'announceUploadError', reason: 'refused' });
+    for (const of of ['nodes', 'http', 'authority'] as const)
+      membership.deliver({ type: 'announceEndDate', of, date: '2030-01-31' });
     membership.deliver({ type: 'announceStop' });
     membership.deliver({ type: 'replaceUserTags', tags: {}, sharedSettings: 'mail-host:1a' });
     const names = [...Object.keys(list()[0]?.tags ?? {}), outboundTag, copyTag];

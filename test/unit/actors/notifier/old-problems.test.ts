@@ -51,6 +51,7 @@ it('notify.repeat reminds of a job that is not due again, once however often the
 
 it('a job that recovers does not wait for a monthly job with the same problem', async () => {
   world.state.setJob('daily', {});
+  await world.pass(1);
   await run('failed', ['payroll', 'daily']);
   await run('success', ['daily']);
   expect(await world.pass(620)).toEqual([expect.stringContaining('daily succeeded again')]);

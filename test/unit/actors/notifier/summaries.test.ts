@@ -84,9 +84,9 @@ function run(name: string, atMs: WallMs, outcome: 'success' | 'failed'): void {
 }
 
 /** Returns the subjects of the emails that are sent at this time. */
-async function sentAt(atMs: WallMs, { isRecorded = true } = {}): Promise<readonly string[]> {
+async function sentAt(atMs: WallMs, { isRecorded = true, forMs = 35_000 } = {}): Promise<readonly string[]> {
   notifier.setWallClock(atMs);
-  notifier.advance(2_000);
+  notifier.advance(forMs);
   await new Promise((resolve) => setImmediate(resolve));
   for (const message of notifier.takeMessages<LogCommand>())
     if (isRecorded && message.type === 'propose') state.apply(decodeEntry(message.entry).command);
@@ -136,4 +136,10 @@ it('names a problem every day while it is open, even if its paused job no longer
   expect(lastText).toMatch(
     /^Open problems:\n- .* \(sync; since 01:00 on Sat 21 November; its schedule is paused after failures\)$/m,
   );
+});
+
+it('goes on sending summaries after the clock was a year ahead for four seconds', async () => {
+  state.apply({ type: 'setRunSummary', summary: night });
+  expect(await sentAt(at(365 * 24 + 8), { forMs: 4_000 })).toEqual([]);
+  expect(await sentAt(at(7, 30))).toHaveLength(1);
 });

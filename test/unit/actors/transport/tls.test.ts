@@ -40,7 +40,7 @@ it('agents receive all messages for executors, and may send all messages of exec
     messageRows.flatMap(({ withAgents, type }) => (withAgents === way ? [type] : []));
   const taken = messageRows.flatMap(({ to, type }) => (to.includes('executor') ? [type] : []));
   expect(typesOf('to')).toEqual([...taken, 'leave', 'stay', 'reportCrontabs', 'listLines', 'moveLines']);
-  expect(typesOf('from').sort()).toEqual(Object.keys(saidByExecutors).sort());
+  expect(typesOf('from').sort()).toEqual([...Object.keys(saidByExecutors), 'outputsKept'].sort());
 });
 
 describe('links over TLS', () => {

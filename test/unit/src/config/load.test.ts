@@ -101,6 +101,7 @@ describe('the default settings', () => {
       expectsOthers: false,
       untaggedJobs: 'all',
       clockChange: 'wall_clock',
+      catchupWindow: 'minute',
       join: { targets: [], retry: null },
       joinToken: null,
       joinTokenFile: '',
@@ -571,7 +572,10 @@ describe('a setting that is given in several places', () => {
 
   it("the file takes precedence over the service's default", async () => {
     const environment = { CARILLON_DRAIN_TIMEOUT_DEFAULT: '10m' };
-    expect(await load({}, { environment })).toMatchObject({ config: { drainTimeoutMs: 600_000 }, notices: [{ level: 'info' }] });
+    expect(await load({}, { environment })).toMatchObject({
+      config: { drainTimeoutMs: 600_000 },
+      notices: [{ level: 'info' }],
+    });
     expect((await load({ config: 'c.yml' }, { environment, files })).config.drainTimeoutMs).toBe(3_600_000);
   });
 

@@ -144,6 +144,8 @@ describe('a backup', () => {
       tokens: 'everywhere',
       timezone: 'UTC',
       clock_change: 'wall_clock',
+      catchup_window: 'minute',
+      weekly_summary: 'monday',
       mail_server: true,
       default_recipients: [],
     };

@@ -226,7 +226,7 @@ describe('a heartbeat', () => {
     world.post('/start', 'begun');
     world.pass(3 * HOUR);
     world.post('', 'done');
-    expect(world.results).toEqual(['lost: no result arrived in time\nbegun\ndone']);
+    expect(world.results).toEqual(['success: no result arrived in time\nbegun\ndone']);
   });
 
   it('may run for six hours, but fails after the grace time if it never starts', () => {

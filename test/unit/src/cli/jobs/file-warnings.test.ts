@@ -50,6 +50,10 @@ const fileCases: readonly (readonly [Keys, (warning: string) => Keys])[] = [
   [long('shell', { command: 'first & wait' }), set],
   [long('shell', { command: "echo it's" }), set],
   [{ command: 'rm -f a?.tmp' }, set],
+  [
+    { ...date, schedule: '@hourly', retention: { age: '240h' } },
+    (note) => ({ retention: { age: '240h', count: Number(/about (\d+)/.exec(note)?.[1]) } }),
+  ],
   [{ ...date, latest_only: true, params: [{ name: 'a', default: '1' }] }, () => ({ latest_only: false })],
   [{ command: 'curl http://a/?b=1&c=2' }, () => ({ command: "curl 'http://a/?b=1&c=2'" })],
   [

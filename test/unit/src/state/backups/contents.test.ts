@@ -59,6 +59,7 @@ function setUpEverything(): StateHarness {
     { type: 'setWebhook', webhook: { name: 'chat', url: 'https://chat.example', headers: [], body: '', accepted: '' } },
     { type: 'setRunSummary', summary },
     { type: 'setDefaultRecipients', recipients: ['webhook:chat'] },
+    { type: 'setWeeklySummary', isSent: false },
     { type: 'setCordon', node: nodeName('n9'), value: { node: nodeName('n9'), by: 'ann', sinceMs: T0 } },
     { type: 'changeAccess', change: { type: 'setRule', rule: 'everywhere' } },
     { type: 'changeAccess', change: { type: 'setToken', token: token('ann') } },
