@@ -15,6 +15,9 @@ import type { Tally } from './tally.ts';
  */
 const agedWithinMs = 3_000;
 
+/** Without `retention`, this many failed attempts stay beside the others. */
+const keptFailures = 10;
+
 const idOf = ({ stamp, node }: ExecutionRecord): string => `${stamp}-${node}`;
 
 /**
@@ -84,8 +87,10 @@ export function checkRetention(reader: StateReader, begun: readonly Begun[], now
     expect(ended, `${name}: ends counted`).toBeGreaterThanOrEqual(started);
     const records = reader.executions(jobName(name));
     const limit = job?.retention?.count ?? promised.executionsPerJob;
+    const failures = records.filter(({ state }) => state.result !== 'success').length;
+    const extra = job?.retention === null ? Math.min(failures, keptFailures) : 0;
     // Old executions are removed in groups of a tenth of the limit.
-    expect(records.length, `${name}: executions kept`).toBeLessThan(limit + Math.max(1, limit / 10));
+    expect(records.length - extra, `${name}: executions kept`).toBeLessThan(limit + Math.max(1, limit / 10));
     // The clients never change the retention of this job.
     if (wanted === null)
       expect(records.length, `${name}: executions kept`).toBeGreaterThanOrEqual(
