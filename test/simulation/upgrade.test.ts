@@ -11,6 +11,7 @@ import { needsConversion, singleKey, tableKey } from '../../src/state/machine/ke
 import { decodeEntry, splitEntry } from '../../src/state/machine/log-entries.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { SINGLES_CODE, singles, tables } from '../../src/state/machine/tables.ts';
+import { firstResultOf } from '../../src/state/runs/attempt-state.ts';
 import type { Store, StoreName } from '../../src/store/port.ts';
 import type { MemoryStore } from '../support/fakes/memory-store.ts';
 import { sampleOf } from '../support/sample.ts';
@@ -226,7 +227,7 @@ describe('entries that a release before the previous one has not applied', () =>
     const left = leader
       .jobNamesAfter('', 10)
       .flatMap((job) => leader.executions(job).filter(({ stamp }) => isOfEntries(stamp)));
-    expect([...new Set(left.map(({ state }) => state.result))]).toEqual(['lost']);
+    expect([...new Set(left.map(firstResultOf))]).toEqual(['lost']);
     // The other servers don't have the state of this leader yet.
     fleet.simulation.runFor(new Prng(seed).below(6_000));
     crash(fleet.leader(), false);
