@@ -17,6 +17,7 @@ describe('the certificate monitor', () => {
   let lines: string[];
   let counted: string[];
   let used: number[];
+  let announced: string[];
   let watch: CertificateWatch;
 
   const say = (level: string) => (message: string, fields?: object) => {
@@ -39,10 +40,18 @@ describe('the certificate monitor', () => {
       found = null;
       return news;
     };
+    announced = [];
     watch = new CertificateWatch(
       { log, count, gauge, wallNow: () => wallMs(now) },
-      { use: 'http', look, renewed: () => undefined },
+      { use: 'http', look, renewed: () => undefined, announceEnd: (_, date) => announced.push(date) },
     );
+  });
+
+  it('announces the end in the last tenth of 90 days, and withdraws it after a renewal', () => {
+    for (const days of [80, 81]) at(days);
+    found = pair(81, 171);
+    for (const days of [82, 83]) at(days);
+    expect(announced).toEqual(['1970-04-01', '']);
   });
 
   it('warns once a day in the last two weeks before the expiry, until the certificate is renewed', () => {
