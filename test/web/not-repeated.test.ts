@@ -86,7 +86,7 @@ describe('work that was not done', needsBrowser, () => {
 
       await page.goto('/ui/jobs/report/chain');
       await page.getByText('orders failed. report did not run.').waitFor();
-      await page.getByText('In the last 7 days, 9 runs of this chain were not done.').waitFor();
+      await page.getByText('In all, 9 runs of this chain were not done.').waitFor();
       await takePicture(page, 'unrepeated-chain');
 
       await page.goto('/ui/runs?range=day');

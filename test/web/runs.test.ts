@@ -44,9 +44,9 @@ describe('the Runs page', needsBrowser, () => {
       await page.reload();
       const verdict = region(page, 'Summary');
       await verdict.getByText('of 112 runs succeeded, usually 99.97 %. 2 did not start').waitFor();
-      await verdict.getByText('22 in the last 7 days').waitFor();
+      await verdict.getByText('22 including other times').waitFor();
       expect(await textOf(verdict)).toBe(
-        '6 jobs still failing, 8 including other times 19 runs not done, 22 in the last 7 days 3 jobs failed, and work again 83.03 % of 112 runs succeeded, usually 99.97 %. 2 did not start View problems',
+        '6 jobs still failing, 8 including other times 19 runs not done, 22 including other times 3 jobs failed, and work again 83.03 % of 112 runs succeeded, usually 99.97 %. 2 did not start View problems',
       );
       await verdict.getByRole('link', { name: /did not start/ }).click();
       await shows(rows(page), [/Missed/, /Missed/]);
