@@ -47,8 +47,8 @@ describe('the test campaign scripts', () => {
     const patch = join(directory, 'endless.patch');
     const file = 'src/state/runs/end-attempt.ts';
     const lines = readFileSync(join(repository, file), 'utf8').split('\n');
-    const at = lines.findIndex((line) => line.startsWith('export function applyFinish(') && line.endsWith('{'));
-    const added = '+  while (command.items.length >= 0) command.items.at(0);';
+    const at = lines.findIndex((line) => line.startsWith('function endAttempt(') && line.endsWith('{'));
+    const added = '+  while (out.length >= 0) out.at(0);';
     const hunk = `@@ -${at + 1},2 +${at + 1},3 @@\n ${lines[at]}\n${added}\n ${lines[at + 1]}\n`;
     writeFileSync(patch, `--- a/${file}\n+++ b/${file}\n${hunk}`);
     // The limit also applies to Vitest, which needs about 8 s of processor time before the simulation begins.
