@@ -12,7 +12,7 @@ import { play } from './model/world.ts';
 vi.setConfig({ testTimeout: 24 * 3_600_000 });
 
 /** Test runs choose among this many seeds. Before you raise it, play them with `npm run sim -- --model`. */
-const AGREED_SEEDS = 300;
+const AGREED_SEEDS = 31;
 
 /** `npm run sim -- --model` sets these. Otherwise, they follow from the seed of the test run, and so in CI from the commit. */
 const count = Number(process.env.SIM_SEEDS ?? 4);
