@@ -148,7 +148,6 @@ it.each([
   ['c2391537', [20, 21, 22]],
   ['09219287', [23, 24, 25]],
   ['567da8ef', [23, 24, 25]],
-  ['99884471', [25, 26, 27]],
   ['c1f810b07', [27, 28, 29]],
 ])(
   'a backfill and a planned run continue after an upgrade from release %s',
@@ -183,3 +182,20 @@ it.each([
     }
   },
 );
+
+it('a backfill that is only in the log of a killed server of 0.8 may have run, so it is recorded as missed', {
+  timeout: 120_000,
+}, async () => {
+  const node = await NodeProcess.start({
+    dataArchive: path.join(recordings, '99884471', 'interrupted.tar.gz'),
+    flags: [fewThreads, `--secrets-key-file=${path.join(recordings, 'secrets.key')}`],
+  });
+  try {
+    const { text } = await node.request({ method: 'GET', path: '/v1/launches?job=daily' });
+    expect(text).toContain('2026-12-24T03:00:00Z: may have run');
+    expect(text).toContain('3 more past due times were left out');
+    expect(await new DkronClient(node).executions('daily')).toEqual([]);
+  } finally {
+    await node.dispose();
+  }
+});
