@@ -1,8 +1,8 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import type { Lifetime } from './lifetimes.ts';
 import { issue, type KeyPair, type Validity } from './certificates.ts';
 import { type ClusterKey, isClusterKey } from './keyring.ts';
+import type { Lifetime } from './lifetimes.ts';
 import { certificatesIn, FileChangeDetector } from './tls-files.ts';
 
 /** Servers manage the cluster and can run jobs. Agents only run jobs. */

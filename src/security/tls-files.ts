@@ -1,9 +1,9 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { endDateOf, isNearEnd, type Lifetime } from './lifetimes.ts';
 import type { WallMs } from '../common/units.ts';
 import type { Context } from '../runtime/types.ts';
+import { endDateOf, isNearEnd, type Lifetime } from './lifetimes.ts';
 
 /** Detects whether files were replaced. This also works for symbolic links. */
 export class FileChangeDetector {

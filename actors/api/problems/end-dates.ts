@@ -1,6 +1,6 @@
-import { endDateOf, isNearEnd, isShortLived } from '../../../src/security/lifetimes.ts';
 import type { WallMs } from '../../../src/common/units.ts';
 import { jobName } from '../../../src/common/units.ts';
+import { endDateOf, isNearEnd, isShortLived } from '../../../src/security/lifetimes.ts';
 import { release010Level } from '../../../src/state/machine/command-levels.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { endDateTags } from '../../../src/state/nodes/targets.ts';

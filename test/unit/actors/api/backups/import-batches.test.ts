@@ -23,7 +23,7 @@ function sentAhead(item: ImportItem): number {
         return () => undefined;
       },
     },
-    stamp(0n),
+    { lastStamp: stamp(0n) },
     Array.from({ length: 50 }, () => [item]).values(),
     { isStopped: () => false, imported: () => undefined, done: () => undefined },
   );

@@ -15,7 +15,7 @@ beforeEach(() => {
 });
 
 const payments = { ...hook, latestOnly: false };
-const after = (parentJob: string) => ({ schedule: '', parentJob });
+const childOf = (parentJob: string) => ({ schedule: '', parentJob });
 const both = ['a', 'b'];
 
 function runDue(job: string, outcome: AttemptResult): void {
@@ -122,7 +122,7 @@ describe('a cycle is owed like the delivery that has begun it', () => {
   const all = ['book 1@a', 'book 2@a', 'book 3@a'];
   beforeEach(() => {
     state.setJob('pay', { ...payments, retention: { count: 1, age: null } });
-    state.setJob('book', after('pay'));
+    state.setJob('book', childOf('pay'));
   });
   const payThree = (): void => {
     for (const _ of all) deliver('pay', 'success');
@@ -148,10 +148,10 @@ describe('a cycle is owed like the delivery that has begun it', () => {
   });
 
   it.each(['skipping pause', 'disabled job'])('and is listed for a %s, also after a later success', (cause) => {
-    if (cause === 'disabled job') state.setJob('book', { ...after('pay'), disabled: true });
+    if (cause === 'disabled job') state.setJob('book', { ...childOf('pay'), disabled: true });
     else state.pause('book', 'skip');
     payThree();
-    state.setJob('book', after('pay'));
+    state.setJob('book', childOf('pay'));
     state.resume('book');
     state.deliver('pay');
     expect(state.workOff()).toEqual(['pay 4@a', 'book 4@a']);
@@ -173,9 +173,9 @@ describe('a cycle is owed like the delivery that has begun it', () => {
   });
 
   it('and a blocked join keeps the result of its other parent for weeks', () => {
-    state.setJob('mail', after('pay'));
+    state.setJob('mail', childOf('pay'));
     state.setJob('close', {
-      ...after('book'),
+      ...childOf('book'),
       after: { jobs: [jobName('book'), jobName('mail')], when: 'all', on: 'success', within: '24h' },
     });
     deliver('pay', 'success');
@@ -193,9 +193,9 @@ describe('a cycle is owed like the delivery that has begun it', () => {
 describe('the part of an absent node', () => {
   beforeEach(() => {
     state.setJob('dump');
-    state.setJob('upload', { ...after('dump'), placement: 'parent' });
-    state.setJob('verify', { ...after('upload'), placement: 'parent' });
-    state.setJob('report', after('dump'));
+    state.setJob('upload', { ...childOf('dump'), placement: 'parent' });
+    state.setJob('verify', { ...childOf('upload'), placement: 'parent' });
+    state.setJob('report', childOf('dump'));
     state.due('dump', ['a'], ['b']);
     state.end('dump');
   });
@@ -290,7 +290,7 @@ describe('with latest_only, older work never starts after newer work', () => {
 
   it('except in a backfill, and after it', () => {
     state.setJob('j', { latestOnly: true });
-    state.setJob('child', { ...after('j'), latestOnly: true });
+    state.setJob('child', { ...childOf('j'), latestOnly: true });
     runDue('j', 'success');
     const dueTimes = [state.nowMs];
     runDue('j', 'success');
@@ -304,7 +304,7 @@ describe('a lost attempt', () => {
   const report = (outcome: AttemptResult): unknown => state.finish(state.executions('j')[0]!, outcome, 'disk full');
   beforeEach(() => {
     state.setJob('j', { retries: 2 });
-    state.setJob('child', after('j'));
+    state.setJob('child', childOf('j'));
     runDue('j', 'lost');
   });
 
@@ -360,7 +360,7 @@ describe('the list is data', () => {
   it('and keeps the results of the parents of a deleted job', () => {
     state.setJob('pay', { ...payments, retention: { count: 1, age: null } });
     state.dismiss('pay');
-    state.setJob('book', { ...after('pay'), placement: 'parent' });
+    state.setJob('book', { ...childOf('pay'), placement: 'parent' });
     deliver('pay', 'success');
     const undo = state.delete('book');
     for (let more = 0; more < 3; more += 1) deliver('pay', 'success');

@@ -300,7 +300,7 @@ describe('a rerun of requested runs with the same time', () => {
 
   function planOf({ reader }: StateHarness) {
     const planner = { prefixes: [''], mayUseInput: () => true };
-    const plan = runToCompletion(planRerun({ state: reader, rules }, request, planner));
+    const plan = runToCompletion(planRerun({ state: reader, rules, nowMs: request.toMs }, request, planner));
     if (typeof plan === 'string') throw new Error(plan);
     return plan;
   }
