@@ -17,7 +17,7 @@ const startMs = 15 * 60_000;
 const readme = readFileSync(join(root, 'README.md'), 'utf8');
 const [, jobFile, withScript] = /```yaml\n# (\S+)\n([^`]+)```/.exec(readme);
 // Windows has no bash.
-const withCommand = withScript.replace(/^command:.*/ms, 'command: "echo backups: 1"\n');
+const withCommand = withScript.replace(/^script:.*/ms, 'command: "echo backups: 1"\n');
 const jobText = process.platform === 'win32' ? withCommand : withScript;
 const commands = /```sh\n(carillon apply [^`]+)\n```/.exec(readme)[1].split('\n');
 
