@@ -20,7 +20,7 @@ const lastOneWins: ReadonlySet<string> = new Set(
       '--on-resume',
       '--cron',
     ],
-    ['--command', '--name', '--note', '--role', '--uuid', '--kubernetes-cluster', 'pause --reason'],
+    ['--command', '--name', '--note', '--role', '--uuid', '--kubernetes-cluster', 'pause --reason', 'import --host'],
   ].flat(),
 );
 
