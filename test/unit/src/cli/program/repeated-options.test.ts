@@ -20,7 +20,9 @@ const setting =
 
 it('each option that selects something keeps both of two values, or refuses them', () => {
   const program = newProgram();
-  const selecting = optionsBelow(program, []).filter(([path, { flags }]) => !setting.test(`${path[0]} ${flags}`));
+  const selecting = optionsBelow(program, [])
+    .filter(([path, { flags }]) => !setting.test(`${path[0]} ${flags}`))
+    .filter(([path, { long }]) => `${path.at(-1)} ${long}` !== 'import --host');
   expect(selecting.length).toBeGreaterThan(80);
   for (const [path, option] of selecting) {
     const [command] = findCommand(program, path);

@@ -58,7 +58,7 @@ function requestsIn({ targets = [{ node: NODE, epoch: epoch(1) }], isSkipped, is
     silence: { origin: { type: 'silence' }, run: due },
     absent_parts: {
       origin: { type: 'absent_parts' },
-      run: { ...requested, purpose: partOf(again(forDueTime(nowMs)), [NODE]) },
+      run: { ...requested, purpose: partOf({ ...forDueTime(nowMs), type: isRepair ? 'repair' : 'first' }, [NODE]) },
     },
   } satisfies Record<OriginType, StartRequest>;
 }
