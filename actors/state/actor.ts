@@ -22,6 +22,7 @@ import {
 } from '../../src/store/port.ts';
 import type { CommittedEntry, LogCommand } from '../log/protocol.ts';
 import { type CheckState, ConsistencyCheck, ConsistencyCheckSchedule } from './consistency-check.ts';
+import { dayZones } from './day-zones.ts';
 import { type Applier, type SharedContext, StateLifecycle } from './lifecycle.ts';
 import { type ProposalResult, resultsOf } from './proposal-results.ts';
 import type { AppliedCommand, ProposalApplied, StateCommand } from './protocol.ts';
@@ -259,7 +260,7 @@ class StateActor implements Applier {
     const reader = new StateReader(this.#store);
     this.#appliedIndex = reader.appliedIndex();
     this.#consistency = new ConsistencyCheck(this.#store, this.#appliedIndex, reader.meta().origin ?? 0);
-    this.#ledger = new Ledger(this.#consistency.records);
+    this.#ledger = new Ledger(this.#consistency.records, dayZones);
     this.#nodeName = config.nodeName;
     this.#checkPlan = new ConsistencyCheckSchedule(context, config.nodeName, this.#appliedIndex);
     this.#flushes = new StateFlushes(this.#appliedIndex);

@@ -8,6 +8,7 @@ import { findPreviousDamage } from '../../src/state/conversion/previous-hash.ts'
 import { needsConversion } from '../../src/state/machine/keys.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { type Store, StoreFull, withRecoverAdvice } from '../../src/store/port.ts';
+import { dayZones } from './day-zones.ts';
 import type { StateCommand } from './protocol.ts';
 
 const limits = {
@@ -62,7 +63,7 @@ export class StateConversion {
   #convert(): void {
     this.#verification = null;
     try {
-      const { writes, jobs } = convertNext(this.#store, chooseOrigin(this.#context));
+      const { writes, jobs } = convertNext(this.#store, chooseOrigin(this.#context), dayZones);
       this.#store.publish(writes);
       this.#converted += jobs;
     } catch (error) {

@@ -20,6 +20,7 @@ import {
 import type { SnapshotPosition } from '../log/core/io.ts';
 import type { AdoptionReply, LogCommand, SnapshotOpening, SnapshotPart, SnapshotQuestion } from '../log/protocol.ts';
 import { chooseOrigin } from './conversion.ts';
+import { dayZones } from './day-zones.ts';
 import { snapshotLimits } from './limits.ts';
 import type { StateCommand } from './protocol.ts';
 
@@ -241,7 +242,7 @@ export class SnapshotReceiver {
     if (note === null || !note.isWhole) return;
     this.#isBusy = true;
     if (needsConversion(this.#opened())) {
-      this.#write(convertNext(this.#opened(), chooseOrigin(this.#context)).writes, () => this.adopt());
+      this.#write(convertNext(this.#opened(), chooseOrigin(this.#context), dayZones).writes, () => this.adopt());
       return;
     }
     if (note.keepsLog) {

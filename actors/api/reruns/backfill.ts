@@ -9,6 +9,7 @@ import {
 } from '../../../src/common/units.ts';
 import {
   count,
+  flag,
   integer,
   listOf,
   moment,
@@ -26,6 +27,7 @@ import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { readBackfill } from '../../../src/state/reruns/backfill.ts';
 import { findPastRuns, gapAfter } from '../../../src/state/reruns/past-runs.ts';
+import { resultsByDay } from '../../../src/state/runs/days/results-by-day.ts';
 import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import { isExclusive } from '../../../src/state/runs/launch-rules.ts';
 import type { DueOutcome } from '../../../src/state/runs/records.ts';
@@ -74,6 +76,11 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
                 ...oneOf(states),
                 description: 'Result of the last run for this due time. `unknown`: no record is stored.',
               },
+              may_have_succeeded: optional({
+                ...flag,
+                description:
+                  'Set with `unknown` if the job may have succeeded for this time, but the result is no longer stored.',
+              }),
               next_attempt: optional(nextAttempt),
               repeated_by: optional(repeatedBy),
             }),
@@ -101,9 +108,11 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
       due_times: dueTimes.map(({ instant, offsetSeconds }) => {
         const dueMs = wallMsOfInstant(instant);
         const work = waiting.get(dueMs);
+        const result = results.get(dueMs) ?? 'unknown';
         return {
           time: formatInstant(instant, offsetSeconds),
-          state: results.get(dueMs) ?? 'unknown',
+          state: result === 'uncertain' ? 'unknown' : result,
+          may_have_succeeded: result === 'uncertain' || undefined,
           next_attempt: work && shownAttempt(services, work),
           repeated_by: repetitionOf(dueMs, null),
         };
@@ -188,11 +197,12 @@ function findWrongTime(services: Reads, job: JobRecord, times: readonly WallMs[]
  * time, the latest run counts.
  */
 function statesOf(
-  { state, rules }: Reads,
-  { name }: JobRecord,
+  { state, rules, nowMs }: Reads,
+  job: JobRecord,
   dueTimes: readonly ZonedInstant[],
-): ReadonlyMap<number, State> {
-  const states = new Map<number, State>();
+): ReadonlyMap<number, State | 'uncertain'> {
+  const { name } = job;
+  const states = new Map<number, State | 'uncertain'>();
   if (dueTimes.length === 0) return states;
   const outcomes = new StoredOutcomes(state, name, rules);
   for (const { instant } of dueTimes) {
@@ -201,6 +211,9 @@ function statesOf(
     if (result !== undefined) states.set(at, backfillState(result));
   }
   for (const { scheduledAtMs } of state.openRuns(name)) states.set(scheduledAtMs, 'running');
+  const forgotten = dueTimes.map(({ instant }) => wallMsOfInstant(instant)).filter((at) => !states.has(at));
+  for (const [at, result] of resultsByDay(state, rules, job, { dueTimes: forgotten, nowMs: nowMs() }))
+    states.set(at, result === 'uncertain' ? result : backfillState(result));
   return states;
 }
 

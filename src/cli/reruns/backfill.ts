@@ -8,6 +8,7 @@ import type { CliHost } from '../program/types.ts';
 import { jobPath, nestedText } from '../runs/execution-requests.ts';
 import { addParam, paramTexts } from '../runs/params.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
+import { quantity } from '../show/words.ts';
 
 type DueTime = Answer<'GET /v1/jobs/{job}/backfill'>['due_times'][number];
 
@@ -28,7 +29,7 @@ export function addBackfillCommand(jobs: Command, host: CliHost): void {
     .usage('<name> [options]')
     .option('--from <time>', "First due time: a time, or a day in the job's time zone such as 2026-12-01")
     .option('--to <time>', 'Last due time, or last day (default: now)')
-    .option('--all', 'Include runs that succeeded')
+    .option('--all', 'Include runs that succeeded, or may have succeeded')
     .option('--run', 'Start the runs instead of only listing them')
     .option('--at-once <number>', 'Maximum number of concurrent runs', '1')
     .option(...paramTexts, addParam)
@@ -71,7 +72,7 @@ async function listOrRun(client: ApiClient, name: string, options: BackfillOptio
   const query = new URLSearchParams({ from, ...(to === undefined ? {} : { to }) });
   const answer = objectIn(await client.ask({ method: 'GET', path: jobPath(name, `/backfill?${query}`), about }));
   const isWanted = (time: DueTime): boolean =>
-    all === true || !['succeeded', 'running'].includes(textOf(time, 'state'));
+    all === true || !(time.may_have_succeeded || ['succeeded', 'running'].includes(textOf(time, 'state')));
   const known = objectsOf(answer, 'due_times');
   const times = known.filter(isWanted);
   const dueTimes = times.map((time) => textOf(time, 'time'));
@@ -85,6 +86,12 @@ async function listOrRun(client: ApiClient, name: string, options: BackfillOptio
     ]);
     host.output.out(renderTable(hasDetails ? columns : columns.slice(0, 2), rows, painter(host)));
   }
+  const uncertain = all ? 0 : known.filter((time) => time.may_have_succeeded).length;
+  if (uncertain > 0)
+    host.output.error(
+      `Incomplete: left out ${quantity(uncertain, 'run')} that may have succeeded, because the results are no longer stored. To include such runs, use --all\n`,
+    );
+  if (uncertain > 0 && times.length === 0) return;
   if (known.length === 0) host.output.error(`${visible(name)} was not scheduled to run in this period\n`);
   else if (times.length === 0)
     host.output.error(

@@ -99,7 +99,7 @@ export class VirtualServer {
   constructor(store: Store, options: Options) {
     this.#store = store;
     this.#state = new StateReader(store);
-    this.#ledger = new Ledger(new RecordReader(store));
+    this.#ledger = new Ledger(new RecordReader(store), new IntlZones(options.zone));
     this.#rules = new ScheduleRules(new IntlZones(options.zone), cronExtensions);
     this.#options = options;
     this.#node = nodeName(options.node);

@@ -138,6 +138,11 @@ function importJob(
   // A job that already has a URL keeps it.
   if (item.urlSecret !== undefined) applySetJobUrl(ledger, { job: job.name, secret: item.urlSecret, replaces: false });
   const stored = ledger.job(job.name);
+  // The lines belong to the stored runs, so a job that has runs of its own keeps its lines.
+  if (item.days !== undefined && stored?.executionsKept === 0) {
+    ledger.runs.days.forget(job.name);
+    ledger.runs.days.add(job.name, item.days);
+  }
   if (existed || stored === undefined) {
     out.push(...changes);
     return null;
@@ -227,7 +232,10 @@ function importExecution(ledger: Ledger, { record, output }: Item<'execution'>):
   const executionsKept = job.executionsKept + 1;
   const latest = mayBeTrialOrPart(record) ? 'latestOtherRun' : 'latestRun';
   const counted = { ...job, executionsKept, [latest]: laterStamp(record.runStamp, job[latest]) };
-  ledger.putJob({ ...counted, executionsKept: executionsKept - dropSurplus(ledger, counted) });
+  // If the job has later runs, retention has deleted this one before, and counted it then.
+  const countedRun = record.runStamp < job.latestRun ? record.runStamp : null;
+  const dropped = runs.days.ignoring(countedRun, () => dropSurplus(ledger, counted));
+  ledger.putJob({ ...counted, executionsKept: executionsKept - dropped });
   return true;
 }
 

@@ -406,7 +406,8 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
       continue;
     }
     const written = isPrevious ? jobForPreviousRelease(stored, defaultRecipientsIn(snapshot)) : stored;
-    yield writer.frame(frameKinds.job, jobFields(encodeJob(written), attachmentsOf(stored.name)));
+    const days = isPrevious ? {} : { days: snapshot.list('jobDays', `${stored.name}\0`).flat() };
+    yield writer.frame(frameKinds.job, jobFields(encodeJob(written), { ...attachmentsOf(stored.name), ...days }));
     yield* historyFrames(snapshot, writer, stored, isPrevious);
     for (const run of plansOf(snapshot, stored.name))
       yield runFrame(writer, isPrevious ? runForPreviousRelease(run) : run);

@@ -31,7 +31,7 @@ const stored = <Value>({ encode, decode }: RecordCodec<Value>): Shape<Value> => 
   read: (plain, here) => decode(bytes.read(plain, here)),
 });
 
-const { urlSecret, ...earlierAttachments } = jobAttachments;
+const { urlSecret, days, ...earlierAttachments } = jobAttachments;
 
 /** A record from a backup. Executions in a backup are always finished. Codes must never be changed or reused. */
 export const importItem = tagged({
@@ -48,6 +48,7 @@ export const importItem = tagged({
       failuresInRow: later(count()),
       skipsNext: later(flag),
       urlSecret,
+      days,
     }),
   ],
   execution: [2, record({ record: stored<PreviousExecution>(tables.attempts), output: bytes })],

@@ -18,6 +18,7 @@ import { cordon } from '../nodes/records.ts';
 import { namedWebhook, runSummary } from '../notifications/records.ts';
 import { pausedJob, schedulePause } from '../pauses/records.ts';
 import { acknowledgement } from '../problems/records.ts';
+import { dayLines } from '../runs/days/records.ts';
 import { plannedRun, workRef } from '../runs/records.ts';
 import { untaggedRules } from '../settings/records.ts';
 import { variableRecord } from '../variables/records.ts';
@@ -65,6 +66,8 @@ export const jobAttachments = {
   dueInPauses: later(listOf(record({ pause: text(), paused: pausedJob }))),
   /** See the table `jobUrls`. */
   urlSecret: later(text()),
+  /** The lines of the runs that retention has deleted. An empty list means that it has deleted none. */
+  days: later(dayLines),
 };
 
 export const backedUpDelivery = record({ job: text<JobName>(), delivery, body: bytes });

@@ -1,12 +1,16 @@
 import type { JobName, WallMs } from '../../common/units.ts';
 import { wallMsOf } from '../../common/units.ts';
+import type { ZoneSource } from '../../schedule/zone-table.ts';
 import type { Store } from '../../store/port.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import { singleKey } from '../machine/keys.ts';
 import { Ledger } from '../machine/ledger.ts';
 import { STATE_FORMAT } from '../machine/state-meta.ts';
 import { StateReader } from '../machine/state-reader.ts';
 import { stateWrites } from '../machine/state-writes.ts';
 import { recordPastTroubles } from '../problems/past-troubles.ts';
+import type { OutcomeRange } from '../runs/history/history-records.ts';
+import { runLimits } from '../runs/limits.ts';
 import type { Run } from '../runs/records.ts';
 import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
 import type { ConversionStep } from './conversion-step.ts';
@@ -16,18 +20,19 @@ import { waitsForOfEnds } from './previous-parent-ends.ts';
 
 const RELEASE_08_FORMAT = 4;
 
-/** Adds to the next jobs what releases before 0.8 don't store. After the last one, marks the state as converted. */
-export function completeJobs(store: Store, origin: number): ConversionStep {
+/** Adds to the next jobs what earlier releases don't store. After the last one, marks the state as converted. */
+export function completeJobs(store: Store, origin: number, zones?: ZoneSource): ConversionStep {
   const reader = new StateReader(store);
-  const ledger = new Ledger(reader);
+  const ledger = new Ledger(reader, zones);
   const nowMs = wallMsOf(ledger.lastStampNs);
-  const isComplete = (reader.meta().format ?? 0) >= RELEASE_08_FORMAT;
-  const names = isComplete ? [] : reader.jobNamesAfter(reader.single('convertedJob') ?? '', limits.jobsPerStep);
+  const hasPurposes = (reader.meta().format ?? 0) >= RELEASE_08_FORMAT;
+  const names = reader.jobNamesAfter(reader.single('convertedJob') ?? '', limits.jobsPerStep);
   let [jobs, records] = [0, 0];
   for (const name of names) {
     if (records >= limits.recordsPerStep) break;
-    records += completeJob(ledger, name, nowMs);
+    records += hasPurposes ? 1 : completeJob(ledger, name, nowMs);
     const job = ledger.job(name);
+    if (job !== undefined) records += beginDays(ledger, job, nowMs);
     if (job !== undefined && reader.single('lacksProblems'))
       recordPastTroubles(
         ledger,
@@ -58,4 +63,25 @@ function completeJob(ledger: Ledger, name: JobName, nowMs: WallMs): number {
   if (job !== undefined) ledger.changeProgress(job, { waitsFor: waitsForOfEnds(job) });
   deriveFromPastRuns(ledger, name, nowMs);
   return 1 + runs.length;
+}
+
+/** Begins the lines of a job with the deleted runs that its history still has. Returns the number of their ranges. */
+function beginDays({ runs, overlay }: Ledger, job: JobRecord, nowMs: WallMs): number {
+  const { name, successCount, errorCount, executionsKept } = job;
+  const ranges: OutcomeRange[] = [];
+  overlay.table('history').visit(`${name}\0`, (_, record) => {
+    ranges.push(...record.ranges);
+    return true;
+  });
+  // A record only outlasts the week by chance, so the ones after it may be gone.
+  const sinceMs = nowMs - runLimits.outcomeDays * 86_400_000;
+  runs.days.forget(name);
+  runs.days.addRanges(
+    name,
+    ranges.filter(({ kind, lastMs }) => kind !== 'succeeded' || lastMs >= sinceMs),
+  );
+  const hasDeletedRuns =
+    overlay.table('jobStats').get(name) !== undefined || successCount + errorCount > executionsKept;
+  if (hasDeletedRuns) runs.days.markGap(name, nowMs);
+  return ranges.length;
 }

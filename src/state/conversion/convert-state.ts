@@ -12,6 +12,7 @@ import {
   wallNs,
 } from '../../common/units.ts';
 import { pooledText } from '../../encoding/msgpack.ts';
+import type { ZoneSource } from '../../schedule/zone-table.ts';
 import type { Store, StoreWrite } from '../../store/port.ts';
 import type { JobDefinition } from '../jobs/records.ts';
 import { keyText, singleKey } from '../machine/keys.ts';
@@ -55,9 +56,9 @@ const currentCodes: ReadonlySet<number> = new Set([SINGLES_CODE, ...Object.value
  * false. Each step replaces old records by new ones in one transaction, so after a crash the conversion continues where
  * it was. `origin`: see `StateMeta`.
  */
-export function convertNext(store: Store, origin: number): ConversionStep {
+export function convertNext(store: Store, origin: number, zones?: ZoneSource): ConversionStep {
   const step = new Step(store);
-  return step.hasOldTables ? convertTables(step, origin) : completeJobs(store, origin);
+  return step.hasOldTables ? convertTables(step, origin) : completeJobs(store, origin, zones);
 }
 
 /** Replaces the tables of releases before 0.7. Their jobs are only counted when they are completed. */

@@ -9,6 +9,7 @@ import {
   type Stamp,
   type WallMs,
   wallMs,
+  wallMsOf,
   wallNsOf,
   ZERO_INSTANT,
 } from '../../common/units.ts';
@@ -93,6 +94,8 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   const isRestored = command.jobId !== undefined || submitted.successCount + submitted.errorCount > 0;
   const isNew = stored === undefined && !isRestored;
   if (isNew) ledger.runs.history.forget(submitted.name);
+  const hasRunElsewhere = stored === undefined && submitted.successCount + submitted.errorCount > 0;
+  if (hasRunElsewhere && !ledger.runs.days.has(submitted.name)) ledger.runs.days.markGap(submitted.name, command.nowMs);
   const merged = mergedFields(submitted, stored);
   const keepsParents = stored !== undefined && hasSameParents(submitted, stored);
   if (stored !== undefined && !keepsParents) forgetCycles(ledger, stored.name);
@@ -379,6 +382,7 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   forgetInbound(ledger, name);
   ledger.runs.plans.wake(ledger.idOf(name));
   for (const parent of parentsOf(job)) removeChild(ledger, parent, name);
+  if (job.executionsRunning > 0 || ledger.runs.days.has(name)) ledger.runs.days.jobDeleted(name, ledger.lastStampNs);
   ledger.deleteJob(name);
   out.push({ type: 'jobDeleted', name });
   return { type: 'job', job };
@@ -429,6 +433,8 @@ export function applyDeleteExecutions(ledger: Ledger, name: JobName): CommandRes
   }
   ledger.runs.deleteAbsences(name);
   ledger.stats.forget(name);
+  ledger.runs.days.forget(name);
+  ledger.runs.days.markGap(name, wallMsOf(ledger.lastStampNs));
   ledger.problems.forgetOutputs(name);
   const job: JobRecord = {
     ...stored,

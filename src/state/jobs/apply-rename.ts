@@ -97,6 +97,7 @@ class Renaming {
     this.#move(overlay.table('attempts'), moved);
     this.#move(overlay.table('work'), (work) => ({ ...work, job: to }));
     this.#move(overlay.table('history'));
+    this.#move(overlay.table('jobDays'));
     this.#move(overlay.table('unrepeated'), (run) => ({ ...run, job: to }));
     this.#move(overlay.table('cycles'));
     this.#move(overlay.table('jobChanges'));

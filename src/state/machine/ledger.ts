@@ -10,6 +10,7 @@ import {
   wallNs,
   wallNsOf,
 } from '../../common/units.ts';
+import { isDefaultZone, type ZoneSource } from '../../schedule/zone-table.ts';
 import { AccessLedger } from '../access/access.ts';
 import { CalendarLedger } from '../calendars/calendars.ts';
 import { currentName } from '../jobs/former-names.ts';
@@ -25,6 +26,7 @@ import { StatsLedger } from '../runs/history/minute-stats.ts';
 import { updateTimeline } from '../runs/history/timeline.ts';
 import { type Rollback, type UnplacedWork, type WaitCause, type WorkWait, workKey } from '../runs/records.ts';
 import { RunLedger } from '../runs/run-ledger.ts';
+import { ownZoneOf, utcZone, type Zone } from '../schedules/local-time.ts';
 import { SecretLedger } from '../secrets/stored-secrets.ts';
 import type { DefaultTimezone, UntaggedRule } from '../settings/records.ts';
 import { findVariables, withGivenVariables, withVariables } from '../variables/variables.ts';
@@ -163,11 +165,12 @@ export class Ledger {
   readonly #quarantined = new Set<JobName>();
   #lastStamp: Stamp;
 
-  constructor(reader: TableReader) {
+  /** `zones` only serve the lines of days. Without them, days are counted in UTC. */
+  constructor(reader: TableReader, zones?: ZoneSource) {
     const overlay = new Overlay(reader);
     this.overlay = overlay;
     this.stats = new StatsLedger(overlay);
-    this.runs = new RunLedger(overlay, this.stats);
+    this.runs = new RunLedger(overlay, this.stats, (name) => this.#zoneOf(name, zones));
     this.problems = new ProblemLedger(overlay);
     this.pools = new PoolLedger(overlay);
     this.calendars = new CalendarLedger(overlay);
@@ -422,6 +425,13 @@ export class Ledger {
   forgetKept(): void {
     this.#jobs.clear();
     this.overlay.forgetKept();
+  }
+
+  #zoneOf(job: JobName, zones: ZoneSource | undefined): Zone {
+    const own = ownZoneOf(this.job(job));
+    const name = isDefaultZone(own) ? (this.timezone?.name ?? '') : own;
+    const found = zones?.find(name);
+    return found?.ok ? { name, offsetMs: (atMs) => found.zone.offsetAt(Math.floor(atMs / 1_000)) * 1_000 } : utcZone;
   }
 
   #countWaiting(name: JobName, before: WorkWait | null, after: WorkWait | null): void {

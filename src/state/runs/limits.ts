@@ -5,6 +5,8 @@ export const runLimits = {
   notesPerJob: 100,
   /** Number of days for which the outcome of each due time is stored. */
   outcomeDays: 7,
+  /** Number of days for which a job has a line with its results: a year, and the time until somebody asks about it. */
+  lineDays: 400,
   /**
    * Maximum number of older outcome records per job, each with about 24 ranges of due times. The oldest are overwritten
    * first.

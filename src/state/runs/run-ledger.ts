@@ -4,6 +4,8 @@ import { withFields } from '../../common/with-fields.ts';
 import { compareBytewise } from '../../encoding/bytes.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Overlay, OverlayTable, TableReader } from '../machine/overlay.ts';
+import { utcZone, type Zone } from '../schedules/local-time.ts';
+import { DayLedger } from './days/day-ledger.ts';
 import { HistoryLedger } from './history/history.ts';
 import { type StatsLedger, statsOfExecution, statsOfRun } from './history/minute-stats.ts';
 import { replacesResult } from './history/outcome-ranges.ts';
@@ -99,6 +101,7 @@ const never = (): boolean => false;
 /** Stores runs with their attempts and outputs. When a record is deleted, the history and the statistics count it. */
 export class RunLedger {
   readonly history: HistoryLedger;
+  readonly days: DayLedger;
   readonly plans: PlanLedger;
   readonly reads: Pick<TableReader, 'get' | 'scan'>;
   readonly #runs: OverlayTable<Run>;
@@ -106,13 +109,14 @@ export class RunLedger {
   readonly #outputs: OverlayTable<Uint8Array>;
   readonly #stats: StatsLedger;
 
-  constructor(overlay: Overlay, stats: StatsLedger) {
+  constructor(overlay: Overlay, stats: StatsLedger, zoneOf: (job: JobName) => Zone = () => utcZone) {
     // The end of an execution needs the same records as its start, so these are cached.
     this.#runs = overlay.table('runs', ({ result, runStamp }) => result === null && runStamp !== 0n);
     this.#attempts = overlay.table('attempts', ({ state }) => state.result === 'running');
     this.#outputs = overlay.table('outputs', never);
     this.#stats = stats;
-    this.history = new HistoryLedger(overlay);
+    this.days = new DayLedger(overlay, zoneOf);
+    this.history = new HistoryLedger(overlay, this.days);
     this.plans = new PlanLedger(overlay);
     this.reads = {
       get: (table, key) => overlay.table(table).get(key),
@@ -251,6 +255,7 @@ export class RunLedger {
   deleteExecution(record: ExecutionRecord, visited?: Run): void {
     if (record.outputBytes > 0 && record.shortOutput === undefined) this.#outputs.delete(outputKey(record));
     if (record.state.result !== 'running') this.#stats.keep(record.job, statsOfExecution(record));
+    this.days.addAttempt(record);
     if (
       visited !== undefined &&
       visited.result !== null &&

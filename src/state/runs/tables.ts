@@ -4,6 +4,7 @@ import {
   field,
   fields,
   inBackups,
+  keyOnly,
   notInBackups,
   pastActivity,
   single,
@@ -14,6 +15,7 @@ import {
   withChecksum,
 } from '../machine/table-row.ts';
 import { waitingCycle } from './chains/records.ts';
+import { dayLines } from './days/records.ts';
 import { historyCleanup, historyRecord } from './history/history-records.ts';
 import { minuteStats } from './history/stats-records.ts';
 import { parentCycle, runKeyEntry, runKeyRange, runKeyRecord, runRef, unplacedWork } from './records.ts';
@@ -33,6 +35,10 @@ export const runTables = {
   /** See `HistoryLedger`. Not hashed, because servers remove expired records at different times. */
   history: unhashed(103, fields(historyRecord), pastActivity),
   historyCleanup: unhashed(61, fields(historyCleanup), derivedData),
+  /** See `DayLedger`. Not hashed, because the days depend on the server's data about time zones. */
+  jobDays: unhashed(192, field(dayLines), inBackups),
+  /** The deleted jobs that may still have lines in `jobDays`. Keys: the time of the deletion, and the job. */
+  daysOfDeleted: unhashed(193, keyOnly, notInBackups("a backup doesn't contain deleted jobs")),
   /** See timeline.ts. */
   timeline: unhashed(105, textList, derivedData),
   minutes: table(10, field(minuteStats), pastActivity),

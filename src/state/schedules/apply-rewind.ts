@@ -43,8 +43,10 @@ export function applyRewind(
       const ranges: OutcomeRange[] = [];
       addRun(ranges, run, false);
       ledger.runs.history.change(name, (latest) => latest.push(...ranges.filter(({ firstMs }) => firstMs <= nowMs)));
+      ledger.runs.days.addRanges(name, ranges, nowMs);
       return true;
     });
+    ledger.runs.days.dueAgain(name, nowMs);
     for (const period of again) ledger.runs.history.dueAgain(name, period);
     const job: JobRecord = {
       ...stored,

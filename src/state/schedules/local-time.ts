@@ -19,13 +19,20 @@ export interface Zone {
   readonly offsetMs: (atMs: number) => number;
 }
 
+export const utcZone: Zone = { name: 'UTC', offsetMs: () => 0 };
+
+/** Returns the name of the time zone that a job specifies. Empty if it uses the default. */
+export function ownZoneOf(job?: Pick<JobDefinition, 'schedule' | 'timezone'>): string {
+  const inSchedule = zonePrefix.exec(job?.schedule ?? '')?.[1];
+  return inSchedule === '' ? 'UTC' : (inSchedule ?? job?.timezone ?? '');
+}
+
 /** Returns the time zone in which a job is due. Without a job, returns the default time zone. */
 export function zoneOfJob(
   rules: Pick<JobRules, 'defaultTimezone' | 'offsetSeconds'>,
   job?: Pick<JobDefinition, 'schedule' | 'timezone'>,
 ): Zone {
-  const inSchedule = zonePrefix.exec(job?.schedule ?? '')?.[1];
-  const name = inSchedule === '' ? 'UTC' : (inSchedule ?? (job?.timezone || rules.defaultTimezone()));
+  const name = ownZoneOf(job) || rules.defaultTimezone();
   return { name, offsetMs: (atMs) => rules.offsetSeconds(name, instantOfMs(wallMs(atMs))) * 1_000 };
 }
 
@@ -56,7 +63,8 @@ export function fromLocal({ offsetMs }: Zone, localMs: number): WallMs {
 /** Returns the start of the local day that includes the given time. */
 export const startOfDay = (zone: Zone, atMs: number): WallMs => fromLocal(zone, localDay(zone, atMs) * DAY_MS);
 
-const localDay = ({ offsetMs }: Zone, atMs: number): number => Math.floor((atMs + offsetMs(atMs)) / DAY_MS);
+/** Returns the number of the local day, counted from 1970. */
+export const localDay = ({ offsetMs }: Zone, atMs: number): number => Math.floor((atMs + offsetMs(atMs)) / DAY_MS);
 
 const dayNames: ReadonlyMap<string, number> = new Map([
   ['yesterday', -1],

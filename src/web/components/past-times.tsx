@@ -32,7 +32,8 @@ const shownDays = 7;
 /** Returns the local date in the format of date fields, such as "2026-12-01". */
 const dayOf = (atMs: number): string => fieldTime(atMs).slice(0, 10);
 
-const isOpen = ({ state }: DueTime): boolean => state !== 'succeeded' && state !== 'running';
+const isOpen = ({ state, may_have_succeeded }: DueTime): boolean =>
+  state !== 'succeeded' && state !== 'running' && !may_have_succeeded;
 
 /** A dialog for a backfill, which runs a job again for past due times. Those that didn't succeed are preselected. */
 export function Backfill({ job, onClose, onStarted }: Props) {
@@ -115,6 +116,12 @@ export function Backfill({ job, onClose, onStarted }: Props) {
         />
         {shown.length > 0 && <DueTimes times={shown} left={left} pick={pick} rules={rules} />}
         <div className="sunken">
+          {!isAll && times.some((time) => time.may_have_succeeded) && (
+            <p>
+              <b>Incomplete:</b> some results are no longer stored. Runs that may have succeeded are only listed under
+              All.
+            </p>
+          )}
           {underWay !== null ? (
             <p>
               <b>Backfill in progress:</b> {underWay.running} running, {underWay.left} waiting.

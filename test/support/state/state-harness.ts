@@ -33,6 +33,7 @@ import { upcomingPlans } from '../../../src/state/runs/planned-runs.ts';
 import type { ExecutionRecord, RunInput, RunSeries } from '../../../src/state/runs/records.ts';
 import { MemoryStore } from '../fakes/memory-store.ts';
 import { withEndings } from './endings.ts';
+import { testZones } from './schedules.ts';
 
 export const NODE = nodeName('n0');
 export const T0 = wallMs(1_705_314_030_000);
@@ -89,7 +90,7 @@ export class StateHarness {
     while (needsConversion(store)) store.publish(convertNext(store, 1).writes);
     this.reader = new StateReader(store);
     this.#records = new RecordReader(store);
-    this.#ledger = new Ledger(this.#records);
+    this.#ledger = new Ledger(this.#records, testZones);
     this.#index = this.reader.appliedIndex();
     if (this.#index === 0) {
       this.#ledger.adoptRules(level);
@@ -126,7 +127,7 @@ export class StateHarness {
   /** Simulates a restart: data that is only in memory is lost. */
   restart(): void {
     this.#records.forget();
-    this.#ledger = new Ledger(this.#records);
+    this.#ledger = new Ledger(this.#records, testZones);
   }
 
   setJob(name: string, fields: Partial<SubmittedJob> = {}, next: Instant | null = EPOCH_INSTANT): CommandResult {

@@ -137,6 +137,7 @@ export function correctDeletedRun(ledger: Ledger, lost: ExecutionRecord, item: F
   const run = withResult({ ...countLateSuccess(before, lost), job }, before.endedAtMs);
   noteSuccessOfDeleted(ledger, run, lost.node);
   runs.put(lostRunKey(runStamp), run);
+  ledger.runs.days.takeBack({ ...before, job });
   ledger.runs.history.correct(run);
   if (!isRunResult(run.result)) return;
   const { result } = run;

@@ -1,6 +1,7 @@
 import type { JobName, Stamp, WallMs } from '../../../common/units.ts';
 import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
 import type { TimeRange } from '../../schedules/time-range.ts';
+import type { DayLedger } from '../days/day-ledger.ts';
 import { runLimits } from '../limits.ts';
 import type { Reason } from '../reasons.ts';
 import type { Run } from '../records.ts';
@@ -38,10 +39,12 @@ const earlierKey = (job: JobName, ordinal: number): string => `${job}\0${ordinal
 export class HistoryLedger {
   readonly #overlay: Overlay;
   readonly #history: OverlayTable<HistoryRecord>;
+  readonly #days: DayLedger;
   /** The minute of the last step of the cleanup. Null until it is read. */
   #cleanedMinute: number | null = null;
 
-  constructor(overlay: Overlay) {
+  constructor(overlay: Overlay, days: DayLedger) {
+    this.#days = days;
     this.#overlay = overlay;
     this.#history = overlay.table('history');
   }
@@ -50,11 +53,13 @@ export class HistoryLedger {
   add(run: Run): void {
     if (replacesResult(run)) this.#removeEarlier(run, run.startedBy?.repeats);
     this.change(run.job, (ranges) => addRun(ranges, run, false));
+    this.#days.addRun(run);
   }
 
   /** Records that the work of a time was done by a run whose own record doesn't show this. */
   markRepeated(job: JobName, atMs: WallMs): void {
     this.change(job, (ranges) => addOutcome(ranges, { kind: 'repeated' }, atMs));
+    this.#days.addRanges(job, [{ kind: 'repeated', firstMs: atMs, lastMs: atMs, count: 1, isEven: true }]);
   }
 
   /** Records why the work that was listed for these times is no longer needed. */
@@ -88,6 +93,7 @@ export class HistoryLedger {
    * would otherwise count for the new job. It isn't deleted together with that job, because it explains what happened.
    */
   forget(job: JobName): void {
+    this.#days.forget(job);
     this.#history.visit(`${job}\0`, (key) => {
       this.#history.delete(key);
       return true;
@@ -144,6 +150,7 @@ export class HistoryLedger {
       return true;
     });
     for (const key of expired) this.#history.delete(key);
+    this.#days.removeDeleted(sinceMs, (job) => this.#overlay.table('progress').get(job) !== undefined);
     cleanup.put(CLEANUP, { minute, nextKey });
     this.#cleanedMinute = minute;
   }

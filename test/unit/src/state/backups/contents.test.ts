@@ -74,6 +74,7 @@ function setUpEverything(): StateHarness {
     { type: 'planRun', run: { atMs: inHours(3), job: report, id: 'r1', input: null, by: 'ann', failure: '' } },
   );
   state.launch(report, 60_000);
+  state.setJob('moved', { schedule: '@manually', successCount: 3 });
   const trigger = { from: 'url', secret: null, when: null, params: null } as const;
   const after = { jobs: ['hook', 'other'], when: 'all', on: 'success', within: '24h' } as const;
   const secret = '5bf66975-d4c7-4bf5-bcc8-b8d8a82ea279';
