@@ -6,10 +6,12 @@ import {
   named,
   nullable,
   objectOf,
+  optional,
   text,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { poolNameError } from '../../../src/state/jobs/definition/job-rules.ts';
+import { rateError } from '../../../src/state/pools/rates.ts';
 import type { PoolRecord } from '../../../src/state/pools/records.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
@@ -31,15 +33,17 @@ const pool = named(
       ...nullable(integer()),
       description: 'Maximum number of concurrent attempts; null: no limit.',
     },
+    rate: optional({ ...text, description: 'Maximum number of attempts that start in a period, such as `100/m`.' }),
     jobs: { ...count, description: 'Number of jobs in the pool.' },
     running: count,
     waiting: { ...count, description: 'Number of attempts that wait for capacity in the pool or on their node.' },
   }),
 );
 
-const poolJson = ({ name, size, jobs, running, waitingForNode, waiting }: PoolRecord): ValueOf<typeof pool> => ({
+const poolJson = ({ name, size, rate, jobs, running, waitingForNode, waiting }: PoolRecord): ValueOf<typeof pool> => ({
   name,
   size,
+  rate,
   jobs,
   running,
   waiting: waiting + waitingForNode,
@@ -54,19 +58,29 @@ const listPools = route('GET /v1/pools', {
   handle: (_, { state }: Pick<Services, 'state'>) => state.list('pools', '', limits.listedPools).map(poolJson),
 });
 
+const givenRate = {
+  ...text,
+  description: 'Such as `5/s`, `100/m` or `1000/h`. An empty text removes the rate. Default: unchanged.',
+};
+
 const setPool = route('PUT /v1/pools/:pool', {
   id: 'setPool',
   tag: 'settings',
-  summary: 'Set the maximum number of concurrent attempts in a pool.',
+  summary: 'Set the maximum number of concurrent attempts in a pool, and their rate.',
   access: 'admin',
-  body: { ...lenient(objectOf({ size: integer(1, limits.maxPoolSize) })), example: '{"size":5}' },
+  body: {
+    ...lenient(objectOf({ size: integer(1, limits.maxPoolSize), rate: optional(givenRate) })),
+    example: '{"size":5}',
+  },
   invalid: 'pool_invalid',
   answers: { 200: ['The pool.', pool] },
   errors: ['servers_too_old', ...writeCodes],
   handle({ path, body }, services: Changing) {
     const problem = poolNameError(path.pool);
     if (problem !== null) reject('name', problem);
-    return changeSize(services, path.pool, body.size);
+    const invalidRate = body.rate ? rateError(body.rate) : null;
+    if (invalidRate !== null) reject('rate', invalidRate);
+    return changeLimits(services, path.pool, body.size, body.rate);
   },
 });
 
@@ -79,7 +93,7 @@ const removePool = route('DELETE /v1/pools/:pool', {
   errors: ['pool_not_found', 'servers_too_old', ...writeCodes],
   handle({ path }, services: Changing) {
     const isThere = poolNameError(path.pool) === null && services.state.get('pools', path.pool) !== undefined;
-    return isThere ? changeSize(services, path.pool, null) : refuse('pool_not_found');
+    return isThere ? changeLimits(services, path.pool, null) : refuse('pool_not_found');
   },
 });
 
@@ -89,5 +103,7 @@ type Changing = Pick<Services, 'state' | 'writes'>;
 
 const empty = { size: null, jobs: 0, running: 0, waitingForNode: 0, waiting: 0 };
 
-const changeSize = ({ state, writes }: Changing, name: string, size: number | null) =>
-  propose(writes, { type: 'setPool', name, size }, () => poolJson(state.get('pools', name) ?? { ...empty, name }));
+const changeLimits = ({ state, writes }: Changing, name: string, size: number | null, rate?: string) =>
+  propose(writes, { type: 'setPool', name, size, ...(rate !== undefined && { rate }) }, () =>
+    poolJson(state.get('pools', name) ?? { ...empty, name }),
+  );

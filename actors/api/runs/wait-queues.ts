@@ -15,6 +15,7 @@ import {
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { RunEntry } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import { paceOf } from '../../../src/state/pools/rates.ts';
 import type { HeldRun } from '../../../src/state/runs/held-runs.ts';
 import { hasHostPlaceholder, hostOf } from '../../../src/state/runs/hosts.ts';
 import type { UnplacedWork } from '../../../src/state/runs/records.ts';
@@ -186,7 +187,14 @@ class RecentRates {
     this.#jobOf = oncePerKey((name: JobName) => state.job(name) ?? null);
   }
 
-  remainingMs({ code, name, runs, sinceMs }: Queue): number | undefined {
+  remainingMs(queue: Queue): number | undefined {
+    const observedMs = this.#observedMs(queue);
+    const rate = queue.code === 'pool' ? this.#state.get('pools', queue.name)?.rate : undefined;
+    if (rate === undefined) return observedMs;
+    return Math.max(observedMs ?? 0, Math.round((queue.runs * paceOf(rate).intervalUs) / 1_000));
+  }
+
+  #observedMs({ code, name, runs, sinceMs }: Queue): number | undefined {
     const isOwn = advances[code];
     if (isOwn === undefined) return undefined;
     this.#ends ??= this.#readEnds();

@@ -40,6 +40,7 @@ import { NodeCapacity, type Queues } from './node-capacity.ts';
 import { NodeQueues } from './node-queues.ts';
 import type { Nodes } from './nodes.ts';
 import { PlacementRules } from './placement-rules.ts';
+import { PoolPace } from './pool-pace.ts';
 import { QueuedWork } from './queued-work.ts';
 import { RegistrationWindow, limits as registrationLimits } from './registration-window.ts';
 import type { Effect, RunRequest, StoredRuns, WaitingWorkInput } from './types.ts';
@@ -106,6 +107,7 @@ export class Placement {
   readonly #capacity: NodeCapacity;
   readonly #nodeQueues: NodeQueues;
   readonly #pace: BurstPace;
+  readonly #poolPace: PoolPace;
   /** The pending proposals of `assign` commands. */
   readonly #assigning = new Set<number>();
   /** Due launches that wait until the nodes have reported to the new leader. */
@@ -129,6 +131,7 @@ export class Placement {
     this.#capacity = new NodeCapacity(nodes);
     this.#nodeQueues = new NodeQueues(nodes, this.#capacity, this.#queued);
     this.#pace = new BurstPace(nodes, this.#capacity, this.#queued, stored);
+    this.#poolPace = new PoolPace(stored);
     this.#rules = new PlacementRules(nodes);
   }
 
@@ -322,8 +325,9 @@ export class Placement {
 
   nextDeadline(): MonoMs | null {
     if (!this.#registration.isOver) return this.#registration.endsAtMs;
-    const workDueMs = this.isPaused || this.#nodes.areAllStopping ? null : this.#work.nextDeadline();
-    return earliestOf([workDueMs, this.#launches.nextDeadline(), this.#runs.nextDeadline()]);
+    const isPaused = this.isPaused || this.#nodes.areAllStopping;
+    const ofWork = isPaused ? [] : [this.#work.nextDeadline(), this.#poolPace.nextDeadline()];
+    return earliestOf([...ofWork, this.#launches.nextDeadline(), this.#runs.nextDeadline()]);
   }
 
   check(): void {
@@ -337,6 +341,7 @@ export class Placement {
     this.#editedJobs.clear();
     this.#launches.clear();
     this.#queued.clear();
+    this.#poolPace.clear();
     this.#capacity.clear();
     this.#rules.clear();
     this.#earlyLaunches = [];
@@ -352,6 +357,10 @@ export class Placement {
 
   /** Tries the work at the front of a pool's queue again, one item for each free place. */
   #wakeOfPool(now: Now, pool: string, places: number): void {
+    if (!this.#poolPace.takesOver(now.monoMs, pool)) this.#takeFromPool(now, pool, places);
+  }
+
+  #takeFromPool(now: Now, pool: string, places: number): void {
     for (let left = places; left > 0; left -= 1) {
       const item = this.#queued.takeOfPool(pool);
       if (item === undefined) return;
@@ -495,6 +504,8 @@ export class Placement {
   #assignDue(now: Now, out: Effect[]): void {
     const due: AssignItem[] = [];
     const add = (item: AssignItem | null): void => void (item !== null && due.push(item));
+    for (const { pool, free } of this.#poolPace.takeDue(now, (name) => this.#work.countWokenOf(name) > 0))
+      this.#takeFromPool(now, pool, free);
     const waited = this.#work.takeDue(now.monoMs).sort(byDueTime);
     const outdated = outdatedOf(waited, this.#unknownUntilMs);
     const limitOf = this.#heldUp.limitsAt(now);

@@ -177,7 +177,7 @@ function settingsFileOf(directory: string, keys: readonly SectionKey[], settings
     const { only, isOptIn } = sections[key];
     const entries = settings
       .filter(({ section }) => section === key)
-      .map(({ name, values }) => [name, only === undefined ? values : values[only]]);
+      .map(({ name, values }) => [name, only === undefined || Object.keys(values).length > 1 ? values : values[only]]);
     return entries.length === 0 && !isOptIn ? [] : [[key, Object.fromEntries(entries)]];
   });
   const yaml = yamlOf({ [formatKey]: fileFormat, ...Object.fromEntries(filled) });

@@ -13,7 +13,12 @@ const columns: readonly Column[] = [
   { title: 'JOBS', align: 'right' },
   { title: 'RUNNING', align: 'right' },
   { title: 'WAITING', align: 'right' },
+  'RATE',
 ];
+
+interface PoolOptions extends ApiOptions {
+  readonly rate?: string;
+}
 
 export function addPoolsCommand(program: Command, host: CliHost): void {
   const pools = program.command('pools').description('Limit the number of concurrent attempts across several jobs');
@@ -24,8 +29,9 @@ export function addPoolsCommand(program: Command, host: CliHost): void {
     pools
       .command('set <pool> <size>')
       .description('Set the maximum number of concurrent attempts in a pool')
-      .usage('<pool> <size> [options]'),
-  ).action((pool: string, size: string, options: ApiOptions) => {
+      .usage('<pool> <size> [options]')
+      .option('--rate <rate>', 'Also limit how many attempts start, evenly spaced: 5/s, 100/m, 1000/h, or none'),
+  ).action((pool: string, size: string, options: PoolOptions) => {
     if (!/^\d+$/.test(size))
       throw new CliError(`pools set: "${size}" is not a valid size: expected a whole number, such as 5`);
     return changePool('PUT', pool, size, options, host);
@@ -42,6 +48,7 @@ const rowOf = (pool: Listed<'GET /v1/pools'>) => [
   textOf(pool, 'name'),
   sizeOf(pool),
   ...(['jobs', 'running', 'waiting'] as const).map((key) => String(numberOf(pool, key))),
+  pool.rate ?? 'any',
 ];
 
 const sizeOf = (pool: Listed<'GET /v1/pools'>): string => (typeof pool.size === 'number' ? String(pool.size) : 'any');
@@ -50,15 +57,19 @@ async function changePool(
   method: 'PUT' | 'DELETE',
   name: string,
   size: string | null,
-  { api, json }: ApiOptions,
+  { api, json, rate }: PoolOptions,
   host: CliHost,
 ): Promise<void> {
   await withApi(api, host, async (client) => {
     const path = `v1/pools/${encodeURIComponent(name)}` as const;
-    const body = size === null ? {} : { body: `{"size":${Number(size)}}` };
+    const body =
+      size === null ? {} : { body: JSON.stringify({ size: Number(size), rate: rate === 'none' ? '' : rate }) };
     const answer = await client.ask({ method, path, about: `the pool ${name}`, ...body });
     const pool = objectIn(answer);
     const most = size === null ? 'no limit on concurrent attempts' : `at most ${sizeOf(pool)} concurrent attempts`;
-    host.output.out(json ? `${answer.text}\n` : `The pool ${visible(name)} has ${most}\n`);
+    if (rate && rate !== 'none' && pool.rate === undefined)
+      throw new CliError('pools set: the size was set, but this server is too old for --rate: upgrade it');
+    const pace = pool.rate === undefined ? '' : `, and starts at most ${visible(pool.rate)}`;
+    host.output.out(json ? `${answer.text}\n` : `The pool ${visible(name)} has ${most}${pace}\n`);
   });
 }

@@ -57,7 +57,7 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
         importRun(ledger, command.nowMs, item.run);
         break;
       case 'pool':
-        ledger.pools.setSize(item.name, item.size);
+        ledger.pools.setLimits(item.name, item.size, item.rate);
         break;
       case 'calendar':
         ledger.calendars.set(item.name, item.days);

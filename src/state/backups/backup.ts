@@ -23,6 +23,7 @@ import { type OutboundRecord, outboundRecord } from '../nodes/records.ts';
 import { defaultRecipientsIn } from '../notifications/default-recipients.ts';
 import type { SchedulePause } from '../pauses/records.ts';
 import { pausedJobKey } from '../pauses/schedule-pauses.ts';
+import { rateError } from '../pools/rates.ts';
 import { formerId } from '../problems/causes.ts';
 import { problemLimits } from '../problems/limits.ts';
 import { partKey } from '../problems/problem-reads.ts';
@@ -40,8 +41,10 @@ import { deliveriesOf, workOf } from './export-work.ts';
 import { jobForPreviousRelease, runForPreviousRelease, workForPreviousRelease } from './previous-format.ts';
 import {
   type BackedUpDelivery,
+  type BackedUpPool,
   type BackedUpSettings,
   backedUpDelivery,
+  backedUpPool,
   backedUpSettings,
   jobAttachments,
 } from './records.ts';
@@ -243,7 +246,7 @@ export type BackupRecord =
   | { readonly type: 'outbound'; readonly record: OutboundRecord }
   | ({ readonly type: 'work' } & BackedUpWork)
   | ({ readonly type: 'delivery' } & BackedUpDelivery)
-  | { readonly type: 'pool'; readonly name: string; readonly size: number }
+  | ({ readonly type: 'pool' } & BackedUpPool)
   | ({ readonly type: 'calendar' } & CalendarRecord)
   /** The secret is encrypted, as in the state. */
   | ({ readonly type: 'secret' } & SecretRecord);
@@ -288,7 +291,7 @@ function read(frame: Frame): BackupRecord {
     case frameKinds.run:
       return { type: 'run', run: withPossiblePlan(decodeRun(reader.bytes())) };
     case frameKinds.pool:
-      return { type: 'pool', name: reader.string(), size: reader.number() };
+      return { type: 'pool', ...withPossibleRate(backedUpPool.read(reader.rest(), '')) };
     case frameKinds.calendar:
       return { type: 'calendar', name: reader.string(), days: reader.stringMap() };
     case frameKinds.secret:
@@ -333,6 +336,12 @@ function withPossibleIds(given: BackedUpDelivery): BackedUpDelivery {
   const { id, keys, work } = given.delivery;
   if (![id, work.id, ...keys].every(isKeyPart)) throw new BackupInvalid('the backup contains an invalid delivery');
   return { ...given, body: given.body.slice() };
+}
+
+function withPossibleRate(pool: BackedUpPool): BackedUpPool {
+  if (pool.rate !== undefined && rateError(pool.rate) !== null)
+    throw new BackupInvalid('the backup contains an invalid rate');
+  return pool;
 }
 
 function withPossibleKey(given: OutboundRecord): OutboundRecord {
@@ -481,8 +490,9 @@ const activePauses = (snapshot: StoredTables): readonly SchedulePause[] =>
  * out, because they only exist while a job uses them.
  */
 function* sharedFrames(snapshot: StoredTables, writer: FrameWriter): Generator<Uint8Array> {
-  for (const { name, size } of snapshot.list('pools'))
-    if (size !== null) yield writer.frame(frameKinds.pool, [name, size]);
+  for (const { size, ...pool } of snapshot.list('pools'))
+    if (size !== null)
+      yield writer.frame(frameKinds.pool, backedUpPool.write({ ...pool, size }, '') as readonly Plain[]);
   for (const { name, days } of snapshot.list('calendars'))
     yield writer.frame(frameKinds.calendar, [name, plainStringMap(days)]);
   for (const secret of snapshot.list('secrets'))

@@ -18,13 +18,13 @@ import { type PreviousExecution, previousNote } from '../conversion/previous-rec
 import { jobLevel } from '../jobs/command-fields.ts';
 import { submittedJob } from '../jobs/job-codec.ts';
 import { wallMs } from '../machine/command-fields.ts';
-import { oldestLevel } from '../machine/command-levels.ts';
+import { oldestLevel, release010Level } from '../machine/command-levels.ts';
 import type { RecordCodec } from '../machine/table-row.ts';
 import { tables } from '../machine/tables.ts';
 import { outboundRecord } from '../nodes/records.ts';
 import { backedUpWork } from '../runs/unrepeated/saved-records.ts';
 import { secretRecord } from '../secrets/records.ts';
-import { backedUpDelivery, backedUpSettings, jobAttachments, restoreGap } from './records.ts';
+import { backedUpDelivery, backedUpPool, backedUpSettings, jobAttachments, restoreGap } from './records.ts';
 
 const stored = <Value>({ encode, decode }: RecordCodec<Value>): Shape<Value> => ({
   write: encode,
@@ -55,7 +55,7 @@ export const importItem = tagged({
   /** Only in the backups of release 0.6 and earlier. */
   note: [3, record({ stamp: long<Stamp>(), note: stored(previousNote) })],
   /** Pools, calendars and secrets are restored before the jobs that use them. */
-  pool: [4, record({ name: text(), size: count() })],
+  pool: [4, backedUpPool],
   calendar: [5, calendarRecord],
   /** Cluster settings. They are only restored if they aren't configured in this cluster. */
   settings: [6, backedUpSettings],
@@ -81,7 +81,10 @@ export const importFields = record({
 });
 export type Import = Static<typeof importFields>;
 
-export const importLevel = (item: ImportItem): number => (item.type === 'job' ? jobLevel(item.job) : oldestLevel);
+export function importLevel(item: ImportItem): number {
+  if (item.type === 'job') return jobLevel(item.job);
+  return item.type === 'pool' && item.rate !== undefined ? release010Level : oldestLevel;
+}
 
 /** What all batches of a restore have in common. */
 export type ImportSource = Pick<Import, 'lastStamp' | 'hasLists'>;

@@ -70,6 +70,9 @@ export const jobAttachments = {
   days: later(dayLines),
 };
 
+export const backedUpPool = record({ name: text(), size: count(), rate: later(text()) });
+export type BackedUpPool = Static<typeof backedUpPool>;
+
 export const backedUpDelivery = record({ job: text<JobName>(), delivery, body: bytes });
 export type BackedUpDelivery = Static<typeof backedUpDelivery>;
 

@@ -1,6 +1,8 @@
+import { type WallNs, wallMsOf } from '../../common/units.ts';
 import { jobLimits } from '../jobs/limits.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
+import { isClockSetBack, nextStartInMs, withStart } from './rates.ts';
 import type { PoolRecord } from './records.ts';
 
 /** A pool with free capacity. `free` is the number of waiting executions that can start now. */
@@ -29,8 +31,26 @@ export class PoolLedger {
     return pool === null ? null : this.#get(pool);
   }
 
-  setSize(name: string, size: number | null): void {
-    this.#put({ ...this.#get(name), size });
+  /** An empty `rate` removes it, and none leaves it as it is. */
+  setLimits(name: string, size: number | null, rate?: string): void {
+    const stored = this.#get(name);
+    const { rate: _, lastStartUs: __, ...withoutRate } = stored;
+    if (size === null || rate === '') this.#put({ ...withoutRate, size });
+    else this.#put({ ...stored, size, ...(rate && { rate }) });
+  }
+
+  /** Whether the rate of its pool allows the job to start now. */
+  isWithinRate(job: Pick<JobRecord, 'pool'>, nowNs: WallNs): boolean {
+    const pool = this.of(job);
+    if (pool?.rate === undefined) return true;
+    const nowMs = wallMsOf(nowNs);
+    if (isClockSetBack(pool, nowMs)) this.#put({ ...pool, lastStartUs: nowMs * 1_000 });
+    return nextStartInMs(pool, nowMs) === 0;
+  }
+
+  countStart(job: Pick<JobRecord, 'pool'>, nowNs: WallNs): void {
+    const pool = this.of(job);
+    if (pool?.rate !== undefined) this.#put(withStart(pool, wallMsOf(nowNs), pool.waiting > 0));
   }
 
   /**

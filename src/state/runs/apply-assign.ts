@@ -191,7 +191,7 @@ function placeOne(ledger: Ledger, work: UnplacedWork, target: Target, nowNs: Wal
   const job = ledger.job(work.job);
   if (job === undefined) return;
   const { reason, dueAtMs, node, waits, isPart: _, ...opening } = work;
-  const waitsFor = waitOf(ledger, job, target, work);
+  const waitsFor = waitOf(ledger, job, target, work, nowNs);
   if (waitsFor === null) {
     openExecution(ledger, opening, target, nowNs, out);
     return;

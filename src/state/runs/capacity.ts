@@ -1,3 +1,4 @@
+import type { WallNs } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { getFreeCapacity } from '../pools/pools.ts';
@@ -19,10 +20,12 @@ export function waitOf(
   job: JobRecord,
   target: Target,
   { reason, waits }: Pick<UnplacedWork, 'reason' | 'waits'>,
+  nowNs: WallNs,
 ): Omit<WorkWait, 'sinceMs'> | null {
   const hasPlace = job.rollout !== null && !isFirstAttempt(reason);
   if (freeOfJob(ledger, job, !hasPlace && !isCapacityWait(waits?.for)) <= 0) return { for: 'job' };
   if (freeInPool(ledger, job, waits?.for !== 'pool' && !isNodeWait(waits?.for)) <= 0) return { for: 'pool' };
+  if (!ledger.pools.isWithinRate(job, nowNs)) return { for: 'pool' };
   if (target.waits !== true) return null;
   return target.host !== undefined ? { for: 'connection', name: target.host } : { for: 'node' };
 }

@@ -35,7 +35,7 @@ export function openOrQueue(
   keepsStamp = false,
 ): void {
   const job = ledger.job(opening.job);
-  const waitsFor = job === undefined ? null : waitOf(ledger, job, target, { reason: 'start', waits: null });
+  const waitsFor = job === undefined ? null : waitOf(ledger, job, target, { reason: 'start', waits: null }, nowNs);
   if (job === undefined || waitsFor === null) {
     openExecution(ledger, opening, target, nowNs, out);
     return;
@@ -76,6 +76,7 @@ export function openExecution(ledger: Ledger, opening: Opening, target: Target, 
   const { input, startedBy } = run;
   const { repeats } = opening;
   const pool = ledger.pools.of(job);
+  if (target.node !== noNode) ledger.pools.countStart(job, nowNs);
   const isKept = target.node !== noNode && keepsSlot(job, pool);
   const isPlain = (input ?? startedBy ?? repeats) === undefined && !isKept;
   const record = isPlain

@@ -250,6 +250,7 @@ export class JobTimes {
       nodes: inForce?.heartbeat ? null : this.#nodesAt(atMs, tags),
       pings: job && shownPings(state, job),
       poolSize: state.get('pools', definition?.job.pool ?? '')?.size ?? null,
+      poolRate: state.get('pools', definition?.job.pool ?? '')?.rate,
       leaderlessSinceMs: cluster.leaderlessSince(),
     };
   }

@@ -115,6 +115,7 @@ export interface Situation {
   readonly caseMismatch: string | null;
   /** Maximum number of concurrent executions in the pool of the job. Null if there is no limit. */
   readonly poolSize: number | null;
+  readonly poolRate?: string | undefined;
   readonly leaderlessSinceMs: WallMs | null;
   /** Undefined if the job was deleted. */
   readonly pings: Pings | undefined;

@@ -40,6 +40,8 @@ function calledHost({ waiting, definition }: Situation): string {
   return awaited ?? (definition && hostOf(definition.job)) ?? 'its host';
 }
 
+const orAtRate = (rate: string | undefined): string => (rate === undefined ? '' : `, or at its rate of ${rate}`);
+
 export const waitTexts: Readonly<Record<LateStartCause, WaitText>> = {
   queue: {
     kind: 'overlap',
@@ -58,8 +60,8 @@ export const waitTexts: Readonly<Record<LateStartCause, WaitText>> = {
   },
   pool: {
     kind: 'limit',
-    present: ({ definition }) => `the pool ${definition?.job.pool ?? ''} is full`,
-    past: ({ definition }) => `the pool ${definition?.job.pool ?? ''} was full`,
+    present: ({ definition, poolRate }) => `the pool ${definition?.job.pool ?? ''} is full${orAtRate(poolRate)}`,
+    past: ({ definition, poolRate }) => `the pool ${definition?.job.pool ?? ''} was full${orAtRate(poolRate)}`,
   },
   node: {
     kind: 'limit',

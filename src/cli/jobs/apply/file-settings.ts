@@ -8,6 +8,7 @@ import { grantPattern, type SectionKey, sections } from '../../../state/jobs/def
 import { isJobName } from '../../../state/jobs/definition/job-rules.ts';
 import { findDefaultRecipientsProblem } from '../../../state/notifications/default-recipients.ts';
 import { isWebhookName, readRecipient, withRecipientKind } from '../../../state/notifications/recipients.ts';
+import { rateError } from '../../../state/pools/rates.ts';
 
 /** An entry of a section, such as a variable or a pool. */
 export interface Setting {
@@ -62,6 +63,8 @@ function readEntry(section: SectionKey, name: string, entry: unknown): Setting {
   const typed = Object.entries(written).map(([key, value]) => [key, asType(value, settings.properties?.[key])]);
   const setting = settingOf(section, name, readJson(settings, Object.fromEntries(typed)));
   checkValues(setting.values);
+  const invalidRate = typeof setting.values.rate === 'string' ? rateError(setting.values.rate) : null;
+  if (invalidRate !== null) throw new InvalidValue('rate', invalidRate);
   return setting;
 }
 

@@ -74,5 +74,7 @@ export async function storeSetting(
     return await put('v1/login/groups', others.toSpliced(at < 0 ? others.length : at, 0, ...own));
   }
   const path: string = `v1/${section}/${encodeURIComponent(name)}`;
-  return await (isDeletion ? client.send({ method: 'DELETE', path, about }) : put(path, values));
+  if (isDeletion) return await client.send({ method: 'DELETE', path, about });
+  // A file describes the whole pool, while the API keeps a rate that isn't mentioned.
+  return await put(path, section === 'pools' ? { rate: '', ...values } : values);
 }

@@ -30,7 +30,7 @@ interface Section {
   readonly noun: string;
   /** The settings of an entry, as in the request that stores it. */
   readonly settings: Schema<Readonly<Record<string, unknown>>>;
-  /** If there is only one setting, its key. Then an entry can also consist of just the value. */
+  /** If only one setting is required, its key. Then an entry can also consist of just the value. */
   readonly only?: string;
   /** If the section has a fixed set of entries, the value of each. They can't be deleted. */
   readonly entries?: Readonly<Record<string, Schema>>;
@@ -62,7 +62,11 @@ export const sections: Readonly<Record<SectionKey, Section>> = {
     isOptIn: true,
   },
   vars: { noun: 'variable', only: 'value', settings: objectOf({ value: text }) },
-  pools: { noun: 'pool', only: 'size', settings: objectOf({ size: { ...integer(1), example: '5' } }) },
+  pools: {
+    noun: 'pool',
+    only: 'size',
+    settings: objectOf({ size: { ...integer(1), example: '5' }, rate: optional({ ...text, example: '100/m' }) }),
+  },
   calendars: { noun: 'calendar', only: 'days', settings: objectOf({ days: either(listOf(text), stringMap) }) },
   webhooks: {
     noun: 'webhook',

@@ -13,8 +13,12 @@ export function Pools() {
     {},
     { concerns: ({ topic }) => topic === 'execution' || topic === 'job', restMs: 2_000 },
   );
-  const [chosen, setChosen] = useState<{ readonly name: string; readonly size: number | null } | null>(null);
-  const rows = (answer?.body ?? []).map(({ name, size, jobs, running, waiting }) => ({
+  const [chosen, setChosen] = useState<{
+    readonly name: string;
+    readonly size: number | null;
+    readonly rate: string;
+  } | null>(null);
+  const rows = (answer?.body ?? []).map(({ name, size, rate = '', jobs, running, waiting }) => ({
     name,
     cells: [
       size === null ? (
@@ -29,10 +33,11 @@ export function Pools() {
       ),
       waiting === 0 ? 'None' : waiting,
       jobs,
+      rate || 'No limit',
     ],
     actions: (
       <>
-        <RowButton verb="Edit" name={name} run={() => setChosen({ name, size })} />
+        <RowButton verb="Edit" name={name} run={() => setChosen({ name, size, rate })} />
         {size !== null && (
           <Remove
             verb="Remove"
@@ -52,11 +57,11 @@ export function Pools() {
         id="pools"
         title="Pools"
         about="Limit how many attempts use a resource at once"
-        columns={['Running', 'Waiting', 'Jobs']}
+        columns={['Running', 'Waiting', 'Jobs', 'Rate']}
         rows={rows}
         error={error?.message ?? null}
         none="No pools"
-        add={{ label: 'New pool', run: () => setChosen({ name: '', size: null }) }}
+        add={{ label: 'New pool', run: () => setChosen({ name: '', size: null, rate: '' }) }}
       />
       {chosen !== null && (
         <FormDialog
@@ -71,10 +76,17 @@ export function Pools() {
               hint: 'Jobs refer to the pool by this name',
             },
             { name: 'size', label: 'Concurrency limit', type: 'number', value: String(chosen.size ?? '') },
+            {
+              name: 'rate',
+              label: 'Rate',
+              value: chosen.rate,
+              isOptional: true,
+              hint: 'How many attempts may start, such as 5/s, 100/m or 1000/h',
+            },
           ]}
-          submit={async ({ pool = '', size }) => {
+          submit={async ({ pool = '', size, rate = '' }) => {
             if (chosen.name === '') await refuseExisting('pool', pool);
-            await request('PUT /v1/pools/{pool}', { path: { pool }, body: { size: Number(size) } });
+            await request('PUT /v1/pools/{pool}', { path: { pool }, body: { size: Number(size), rate: rate.trim() } });
             renew();
             return null;
           }}

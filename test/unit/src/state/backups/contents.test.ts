@@ -52,7 +52,7 @@ function setUpEverything(): StateHarness {
   apply(
     { type: 'setJobUrl', job: jobName('old-report'), secret: '5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278', replaces: false },
     { type: 'renameJob', name: jobName('old-report'), to: report, nowMs: T0 },
-    { type: 'setPool', name: 'tapes', size: 2 },
+    { type: 'setPool', name: 'tapes', size: 2, rate: '100/m' },
     { type: 'setCalendar', nowMs: T0, name: 'holidays', days: { '2030-01-01': '' }, next: [] },
     { type: 'setVariable', variable: { name: 'region', value: 'north', changedAtMs: T0 } },
     { type: 'setSecret', name: 'password', sealed: Uint8Array.of(1, 2, 3), changedAtMs: T0, replaces: null },
