@@ -427,7 +427,8 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     const untagged = this.#reader.untagged() ?? this.#leadership?.untagged ?? 'all';
     const history = { lastStamp, rollback, isOldCopy, gapUntilMs: this.#gapUntilMs() };
     const handovers = this.#reader.list('handovers');
-    this.#core.begin(this.#now(), term, { open, work, cordoned, handovers, untagged, ...history }, out);
+    const holds = this.#reader.list('hostHolds');
+    this.#core.begin(this.#now(), term, { open, work, cordoned, handovers, holds, untagged, ...history }, out);
   }
 
   #gapUntilMs(): WallMs | null {

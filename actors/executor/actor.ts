@@ -564,6 +564,7 @@ function workOf(start: ExecutionStart, storedBytes: number): Work {
     scheduledAtMs: start.scheduledAtMs,
     attempt: start.attempt,
     priority: start.priority,
+    mayReturn: start.mayReturn,
     ...inputOf(start),
     outputLimitBytes: getRetainedBytes(start.processors, storedBytes),
     ...(params === undefined ? {} : { params }),

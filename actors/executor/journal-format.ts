@@ -96,7 +96,6 @@ const workEnd = record({
   isFinal: later(flag, undefined, false),
   ...resultDetails,
   outputTimes: withFiller(resultDetails.outputTimes, new Uint8Array(0)),
-  retryDelayMs: later(count()),
 });
 
 /** In the records of older releases, the fields that are marked as `added` or `later` can be missing. */

@@ -4,8 +4,8 @@
  */
 export function retryAfterMs(value: string, nowMs: number): number | null {
   const atMs = /^[A-Z][a-z]+,? /.test(value) ? Date.parse(value) : Number.NaN;
-  const delayMs = /^[0-9]{1,9}(?:\.[0-9]+)?$/.test(value) ? Math.ceil(Number(value) * 1_000) : atMs - nowMs;
-  return delayMs > 0 ? delayMs : null;
+  const delayMs = /^[0-9]+(?:\.[0-9]+)?$/.test(value) ? Math.ceil(Number(value) * 1_000) : atMs - nowMs;
+  return delayMs > 0 ? Math.min(delayMs, Number.MAX_SAFE_INTEGER) : null;
 }
 
 const LONGEST_RETRY_DELAY_MS = 3_600_000;

@@ -79,6 +79,8 @@ const titles: { readonly [Code in CauseCode]: (values: CauseValues<Code>, cause:
     `A webhook for ${job} was refused, and must be sent again: ${explanation}`,
   delivery_unverified: ({ job, explanation }) => `A webhook for ${job} could not be verified: ${explanation}`,
   undelivered: (values) => `${UNDELIVERED_SUBJECT} ${describeChannel(values)} are not delivered: ${values.error}`,
+  refusing_host: ({ host, job }) =>
+    `${host} refuses calls (Retry-After), so runs have been waiting for long, such as one of ${job}`,
   end_date: ({ thing = '', date, advice }) => `${capital(thing)} only lasts until ${date}. ${advice}`,
 };
 

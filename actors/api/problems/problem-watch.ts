@@ -9,6 +9,7 @@ import {
   wallMsOf,
 } from '../../../src/common/units.ts';
 import type { MetricsSource } from '../../../src/runtime/counters.ts';
+import { release010Level } from '../../../src/state/machine/command-levels.ts';
 import { outboundTag, tagsWithName, uploadErrorTag } from '../../../src/state/nodes/targets.ts';
 import { findExpiredJobs, waitsForNode } from '../../../src/state/problems/apply-findings.ts';
 import { causeOf, groupOf, kindOf } from '../../../src/state/problems/causes.ts';
@@ -34,6 +35,7 @@ import { type ConditionSources, type Conditions, findConditions } from './condit
 import { DiskWatch } from './disk-watch.ts';
 import { EndDates } from './end-dates.ts';
 import type { OpenProblems, ProblemWithJobs } from './open-problems.ts';
+import { findRefusingHosts } from './refusing-hosts.ts';
 import { isStopping } from './stopping-servers.ts';
 
 export const limits = {
@@ -157,8 +159,17 @@ export class ProblemWatch {
   #checkNodes(stored: readonly ProblemWithJobs[], done: (findings: readonly ReportFinding[]) => void): void {
     const known = reportedCause(stored, 'other_cluster');
     this.#refusing.findCause(known ?? null, (cause) =>
-      this.#checkDisk(stored, (disk) => done([...changedReport(known, cause), ...disk])),
+      this.#checkDisk(stored, (disk) =>
+        this.#checkHosts(stored, (hosts) => done([...changedReport(known, cause), ...disk, ...hosts])),
+      ),
     );
+  }
+
+  #checkHosts(stored: readonly ProblemWithJobs[], done: (findings: readonly ReportFinding[]) => void): void {
+    const { state, activeWork, nowMs } = this.#sources;
+    const open = stored.map(({ problem }) => problem);
+    if ((state.single('ruleLevel') ?? 0) < release010Level) done([]);
+    else activeWork.waiting(null, (waiting) => done(findRefusingHosts(state, open, waiting, nowMs())));
   }
 
   /** All servers store the same data, so the leader only looks at its own disk. */

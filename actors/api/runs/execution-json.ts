@@ -222,7 +222,7 @@ export function waitingJson(
     attempts: next?.attempts,
     run: runId(work.runStamp),
     node_name: work.node ?? undefined,
-    reason: next?.text ?? waitReasonOf(work, services.nowMs()),
+    reason: next?.text ?? waitReasonOf(services.state, work, services.nowMs()),
     waits_for: waitCodeOf(work, services.nowMs()),
     owner: owner || undefined,
   };

@@ -1,6 +1,7 @@
 import { executionId, type WallMs } from '../../../src/common/units.ts';
 import { either, listOf, oneOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import type { RecentPage, RecentQuery } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import type { HeldRun } from '../../../src/state/runs/held-runs.ts';
 import { awaitsNode } from '../../../src/state/runs/launch-rules.ts';
@@ -72,7 +73,7 @@ const listLaunches = route('GET /v1/launches', {
       else
         activeWork.waiting(job, (work) => {
           const queued = work.filter((each) => each.waits !== null || awaitsNode(each, nowMs()));
-          answer(pageOf(queued), (each) => queuedJson(each, nowMs()));
+          answer(pageOf(queued), (each) => queuedJson(reads, each, nowMs()));
         });
     };
   },
@@ -97,7 +98,7 @@ function findNotStarted(
 }
 
 /** A waiting run, or one of its executions. */
-const queuedJson = (work: UnplacedWork, nowMs: WallMs): Launch => ({
+const queuedJson = (state: StateReads, work: UnplacedWork, nowMs: WallMs): Launch => ({
   job: work.job,
   state: 'queued',
   scheduled_at: timeOf(work.scheduledAtMs),
@@ -105,7 +106,7 @@ const queuedJson = (work: UnplacedWork, nowMs: WallMs): Launch => ({
   run: runId(work.runStamp),
   node: work.node ?? undefined,
   since: timeOf(work.waits?.sinceMs ?? work.dueAtMs),
-  reason: waitReasonOf(work, nowMs),
+  reason: waitReasonOf(state, work, nowMs),
 });
 
 const heldJson = ({ job, dueAtMs, reason }: HeldRun): Launch => ({

@@ -19,11 +19,12 @@ import { paceOf } from '../../../src/state/pools/rates.ts';
 import type { HeldRun } from '../../../src/state/runs/held-runs.ts';
 import { hasHostPlaceholder, hostOf } from '../../../src/state/runs/hosts.ts';
 import type { UnplacedWork } from '../../../src/state/runs/records.ts';
+import { type HostHold, isRefusing } from '../../../src/state/runs/refusing-hosts.ts';
 import { isListed } from '../access/authentication.ts';
 import { timeOf } from '../server/answers.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
-import { waitCodeOf, waitCodes } from './wait-reasons.ts';
+import { describeHold, waitCodeOf, waitCodes } from './wait-reasons.ts';
 
 const limits = {
   /** Maximum number of queues in a response. */
@@ -146,18 +147,25 @@ function* summarize(
   }
   const all = [...queues.values()].filter(({ counted }) => counted > 0).sort((a, b) => b.counted - a.counted);
   const rates = new RecentRates(state, atMs);
+  const textOf = (queue: Queue): string => {
+    const hold = holdOfQueue(state, queue);
+    return isRefusing(hold, atMs) ? describeHold(hold) : awaited[queue.code](queue.name);
+  };
   return {
     total: all.reduce((sum, { counted }) => sum + counted, 0),
     queues: all.slice(0, limits.listedQueues).map((queue) => ({
       waits_for: queue.code,
       name: queue.name || undefined,
-      text: awaited[queue.code](queue.name),
+      text: textOf(queue),
       runs: queue.counted,
       since: timeOf(queue.sinceMs),
       remaining_ms: rates.remainingMs(queue),
     })),
   };
 }
+
+const holdOfQueue = (state: StateReads, { code, name }: Queue): HostHold | undefined =>
+  code === 'connection' ? state.get('hostHolds', name) : undefined;
 
 /** Returns a function that names what a run waits for. */
 function namesIn(state: StateReads): (work: UnplacedWork) => string {
@@ -189,12 +197,15 @@ class RecentRates {
 
   remainingMs(queue: Queue): number | undefined {
     const observedMs = this.#observedMs(queue);
+    const heldMs = Math.round((holdOfQueue(this.#state, queue)?.untilMs ?? 0) - this.#nowMs);
+    if (heldMs > 0) return Math.max(heldMs, this.#observedMs(queue, this.#nowMs + heldMs) ?? 0);
     const rate = queue.code === 'pool' ? this.#state.get('pools', queue.name)?.rate : undefined;
     if (rate === undefined) return observedMs;
     return Math.max(observedMs ?? 0, Math.round((queue.runs * paceOf(rate).intervalUs) / 1_000));
   }
 
-  #observedMs({ code, name, runs, sinceMs }: Queue): number | undefined {
+  /** `heldUntilMs`: no further run ends before this time. */
+  #observedMs({ code, name, runs, sinceMs }: Queue, heldUntilMs?: number): number | undefined {
     const isOwn = advances[code];
     if (isOwn === undefined) return undefined;
     this.#ends ??= this.#readEnds();
@@ -207,7 +218,7 @@ class RecentRates {
     // only counts if the queue seems to stand still.
     const lastMs = msOf(own[0]);
     const isStalled = this.#nowMs - lastMs > lastMs - fromMs + RESULT_DELAY_MS;
-    const toMs = isStalled ? this.#nowMs : lastMs;
+    const toMs = heldUntilMs ?? (isStalled ? this.#nowMs : lastMs);
     return toMs <= fromMs ? undefined : Math.round((runs * (toMs - fromMs)) / own.length);
   }
 

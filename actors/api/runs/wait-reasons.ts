@@ -1,7 +1,9 @@
 import type { WallMs } from '../../../src/common/units.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { awaitedNodeReason } from '../../../src/state/runs/held-runs.ts';
 import { awaitsNode } from '../../../src/state/runs/launch-rules.ts';
 import type { UnplacedWork } from '../../../src/state/runs/records.ts';
+import { type HostHold, isRefusing } from '../../../src/state/runs/refusing-hosts.ts';
 
 /** `leader` and `launch` are for runs that are due, but haven't been launched. */
 export const waitCodes = [
@@ -38,4 +40,18 @@ const waitReasons: Readonly<Record<ReturnType<typeof waitCodeOf>, string>> = {
 export const waitCodeOf = (work: UnplacedWork, nowMs: WallMs) =>
   work.waits?.for ?? (awaitsNode(work, nowMs) ? 'offline_node' : work.reason);
 
-export const waitReasonOf = (work: UnplacedWork, nowMs: WallMs): string => waitReasons[waitCodeOf(work, nowMs)];
+/** Returns the hold of the host for which the work waits. Undefined if that host doesn't refuse calls. */
+export function holdOf(state: Pick<StateReads, 'get'>, { waits }: UnplacedWork, nowMs: WallMs): HostHold | undefined {
+  const hold = waits?.name === undefined ? undefined : state.get('hostHolds', waits.name);
+  return isRefusing(hold, nowMs) ? hold : undefined;
+}
+
+export const describeHold = ({ host }: HostHold): string => `${host}, which has asked for a pause (Retry-After)`;
+
+export function waitReasonOf(state: Pick<StateReads, 'get' | 'job'>, work: UnplacedWork, nowMs: WallMs): string {
+  const hold = holdOf(state, work, nowMs);
+  if (hold !== undefined) return `waiting for ${describeHold(hold)}`;
+  const rate = work.waits?.for === 'pool' ? state.get('pools', state.job(work.job)?.pool ?? '')?.rate : undefined;
+  if (rate !== undefined) return `the pool has reached its size, or its rate of ${rate} (pool)`;
+  return waitReasons[waitCodeOf(work, nowMs)];
+}

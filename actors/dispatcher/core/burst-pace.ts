@@ -1,7 +1,7 @@
 import { msUntil, type Now } from '../../../src/common/units.ts';
+import { calledHost } from '../../../src/state/runs/called-hosts.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
-import { calledHost } from './called-hosts.ts';
 import type { NodeCapacity } from './node-capacity.ts';
 import type { Nodes } from './nodes.ts';
 import type { QueuedWork } from './queued-work.ts';

@@ -15,15 +15,17 @@ import {
   wallMs,
   wallMsOf,
 } from '../../../src/common/units.ts';
+import { withFields } from '../../../src/common/with-fields.ts';
 import { compareBytewise } from '../../../src/encoding/bytes.ts';
 import { noNode } from '../../../src/state/inbound/records.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
-import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
+import { oldestLevel, release010Level } from '../../../src/state/machine/command-levels.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import { type Chooser, kubernetesTag, neededTags, outboundTag, type Worker } from '../../../src/state/nodes/targets.ts';
+import { calledHost } from '../../../src/state/runs/called-hosts.ts';
 import type { FinishItem, MissedItem, ProgressItem, ReassignItem } from '../../../src/state/runs/command-fields.ts';
 import { readableBy } from '../../../src/state/runs/execution-result.ts';
 import { lostAttemptKey } from '../../../src/state/runs/history/deleted-runs.ts';
@@ -35,14 +37,15 @@ import type {
   RefusingNode,
   WorkerReport,
 } from '../../../src/state/runs/node-messages.ts';
+import { keyOfRun } from '../../../src/state/runs/records.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import type { ProposalOutcome } from '../../log/client.ts';
 import type { TakeOverNodes } from '../take-over.ts';
 import { Batcher, finishBytes, PendingProposals, reassignBytes, splitIntoChunks } from './batching.ts';
-import { calledHost } from './called-hosts.ts';
 import { checkedChunk, checkedProgress, checkedResult } from './checked-results.ts';
 import { annotationOf, createFinishItem, lossOf } from './finish-items.ts';
 import { Handovers } from './handovers.ts';
+import { HostHolds } from './host-holds.ts';
 import { KeptSlots } from './kept-slots.ts';
 import { startOfLost } from './lost-executions.ts';
 import { Nodes } from './nodes.ts';
@@ -110,6 +113,7 @@ export class DispatcherCore {
   readonly #proposals = new PendingProposals();
   readonly #leases: Leases;
   readonly #handovers: Handovers;
+  readonly #holds: HostHolds;
   readonly #keptSlots: KeptSlots;
   /** The nodes whose lease has expired. If one resumes without a new link, it must report what it still runs. */
   readonly #unheardNodes = new Set<NodeName>();
@@ -141,7 +145,8 @@ export class DispatcherCore {
     this.#leases = new Leases(this.#nodes, this.#handovers.holdsLease);
     this.#keptSlots = new KeptSlots(this.#nodes, this.#executions, stored);
     this.#rollback = new RollbackCheck(this.#nodes);
-    this.#placement = new Placement(this.#nodes, this.#proposals, stored);
+    this.#holds = new HostHolds(this.#proposals, chooser);
+    this.#placement = new Placement(this.#nodes, this.#proposals, stored, this.#holds);
   }
 
   /** Called when this node starts leading, and again if it has missed state changes. */
@@ -150,6 +155,7 @@ export class DispatcherCore {
     this.#forget();
     this.#nodes.begin(state);
     this.#handovers.begin(now.monoMs, state.handovers ?? []);
+    this.#holds.begin(now, state.holds ?? []);
     this.#rollback.begin(now, term, state);
     this.#term = term;
     this.#beganAtMs = now.monoMs;
@@ -250,7 +256,7 @@ export class DispatcherCore {
         const node = this.#executions.ended(change.id, change.outcome);
         if (node !== null) addTo(ended, node, change.id);
         this.#placement.executionEnded(now, change.job);
-      } else if (change.type === 'executionDetached') {
+      } else if (change.type === 'executionDetached' || (change.type === 'executionDropped' && change.isReturned)) {
         const node = this.#executions.ended(change.id, 'success');
         if (node !== null) addTo(ended, node, change.id);
         this.#placement.executionEnded(now, change.job);
@@ -463,10 +469,12 @@ export class DispatcherCore {
     const { begunAtNs, host } = execution;
     const durationMs = Math.max(0, Number(finished.finishedAtNs - finished.startedAtNs) / 1e6);
     if (host !== undefined) this.#nodes.of(execution.start.node).load.callEnded(host, durationMs, now.monoMs);
+    if (host !== undefined && this.#level >= release010Level)
+      this.#holds.callEnded(now, host, execution.start, finished, out);
     this.#executions.advance(execution, 'ending');
     const ended = begunAtNs === null ? finished : { ...finished, startedAtNs: begunAtNs };
     execution.ended = ended;
-    if (execution.start.processors === null || finished.resultWithinMs !== undefined)
+    if (execution.start.processors === null || finished.resultWithinMs !== undefined || finished.isReturned === true)
       this.processed(now, finished.id, finished.output);
     else out.push({ type: 'process', start: execution.start, finished: ended });
   }
@@ -674,9 +682,20 @@ export class DispatcherCore {
       this.#executions.unsent(execution);
       return;
     }
-    const start = withEarlierStart(this.#stored, execution);
+    const start = this.#takesBack(execution)
+      ? withFields(execution.start, { mayReturn: true })
+      : withEarlierStart(this.#stored, execution);
     this.#executions.sent(execution, now.monoMs);
     out.push({ type: 'start', node, term: this.#term, start });
+  }
+
+  /** Whether the node may return a call. A user who has requested the run may be following this very attempt. */
+  #takesBack({ host, start }: OpenExecution): boolean {
+    if (host === undefined || this.#level < release010Level) return false;
+    return (
+      start.cause !== 'manual' ||
+      (this.#stored.get('runs', keyOfRun(start.job, start.runStamp))?.startedBy?.how ?? 'request') !== 'request'
+    );
   }
 
   #runs(now: Now, execution: OpenExecution, out: Effect[]): void {

@@ -25,6 +25,9 @@ export interface Queues {
   hasHostQueue(node: NodeName, host: string): boolean;
 }
 
+/** A probe passes the hold of its host, and all that waits. */
+export const probeQueues: Queues = { hasNodeQueue: () => false, hasHostQueue: () => false };
+
 /** A node, and the host that an execution calls from there. */
 interface Reservation {
   readonly node: NodeName;
@@ -38,11 +41,13 @@ interface Reservation {
  */
 export class NodeCapacity {
   readonly #nodes: Nodes;
+  readonly #isHeld: (host: string) => boolean;
   readonly #byProposal = new Map<number, readonly Reservation[]>();
   /** The reservations of each list that `take` has returned, until it is proposed. */
   readonly #taken = new Map<readonly Target[], readonly Reservation[]>();
 
-  constructor(nodes: Nodes) {
+  constructor(nodes: Nodes, isHeld: (host: string) => boolean) {
+    this.#isHeld = isHeld;
     this.#nodes = nodes;
   }
 
@@ -56,9 +61,10 @@ export class NodeCapacity {
   }
 
   /** How many more calls to this host the node can take. */
-  freeCalls(name: NodeName, host: string): number {
+  freeCalls(name: NodeName, host: string, isProbe = false): number {
     const worker = this.#nodes.available(name);
     if (worker === undefined) return Number.POSITIVE_INFINITY;
+    if (!isProbe && this.#isHeld(host)) return 0;
     return connectionsOf(worker) + this.callReserve(worker, host) - this.#nodes.of(name).load.callsTo(host);
   }
 
@@ -93,7 +99,10 @@ export class NodeCapacity {
     const reservations: Reservation[] = [];
     const taken = targets.map((target): Target => {
       const { node } = target;
-      if (host !== undefined && (this.freeCalls(node, host) <= 0 || queues.hasHostQueue(node, host)))
+      if (
+        host !== undefined &&
+        (this.freeCalls(node, host, queues === probeQueues) <= 0 || queues.hasHostQueue(node, host))
+      )
         return { node, epoch: target.epoch, waits: true, host };
       if (this.freeSlots(node, host) <= 0 || queues.hasNodeQueue(node, host))
         return { node, epoch: target.epoch, waits: true };

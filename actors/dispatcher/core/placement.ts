@@ -17,6 +17,7 @@ import type { Command } from '../../../src/state/machine/commands.ts';
 import { hasRun } from '../../../src/state/machine/reads.ts';
 import { neededTags, UNLIMITED, type Worker } from '../../../src/state/nodes/targets.ts';
 import { getFreeCapacity } from '../../../src/state/pools/pools.ts';
+import { calledHost } from '../../../src/state/runs/called-hosts.ts';
 import { findParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
 import type { AssignItem, LaunchItem, MissedItem } from '../../../src/state/runs/command-fields.ts';
 import { advantageMsOf, isCapacityWait, isFirstAttempt, isNodeWait } from '../../../src/state/runs/launch-rules.ts';
@@ -34,9 +35,9 @@ import {
   splitIntoChunks,
 } from './batching.ts';
 import { BurstPace } from './burst-pace.ts';
-import { calledHost } from './called-hosts.ts';
+import { type HostHolds, missedInHold } from './host-holds.ts';
 import { dispatcherLimits } from './limits.ts';
-import { NodeCapacity, type Queues } from './node-capacity.ts';
+import { NodeCapacity, probeQueues, type Queues } from './node-capacity.ts';
 import { NodeQueues } from './node-queues.ts';
 import type { Nodes } from './nodes.ts';
 import { PlacementRules } from './placement-rules.ts';
@@ -107,6 +108,7 @@ export class Placement {
   readonly #capacity: NodeCapacity;
   readonly #nodeQueues: NodeQueues;
   readonly #pace: BurstPace;
+  readonly #holds: HostHolds;
   readonly #poolPace: PoolPace;
   /** The pending proposals of `assign` commands. */
   readonly #assigning = new Set<number>();
@@ -123,12 +125,13 @@ export class Placement {
   /** Launches that were due until then may have run, because the servers were restored from an older copy. */
   #unknownUntilMs = wallMs(0);
 
-  constructor(nodes: Nodes, proposals: PendingProposals, stored: StoredRuns) {
+  constructor(nodes: Nodes, proposals: PendingProposals, stored: StoredRuns, holds: HostHolds) {
+    this.#holds = holds;
     this.#stored = stored;
     this.#heldUp = new RunsWithoutNodes(this.#work, stored, nodes);
     this.#nodes = nodes;
     this.#proposals = proposals;
-    this.#capacity = new NodeCapacity(nodes);
+    this.#capacity = new NodeCapacity(nodes, (host) => holds.has(host));
     this.#nodeQueues = new NodeQueues(nodes, this.#capacity, this.#queued);
     this.#pace = new BurstPace(nodes, this.#capacity, this.#queued, stored);
     this.#poolPace = new PoolPace(stored);
@@ -326,7 +329,9 @@ export class Placement {
   nextDeadline(): MonoMs | null {
     if (!this.#registration.isOver) return this.#registration.endsAtMs;
     const isPaused = this.isPaused || this.#nodes.areAllStopping;
-    const ofWork = isPaused ? [] : [this.#work.nextDeadline(), this.#poolPace.nextDeadline()];
+    const ofWork = isPaused
+      ? []
+      : [this.#work.nextDeadline(), this.#poolPace.nextDeadline(), this.#holds.nextDeadline()];
     return earliestOf([...ofWork, this.#launches.nextDeadline(), this.#runs.nextDeadline()]);
   }
 
@@ -515,6 +520,11 @@ export class Placement {
           ? this.#withoutNode(waiting)
           : this.#choose(now, waiting, this.#queued, limitOf),
       );
+    for (const { host, isOver } of this.#holds.takeDue(now.monoMs)) {
+      for (const item of this.#takeMissedInHold(now, host)) add(item);
+      const probe = isOver ? undefined : this.#takeProbe(host);
+      if (probe !== undefined) add(this.#choose(now, probe, probeQueues, limitOf));
+    }
     if (this.#assigning.size < limits.pendingAssignments)
       this.#nodeQueues.serve((input, queues) => {
         const waiting = this.#work.takeNow(input);
@@ -525,6 +535,26 @@ export class Placement {
         );
       });
     this.#assign(now, due, out);
+  }
+
+  #takeMissedInHold(now: Now, host: string): readonly AssignItem[] {
+    const missed = this.#queued.ofHost(host).flatMap((ofJob) => (ofJob.length > 1 ? missedInHold(now, ofJob) : []));
+    return missed.map((input) => {
+      this.#queued.removeOfHost(host, input);
+      const { job, stamp } = this.#work.takeNow(input).work;
+      return { job, stamp, targets: [], refusingHost: host };
+    });
+  }
+
+  #takeProbe(host: string): WaitingWorkItem | undefined {
+    const firsts = this.#queued.ofHost(host).flatMap((ofJob) => ofJob.slice(0, 1));
+    const probe = this.#holds.chooseProbe(
+      host,
+      firsts.filter(({ work }) => !mayHaveRun(work, this.#unknownUntilMs)),
+    );
+    if (probe === undefined) return undefined;
+    this.#queued.removeOfHost(host, probe);
+    return this.#work.takeNow(probe);
   }
 
   /** Returns what the state must do with the work. Null if the work waits here for a node that is away. */

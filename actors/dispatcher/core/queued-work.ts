@@ -81,6 +81,19 @@ export class QueuedWork implements Queues {
     return first;
   }
 
+  /** Returns the work that waits for a host, in one list for each node and job. */
+  ofHost(host: string): readonly (readonly WaitingWorkInput[])[] {
+    return this.nodes().flatMap((node) => [...(this.lineOf(node, { type: 'connection', host })?.byJob ?? [])]);
+  }
+
+  removeOfHost(host: string, input: WaitingWorkInput): void {
+    const { node } = input.work;
+    const ofLimit = node === null ? undefined : this.#nodes.get(node)?.get(keyOf({ type: 'connection', host }));
+    if (node === null || ofLimit === undefined) return;
+    ofLimit.line.remove(input);
+    this.#dropIfEmpty(node, ofLimit);
+  }
+
   /** Removes and returns all items of a job, from all queues. */
   takeAllOfJob(job: JobName): readonly WaitingWorkInput[] {
     const taken = [...(this.#jobs.get(job) ?? [])];

@@ -6,6 +6,7 @@ import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import type { Handover } from '../../../src/state/nodes/records.ts';
 import type { FinishedWork, ManualRun, RefusedAttach } from '../../../src/state/runs/node-messages.ts';
 import type { Rollback, StopReason } from '../../../src/state/runs/records.ts';
+import type { HostHold } from '../../../src/state/runs/refusing-hosts.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';
 import type { RefusalReason } from '../../log/protocol.ts';
 
@@ -73,6 +74,7 @@ export interface InitialState {
   readonly cordoned: readonly NodeName[];
   /** The absences that earlier leaders have recorded. None by default. */
   readonly handovers?: readonly Handover[];
+  readonly holds?: readonly HostHold[];
   readonly untagged: UntaggedRule;
   readonly lastStamp: Stamp;
   readonly rollback: Rollback | null;

@@ -64,6 +64,21 @@ export class WorkLine {
     return first;
   }
 
+  /** The work of each job. */
+  get byJob(): Iterable<readonly WaitingWorkInput[]> {
+    return this.#ofJob.values();
+  }
+
+  /** Takes work out of its turn. */
+  remove(input: WaitingWorkInput): void {
+    const own = this.#ofJob.get(input.work.job) ?? [];
+    const at = own.indexOf(input);
+    if (at < 0) return;
+    own.splice(at, 1);
+    this.#size -= 1;
+    if (own.length === 0) this.takeAllOf(input.work.job);
+  }
+
   takeAllOf(job: JobName): readonly WaitingWorkInput[] {
     const own = this.#ofJob.get(job) ?? [];
     this.#size -= own.length;

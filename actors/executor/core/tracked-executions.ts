@@ -140,7 +140,6 @@ export function createWorkEnd(
     output: joined,
     droppedBytes,
     ...(result.isFinal === true ? { isFinal: true } : {}),
-    ...(result.retryDelayMs === undefined ? {} : { retryDelayMs: result.retryDelayMs }),
     ...detailsOf(withFields(result, { ending: endingOf(job, result, stop) })),
   };
   if (droppedBytes === 0) return ending;

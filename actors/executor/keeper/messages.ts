@@ -66,7 +66,6 @@ const result = struct<ExecutionResult>({
   shellCode: later(amount()),
   remark: later(text()),
   ...resultDetails,
-  retryDelayMs: later(count()),
 });
 
 export const keeperEvent = tagged({

@@ -119,7 +119,14 @@ function endsKnownTrouble(recovery: Recovery, { ends, topics, afterFailures }: L
 }
 
 /** Problems with these causes needn't affect a run, and then have no events. A message about such a problem is a notice. */
-export const noticeCauses = ['undelivered', 'other_cluster', 'delivery_refused', 'node_down', 'end_date'] as const;
+export const noticeCauses = [
+  'undelivered',
+  'other_cluster',
+  'delivery_refused',
+  'node_down',
+  'end_date',
+  'refusing_host',
+] as const;
 export type NoticeCause = (typeof noticeCauses)[number];
 export type NoticeEvent = 'failure' | 'recovery' | 'missed' | 'not_run';
 
@@ -132,7 +139,7 @@ export function newsOfProblem(
   if (kindOf(problem.cause) === 'node') return newsOfNode(problem, listener, last);
   if (problem.cause.code === 'delivery_refused') return newsOfRefusal(problem, listener, last);
   // Programs get no new kinds of events unless they ask for them.
-  if (problem.cause.code === 'end_date' && !listener.isPerson) return null;
+  if (['end_date', 'refusing_host'].includes(problem.cause.code) && !listener.isPerson) return null;
   const isKnown = last !== undefined && !last.isOver;
   if (problem.resolvedMs === null) return !isKnown && listener.topics.has('failure') ? 'failure' : null;
   return isKnown ? 'recovery' : null;

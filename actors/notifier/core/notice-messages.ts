@@ -1,6 +1,6 @@
-import { jobName, type WallMs } from '../../../src/common/units.ts';
+import { type JobName, jobName, type WallMs } from '../../../src/common/units.ts';
 import { channelsOf, hashForNodeNotices } from '../../../src/state/notifications/channels.ts';
-import { jobOfCause, kindOf } from '../../../src/state/problems/causes.ts';
+import { jobOfCause, kindOf, namedValuesOf } from '../../../src/state/problems/causes.ts';
 import { openSince, validAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
 import type { Problem, ToldRecipient } from '../../../src/state/problems/records.ts';
 import { DueProblems } from './due-problems.ts';
@@ -83,9 +83,18 @@ export class NoticeMessages {
   }
 
   #listenersOf({ cause }: Problem): readonly Listener[] {
+    if (cause.code === 'refusing_host') return this.#withDefaults(jobName(namedValuesOf(cause).job ?? ''));
     const job = jobOfCause(cause);
     if (job === undefined) return this.#sources.defaultListeners();
     return this.#sources.audiencesOf(job).map(({ listener }) => listener);
+  }
+
+  #withDefaults(job: JobName): readonly Listener[] {
+    const own = this.#sources.audiencesOf(job).map(({ listener }) => listener);
+    const others = this.#sources
+      .defaultListeners()
+      .filter(({ hash }) => !own.some((listener) => listener.hash === hash));
+    return [...own, ...others];
   }
 
   #examine(code: NoticeCause, problem: Problem, listener: Listener, nowMs: WallMs): Notice | null {

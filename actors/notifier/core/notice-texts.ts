@@ -67,6 +67,7 @@ function sentenceOf(notice: Notice): string {
   if (code === 'node_down') return `Node ${cause.key} is ${stateOfNode(notice)}`;
   if (event !== 'recovery') return titleOfCause(cause);
   if (code === 'end_date') return `${capital(namedValuesOf(cause).thing ?? '')} was renewed, or is no longer in use`;
+  if (code === 'refusing_host') return `Runs no longer wait for ${cause.key}`;
   if (code === 'other_cluster') return 'All nodes that are online belong to this cluster again';
   return `${UNDELIVERED_SUBJECT} ${describeChannel(namedValuesOf(cause))} no longer fail`;
 }
@@ -86,6 +87,10 @@ function sentenceOfSeveral(first: Notice, count: number): string {
       return count === 1
         ? sentenceOf(first)
         : `${count} calendars, certificates or tokens ${first.event === 'recovery' ? 'no longer ' : ''}run out`;
+    case 'refusing_host':
+      return count === 1
+        ? sentenceOf(first)
+        : `Runs ${first.event === 'recovery' ? 'no longer ' : ''}wait for ${count} hosts that refuse calls`;
     case 'other_cluster':
       return sentenceOf(first);
     default:

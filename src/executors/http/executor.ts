@@ -39,6 +39,7 @@ import { hidden, JobSecrets } from '../../state/secrets/job-secrets.ts';
 import { HostConnections } from './host-connections.ts';
 import { redirectText, requestText, responseText } from './http-text.ts';
 import { LongBody } from './long-body.ts';
+import { RefusingHosts } from './refusing-hosts.ts';
 import { SignedCall } from './signed-call.ts';
 
 export const limits = {
@@ -156,6 +157,7 @@ interface Shared {
   readonly clients: HttpClients;
   readonly requests: PreparedRequestCache;
   readonly connections: HostConnections;
+  readonly refusing: RefusingHosts;
 }
 
 /** One execution of an HTTP job. */
@@ -164,8 +166,10 @@ class HttpRun {
   readonly #clients: HttpClients;
   readonly #requests: PreparedRequestCache;
   readonly #connections: HostConnections;
-  readonly #turn: Pick<ExecutionRequest, 'priority' | 'scheduledAtMs'>;
+  readonly #refusing: RefusingHosts;
+  readonly #turn: Pick<ExecutionRequest, 'priority' | 'scheduledAtMs' | 'jobName' | 'mayReturn'>;
   #connectionWaitMs = 0;
+  #retryDelayMs: number | null = null;
   readonly #interruption = new Interruption();
   /** Lines in the output before the response body: the job's settings (if `debug` is set) and warnings. */
   #preamble = '';
@@ -183,7 +187,8 @@ class HttpRun {
   /** The host that may have received a signed call. */
   #sentTo: string | null = null;
 
-  constructor(request: ExecutionRequest, { clients, requests, connections }: Shared) {
+  constructor(request: ExecutionRequest, { clients, requests, connections, refusing }: Shared) {
+    this.#refusing = refusing;
     this.#signed = request.signing === undefined ? null : new SignedCall(request, request.signing);
     this.#config = this.#signed?.config ?? request.config;
     this.#clients = clients;
@@ -205,6 +210,8 @@ class HttpRun {
       const { origin } = request.wire;
       if (!this.#connections.tryTake(origin)) await this.#awaitConnection(request);
       takenOrigin = origin;
+      const returned = this.#turn.mayReturn ? this.#refusing.returnOf(origin, performance.now()) : null;
+      if (returned !== null) return returned;
       const files = this.#clients.has(this.#config) ? noFiles : await this.#readFiles(request);
       const { client, release, warnings } = this.#clients.lease(this.#config, files);
       this.#preamble += warnings.join('');
@@ -248,6 +255,8 @@ class HttpRun {
       const result = this.#resultOf(text, error instanceof ExchangeError && error.isAnswered, outputLimitBytes);
       return { ...result, way: this.#wayOf(error), ...(remark === undefined ? {} : { remark }) };
     } finally {
+      if (takenOrigin !== null && this.#response !== null)
+        this.#refusing.answered(takenOrigin, this.#turn.jobName, this.#retryDelayMs ?? undefined, performance.now());
       if (takenOrigin !== null) this.#connections.release(takenOrigin);
     }
   }
@@ -308,6 +317,7 @@ class HttpRun {
     const output = joinTail(this.#body === null ? [preamble] : [preamble, this.#body.bytes()], outputLimitBytes);
     const response = this.#response;
     const retryDelayMs = response === null || error === '' ? null : requestedRetryDelayMs(response, Date.now());
+    this.#retryDelayMs = retryDelayMs;
     const waited = this.#connectionWaitMs > 0 && { connectionWaitMs: this.#connectionWaitMs };
     return {
       success: error === '',
@@ -452,6 +462,7 @@ export function createHttpExecutor(options: HttpExecutorOptions): Executor {
     clients: new HttpClients(files, connectionsPerHost),
     requests: new PreparedRequestCache(`Carillon/${version}`),
     connections: new HostConnections(connectionsPerHost),
+    refusing: new RefusingHosts(),
   });
 }
 

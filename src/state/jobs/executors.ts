@@ -28,6 +28,8 @@ export interface ExecutionRequest {
   readonly attempt: number;
   /** Undefined for a normal priority. */
   readonly priority?: Priority | undefined;
+  /** Whether the leader takes the call back if its host refuses everybody. */
+  readonly mayReturn?: boolean | undefined;
   readonly config: Readonly<Record<string, string>>;
   /**
    * Values of the job's parameters. Programs get them as environment variables (`createParamVariables`). The
@@ -65,8 +67,6 @@ export interface ExecutionResult extends ResultDetails {
    * Whether a retry must be avoided, because the remote service had already done the work when the execution failed.
    */
   readonly isFinal?: boolean;
-  /** The other side has asked for at least this pause before a retry. */
-  readonly retryDelayMs?: number;
   /** Only if the job's program has exited by itself. */
   readonly exitCode?: number | undefined;
   /** How it has failed, if not with an exit code. */
@@ -88,7 +88,7 @@ export interface ExecutionEvents {
    * and kill the process tree.
    */
   started?(process: ProcessIdentity | null): void;
-  /** Only for executions that run outside of the nodes. Called with each change. */
+  /** For executions that run outside of the nodes, and calls that wait for a connection. Called with each change. */
   progress?(progress: OutsideProgress): void;
   output(chunk: Uint8Array): void;
   ended(result: ExecutionResult): void;

@@ -171,6 +171,8 @@ export const startFields = record({
   priority: optional(oneOf(...priorities)),
   /** True if the execution continues without contact to the leader, despite `exclusive` and `limited`. */
   keepsSlot: optional(flag),
+  /** See `ExecutionRequest`. The dispatcher adds it when it sends the start message. */
+  mayReturn: optional(flag),
 });
 
 export interface ExecutionStart extends Static<typeof startFields> {
@@ -307,6 +309,8 @@ export type Change =
       readonly job: JobName;
       /** The end of the execution, if it was still tracked until then. It is no longer stored. */
       readonly end?: DroppedEnd;
+      /** Set if its node has returned the call, which now waits again. */
+      readonly isReturned?: true;
     }
   | {
       readonly type: 'launchBegan';

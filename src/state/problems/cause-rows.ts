@@ -13,6 +13,7 @@ export const problemKinds = [
   'delivery',
   'channel',
   'expiry',
+  'refusal',
 ] as const;
 export type ProblemKind = (typeof problemKinds)[number];
 
@@ -74,6 +75,8 @@ export const causeRows = {
   undelivered: { kind: 'channel', values: ['channel', 'error', 'job'] },
   /** A calendar, a certificate or a token runs out. */
   end_date: { kind: 'expiry', values: ['thing', 'date', 'advice'] },
+  /** Runs have waited for long, because a host answers with `Retry-After`. `job` is one of theirs. */
+  refusing_host: { kind: 'refusal', values: ['host', 'job'] },
 } as const satisfies Record<string, CauseRow>;
 
 export type CauseCode = keyof typeof causeRows;

@@ -35,6 +35,10 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
       dropUnplaced(ledger, work, because('rolled_back'), command.nowNs, out);
       continue;
     }
+    if (item.refusingHost !== undefined) {
+      missForHost(ledger, work, item.refusingHost, command.nowNs, out);
+      continue;
+    }
     const stops = isWorkDisabled(job, work.reason);
     if (!stops && followsParentNodes(job) && work.node === null) {
       bindToParentNodes(ledger, work, job, command.nowNs, out);
@@ -112,6 +116,13 @@ function bindToParentNodes(ledger: Ledger, work: UnplacedWork, job: JobRecord, n
     const stamp = at === 0 ? work.stamp : ledger.allotStamp(nowNs);
     openUnplacedWork(ledger, { ...work, stamp, node, waits }, job, out);
   }
+}
+
+function missForHost(ledger: Ledger, work: UnplacedWork, host: string, nowNs: WallNs, out: Change[]): void {
+  const { node } = work;
+  // A run on several nodes must not succeed without this one.
+  if (node !== null) ledger.runs.change(work, (run) => ({ ...run, missedNodes: [...(run.missedNodes ?? []), node] }));
+  dropUnplaced(ledger, work, because('host_refusing', host), nowNs, out);
 }
 
 function missParentNode(

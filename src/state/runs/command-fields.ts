@@ -99,6 +99,8 @@ export const assignItem = record({
   /** Set if the run can't wait for this part any longer, although its `catchup` window is still open. */
   catchesUp: later(constant(true)),
   deadNodes,
+  /** Set if the run has waited for this host for longer than `catchup` allows. `targets` is then empty. */
+  refusingHost: later(text()),
 });
 export type AssignItem = Static<typeof assignItem>;
 export const assignFields = record({

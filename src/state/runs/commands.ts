@@ -1,9 +1,9 @@
-import type { WallNs } from '../../common/units.ts';
-import { constant, later, listOf, long, record, text } from '../../encoding/shapes.ts';
+import type { WallMs, WallNs } from '../../common/units.ts';
+import { amount, constant, later, listOf, long, record, text } from '../../encoding/shapes.ts';
 import { applyDeleteExecutions } from '../jobs/apply-job.ts';
 import { nameJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel } from '../machine/command-levels.ts';
+import { oldestLevel, release010Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyAssign, applyReassign } from './apply-assign.ts';
@@ -31,6 +31,7 @@ import { levelOfDetails } from './execution-result.ts';
 import { applyPrune } from './history/retention.ts';
 import { applyNoteRunning } from './late-result.ts';
 import { plannedRun, plannedRunRef, rollback } from './records.ts';
+import { hostHold, isRefusing } from './refusing-hosts.ts';
 import { applyDismiss } from './unrepeated/apply-dismiss.ts';
 
 export const runCommands = {
@@ -69,6 +70,8 @@ export const runCommands = {
   assign: command({
     code: 8,
     fields: assignFields,
+    level: ({ items }) =>
+      items.some(({ refusingHost }) => refusingHost !== undefined) ? release010Level : oldestLevel,
     purpose: 'launch',
     isRequested: false,
     apply: applyAssign,
@@ -85,6 +88,23 @@ export const runCommands = {
     purpose: 'end',
     isRequested: false,
     apply: applyProgress,
+  }),
+  /** Records that a hold begins or, with the current time, that it has ended early. */
+  holdHost: command({
+    code: 194,
+    fields: record({ nowMs: amount<WallMs>(), hold: hostHold }),
+    level: () => release010Level,
+    purpose: 'end',
+    isRequested: false,
+    apply({ overlay }, { nowMs, hold }) {
+      const holds = overlay.table('hostHolds');
+      holds.visit('', (host, other) => {
+        if (!isRefusing(other, nowMs)) holds.delete(host);
+        return true;
+      });
+      holds.put(hold.host, hold);
+      return DONE;
+    },
   }),
   noteRunning: command({
     code: 161,

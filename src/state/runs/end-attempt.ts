@@ -23,6 +23,7 @@ import { openUnplacedWork } from './open-attempt.ts';
 import { because } from './reasons.ts';
 import type { ExecutionRecord } from './records.ts';
 import { nextAttempt } from './retries.ts';
+import { waitAgain } from './returned-calls.ts';
 import { hasSucceeded } from './run-results.ts';
 import { deadlineOf } from './run-timeout.ts';
 
@@ -72,6 +73,7 @@ function endAttempt(ledger: Ledger, given: AttemptReport, nowNs: WallNs, out: Ch
       detach(ledger, record, item, out);
       break;
     case 'finish':
+      if (item.isReturned === true && record.state.type === 'running' && waitAgain(ledger, record, nowNs, out)) break;
       finish(ledger, record, item, nowNs, out);
       break;
     case 'correct':

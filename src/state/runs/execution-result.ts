@@ -10,7 +10,7 @@ import {
   sortedStringMap,
   text,
 } from '../../encoding/shapes.ts';
-import { oldestLevel } from '../machine/command-levels.ts';
+import { oldestLevel, release010Level } from '../machine/command-levels.ts';
 import { ending } from './endings.ts';
 
 /** What a node has measured during an execution. Undefined if it wasn't measured, for example by an older release. */
@@ -59,6 +59,10 @@ export const resultDetails = {
   ending: later(ending),
   /** Set if an application has only accepted the call. It reports the result within this time after the start. */
   resultWithinMs: later(count()),
+  /** Set if the host has refused the call with `Retry-After`: the least pause before a retry. */
+  retryDelayMs: later(count()),
+  /** Whether the node has returned the call instead of sending it, because its host refuses everybody. */
+  isReturned: later(flag),
 };
 export type ResultDetails = StaticFields<typeof resultDetails>;
 
@@ -72,6 +76,8 @@ const levels: { readonly [Name in keyof ResultDetails]-?: number } = {
   hadNothingToDo: oldestLevel,
   ending: oldestLevel,
   resultWithinMs: oldestLevel,
+  retryDelayMs: oldestLevel,
+  isReturned: release010Level,
 };
 const names = Object.keys(levels) as readonly (keyof ResultDetails)[];
 

@@ -214,8 +214,6 @@ export const workerEvents = {
     ...optionalFields(resultDetails),
     // The values are not sorted, as in earlier releases.
     values: optional(stringMap),
-    /** See `ExecutionResult`. */
-    retryDelayMs: optional(count()),
   },
 };
 export type WorkerEvent = Messages<typeof workerEvents> | OutputPart;

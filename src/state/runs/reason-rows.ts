@@ -486,6 +486,13 @@ export const reasonRows: Readonly<Record<ReasonCode, ReasonRow>> = {
     subject: 'nodes',
     text: (node) => `the node ${node} was removed`,
   },
+  host_refusing: {
+    class: 'obstacle',
+    problem: 'obstacle',
+    notification: 'not_run',
+    subject: 'limit',
+    text: (host) => `${host} refused all calls (Retry-After), and an earlier run of the job was already waiting`,
+  },
   node_unmatched: {
     class: 'obstacle',
     problem: 'obstacle',

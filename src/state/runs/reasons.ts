@@ -101,6 +101,7 @@ export const reasonCodes = [
   'nodes_long_away',
   /** The job's `after.within`, and the parents that weren't due in this time. */
   'parents_apart',
+  'host_refusing',
 ] as const;
 export type ReasonCode = (typeof reasonCodes)[number];
 

@@ -19,6 +19,7 @@ import { dayLines } from './days/records.ts';
 import { historyCleanup, historyRecord } from './history/history-records.ts';
 import { minuteStats } from './history/stats-records.ts';
 import { parentCycle, runKeyEntry, runKeyRange, runKeyRecord, runRef, unplacedWork } from './records.ts';
+import { hostHold } from './refusing-hosts.ts';
 import { decodeRun, encodeRun, executionCodec } from './run-codec.ts';
 import { unrepeatedRun } from './unrepeated/records.ts';
 import { backedUpWork } from './unrepeated/saved-records.ts';
@@ -30,6 +31,8 @@ export const runTables = {
   attempts: table(3, executionCodec, inBackups),
   /** The queue of attempts that can't start yet. */
   work: table(107, withChecksum(fields(unplacedWork)), unfinishedWork),
+  /** Keys: the host. */
+  hostHolds: table(194, fields(hostHold), unfinishedWork),
   /** See `PlanLedger`. */
   planIndex: table(106, field(text()), derivedData),
   /** See `HistoryLedger`. Not hashed, because servers remove expired records at different times. */

@@ -22,7 +22,7 @@ export function waitingSentence(execution: WaitingExecution): string {
     case 'node':
       return node === undefined ? 'Waiting for a free slot on a node' : `Waiting for a free slot on ${node}`;
     case 'connection':
-      return 'Waiting for a free connection to its host';
+      return reason.startsWith('waiting') ? capital(reason) : 'Waiting for a free connection to its host';
     case 'leader':
       return 'Due: starts when a leader is elected';
     default:

@@ -36,6 +36,8 @@ interface Running {
 interface Behaviour {
   readonly config: ExecutionRequest['config'];
   readonly ended: (how: 'exit' | 'signal' | 'crash') => void;
+  /** Replaces these parts of its result. */
+  readonly result?: Partial<ExecutionResult>;
 }
 
 /**
@@ -180,7 +182,7 @@ function startSimulated(
     const exitCode = how === 'exit' && config.exit_code !== undefined ? Number(config.exit_code) : undefined;
     const accepted = error === '' &&
       config.result_within_ms !== undefined && { resultWithinMs: Number(config.result_within_ms) };
-    events.ended({ ...resultOf(error, written, outputLimitBytes), exitCode, ...accepted });
+    events.ended({ ...resultOf(error, written, outputLimitBytes), exitCode, ...accepted, ...behaviour?.result });
   };
   const runMs = Number(config.run_ms ?? '0');
   const failure = config.recovers === 'true' && attempt > 1 ? '' : (config.fail ?? exitError(config));

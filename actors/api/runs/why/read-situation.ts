@@ -44,6 +44,7 @@ import type { ClusterMember } from '../../nodes/cluster-view.ts';
 import { zoneOfTexts } from '../../schedules/time-zone.ts';
 import type { Services } from '../../server/services.ts';
 import { startOf, usualMs } from '../execution-texts.ts';
+import { holdOf } from '../wait-reasons.ts';
 import type { DefinitionInForce, DueInfo, ParentSituation, RunSituation, Situation } from './situation.ts';
 
 /** A definition with the period in which it was in force. The end is exclusive, and infinite for the current one. */
@@ -212,6 +213,9 @@ export class JobTimes {
     const outcome = this.#outcomes.of(atMs) ?? this.#noteAt(atMs);
     const findParent = (parent: string): ParentSituation =>
       isBlocked(outcome?.reason) ? this.#parentInCycle(parent, atMs, unrepeated) : findLastRun(state, parent, atMs);
+    const waiting = state
+      .waitingWork(this.#name)
+      .filter(({ scheduledAtMs, runStamp }) => scheduledAtMs === atMs && (runs[0]?.runStamp ?? runStamp) === runStamp);
     return {
       atMs,
       nowMs: this.#nowMs,
@@ -231,11 +235,7 @@ export class JobTimes {
       repetition: findRepetition(this.#runs, atMs, null),
       unrepeated,
       blockage: unrepeated?.state === 'blocked' ? describeBlockage(state, unrepeated, times, this.#nowMs) : '',
-      waiting: state
-        .waitingWork(this.#name)
-        .filter(
-          ({ scheduledAtMs, runStamp }) => scheduledAtMs === atMs && (runs[0]?.runStamp ?? runStamp) === runStamp,
-        ),
+      waiting,
       others: this.#activeAt(atMs).filter((run) => run.runStamp !== record?.runStamp),
       usualMs: usualMs(this.#executions.toReversed()),
       pauses: definition === null ? [] : this.#pausesAt(atMs, definition.job),
@@ -250,6 +250,7 @@ export class JobTimes {
       nodes: inForce?.heartbeat ? null : this.#nodesAt(atMs, tags),
       pings: job && shownPings(state, job),
       poolSize: state.get('pools', definition?.job.pool ?? '')?.size ?? null,
+      hold: waiting[0] && holdOf(state, waiting[0], this.#nowMs),
       poolRate: state.get('pools', definition?.job.pool ?? '')?.rate,
       leaderlessSinceMs: cluster.leaderlessSince(),
     };

@@ -6,6 +6,7 @@ import type { SchedulePause } from '../../../../src/state/pauses/records.ts';
 import type { LastRun } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import type { DueRange } from '../../../../src/state/runs/history/stored-outcomes.ts';
 import type { ExecutionRecord, LateStartCause, Run, UnplacedWork } from '../../../../src/state/runs/records.ts';
+import type { HostHold } from '../../../../src/state/runs/refusing-hosts.ts';
 import type { StoredRun } from '../../../../src/state/runs/runs.ts';
 import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
 import type { LocalTimes } from '../../../../src/state/schedules/local-time.ts';
@@ -115,6 +116,8 @@ export interface Situation {
   readonly caseMismatch: string | null;
   /** Maximum number of concurrent executions in the pool of the job. Null if there is no limit. */
   readonly poolSize: number | null;
+  /** Set if runs of the job wait for a host that refuses calls. */
+  readonly hold?: HostHold | undefined;
   readonly poolRate?: string | undefined;
   readonly leaderlessSinceMs: WallMs | null;
   /** Undefined if the job was deleted. */

@@ -1,6 +1,7 @@
 import type { NodeName } from '../../../../src/common/units.ts';
 import { hostOf } from '../../../../src/state/runs/hosts.ts';
 import type { LateStartCause } from '../../../../src/state/runs/records.ts';
+import { describeHold } from '../wait-reasons.ts';
 import type { FactKind, Situation } from './situation.ts';
 
 /** Texts that say what a run is waiting for, or has waited for. Each of them is the end of a sentence. */
@@ -70,8 +71,12 @@ export const waitTexts: Readonly<Record<LateStartCause, WaitText>> = {
   },
   connection: {
     kind: 'limit',
-    present: (situation) => `waiting for a connection to ${calledHost(situation)} (--http-connections-per-host)`,
-    past: (situation) => `it waited for a connection to ${calledHost(situation)} (--http-connections-per-host)`,
+    present: (situation) =>
+      situation.hold !== undefined
+        ? `waiting for ${describeHold(situation.hold)}`
+        : `waiting for a connection to ${calledHost(situation)} (--http-connections-per-host)`,
+    past: (situation) =>
+      `it waited for a connection to ${calledHost(situation)} (--http-connections-per-host, or Retry-After)`,
   },
   burst: {
     kind: 'limit',

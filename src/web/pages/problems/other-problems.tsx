@@ -47,11 +47,13 @@ export function NodeProblems({ nodes }: Pick<Problems, 'nodes'>) {
   const ofWebhooks = nodes.filter(({ kind }) => kind === 'delivery');
   const ofChannels = nodes.filter(({ kind }) => kind === 'channel');
   const ofEndDates = nodes.filter(({ kind }) => kind === 'expiry');
-  const ofNodes = nodes.filter(({ kind }) => !['delivery', 'channel', 'expiry'].includes(kind));
+  const ofHosts = nodes.filter(({ kind }) => kind === 'refusal');
+  const ofNodes = nodes.filter(({ kind }) => !['delivery', 'channel', 'expiry', 'refusal'].includes(kind));
   return (
     <>
       <Lines title="Problems of channels" lines={linesOf(ofChannels, 'Its recipients get no alerts')} />
       <Lines title="Refused webhooks" lines={linesOf(ofWebhooks, 'No run was started')} />
+      <Lines title="Hosts that refuse calls" lines={linesOf(ofHosts, 'Runs are waiting')} />
       <Lines title="Running out" lines={linesOf(ofEndDates, 'It must be renewed')} />
       <Lines title="Problems of nodes" lines={linesOf(ofNodes, 'No job is affected')} />
     </>

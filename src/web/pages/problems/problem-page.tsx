@@ -303,6 +303,10 @@ function effectOf({
       ? 'Repair the channel, and send a test. It then gets the messages about problems that it has missed.'
       : 'The channel works again, or is no longer used.';
   if (kind === 'delivery') return 'Refused webhooks start no run, and most senders do not repeat them.';
+  if (kind === 'refusal')
+    return resolvedAt === null
+      ? 'The runs start when the host accepts calls again.'
+      : 'No run waits for the host any more.';
   if (kind === 'expiry') return resolvedAt === null ? 'It must be renewed.' : 'It was renewed, or is no longer used.';
   if (count === 0) return resolvedAt === null ? 'No job is affected.' : 'No job was affected.';
   const open = cause?.job_count ?? 0;

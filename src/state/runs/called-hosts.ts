@@ -1,16 +1,18 @@
-import type { StringMap } from '../../../src/common/string-map.ts';
-import type { JobName } from '../../../src/common/units.ts';
-import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
-import { fillHost, hasHostPlaceholder } from '../../../src/state/runs/hosts.ts';
-import { defaultInput } from '../../../src/state/runs/launch-rules.ts';
-import { keyOfRun, type RunRef } from '../../../src/state/runs/records.ts';
-import type { StoredRuns } from './types.ts';
+import type { StringMap } from '../../common/string-map.ts';
+import type { JobName } from '../../common/units.ts';
+import { isJobName } from '../jobs/definition/job-rules.ts';
+import type { StateReads } from '../machine/state-reader.ts';
+import { fillHost, hasHostPlaceholder } from './hosts.ts';
+import { defaultInput } from './launch-rules.ts';
+import { keyOfRun, type RunRef } from './records.ts';
+
+type HostReads = Pick<StateReads, 'job' | 'get'>;
 
 /** A run that has begun, or a new one with the parameters that a user has given. */
 type Caller = RunRef | { readonly job: JobName; readonly params?: StringMap | undefined };
 
 /** Returns the host that a run will call. `host`: the result of `hostOf`, which may contain placeholders. */
-export function calledHost(stored: StoredRuns, host: string | undefined, caller: Caller): string | undefined {
+export function calledHost(stored: HostReads, host: string | undefined, caller: Caller): string | undefined {
   if (host === undefined || !hasHostPlaceholder(host)) return host;
   return fillHost(host, (kind, name) => {
     if (kind === 'job' && name === 'name') return caller.job;
@@ -20,7 +22,7 @@ export function calledHost(stored: StoredRuns, host: string | undefined, caller:
   });
 }
 
-function paramsOf(stored: StoredRuns, caller: Caller): StringMap {
+function paramsOf(stored: HostReads, caller: Caller): StringMap {
   if ('runStamp' in caller) return stored.get('runs', keyOfRun(caller.job, caller.runStamp))?.input?.params ?? {};
   const job = stored.job(caller.job);
   return { ...(job && defaultInput(job).input?.params), ...caller.params };

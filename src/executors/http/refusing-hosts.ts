@@ -1,0 +1,37 @@
+import type { ExecutionResult } from '../../state/jobs/executors.ts';
+import { dropOldest } from '../../state/machine/overlay.ts';
+import { limits, RefusalCounter } from '../../state/runs/refusing-hosts.ts';
+
+/** By then, the leader knows of the refusals, and only hands over calls that it wants to be sent. */
+const RETURN_MS = 1_000;
+
+/**
+ * A node can have over a hundred calls in reserve, and a host refuses them all before the leader reacts. So the node briefly
+ * returns its calls to the leader, where they wait like the rest of the burst.
+ */
+export class RefusingHosts {
+  readonly #refusals = new RefusalCounter();
+  readonly #latest = new Map<string, { readonly atMs: number; readonly retryDelayMs: number }>();
+
+  answered(host: string, job: string, retryDelayMs: number | undefined, nowMs: number): void {
+    if (retryDelayMs === undefined) this.#refusals.answered(host);
+    else if (this.#refusals.refused(host, job)) {
+      this.#latest.set(host, { atMs: nowMs, retryDelayMs });
+      dropOldest(this.#latest, limits.refusingHosts);
+    }
+  }
+
+  /** Returns the result with which a call is returned. Null if it is to be sent. */
+  returnOf(host: string, nowMs: number): ExecutionResult | null {
+    const refusal = this.#latest.get(host);
+    if (refusal === undefined || nowMs - refusal.atMs >= Math.min(RETURN_MS, refusal.retryDelayMs)) return null;
+    return {
+      success: false,
+      error: 'the call was not sent, because its host refuses all calls (Retry-After)',
+      output: new Uint8Array(0),
+      droppedBytes: 0,
+      retryDelayMs: Math.ceil(refusal.atMs + refusal.retryDelayMs - nowMs),
+      isReturned: true,
+    };
+  }
+}
