@@ -28,8 +28,10 @@ import type { CalendarRecord } from '../../../src/state/calendars/records.ts';
 import { draftOfStored } from '../../../src/state/jobs/definition/job-json.ts';
 import { validateJob } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
+import { release010Level } from '../../../src/state/machine/command-levels.ts';
 import type { ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import { stateMachineLimits } from '../../../src/state/machine/limits.ts';
+import { compressOutput } from '../../../src/state/outputs/compressed-outputs.ts';
 import { plainStates } from '../../../src/state/runs/attempt-state.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { local } from '../access/authentication.ts';
@@ -350,7 +352,7 @@ export class BackupRestore {
       case 'job':
         return this.#jobItem(record);
       case 'execution':
-        if (record.record.state.result !== 'running') return record;
+        if (record.record.state.result !== 'running') return this.#compressed(record);
         return this.#knowsRunsOf(record.record.job, header) ? null : lost(record.record, header);
       case 'work':
         return this.#gaps.addWork(record);
@@ -365,6 +367,17 @@ export class BackupRestore {
       default:
         return assertNever(record);
     }
+  }
+
+  #compressed(item: Extract<ImportItem, { readonly type: 'execution' }>): ImportItem {
+    const isSupported = (this.#services.state.single('ruleLevel') ?? 0) >= release010Level;
+    const compressed = isSupported ? compressOutput(item.output) : null;
+    if (compressed === null) return item;
+    return {
+      ...item,
+      output: compressed.output,
+      record: { ...item.record, compressedBytes: compressed.compressedBytes },
+    };
   }
 
   /** The cluster that made the backup has seen the real end of each attempt, even if retention has deleted it since. */

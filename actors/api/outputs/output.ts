@@ -1,5 +1,6 @@
 import { type ExecutionId, executionId, type JobName } from '../../../src/common/units.ts';
 import { count, flag } from '../../../src/encoding/json-schema.ts';
+import { damagedOutput } from '../../../src/state/outputs/compressed-outputs.ts';
 import { findExecution, storedExecution } from '../runs/executions.ts';
 import { bytesAnswer, outputHead } from '../server/answers.ts';
 import { answered, textContent } from '../server/documentation.ts';
@@ -37,6 +38,7 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
     'job_not_found',
     'execution_not_found',
     'output_not_stored',
+    'output_damaged',
     'whole_output_gone',
     'output_node_away',
     'query_invalid',
@@ -72,8 +74,10 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
         findWholeOutput(services, execution, send);
       };
     }
+    const stored = state.output(execution);
+    if (stored === damagedOutput) refuse('output_damaged');
     if (!isFollowed && !isTimed) {
-      const { headers, ...answer } = bytesAnswer(state.output(execution));
+      const { headers, ...answer } = bytesAnswer(stored);
       const dropped: readonly Header[] = droppedBytes === 0 ? [] : [['Carillon-Dropped-Bytes', String(droppedBytes)]];
       return () => call.answer({ ...answer, headers: [...headers, ...dropped] });
     }

@@ -82,7 +82,7 @@ function* measure(state: StateReads): TimeSliced<Outputs> {
     for (const { name: job, executionsKept, retention } of slice) {
       const sample = executionsKept === 0 ? [] : state.latestExecutions(job, SAMPLED_EXECUTIONS);
       const ended = sample.filter(({ state }) => state.result !== 'running');
-      const eachBytes = ended.reduce((sum, one) => sum + one.outputBytes / ended.length, 0);
+      const eachBytes = ended.reduce((sum, one) => sum + (one.compressedBytes ?? one.outputBytes) / ended.length, 0);
       if (eachBytes === 0) continue;
       jobs += 1;
       bytes += eachBytes * executionsKept;

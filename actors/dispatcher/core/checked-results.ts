@@ -36,7 +36,12 @@ export const checkedChunk = (chunk: Uint8Array): Uint8Array =>
  */
 export function checkedResult(finished: FinishedWork): FinishedWork {
   const hasLongOutput = finished.output.length > outputLimits.outputLimitBytes;
-  if (!hasLongOutput && sizeOf(detailsOf(finished)) <= limits.resultDetailsBytes) return finished;
+  if (
+    !hasLongOutput &&
+    finished.compressedBytes === undefined &&
+    sizeOf(detailsOf(finished)) <= limits.resultDetailsBytes
+  )
+    return finished;
   const { id, job, startedAtNs, finishedAtNs, success } = finished;
   const stored = storedOutput(finished, finished.output, outputLimits.outputLimitBytes);
   return { id, job, startedAtNs, finishedAtNs, success, ...stored };

@@ -25,6 +25,7 @@ import type { Change, ExecutionStart } from '../../../src/state/machine/changes.
 import { oldestLevel, release010Level } from '../../../src/state/machine/command-levels.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import { type Chooser, kubernetesTag, neededTags, outboundTag, type Worker } from '../../../src/state/nodes/targets.ts';
+import { compressOutput, inflated } from '../../../src/state/outputs/compressed-outputs.ts';
 import { calledHost } from '../../../src/state/runs/called-hosts.ts';
 import type { FinishItem, MissedItem, ProgressItem, ReassignItem } from '../../../src/state/runs/command-fields.ts';
 import { readableBy } from '../../../src/state/runs/execution-result.ts';
@@ -538,7 +539,9 @@ export class DispatcherCore {
       isNodeWaiting: isStopping || worker?.maxExecutions !== undefined,
       isFollowed: this.#isFollowed(id),
     });
-    this.#ends.add(now.monoMs, readableBy(this.#level, item), isUrgent || execution.isRecordedLost);
+    const compressed = this.#level >= release010Level ? compressOutput(item.output) : null;
+    const proposed = compressed === null ? item : withFields(item, compressed);
+    this.#ends.add(now.monoMs, readableBy(this.#level, proposed), isUrgent || execution.isRecordedLost);
     execution.ended = null;
     // The slot of a limited node is only free when the result is recorded, so the next run would have to wait again.
     if (execution.start.limited === true && worker?.maxExecutions === undefined)
@@ -575,7 +578,8 @@ export class DispatcherCore {
       // The log refuses these items if an offline server runs an older release that can't decode all of their fields.
       // They are then proposed again without the newer fields.
       const { items } = command;
-      const readable = refusal === 'servers_too_old' ? items.map((item) => readableBy(oldestLevel, item)) : items;
+      const readable =
+        refusal === 'servers_too_old' ? items.map((item) => readableBy(oldestLevel, inflated(item))) : items;
       if (isRefused) this.#ends.requeue(now.monoMs, readable);
       else this.#lateResultsRecorded(items, out);
     } else if (command.type === 'reassign' && isRefused) this.#reassignments.requeue(now.monoMs, command.items);

@@ -14,6 +14,7 @@ import type { OverlayTable } from '../machine/overlay.ts';
 import { applySetCordon } from '../nodes/apply-cordon.ts';
 import { restoreOutbound } from '../nodes/apply-outbound.ts';
 import { defaultRecipientsIn, setDefaultRecipients } from '../notifications/default-recipients.ts';
+import { plainLengthOf } from '../outputs/compressed-outputs.ts';
 import { restoreAcknowledgement } from '../problems/acknowledgements.ts';
 import { recordPastTroubles } from '../problems/past-troubles.ts';
 import { storeAbsence } from '../runs/absences.ts';
@@ -223,7 +224,11 @@ function importExecution(ledger: Ledger, { record, output }: Item<'execution'>):
   if (job === undefined || record.state.result === 'running' || runs.open(record) !== undefined) return false;
   if (runs.execution(record.job, record.stamp, record.node) !== undefined) return false;
   ledger.raiseLastStamp(record.stamp);
-  const { startedAs: _, shortOutput: __, ...restored } = { ...record, outputBytes: output.length };
+  const {
+    startedAs: _,
+    shortOutput: __,
+    ...restored
+  } = { ...record, outputBytes: plainLengthOf({ ...record, output }) };
   const attempt = runs.withOutput(restored, output);
   const run = runs.get(record);
   if (run === undefined) storeConvertedRun(runs, [attempt]);

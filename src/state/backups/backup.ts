@@ -21,6 +21,7 @@ import type { Backup, BackupOrigin } from '../machine/reads.ts';
 import { StoredTables } from '../machine/stored-tables.ts';
 import { type OutboundRecord, outboundRecord } from '../nodes/records.ts';
 import { defaultRecipientsIn } from '../notifications/default-recipients.ts';
+import { plainOutput } from '../outputs/compressed-outputs.ts';
 import type { SchedulePause } from '../pauses/records.ts';
 import { pausedJobKey } from '../pauses/schedule-pauses.ts';
 import { rateError } from '../pools/rates.ts';
@@ -311,6 +312,7 @@ function read(frame: Frame): BackupRecord {
 function withPossibleName(record: ExecutionRecord): ExecutionRecord {
   if (record.node !== noNode && !isNodeName(record.node))
     throw new BackupInvalid('the backup contains an invalid node name');
+  if (record.compressedBytes !== undefined) throw new BackupInvalid('the backup contains an invalid attempt');
   return record;
 }
 
@@ -600,8 +602,10 @@ function* historyFrames(
   for (const attempt of [...runs.flatMap(({ attempts }) => attempts), ...separate].sort((a, b) =>
     isEarlier(a, b) ? -1 : 1,
   )) {
-    const { shortOutput, ...execution } = attempt;
-    const output = shortOutput ?? (attempt.outputBytes === 0 ? undefined : snapshot.get('outputs', outputKey(attempt)));
+    const { shortOutput, compressedBytes: _, ...execution } = attempt;
+    const output =
+      shortOutput ??
+      (attempt.outputBytes === 0 ? undefined : plainOutput(attempt, snapshot.get('outputs', outputKey(attempt))));
     const record = executionCodec.encode(execution);
     yield writer.frame(frameKinds.execution, [record, output ?? new Uint8Array(0)]);
   }

@@ -83,6 +83,7 @@ export type Import = Static<typeof importFields>;
 
 export function importLevel(item: ImportItem): number {
   if (item.type === 'job') return jobLevel(item.job);
+  if (item.type === 'execution') return item.record.compressedBytes === undefined ? oldestLevel : release010Level;
   return item.type === 'pool' && item.rate !== undefined ? release010Level : oldestLevel;
 }
 

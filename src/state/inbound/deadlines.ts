@@ -56,7 +56,7 @@ export function dropJoinDeadline(ledger: Ledger, job: JobName, atMs: WallMs): vo
 /** Returns an attempt that runs elsewhere with more output. Only the end of a long output is kept. */
 export function withMoreOutput(ledger: Ledger, record: ExecutionRecord, more: Uint8Array): ExecutionRecord {
   const { output, droppedBytes } = outputWith(ledger, record, more);
-  const { shortOutput: _, ...rest } = record;
+  const { shortOutput: _, compressedBytes: __, ...rest } = record;
   return ledger.runs.withOutput({ ...rest, outputBytes: output.length, droppedBytes }, output);
 }
 

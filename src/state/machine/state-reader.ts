@@ -21,6 +21,7 @@ import { DeletedNames } from '../jobs/deleted-names.ts';
 import { decodeListedJob, nextSecondOf } from '../jobs/job-codec.ts';
 import type { ListedJob } from '../jobs/listed-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
+import { plainOutput } from '../outputs/compressed-outputs.ts';
 import type { PausedJob } from '../pauses/records.ts';
 import { extractLastLines, type ParentRun } from '../runs/chains/after.ts';
 import { minuteKey, statsOfExecution, statsOfRun, withMinute } from '../runs/history/minute-stats.ts';
@@ -329,12 +330,13 @@ export class StateReader extends StoredTables {
 
   /** Returns the stored output. Empty if there is none. */
   output(execution: ExecutionRecord): Uint8Array {
-    return execution.shortOutput ?? this.store.get(storedOutputKey(execution)) ?? new Uint8Array(0);
+    return execution.shortOutput ?? plainOutput(execution, this.store.get(storedOutputKey(execution)));
   }
 
   /** Returns a part of the output. */
   outputPart(execution: ExecutionRecord, start: number, end?: number): Uint8Array {
-    if (execution.shortOutput !== undefined) return execution.shortOutput.slice(start, end);
+    if ((execution.shortOutput ?? execution.compressedBytes) !== undefined)
+      return this.output(execution).slice(start, end);
     return this.store.read(storedOutputKey(execution), (bytes) => bytes.slice(start, end)) ?? new Uint8Array(0);
   }
 

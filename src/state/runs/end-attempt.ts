@@ -7,6 +7,7 @@ import { release010Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { hasNotificationFor, hasRunAlarm } from '../notifications/notify-policy.ts';
+import { inflated, plainLengthOf, plainOutput } from '../outputs/compressed-outputs.ts';
 import { addSuccess } from '../reruns/run-series.ts';
 import { type AttemptState, isReportedByApplication, plainStates } from './attempt-state.ts';
 import type { AttemptReport, FinishItem } from './command-fields.ts';
@@ -70,14 +71,14 @@ function endAttempt(ledger: Ledger, given: AttemptReport, nowNs: WallNs, out: Ch
   const transition = isOverruling ? 'review' : transitions[record.state.type][kind];
   switch (transition) {
     case 'detach':
-      detach(ledger, record, item, out);
+      detach(ledger, record, inflated(item), out);
       break;
     case 'finish':
       if (item.isReturned === true && record.state.type === 'running' && waitAgain(ledger, record, nowNs, out)) break;
       finish(ledger, record, item, nowNs, out);
       break;
     case 'correct':
-      if (isDeleted) correctDeletedRun(ledger, record, item, out);
+      if (isDeleted) correctDeletedRun(ledger, record, inflated(item), out);
       else recordLateResult(ledger, record, item, nowNs, out);
       break;
     case 'review':
@@ -122,7 +123,8 @@ function finish(ledger: Ledger, record: ExecutionRecord, item: AttemptReport, no
   dropDeadline(ledger, record);
   const job = ledger.job(item.job);
   if (job === undefined) {
-    finishDeleted(ledger, endOf(record, item), item.output, nowNs, out);
+    const plain = inflated(item);
+    finishDeleted(ledger, endOf(record, plain), plain.output, nowNs, out);
     return;
   }
   const ended = ledger.runs.withOutput(endOf(record, item), item.output);
@@ -145,11 +147,16 @@ function finish(ledger: Ledger, record: ExecutionRecord, item: AttemptReport, no
     attempt: record.attempt,
     startedAtNs: item.startedAtNs,
     finishedAtNs: item.finishedAtNs,
-    outputBytes: item.output.length,
+    outputBytes: ended.outputBytes,
     hasRetentionAge: job.retention !== null && job.retention.age !== null,
     isRetried: again !== null,
     ephemeral: job.ephemeral
-      ? { ownerEmail: job.ownerEmail, notify: job.notify, output: item.output, measured: item.measured }
+      ? {
+          ownerEmail: job.ownerEmail,
+          notify: job.notify,
+          output: plainOutput(item, item.output),
+          measured: item.measured,
+        }
       : null,
     ...(hasNotificationFor(job.notify, 'output') || hasRunAlarm(job.notify) ? { isReported: true } : {}),
   });
@@ -204,7 +211,7 @@ const endOf = (record: ExecutionRecord, item: AttemptReport): ExecutionRecord =>
     startedAtNs: item.startedAtNs,
     finishedAtNs: item.finishedAtNs,
     state: stateAfter(item),
-    outputBytes: item.output.length,
+    outputBytes: plainLengthOf(item),
     droppedBytes: item.droppedBytes,
     wiped: false,
     ...detailsOf(item),

@@ -63,6 +63,8 @@ export const resultDetails = {
   retryDelayMs: later(count()),
   /** Whether the node has returned the call instead of sending it, because its host refuses everybody. */
   isReturned: later(flag),
+  /** Set if the output is compressed, to this length. Only servers set it. */
+  compressedBytes: later(count()),
 };
 export type ResultDetails = StaticFields<typeof resultDetails>;
 
@@ -78,6 +80,7 @@ const levels: { readonly [Name in keyof ResultDetails]-?: number } = {
   resultWithinMs: oldestLevel,
   retryDelayMs: oldestLevel,
   isReturned: release010Level,
+  compressedBytes: release010Level,
 };
 const names = Object.keys(levels) as readonly (keyof ResultDetails)[];
 

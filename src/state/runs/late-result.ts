@@ -6,6 +6,7 @@ import type { Change } from '../machine/changes.ts';
 import { release010Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { plainLengthOf } from '../outputs/compressed-outputs.ts';
 import { addSuccess } from '../reruns/run-series.ts';
 import { correctedState } from './attempt-state.ts';
 import { announceResult } from './close-run.ts';
@@ -83,13 +84,21 @@ function reopen(ledger: Ledger, job: JobRecord, run: Run): Run {
 }
 
 function withLateResult(ledger: Ledger, before: ExecutionRecord, item: AttemptReport): ExecutionRecord {
-  const { shortOutput: _, ending, ...kept } = before;
+  const { shortOutput: _, compressedBytes: __, ending, ...kept } = before;
   const { startedAtNs, finishedAtNs, output, droppedBytes } = item;
   // If the report has no ending, that of the loss still says why the result was late.
   const loss = before.state.result === 'lost' && ending !== undefined ? { ending } : {};
   const times = { startedAtNs, finishedAtNs };
   const state = correctedState(before, item);
-  const record = { ...kept, ...loss, ...times, state, outputBytes: output.length, droppedBytes, ...detailsOf(item) };
+  const record = {
+    ...kept,
+    ...loss,
+    ...times,
+    state,
+    outputBytes: plainLengthOf(item),
+    droppedBytes,
+    ...detailsOf(item),
+  };
   return ledger.runs.withOutput(record, output);
 }
 

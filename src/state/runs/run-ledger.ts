@@ -4,6 +4,7 @@ import { withFields } from '../../common/with-fields.ts';
 import { compareBytewise } from '../../encoding/bytes.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Overlay, OverlayTable, TableReader } from '../machine/overlay.ts';
+import { plainOutput } from '../outputs/compressed-outputs.ts';
 import { utcZone, type Zone } from '../schedules/local-time.ts';
 import { DayLedger } from './days/day-ledger.ts';
 import { HistoryLedger } from './history/history.ts';
@@ -238,12 +239,13 @@ export class RunLedger {
   }
 
   output(record: ExecutionRecord): Uint8Array {
-    return record.shortOutput ?? this.#outputs.get(outputKey(record)) ?? new Uint8Array(0);
+    return record.shortOutput ?? plainOutput(record, this.#outputs.get(outputKey(record)));
   }
 
   /** Stores a long output. Returns the record, which contains a short one. */
   withOutput(record: ExecutionRecord, output: Uint8Array): ExecutionRecord {
-    if (output.length > limits.shortOutputBytes) this.#outputs.put(outputKey(record), output);
+    if (output.length > limits.shortOutputBytes || record.compressedBytes !== undefined)
+      this.#outputs.put(outputKey(record), output);
     else if (output.length > 0) return withFields(record, { shortOutput: output });
     return record;
   }
