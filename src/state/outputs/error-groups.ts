@@ -57,3 +57,14 @@ export function errorGroupKey(line: string, job = ''): string {
     .slice(0, KEY_CHARACTERS);
   return status === undefined ? key : `${key} ${status}`;
 }
+
+/**
+ * Returns the key of a line without the parts of the job's name, such as the customer in `billing-acme`. Undefined if it
+ * contains none.
+ */
+export function namelessGroupKey(line: string, job: string): string | undefined {
+  const parts = new Set(job.split(/[-_]/));
+  const text = errorText(line);
+  const nameless = text.replace(/[a-z\d]+/gi, (word) => (parts.has(word.toLowerCase()) ? '*' : word));
+  return nameless === text ? undefined : errorGroupKey(nameless.replace(/\*(?:[-_ ]\*)+/g, '*'));
+}

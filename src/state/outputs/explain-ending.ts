@@ -1,5 +1,5 @@
 import type { Ending, WayOfEnding } from '../runs/endings.ts';
-import { errorGroupKey, errorText } from './error-groups.ts';
+import { errorGroupKey, errorText, namelessGroupKey } from './error-groups.ts';
 import { explainFailure, isFailureLine, SEARCHED_BYTES } from './failure-line.ts';
 import { unreachableServer } from './unreachable-servers.ts';
 
@@ -35,6 +35,7 @@ export function explainEnding({ code, value }: WayOfEnding, { job, error, output
   const cause = errorText(explaining);
   const server = unreachableServer(cause);
   const key = server === undefined ? errorGroupKey(explaining, job) : `server ${server}`;
+  const namelessKey = server === undefined ? namelessGroupKey(explaining, job) : undefined;
   return {
     code,
     value,
@@ -43,5 +44,6 @@ export function explainEnding({ code, value }: WayOfEnding, { job, error, output
     context: found.context.map(cut),
     cause: cut(cause),
     key,
+    ...(namelessKey !== undefined && { namelessKey }),
   };
 }

@@ -22,6 +22,8 @@ export const problemTables = {
 export const problemSingles = {
   /** Acknowledgements from a backup or an earlier release, which a problem takes over when it is opened again. */
   acknowledged: single(field(listOf(acknowledgement)), inBackups),
+  /** See `withSharedKey`. The latest comes last. */
+  namedErrors: single(field(listOf(record({ namelessKey: text(), key: text() }))), foundAgain),
   toldBefore: single(fields(toldBefore), foundAgain),
   /** Number of resolved problems, and of their jobs. */
   resolvedProblems: single(fields(record({ problems: count(), jobs: count() })), derivedData),

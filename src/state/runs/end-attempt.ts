@@ -8,6 +8,7 @@ import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { hasNotificationFor, hasRunAlarm } from '../notifications/notify-policy.ts';
 import { inflated, plainLengthOf, plainOutput } from '../outputs/compressed-outputs.ts';
+import { withSharedKey } from '../problems/named-errors.ts';
 import { addSuccess } from '../reruns/run-series.ts';
 import { type AttemptState, isReportedByApplication, plainStates } from './attempt-state.ts';
 import type { AttemptReport, FinishItem } from './command-fields.ts';
@@ -53,7 +54,7 @@ export function applyFinish(
   { items, nowNs }: { readonly items: readonly AttemptReport[]; readonly nowNs: WallNs },
   out: Change[],
 ): CommandResult {
-  for (const item of items) endAttempt(ledger, item, nowNs, out);
+  for (const item of items) endAttempt(ledger, withSharedKey(ledger.overlay, item), nowNs, out);
   const nowMs = wallMsOf(nowNs);
   ledger.runs.history.removeExpired(nowMs);
   ledger.runs.plans.removeExpired(nowMs, items.length);

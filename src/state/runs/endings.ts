@@ -1,4 +1,4 @@
-import { listOf, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
+import { later, listOf, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
 
 /** How an attempt has ended. The comments name the values. Codes must never change. */
 export const endingCodes = [
@@ -48,6 +48,8 @@ export const ending = record({
   cause: text(),
   /** The same for all attempts with this cause, even if their texts differ in details. */
   key: text(),
+  /** Only in reports, if the cause contains parts of the job's name: the key without them. */
+  namelessKey: later(text()),
 });
 export type Ending = Static<typeof ending>;
 
