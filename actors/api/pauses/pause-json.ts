@@ -1,5 +1,5 @@
 import { instantOfMs, type WallMs } from '../../../src/common/units.ts';
-import { flag, objectOf, oneOf, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import { count, flag, objectOf, oneOf, optional, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import { describeSelector, selectorSchema } from '../../../src/state/jobs/job-selector.ts';
@@ -28,6 +28,11 @@ export const pauseSchema = objectOf({
   by: { ...text, description: 'Name of the token that created the pause.' },
   on_resume: resumeRule,
   ended: { ...flag, description: 'True if the pause has ended, and its jobs are just being resumed.' },
+  handed_over: optional({
+    ...count,
+    description:
+      'Only for a new pause: the number of attempts of its jobs that nodes already have. They run, or are about to start. Omitted if it is 0.',
+  }),
 });
 
 /** Formats a pause for the API. With `rules`, times are in the default time zone, otherwise in UTC. */

@@ -3,6 +3,7 @@ import { wallMs, wallNsOf } from '../../../src/common/units.ts';
 import { listOf, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
 import { everyJob, givenSelector, selectsJob } from '../../../src/state/jobs/job-selector.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { nextDueMs } from '../../../src/state/pauses/skipped-run.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
@@ -80,6 +81,17 @@ function* readOwedJobs(
   }
 }
 
+/** A pause doesn't stop these attempts, including the calls that wait on their node for a connection. */
+function countHandedOver(state: StateReads, { selector }: SchedulePause): number {
+  let count = 0;
+  state.eachOpenExecution(({ job: name }) => {
+    const job = state.job(name);
+    count += Number(job !== undefined && selectsJob(selector, job));
+    return true;
+  });
+  return count;
+}
+
 const pauseSchedules = route('POST /v1/schedule-pauses', {
   id: 'pauseSchedules',
   summary: 'Pause the schedules of some or all jobs. Runs that are due after the response do not start.',
@@ -100,7 +112,7 @@ const pauseSchedules = route('POST /v1/schedule-pauses', {
   errors: ['limit_reached', 'servers_too_old', ...writeCodes],
   handle(
     { body: { selector = everyJob, until, reason = '', on_resume: onResume }, caller },
-    { nowMs, rules, uuid, writes }: Pick<Services, 'nowMs' | 'rules' | 'uuid' | 'writes'>,
+    { state, nowMs, rules, uuid, writes }: Pick<Services, 'state' | 'nowMs' | 'rules' | 'uuid' | 'writes'>,
   ) {
     const fromMs = nowMs();
     const untilMs =
@@ -114,7 +126,10 @@ const pauseSchedules = route('POST /v1/schedule-pauses', {
     const limited = limitSelector(selector, caller, 'operator');
     const by = caller?.name ?? '';
     const pause: SchedulePause = { id, selector: limited, reason, onResume, by, fromMs, untilMs, isEnded: false };
-    return propose(writes, { type: 'pauseSchedules', pause }, () => pauseJson(pause, rules));
+    return propose(writes, { type: 'pauseSchedules', pause }, () => ({
+      ...pauseJson(pause, rules),
+      handed_over: countHandedOver(state, pause) || undefined,
+    }));
   },
 });
 

@@ -21,6 +21,7 @@ import { problemLimits } from '../../../src/state/problems/limits.ts';
 import type { JobCondition, ProblemCause } from '../../../src/state/problems/records.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import type { HeldRun } from '../../../src/state/runs/held-runs.ts';
+import { workingSinceMs } from '../../../src/state/runs/outside-progress.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { CrontabJobs, findDeletedJobs } from '../crontabs/crontab-jobs.ts';
 import type { HostCrontabs } from '../crontabs/host-crontabs.ts';
@@ -210,10 +211,9 @@ class ConditionSearch {
   addSlow(executions: readonly ExecutionRecord[], failing: ReadonlySet<JobName>): void {
     const { state, nowMs } = this.#services;
     const usualMs = usualDurations(state);
-    for (const { job: name, stamp, node, startedAtNs } of executions
-      .slice(-problemLimits.listedProblems)
-      .toReversed()) {
-      const sinceMs = wallMsOf(startedAtNs);
+    for (const attempt of executions.slice(-problemLimits.listedProblems).toReversed()) {
+      const { job: name, stamp, node } = attempt;
+      const sinceMs = workingSinceMs(attempt, nowMs());
       const ranMs = nowMs() - sinceMs;
       if (ranMs < SLOW_MS || failing.has(name)) continue;
       const [usual, job] = [usualMs(name), state.job(name)];

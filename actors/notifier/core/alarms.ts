@@ -1,4 +1,4 @@
-import { type JobName, type WallMs, wallMs, wallMsOf } from '../../../src/common/units.ts';
+import { type JobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
@@ -8,6 +8,7 @@ import { findMissedDueTime } from '../../../src/state/runs/deadlines/done-by.ts'
 import { findOverdueSince } from '../../../src/state/runs/deadlines/overdue.ts';
 import type { FateReads } from '../../../src/state/runs/deadlines/owed-times.ts';
 import { type DelayReads, findDelayReason } from '../../../src/state/runs/explanations/delay-reason.ts';
+import { workingSinceMs } from '../../../src/state/runs/outside-progress.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { LocalTimes, readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { millisecondsOf, repeatMsOf } from './durations.ts';
@@ -115,7 +116,7 @@ export class Alarms {
       const open = this.#reads.openExecutions(name).toSorted((a, b) => Number(a.startedAtNs - b.startedAtNs));
       // A problem only stores this many alarms. Further executions are reported when these have ended.
       for (const record of open.slice(0, ALARMS_PER_JOB)) {
-        const [sinceMs, execution] = [wallMsOf(record.startedAtNs), idOf(record)];
+        const [sinceMs, execution] = [workingSinceMs(record, nowMs), idOf(record)];
         if (nowMs > sinceMs + slowMs)
           report({ event: 'slow', sinceMs, limit: job.notify?.slowAfter ?? '', execution }, () => '');
       }

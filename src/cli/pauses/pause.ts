@@ -17,6 +17,7 @@ import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
 import { isPaused } from '../schedules/next.ts';
 import { type Column, shownTime } from '../show/table.ts';
+import { quantity } from '../show/words.ts';
 
 const columns: readonly Column[] = ['ID', 'JOBS', 'UNTIL', 'ON RESUME', 'BY', 'REASON'];
 
@@ -70,10 +71,15 @@ async function begin(job: string | undefined, options: PauseOptions, host: CliHo
     const answer = await client.ask({ method: 'POST', path: 'v1/schedule-pauses', about: 'the pause', body });
     const pause = objectIn(answer);
     const then = textOf(pause, 'on_resume') === 'skip' ? 'are skipped' : 'run once when the pause ends';
+    const handedOver =
+      pause.handed_over === undefined
+        ? ''
+        : `${quantity(pause.handed_over, 'attempt')} had already been handed to nodes, and will still run.\n`;
     host.output.out(
       json
         ? `${answer.text}\n`
         : `Paused ${describe(pause)} until ${shownTime(textOf(pause, 'until'))}. Jobs that are due in the meantime ${then}.\n` +
+            handedOver +
             `To end the pause earlier: carillon resume ${visible(textOf(pause, 'id'))}\n`,
     );
   });

@@ -35,6 +35,7 @@ import { STATUS_VALUE } from '../../state/runs/chains/after.ts';
 import type { WayOfEnding } from '../../state/runs/endings.ts';
 import type { Measurements } from '../../state/runs/execution-result.ts';
 import { advantageMsOf } from '../../state/runs/launch-rules.ts';
+import { noProgress } from '../../state/runs/outside-progress.ts';
 import { hidden, JobSecrets } from '../../state/secrets/job-secrets.ts';
 import { HostConnections } from './host-connections.ts';
 import { redirectText, requestText, responseText } from './http-text.ts';
@@ -54,6 +55,8 @@ export const limits = {
    * memory.
    */
   httpMatchedBytes: 1 << 20,
+  /** If a call waits for a connection for longer than this, the leader learns of it, which costs two entries in the log. */
+  unreportedReserveMs: 1_000,
 } as const;
 
 /** Thrown if the job has failed. Its message becomes the first line of the output, and is the same as in Dkron. */
@@ -208,7 +211,7 @@ class HttpRun {
     try {
       const request = this.#prepare();
       const { origin } = request.wire;
-      if (!this.#connections.tryTake(origin)) await this.#awaitConnection(request);
+      if (!this.#connections.tryTake(origin)) await this.#awaitConnection(request, events);
       takenOrigin = origin;
       const returned = this.#turn.mayReturn ? this.#refusing.returnOf(origin, performance.now()) : null;
       if (returned !== null) return returned;
@@ -250,7 +253,9 @@ class HttpRun {
       const error = thrown instanceof BodyBroken ? this.#describeBroken(thrown) : thrown;
       const text = error instanceof Error ? error.message : String(error);
       const isUnknown = this.#sentTo !== null && (thrown instanceof ExchangeError || thrown instanceof BodyBroken);
-      const remark = isUnknown ? `Outcome unknown: ${this.#sentTo} may still be working on the call` : undefined;
+      const remark = isUnknown
+        ? `Outcome unknown: ${this.#sentTo} may still be working on the call`
+        : explainClosing(text, takenOrigin);
       if (remark !== undefined) this.#preamble += `${remark}\n`;
       const result = this.#resultOf(text, error instanceof ExchangeError && error.isAnswered, outputLimitBytes);
       return { ...result, way: this.#wayOf(error), ...(remark === undefined ? {} : { remark }) };
@@ -262,17 +267,25 @@ class HttpRun {
   }
 
   /** Rejects if the execution is stopped first. */
-  #awaitConnection({ method, url, wire: { origin } }: HttpRequest): Promise<void> {
+  #awaitConnection({ method, url, wire: { origin } }: HttpRequest, events: ExecutionEvents): Promise<void> {
     const sinceMs = performance.now();
     const { priority, scheduledAtMs } = this.#turn;
     const ticket = { sinceMs, advantageMs: advantageMsOf(priority), freshAtMs: scheduledAtMs, tieBreaker: 0 };
+    let isReported = false;
+    const timer = setTimeout(() => {
+      isReported = true;
+      events.progress?.({ ...noProgress, isInReserve: true });
+    }, limits.unreportedReserveMs);
     return new Promise((resolve, reject) => {
       const granted = (): void => {
         this.#connectionWaitMs = Math.floor(performance.now() - sinceMs);
+        clearTimeout(timer);
+        if (isReported) events.progress?.({ ...noProgress, reserveMs: this.#connectionWaitMs });
         this.#interruption.watch(null);
         resolve();
       };
       const fail = (): void => {
+        clearTimeout(timer);
         this.#connections.stopWaiting(origin, granted);
         reject(failure(method, formatGoUrl(url, true), this.#describeEnd('')));
       };
@@ -413,6 +426,12 @@ function redirectFailure(mode: RedirectMode | null, status: number, target: stri
 const isExpected = (expectCode: string, status: number): boolean =>
   `${expectCode},`.includes(`${status},`) ||
   expectCode.split(',').some((item) => item.trim().toLowerCase() === `${String(status).slice(0, 1)}xx`);
+
+/** The error stays Go's `EOF`, which programs may look for, but which tells people nothing. */
+const explainClosing = (error: string, origin: string | null): string | undefined =>
+  origin !== null && /(?:: |^unexpected )EOF$/.test(error)
+    ? `${origin} closed the connection before it had responded completely, for example because it was reloaded`
+    : undefined;
 
 const bodyTimeout = ' (Client.Timeout or context cancellation while reading body)';
 

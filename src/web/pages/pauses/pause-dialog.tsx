@@ -67,7 +67,7 @@ export default function PauseDialog({ selection: initial, onClose }: Props) {
         <RuleField value={rule} set={setRule} />
         <div className="sunken">
           <p>
-            <Matching selection={chosen} /> Active runs continue, and you can still run jobs manually.
+            <Matching selection={chosen} /> Runs that nodes already have continue, and you can still run jobs manually.
           </p>
         </div>
         <Problem error={error} />
