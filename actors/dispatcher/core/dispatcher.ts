@@ -238,7 +238,7 @@ export class DispatcherCore {
 
   /** Starts a manual run. The request ends with the effect `requestEnded`. */
   run(now: Now, run: RunRequest, out: Effect[]): void {
-    if (this.#term !== null) this.#placement.run(now, run, out);
+    if (this.#term !== null) this.#placement.run(now, run);
     else out.push({ type: 'requestEnded', origin: run.origin, refusal: 'not_leader' });
   }
 

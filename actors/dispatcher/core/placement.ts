@@ -45,26 +45,15 @@ import { PoolPace } from './pool-pace.ts';
 import { QueuedWork } from './queued-work.ts';
 import { RegistrationWindow, limits as registrationLimits } from './registration-window.ts';
 import type { Effect, RunRequest, StoredRuns, WaitingWorkInput } from './types.ts';
-import { byDueTime, rankOf, WaitingWork, type WaitingWorkItem } from './waiting-work.ts';
+import { byDueTime, WaitingWork, type WaitingWorkItem } from './waiting-work.ts';
 
 export const limits = {
-  /**
-   * Maximum number of requests to launch jobs that wait for nodes, or until the previous batch of launches is appended
-   * to the log.
-   */
-  maxPendingLaunchRequests: 16_384,
-  /** Number of jobs that keep a node busy starting them while the rest of a burst is recorded. */
-  firstLaunchesPerNode: 16,
   /** While this many commands that assign waiting work are pending, further work stays in the queues of the nodes. */
   pendingAssignments: 2,
 } as const;
 
 /** Whether one node is enough for the work, even if the job runs on several. */
 const isForOneNode = ({ node, reason }: UnplacedWork): boolean => node !== null || !isFirstAttempt(reason);
-
-/** The first jobs get the free slots of the nodes. */
-const byPriority = (a: DueLaunch, b: DueLaunch): number =>
-  rankOf(a.scheduledAtMs, a.priority) - rankOf(b.scheduledAtMs, b.priority);
 
 /** Sorts launches for the free places of the nodes: by priority, and each job gets one before any gets a second. */
 function inOrderOfTurns(launches: readonly DueLaunch[]): readonly DueLaunch[] {
@@ -112,16 +101,12 @@ export class Placement {
   readonly #poolPace: PoolPace;
   /** The pending proposals of `assign` commands. */
   readonly #assigning = new Set<number>();
-  /** Due launches that wait until the nodes have reported to the new leader. */
-  #earlyLaunches: (readonly DueLaunch[])[] = [];
   readonly #rules: PlacementRules;
   readonly #stored: StoredRuns;
   /** Waiting work has the tags that its job had when it began to wait. Those of these jobs must be read again. */
   readonly #editedJobs = new Set<JobName>();
   readonly #heldUp: RunsWithoutNodes;
   #beganAtMs = monoMs(0);
-  /** The due time of the last burst that was split. */
-  #burstAtMs = wallMs(0);
   /** Launches that were due until then may have run, because the servers were restored from an older copy. */
   #unknownUntilMs = wallMs(0);
 
@@ -180,16 +165,12 @@ export class Placement {
     const isLate = ({ scheduledAtMs }: DueLaunch): boolean =>
       msUntil(scheduledAtMs, now.wallNs) < -registrationLimits.outageMs;
     if (!this.#registration.isOver && launches.some(isLate)) this.#registration.awaitAll();
-    if (this.#registration.isOver) this.#launches.add(now.monoMs, launches);
-    // If too many launches are waiting, new ones are dropped. The scheduler sends every launch again until it is
-    // recorded.
-    else if (launches.length > 0 && this.#earlyLaunches.length < limits.maxPendingLaunchRequests)
-      this.#earlyLaunches.push(launches);
+    this.#launches.add(now.monoMs, launches);
   }
 
-  run(now: Now, request: RunRequest, out: Effect[]): void {
-    if (this.#runs.size < limits.maxPendingLaunchRequests) this.#runs.add(now.monoMs, [request]);
-    else out.push({ type: 'requestEnded', origin: request.origin, refusal: 'overloaded' });
+  /** Each server limits its pending requests, and the scheduler its pending launches. */
+  run(now: Now, request: RunRequest): void {
+    this.#runs.add(now.monoMs, [request]);
   }
 
   workOpened(now: Now, given: WaitingWorkInput): void {
@@ -315,13 +296,12 @@ export class Placement {
   }
 
   tick(now: Now, out: Effect[]): void {
-    const isOverNow = this.#registration.tryEnd(now.monoMs, this.#nodes.unreportedCount);
+    this.#registration.tryEnd(now.monoMs, this.#nodes.unreportedCount);
     if (!this.#registration.isOver) return;
-    if (isOverNow) for (const launches of this.#earlyLaunches.splice(0)) this.#launches.add(now.monoMs, launches);
     const due = this.#launches.take(now.monoMs, (launches) => this.#pace.isAhead(now, launches));
     const isPaused = this.isPaused || this.#nodes.areAllStopping;
     // While launches are paused, due ones are dropped here. The scheduler sends them again until they are recorded.
-    if (!isPaused) this.#launch(now, this.#splitBurst(now, due), out);
+    if (!isPaused) this.#launch(now, due, out);
     for (const request of this.#runs.take(now.monoMs)) this.#run(now, request, out);
     if (!isPaused) this.#assignDue(now, out);
   }
@@ -349,7 +329,6 @@ export class Placement {
     this.#poolPace.clear();
     this.#capacity.clear();
     this.#rules.clear();
-    this.#earlyLaunches = [];
   }
 
   /** Tries to start the run of the job that has waited longest for one of these reasons. */
@@ -410,22 +389,6 @@ export class Placement {
   #only(node: NodeName): readonly Target[] {
     const worker = this.#nodes.available(node);
     return worker === undefined ? [] : [{ node, epoch: worker.epoch }];
-  }
-
-  /**
-   * If many jobs are due at the same time, returns the first few, and leaves the others for the next batch. The state
-   * needs about 15 ms for 100 launches, and the nodes would be idle until it has applied all of them.
-   */
-  #splitBurst(now: Now, due: readonly DueLaunch[]): readonly DueLaunch[] {
-    const atMs = due[0]?.scheduledAtMs ?? this.#burstAtMs;
-    if (atMs === this.#burstAtMs || due.length <= 2 * limits.firstLaunchesPerNode) return due;
-    const count = limits.firstLaunchesPerNode * Math.max(1, this.#nodes.online().length);
-    // With several due times, the launches of one job could be separated.
-    if (due.length <= 2 * count || due.some(({ scheduledAtMs }) => scheduledAtMs !== atMs)) return due;
-    this.#burstAtMs = atMs;
-    const sorted = due.toSorted(byPriority);
-    this.#launches.add(now.monoMs, sorted.slice(count));
-    return sorted.slice(0, count);
   }
 
   /**
