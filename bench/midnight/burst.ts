@@ -35,7 +35,11 @@ export interface Burst {
   readonly work: Behaviour | 'shell';
   readonly connectionsPerHost?: number;
   readonly poolSize?: number;
-  /** Whether there are three servers, of which the leader is killed during the burst. */
+  readonly poolRate?: string;
+  readonly retries?: number;
+  /** Default: 1. */
+  readonly servers?: number;
+  /** Whether the leader is killed during the burst. */
   readonly killsLeader?: boolean;
   /** Ends the measurement at this time after the due time, even if calls still arrive. */
   readonly maxDurationMs?: number;
@@ -46,6 +50,7 @@ export interface Outcome {
   readonly jobs: number;
   readonly called: number;
   readonly calledTwice: number;
+  readonly refusedCalls: number;
   readonly succeeded: number;
   /** Without any call, this and the next time are the duration of the measurement. */
   readonly firstCallMs: number;
@@ -54,6 +59,8 @@ export interface Outcome {
   readonly unrelatedDelayMs: number;
   readonly cpuMs: number;
   readonly peakMegabytes: number;
+  /** The mean size of a server's data directory afterwards. */
+  readonly diskMegabytes: number;
 }
 
 /** Measures a burst on new servers. `profiles` is the folder for CPU profiles, or null for none. */
@@ -89,11 +96,11 @@ async function attempt(
   const program = profiles === null ? system.program : profiled(system.program, rawProfiles);
   const flags = burst.connectionsPerHost ? [`--http-connections-per-host=${burst.connectionsPerHost}`] : [];
   const receivers = await Receivers.start(scope, burst);
-  const cluster = await Cluster.start(scope, burst.killsLeader ? 3 : 1, program, flags);
+  const cluster = await Cluster.start(scope, burst.servers ?? 1, program, flags);
   const leader = await cluster.leader();
   const pool = openPool(scope, leader.url, clientConnections);
   if (burst.poolSize !== undefined) {
-    const body = JSON.stringify({ size: burst.poolSize });
+    const body = JSON.stringify({ size: burst.poolSize, rate: burst.poolRate });
     await ask(pool, { method: 'PUT', path: '/v1/pools/customers', body, status: 200 });
   }
   await createJobs(pool, receivers.unrelatedJobs());
@@ -128,6 +135,7 @@ async function attempt(
     jobs: burst.jobs,
     called: calls.jobs,
     calledTwice: calls.repeatedJobs,
+    refusedCalls: calls.refused,
     succeeded,
     firstCallMs: (calls.firstAtMs ?? endMs) - dueMs,
     lastCallMs: (calls.lastAtMs ?? endMs) - dueMs,
@@ -137,6 +145,7 @@ async function attempt(
     ),
     cpuMs,
     peakMegabytes,
+    diskMegabytes: cluster.diskBytes / cluster.servers.length / 1e6,
   };
 }
 
@@ -162,11 +171,11 @@ class Receivers {
   }
 
   jobs(): readonly JobBody[] {
-    const { jobs, work, poolSize } = this.#burst;
+    const { jobs, work, poolSize, retries } = this.#burst;
     return Array.from({ length: jobs }, (_, index) => {
       const name = customerName(index);
       const job = work === 'shell' ? eachSecondJob(this.#observer, name) : httpJob(this.application, name);
-      return poolSize === undefined ? job : { ...job, pool: 'customers' };
+      return { ...job, retries, ...(poolSize !== undefined && { pool: 'customers' }) };
     });
   }
 
@@ -188,6 +197,7 @@ class Receivers {
     return {
       jobs: this.#shellStarts.size,
       repeatedJobs: [...this.#shellStarts.values()].filter((count) => count > 1).length,
+      refused: 0,
       firstAtMs: this.#firstShellAtMs,
       lastAtMs: this.#lastShellAtMs,
       unrelatedAtMs: calls.unrelatedAtMs,

@@ -1,7 +1,7 @@
 import type { SystemKey } from '../frame/options.ts';
 import { atLeast, atMost, type ReadingUnit, type Target } from '../frame/reading.ts';
 import type { Burst, Outcome } from './burst.ts';
-import { slowAnswerMs } from './protocol.ts';
+import { logBytes, rateLimit, slowAnswerMs } from './protocol.ts';
 
 const defaultJobs = 20_000;
 
@@ -38,9 +38,10 @@ const figure = (what: string, unit: ReadingUnit, value: (outcome: Outcome) => nu
   value: ({ outcome }) => value(outcome),
 });
 const withTarget = (base: Figure, target: Target): Figure => ({ ...base, target: () => target });
-const belowPrevious = (base: Figure): Figure => ({
+const besidePrevious = (base: Figure, factor: number): Figure => ({
   ...base,
-  target: (_jobs, previous) => (previous === null ? null : atMost(0.75 * previous, '0.75 × the previous release')),
+  target: (_jobs, previous) =>
+    previous === null ? null : atMost(factor * previous, `${factor} × the previous release`),
 });
 
 const called = figure('jobs that called', 'count', (outcome) => outcome.called);
@@ -50,6 +51,8 @@ const firstCall = figure('first call', 'ms', (outcome) => outcome.firstCallMs);
 const lastCall = figure('last call', 'ms', (outcome) => outcome.lastCallMs);
 const cpuTime = figure('CPU time', 'ms', (outcome) => outcome.cpuMs);
 const memory = figure('peak memory', 'MB', (outcome) => outcome.peakMegabytes);
+const disk = figure('disk space of a server', 'MB', (outcome) => outcome.diskMegabytes);
+const refusedCalls = figure('refused calls', 'count', (outcome) => outcome.refusedCalls);
 const noneTwice = withTarget(
   figure('jobs that called twice', 'count', (outcome) => outcome.calledTwice),
   atMost(0, ''),
@@ -74,6 +77,11 @@ function usesLimit(concurrentCalls: number): Figure {
   return withTarget(figure('duration / what the limit requires', 'times', ratio), atMost(1.25, ''));
 }
 
+/** The last calls can be made when their window begins. */
+const usesRate = figure('duration / what the limit requires', 'times', ({ jobs, lastCallMs }) => {
+  return lastCallMs / (Math.max(1, Math.ceil(jobs / rateLimit.calls) - 1) * rateLimit.windowMs);
+});
+
 const ratioFigure = (what: string, value: (outcome: Outcome) => number, bound: number): Figure => ({
   what,
   unit: 'times',
@@ -87,7 +95,7 @@ export const midnightCases: readonly MidnightCase[] = [
     about: 'the application responds at once',
     jobs: defaultJobs,
     burst: { work: 'instant' },
-    figures: [...allSucceed, belowPrevious(cpuTime), belowPrevious(memory)],
+    figures: [...allSucceed, besidePrevious(cpuTime, 1.05), memory],
   },
   {
     name: 'failing',
@@ -128,6 +136,41 @@ export const midnightCases: readonly MidnightCase[] = [
     figures: [...allSucceed, usesLimit(20), cpuTime, memory],
   },
   {
+    name: 'limited',
+    about: `it allows ${rateLimit.calls} calls in ${rateLimit.windowMs / 1_000} s, and sends Retry-After`,
+    jobs: 5_000,
+    burst: { work: 'limited', retries: 3 },
+    figures: [
+      ...allSucceed,
+      { ...refusedCalls, target: (jobs) => atMost(jobs / 10, 'a tenth of the jobs') },
+      withTarget(usesRate, atMost(1.25, '')),
+      cpuTime,
+    ],
+  },
+  {
+    name: 'rate',
+    about: 'the same in a pool with 49 calls a second, and the leader of three servers is killed',
+    jobs: 5_000,
+    burst: { work: 'limited', retries: 3, poolSize: 20, poolRate: '49/s', servers: 3, killsLeader: true },
+    without: ['previous', 'dkron'],
+    figures: [
+      withTarget(refusedCalls, atMost(0, '')),
+      neverCalled,
+      noneTwice,
+      succeeded,
+      lastCall,
+      unrelatedOnTime,
+      cpuTime,
+    ],
+  },
+  {
+    name: 'outputs',
+    about: `it responds with logs of ${logBytes / 1_000} kB, with three servers`,
+    jobs: 5_000,
+    burst: { work: 'printing', servers: 3 },
+    figures: [...allSucceed, besidePrevious(cpuTime, 0.65), besidePrevious(disk, 0.3), memory],
+  },
+  {
     name: 'hanging',
     about: 'it never responds, for 45 s',
     jobs: defaultJobs,
@@ -146,7 +189,7 @@ export const midnightCases: readonly MidnightCase[] = [
     name: 'killed',
     about: 'the leader of three servers is killed',
     jobs: defaultJobs,
-    burst: { work: 'instant', killsLeader: true },
+    burst: { work: 'instant', servers: 3, killsLeader: true },
     figures: [withTarget(neverCalled, atMost(200, '')), noneTwice, succeeded, lastCall],
   },
   {

@@ -1,7 +1,13 @@
 /** How the application responds to the calls of the burst. */
-export type Behaviour = 'instant' | 'slow' | 'failing' | 'hanging';
+export type Behaviour = 'instant' | 'slow' | 'failing' | 'hanging' | 'limited' | 'printing';
 
 export const slowAnswerMs = 200;
+
+/** A `limited` application accepts this many calls in each window, counted from the first call. It refuses the others. */
+export const rateLimit = { calls: 500, windowMs: 10_000 } as const;
+
+/** A `printing` application responds with a log of this length. */
+export const logBytes = 50_000;
 
 /** The first message of the application's process. */
 export interface Listening {
@@ -16,6 +22,8 @@ export interface Calls {
   readonly jobs: number;
   /** Number of jobs that have called more than once. */
   readonly repeatedJobs: number;
+  /** Number of refused calls. The other fields leave them out. */
+  readonly refused: number;
   readonly firstAtMs: number | null;
   readonly lastAtMs: number | null;
   readonly unrelatedAtMs: readonly number[];

@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { request } from 'undici';
@@ -50,6 +51,13 @@ export class Cluster {
 
   get agents(): readonly NodeProcess[] {
     return this.#agents;
+  }
+
+  /** The space that the files of all nodes occupy. */
+  get diskBytes(): number {
+    const paths = readdirSync(this.#directory, { recursive: true, encoding: 'utf8' });
+    const blocks = paths.map((path) => statSync(join(this.#directory, path), { throwIfNoEntry: false })?.blocks ?? 0);
+    return 512 * blocks.reduce((sum, count) => sum + count, 0);
   }
 
   get pids(): readonly number[] {
