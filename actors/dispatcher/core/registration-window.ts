@@ -68,14 +68,12 @@ export class RegistrationWindow {
     return monoMs(this.#beganAtMs + (isOneMissing ? limits.lastRegistrationMs : limits.registrationMs));
   }
 
-  /** Returns true if the leader stops waiting now, because all workers have reported or the time is over. */
-  tryEnd(nowMs: MonoMs, missing: number): boolean {
+  /** Ends the wait if all workers have reported or the time is over. */
+  tryEnd(nowMs: MonoMs, missing: number): void {
     this.#missing = missing;
     const endsAtMs = this.endsAtMs;
-    if (endsAtMs === null) return false;
+    if (endsAtMs === null) return;
     const isComplete = missing === 0 && this.#announced > 0 && this.#unannounced === 0;
-    if (!isComplete && nowMs < endsAtMs) return false;
-    this.#beganAtMs = null;
-    return true;
+    if (isComplete || nowMs >= endsAtMs) this.#beganAtMs = null;
   }
 }

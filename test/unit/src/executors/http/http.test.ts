@@ -207,9 +207,14 @@ describe('an HTTP job reports a network failure with the error message of Go', (
     expect(await run({ url, method: 'GET' })).toMatchObject({ success: false, error: `Get "${url}": EOF` });
   });
 
-  it('reports a connection that is closed in the middle of the body, and outputs nothing', async () => {
+  it('reports a connection that is closed in the middle of the body, and drops the body', async () => {
     const url = await serveRaw((socket) => socket.end('HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nabc'));
-    expect(await run({ url, method: 'GET' })).toMatchObject({ error: 'unexpected EOF', output: new Uint8Array(0) });
+    expect(await run({ url, method: 'GET' })).toMatchObject({
+      error: 'unexpected EOF',
+      output: new TextEncoder().encode(
+        `${url} closed the connection before it had responded completely, for example because it was reloaded\n`,
+      ),
+    });
   });
 
   it('reports a response that is not HTTP', async () => {

@@ -336,6 +336,7 @@ describe('log entries', () => {
       setCatchupWindow: 191,
       adoptScheduleDefaults: 192,
       setWeeklySummary: 193,
+      holdHost: 194,
       setJobUrl: 130,
       ping: 131,
       reportResult: 132,
