@@ -380,6 +380,7 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   forgetCycles(ledger, name);
   forgetUnrepeated(ledger, name);
   forgetInbound(ledger, name);
+  ledger.overlay.table('rewoundJobs').delete(ledger.idOf(name));
   ledger.runs.plans.wake(ledger.idOf(name));
   for (const parent of parentsOf(job)) removeChild(ledger, parent, name);
   if (job.executionsRunning > 0 || ledger.runs.days.has(name)) ledger.runs.days.jobDeleted(name, ledger.lastStampNs);

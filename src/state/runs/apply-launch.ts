@@ -1,4 +1,12 @@
-import { type WallMs, type WallNs, wallMsOf, wallMsOfInstant, wallNsOf, ZERO_INSTANT } from '../../common/units.ts';
+import {
+  type LogIndex,
+  type WallMs,
+  type WallNs,
+  wallMsOf,
+  wallMsOfInstant,
+  wallNsOf,
+  ZERO_INSTANT,
+} from '../../common/units.ts';
 import { hasFixedDueTimes, isDueAfterEnd } from '../../schedule/kinds.ts';
 import { hasEarlyPing, withoutEarlyPing } from '../inbound/due-pings.ts';
 import { catchupOf } from '../inbound/grace.ts';
@@ -10,6 +18,7 @@ import { type Ledger, raiseHighWater } from '../machine/ledger.ts';
 import { dropPassedRanges } from '../schedules/apply-rewind.ts';
 import { defaultCatchup, missedReason } from '../schedules/catchup.ts';
 import { isBeforeInterval } from '../schedules/interval-after-end.ts';
+import { undoRewind } from '../schedules/long-rewinds.ts';
 import { currentSchedule } from '../schedules/past-schedules.ts';
 import { type Launch, type LaunchItem, type Missed, type MissedItem, rolledBackMark } from './command-fields.ts';
 import { enterRun } from './entrance/enter-run.ts';
@@ -55,8 +64,11 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
 }
 
 /** Handles due times that no leader has launched in time. */
-export function applyMissed(ledger: Ledger, command: Missed, out: Change[]): CommandResult {
-  for (const item of command.items) missOne(ledger, item, wallNsOf(command.nowMs ?? item.toMs), out);
+export function applyMissed(ledger: Ledger, command: Missed, out: Change[], index: LogIndex): CommandResult {
+  for (const item of command.items) {
+    const nowMs = command.nowMs ?? item.toMs;
+    if (!undoRewind(ledger, item, nowMs, out, index)) missOne(ledger, item, wallNsOf(nowMs), out);
+  }
   return DONE;
 }
 

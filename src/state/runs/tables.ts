@@ -1,5 +1,7 @@
-import { listOf, text } from '../../encoding/shapes.ts';
+import type { WallMs } from '../../common/units.ts';
+import { amount, listOf, record, text } from '../../encoding/shapes.ts';
 import {
+  clusterInternals,
   derivedData,
   field,
   fields,
@@ -31,6 +33,12 @@ export const runTables = {
   attempts: table(3, executionCodec, inBackups),
   /** The queue of attempts that can't start yet. */
   work: table(107, withChecksum(fields(unplacedWork)), unfinishedWork),
+  /** See long-rewinds.ts. Keys: the permanent ID of the job. */
+  rewoundJobs: table(
+    195,
+    fields(record({ effectiveFromMs: amount<WallMs>(), recordedUntilMs: amount<WallMs>() })),
+    clusterInternals,
+  ),
   /** Keys: the host. */
   hostHolds: table(194, fields(hostHold), unfinishedWork),
   /** See `PlanLedger`. */

@@ -1,4 +1,4 @@
-import { type LogIndex, type WallMs, wallMs, ZERO_INSTANT } from '../../common/units.ts';
+import { type LogIndex, type WallMs, wallMs, wallMsOfInstant, ZERO_INSTANT } from '../../common/units.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
@@ -14,6 +14,7 @@ import { visitExecutions } from '../runs/run-ledger.ts';
 import { dropUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
 import type { RewindClock } from './command-fields.ts';
 import { scheduleLimits } from './limits.ts';
+import { isLongRewind, rememberRewind } from './long-rewinds.ts';
 import type { TimeRange } from './time-range.ts';
 
 /**
@@ -30,13 +31,16 @@ export function applyRewind(
   for (const { job: name, next } of items) {
     const stored = ledger.job(name);
     if (stored === undefined) continue;
-    const ahead = aheadOf(ledger, stored, nowMs);
+    const found = aheadOf(ledger, stored, nowMs);
+    const isLong = isLongRewind(ledger, stored, nowMs);
+    const keepsMisses = isLong && mayBeRealMisses(stored, found, next === null ? nowMs : wallMsOfInstant(next));
+    const ahead = keepsMisses ? { ...found, missed: [], firstMs: Math.min(found.firstMs, firstMissOf(found)) } : found;
     const again = dueAgain(stored, ahead, nowMs);
     const isSettled = stored.effectiveFromMs <= nowMs && (stored.highWaterMs <= nowMs || !lacksNotes(stored));
     if (again.length === 0 && isSettled) continue;
     let dropped = 0;
     ledger.runs.visitAbsences(name, (run) => {
-      if (!isMissedAhead(noteOf(run), nowMs)) return true;
+      if (keepsMisses || !isMissedAhead(noteOf(run), nowMs)) return true;
       dropped += 1;
       ledger.runs.deleteAbsence(run, true);
       // The due times in the past were really missed.
@@ -46,7 +50,8 @@ export function applyRewind(
       ledger.runs.days.addRanges(name, ranges, nowMs);
       return true;
     });
-    ledger.runs.days.dueAgain(name, nowMs);
+    if (isLong) rememberRewind(ledger, stored, dropped > 0);
+    if (!keepsMisses) ledger.runs.days.dueAgain(name, nowMs);
     for (const period of again) ledger.runs.history.dueAgain(name, period);
     const job: JobRecord = {
       ...stored,
@@ -59,9 +64,21 @@ export function applyRewind(
       next: stored.schedule === '' ? stored.next : (next ?? ZERO_INSTANT),
     };
     putAndNotify(ledger, job, 'updated', out);
-    forgetMissesAhead(ledger, job, nowMs);
+    if (!keepsMisses) forgetMissesAhead(ledger, job, nowMs);
   }
   return DONE;
+}
+
+const firstMissOf = ({ missed }: Ahead): number => Math.min(...missed.map(({ fromMs }) => fromMs));
+
+/**
+ * A clock that has jumped ahead has missed the job's next due time. If the misses begin later, the clock may be behind now,
+ * and their work is really owed.
+ */
+function mayBeRealMisses(job: JobRecord, ahead: Ahead, nextMs: WallMs): boolean {
+  // The record of the jump may have been deleted, but then the job was already there before it.
+  const mayLackJump = lacksNotes(job) && job.effectiveFromMs < nextMs;
+  return !mayLackJump && firstMissOf(ahead) > nextMs;
 }
 
 /** These runs will still take place, and so will those of the jobs after them. */

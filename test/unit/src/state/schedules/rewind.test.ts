@@ -107,3 +107,28 @@ describe('after a clock that was ahead is corrected', () => {
     );
   });
 });
+
+it('a clock that is 29 days behind for a while erases no owed work, and invents none', () => {
+  const behindMs = -29 * 24 * hourMs;
+  harness.setJob('a');
+  harness.launch('a', 10_000);
+  missed(20_000, 20_000);
+  const owed = harness.reader.list('unrepeated');
+  const items = [{ job: jobName('a'), next: instantOfMs(later(behindMs + 10_000)) }];
+  harness.apply({ type: 'rewindClock', nowMs: later(behindMs), items });
+  harness.launch('a', behindMs + 10_000);
+  expect([harness.running('a').length, harness.reader.list('unrepeated').length]).toEqual([2, 1]);
+  const { name, scheduleRevision } = harness.job('a');
+  const gap = {
+    name,
+    scheduleRevision,
+    fromMs: later(behindMs + 20_000),
+    toMs: T0,
+    count: 769,
+    reason: '',
+    next: null,
+  };
+  harness.apply({ type: 'missed', nowMs: later(hourMs), items: [gap] });
+  expect(harness.reader.list('unrepeated')).toEqual(owed);
+  expect(harness.job('a')).toMatchObject({ effectiveFromMs: T0, highWaterMs: later(20_000), notesKept: 1 });
+});
