@@ -3,6 +3,7 @@ import type { StringMap } from '../../../src/common/string-map.ts';
 import { wallMs } from '../../../src/common/units.ts';
 import {
   count,
+  flag,
   integer,
   listOf,
   moment,
@@ -54,6 +55,7 @@ const properties = {
   tags: { ...stringMap, description: 'The tags that these hosts get.' },
   count: { ...count, description: 'How many hosts can register.' },
   used: { ...count, description: 'How many hosts have registered.' },
+  short_lived: { ...optional(flag), description: 'Whether these hosts are removed after a day away.' },
   created_at: time,
   expires_at: time,
 };
@@ -65,6 +67,7 @@ const tokenJson = (token: RegistrationToken): ValueOf<typeof tokenSchema> => ({
   tags: token.tags,
   count: token.maxUses,
   used: token.uses,
+  short_lived: token.isShortLived,
   created_at: timeOf(token.createdAtMs),
   expires_at: timeOf(token.expiresAtMs),
 });
@@ -88,6 +91,7 @@ const request = objectOf({
   prefix: properties.prefix,
   count: { ...optional(integer(1, nodeLimits.outboundAgents)), description: 'Required with `prefix`.' },
   tags: optional(properties.tags),
+  short_lived: properties.short_lived,
   expires_at: { ...optional(moment), description: 'By default, in 24 hours.' },
 });
 
@@ -123,7 +127,8 @@ const createToken = route('POST /v1/registration-tokens', {
     if (urls.length === 0) refuse(unreachable);
     if (lacksEncryption(cluster.members(), node.encrypted)) refuse('not_encrypted', encryptionAdvice);
     const secret = secretFrom(access.newSecret());
-    const stored = { ...hosts, hash: hashOfSecret(secret), tags, uses: 0, createdAtMs: nowMs(), expiresAtMs };
+    const life = body.short_lived === true && { isShortLived: true };
+    const stored = { ...hosts, ...life, hash: hashOfSecret(secret), tags, uses: 0, createdAtMs: nowMs(), expiresAtMs };
     return withIdentity(services, (fingerprint) =>
       propose(writes, { type: 'addRegistrationToken', token: stored }, () => {
         const token = writeToken({ ...hosts, secret, cluster: fingerprint });

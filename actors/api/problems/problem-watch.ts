@@ -29,6 +29,7 @@ import { endedRefusals } from '../inbound/refused-deliveries.ts';
 import type { ClusterRequests } from '../nodes/cluster-requests.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
 import { RefusingNodes } from '../nodes/refusing-nodes.ts';
+import { findGoneHosts } from '../nodes/short-lived-hosts.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
 import type { Writes } from '../server/writes.ts';
 import { type ConditionSources, type Conditions, findConditions } from './conditions.ts';
@@ -135,6 +136,8 @@ export class ProblemWatch {
         const open = stored.map(({ problem }) => problem);
         const refusals = endedRefusals(sources.state, open, settledMs).slice(0, limits.findingsPerEntry);
         const ends = settledMs === 0 ? [] : this.#endDates.findChanges(open, members, settledMs);
+        for (const name of findGoneHosts(sources.state, members, settledMs))
+          sources.writes.propose({ type: 'removeAgent', name, nowMs: wallMs(Math.trunc(settledMs)) }, () => undefined);
         sources.activeWork.running(({ executions }) => this.#raiseHangs(executions, sources.nowMs()));
         this.#checkNodes(stored, (ofNodes) =>
           sources.jobIndex((index) =>

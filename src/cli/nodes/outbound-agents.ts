@@ -13,6 +13,7 @@ type Tags = ReadonlyMap<string, string>;
 interface AddOptions extends ApiOptions {
   readonly tag?: Tags;
   readonly count?: number;
+  readonly shortLived?: true;
   readonly expires: string;
 }
 
@@ -25,6 +26,7 @@ export function addOutboundCommands(members: Command, host: CliHost): void {
   add('add <name>', 'Print the command that adds a host as an outbound agent')
     .option('--tag <key=value>', 'Tag of the host; can be repeated', addTag)
     .option('--count <number>', 'Let this many hosts register. Their names then begin with <name>', parseCount)
+    .option('--short-lived', 'Remove each of these hosts when it has been away for a day')
     .option('--expires <time>', 'Time until the token expires, such as 90d or 12h', '24h')
     .action((name: string, _, command: Command) => addHosts(name, optionsOf(command), host));
   add('tag <node> <tags...>', 'Replace the tags of an outbound agent, each as key=value').action(
@@ -38,13 +40,18 @@ export function addOutboundCommands(members: Command, host: CliHost): void {
   );
 }
 
-async function addHosts(name: string, { api, json, tag, count, expires }: AddOptions, host: CliHost): Promise<void> {
+async function addHosts(
+  name: string,
+  { api, json, tag, count, shortLived, expires }: AddOptions,
+  host: CliHost,
+): Promise<void> {
   const forMs = parseDurationMs(expires);
   if (forMs === null || forMs <= 0)
     throw new CliError(`--expires: "${expires}" is not valid: expected a duration such as 90d or 12h`);
   const body = JSON.stringify({
     ...(count === undefined ? { name } : { prefix: name, count }),
     tags: Object.fromEntries(tag ?? []),
+    short_lived: shortLived,
     expires_at: new Date(host.clock.nowMs() + forMs).toISOString(),
   });
   await withApi(api, host, async (client) => {

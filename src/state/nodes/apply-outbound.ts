@@ -108,7 +108,10 @@ function admit(
   const token = overlay.table('registrationTokens').get(hash);
   if (token === undefined || objectionTo(token, name, nowMs) !== null) return false;
   overlay.table('registrationTokens').put(hash, { ...token, uses: token.uses + 1 });
-  overlay.table('outboundAgents').put(name, { name, id: session.id, key, tags: token.tags, token: hash });
+  const { tags, isShortLived } = token;
+  overlay
+    .table('outboundAgents')
+    .put(name, { name, id: session.id, key, tags, token: hash, ...(isShortLived && { isShortLived }) });
   const entry = { who: name, from: session.address, atMs: nowMs, action: 'node_registered', about: name };
   access.audit.add(entry);
   out.push({ type: 'audited', record: entry });

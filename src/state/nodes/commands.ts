@@ -1,7 +1,7 @@
 import type { NodeName } from '../../common/units.ts';
 import { type WallMs, wallNsOf } from '../../common/units.ts';
 import { amount, later, nullable, record, sortedStringMap, text } from '../../encoding/shapes.ts';
-import { release010Level } from '../machine/command-levels.ts';
+import { oldestLevel, release010Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { releaseNode } from '../runs/removed-nodes.ts';
@@ -40,6 +40,7 @@ export const nodeCommands = {
   addRegistrationToken: command({
     code: 121,
     fields: record({ token: registrationToken }),
+    level: ({ token }) => (token.isShortLived ? release010Level : oldestLevel),
     purpose: 'change',
     audit: ({ token }) => ({ action: 'registration_token_created', about: token.name }),
     apply: (ledger, { token }) => applyAddToken(ledger, token),

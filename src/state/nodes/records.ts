@@ -51,6 +51,8 @@ export const registrationToken = record({
   uses: count(),
   createdAtMs: amount<WallMs>(),
   expiresAtMs: amount<WallMs>(),
+  /** Whether its hosts are removed after a day away. */
+  isShortLived: later(flag),
 });
 export type RegistrationToken = Static<typeof registrationToken>;
 
@@ -65,6 +67,8 @@ export const outboundAgent = record({
   tags: sortedStringMap,
   /** The hash of the token with which it has registered. */
   token: text(),
+  /** Copied from the token. */
+  isShortLived: later(flag),
 });
 export type OutboundAgent = Static<typeof outboundAgent>;
 

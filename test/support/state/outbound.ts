@@ -2,10 +2,16 @@ import { epoch, nodeName, type WallMs, wallMs } from '../../../src/common/units.
 import type { Command } from '../../../src/state/machine/commands.ts';
 
 /** Returns the commands that create a token for two hosts, and register the outbound agent web1 with it. */
-export function registering(nowMs: WallMs): readonly Command[] {
+export function registering(nowMs: WallMs, isShortLived = false): readonly Command[] {
   const hash = 'a'.repeat(64);
   const hosts = { name: 'web', isPrefix: true, maxUses: 2, uses: 0, tags: { kind: 'web' } };
-  const token = { hash, ...hosts, createdAtMs: nowMs, expiresAtMs: wallMs(nowMs + 86_400_000) };
+  const token = {
+    hash,
+    ...hosts,
+    ...(isShortLived && { isShortLived }),
+    createdAtMs: nowMs,
+    expiresAtMs: wallMs(nowMs + 86_400_000),
+  };
   const report = { epoch: epoch(1), address: '', isLeaving: false, tags: {} };
   const process = { instance: 'i', attempt: 1, serial: 1, report };
   const session = { id: '5e55', server: nodeName('n0'), address: '192.0.2.1', ...process, end: null, copy: null };

@@ -7,6 +7,7 @@ import { jobState } from '../../../../../src/web/format/job-state.ts';
 import { effectOf, relapseOf, runbookLabel, statusOf } from '../../../../../src/web/pages/problems/words.ts';
 import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
+import { registering } from '../../../../support/state/outbound.ts';
 import { finishItem } from '../../../../support/state/state-harness.ts';
 
 let api: ApiHarness;
@@ -181,6 +182,35 @@ it.each([
     return api.state.changesOf('jobEvent').filter(({ event }) => event.type === 'slow').length;
   });
   expect(counts).toEqual(afterMinutes === null ? [0, 0, 0] : [0, 1, 1]);
+});
+
+it('a first run gets an alarm after a day, because it has no usual duration', () => {
+  api.state.setJob('a');
+  api.state.launch('a', 1_000);
+  const counts = [23, 2, 48].map((hours) => {
+    pass(hours * 3_600_000);
+    api.watchProblems();
+    return api.state.changesOf('jobEvent').filter(({ event }) => event.type === 'slow').length;
+  });
+  expect(counts).toEqual([0, 1, 1]);
+});
+
+it.each([true, false])('a dead host is only removed after a day if it is short-lived: %s', (isShortLived) => {
+  const { state } = api;
+  const name = nodeName('web1');
+  for (const command of registering(state.nowMs, isShortLived)) state.apply(command);
+  state.apply({
+    type: 'changeAgentSessions',
+    nowMs: state.nowMs,
+    changes: [{ type: 'end', name, after: '5e55', how: 'lost' }],
+  });
+  api.members = [testMember, { ...testMember, name, status: 'failed' }];
+  const counts = [23, 2].map((hours) => {
+    pass(hours * 3_600_000);
+    api.watchProblems();
+    return state.reader.list('outboundAgents').length;
+  });
+  expect(counts).toEqual([1, isShortLived ? 0 : 1]);
 });
 
 const gpuNode = { ...testMember, name: nodeName('gpu1'), tags: { gpu: 'yes' } };

@@ -1,0 +1,27 @@
+import type { NodeName, WallMs } from '../../../src/common/units.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import type { ClusterMember } from './cluster-view.ts';
+
+export const limits = {
+  /** A host whose registration token calls it short-lived is removed after this time away. */
+  shortLivedAwayMs: 86_400_000,
+  /** Maximum number of hosts that are removed at a time. Each removal reads the work that is not done. */
+  removalsAtOnce: 20,
+} as const;
+
+/** Returns the short-lived hosts that are to be removed now. */
+export function findGoneHosts(
+  state: Pick<StateReads, 'get'>,
+  members: readonly ClusterMember[],
+  nowMs: WallMs,
+): readonly NodeName[] {
+  const isGone = ({ name, status }: ClusterMember): boolean => {
+    if (status === 'alive' || state.get('outboundAgents', name)?.isShortLived !== true) return false;
+    const awaySinceMs = state.get('agentSessions', name)?.end?.atMs;
+    return awaySinceMs !== undefined && nowMs - awaySinceMs >= limits.shortLivedAwayMs;
+  };
+  return members
+    .filter(isGone)
+    .slice(0, limits.removalsAtOnce)
+    .map(({ name }) => name);
+}
