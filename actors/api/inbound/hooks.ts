@@ -1,4 +1,5 @@
 import { wallNsOf } from '../../../src/common/units.ts';
+import { crc32c } from '../../../src/encoding/crc32c.ts';
 import { objectOf, oneOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { findJobOfUrl } from '../../../src/state/inbound/job-urls.ts';
 import { readsQuery } from '../../../src/state/inbound/paths.ts';
@@ -6,6 +7,7 @@ import { findDuplicate } from '../../../src/state/inbound/repeated-deliveries.ts
 import { type InboundRequest, requestOutcomes } from '../../../src/state/inbound/requests.ts';
 import { isWithinInputLimit } from '../../../src/state/jobs/params.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { shortHash } from '../../../src/state/problems/causes.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import type { Call } from '../server/call.ts';
 import type { ApiError } from '../server/errors.ts';
@@ -105,7 +107,21 @@ function record(services: InboundServices, url: string, { reason, ...handled }: 
   services.count(`inbound_webhooks_total{outcome="${handled.outcome}"}`);
 }
 
-function recordRefusal(services: InboundServices, url: string, code: ApiError, reason: string, event = ''): void {
+/** Recognises a delivery when it is sent again: by its ID or, if it has none, by its body. */
+function markOf({ trigger }: JobRecord, { request }: Call): string {
+  const id = trigger && senders[trigger.from].id(new Delivery(request, undefined));
+  return shortHash(id || String(crc32c(request.body)));
+}
+
+/** `call` is undefined if the request wasn't read. */
+function recordRefusal(
+  services: InboundServices,
+  url: string,
+  code: ApiError,
+  reason: string,
+  event = '',
+  call?: Call,
+): void {
   const job = findTriggeredJob(services, url);
   if (job === undefined) {
     services.count('inbound_unknown_urls_total');
@@ -113,7 +129,7 @@ function recordRefusal(services: InboundServices, url: string, code: ApiError, r
   }
   record(services, url, { outcome: 'refused', reason, run: null }, event);
   if (code === 'signature_invalid') services.refusedDeliveries.unverified(job.name, reason);
-  else services.refusedDeliveries.refused(job.name, reason);
+  else services.refusedDeliveries.refused(job.name, reason, call && markOf(job, call));
 }
 
 export const requestProperties = {
@@ -161,7 +177,7 @@ const receiveWebhook = route('POST /hooks/:secret', {
           return;
         }
         const { code, message } = result.failure;
-        recordRefusal(services, url, code, call.messageOf(result.failure), event);
+        recordRefusal(services, url, code, call.messageOf(result.failure), event, call);
         // The names of secrets and servers are not for strangers.
         refuse({ code: errorForSender(code), message: code === 'secret_unavailable' ? '' : message });
       };
@@ -170,9 +186,13 @@ const receiveWebhook = route('POST /hooks/:secret', {
         () => verify(services, url, call),
         (target) => {
           if (!target.ok) return respond(target);
-          services.refusedDeliveries.verified(target.value.job.name);
+          const { job } = target.value;
+          services.refusedDeliveries.verified(job.name);
           const event = senders[target.value.trigger.from].event(target.value.delivery);
-          deliver(services, url, target.value, (result) => respond(withMissingParams(result, target.value), event));
+          deliver(services, url, target.value, (result) => {
+            if (result.ok) services.refusedDeliveries.accepted(job.name, () => markOf(job, call));
+            respond(withMissingParams(result, target.value), event);
+          });
         },
       );
     },

@@ -8,13 +8,21 @@ import type { Problem, ProblemCause, ReportFinding } from '../../../src/state/pr
 import type { Writes } from '../server/writes.ts';
 
 export const limits = {
-  /** How long the problem about a refused webhook stays open. Wrong signatures open at most one in this time. */
+  /** How long the problem about a refused webhook stays open, unless it is sent again. Wrong signatures open at most one in this time. */
   refusalProblemMs: 24 * 3_600_000,
   /** Minimum time between two log lines, and between two changes of the problem, about the webhooks of a job. */
   refusalReportMs: 60_000,
   /** Number of refusals whose time is remembered, and of those that wait for a leader. */
   rememberedRefusals: 500,
 } as const;
+
+/** Stands for deliveries that can't be recognised: those whose request wasn't read, and those beyond `MAX_MARKS`. */
+const UNKNOWN_MARK = '?';
+/** This many fit into the cause of a problem. */
+const MAX_MARKS = 30;
+
+const marksOf = (cause: ProblemCause | undefined): readonly string[] =>
+  cause === undefined ? [] : (namedValuesOf(cause).marks ?? UNKNOWN_MARK).split(' ');
 
 interface Sources {
   readonly state: StateReads;
@@ -39,9 +47,28 @@ export class RefusedDeliveries {
   }
 
   /** For a delivery that is authentic, or that was refused before its sender could be checked. */
-  refused(job: JobName, reason: string): void {
-    const cause = causeOf('delivery_refused', { job, explanation: reason });
-    if (this.#tryLog(cause)) this.#add({ cause, isReported: true });
+  refused(job: JobName, reason: string, mark = UNKNOWN_MARK): void {
+    const known = marksOf(this.#openRefusal(job));
+    const marks = new Set([...known, known.length < MAX_MARKS || known.includes(mark) ? mark : UNKNOWN_MARK]);
+    const cause = causeOf('delivery_refused', { job, explanation: reason, marks: [...marks].join(' ') });
+    if (this.#tryLog(cause) || marks.size > known.length) this.#add({ cause, isReported: true });
+  }
+
+  /** The problem ends when each refused delivery has been sent again. */
+  accepted(job: JobName, markOf: () => string): void {
+    const open = this.#openRefusal(job);
+    if (open === undefined) return;
+    const mark = markOf();
+    const left = marksOf(open).filter((other) => other !== mark);
+    if (left.length === marksOf(open).length) return;
+    const cause = causeOf('delivery_refused', { ...namedValuesOf(open), marks: left.join(' ') });
+    this.#add({ cause, isReported: left.length > 0 });
+  }
+
+  #openRefusal(job: JobName): ProblemCause | undefined {
+    const cause = causeOf('delivery_refused', { job });
+    const latest = this.#unstored.get(groupOf(cause)) ?? this.#latestProblem(cause);
+    return latest?.isReported === true ? latest.cause : undefined;
   }
 
   /** Anybody who knows the URL can cause this, so it opens at most one problem a day. */

@@ -44,6 +44,8 @@ export interface ChannelUses {
   /** Whether the channel is set up in the cluster or on a server, is a default recipient, or gets a summary. */
   isSetUp(channel: Channel): boolean;
   isUsedBy(job: string, channel: Channel): boolean;
+  /** Returns a text that changes if somebody edits the channel, or a secret that it uses. */
+  settingsOf(channel: Channel): string;
   /** Must be called every second, because the recipients of summaries can change. */
   forget(): void;
 }
@@ -61,6 +63,8 @@ export class ChannelHealth {
   /** The keys of the stored channels at the last review, with those that were added since. */
   #known = new Set<string>();
   readonly #comebacks = new Map<string, Comeback>();
+  /** The settings of the broken channels at the last review. */
+  #brokenSettings = new Map<string, string>();
   #lastPassedTestMs = 0;
   #lastRetryMs = 0;
 
@@ -152,7 +156,16 @@ export class ChannelHealth {
     this.#forgetUnused(stored);
     const hasPassedTest = this.#noticePassedTest(stored);
     const hasComeback = this.#beginEarlyRetry(nowMs);
-    return hasPassedTest || hasComeback;
+    const hasCorrection = this.#noticeCorrection(stored);
+    return hasPassedTest || hasComeback || hasCorrection;
+  }
+
+  /** Returns whether a broken channel was edited since the last call. */
+  #noticeCorrection(stored: readonly ChannelState[]): boolean {
+    const before = this.#brokenSettings;
+    const broken = stored.filter(({ failure }) => failure !== null);
+    this.#brokenSettings = new Map(broken.map((channel) => [channel.key, this.#uses.settingsOf(channel)]));
+    return [...this.#brokenSettings].some(([key, settings]) => (before.get(key) ?? settings) !== settings);
   }
 
   /** This ends the problems of these channels. */

@@ -1,4 +1,5 @@
 import { type JobName, jobName } from '../../../src/common/units.ts';
+import { secretsIn } from '../../../src/notifications/named-webhooks.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { TableReader } from '../../../src/state/machine/overlay.ts';
 import {
@@ -64,6 +65,11 @@ export function channelUses({ state, job: readJob, isConfigured, hasSlackTeam }:
   };
   return {
     isSetUp: (channel) => exists(channel) || isDefault(channel) || getsSummary(channel),
+    settingsOf({ key }) {
+      const webhooks = webhookNamesIn([key]).flatMap((name) => state.get('webhooks', name) ?? []);
+      const changesMs = webhooks.flatMap(secretsIn).map((name) => state.get('secrets', name)?.changedAtMs);
+      return JSON.stringify([webhooks, changesMs]);
+    },
     forget() {
       summaryKeys = null;
     },

@@ -68,7 +68,8 @@ export const causeRows = {
   deadline: { kind: 'overdue', values: ['job', 'limit'] },
   uploads_refused: { kind: 'upload', values: ['error', 'node', 'nodes'] },
   disk_filling: { kind: 'disk', values: ['free', 'node', 'outputs', 'largestJobs'] },
-  delivery_refused: { kind: 'delivery', values: ['job', 'explanation'] },
+  /** `marks` identify the deliveries that weren't sent again, with spaces between them. */
+  delivery_refused: { kind: 'delivery', values: ['job', 'explanation', 'marks'] },
   /** It isn't known who has sent the webhook. */
   delivery_unverified: { kind: 'delivery', values: ['job', 'explanation'] },
   /** `job` is only set if the channel isn't shared. */

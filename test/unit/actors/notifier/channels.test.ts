@@ -69,6 +69,13 @@ describe('a default channel that rejects messages', () => {
     expect(world.attempts.filter((to) => to === SLACK).length).toBeLessThanOrEqual(14);
   });
 
+  it('gets the missing message as soon as its URL is corrected, which ends the problem', async () => {
+    await world.pass(60);
+    addChat('ops', 'http://slack/new');
+    await world.pass(20);
+    expect([textsTo('http://slack/new'), channelProblems()]).toEqual([[failed], []]);
+  });
+
   it('gets the missing message after a successful test, and the others get an all-clear', async () => {
     await world.pass(60);
     world.errors.clear();

@@ -108,6 +108,16 @@ describe('wrong signatures', () => {
 });
 
 describe('the problem about a refused webhook', () => {
+  it('ends when each refused delivery was sent again', () => {
+    const world = new World();
+    for (const body of ['1', '2']) Object.assign(world, { failNext: 'no_leader' }).deliver('right', body);
+    const openAfter = (body: string): number => {
+      world.deliver('right', body);
+      return world.titles().length;
+    };
+    expect(['3', '2', '2', '1'].map(openAfter)).toEqual([1, 1, 1, 0]);
+  });
+
   it('has a page, belongs to the team of its job, and ends with the job', () => {
     const world = new World();
     world.deliver('wrong');
