@@ -6,6 +6,7 @@ import { secretsIn } from '../../notifications/named-webhooks.ts';
 import { isLoopback } from '../../platform/loopback.ts';
 import { dayNumbers } from '../../schedule/calendars.ts';
 import { cronExtensions } from '../../schedule/cron-extensions.ts';
+import { hasFixedDueTimes } from '../../schedule/kinds.ts';
 import { IntlZones } from '../../schedule/time-zones.ts';
 import { clockChangeRules } from '../../schedule/zone-table.ts';
 import { findSigningSecrets } from '../../state/inbound/job-warnings.ts';
@@ -24,6 +25,8 @@ import type { SubmittedJob } from '../../state/jobs/records.ts';
 import { inShortSpelling } from '../../state/jobs/spelling/short-keys.ts';
 import { tagsWithName } from '../../state/nodes/targets.ts';
 import { isMailbox } from '../../state/notifications/recipients.ts';
+import { awaitsAll, getParentWaitMs } from '../../state/runs/chains/after.ts';
+import { neverMeet } from '../../state/runs/chains/closest-due-times.ts';
 import { shownFailure } from '../../state/runs/explanations/shown-failure.ts';
 import { findReferencedSecrets } from '../../state/secrets/stored-secrets.ts';
 import { untaggedRules } from '../../state/settings/records.ts';
@@ -145,8 +148,34 @@ export async function warningsOf(
   };
   const aboutMail = await mailNote(client, mailed, { hasMailServer, isCluster: (nodes ?? []).length > 1 });
   const aboutWebhooks = (await missingSecretLines(client, planned)).map((line) => `Warning: ${line}\n`).join('');
-  const aboutChains = chainNote(submitted, stored, context);
+  const aboutChains = joinWarnings(submitted, stored, context) + chainNote(submitted, stored, context);
   return aboutMail + aboutWebhooks + warningLines(read, submitted, context, shortJobs) + aboutChains;
+}
+
+/**
+ * Warns about jobs whose parents are never due within `after.within` of each other. That limit is about their ends, so a job
+ * that has succeeded with a long-running parent only gets a note.
+ */
+function joinWarnings(
+  jobs: readonly SubmittedJob[],
+  stored: readonly JsonObject[],
+  { rules, nowMs }: WarningContext,
+): string {
+  const joins = jobs.filter(awaitsAll);
+  const names = new Set<string>(joins.flatMap(({ name, after }) => [name, ...(after?.jobs ?? [])]));
+  const storedJobs = readJobs(stored.filter((job) => names.has(textOf(job, 'name')))).map(({ job }) => job);
+  const working = new Set(storedJobs.filter(({ successCount }) => successCount > 0).map(({ name }) => name));
+  const byName = new Map<string, SubmittedJob>([...storedJobs, ...jobs].map((job) => [job.name, job]));
+  const lines = joins.flatMap(({ name, after }) => {
+    const parents = (after?.jobs ?? []).flatMap((parent) => byName.get(parent) ?? []);
+    const scheduled = parents.filter(
+      (job) => firstParentOf(job) === '' && hasFixedDueTimes(job.schedule) && !job.schedule.includes('@every'),
+    );
+    if (scheduled.length < 2 || !neverMeet(rules, scheduled, getParentWaitMs(after), nowMs)) return [];
+    const which = listed(scheduled.map((parent) => parent.name));
+    return `${working.has(name) ? 'Note' : 'Warning'}: job ${visible(name)}: its parents ${which} are never due within ${after?.within} of each other, so it only runs if one of them ends late. Raise after.within\n`;
+  });
+  return lines.join('');
 }
 
 /** Returns a note about the children that may not find the files that their parents have written. */
@@ -199,7 +228,7 @@ export function warningsWithoutServer(
     hasSecret: undefined,
   };
   const submitted = read.map(({ job }) => ({ ...job, calendars: null }));
-  return warningLines(read, submitted, context, shortJobs);
+  return warningLines(read, submitted, context, shortJobs) + joinWarnings(submitted, [], context);
 }
 
 function warningLines(

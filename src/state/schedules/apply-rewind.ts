@@ -33,7 +33,7 @@ export function applyRewind(
     if (stored === undefined) continue;
     const found = aheadOf(ledger, stored, nowMs);
     const isLong = isLongRewind(ledger, stored, nowMs);
-    const keepsMisses = isLong && mayBeRealMisses(stored, found, next === null ? nowMs : wallMsOfInstant(next));
+    const keepsMisses = isLong && mayBeRealMisses(found, next === null ? nowMs : wallMsOfInstant(next));
     const ahead = keepsMisses ? { ...found, missed: [], firstMs: Math.min(found.firstMs, firstMissOf(found)) } : found;
     const again = dueAgain(stored, ahead, nowMs);
     const isSettled = stored.effectiveFromMs <= nowMs && (stored.highWaterMs <= nowMs || !lacksNotes(stored));
@@ -75,11 +75,7 @@ const firstMissOf = ({ missed }: Ahead): number => Math.min(...missed.map(({ fro
  * A clock that has jumped ahead has missed the job's next due time. If the misses begin later, the clock may be behind now,
  * and their work is really owed.
  */
-function mayBeRealMisses(job: JobRecord, ahead: Ahead, nextMs: WallMs): boolean {
-  // The record of the jump may have been deleted, but then the job was already there before it.
-  const mayLackJump = lacksNotes(job) && job.effectiveFromMs < nextMs;
-  return !mayLackJump && firstMissOf(ahead) > nextMs;
-}
+const mayBeRealMisses = (ahead: Ahead, nextMs: WallMs): boolean => firstMissOf(ahead) > nextMs;
 
 /** These runs will still take place, and so will those of the jobs after them. */
 function forgetMissesAhead(ledger: Ledger, first: JobRecord, nowMs: WallMs): void {

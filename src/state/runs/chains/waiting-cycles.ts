@@ -112,6 +112,7 @@ export class WaitingCycles {
       .map((parent) => this.#latestDue(parent));
     const isExpected = (latest: (typeof missing)[number]): boolean =>
       hasDueTime(latest) &&
+      this.#hasKnownGap(latest.parent) &&
       cycle.results.some((one) => !isMoreFrequent(one, latest)) &&
       !this.#cycles.some(
         (other) =>
@@ -124,6 +125,12 @@ export class WaitingCycles {
     return missing.flatMap(({ parent, purpose }) =>
       purpose.forMs <= sinceMs ? (this.#lines[parent]?.[0]?.name ?? []) : [],
     );
+  }
+
+  /** Until a new schedule is first due, the time to its next run says nothing about how often it runs. */
+  #hasKnownGap(parent: number): boolean {
+    const roots = (this.#lines[parent] ?? []).filter(({ parentJob }) => parentJob === '');
+    return roots.every(({ highWaterMs, effectiveFromMs }) => highWaterMs >= effectiveFromMs);
   }
 
   /** Adds a result to its cycle, and returns that cycle. Undefined if nothing has changed. */

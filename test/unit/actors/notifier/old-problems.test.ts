@@ -1,5 +1,7 @@
 import { beforeEach, expect, it } from 'vitest';
+import { epoch, instantOfMs, wallMs, wallNsOf } from '../../../../src/common/units.ts';
 import { NotifiedWorld } from '../../../support/state/notified-world.ts';
+import { NODE } from '../../../support/state/state-harness.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -77,4 +79,31 @@ it('a summary is sent once a week while something is open, unless it is turned o
   expect(world.mails.at(-1)?.text).toContain('payroll: 1 run is not done');
   world.state.apply({ type: 'setWeeklySummary', isSent: false });
   expect(await passDays(8)).toEqual([]);
+});
+
+it('a join whose parents are days apart is blocked and told, but not before each parent was due', async () => {
+  const { state } = world;
+  state.setJob('first', { schedule: '0 0 2 1 * *' });
+  state.setJob('third', { schedule: '0 0 2 3 * *' }, instantOfMs(wallMs(state.nowMs + 2 * DAY_MS)));
+  const after = { jobs: ['first', 'third'], when: 'all', on: 'success', within: '6h' } as const;
+  state.setJob('close', { schedule: '', parentJob: 'first', after });
+  const newsAfterRunOf = async (job: string): Promise<readonly string[]> => {
+    await world.pass(1);
+    const { name, scheduleRevision } = state.job(job);
+    const next = instantOfMs(wallMs(state.nowMs + 30 * DAY_MS));
+    const item = {
+      name,
+      scheduleRevision,
+      scheduledAtMs: state.nowMs,
+      next,
+      targets: [{ node: NODE, epoch: epoch(1) }],
+    };
+    state.apply({ type: 'launch', nowNs: wallNsOf(state.nowMs), items: [item] });
+    state.finishAll(job);
+    await world.skip(2 * DAY_MS);
+    state.apply({ type: 'expireAwaited', nowNs: wallNsOf(state.nowMs), reachedMs: state.nowMs });
+    return await world.pass(60);
+  };
+  expect(await newsAfterRunOf('first')).toEqual([]);
+  expect(await newsAfterRunOf('third')).toEqual([expect.stringMatching(/close.*first had no due time within 6h/)]);
 });

@@ -363,6 +363,20 @@ describe('with a server', () => {
     expect((await apply(`${child}placement: parent`, '--dry-run')).error).toBe('');
   });
 
+  it.each([
+    ['0 2 3 * *', true],
+    ['0 2 * * MON', false],
+  ])('warns if a parent on the 1st can never meet one at %s', async (cron, isWarned) => {
+    const jobs = [
+      'name: a, cron: "0 2 1 * *"',
+      `name: b, cron: "${cron}"`,
+      'name: c, after: {jobs: [a, b], within: 6h}',
+    ];
+    const { out, error } = await apply(jobs.map((job) => `- {${job}, command: date}\n`).join(''));
+    expect(out).toContain('Applied');
+    expect(/Warning: job c: its parents .* are never due within 6h/.test(error)).toBe(isWarned);
+  });
+
   it('uses the keys of the file in warnings', async () => {
     const { error } = await apply('{name: a, schedule: "@daily", url: a.example}', '--dry-run');
     expect(error).toContain('Warning: job a: url must start with http://');
