@@ -301,6 +301,7 @@ export class DispatcherCore {
     const unwatched: OpenExecution[] = [];
     for (const execution of [...this.#executions.on(report.node)]) {
       const verdict = judge(execution);
+      if (verdict.type === 'send' || verdict.type === 'again') this.#placement.startsLate(now, execution.start.job);
       if (verdict.type === 'runs') this.#runs(now, execution, out);
       else if (verdict.type === 'send') this.#send(now, execution, out);
       else if (verdict.type === 'again') this.#reassign(now, execution, report.epoch);

@@ -210,6 +210,11 @@ export class Placement {
     if (pool !== null && dependentJobs === null) this.#wakeOfPool(now, pool, 1);
   }
 
+  /** See `PoolPace.startsLate`. */
+  startsLate(now: Now, job: JobName): void {
+    this.#poolPace.startsLate(now.monoMs, job);
+  }
+
   hasQueuedWork(job: JobName): boolean {
     return this.#queued.hasJobQueue(job);
   }

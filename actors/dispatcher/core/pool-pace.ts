@@ -1,6 +1,6 @@
-import { earliestOf, type MonoMs, monoMs, type Now, wallMsOf } from '../../../src/common/units.ts';
+import { earliestOf, type JobName, type MonoMs, monoMs, type Now, wallMsOf } from '../../../src/common/units.ts';
 import { type FreedPool, getFreeCapacity } from '../../../src/state/pools/pools.ts';
-import { allowedStarts, isClockSetBack, nextStartInMs } from '../../../src/state/pools/rates.ts';
+import { allowedStarts, isClockSetBack, nextStartInMs, paceOf } from '../../../src/state/pools/rates.ts';
 import type { StoredRuns } from './types.ts';
 
 /** Offers the waiting work of pools with a rate to the state when it may start. The state has the last word. */
@@ -8,6 +8,7 @@ export class PoolPace {
   readonly #stored: StoredRuns;
   /** When each pool is looked at again. Null while its last offer is pending. */
   readonly #dueMs = new Map<string, MonoMs | null>();
+  readonly #notBeforeMs = new Map<string, MonoMs>();
 
   constructor(stored: StoredRuns) {
     this.#stored = stored;
@@ -20,13 +21,27 @@ export class PoolPace {
     return true;
   }
 
+  /**
+   * Called if an attempt starts long after the state has allowed it, for example because its leader has died first. It takes
+   * another turn, because it would otherwise come on top of the current ones.
+   */
+  startsLate(nowMs: MonoMs, job: JobName): void {
+    const name = this.#stored.job(job)?.pool ?? null;
+    const rate = name === null ? undefined : this.#stored.get('pools', name)?.rate;
+    if (name === null || rate === undefined) return;
+    const fromMs = Math.max(nowMs, this.#notBeforeMs.get(name) ?? 0);
+    this.#notBeforeMs.set(name, monoMs(fromMs + paceOf(rate).intervalUs / 1_000));
+  }
+
   /** Returns how much work of each pool is to be tried now. */
   takeDue(now: Now, isPending: (pool: string) => boolean): readonly FreedPool[] {
     const freed: FreedPool[] = [];
     for (const [name, dueMs] of this.#dueMs) {
       if (dueMs !== null && dueMs > now.monoMs) continue;
-      this.#dueMs.set(name, null);
-      if (isPending(name)) continue;
+      const notBeforeMs = this.#notBeforeMs.get(name) ?? now.monoMs;
+      const isDelayed = notBeforeMs > now.monoMs;
+      this.#dueMs.set(name, isDelayed ? notBeforeMs : null);
+      if (isDelayed || isPending(name)) continue;
       const pool = this.#stored.get('pools', name);
       const places = pool?.rate === undefined ? 0 : Math.min(pool.waiting, getFreeCapacity(pool));
       if (pool === undefined || places === 0) {
@@ -48,5 +63,6 @@ export class PoolPace {
 
   clear(): void {
     this.#dueMs.clear();
+    this.#notBeforeMs.clear();
   }
 }
