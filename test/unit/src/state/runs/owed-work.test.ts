@@ -98,6 +98,18 @@ describe('work is owed for each input', () => {
     expect(state.listed).toEqual(listed);
   });
 
+  it.each([
+    ['success', ['j 1@b']],
+    ['failed', ['j 1@a', 'j 1@b']],
+  ] as const)('for the nodes that a stop has left out (result of the other node: %s)', (outcome, repeated) => {
+    state.setJob('j', { latestOnly: false });
+    state.due('j', ['a'], ['b']);
+    state.end('j', outcome);
+    state.apply({ type: 'stopRun', job: jobName('j'), runStamp: state.job('j').latestRun, nowNs: state.nowNs });
+    state.rerun();
+    expect([state.workOff(both), state.listed]).toEqual([repeated, []]);
+  });
+
   it('and a plan says if a manual run has succeeded since', () => {
     state.setJob('j', { latestOnly: false });
     runDue('j', 'failed');
