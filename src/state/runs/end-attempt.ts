@@ -19,7 +19,7 @@ import { correctDeletedRun, finishDeleted, lostAttemptKey } from './history/dele
 import { statsOfExecution } from './history/minute-stats.ts';
 import { hasSurplusExecutions } from './history/retention.ts';
 import { countResult } from './job-counters.ts';
-import { countingAttemptOf, recordLateResult } from './late-result.ts';
+import { countingAttemptOf, recordLateResult, withLateResult } from './late-result.ts';
 import { isStartedLate } from './launch-rules.ts';
 import { openUnplacedWork } from './open-attempt.ts';
 import { because } from './reasons.ts';
@@ -84,7 +84,7 @@ function endAttempt(ledger: Ledger, given: AttemptReport, nowNs: WallNs, out: Ch
       break;
     case 'review':
       if (item.outcome !== record.state.result) recordLateResult(ledger, record, item, nowNs, out);
-      else if (item.isByApplication) ledger.runs.putExecution({ ...record, state: stateAfter(item) });
+      else if (item.isByApplication) confirm(ledger, record, item);
       break;
     case 'ignore':
       break;
@@ -118,6 +118,12 @@ function kindOf({ resultWithinMs, outcome, isByApplication }: AttemptReport): Re
 
 const stateAfter = ({ outcome, isByApplication }: AttemptReport): AttemptState =>
   isByApplication && outcome !== 'lost' ? { type: 'reported', result: outcome } : plainStates[outcome];
+
+/** The result stays, but only the report has the application's output and error. */
+function confirm(ledger: Ledger, record: ExecutionRecord, item: AttemptReport): void {
+  const reported = ledger.hasRules(release010Level) ? withLateResult(ledger, record, item) : record;
+  ledger.runs.putExecution({ ...reported, state: stateAfter(item) });
+}
 
 /** Stores result and output, updates the counters, and then schedules a retry or ends the run. */
 function finish(ledger: Ledger, record: ExecutionRecord, item: AttemptReport, nowNs: WallNs, out: Change[]): void {

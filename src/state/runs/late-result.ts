@@ -83,7 +83,7 @@ function reopen(ledger: Ledger, job: JobRecord, run: Run): Run {
   return { ...rest, result: null, endedAtMs: wallMs(0), reopened: { result, endedAtMs, succeeded } };
 }
 
-function withLateResult(ledger: Ledger, before: ExecutionRecord, item: AttemptReport): ExecutionRecord {
+export function withLateResult(ledger: Ledger, before: ExecutionRecord, item: AttemptReport): ExecutionRecord {
   const { shortOutput: _, compressedBytes: __, ending, ...kept } = before;
   const { startedAtNs, finishedAtNs, output, droppedBytes } = item;
   // If the report has no ending, that of the loss still says why the result was late.

@@ -180,6 +180,15 @@ describe('an application that reports a result', () => {
     expect([world.drain('p'), world.drain('child'), world.problems]).toEqual([['rerun'], [], []]);
   });
 
+  it('adds its error to a call that has timed out', () => {
+    const { world, report, attempt } = called();
+    finish(world, attempt, 'failed');
+    report(attempt, '/fail');
+    const [shown] = world.ask('GET', '/v1/jobs/p/executions');
+    expect([shown.output, shown.late_end]).toEqual(['failed output\nreported a failure\n', undefined]);
+    expect(world.ask('GET', '/v1/executions?job=p')).toMatchObject([{ error: 'reported a failure' }]);
+  });
+
   it('may have ignored a retry that it answers without 202', () => {
     const { world, report, attempt } = called({ retries: 1 });
     report(attempt, '/fail');
