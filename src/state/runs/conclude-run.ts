@@ -237,8 +237,13 @@ function listWork(ledger: Ledger, ended: Ended): void {
   if (isRedundant(ended) || isSuperseded) return;
   const nodes = missingNodes(run, purpose, listed);
   const wasDone = listed === undefined ? isPart(purpose) : listed.wasDone;
+  // If a user has limited this run to one node, a rerun must still reach the others.
+  const keepsInput = listed !== undefined && isPart(purpose) && ledger.hasRules(release010Level);
+  const { input: own, ...unrepeated } = unrepeatedOf(run, purpose, nowMs);
+  const input = keepsInput ? listed.input : own;
   addUnrepeated(ledger, {
-    ...unrepeatedOf(run, purpose, nowMs),
+    ...unrepeated,
+    ...(input && { input }),
     ...(run.result === 'replaced' && { state: 'failed', reason: because('cut_short') }),
     ...(run.result === 'stopped' && { state: 'failed', reason: because('stopped_unfinished') }),
     ...(listed && { atMs: listed.atMs }),

@@ -110,6 +110,17 @@ describe('work is owed for each input', () => {
     expect([state.workOff(both), state.listed]).toEqual([repeated, []]);
   });
 
+  it('for all nodes on which it has failed, even if a run on one of them fails again', () => {
+    state.setJob('j');
+    state.due('j', both);
+    state.end('j', 'failed');
+    state.run('j', ['b'], { params: {}, node: nodeName('b') });
+    state.end('j', 'failed');
+    expect(state.plan().steps.map(({ input }) => input?.node)).toEqual([undefined]);
+    state.rerun();
+    expect([state.workOff(both), state.listed]).toEqual([['j 1@a', 'j 1@b'], []]);
+  });
+
   it('and a plan says if a manual run has succeeded since', () => {
     state.setJob('j', { latestOnly: false });
     runDue('j', 'failed');
