@@ -265,7 +265,8 @@ export function notificationJson(
           group: String(run.runStamp),
           node: run.node,
           attempt: run.attempt,
-          success: run.outcome === 'success',
+          // A run that has left out nodes can fail although its attempts have succeeded.
+          success: run.outcome === 'success' && event !== 'failure',
           outcome: run.outcome,
           started_at: isoTime(run.startedAtNs),
           finished_at: run.finishedAtNs === 0n ? null : isoTime(run.finishedAtNs),

@@ -115,12 +115,19 @@ it.each([
 it('a run that did not start on all nodes, because its job was disabled, is reported as incomplete', () => {
   const notifier = createNotifier();
   state.adoptRules();
-  state.setJob('sync', { rollout: { atOnce: 1, stopAfter: null }, notify: { on: ['failure'], to: ['mail:a@b.c'] } });
+  state.setJob('sync', {
+    rollout: { atOnce: 1, stopAfter: null },
+    notify: { on: ['failure'], to: ['mail:a@b.c', 'webhook:http://hook'] },
+  });
   state.launch('sync', 10, ['n0', 'n1']);
   state.apply({ type: 'setDisabled', nowMs: state.nowMs, name: jobName('sync'), disabled: true, next: null });
   for (const record of state.running('sync')) state.finish(record, 'success', 'done\n');
   state.assignAll();
-  expect(messagesOf(notifier)).toEqual(['http://all sync true', 'a@b.c: sync did not succeed on all nodes']);
+  expect(messagesOf(notifier)).toEqual([
+    'http://all sync true',
+    expect.stringMatching(/"event":"failure".*"success":false/),
+    'a@b.c: sync did not succeed on all nodes',
+  ]);
 });
 
 it('the owner of a job without `notify` gets an email if a retry is dropped', () => {
