@@ -106,6 +106,8 @@ export interface DispatcherConfig {
   readonly outputLimitBytes?: number;
   /** Whether the jobs of this node run in a keeper. */
   readonly keepsJobs?: boolean;
+  /** True if this server has no executor. */
+  readonly runsNoJobs?: boolean;
   /** True if messages between nodes are encrypted. */
   readonly sealsLinks?: boolean;
   /** Where applications report the results of signed calls, with a slash at the end. */
@@ -428,7 +430,14 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     const history = { lastStamp, rollback, isOldCopy, gapUntilMs: this.#gapUntilMs() };
     const handovers = this.#reader.list('handovers');
     const holds = this.#reader.list('hostHolds');
-    this.#core.begin(this.#now(), term, { open, work, cordoned, handovers, holds, untagged, ...history }, out);
+    const endlessLeases = this.#reader.list('endlessLeases').map(({ node }) => node);
+    this.#core.begin(
+      this.#now(),
+      term,
+      { open, work, cordoned, handovers, holds, endlessLeases, untagged, ...history },
+      out,
+    );
+    if (this.#config.runsNoJobs === true) this.#core.releaseLease(this.#config.nodeName, out);
   }
 
   #gapUntilMs(): WallMs | null {

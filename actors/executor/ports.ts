@@ -19,7 +19,7 @@ import { dataDirectoryKey } from '../../src/store/data-directory.ts';
 import type { ExecutorConfig, ExecutorPorts } from './actor.ts';
 import { createGuard } from './guard.ts';
 import type { Keepers } from './keeper/keepers.ts';
-import { openKeepers } from './keeper/processes.ts';
+import { keepersDirectoryOf, openKeepers } from './keeper/processes.ts';
 import { openJournalFile } from './open-journal.ts';
 import { OutputFiles } from './output-files.ts';
 
@@ -56,7 +56,7 @@ function openKeepersOf(config: ExecutorPortsConfig): Promise<Keepers> {
   const kept = ['shell', 'container'].filter((name) => config.keepsJobs && !Object.hasOwn(config.plugins, name));
   const mode = config.mode === 'spawn' ? 'spawn' : 'pool';
   return openKeepers({
-    directory: resolve(dataDirectory, 'keepers'),
+    directory: keepersDirectoryOf(dataDirectory),
     program: fileURLToPath(new URL('./keeper/main.js', import.meta.url)),
     executors: new Set(kept),
     settings: { nodeKey: dataDirectoryKey(dataDirectory), mode, stopGraceMs, jobDirectory, containerSocket },

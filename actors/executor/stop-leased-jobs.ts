@@ -1,68 +1,15 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import { ContainerEngine, defaultSockets, labels } from '../../src/executors/container/engine.ts';
-import { executionLimits } from '../../src/executors/limits.ts';
-import { findOrphan, TreeKiller } from '../../src/executors/shell/execution.ts';
-import { jobSystem } from '../../src/platform/processes/job-system.ts';
-import { CachedProcessTable } from '../../src/platform/processes/process-table.ts';
-import { systemTimers } from '../../src/platform/timers.ts';
-import { dataDirectoryKey } from '../../src/store/data-directory.ts';
-import { executorLimits } from './core/limits.ts';
-import type { JournalEntry } from './core/types.ts';
 import type { StopOrder } from './guard.ts';
+import { stopLeftJobs } from './left-jobs.ts';
 import { readJournal } from './open-journal.ts';
 
 /**
- * The guard runs this script to stop the executions that need a lease, because the node was killed or is frozen. As the node itself would, it first
- * requests them to end, and kills what is left after `executorLimits.leaseStopMs`. If the node was restarted after `epoch`, its
- * new process has already killed them.
+ * The guard runs this script to stop the executions that need a lease, because the node was killed or is frozen. If the
+ * node was restarted after `epoch`, its new process is responsible for them.
  */
-async function stopLeasedJobs({ dataDirectory, containerSocket, epoch }: StopOrder): Promise<void> {
-  const running = await readRunning(dataDirectory, epoch);
-  if (running.length === 0) return;
-  const nodeKey = dataDirectoryKey(dataDirectory);
-  const containers = new Set(running.filter(({ executor }) => executor === 'container').map(({ id }) => id));
-  const others = running.filter(({ id }) => !containers.has(id));
-  await Promise.all([stopProcesses(others, nodeKey), stopContainers(containers, nodeKey, containerSocket)]);
-}
-
-async function readRunning(directory: string, epoch: number): Promise<readonly JournalEntry[]> {
-  const journal = await readJournal(directory);
-  return journal.epoch === epoch
-    ? journal.entries.filter(({ end, needsLease }) => end === null && needsLease === true)
-    : [];
-}
-
-async function stopProcesses(running: readonly JournalEntry[], nodeKey: string): Promise<void> {
-  const table = new CachedProcessTable(jobSystem.openProcessTable());
-  const killer = new TreeKiller(table, systemTimers);
-  const trees = running.flatMap(({ id, process }) => findOrphan(table, nodeKey, id, process) ?? []);
-  for (const tree of trees) killer.terminate(tree);
-  await Promise.all(
-    trees.map(async (tree) => {
-      const gone = new Promise<void>((done) => killer.awaitGone(tree, done));
-      await Promise.race([gone, sleep(executorLimits.leaseStopMs)]);
-      await new Promise<void>((done) => killer.kill(tree, done));
-    }),
-  );
-}
-
-async function stopContainers(executions: ReadonlySet<string>, nodeKey: string, socket: string): Promise<void> {
-  if (executions.size === 0) return;
-  const engine = new ContainerEngine(socket === '' ? defaultSockets : [socket]);
-  const found = await engine.list(`${labels.node}=${nodeKey}`, labels.execution);
-  await Promise.all(
-    [...found].map(async ([id, execution]) => {
-      if (!executions.has(execution)) return;
-      const { stopSignal } = await engine.inspect(id);
-      await engine.kill(id, stopSignal || 'SIGTERM');
-      await Promise.race([
-        engine.wait(id, AbortSignal.timeout(executionLimits.engineCallTimeoutMs)),
-        sleep(executorLimits.leaseStopMs),
-      ]);
-      await engine.kill(id, 'SIGKILL');
-      await engine.remove(id);
-    }),
-  );
+async function stopLeasedJobs(order: StopOrder): Promise<void> {
+  const { epoch, entries } = await readJournal(order.dataDirectory);
+  const leased = entries.filter(({ end, needsLease }) => end === null && needsLease === true);
+  if (epoch === order.epoch) await stopLeftJobs(leased, order);
 }
 
 void stopLeasedJobs(JSON.parse(process.argv[2] ?? '') as StopOrder).then(() => process.exit(0));

@@ -126,6 +126,25 @@ describe('a node with a keeper', { ...needsProc, timeout: 120_000 }, () => {
       expect(isAlive(pid)).toBe(false);
     }));
 
+  it.each(['nothing', 'the keeper', 'the journal'])(
+    'ends kept jobs at a start without an executor, if %s is lost',
+    (lost) =>
+      withNode({ flags }, async (node) => {
+        const pid = await begin(node, 'left', 'sleep 1000');
+        const keepers = keepersOf(node);
+        await node.kill();
+        if (lost === 'the keeper') endProcesses([...keepers]);
+        if (lost === 'the journal') rmSync(fileOf(node, 'data/work'), { recursive: true });
+        await node.boot(['--executor-mode=none']);
+        expect([pid, ...keepers].filter(isAlive)).toEqual([]);
+        expect(readdirSync(keepersFolderOf(node))).toEqual([]);
+        if (lost !== 'nothing') return;
+        const isLost = async () =>
+          (await new DkronClient(node).executions('left'))[0]?.output?.includes('may still run') === true;
+        await waitUntil(isLost, { what: 'the attempt is lost', deadlineMs: 90_000, intervalMs: 500 });
+      }),
+  );
+
   it('leaves no job behind if its keeper gets TERM', () =>
     withNode({ flags }, async (node) => {
       const pid = await begin(node, 'left', 'sleep 1000');
@@ -157,6 +176,7 @@ describe('a node with a keeper', { ...needsProc, timeout: 120_000 }, () => {
       expect(await node.stop('SIGUSR2')).toEqual(cleanExit);
       expect(isAlive(pid)).toBe(false);
       expect(node.log).toContain("a keeper can't be started");
+      expect(node.log).not.toMatch(/deadLetter.*handOver/);
     }));
 
   it('as an agent, gets the runs that were requested during its handover', async () => {

@@ -35,7 +35,31 @@ describe('the only server', slow, () => {
     founder.crash();
     scene.pass(25_000);
     expect(founder.machine.isRunning(id)).toBe(false);
+    scene.pass(20_000);
+    expect(scene.outcomeOf(id)).toBe('lost');
   });
+
+  it.each(['keeps leading', 'crashes'])(
+    'keeps the slot if servers join while its executor hangs, and it %s',
+    (then) => {
+      const scene = new HandoverScene(1, { servers: 3, agents: 0, expects: [1, 0, 0] }, ['s2', 's3']);
+      const founder = scene.fleet.node('s1');
+      scene.startSlow({ kind: 'server:1' });
+      const { id } = scene.awaitSlow();
+      founder.node.hangActor('executor', 55_000);
+      for (const name of ['s2', 's3']) scene.fleet.node(name).node.start();
+      scene.pass(25_000);
+      if (then === 'crashes') founder.crash();
+      scene.pass(60_000);
+      expect([founder.machine.isRunning(id), scene.outcomeOf(id)]).toEqual([true, 'running']);
+
+      if (then === 'crashes') scene.restart(founder);
+      expect([founder.machine.isRunning(id), scene.outcomeOf(id)]).toEqual([true, 'running']);
+      founder.crash();
+      scene.pass(60_000);
+      expect([founder.machine.isRunning(id), scene.outcomeOf(id)]).toEqual([false, 'lost']);
+    },
+  );
 
   it('needs a lease if the log is in etcd', () => {
     const scene = new HandoverScene(1, { servers: 1, agents: 0, isInEtcd: true });

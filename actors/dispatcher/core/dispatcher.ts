@@ -44,6 +44,7 @@ import type { ProposalOutcome } from '../../log/client.ts';
 import type { TakeOverNodes } from '../take-over.ts';
 import { Batcher, finishBytes, PendingProposals, reassignBytes, splitIntoChunks } from './batching.ts';
 import { checkedChunk, checkedProgress, checkedResult } from './checked-results.ts';
+import { EndlessLeases } from './endless-leases.ts';
 import { annotationOf, createFinishItem, lossOf } from './finish-items.ts';
 import { Handovers } from './handovers.ts';
 import { HostHolds } from './host-holds.ts';
@@ -115,6 +116,7 @@ export class DispatcherCore {
   readonly #leases: Leases;
   readonly #handovers: Handovers;
   readonly #holds: HostHolds;
+  readonly #endless = new EndlessLeases(this.#proposals);
   readonly #keptSlots: KeptSlots;
   /** The nodes whose lease has expired. If one resumes without a new link, it must report what it still runs. */
   readonly #unheardNodes = new Set<NodeName>();
@@ -162,6 +164,7 @@ export class DispatcherCore {
     this.#beganAtMs = now.monoMs;
     this.#placement.begin(now, work, rollback?.untilMs ?? wallMs(0));
     this.#leases.restart(now.monoMs);
+    this.#endless.begin(state.endlessLeases ?? []);
     for (const start of open) this.#add(now, start, true);
     this.#requests.send(this.#nodes.online(), term, out);
     this.tick(now, out);
@@ -212,6 +215,11 @@ export class DispatcherCore {
     // Another server is joining. The request for a report makes the node give up its endless lease.
     this.#leases.renewed(now.monoMs, before);
     this.linkChanged(before, true, out);
+  }
+
+  /** Called after `begin` if this server runs no jobs. It has then stopped those of its earlier processes. */
+  releaseLease(node: NodeName, out: Effect[]): void {
+    this.#endless.release(node, out);
   }
 
   /**
@@ -409,6 +417,7 @@ export class DispatcherCore {
       this.#nodes.markStopping(node, epoch);
       this.hurryResults(now);
     }
+    this.#endless.renewed(renewal, node === this.#handovers.onlyServer, out);
     this.#handovers.renewed(now, renewal, out);
     this.#grant(now, renewal, out);
     for (const execution of awaitsStarts === true ? this.#executions.on(node) : [])
@@ -424,12 +433,14 @@ export class DispatcherCore {
     const { node, epoch, sentAtMs } = renewal;
     const lastStamp = this.#rollback.lastStampFor(node);
     const stamp = lastStamp === undefined ? {} : { lastStamp };
+    const isEndless = node === this.#handovers.onlyServer && this.#endless.isRecorded(node);
     out.push({
       type: 'grantLease',
       node,
       epoch,
       sentAtMs,
       ...stamp,
+      ...(isEndless ? { isEndless } : {}),
       ...this.#handovers.extensionOf(now.monoMs, renewal),
     });
   }
@@ -587,7 +598,11 @@ export class DispatcherCore {
     else if (command.type === 'assign') this.#placement.assignEnded(now, proposal, command.items, isRefused);
     else if (command.type === 'noteRollback' && !isRefused) this.#rollbackNoted(now, command.stamp, out);
     else if (command.type === 'import') this.#rollbackNoted(now, null, out);
-    else if (command.type === 'recordHandover')
+    else if (command.type === 'recordEndlessLease') {
+      this.#endless.proposalEnded(command.node, command.isHeld, proposal, isRefused);
+      const { renewal } = this.#nodes.of(command.node);
+      if (renewal !== null && this.#endless.isRecorded(command.node)) this.#grant(now, renewal, out);
+    } else if (command.type === 'recordHandover')
       for (const renewal of this.#handovers.proposalEnded(command.node, proposal, isRefused))
         this.#grant(now, renewal, out);
   }
@@ -799,6 +814,11 @@ export class DispatcherCore {
     this.#ends.add(now.monoMs, lossOf(execution, startedAtNs, why, now));
   }
 
+  /** Whether the concurrency of the job is limited, but its node doesn't stop it for lack of contact. */
+  #keepsSlot({ keepsSlot, exclusive, limited, node }: ExecutionStart): boolean {
+    return keepsSlot === true || ((exclusive || limited === true) && this.#endless.mayBeHeld(node));
+  }
+
   /** Records executions as lost if their node has not renewed its lease in time. */
   #expireLeases(now: Now, out: Effect[]): void {
     // After an absence, the keeper needs time to stop the jobs.
@@ -806,13 +826,13 @@ export class DispatcherCore {
     const silent = new Map<NodeName, ExecutionId[]>();
     const expired = this.#leases.takeExpired(now.monoMs, this.#executions.values());
     for (const { start } of expired) this.#unheardNodes.add(start.node);
-    const kept = expired.filter(({ start }) => start.keepsSlot === true);
+    const kept = expired.filter(({ start }) => this.#keepsSlot(start));
     this.#noteProgress(
       kept.flatMap((execution) => this.#keptSlots.keep(execution)),
       out,
     );
     const released = this.#keptSlots.takeReleased(now.monoMs - this.#beganAtMs);
-    for (const execution of [...expired.filter(({ start }) => start.keepsSlot !== true), ...released]) {
+    for (const execution of [...expired.filter(({ start }) => !this.#keepsSlot(start)), ...released]) {
       const { id, node } = execution.start;
       this.#lost(now, execution, execution.startedAtNs, unresponsiveReason);
       addTo(silent, node, id);

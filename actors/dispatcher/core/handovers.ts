@@ -25,7 +25,7 @@ interface Absence {
   readonly proposal: number | null;
 }
 
-type Extension = Pick<Extract<Effect, { type: 'grantLease' }>, 'handoverMs' | 'isEndless'>;
+type Extension = Pick<Extract<Effect, { type: 'grantLease' }>, 'handoverMs'>;
 
 /**
  * The leader's side of handovers. A node only gets a longer lease after the log has recorded its absence, so every later
@@ -80,8 +80,7 @@ export class Handovers {
     const absence = this.#absences.get(node);
     const isRecorded = absence?.phase === 'recorded' && absence.epoch === epoch;
     const extension = isRecorded ? { handoverMs: Math.max(0, Math.floor(absence.untilMs - nowMs)) } : {};
-    if (node !== this.onlyServer) return extension;
-    return { isEndless: true, ...(this.#areAllRecorded ? extension : {}) };
+    return node !== this.onlyServer || this.#areAllRecorded ? extension : {};
   }
 
   /** Returns the requests that must be answered again, because their leases can now be extended. */

@@ -1,4 +1,5 @@
 import type { NodeName } from '../../../src/common/units.ts';
+import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
 import type { ProgressItem } from '../../../src/state/runs/command-fields.ts';
 import { noProgress } from '../../../src/state/runs/outside-progress.ts';
 import { dispatcherLimits } from './limits.ts';
@@ -11,8 +12,9 @@ const waitingFor =
   'its node does not respond, so it may still be running. It keeps the slot of its job until the node reports or is removed, or until you stop it';
 
 /**
- * A job that names its node isn't stopped when that node loses contact. So its execution must not count as lost when the
- * lease expires, because the next run could then overlap with it (guarantee P3). It stays open, and says why.
+ * A job that names its node isn't stopped when that node loses contact, and neither is a job under an endless lease. So
+ * its execution must not count as lost when the node is silent, because the next run could then overlap with it
+ * (guarantee P3). It stays open, and says why.
  */
 export class KeptSlots {
   readonly #kept = new Set<OpenExecution>();
@@ -37,7 +39,10 @@ export class KeptSlots {
   confirm(execution: OpenExecution): readonly ProgressItem[] {
     execution.isUnheard = false;
     this.#kept.delete(execution);
-    return execution.start.keepsSlot === true ? changedProgress(this.#stored, execution.start, noProgress) : [];
+    const { start } = execution;
+    const mayHaveBeenKept =
+      start.keepsSlot === true || ((start.exclusive || start.limited === true) && !runsOutsideNodes(start));
+    return mayHaveBeenKept ? changedProgress(this.#stored, start, noProgress) : [];
   }
 
   /** Returns the executions that count as lost now. `ledForMs`: how long this server has been the leader. */

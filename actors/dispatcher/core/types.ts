@@ -75,6 +75,8 @@ export interface InitialState {
   /** The absences that earlier leaders have recorded. None by default. */
   readonly handovers?: readonly Handover[];
   readonly holds?: readonly HostHold[];
+  /** The nodes that may have a lease without an end. None by default. */
+  readonly endlessLeases?: readonly NodeName[];
   readonly untagged: UntaggedRule;
   readonly lastStamp: Stamp;
   readonly rollback: Rollback | null;

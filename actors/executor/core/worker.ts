@@ -90,10 +90,15 @@ class WorkerLease {
    */
   #askedUntilMs: MonoMs | null = null;
   #shortenedAtMs = Number.NEGATIVE_INFINITY;
+  #requestedAtMs = Number.NEGATIVE_INFINITY;
+
+  get isEndless(): boolean {
+    return this.#endMs === ENDLESS;
+  }
 
   /** Null if the node has no lease, or one without an end. */
   get endMs(): MonoMs | null {
-    return this.#endMs === ENDLESS ? null : this.#endMs;
+    return this.isEndless ? null : this.#endMs;
   }
 
   isHeld(nowMs: MonoMs): boolean {
@@ -110,6 +115,7 @@ class WorkerLease {
 
   /** Called when this node has requested the leader to renew the lease. */
   renewed(nowMs: MonoMs): void {
+    this.#requestedAtMs = nowMs;
     this.#renewAtMs = monoMs(nowMs + nodeLimits.leaseRenewMs);
   }
 
@@ -143,7 +149,8 @@ class WorkerLease {
 
   /** Called when the leader has renewed the lease, which this node had requested at `sentAtMs`. */
   granted({ sentAtMs, handoverMs = 0, isEndless }: LeaseGrant, nowMs: MonoMs): void {
-    const offeredMs = isEndless === true ? ENDLESS : handoverMs;
+    // A later request may have told the leader that this node has no endless lease.
+    const offeredMs = isEndless === true && sentAtMs >= this.#requestedAtMs ? ENDLESS : handoverMs;
     const extendedMs = sentAtMs < this.#shortenedAtMs ? 0 : offeredMs;
     const endMs = monoMs(sentAtMs + Math.max(nodeLimits.leaseMs, extendedMs));
     if (endMs <= nowMs || (this.#endMs !== null && endMs <= this.#endMs)) return;
@@ -846,6 +853,7 @@ export class Worker {
       sentAtMs: now.monoMs,
       isStopping: this.#stop.isWanted,
       ...this.#handover.announcement,
+      ...(this.#lease.isEndless ? { isEndless: true } : {}),
       ...(this.#awaitsStarts ? { awaitsStarts: true } : {}),
     } as const;
     this.#awaitsStarts = false;

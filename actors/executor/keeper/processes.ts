@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { closeSync, mkdirSync, mkdtempSync, openSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { connect, Socket } from 'node:net';
-import { basename, join } from 'node:path';
+import { basename, join, resolve as resolvePath } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { removeAgentVariables } from '../../../src/executors/shell/environment.ts';
 import { removeLeftovers } from '../../../src/executors/shell/executor.ts';
@@ -47,19 +47,37 @@ interface KeepersOptions {
 
 type Place = Pick<KeeperSettings, 'folder' | 'owner'>;
 
-const placeOf = (folder: string, { settings }: KeepersOptions): Place => ({
+const placeOf = (folder: string, nodeKey: string): Place => ({
   folder,
-  owner: `keeper-${basename(folder)}-${settings.nodeKey}`,
+  owner: `keeper-${basename(folder)}-${nodeKey}`,
 });
+
+export const keepersDirectoryOf = (dataDirectory: string): string => resolvePath(dataDirectory, 'keepers');
+
+export function keeperFolders(directory: string): readonly string[] {
+  if (!statSync(directory, { throwIfNoEntry: false })?.isDirectory()) return [];
+  const entries = readdirSync(directory, { withFileTypes: true });
+  return entries.filter((entry) => entry.isDirectory()).map(({ name }) => join(directory, name));
+}
+
+/** Lets a keeper kill its attempts, including those that the journal has lost, and removes it. */
+export async function endKeeper(folder: string, nodeKey: string): Promise<void> {
+  const place = placeOf(folder, nodeKey);
+  const keeper = await connectTo(place).catch(messageOf);
+  if (typeof keeper === 'string') return;
+  keeper.link.listen({ received: () => undefined, closed: () => undefined });
+  for (const { facts } of keeper.hello.attempts) keeper.link.send({ type: 'stop', id: facts.id, graceMs: 0 });
+  keeper.link.close();
+  await remove(place);
+}
 
 /** Connects to the keepers that are still running, and removes what the others have left. */
 export async function openKeepers(options: KeepersOptions): Promise<Keepers> {
   const { directory, program, executors } = options;
-  const entries = statSync(directory, { throwIfNoEntry: false })?.isDirectory()
-    ? readdirSync(directory, { withFileTypes: true })
-    : [];
-  const folders = entries.filter((entry) => entry.isDirectory()).map(({ name }) => join(directory, name));
-  const found = await Promise.all(folders.map((folder) => connectTo(placeOf(folder, options)).catch(messageOf)));
+  const folders = keeperFolders(directory);
+  const found = await Promise.all(
+    folders.map((folder) => connectTo(placeOf(folder, options.settings.nodeKey)).catch(messageOf)),
+  );
   const ownVersion = versionOf(program);
   const start = async (): Promise<KeeperProcess | string> =>
     versionOf(program) === ownVersion ? startKeeper(options) : 'the files of Carillon have changed; restart the node';
@@ -94,7 +112,7 @@ const nodeFlags = ['--max-semi-space-size=2', '--v8-pool-size=1', '--single-thre
 /** The first connection is inherited, so a keeper also notices if the node dies during its start. */
 function startKeeper(options: KeepersOptions): Promise<KeeperProcess | string> {
   mkdirSync(options.directory, { recursive: true, mode: 0o700 });
-  const place = placeOf(mkdtempSync(`${options.directory}/`), options);
+  const place = placeOf(mkdtempSync(`${options.directory}/`), options.settings.nodeKey);
   const settings: KeeperSettings = { ...options.settings, ...place, openFiles: jobOpenFiles(process.env) };
   const errors = openSync(join(place.folder, 'errors'), 'w', 0o600);
   const storeFiles = new StoreFiles();

@@ -1,6 +1,6 @@
 import type { NodeName } from '../../common/units.ts';
 import { type WallMs, wallNsOf } from '../../common/units.ts';
-import { amount, later, nullable, record, sortedStringMap, text } from '../../encoding/shapes.ts';
+import { amount, flag, later, nullable, record, sortedStringMap, text } from '../../encoding/shapes.ts';
 import { oldestLevel, release010Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
@@ -97,5 +97,17 @@ export const nodeCommands = {
     purpose: 'end',
     isRequested: false,
     apply: applyHandover,
+  }),
+  recordEndlessLease: command({
+    code: 230,
+    fields: record({ node: text<NodeName>(), isHeld: flag }),
+    level: release010Level,
+    purpose: 'end',
+    isRequested: false,
+    apply: ({ overlay }, { node, isHeld }) => {
+      if (isHeld) overlay.table('endlessLeases').put(node, { node });
+      else overlay.table('endlessLeases').delete(node);
+      return DONE;
+    },
   }),
 };

@@ -125,3 +125,6 @@ export type OutboundRecord = Static<typeof outboundRecord>;
 /** The process of a node with this epoch exits, while its attempts go on. The next one is expected until `untilMs`. */
 export const handover = record({ node: text<NodeName>(), epoch: count<Epoch>(), untilMs: amount<WallMs>() });
 export type Handover = Static<typeof handover>;
+
+/** A node that is or was the only server. Its keeper may let attempts run however long the node is silent. */
+export const endlessLease = record({ node: text<NodeName>() });

@@ -1,5 +1,13 @@
 import { clusterInternals, fields, inBackups, table } from '../machine/table-row.ts';
-import { agentSession, clusterIdentity, cordon, handover, outboundAgent, registrationToken } from './records.ts';
+import {
+  agentSession,
+  clusterIdentity,
+  cordon,
+  endlessLease,
+  handover,
+  outboundAgent,
+  registrationToken,
+} from './records.ts';
 
 export const nodeTables = {
   /** Keys: the name of the node. */
@@ -14,4 +22,6 @@ export const nodeTables = {
   agentSessions: table(133, fields(agentSession), clusterInternals),
   /** Keys: the name of the node. */
   handovers: table(180, fields(handover), clusterInternals),
+  /** Keys: the name of the node. */
+  endlessLeases: table(230, fields(endlessLease), clusterInternals),
 } as const;

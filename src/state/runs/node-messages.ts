@@ -191,6 +191,8 @@ export const workerEvents = {
     awaitsStarts: later(flag),
     /** `preparing`: the node waits for the executions that no keeper runs. `ready`: its absence must be recorded now. */
     handover: later(oneOf('preparing', 'ready')),
+    /** True while the lease has no end. Otherwise, only the response to this request or a later one can change that. */
+    isEndless: later(flag),
   },
   startAcknowledged: { id: text<ExecutionId>(), startedAtNs: long<WallNs>() },
   /** The node refuses the request, and has definitely not started the execution. */

@@ -11,8 +11,10 @@ export class HandoverScene {
   readonly fleet: Fleet;
   readonly starts: FleetStarts;
 
-  constructor(seed: number, shape: FleetShape) {
+  /** `later`: nodes that the test starts itself. */
+  constructor(seed: number, shape: FleetShape, later: readonly string[] = []) {
     this.fleet = new Fleet(seed, { hasKeepers: true, ...shape });
+    for (const name of later) this.fleet.node(name).crash();
     this.starts = new FleetStarts(this.fleet.all, new Set(['slow', 'pinned']), () => false);
     this.pass(1_000);
     this.fleet.awaitLeader();

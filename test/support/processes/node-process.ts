@@ -198,13 +198,13 @@ export class NodeProcess {
   }
 
   /** Starts or restarts the process, with the same ports and data, and waits until it is ready. */
-  async boot(): Promise<void> {
+  async boot(moreFlags: readonly string[] = []): Promise<void> {
     if (this.#child !== undefined) throw new Error(`node ${this.name} is already running`);
     const program = this.#options.program ?? builtProgram;
     if (!existsSync(program)) throw new Error(`${program} is missing: run npm run build`);
     const { stderrFile, startedBy = [] } = this.#options;
     const stderr = stderrFile === undefined ? 'pipe' : openSync(stderrFile, 'a');
-    const [command = '', ...args] = [...startedBy, process.execPath, program, 'agent', ...this.#flags()];
+    const [command = '', ...args] = [...startedBy, process.execPath, program, 'agent', ...this.#flags(), ...moreFlags];
     const child = spawn(command, args, {
       cwd: this.dataDir,
       env: {

@@ -332,6 +332,7 @@ describe('log entries', () => {
       removeAgent: 124,
       changeAgentSessions: 125,
       recordHandover: 180,
+      recordEndlessLease: 230,
       releaseNode: 190,
       setCatchupWindow: 191,
       adoptScheduleDefaults: 192,
