@@ -9,8 +9,6 @@ import { dataDirectoryKey } from '../../src/store/data-directory.ts';
 import { executorLimits } from './core/limits.ts';
 import type { JournalEntry } from './core/types.ts';
 import type { StopOrder } from './guard.ts';
-import { endKeeper, keeperFolders, keepersDirectoryOf } from './keeper/processes.ts';
-import { readJournal } from './open-journal.ts';
 
 /**
  * Stops executions of the journal while no executor can do that. As the node itself would, it first requests them to
@@ -25,17 +23,6 @@ export async function stopLeftJobs(
   const containers = new Set(running.filter(({ executor }) => executor === 'container').map(({ id }) => id));
   const others = running.filter(({ id }) => !containers.has(id));
   await Promise.all([stopProcesses(others, nodeKey), stopContainers(containers, nodeKey, containerSocket)]);
-}
-
-/** Called before a server starts without an executor. Nobody can take over what its keepers run, or limit their lease. */
-export async function endKeptJobs(place: Omit<StopOrder, 'epoch'>): Promise<void> {
-  const folders = keeperFolders(keepersDirectoryOf(place.dataDirectory));
-  if (folders.length === 0) return;
-  const { entries } = await readJournal(place.dataDirectory);
-  const running = entries.filter(({ end }) => end === null);
-  await stopLeftJobs(running, place);
-  const nodeKey = dataDirectoryKey(place.dataDirectory);
-  await Promise.all(folders.map((folder) => endKeeper(folder, nodeKey)));
 }
 
 async function stopProcesses(running: readonly JournalEntry[], nodeKey: string): Promise<void> {
