@@ -56,6 +56,7 @@ import { InboundStarts } from './inbound-starts.ts';
 import { OutputSubscriptions } from './output-subscriptions.ts';
 import type { DispatcherCommand } from './protocol.ts';
 import { QuorumCheck } from './quorum-check.ts';
+import { Receipts } from './receipts.ts';
 import { SecretDelivery } from './secret-delivery.ts';
 import { TakeOver } from './take-over.ts';
 
@@ -135,7 +136,7 @@ const NOT_REPORTING =
   'A NODE RUNS NO JOBS FOR THIS CLUSTER: it is connected, but does not respond to the leader. Check the log of the node';
 
 const TERM_NOT_BELIEVED =
-  'A NODE RUNS NO JOBS FOR THIS CLUSTER: it claims to have followed a later leader, which no other node confirms. If the servers were restored from an older copy of their data, restart the leader. Otherwise, the node is defective or compromised: remove it';
+  'A NODE RUNS NO JOBS FOR THIS CLUSTER: it claims to have followed a later leader, which nothing confirms. If the servers were restored from an older copy of their data, restart the leader; if that does not help, stop the node, delete work/ in its data directory, and start it. Otherwise, the node is defective or compromised: remove it';
 
 const TAKE_OVER_TIMER = 'take over';
 /** Unless a node is stopping, it only needs to know of a commit to forget the result. So this waits for its next start. */
@@ -167,6 +168,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
   readonly #requests = new Set<string>();
   readonly #quorum: QuorumCheck;
   readonly #secrets: SecretDelivery;
+  readonly #receipts: Receipts;
   readonly #inbound: InboundStarts;
   readonly #rules: JobRules | null;
   /** The latest `dueWanted` message to the scheduler. Null if none was sent since the scheduler started. */
@@ -190,9 +192,9 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     this.#startedAtMs = context.monoNow();
     this.#hadJobsAtStart = this.#reader.meta().jobCount > 0;
     this.#proposer = new Proposer(context, config.nodeName);
-    this.#secrets = new SecretDelivery(config, ports.secretKeys ?? new SecretKeys(null), (name) =>
-      this.#reader.get('secrets', name),
-    );
+    const secretKeys = ports.secretKeys ?? new SecretKeys(null);
+    this.#receipts = new Receipts(this.#reader, secretKeys);
+    this.#secrets = new SecretDelivery(config, secretKeys, (name) => this.#reader.get('secrets', name));
     this.#inbound = new InboundStarts(config.resultsUrl ?? '', (id) => this.#reader.get('deliveryBodies', id));
     this.#rules = ports.rules?.(new StoredCalendars(this.#reader), () => this.#reader.timezone()) ?? null;
     this.#quorum = new QuorumCheck(context, (effects) => this.#perform(effects));
@@ -279,7 +281,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
         this.#core.hurryResults(now);
         break;
       case 'workerReport':
-        this.#core.reported(now, message, out);
+        this.#core.reported(now, this.#receipts.checkedReport(message), out);
         this.#takeOver?.reported(message.node);
         // Start messages are sent first: the executor must know an execution before its output can be requested.
         this.#perform(out.splice(0));
@@ -381,6 +383,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     const hasGap = event.type === 'following' || event.after > this.#knownIndex;
     this.#knownIndex = event.appliedIndex;
     this.#reader.refresh();
+    if (event.type === 'changed') this.#receipts.changed(event.changes);
     if (hasGap && this.#begunTerm !== null) this.#begin(this.#begunTerm, out);
     else if (event.type === 'changed') this.#core.changed(this.#now(), event.changes, out);
     this.#followLeadership(out);
@@ -451,6 +454,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
 
   #setWorkers(members: readonly Member[], out: Effect[]): void {
     this.#secrets.setMembers(members);
+    this.#receipts.setMembers(members);
     const { workers, unannounced, listed, longAway } = findWorkers(members, this.#config);
     this.#core.setWorkers(workers, unannounced, out);
     this.#core.setListed(this.#now(), listed, longAway);
@@ -482,6 +486,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
           type: 'attach',
           term: effect.term,
           dispatcher: this.#context.self,
+          ...this.#receipts.forTerm(effect.node, effect.term),
           ...(this.#leadership?.clusterId === undefined ? {} : { clusterId: this.#leadership.clusterId }),
           ...(this.#takeOver === null ? {} : { takesOver: this.#takeOver.clusterId }),
         });
@@ -513,12 +518,20 @@ class DispatcherActor implements Actor<DispatcherCommand> {
         return;
       case 'acknowledgeEnds': {
         const delayMs = this.#core.isNodeStopping(effect.node) ? 0 : ACKNOWLEDGE_ENDS_MS;
-        this.#context.sendWithin(delayMs, this.#executor(effect.node), { type: 'committed', ids: effect.ids });
+        this.#context.sendWithin(delayMs, this.#executor(effect.node), {
+          type: 'committed',
+          ids: effect.ids,
+          ...this.#receipts.forEnd(effect.node),
+        });
         return;
       }
       case 'grantLease': {
         const { node, type: _, ...granted } = effect;
-        this.#context.send(this.#executor(node), { type: 'leaseGranted', ...granted });
+        this.#context.send(this.#executor(node), {
+          type: 'leaseGranted',
+          ...granted,
+          ...this.#receipts.forStamp(node, granted.lastStamp),
+        });
         return;
       }
       case 'giveUp':
@@ -549,12 +562,12 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     if (this.#takeOver !== null && refusal.takesOver !== this.#takeOver.clusterId) return;
     const isOurs = clusterId === null || clusterId === this.#leadership?.clusterId;
     this.#takeOver?.refused(refusal, isOurs);
-    this.#core.attachRefused(now, refusal, isOurs, out);
+    this.#core.attachRefused(now, this.#receipts.checkedRefusal(refusal), isOurs, out);
   }
 
   #sendStart({ node, start: given, ...command }: Extract<Effect, { type: 'start' }>): void {
     const start = this.#inbound.complete(this.#withValues(this.#withParents(given)));
-    this.#context.send(this.#executor(node), { ...command, start });
+    this.#context.send(this.#executor(node), { ...command, start, ...this.#receipts.forStamp(node, start.stamp) });
     this.#watch.executionSent(start.id);
   }
 

@@ -8,6 +8,7 @@ import {
   count,
   flag,
   later,
+  listOf,
   long,
   nullable,
   record,
@@ -17,6 +18,7 @@ import {
   withFiller,
 } from '../../src/encoding/shapes.ts';
 import { resultDetails } from '../../src/state/runs/execution-result.ts';
+import { receipt } from '../../src/state/runs/node-messages.ts';
 import type { JournalContents, JournalEntry, JournalWrite } from './core/types.ts';
 
 /*
@@ -114,6 +116,7 @@ const followed = record({
   clusterId: added(nullable(text()), () => null),
   lastStamp: later(long<Stamp>()),
   lastEnded: later(text<ExecutionId>(), null),
+  receipts: later(listOf(receipt)),
 });
 
 const entryWrite: Shape<{ readonly entry: JournalEntry }> = {
@@ -124,8 +127,9 @@ const entryWrite: Shape<{ readonly entry: JournalEntry }> = {
 const termWrite: Shape<Pick<JournalContents, 'term' | 'clusterId' | 'seen'>> = {
   write: ({ seen, ...fields }, here) => followed.write({ ...fields, lastEnded: null, ...seen }, here),
   read(plain, here) {
-    const { lastStamp, lastEnded, ...fields } = followed.read(plain, here);
-    return lastStamp === undefined ? fields : { ...fields, seen: { lastStamp, lastEnded } };
+    const { lastStamp, lastEnded, receipts, ...fields } = followed.read(plain, here);
+    const proofs = receipts === undefined ? {} : { receipts };
+    return lastStamp === undefined ? fields : { ...fields, seen: { lastStamp, lastEnded, ...proofs } };
   },
 };
 

@@ -1,7 +1,7 @@
 import type { ExecutionId } from '../../src/common/units.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
 import type { OutputPiece } from '../../src/state/outputs/whole-outputs.ts';
-import type { LeaderRequest, RefusedAttach, WorkerEvent } from '../../src/state/runs/node-messages.ts';
+import type { LeaderRequest, Receipt, RefusedAttach, WorkerEvent } from '../../src/state/runs/node-messages.ts';
 import type { LeaderClaim } from './core/leader-fence.ts';
 
 /** Messages that `executor` accepts. */
@@ -10,7 +10,7 @@ export type ExecutorCommand =
    * The dispatcher of a new leader asks this node to follow the leader. If the node does, it responds with
    * `workerReport`, followed by all results that may not be committed yet. Otherwise it responds with `attachRefused`.
    */
-  | ({ readonly type: 'attach'; readonly dispatcher: Ref<ExecutorEvent> } & LeaderClaim)
+  | ({ readonly type: 'attach'; readonly dispatcher: Ref<ExecutorEvent>; readonly receipt?: Receipt } & LeaderClaim)
   | LeaderRequest
   /**
    * A client follows the output of this execution. The node sends the existing output immediately, new output in

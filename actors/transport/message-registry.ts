@@ -38,6 +38,7 @@ import {
   manualRun,
   outputFields,
   outputPositions,
+  receipt,
   refusedAttach,
   refusingNode,
   workerEvents,
@@ -246,6 +247,9 @@ const movedLines = struct<MovedLines>({
   problem: text(),
 });
 
+/** Keeps the place of a field that earlier releases have sent. */
+const formerWait = { waitMs: later<undefined>({ write: () => null, read: () => undefined }) };
+
 export const messageRows: readonly MessageRow[] = [
   toLog(1, 'raft', { clusterId: text(), message: raftMessage }, { isBulk: isBulkRaftMessage }),
   toLog(2, 'propose', {
@@ -281,10 +285,16 @@ export const messageRows: readonly MessageRow[] = [
   toExecutor(
     10,
     'attach',
-    { term: count(), dispatcher: ref(), clusterId: optional(text()), takesOver: optional(text()) },
+    {
+      term: count(),
+      dispatcher: ref(),
+      clusterId: optional(text()),
+      takesOver: optional(text()),
+      receipt: later(receipt),
+    },
     toAgents,
   ),
-  toExecutor(11, 'start', { term: count(), start: executionStart }, toAgents),
+  toExecutor(11, 'start', { term: count(), start: executionStart, ...formerWait, receipt: later(receipt) }, toAgents),
   toExecutor(12, 'stopExecution', leaderRequests.stopExecution, toAgents),
   toExecutor(13, 'committed', leaderRequests.committed, toAgents),
   toExecutor(14, 'leaseGranted', leaderRequests.leaseGranted, toAgents),

@@ -13,7 +13,7 @@ import { PrivateNetwork } from './support/fleet/private-network.ts';
 import { call, createToken, startOutbound, untilStatus } from './support/outbound.ts';
 
 const current = path.resolve(import.meta.dirname, '../../dist/bundle/actors/main.js');
-/** With `npm run upgrade`, the servers begin with the previous release. */
+/** With `npm run upgrade`, the servers begin with the previous release, and one host keeps it. */
 const earlier = process.env.UPGRADE_FROM ?? current;
 const hosts = ['steady', 'slow', 'restarting', 'away'] as const;
 type Host = (typeof hosts)[number];
@@ -67,7 +67,8 @@ it('each due time runs once on each host or is listed, and one rerun does the re
   const agents = new Map<Host, NodeProcess>();
   for (const name of hosts) {
     const token = await createToken(await leaderOf(servers), { name, tags: { role: 'shop' } });
-    const agent = await startOutbound(name, `http://${addressOf('s1')}`, token, network.place(name));
+    const options = { ...network.place(name), program: name === 'restarting' ? earlier : current };
+    const agent = await startOutbound(name, `http://${addressOf('s1')}`, token, options);
     onTestFinished(() => agent.dispose());
     agents.set(name, agent);
     await untilStatus(await leaderOf(servers), name, 'alive');

@@ -2,6 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { executorActor } from '../../actors/executor/actor.ts';
 import { hosted } from '../../src/runtime/actor-host.ts';
 import { outputLimits } from '../../src/state/outputs/limits.ts';
+import type { SeenState } from '../../src/state/runs/node-messages.ts';
 import { textOf } from '../support/api/api-harness.ts';
 import type { SimulationTable } from './host/table.ts';
 import { Fleet } from './support/fleet.ts';
@@ -30,18 +31,20 @@ const inResults =
   (message) =>
     message.type === 'executionFinished' ? { ...message, ...fields } : message;
 
-/** One server, and one agent of the given kind whose messages are falsified. A job is due on the server each second. */
+/** One server, and agents of the given kind. The messages of the `mocks` are falsified. A job is due on the server each second. */
 class Scene {
   readonly fleet: Fleet;
   readonly name: string;
   claim: Claim;
+  readonly #mocks: readonly string[];
   #count = 0;
 
-  constructor(kind: string, claim: Claim) {
+  constructor(kind: string, claim: Claim, { mocks = 1, honest = 0 } = {}) {
     const isOutbound = kind === 'outbound';
     this.name = isOutbound ? 'o1' : 'a1';
     this.claim = claim;
-    const agents = { agents: isOutbound ? 0 : 1, outbound: isOutbound ? 1 : 0 };
+    this.#mocks = Array.from({ length: mocks }, (_, at) => `${this.name[0]}${at + 1}`);
+    const agents = isOutbound ? { agents: 0, outbound: mocks + honest } : { agents: mocks + honest };
     this.fleet = new Fleet(1, { servers: 1, ...agents, adapt: (table) => this.#withMock(table) });
     if (isOutbound) this.fleet.admitOutbound({});
     this.fleet.simulation.runFor(2_000);
@@ -52,14 +55,18 @@ class Scene {
     return this.fleet.awaitLeader().node.metrics.readGauges().get('raft_term');
   }
 
+  get rollback(): unknown {
+    return this.fleet.awaitLeader().read()?.meta().rollback;
+  }
+
   call<Body>(method: string, target: string, body?: object): Body {
     const end = this.fleet.request(this.fleet.awaitLeader(), method, target, JSON.stringify(body) ?? '');
     if (end.type !== 'answered' || end.answer.status >= 300) throw new Error(`${method} ${target} has failed`);
     return JSON.parse(textOf(end.answer));
   }
 
-  addJob(name: string, schedule: string, node: string): void {
-    const action = { executor: 'simulated', executor_config: { run_ms: '10' } };
+  addJob(name: string, schedule: string, node: string, runMs = 10): void {
+    const action = { executor: 'simulated', executor_config: { run_ms: String(runMs) } };
     this.call('POST', '/v1/jobs', { name, schedule, tags: { node }, ...action });
   }
 
@@ -95,14 +102,14 @@ class Scene {
             value.call(context, delayMs, to, falsify(to, message));
         },
       });
-      return executorActor.start(config.nodeName === this.name ? mock : context, config, ports);
+      return executorActor.start(this.#mocks.includes(config.nodeName) ? mock : context, config, ports);
     };
     const definition = hosted({ ...executorActor, start });
     return { ...table, children: table.children.map((row) => (row.id === 'executor' ? { ...row, definition } : row)) };
   }
 }
 
-/** `elections`: how many the claim may cause after a restart of the server, when it could be true. */
+/** `elections`: how many a member's claim may cause after a restart of the server, when it could be true. */
 const histories = [
   { says: 'an ever higher term', claim: refusing('old_term', (count) => 1_000 * count), elections: 1 },
   { says: 'an impossible term', claim: refusing('old_term', () => 2 ** 50), elections: 0 },
@@ -124,7 +131,7 @@ describe.each(['member', 'outbound'])('a mock agent (%s)', (kind) => {
     const settled = scene.term;
     expect(scene.startsWithin(15_000)).toBe(15);
     expect(scene.term).toBe(settled);
-    if (elections === 0) expect(settled).toBe(term);
+    if (elections === 0 || kind === 'outbound') expect(settled).toBe(term);
     expect(scene.fleet.node('s1').read()?.meta().lastStamp).toBeLessThan(
       BigInt(scene.fleet.node('s1').node.wallNow() + 60_000) * 1_000_000n,
     );
@@ -145,5 +152,75 @@ describe.each(['member', 'outbound'])('a mock agent (%s)', (kind) => {
     expect(runs.find(({ job }) => job === 'own')?.status).toMatch(/succe|failed/);
     const [execution] = scene.call<{ output?: string }[]>('GET', '/v1/jobs/own/executions');
     expect(execution?.output?.length ?? 0).toBeLessThanOrEqual(outputLimits.outputLimitBytes);
+  });
+});
+
+const DAY_NS = YEAR_NS / 365n;
+const truthful: Claim = (message) => message;
+
+/** Puts tomorrow's stamp into the report, and into its receipt. */
+const forging: Claim = inReports((report, _, nowNs) => {
+  const lastStamp = nowNs + DAY_NS;
+  const { receipts = [] } = report.seen as SeenState;
+  const forged = receipts.map((receipt) => ({ ...receipt, kind: 'stamp', value: String(lastStamp) }));
+  return { ...report, seen: { lastStamp, lastEnded: null, receipts: forged } };
+});
+
+describe('outbound agents', () => {
+  it.each([
+    { mocks: 1, honest: 0, says: "tomorrow's stamp", claim: seeing((nowNs) => nowNs + DAY_NS) },
+    { mocks: 2, honest: 1, says: 'a changed receipt', claim: forging },
+    { mocks: 2, honest: 1, says: 'another leader', claim: refusing('has_leader', () => 1_000) },
+  ])('drop and delay no work of others if $mocks of them report $says', ({ claim, ...agents }) => {
+    const scene = new Scene('outbound', claim, agents);
+    const queued = { schedule: '@every 2s', concurrency: 'queue', tags: { node: 's1' } };
+    scene.call('POST', '/v1/jobs', {
+      name: 'queued',
+      executor: 'simulated',
+      executor_config: { run_ms: '5000' },
+      ...queued,
+    });
+    scene.startsWithin(5_000);
+    const server = scene.fleet.node('s1');
+    const [waiting] = server.read()?.list('work') ?? [];
+    const term = scene.restartServer();
+    expect(scene.startsWithin(15_000)).toBeGreaterThanOrEqual(14);
+    expect([scene.term, scene.rollback]).toEqual([term, null]);
+    expect(server.machine.startsOf(`${waiting?.stamp}-s1`)).toBe(1);
+  });
+
+  it.each([
+    { lacks: 'a start', before: 0, after: 1, runMs: 600_000, elections: 0 },
+    { lacks: 'an end', before: 1, after: 0, runMs: 4_000, elections: 0 },
+    { lacks: 'terms', before: 0, after: 0, runMs: 10, elections: 3 },
+  ])('reveal a copy that only lacks $lacks, even after their own crash', ({ before, after, runMs, elections }) => {
+    const scene = new Scene('outbound', truthful);
+    const { simulation } = scene.fleet;
+    const [server, agent] = [scene.fleet.node('s1'), scene.fleet.node('o1')];
+    const run = (count: number): void => {
+      if (count > 0) scene.call('POST', '/v1/jobs/own/run');
+      simulation.runFor(2_000);
+    };
+    scene.call('DELETE', '/v1/jobs/steady');
+    scene.addJob('own', '@manually', 'o1', runMs);
+    run(before);
+    server.crash();
+    const copy = server.node.disk.copy();
+    server.node.start();
+    simulation.runFor(8_000);
+    for (let round = 0; round < elections; round += 1) {
+      scene.restartServer();
+      simulation.runFor(8_000);
+    }
+    run(after);
+    expect(scene.rollback).toBeNull();
+
+    for (const one of [server, agent]) one.crash();
+    server.node.disk.putBack(copy);
+    for (const one of [server, agent]) one.node.start();
+    simulation.runFor(25_000);
+    expect(scene.rollback).not.toBeNull();
+    run(1);
+    expect(agent.machine.begunOf('own')).toHaveLength(before + after + 1);
   });
 });

@@ -31,13 +31,7 @@ import type { FinishItem, MissedItem, ProgressItem, ReassignItem } from '../../.
 import { readableBy } from '../../../src/state/runs/execution-result.ts';
 import { lostAttemptKey } from '../../../src/state/runs/history/deleted-runs.ts';
 import { hostOf } from '../../../src/state/runs/hosts.ts';
-import type {
-  FinishedWork,
-  LeaseRenewal,
-  RefusedAttach,
-  RefusingNode,
-  WorkerReport,
-} from '../../../src/state/runs/node-messages.ts';
+import type { FinishedWork, LeaseRenewal, RefusingNode, WorkerReport } from '../../../src/state/runs/node-messages.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import type { ProposalOutcome } from '../../log/client.ts';
@@ -56,7 +50,15 @@ import { changedProgress, withEarlierStart } from './outside-runs.ts';
 import { Placement } from './placement.ts';
 import { ReportRequests } from './report-requests.ts';
 import { RollbackCheck } from './rollback-check.ts';
-import type { DueWanted, Effect, InitialState, OpenExecution, RunRequest, StoredRuns } from './types.ts';
+import type {
+  CheckedRefusal,
+  DueWanted,
+  Effect,
+  InitialState,
+  OpenExecution,
+  RunRequest,
+  StoredRuns,
+} from './types.ts';
 import { isUrgentResult } from './urgent-results.ts';
 
 export const limits = {
@@ -292,7 +294,7 @@ export class DispatcherCore {
     node.refusal = null;
     node.decidedRefusal = null;
     this.#leases.renewed(now.monoMs, report.node);
-    this.#rollback.compare(now, report.node, report.seen, (id) => this.#executions.get(id) !== undefined);
+    this.#rollback.compare(now, report.node, report.seen, (id) => this.#executions.get(id)?.isRecordedLost === false);
     if (this.#rollback.isOldCopy) {
       // The state is an old copy, so executions that it lists as open may have ended after the copy was made. The
       // leader of the next term decides about them, because by then the rollback is recorded.
@@ -324,10 +326,10 @@ export class DispatcherCore {
   }
 
   /** Called when a node refuses to follow this leader. `isOurs`: the node belongs to this cluster. */
-  attachRefused(now: Now, refusal: RefusedAttach, isOurs: boolean, out: Effect[]): void {
+  attachRefused(now: Now, refusal: CheckedRefusal, isOurs: boolean, out: Effect[]): void {
     if (this.#term === null || (isOurs && refusal.term <= this.#term)) return;
     const isNew = this.#nodes.refused(refusal, isOurs);
-    const isBelieved = isOurs && this.#rollback.refused(now, refusal);
+    const isBelieved = isOurs && refusal.isUnproven !== true && this.#rollback.refused(now, refusal);
     // No election will bring this node back, so no work may be assigned to it.
     const isLeftOut = isOurs && !isBelieved && refusal.reason === 'old_term';
     if (isLeftOut) this.#nodes.of(refusal.node).status = 'refusing';

@@ -11,11 +11,11 @@ import {
   UNLIMITED,
   type Worker,
 } from '../../../src/state/nodes/targets.ts';
-import type { LeaseRenewal, RefusedAttach } from '../../../src/state/runs/node-messages.ts';
+import type { LeaseRenewal } from '../../../src/state/runs/node-messages.ts';
 import type { Target } from '../../../src/state/runs/records.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';
 import { NodeLoad } from './node-load.ts';
-import type { InitialState } from './types.ts';
+import type { CheckedRefusal, InitialState } from './types.ts';
 
 /**
  * After this time without contact, a node counts as unreachable. If a job could only run on unreachable nodes, none is
@@ -76,9 +76,9 @@ export interface NodeRecord {
   /** True if work has needed the node since it last reported. */
   isNeeded: boolean;
   /** Why the node did not follow this leader when it was last asked. Null if it has followed since then. */
-  refusal: RefusedAttach | null;
+  refusal: CheckedRefusal | null;
   /** The latest refusal for which the node had decided whom to follow. */
-  decidedRefusal: RefusedAttach | null;
+  decidedRefusal: CheckedRefusal | null;
   /** Number of open executions. */
   openCount: number;
   /** How many of them have ended, although their results aren't recorded yet. */
@@ -283,7 +283,7 @@ export class Nodes {
    * Called when a node refuses to follow this leader. `isOurs`: the node belongs to this cluster. Returns true if the
    * reason is new.
    */
-  refused(refusal: RefusedAttach, isOurs: boolean): boolean {
+  refused(refusal: CheckedRefusal, isOurs: boolean): boolean {
     const node = this.of(refusal.node);
     const isNew = refusal.reason !== 'undecided' && refusal.reason !== node.decidedRefusal?.reason;
     this.#unreported = null;
@@ -297,7 +297,7 @@ export class Nodes {
   }
 
   /** The current refusals by nodes of this cluster. */
-  refusals(): readonly RefusedAttach[] {
+  refusals(): readonly CheckedRefusal[] {
     for (const node of this.#refusing) if (node.refusal === null) this.#refusing.delete(node);
     return [...this.#refusing].flatMap(({ refusal, status }) => (status === 'foreign' ? [] : (refusal ?? [])));
   }

@@ -58,6 +58,11 @@ export type Effect =
    */
   | { readonly type: 'requestEnded'; readonly origin: Origin; readonly refusal: RefusalReason | null };
 
+export interface CheckedRefusal extends RefusedAttach {
+  /** True if an outbound agent has no receipt for its term. */
+  readonly isUnproven?: boolean;
+}
+
 /** Which launches the dispatcher currently accepts from the scheduler. */
 export interface DueWanted {
   /**

@@ -25,8 +25,8 @@ interface Testimony {
 }
 
 /**
- * Decides which nodes are believed if they say that the servers lack a part of their history. No server can verify that,
- * and a defective or compromised node must not stop the jobs of the others. The rule is the same for all kinds of nodes.
+ * Decides which nodes are believed if they say that the servers lack a part of their history. A defective node must not
+ * stop the jobs of the others. The claims of outbound agents only get here as far as `Receipts` has verified them.
  *
  * Servers only lose history while they are down. So a single node can only know of launches from before this server
  * started, and it knows them when it first answers. It isn't believed if it claims more later. Anything else needs a
@@ -69,7 +69,9 @@ export class Witnesses {
 
   /** Returns the refusals that pause launches. Each of the others only keeps work away from its own node. */
   believedRefusals(nowMs: MonoMs, ownTerm: Term): readonly RefusedAttach[] {
-    const refusals = this.#nodes.refusals().filter(({ term }) => term <= ownTerm + limits.lostTerms);
+    const refusals = this.#nodes
+      .refusals()
+      .filter(({ term, isUnproven }) => isUnproven !== true && term <= ownTerm + limits.lostTerms);
     if (this.isMajority(refusals.length)) return refusals;
     return refusals.filter((refusal) => this.#believesRefusal(nowMs, refusal));
   }

@@ -1,5 +1,5 @@
 import { type ExecutionId, type Stamp, stamp, stampOf } from '../../../src/common/units.ts';
-import type { SeenState } from '../../../src/state/runs/node-messages.ts';
+import type { Receipt, SeenState } from '../../../src/state/runs/node-messages.ts';
 
 /**
  * Remembers how far the cluster's state has progressed. The node sends this in its first report to each leader. If the
@@ -9,11 +9,13 @@ import type { SeenState } from '../../../src/state/runs/node-messages.ts';
 export class NewestSeenState {
   #lastStamp: Stamp;
   #lastEnded: ExecutionId | null;
+  readonly #receipts = new Map<Receipt['kind'], Receipt>();
 
   /** `started`: the executions in the journal. One of them may have a higher stamp (launch number) than `stored`. */
   constructor(stored: SeenState | undefined, started: Iterable<ExecutionId>) {
     this.#lastStamp = stored?.lastStamp ?? stamp(0n);
     this.#lastEnded = stored?.lastEnded ?? null;
+    for (const receipt of stored?.receipts ?? []) this.keep(receipt);
     for (const id of started) this.stampSeen(stampOf(id));
   }
 
@@ -25,7 +27,15 @@ export class NewestSeenState {
     this.#lastEnded = id;
   }
 
+  /** A repeated start has an earlier stamp, whose receipt proves less. */
+  keep(receipt: Receipt): void {
+    const known = this.#receipts.get(receipt.kind);
+    const isOlder = receipt.kind !== 'end' && known !== undefined && BigInt(receipt.value) < BigInt(known.value);
+    if (!isOlder) this.#receipts.set(receipt.kind, receipt);
+  }
+
   get state(): SeenState {
-    return { lastStamp: this.#lastStamp, lastEnded: this.#lastEnded };
+    const seen = { lastStamp: this.#lastStamp, lastEnded: this.#lastEnded };
+    return this.#receipts.size === 0 ? seen : { ...seen, receipts: [...this.#receipts.values()] };
   }
 }

@@ -4,6 +4,7 @@ import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import type {
   FinishedWork,
   LeaderRequest,
+  Receipt,
   SeenState,
   WorkerEpoch,
   WorkerEvent,
@@ -112,7 +113,7 @@ export type WorkerInput =
   | { readonly type: 'outputSkipped'; readonly id: ExecutionId; readonly output: SkippedOutput }
   /** Like `stop`, but executions in keepers continue if the log records the absence of this node. `stop` cancels this. */
   | { readonly type: 'handOver' }
-  | { readonly type: 'attach'; readonly term: Term; readonly clusterId?: string }
+  | { readonly type: 'attach'; readonly term: Term; readonly clusterId?: string; readonly receipt?: Receipt }
   | LeaderRequest
   /** All changes that the last `journal` effect contained are now stored in the journal. */
   | { readonly type: 'journalled' }

@@ -308,6 +308,11 @@ export class Worker {
   }
 
   step(input: WorkerInput, now: Now, out: WorkerEffect[]): void {
+    if ('receipt' in input && input.receipt !== undefined) {
+      this.#seen.keep(input.receipt);
+      // A renewal isn't worth a write. The receipt of a start is stored before the execution begins.
+      if (input.type !== 'leaseGranted') this.#journal.addLazily(this.#leaderRecord(), now.monoMs);
+    }
     switch (input.type) {
       case 'attach':
         this.#attach(input.term, input.clusterId ?? null, now, out);

@@ -67,6 +67,8 @@ export const outboundAgent = record({
   tags: sortedStringMap,
   /** The hash of the token with which it has registered. */
   token: text(),
+  /** Whether it must prove what it has seen. Absent if it was registered before 0.10, and hasn't been upgraded since. */
+  needsReceipts: later(flag),
   /** Copied from the token. */
   isShortLived: later(flag),
 });

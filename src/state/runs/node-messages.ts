@@ -30,12 +30,23 @@ import { runSeries, stopReason } from './records.ts';
  * must be added at the end.
  */
 
+/** Proves that a leader has told an outbound agent this term, this stamp, or the end of the execution with this ID. */
+export const receipt = record({
+  kind: oneOf('term', 'stamp', 'end'),
+  value: text(),
+  /** One for each identity of the cluster, because an old copy may only have some of them. */
+  signatures: listOf(bytes),
+});
+export type Receipt = Static<typeof receipt>;
+
 /** How far the cluster's state had progressed when the node last heard about it. */
 export const seenState = record({
   /** The highest stamp (launch number) that the node knows, from its own executions or from the leader. */
   lastStamp: long<Stamp>(),
   /** The execution of this node whose result was committed last. Null if there is none. */
   lastEnded: nullable(text<ExecutionId>()),
+  /** The latest receipt of each kind. */
+  receipts: later(listOf(receipt)),
 });
 export type SeenState = Static<typeof seenState>;
 
@@ -117,7 +128,7 @@ export const leaderRequests = {
    */
   stopExecution: { id: text<ExecutionId>(), graceMs: amount(), reason: stopReason },
   /** The results of these executions are committed, so the node may forget the executions. */
-  committed: { ids },
+  committed: { ids, receipt: later(receipt) },
   /**
    * Renews this node's lease, in response to `leaseRenewal`. Ignored if `epoch` is not this node's epoch. `sentAtMs` is
    * copied from `leaseRenewal`. `lastStamp` is the highest stamp (launch number) that the leader has seen. By comparing
@@ -131,6 +142,7 @@ export const leaderRequests = {
     handoverMs: later(count()),
     /** True if the node is the only server. Nobody else can start its jobs, so the lease lasts until the next `attach`. */
     isEndless: later(flag),
+    receipt: later(receipt),
   },
   /** Sets whether a client follows the output of all executions. Reset when a leader sends `attach`. */
   watchAllOutput: { isWanted: flag },
@@ -147,7 +159,7 @@ export type LeaderRequest =
    * Starts an execution. Refused if `start.epoch` is not this node's epoch or if the term is outdated. If the execution
    * is already known, the request is acknowledged, but the execution is not started again.
    */
-  | { readonly type: 'start'; readonly term: Term; readonly start: ExecutionStart };
+  | { readonly type: 'start'; readonly term: Term; readonly start: ExecutionStart; readonly receipt?: Receipt };
 
 /** Messages to the dispatcher. */
 export const workerEvents = {

@@ -177,9 +177,10 @@ export class OneNode {
     switch (actor) {
       case 'log':
       case 'state':
-      case 'dispatcher':
       case 'relay':
         return { store };
+      case 'dispatcher':
+        return this.#hasHub ? { store, secretKeys: simulatedKeys() } : { store };
       case 'hub':
         return { store, tlsOf: ({ fingerprint }: ClusterIdentity) => simulatedTls(fingerprint) };
       case 'transport':

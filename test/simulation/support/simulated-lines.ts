@@ -4,6 +4,7 @@ import type { InnerTls, InnerTlsListener, OpenInnerTls } from '../../../src/outb
 import type { Registration } from '../../../src/outbound/registration.ts';
 import { SecretKeys } from '../../../src/security/secret-keys.ts';
 import type { ClusterIdentity } from '../../../src/state/nodes/records.ts';
+import { identitySecretName } from '../../../src/state/nodes/records.ts';
 import type { Simulation } from '../host/simulation.ts';
 import type { SimulatedWorld } from '../host/thread.ts';
 import type { SimulatedHttp } from './simulated-http.ts';
@@ -12,10 +13,12 @@ import type { SimulatedSocket } from './simulated-socket.ts';
 export const simulatedKeys = (): SecretKeys =>
   new SecretKeys({ file: '', keys: Buffer.alloc(16, 3).toString('base64') });
 
+const clusterFingerprint = 'c'.repeat(64);
+
 export const simulatedIdentity: ClusterIdentity = {
-  fingerprint: 'c'.repeat(64),
+  fingerprint: clusterFingerprint,
   certificate: '',
-  sealed: simulatedKeys().seal('', '') ?? new Uint8Array(),
+  sealed: simulatedKeys().seal(identitySecretName(clusterFingerprint), 'private key') ?? new Uint8Array(),
 };
 
 /** Takes the place of TLS: the first message of each side is its fingerprint, and nothing is encrypted. */

@@ -189,6 +189,10 @@ const bodies: Readonly<Record<string, readonly [to: string, body: object]>> = {
     'executor',
     { type: 'leaseGranted', epoch: 3, sentAtMs: 1_234.567, lastStamp: 9n },
   ],
+  'committed with a receipt': [
+    'executor',
+    { type: 'committed', ids: ['5-b'], receipt: { kind: 'end', value: '5-b', signatures: [new Uint8Array([1, 2])] } },
+  ],
   watchOutput: ['executor', { type: 'watchOutput', id: '5-b' }],
   readOutput: ['executor', { type: 'readOutput', id: '5-b', offset: 5_000_000_000, maxBytes: 8_192 }],
   outputsKept: ['api', { type: 'outputsKept', node: 'b', outputs: [{ id: '5-b', job: 'backup' }] }],
