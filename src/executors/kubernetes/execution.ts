@@ -3,6 +3,7 @@ import { TailBuffer } from '../../common/tail-buffer.ts';
 import { goDurationMs } from '../../encoding/go-text.ts';
 import { systemTimers } from '../../platform/timers.ts';
 import { type KubernetesConfig, readKubernetesConfig } from '../../state/jobs/definition/kubernetes-config.ts';
+import { interpreterOf } from '../../state/jobs/definition/script-config.ts';
 import type {
   ExecutionEvents,
   ExecutionHandle,
@@ -11,6 +12,7 @@ import type {
 } from '../../state/jobs/executors.ts';
 import type { PodFacts } from '../../state/runs/execution-result.ts';
 import { isSameProgress, noProgress, type OutsideProgress } from '../../state/runs/outside-progress.ts';
+import { scriptFileName } from '../script-file.ts';
 import { isForbidden, type KubernetesClient, pause } from './client.ts';
 import { dryRunPrefix } from './dry-run.ts';
 import { createManifests, executionKey, kubernetesJobName } from './job-manifest.ts';
@@ -170,7 +172,8 @@ export class KubernetesExecution implements ExecutionHandle {
   }
 
   async #run(): Promise<Outcome> {
-    const read = readKubernetesConfig(this.#request.config);
+    const scriptName = scriptFileName(this.#request.jobName, interpreterOf(this.#request.config));
+    const read = readKubernetesConfig(this.#request.config, scriptName);
     if (!read.ok) throw new Error(read.error);
     const { config } = read;
     const isDryRun = config.cluster.startsWith(dryRunPrefix);

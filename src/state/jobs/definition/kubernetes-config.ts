@@ -53,16 +53,17 @@ class BadValue extends Error {
   override readonly name = 'BadValue';
 }
 
-export function readKubernetesConfig(written: StringMap): ReadConfig {
+/** `scriptName`: the name of the file from which a script runs. */
+export function readKubernetesConfig(written: StringMap, scriptName = 'script'): ReadConfig {
   try {
-    return { ok: true, config: read(written) };
+    return { ok: true, config: read(written, scriptName) };
   } catch (error) {
     if (error instanceof BadValue) return { ok: false, error: error.message };
     throw error;
   }
 }
 
-function read(written: StringMap): KubernetesConfig {
+function read(written: StringMap, scriptName: string): KubernetesConfig {
   const { namespace = '', cluster = '' } = written;
   if (namespace !== '' && !/^[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?$/.test(namespace))
     throw new BadValue('namespace must consist of lower-case letters, digits and -, and have at most 63 characters');
@@ -73,7 +74,7 @@ function read(written: StringMap): KubernetesConfig {
   return {
     cluster,
     namespace,
-    template: templateOf(written),
+    template: templateOf(written, scriptName),
     hasOwnTemplate: (written.template ?? '').trim() !== '',
     memory: memoryOf(written.mem_limit ?? ''),
     cpus: cpusOf(written.cpus ?? ''),
@@ -83,7 +84,7 @@ function read(written: StringMap): KubernetesConfig {
 }
 
 /** Creates the template from `image` and `command`, or reads `template`. */
-function templateOf(written: StringMap): PodTemplate {
+function templateOf(written: StringMap, scriptName: string): PodTemplate {
   const { image = '', command = '', template = '' } = written;
   if (template.trim() !== '') {
     const other = image !== '' ? 'image' : command !== '' ? 'command' : null;
@@ -93,17 +94,18 @@ function templateOf(written: StringMap): PodTemplate {
   if (image.trim() === '')
     throw new BadValue('image is missing: set it to the name of an image, such as alpine:3, or set template');
   if (/\s/.test(image.trim())) throw new BadValue('image must not contain spaces');
-  const words = command.trim() === '' ? {} : { command: commandOf(written).map(escapeReferences) };
+  const words = command.trim() === '' ? {} : { command: commandOf(written, scriptName).map(escapeReferences) };
   return { spec: { containers: [{ name: 'main', image: image.trim(), ...words }] } };
 }
 
-/** Writes its first argument to a file, and runs the other arguments with the path of this file. */
-const scriptStarter = 'file=$(mktemp) && printf %s "$1" >"$file" && shift && exec "$@" "$file"';
+/** Writes its first argument to an executable file named `$0`, and runs the other arguments with the path of this file. */
+const scriptStarter =
+  'file=$(mktemp -d)/$0 && printf %s "$1" >"$file" && chmod 700 "$file" && shift && exec "$@" "$file"';
 
-function commandOf({ command = '', interpreter = '' }: StringMap): readonly string[] {
+function commandOf({ command = '', interpreter = '' }: StringMap, scriptName: string): readonly string[] {
   const script = interpreter === '' ? null : scriptOf({ command, interpreter });
   if (script === null) return ['/bin/sh', '-c', command];
-  return ['/bin/sh', '-c', scriptStarter, 'carillon', script.text, ...script.words];
+  return ['/bin/sh', '-c', scriptStarter, scriptName, script.text, ...script.words];
 }
 
 /** Kubernetes replaces `$(NAME)` by the value of a variable, and `$$` by `$`. This returns the text that it leaves as it was. */

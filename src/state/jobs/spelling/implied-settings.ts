@@ -70,12 +70,20 @@ export function withImpliedSettings(
       else warnings.push(...literalWarnings(command));
     }
   }
+  const isInPod = executor === 'kubernetes' && has('command');
+  if (isInPod && hasInterpreterLine(command)) settings.interpreter ??= interpreterFor(command);
   // The node only does this for a script with an interpreter.
   const isWindows = isForWindows({
     tags: { os: isJsonObject(job.tags) ? textOf(job.tags, 'os') : '' },
     executorConfig: { shell: textOf(given, 'shell') },
   });
-  if (isProgram && has('command') && command.includes('\r\n') && !('interpreter' in settings) && !isWindows)
+  if (
+    (isProgram || isInPod) &&
+    has('command') &&
+    command.includes('\r\n') &&
+    !('interpreter' in settings) &&
+    !isWindows
+  )
     settings.command = withUnixLines(command);
   return { job: { ...job, executor_config: settings }, warnings };
 }

@@ -18,12 +18,13 @@ export interface JobNote {
 }
 
 /** Whether a shell or an interpreter can run the command of this job. */
-export const hasScript = ({ executor }: JsonObject): boolean => executor === 'shell' || executor === 'container';
+export const hasScript = ({ executor }: JsonObject): boolean =>
+  executor === 'shell' || executor === 'container' || executor === 'kubernetes';
 
 /** Returns the notes about the command and the environment of a job, which has the keys of the API. */
 export function scriptNotes(job: JsonObject, place: Place): readonly JobNote[] {
   if (!hasScript(job)) return [];
-  const config = textsIn(job.executor_config);
+  const config = configOf(job);
   const isWindows = isForWindows({ tags: textsIn(job.tags), executorConfig: config });
   // An imported script treats errors as it did in its former scheduler, and parts of it may be generated.
   const isImported = Object.keys(textsIn(job.metadata)).some((key) => importKeys.has(key));
@@ -39,6 +40,12 @@ export function scriptNotes(job: JsonObject, place: Place): readonly JobNote[] {
   ];
 }
 
+/** In a pod, a shell runs every command. */
+const configOf = (job: JsonObject): StringMap => ({
+  ...textsIn(job.executor_config),
+  ...(job.executor === 'kubernetes' ? { shell: 'true' } : {}),
+});
+
 function textsIn(map: unknown): StringMap {
   const entries = Object.entries(isJsonObject(map) ? map : {});
   return Object.fromEntries(entries.flatMap(([key, value]) => (typeof value === 'string' ? [[key, value]] : [])));
@@ -46,7 +53,7 @@ function textsIn(map: unknown): StringMap {
 
 /** Says why the `#!` line of the job's script has no effect. Null if it has one, or if there is no such line. */
 export function ignoredLineNote(job: JsonObject, place: Place): string | null {
-  const config = textsIn(job.executor_config);
+  const config = configOf(job);
   const { command = '', shell = '' } = config;
   const named = interpreterFor(command);
   if (!hasScript(job) || named === null || named === interpreterOf(config)) return null;
@@ -55,7 +62,7 @@ export function ignoredLineNote(job: JsonObject, place: Place): string | null {
   // Imported scripts often name the same program in both places.
   if (interpreterOf(config) === null && named.endsWith(`/${shell}`)) return null;
   if (named === shell || named.endsWith(`env ${shell}`)) return null;
-  if (shell !== '' && interpreterOf(config) === null) {
+  if (shell !== '' && interpreterOf(config) === null && job.executor !== 'kubernetes') {
     const advice = place === 'file' ? 'remove the key "shell"' : 'set "Shell" to "Automatic"';
     return `${ignored}, because the job selects a shell. To use the line, ${advice}`;
   }
@@ -77,7 +84,7 @@ function bashNote(config: StringMap): string | null {
 }
 
 function ownPathNotes(config: StringMap): readonly string[] {
-  const { folder, lock, name } = usesOfOwnPath(config.command ?? '');
+  const { any, folder, lock, name, unknown } = usesOfOwnPath(config.command ?? '');
   const notes: string[] = [];
   if (folder)
     notes.push(
@@ -85,10 +92,19 @@ function ownPathNotes(config: StringMap): readonly string[] {
     );
   if (lock)
     notes.push(
-      'the script seems to find its other runs by its own path, which differs in each run. To prevent overlaps, set concurrency: forbid',
+      'the script seems to find its other runs by its own path or name, but an interpreter runs it from a new file each time. To prevent overlaps, set concurrency: forbid',
     );
   const isArgument = interpreterOf(config) === null && hasSetE(config.shell ?? '') && shellWordsOf(config) !== null;
-  if (name && isArgument)
+  const isFile = interpreterOf(config) !== null;
+  if (name && isFile)
+    notes.push(
+      'the script depends on the name of its file, which is JOB.job here. Write the name that it expects into the script',
+    );
+  if (unknown && isFile)
+    notes.push(
+      'the script uses its own path, but each run gets a temporary file, alone in a folder that other users cannot read. If that matters, install the script on the node, and set command to its path',
+    );
+  if (any && isArgument)
     notes.push(
       '$0 is the shell, not the script. To run it as a file, write it under "script", beginning with a line such as #!/bin/sh',
     );

@@ -14,8 +14,12 @@ export const findBashSyntax = (script: string): string | undefined =>
   bashSyntax.exec(withoutQuotedText(withoutComments(script)))?.[0].trim();
 
 const ownPath = String.raw`\$\{?(?:0|BASH_SOURCE)\b`;
+/** The same in other languages. */
+const ownArgument = String.raw`\bsys\.argv\[0\]|\bprocess\.argv\[1\]|\b__filename\b|\$argv\[0\]|\$PROGRAM_NAME\b`;
+const anyOwnPath = new RegExp(`${ownPath}|${ownArgument}`);
 /** Only the name of the file, which is the same in each run. */
-const ownName = new RegExp(String.raw`basename\s+(?:--\s+)?"?${ownPath}|\$\{0##\*/\}|basename\(__file__\)`, 'g');
+const nameOnly = String.raw`basename[\s(]{1,9}(?:--\s)?"?(?:${ownPath}|${ownArgument}|__file__)|${ownPath}(?:\[0\])?##\*/\}`;
+const ownName = new RegExp(nameOnly, 'g');
 
 const ownFolder = new RegExp(
   [
@@ -31,17 +35,72 @@ const lockOnItself = new RegExp(
     String.raw`\bflock\s+(?:(?:-\S+|\d+)\s+){0,8}"?${ownPath}`,
     String.raw`[\d}]<\s*"?${ownPath}`,
     String.raw`${ownPath}(?:%[^}\n]{0,20})?\}?"?\.(?:lock|lck|pid)`,
-    String.raw`\b(?:pidof|pgrep)\b[^\n;|]{0,40}${ownPath}`,
+    String.raw`\b(?:pidof|pgrep|ps [^\n;]{0,80}grep)\b[^\n;|]{0,40}${ownPath}`,
     String.raw`\bpidof\b[^\n;|]{0,40} -x\b`,
-    String.raw`\bflock[ (]+DATA\b|\bopen\b[^\n;]{0,40}\$0\b`,
+    String.raw`\bflock[ (]+DATA\b|\bDATA\.flock\b|\bopen\b[^\n;]{0,40}\$0\b`,
   ].join('|'),
 );
 
-/** Returns for what a script uses its own path. `name`: for anything else, which works if it is a file. */
-export function usesOfOwnPath(script: string): Readonly<Record<'folder' | 'lock' | 'name', boolean>> {
+/** The process has the name of its interpreter, so only `pgrep -f` finds it by the name of the file. */
+const searchByName = /\b(?:pgrep(?![^\n;|]{0,40} -\w{0,5}f)|ps [^\n;|]{0,20}-C)\b[^\n;|]{0,40}[$`]/;
+/** A search among the processes for a name that the file no longer has. */
+const searchForFormerName =
+  /^(?=.{0,300}(?:\$\$|wc -l|grep -\w?c)).{0,200}\b(?:pgrep|ps .{0,80}grep)\b[^\n;|]{0,80}\.(?:sh|py|pl)\b/m;
+
+const decisionByName = new RegExp(
+  String.raw`(?:\bcase|\[) "?(?:\$\(|\x60)?(?:${nameOnly})|/etc/\S{0,80}?(?:${nameOnly})|(?:${nameOnly})[^\n;]{0,12}\.(?:conf|cfg|env|ini)`,
+);
+
+/** The commands in which any path of the file does the same. All other uses get a note. */
+const harmlessUse = new RegExp(
+  [
+    // A message, unless another command gets it.
+    String.raw`^(?![^\n]{0,300}\|(?! ?(?:tee|logger|mailx?)\b))[^=]{0,80}\b(?:echo|printf?|puts|die|warn|error|fail|log\w{0,10})\b|\busage\b`,
+    // A comparison, for example to find out whether the script was sourced.
+    String.raw`\s[=!]?=\s[^\n]{0,80}\s\]`,
+    // The script reads itself.
+    String.raw`\b(?:sed(?! -i)|awk|grep|head|tail|cat)\s`,
+    // It starts itself again, as the same user.
+    String.raw`^(?![^\n]{0,200}\b(?:su|sudo|doas|runuser|setpriv|gosu|chpst|systemd-run)\b)[^\n]{0,80}\b(?:exec|flock|timeout|nice|ionice)\s`,
+  ].join('|'),
+  'i',
+);
+const fileBesideItself = new RegExp(String.raw`${ownPath}(?:[%/]|\}?"?[._-]\w)`);
+
+function needsStablePath(code: string): boolean {
+  const commands = code.split(/\n|;|&&|\|\|/).filter((command) => anyOwnPath.test(command));
+  return commands.some((command) => fileBesideItself.test(command) || !harmlessUse.test(command));
+}
+
+/** In single quotes, `$0` usually belongs to awk, also within a command substitution in double quotes. */
+const withoutLiterals = (code: string): string =>
+  code.replace(/\\.|"(?:\\.|[^"\\]){0,2000}"|'[^']*'/g, (text) =>
+    text.startsWith('"') ? text.replace(/\\.|'[^']*'/g, '') : '',
+  );
+
+interface OwnPathUses {
+  readonly any: boolean;
+  readonly folder: boolean;
+  readonly lock: boolean;
+  /** What the script does depends on the name of its file. */
+  readonly name: boolean;
+  /** Any other use that isn't known to work with a temporary file. */
+  readonly unknown: boolean;
+}
+
+export function usesOfOwnPath(script: string): OwnPathUses {
   const code = withoutComments(script);
   const paths = code.replace(ownName, '');
-  // In single quotes, `$0` usually belongs to awk.
-  const name = new RegExp(ownPath).test(code.replace(/'[^']*'|\\\$/g, ''));
-  return { folder: ownFolder.test(paths), lock: lockOnItself.test(paths), name };
+  const folder = ownFolder.test(paths);
+  const searchesItself = (paths !== code && searchByName.test(code)) || searchForFormerName.test(code);
+  const locksOwnFile = /\bopen\([^\n,+]{0,40}__file__\)*[,)]/.test(paths) && /\b(?:flock|lockf)\b/.test(paths);
+  const lock = lockOnItself.test(paths) || searchesItself || locksOwnFile;
+  const unknown = !folder && !lock && needsStablePath(withoutLiterals(paths));
+  return {
+    any: new RegExp(ownPath).test(withoutLiterals(code)),
+    folder,
+    lock,
+    name: decisionByName.test(code),
+    unknown,
+  };
 }

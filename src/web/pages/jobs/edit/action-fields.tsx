@@ -58,7 +58,7 @@ export function ActionFields({ form, children }: { readonly form: JobForm; reado
       )}
       <div className={executor === 'shell' ? 'fields sole' : 'fields'}>
         {(mainFieldsOf(form.draft) ?? otherFields).map((field) =>
-          field === commandField && executor !== 'kubernetes' ? (
+          field === commandField ? (
             <ScriptField key={field.path} form={form} />
           ) : (
             <FieldView key={field.path} field={field} form={form} />

@@ -18,7 +18,7 @@ export function interpreterWords(draft: Draft): string {
   const settings = Object.fromEntries(
     ['command', 'shell', 'interpreter'].map((key) => [key, textAt(draft, `executor_config.${key}`)]),
   );
-  const shell = shellWordsOf(settings)?.join(' ');
+  const shell = draft.executor === 'kubernetes' ? SHELL : shellWordsOf(settings)?.join(' ');
   const interpreter = interpreterOf(settings) ?? shell?.replace(/ -c$/, '');
   return interpreter === undefined ? 'Runs without a shell' : `Runs with ${interpreter}`;
 }

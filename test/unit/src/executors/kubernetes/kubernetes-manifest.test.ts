@@ -1,7 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
+import type { StringMap } from '../../../../../src/common/string-map.ts';
 import { createManifests } from '../../../../../src/executors/kubernetes/job-manifest.ts';
 import { readKubernetesConfig } from '../../../../../src/state/jobs/definition/kubernetes-config.ts';
+import { readJob } from '../../../../../src/state/jobs/spelling/read-job.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 
 /** The rules of Kubernetes for the names of Jobs and the values of labels. */
@@ -46,9 +48,12 @@ it('reads octal numbers and booleans in a template as kubectl does, and leaves t
   });
 });
 
-it('the command of a pod runs a script with the interpreter of its #! line', () => {
-  const command = '#!/bin/bash -e\r\n[[ $$ ]] && echo "$(echo 100%s)"\r\nfalse\r\necho done';
-  const read = readKubernetesConfig({ image: 'bash', command, interpreter: '/bin/bash -e' });
+it.each([
+  ['#!/bin/bash -e\r\n[[ $$ ]] && echo "$(echo 100%s)"\r\nfalse\r\necho done', 1, '100%s\n'],
+  ['#!/bin/sh\n[ "$1" ] || exec "$0" again\necho "${0##*/}" $1', 0, 'report.job again\n'],
+])('the command of a pod runs %j like a file', (script, code, output) => {
+  const { job } = readJob({ executor: 'kubernetes', image: 'bash', script });
+  const read = readKubernetesConfig(job.executor_config as StringMap, 'report.job');
   if (!read.ok) throw new Error(read.error);
   const words = read.config.template.spec.containers[0]?.command as readonly string[];
   const [program = '', ...args] = words.map((word) => word.replaceAll('$$', '$'));
@@ -58,5 +63,5 @@ it('the command of a pod runs a script with the interpreter of its #! line', () 
     env: { ...process.env, TMPDIR: folder.path },
   });
   folder.remove();
-  expect([status, stdout]).toEqual([1, '100%s\n']);
+  expect([status, stdout]).toEqual([code, output]);
 });

@@ -121,7 +121,20 @@ describe('the notes about a script', () => {
     ['#!/bin/sh\npidof -o $$ -x backup.sh && exit', 'concurrency: forbid'],
     ['#!/bin/sh\nmkdir "$0.lock"', 'concurrency: forbid'],
     ['[ "$HELD" ] || HELD=1 exec flock /run/a.lock "$0"', '$0 is the shell'],
+    ['#!/bin/sh\nme=${0##*/}\ntest "$(pgrep -cx "$me")" = 1 || exit', 'concurrency: forbid'],
+    ['#!/bin/sh\ncopies=$(ps -ef | grep -c "$0")', 'concurrency: forbid'],
+    ['#!/bin/sh\npgrep -f backup.sh | grep -qvx $$ && exit', 'concurrency: forbid'],
+    ['#!/usr/bin/ruby\nexit unless DATA.flock(mode)', 'concurrency: forbid'],
+    ['#!/bin/sh\ncase ${0##*/} in weekly) backup --full; esac', 'JOB.job'],
+    ['#!/bin/sh\n. "/etc/shop/$(basename "$0")"', 'JOB.job'],
+    ['#!/bin/sh\n. "${0%.*}.env"', 'install the script'],
+    ['#!/bin/sh\necho "it\'s done" >"$0.state"; echo "that\'s all"', 'install the script'],
+    ['#!/bin/sh\nme=$0\ncd "${me%/*}"', 'install the script'],
+    ['#!/bin/sh\n[ "$USER" = shop ] || exec runuser -u shop "$0"', 'install the script'],
+    ['#!/bin/sh\nbackup || echo "$0" | at noon', 'install the script'],
+    ['#!/usr/bin/env python3\nlock = Lock(sys.argv[0])', 'install the script'],
   ])('say why %j differs from a file', (script, advice) => {
+    expect(notesOf({ executor: 'kubernetes', image: 'debian', script })).toEqual(notesOf({ script }));
     expect(notesOf({ script })).toEqual([expect.stringContaining(advice)]);
   });
 
@@ -130,6 +143,12 @@ describe('the notes about a script', () => {
     "ls | awk '{print $0,$1}' | grep '[[:digit:]]' # or &> log",
     "bash -c 'source .env && backup'",
     'find . -exec cp {} source /srv +',
+    '#!/bin/sh\nbackup || echo "$0: failed" | tee -a /var/log/backup',
+    '#!/bin/bash\nif [[ "${BASH_SOURCE[0]}" == "$0" ]]; then backup; fi',
+    '#!/bin/sh\nsed -n 2,9p "$0"',
+    '#!/bin/sh\nnames="$(ls | awk \'{n = $0; print n}\')"',
+    '#!/bin/sh\npgrep -cf "$(basename "$0")"',
+    '#!/usr/bin/env python3\nlock = Lock(os.path.basename(sys.argv[0]))',
   ])('are empty for %j', (script) => {
     expect(notesOf({ script })).toEqual([]);
   });
