@@ -223,7 +223,10 @@ function runEnded(ledger: Ledger, run: Run, nowMs: WallMs): readonly Recovery[] 
 function isCaughtUp(job: JobRecord | undefined, { failures, runs }: AffectedJob, success: Run, nowMs: WallMs): boolean {
   const missedMs = runs.map(({ state, atMs, dueMs }) => (state === 'missed' ? atMs : state === 'late' ? dueMs : 0));
   const doneMs = Math.max(isPart(success.purpose) ? 0 : success.scheduledAtMs, job?.lastDone?.forMs ?? 0);
-  return (failures === 0 || job?.failure == null) && missedMs.every((atMs) => reaches(doneMs, atMs, nowMs));
+  // The part of a child is missed when its parent ends, which is later than the time that its work is for.
+  const hasDoneLastPart = success.completesWork === true && job?.unrepeated === null;
+  const hasDoneMissed = hasDoneLastPart || missedMs.every((atMs) => reaches(doneMs, atMs, nowMs));
+  return (failures === 0 || job?.failure == null) && hasDoneMissed;
 }
 
 /** Only a success for the latest time ends an alarm. After a deadline, a rerun of the night before doesn't. */

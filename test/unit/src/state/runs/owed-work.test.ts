@@ -225,11 +225,13 @@ describe('the part of an absent node', () => {
   const onB = ['dump 1@b', 'upload 1@b', 'verify 1@b'];
 
   it('is owed down the chain, and one rerun does it once', () => {
+    state.pass(60_000);
     state.giveUp();
     expect(state.workOff().toSorted()).toEqual(['report 1@a', 'upload 1@a', 'verify 1@a']);
     expect(state.listed).toEqual(onB.map((part) => `${part} missed`));
     state.rerun();
     expect([state.workOff(both), state.listed]).toEqual([onB, []]);
+    expect(openProblems(state.reader)).toEqual([]);
   });
 
   it('is repeated together with a failure on another node', () => {
