@@ -122,7 +122,7 @@ const WORDY_ROUNDS = { first: DISK_BYTES / 2, second: DISK_BYTES / 4 };
 async function fillWithHistory(node: NodeProcess, disk: SmallDisk): Promise<void> {
   const dkron = new DkronClient(node);
   const names = Array.from({ length: WORDY_JOBS }, (_, at) => `wordy-${at}`);
-  const command = `head -c ${outputLimits.outputBytes} /dev/zero | tr '\\0' x`;
+  const command = `head -c ${outputLimits.outputBytes} /dev/urandom`;
   const acknowledged: string[] = [];
   for (const [round, outputBytes] of Object.entries(WORDY_ROUNDS)) {
     for (const name of names) await dkron.create({ name, executor_config: { command, shell: 'true' } });

@@ -148,6 +148,7 @@ export const notInSample = [
     'handovers',
     'model-sensitivity',
     'mutants',
+    'rate-limits',
     'outbound',
     'wake-ups',
   ]),

@@ -48,7 +48,7 @@ const rowOf = (pool: Listed<'GET /v1/pools'>) => [
   textOf(pool, 'name'),
   sizeOf(pool),
   ...(['jobs', 'running', 'waiting'] as const).map((key) => String(numberOf(pool, key))),
-  pool.rate ?? 'any',
+  pool.rate ?? '-',
 ];
 
 const sizeOf = (pool: Listed<'GET /v1/pools'>): string => (typeof pool.size === 'number' ? String(pool.size) : 'any');

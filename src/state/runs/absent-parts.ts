@@ -31,6 +31,8 @@ export function openParts(
   nowNs: WallNs,
   out: Change[],
 ): void {
+  // Nearly all runs have no absent node, and the spread below took 3 % of the time for applying a burst.
+  if (nodes.length === 0) return;
   const part = { ...opening, reason: 'start', dueAtMs: wallMsOf(nowNs), waits: null, isPart: true } as const;
   for (const node of nodes) openUnplacedWork(ledger, { ...part, stamp: ledger.allotStamp(nowNs), node }, job, out);
 }

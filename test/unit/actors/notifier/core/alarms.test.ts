@@ -4,6 +4,7 @@ import { epoch, instantOfMs, jobName, type WallMs, wallMs, wallNsOf } from '../.
 import { alarmNotification } from '../../../../../src/notifications/notifications.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import type { SchedulePause } from '../../../../../src/state/pauses/records.ts';
+import { noProgress, type OutsideProgress } from '../../../../../src/state/runs/outside-progress.ts';
 import { alarmReads, raiseAlarms } from '../../../../support/state/alarm-reads.ts';
 import { finishItem, NODE, StateHarness } from '../../../../support/state/state-harness.ts';
 
@@ -517,4 +518,18 @@ describe('a problem that began before a new leader was elected', () => {
     alarms.begin();
     expect(eventsAt(9.1)).toEqual(['deadline']);
   });
+});
+
+it('the time in which a call waits on its node does not count towards slow_after', () => {
+  state.setJob('a', { ...nightly, notify: { on: [], to: ['mail:a@b.c'], slowAfter: '1h' } });
+  launch('a', 2);
+  const report = (given: Partial<OutsideProgress>): unknown =>
+    state.apply({
+      type: 'noteProgress',
+      items: state.running('a').map((one) => ({ ...one, progress: { ...noProgress, ...given } })),
+    });
+  report({ isInReserve: true });
+  expect(eventsAt(3.5)).toEqual([]);
+  report({ reserveMs: 2 * 3_600_000 });
+  expect([eventsAt(4.9), eventsAt(5.1)]).toEqual([[], ['slow']]);
 });

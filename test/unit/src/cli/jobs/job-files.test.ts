@@ -377,6 +377,16 @@ describe('with a server', () => {
     expect(/Warning: job c: its parents .* are never due within 6h/.test(error)).toBe(isWarned);
   });
 
+  it('sets and removes the rate of a pool', async () => {
+    const rateAfter = async (pool: string) => {
+      await apply(`format: carillon/v1\npools: {api: ${pool}}\n`);
+      return api.harness.state.reader.get('pools', 'api')?.rate;
+    };
+    expect(await rateAfter('{size: 5, rate: 100/m}')).toBe('100/m');
+    expect(await rateAfter('{size: 5, rate: fast}')).toBe('100/m');
+    expect(await rateAfter('5')).toBeUndefined();
+  });
+
   it('uses the keys of the file in warnings', async () => {
     const { error } = await apply('{name: a, schedule: "@daily", url: a.example}', '--dry-run');
     expect(error).toContain('Warning: job a: url must start with http://');

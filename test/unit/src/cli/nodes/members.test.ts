@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ClusterMember } from '../../../../../actors/api/nodes/cluster-view.ts';
-import { nodeName } from '../../../../../src/common/units.ts';
+import { nodeName, wallMs } from '../../../../../src/common/units.ts';
+import { outboundTag } from '../../../../../src/state/nodes/targets.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 import { registering } from '../../../../support/state/outbound.ts';
 
@@ -177,4 +178,18 @@ it('carillon members creates, lists and revokes tokens for hosts, and changes th
   expect(state.reader.get('outboundAgents', 'web1')?.tags).toEqual({ kind: 'db', zone: 'a' });
   expect((await api.cli(['members', 'tag', 'web1', 'kind=web'])).error).toMatch(/^Removed zone=a\. /);
   expect((await api.cli(['members', '--remove', 'web1'])).error).toContain('carillon members revoke aaaaaaaaaa');
+});
+
+it('carillon members prune removes the hosts that have been away for this long, but only if that is confirmed', async () => {
+  const { state } = api.harness;
+  const name = nodeName('web1');
+  for (const command of registering(state.nowMs)) state.apply(command);
+  const nowMs = wallMs(state.nowMs - 30 * 86_400_000);
+  state.apply({ type: 'changeAgentSessions', nowMs, changes: [{ type: 'end', name, after: '5e55', how: 'lost' }] });
+  api.harness.members = [memberOf(name, '10.0.0.3', 'failed', { [outboundTag]: 'true' })];
+  const leftAfter = async (...args: readonly string[]): Promise<number> => {
+    await api.cli(['members', 'prune', ...args]);
+    return state.reader.list('outboundAgents').length;
+  };
+  expect([await leftAfter('9000d', '--yes'), await leftAfter('7d'), await leftAfter('7d', '--yes')]).toEqual([1, 1, 0]);
 });

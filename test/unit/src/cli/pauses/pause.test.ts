@@ -152,3 +152,14 @@ it('carillon pause requires --until', async () => {
   expect(error).toMatch(/--until is required, such as --until 2h or --until 06:00$/m);
   expect(error).toContain('Usage: carillon pause [job] --until <time> [options]; ');
 });
+
+it('carillon pause says how many attempts it can no longer hold back', async () => {
+  const { state } = api.harness;
+  for (const owner of ['billing', 'shop']) {
+    state.setJob(owner, { owner });
+    state.run(owner, ['a', 'b']);
+  }
+  expect((await api.cli(['pause', ...billing, '--until', '2h'])).out).toContain(
+    '2 attempts had already been handed to nodes',
+  );
+});

@@ -96,7 +96,10 @@ describe('deleting a job', () => {
     const singles = 3;
     const remembered = 5;
     const minutesOfAllJobs = 1;
-    const outcomes = harness.reader.list('history').length + harness.reader.list('historyCleanup').length;
+    const outcomes = (['history', 'historyCleanup', 'jobDays', 'daysOfDeleted'] as const).reduce(
+      (sum, table) => sum + harness.reader.list(table).length,
+      0,
+    );
     // The problem of the missed run, its job, two entries in the index, and the number of resolved problems.
     const resolvedProblem = 5;
     expect(harness.store.size).toBe(singles + remembered + minutesOfAllJobs + outcomes + resolvedProblem);
