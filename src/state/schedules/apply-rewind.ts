@@ -33,7 +33,10 @@ export function applyRewind(
     if (stored === undefined) continue;
     const found = aheadOf(ledger, stored, nowMs);
     const isLong = isLongRewind(ledger, stored, nowMs);
-    const keepsMisses = isLong && mayBeRealMisses(found, next === null ? nowMs : wallMsOfInstant(next));
+    const keepsMisses =
+      isLong &&
+      stored.highWaterMs - nowMs > DAY_MS &&
+      mayBeRealMisses(found, next === null ? nowMs : wallMsOfInstant(next));
     const ahead = keepsMisses ? { ...found, missed: [], firstMs: Math.min(found.firstMs, firstMissOf(found)) } : found;
     const again = dueAgain(stored, ahead, nowMs);
     const isSettled = stored.effectiveFromMs <= nowMs && (stored.highWaterMs <= nowMs || !lacksNotes(stored));
@@ -68,6 +71,9 @@ export function applyRewind(
   }
   return DONE;
 }
+
+/** Within this distance, misses are always due again. If the clock returns, they are recorded once more. */
+const DAY_MS = 86_400_000;
 
 const firstMissOf = ({ missed }: Ahead): number => Math.min(...missed.map(({ fromMs }) => fromMs));
 

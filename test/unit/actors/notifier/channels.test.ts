@@ -73,7 +73,7 @@ describe('a default channel that rejects messages', () => {
     await world.pass(60);
     addChat('ops', 'http://slack/new');
     await world.pass(20);
-    expect([textsTo('http://slack/new'), channelProblems()]).toEqual([[failed], []]);
+    expect([textsTo('http://slack/new'), channelProblems()]).toEqual([[expect.stringContaining('disk full')], []]);
   });
 
   it('gets the missing message after a successful test, and the others get an all-clear', async () => {

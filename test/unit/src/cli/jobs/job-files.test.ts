@@ -373,7 +373,7 @@ describe('with a server', () => {
       'name: c, after: {jobs: [a, b], within: 6h}',
     ];
     const { out, error } = await apply(jobs.map((job) => `- {${job}, command: date}\n`).join(''));
-    expect(out).toContain('Applied');
+    expect(out.includes('Applied')).toBe(!isWarned);
     expect(/Warning: job c: its parents .* are never due within 6h/.test(error)).toBe(isWarned);
   });
 

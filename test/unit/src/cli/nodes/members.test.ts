@@ -184,7 +184,8 @@ it('carillon members prune removes the hosts that have been away for this long, 
   const { state } = api.harness;
   const name = nodeName('web1');
   for (const command of registering(state.nowMs)) state.apply(command);
-  const nowMs = wallMs(state.nowMs - 30 * 86_400_000);
+  // The clock of the command stands at 0.
+  const nowMs = wallMs(-30 * 86_400_000);
   state.apply({ type: 'changeAgentSessions', nowMs, changes: [{ type: 'end', name, after: '5e55', how: 'lost' }] });
   api.harness.members = [memberOf(name, '10.0.0.3', 'failed', { [outboundTag]: 'true' })];
   const leftAfter = async (...args: readonly string[]): Promise<number> => {
