@@ -87,6 +87,8 @@ async function measure(scope: Scope, effort: Effort, night: Night): Promise<Find
   await node.stop();
   node.spawn();
   await node.untilServes();
+  await pause(effort.amount(10_000, 0));
+  await time('carillon runs, ten seconds after the start', () => run('runs', 'failed'));
   // In the morning, the last burst has been over for a while.
   await pause(effort.amount(2 * preparation.quietMs, 0));
   for (const [words, expected] of commandsFor(night)) await time(`carillon ${words}`, () => run(words, expected));

@@ -249,11 +249,18 @@ export const plainNullable = <Value>(value: Value | null, write: (value: Value) 
  * records: null, booleans, numbers, strings and tuples.
  */
 export class PlainCursor {
-  readonly #bytes: Buffer;
+  readonly #bytes: Uint8Array;
+  #view: Buffer | undefined;
   #at = 0;
 
   constructor(bytes: Uint8Array) {
-    this.#bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.#bytes = bytes;
+  }
+
+  /** Creating it takes longer than reading the result of a run, which doesn't need it. */
+  get #buffer(): Buffer {
+    this.#view ??= Buffer.from(this.#bytes.buffer, this.#bytes.byteOffset, this.#bytes.length);
+    return this.#view;
   }
 
   /** Enters a tuple and returns its number of fields. */
@@ -268,7 +275,7 @@ export class PlainCursor {
     const length = this.#stringLength(type);
     if (length < 0) return this.#fail('a string', type);
     const from = this.#pass(length);
-    return this.#bytes.toString('utf8', from, this.#at);
+    return this.#buffer.toString('utf8', from, this.#at);
   }
 
   number(): number {
@@ -277,8 +284,8 @@ export class PlainCursor {
     if (type >= 0xe0) return type - 0x100;
     const length = numberLength(type);
     if (length < 0) return this.#fail('a number', type);
-    if (type === FLOAT) return this.#bytes.readDoubleBE(this.#pass(length));
-    return type < INT_8 ? this.#unsigned(length) : this.#bytes.readIntBE(this.#pass(length), length);
+    if (type === FLOAT) return this.#float();
+    return type < INT_8 ? this.#unsigned(length) : this.#buffer.readIntBE(this.#pass(length), length);
   }
 
   boolean(): boolean {
@@ -293,6 +300,10 @@ export class PlainCursor {
     return true;
   }
 
+  get isAtEmptyTuple(): boolean {
+    return this.#bytes[this.#at] === 0x90;
+  }
+
   /** Skips the next value, and returns a view of its encoded bytes. */
   encoded(): Uint8Array {
     const from = this.#at;
@@ -304,7 +315,7 @@ export class PlainCursor {
   raw(): string {
     const from = this.#at;
     this.skip(1);
-    return this.#bytes.toString('latin1', from, this.#at);
+    return this.#buffer.toString('latin1', from, this.#at);
   }
 
   skip(values: number): void {
@@ -340,6 +351,12 @@ export class PlainCursor {
     return type >= 0xd9 && type <= 0xdb ? this.#unsigned(1 << (type - 0xd9)) : -1;
   }
 
+  #float(): number {
+    floatBytes.setUint32(0, this.#unsigned(4));
+    floatBytes.setUint32(4, this.#unsigned(4));
+    return floatBytes.getFloat64(0);
+  }
+
   #unsigned(length: number): number {
     let value = 0;
     const from = this.#pass(length);
@@ -368,6 +385,8 @@ const BYTES_8 = 0xc4;
 const FLOAT = 0xcb;
 const UINT_8 = 0xcc;
 const INT_8 = 0xd0;
+
+const floatBytes = new DataView(new ArrayBuffer(8));
 
 /**
  * Returns the number of bytes that follow the type byte of a number. -1 if it isn't a number, or if the type byte

@@ -203,9 +203,8 @@ export function peekScheduledResult(bytes: Uint8Array): ScheduledResult | null {
   if (result === undefined) return null;
   // The end and the four counters.
   cursor.skip(5);
-  const encodedTail = cursor.encoded();
-  if (encodedTail.length === 1) return { scheduledAtMs, result };
-  const tail = runTail.read(decodePlain(encodedTail), '');
+  if (cursor.isAtEmptyTuple) return { scheduledAtMs, result };
+  const tail = runTail.read(decodePlain(cursor.encoded()), '');
   if (!Object.keys(tail).every((name) => plainTailFields.has(name))) return null;
   return tail.waitedFor === undefined
     ? { scheduledAtMs, result }

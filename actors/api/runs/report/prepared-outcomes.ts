@@ -12,6 +12,8 @@ export const limits = {
   preparedRuns: 3,
   /** The preparation begins when few jobs have changed for this time, so that it doesn't slow down a burst. */
   quietMs: 15_000,
+  /** The same after a start. People often look at the runs right after a restart. */
+  quietAtStartMs: 1_000,
 } as const;
 
 /** Enough for a report about the last seven days, which is compared with the week before. */
@@ -47,10 +49,10 @@ export class PreparedOutcomes {
   changesMissed(jobs: number): void {
     this.cache.clear();
     this.#changes += jobs;
-    this.#plan();
+    this.#plan(limits.quietAtStartMs);
   }
 
-  #plan(): void {
+  #plan(quietMs: number = limits.quietMs): void {
     if (this.#isPlanned || this.#changes < limits.preparedJobs) return;
     this.#isPlanned = true;
     const { after, jobs } = this.#sources;
@@ -59,7 +61,7 @@ export class PreparedOutcomes {
       this.#isPlanned = false;
       this.#plan();
     };
-    after(limits.quietMs, () => {
+    after(quietMs, () => {
       if (this.#changes - before >= limits.preparedJobs) return end();
       this.#changes = 0;
       jobs.index((index) =>
@@ -71,11 +73,12 @@ export class PreparedOutcomes {
   *#read(names: readonly JobName[]): TimeSliced<void> {
     const { state, nowMs } = this.#sources;
     const sinceMs = nowMs() - PREPARED_MS;
-    const missing = names.filter((name) => !this.cache.has(name, sinceMs));
+    const missing = names.filter((name) => !this.cache.has(name, nowMs()));
     if (missing.length < limits.preparedJobs) return;
     for (const [at, name] of missing.entries()) {
       if (this.cache.isFull || this.#changes >= limits.preparedJobs) return;
-      this.cache.read(state, name, sinceMs);
+      // A report may have read the job in the meantime, and is then probably still waiting for the others.
+      if (!this.cache.has(name, nowMs())) this.cache.read(state, name, sinceMs);
       if (at % JOBS_PER_SLICE === 0) yield;
     }
   }

@@ -188,13 +188,26 @@ export function addRun(ranges: OutcomeRange[], run: Run, isStored: boolean): voi
   addOutcome(ranges, isNamed ? { ...outcome, runStamp } : outcome, scheduledAtMs);
 }
 
+const isPlain = ({ isEven, reason, isTrial, runStamp, isRequest }: OutcomeRange): boolean =>
+  isEven && (reason ?? isTrial ?? runStamp ?? isRequest) === undefined;
+
 /** Like `addRun`, for an ordinary scheduled run. */
 export function addScheduledResult(
   ranges: OutcomeRange[],
   { scheduledAtMs, result, waitedFor }: ScheduledResult,
 ): void {
   if (waitedFor !== undefined) addOutcome(ranges, { kind: 'waited', waitedFor }, scheduledAtMs);
-  addOutcome(ranges, { kind: result }, scheduledAtMs);
+  const last = ranges.at(-1);
+  // A report reads up to millions of runs, of which nearly all continue the range of the one before.
+  if (last?.kind === result && isPlain(last) && last.count > 1 && scheduledAtMs - last.lastMs === stepOf(last))
+    ranges[ranges.length - 1] = {
+      kind: result,
+      firstMs: last.firstMs,
+      lastMs: scheduledAtMs,
+      count: last.count + 1,
+      isEven: true,
+    };
+  else addOutcome(ranges, { kind: result }, scheduledAtMs);
 }
 
 /**
