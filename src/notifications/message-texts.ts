@@ -174,7 +174,11 @@ export function describeUndone({ undoneRuns: runs = 0 }: Notification): readonly
 }
 
 export function chatText(notification: Notification, label: JobLabel, publicUrl: string): ChatText {
-  const line = [headlineOf(notification, label), ...describeUndone(notification)].join('\n');
+  const line = [
+    headlineOf(notification, label),
+    ...describeUndone(notification),
+    ...(notification.chatHints ?? []),
+  ].join('\n');
   if (notification.isTest) return { line: escapeSlack(line), output: '', link: linkOf(notification, publicUrl) };
   const title = notification.list?.title ?? label.title;
   // An asterisk in the title, for example in a command, would end the bold text.

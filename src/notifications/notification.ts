@@ -41,6 +41,8 @@ export interface Notification {
   readonly headline: (tell: TellTime) => string;
   /** An additional sentence at the end of emails. */
   readonly hint?: string;
+  /** The sentences of the hint that chats get too. */
+  readonly chatHints?: readonly string[];
   /** If the message says that jobs work again: the number of their runs whose work is still not done. */
   readonly undoneRuns?: number;
   /** The output of the job. */

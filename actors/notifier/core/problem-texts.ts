@@ -197,7 +197,13 @@ export function writeNews(
         ]),
     ...[...runbooks].slice(0, LISTED_RUNBOOKS).map((runbook) => `Runbook: ${runbook}`),
   ];
-  const whole = { ...message, problems: [problem.id], ...(hints.length === 0 ? {} : { hint: hints.join('\n') }) };
+  const chatHints = isOver ? [] : [...describeCount(items, times), ...describeWindow(items)];
+  const whole = {
+    ...message,
+    problems: [problem.id],
+    chatHints,
+    ...(hints.length === 0 ? {} : { hint: hints.join('\n') }),
+  };
   if (sequel === 'reminder') return withRemark(whole, 'this is a reminder');
   if (!isOver) return whole;
   const undoneRuns = countUndone(

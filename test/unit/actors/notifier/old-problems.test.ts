@@ -32,6 +32,7 @@ async function passDays(days: number): Promise<readonly string[]> {
 }
 
 it('the same error is news after ten minutes, an hour, and then daily, with the count', async () => {
+  world.state.apply({ type: 'setDefaultRecipients', recipients: ['mail:ann@b.c', 'slack:http://slack/ops'] });
   const toldAtMinutes: number[] = [];
   const minutes = [0, 5, 10, 15, 30, 55, 60, 90, 600, 1_200, 1_440, 2_000, 2_880, 3_600];
   for (const [at, minute] of minutes.entries()) {
@@ -41,6 +42,7 @@ it('the same error is news after ten minutes, an hour, and then daily, with the 
   expect(toldAtMinutes).toEqual([0, 10, 60, 1_440, 2_880]);
   expect(world.mails).toHaveLength(5);
   expect(world.mails.at(-1)?.text).toContain('13 runs have failed since');
+  expect(world.chats.at(-1)).toContain('13 runs have failed since');
 });
 
 it('notify.repeat reminds of a job that is not due again, once however often the leader changes', async () => {
