@@ -67,7 +67,7 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
     if (job === undefined) continue;
     out.push({ type: 'jobSet', schedule: jobSchedule(job), how: 'disabled', quarantine: job.quarantine });
   }
-  updateProblems(ledger, out, first, commandMs);
+  updateProblems(ledger, out, first, commandMs ?? command.by?.atMs);
   for (const freed of ledger.pools.takeFreed()) out.push({ type: 'poolFreed', ...freed });
   return result;
 }

@@ -402,6 +402,13 @@ describe('the list is data', () => {
     expect(restored.reader.list('unrepeated')).toEqual(state.reader.list('unrepeated'));
   });
 
+  it('and a deletion ends its problem at the time of the deletion', () => {
+    state.pass(DAY_MS);
+    const [{ id } = { id: '' }] = openProblems(state.reader);
+    state.delete('pay');
+    expect(state.reader.get('problems', id)?.resolvedMs).toBe(state.nowMs);
+  });
+
   it('and a wrong count of it quarantines the job, until it is saved again', () => {
     const job = state.job('pay');
     const value = tables.progress.encode({ ...job, unrepeated: { ...job.unrepeated!, listed: 0 } });
