@@ -14,7 +14,7 @@ import type { DefaultTimezone } from '../settings/records.ts';
 import { plainStates } from './attempt-state.ts';
 import { waitOf } from './capacity.ts';
 import { executionStart } from './execution-start.ts';
-import { dropSurplus, hasSurplusExecutions, isTurnToDrop } from './history/retention.ts';
+import { dropSurplus, hasSurplusExecutions, isTurnToDrop, isTurnToSearch } from './history/retention.ts';
 import { boundToNode, keepsSlot, placementOf, poolOf, retryPauses } from './launch-rules.ts';
 import { isPart } from './purposes.ts';
 import type { ExecutionRecord, Run, Target, UnplacedWork, WorkWait } from './records.ts';
@@ -99,7 +99,7 @@ export function openExecution(ledger: Ledger, opening: Opening, target: Target, 
     [latest]: laterStamp(run.runStamp, job[latest]),
   };
   const drops = hasSurplusExecutions({ executionsKept, executionsRunning, retention }) || isTurnToDrop(job);
-  const dropped = drops ? dropSurplus(ledger, changedJob(job, counted)) : 0;
+  const dropped = drops && isTurnToSearch(ledger, job) ? dropSurplus(ledger, changedJob(job, counted)) : 0;
   ledger.changeProgress(job, { ...counted, executionsKept: executionsKept - dropped });
   const start = executionStart(job, record, pool, ledger.runs);
   const change = { type: 'executionOpened', start } as const;

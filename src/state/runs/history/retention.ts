@@ -66,6 +66,16 @@ export function isTurnToDrop({ name, retention, successCount, errorCount }: JobR
 }
 
 /**
+ * A paused child can need thousands of its parent's runs, and each search for surplus executions reads them all. So the more
+ * of them there are, the more rarely it takes place. Otherwise, the time would grow with the square of their number.
+ */
+export function isTurnToSearch(ledger: Ledger, job: JobRecord): boolean {
+  if (job.dependentJobs === null || !ledger.hasRules(release010Level)) return true;
+  const rarity = 2 ** (32 - Math.clz32(Math.floor(countSurplusExecutions(job) / runLimits.executionsPerJob)));
+  return job.executionsKept % rarity === 0;
+}
+
+/**
  * Deletes surplus executions and their outputs, oldest first, and returns their number. One command deletes a limited
  * number; `prune` deletes the rest.
  */
