@@ -14,10 +14,11 @@ import { RecordReader } from '../../src/state/machine/record-reader.ts';
 import { stateWrites } from '../../src/state/machine/state-writes.ts';
 import { explainEnding } from '../../src/state/outputs/explain-ending.ts';
 import type { FinishItem } from '../../src/state/runs/command-fields.ts';
+import { runLimits } from '../../src/state/runs/limits.ts';
 import { lmdbStores } from '../../src/store/lmdb-store.ts';
 import type { Store } from '../../src/store/port.ts';
 
-/** Hourly HTTP jobs, one for each customer, that are due together. In the last hour, all of them have failed. */
+/** Hourly HTTP jobs, one for each customer, that are due together, and have run for 400 days. In the last hour, all of them have failed. */
 export interface Night {
   readonly node: string;
   readonly jobs: number;
@@ -75,12 +76,16 @@ class NightWriter {
   createJobs(): void {
     const nowMs = this.#dueMs(0);
     const next = this.#rules.next(this.#job, nowMs, nowMs);
+    const yesterday = Math.floor(nowMs / (24 * HOUR_MS)) - 1;
+    const ofDay = { counts: [24], longestMs: DURATION_MS, timed: 24, totalMs: 24 * DURATION_MS };
+    const days = Array.from({ length: runLimits.lineDays }, (_, at) => ({ day: yesterday - at, ...ofDay })).reverse();
     this.#apply([{ type: 'adoptRules', level: commandLevel }]);
     for (let first = 0; first < this.#night.jobs; first += JOBS_PER_COMMAND) {
       const length = Math.min(JOBS_PER_COMMAND, this.#night.jobs - first);
       const jobs = Array.from({ length }, (_, at) => ({ ...this.#job, name: jobName(customerJob(first + at)) }));
       const changes = this.#apply(jobs.map((job) => ({ type: 'setJob', nowMs, job, next })));
       this.#groups.push(changes.flatMap((change) => (change.type === 'jobSet' ? change.schedule : [])));
+      for (const { name } of jobs) this.#ledger.runs.days.set(name, days);
     }
   }
 

@@ -57,6 +57,7 @@ function pagesFor(problem: string): Readonly<Record<string, readonly string[]>> 
     Problems: ['problems', 'resolved-problems', unrepeated, 'queues'],
     'of a problem': [`problems/${problem}`],
     'of a job': [`jobs/${job}`, `executions?job=${job}`, `problems?job=${job}`, `${unrepeated}&job=${job}`],
+    'of a job, its 400 days': [`jobs/${job}/days`],
   };
 }
 

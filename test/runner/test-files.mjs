@@ -149,6 +149,7 @@ export const notInSample = [
     'model-sensitivity',
     'mutants',
     'rate-limits',
+    'reminders',
     'outbound',
     'wake-ups',
   ]),

@@ -140,10 +140,7 @@ function importJob(
   if (item.urlSecret !== undefined) applySetJobUrl(ledger, { job: job.name, secret: item.urlSecret, replaces: false });
   const stored = ledger.job(job.name);
   // The lines belong to the stored runs, so a job that has runs of its own keeps its lines.
-  if (item.days !== undefined && stored?.executionsKept === 0) {
-    ledger.runs.days.forget(job.name);
-    ledger.runs.days.add(job.name, item.days);
-  }
+  if (item.days !== undefined && stored?.executionsKept === 0) ledger.runs.days.set(job.name, item.days);
   if (existed || stored === undefined) {
     out.push(...changes);
     return null;

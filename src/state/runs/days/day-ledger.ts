@@ -72,6 +72,19 @@ export class DayLedger {
     }
   }
 
+  /** Replaces all lines of a job. */
+  set(job: JobName, lines: readonly DayLine[]): void {
+    this.forget(job);
+    const records = new Map<string, DayLine[]>();
+    for (const line of lines) {
+      const key = keyOf(job, line.day);
+      const record = records.get(key) ?? [];
+      records.set(key, record);
+      record.push(line);
+    }
+    for (const [key, record] of records) this.#records.put(key, record);
+  }
+
   /** Doesn't count this run if `work` deletes it. */
   ignoring<Result>(runStamp: Stamp | null, work: () => Result): Result {
     this.#ignoredRun = runStamp;
