@@ -1,5 +1,5 @@
+import { keepRecent } from '../../common/caches.ts';
 import type { ExecutionResult } from '../../state/jobs/executors.ts';
-import { dropOldest } from '../../state/machine/overlay.ts';
 import { limits, RefusalCounter } from '../../state/runs/refusing-hosts.ts';
 
 /** By then, the leader knows of the refusals, and only hands over calls that it wants to be sent. */
@@ -15,10 +15,8 @@ export class RefusingHosts {
 
   answered(host: string, job: string, retryDelayMs: number | undefined, nowMs: number): void {
     if (retryDelayMs === undefined) this.#refusals.answered(host);
-    else if (this.#refusals.refused(host, job)) {
-      this.#latest.set(host, { atMs: nowMs, retryDelayMs });
-      dropOldest(this.#latest, limits.refusingHosts);
-    }
+    else if (this.#refusals.refused(host, job))
+      keepRecent(this.#latest, host, { atMs: nowMs, retryDelayMs }, limits.refusingHosts);
   }
 
   /** Returns the result with which a call is returned. Null if it is to be sent. */

@@ -1,6 +1,6 @@
+import { keepRecent } from '../../common/caches.ts';
 import type { WallMs } from '../../common/units.ts';
 import { amount, record, type Static, text } from '../../encoding/shapes.ts';
-import { dropOldest } from '../machine/overlay.ts';
 
 export const limits = {
   /** After this many refusals in a row, to more than one job, a host counts as refusing everybody. */
@@ -28,8 +28,7 @@ export class RefusalCounter {
     const row = this.#hosts.get(host) ?? { firstJob: job, count: 0, hasSeveralJobs: false };
     row.count += 1;
     row.hasSeveralJobs ||= job !== row.firstJob;
-    this.#hosts.set(host, row);
-    dropOldest(this.#hosts, limits.refusingHosts);
+    keepRecent(this.#hosts, host, row, limits.refusingHosts);
     return row.count >= limits.refusalsInRow && row.hasSeveralJobs;
   }
 
