@@ -176,7 +176,7 @@ describe('a node with a keeper', { ...needsProc, timeout: 120_000 }, () => {
       expect(await node.stop('SIGUSR2')).toEqual(cleanExit);
       expect(isAlive(pid)).toBe(false);
       expect(node.log).toContain("a keeper can't be started");
-      expect(node.log).not.toMatch(/deadLetter.*handOver/);
+      expect(node.log).not.toContain('deadLetter');
     }));
 
   it('as an agent, gets the runs that were requested during its handover', async () => {

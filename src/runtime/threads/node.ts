@@ -100,7 +100,7 @@ export class LogSink {
 }
 
 /** Writes inspection events to the log and counts them in the metrics. */
-function logInspection(event: InspectionEvent, log: Logger, metrics: Metrics): void {
+function logInspection(event: InspectionEvent, log: Logger, metrics: Metrics, isStopping: boolean): void {
   const { type, ...fields } = event;
   switch (event.type) {
     case 'actorStarting':
@@ -125,8 +125,11 @@ function logInspection(event: InspectionEvent, log: Logger, metrics: Metrics): v
     case 'deadLetter':
       metrics.count('runtime_dead_letters_total', event.count);
       // Lost messages to unreachable nodes are only logged as `debug`, because the transport actor already logs that it
-      // can't connect to the node.
-      log[event.reason === 'no_route' ? 'debug' : 'warn'](type, fields);
+      // can't connect to the node. During a stop, it is normal that actors end before the last messages to them arrive.
+      log[event.reason === 'no_route' || (isStopping && event.reason === 'actor_down') ? 'debug' : 'warn'](
+        type,
+        fields,
+      );
       break;
     default:
       assertNever(event);
@@ -179,6 +182,7 @@ export class RunningNode {
   /** Actors that are not ready, because the node is starting or because they have failed. */
   readonly #down = new Set<string>();
   #stopMessage = '';
+  #isStopping = false;
 
   constructor(options: NodeOptions) {
     this.#options = options;
@@ -318,7 +322,8 @@ export class RunningNode {
   }
 
   #inspect(event: InspectionEvent): void {
-    logInspection(event, this.log, this.metrics);
+    this.#isStopping ||= event.type === 'nodeStopping';
+    logInspection(event, this.log, this.metrics, this.#isStopping);
     this.#countDown(event);
     this.#options.inspect?.(event, this.#platform.monoNow());
   }
