@@ -4,15 +4,16 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../support/processes/free-ports.ts';
-import { NodeProcess } from '../support/processes/node-process.ts';
+import { fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { needsProc } from '../support/processes/programs.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { run } from './support/cli-process.ts';
 import { DkronClient } from './support/dkron-client.ts';
 import { call, createToken, startJob, startOutbound, untilStatus } from './support/outbound.ts';
+import { SmallDisk } from './support/small-disk.ts';
 
 const memoryMb = ({ pid }: NodeProcess, field: 'VmRSS' | 'VmHWM'): number =>
   (Number(new RegExp(`${field}:\\s*(\\d+)`).exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) * 1_024) / 1e6;
@@ -113,5 +114,39 @@ describe('whole outputs of an outbound agent', { ...needsProc, timeout: 600_000 
     const away = await logs(job);
     expect(away.error).toContain('Only the node web1 can have the whole output, but it is offline');
     for (const { code, out } of [gone, away]) expect([code === 0, out]).toEqual([false, '']);
+  });
+});
+
+it('whole outputs give way on a low disk, and jobs still succeed', { ...needsProc, timeout: 300_000 }, async ({
+  skip,
+}) => {
+  // The reserve leaves about 50 MB of this for whole outputs.
+  const disk = process.env.SMALL_DISK === undefined ? await SmallDisk.mount(600 << 20) : 'SMALL_DISK is too small';
+  if (typeof disk === 'string') return skip(disk);
+  onTestFinished(() => disk.unmount());
+  const data = path.join(disk.directory, 'data');
+  await withNode({ flags: [fewThreads, '--keep-jobs', `--data-dir=${data}`] }, async (node) => {
+    const print = async (megabytes: number): Promise<string> => {
+      const job = await startJob(node, node.name, `yes 123456789 | head -c ${megabytes}000000`);
+      const [attempt] = await new DkronClient(node).untilEnded(job, 1);
+      expect(attempt).toMatchObject({ success: true, output: expect.stringContaining('123456789') });
+      return `/v1/jobs/${job}/executions/${attempt?.id}/output?full=true`;
+    };
+    const read = async (target: string): Promise<string> => (await node.request({ method: 'GET', path: target })).text;
+    const expectGone = async (target: string) =>
+      expect((await read(target)).slice(0, 500)).toContain("doesn't have the whole output");
+
+    await expectGone(await print(70));
+    const older = await print(30);
+    expect((await read(older)).length).toBe(30e6);
+    const newer = await print(30);
+    expect((await read(newer)).length).toBe(30e6);
+    await expectGone(older);
+
+    disk.fill(500 << 20);
+    const isEmpty = () => readdirSync(path.join(data, 'outputs')).length === 0;
+    await waitUntil(isEmpty, { what: 'the output has given way to other data', deadlineMs: 90_000 });
+    // The keeper only looks at the disk again when it has written 16 MiB.
+    await expectGone(await print(20));
   });
 });

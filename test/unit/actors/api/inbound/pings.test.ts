@@ -298,6 +298,17 @@ describe('a heartbeat', () => {
     expect([world.results, jsonIn(world.send('GET', '/v1/schedule-pauses')).length]).toEqual([['success: '], 1]);
   });
 
+  it('records a failure during a pause, which only becomes a problem if it fails again afterwards', () => {
+    const world = heartbeat();
+    const openProblems = (): number => jsonIn(world.send('GET', '/v1/problems')).open.causes;
+    world.send('POST', '/v1/schedule-pauses', { body: '{"until":"10m"}' });
+    world.post('/fail', 'maintenance');
+    expect([world.read('').status, openProblems()]).toEqual(['failed', 0]);
+    world.pass(11 * MINUTE);
+    world.post('/fail', 'broken');
+    expect(openProblems()).toBe(1);
+  });
+
   it('is missed instead of failed if no server could receive its ping, in one problem with others', () => {
     const world = heartbeat();
     world.send('POST', '/v1/jobs', { body: '{"name":"b","schedule":"0 0 8 * * *","heartbeat":{}}' });
