@@ -7,7 +7,7 @@ import { call, createToken } from '../outbound.ts';
 import { Guest, patience, serverAddress } from './guest.ts';
 
 export const settingsFile = '/etc/carillon/carillon.yml';
-export const asRoot = `printf '[Service]\\nUser=root\\n' >/etc/systemd/system/carillon.service.d/root.conf; systemctl daemon-reload`;
+export const asRoot = `systemctl stop carillon; printf '[Service]\\nUser=root\\n' >/etc/systemd/system/carillon.service.d/root.conf; systemctl daemon-reload`;
 /** Prints the log of the latest start of the service. */
 export const latestLog = 'journalctl -q -o cat "_SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID carillon)"';
 

@@ -62,7 +62,7 @@
         mode: "0640"
       diff: false
       register: carillon_file
-      notify: &restart "{{ ['Restart Carillon', 'Wait until the server is ready'] if carillon_state.stdout == 'active' else [] }}"
+      notify: "{{ ['Restart Carillon', 'Wait until the server is ready'] if carillon_state.stdout == 'active' else [] }}"
 
     - name: Create the folder for settings of the service
       ansible.builtin.file:
@@ -70,13 +70,26 @@
         state: directory
         mode: "0755"
 
-    - name: Set the user of the service
-      ansible.builtin.copy:
+    - name: Find out whether the user of the service changes
+      ansible.builtin.copy: &user_file
         dest: /etc/systemd/system/carillon.service.d/ansible.conf
         content: "[Service]\nUser={{ carillon_user }}\n"
         mode: "0644"
+      register: carillon_planned_unit
+      check_mode: true
+      diff: false
+
+    # In a restart, systemd would give the data directory to the new user while the node and its keepers still need it.
+    - name: Stop the service before its user changes
+      ansible.builtin.systemd_service:
+        name: carillon
+        state: stopped
+      when: carillon_planned_unit is changed and carillon_state.stdout == 'active'
+
+    - name: Set the user of the service
+      ansible.builtin.copy: *user_file
       register: carillon_unit
-      notify: *restart
+      notify: "{{ ['Wait until the server is ready'] if carillon_state.stdout == 'active' else [] }}"
 
     - name: Start the service
       ansible.builtin.systemd_service:
