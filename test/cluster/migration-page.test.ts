@@ -30,8 +30,8 @@ cp '${repository}/src/packaging/debian/carillon.service' /run/units/
  */
 const systemctl = `#!/bin/sh
 case "$*" in
-  daemon-reload | 'enable carillon') exit ;;
-  'restart carillon') ;;
+  daemon-reload) exit ;;
+  'stop carillon' | 'enable --now carillon' | 'restart carillon') ;;
   *) exit 1 ;;
 esac
 if [ -e /run/carillon.pid ]; then
@@ -40,6 +40,7 @@ if [ -e /run/carillon.pid ]; then
   # The process may remain as a zombie, because nothing here reads its exit code.
   while grep -q '^State:[[:space:]]*[^Z[:space:]]' "/proc/$pid/status" 2>/dev/null; do sleep 0.1; done
 fi
+[ "$1" != stop ] || exit 0
 value() { sed -n "s/^$1=//p" /run/units/carillon.service /etc/systemd/system/carillon.service.d/*.conf | tail -n 1; }
 [ "$(value User)" = root ] || exit 1
 mkdir -p "$(value WorkingDirectory)"
