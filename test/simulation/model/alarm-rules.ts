@@ -8,7 +8,7 @@ import { errorOf } from './outputs.ts';
 import { checkOwedMessages } from './owed-messages.ts';
 import { FIRST_ALARM_MS, type Finding, GATHER_MS, Reader } from './reader.ts';
 import { addressOf, channelsOf, hasObserver, newcomers } from './recipients.ts';
-import { hasFailed, hasLimit, may, must, type Run } from './runs.ts';
+import { hasFailed, hasLimit, may, must, type Run, watchedProcessesOf } from './runs.ts';
 import { agentFaults, agents, msOf, serverFaults } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
@@ -132,7 +132,7 @@ function* checkRecoveries(reader: Reader): Generator<Finding> {
 function* checkSlowRuns(reader: Reader): Generator<Finding> {
   const { books, job } = reader;
   const limitMs = msOf(job.notify?.slow_after ?? '1h');
-  const slow = books.history.processes.filter((one) => one.job === job.name && one.endMs - one.startMs > limitMs - 500);
+  const slow = watchedProcessesOf(books.history, job).filter((one) => one.endMs - one.startMs > limitMs - 500);
   for (const { startMs, endMs, isTrial } of slow) {
     const dueMs = reader.dueMs(Math.max(FIRST_ALARM_MS, startMs + limitMs) + SLACK_MS);
     const isCertain = dueMs < endMs && !isTrial && !books.timeline.isDisturbed(startMs, endMs);

@@ -1,6 +1,7 @@
 import { awaitsAll } from './cycles.ts';
 import { mayBePausedByFailures } from './health-rules.ts';
 import type { Contradiction, History, Note } from './history.ts';
+import { SAME_TIME_MS } from './list-rules.ts';
 import { type Case, type Reason, type Rival, reasons } from './reasons.ts';
 import { canBeHeld, isAlwaysOwed, type Request, requestsFor } from './requests.ts';
 import {
@@ -202,6 +203,7 @@ export class Books {
     if (!isCertain || (outcomes.has('failure') && job.concurrency === 'replace')) outcomes.add('none');
     // A note may be about one node, while the run was lost on the other.
     if (isDisturbed && isOnAllNodes(job) && origin !== 'blocked') outcomes.add('failure');
+    if (isDisturbed && job.heartbeat !== undefined) outcomes.add('failure');
     const isUnanswered = job.heartbeat !== undefined && !isDisturbed && outcomes.has('failure');
     // A start ping may have been stored although the client got no response. Its run is lost after the timeout.
     const knownMs = untilMs + SLACK_MS + (isDisturbed ? 60_000 : 0);
@@ -259,4 +261,6 @@ const covers = ({ fromMs, toMs }: Note, atMs: number): boolean => fromMs <= atMs
 
 /** A note has the time that a request is for, or the time at which it was dropped. */
 const isAbout = (note: Note, { request, fromMs, untilMs }: Case): boolean =>
-  covers(note, request.purpose.forMs) || (note.fromMs <= untilMs + SLACK_MS && note.toMs >= fromMs - SLACK_MS);
+  covers(note, request.purpose.forMs) ||
+  Math.abs(note.fromMs - request.purpose.forMs) < SAME_TIME_MS ||
+  (note.fromMs <= untilMs + SLACK_MS && note.toMs >= fromMs - SLACK_MS);

@@ -14,6 +14,12 @@ interface RunJson {
   readonly state: string;
   readonly scheduled_at: string;
   readonly params?: { readonly order?: string };
+  readonly nodes?: readonly string[];
+}
+
+interface AttemptJson {
+  readonly job_name: string;
+  readonly scheduled_at: string;
 }
 
 interface NoteJson extends Pick<Note, 'count' | 'reason'> {
@@ -35,10 +41,11 @@ interface ProblemsJson {
   readonly nodes: readonly ProblemJson[];
 }
 
-const listedOf = ({ scheduled_at, params, state }: RunJson): Listed => ({
+const listedOf = ({ scheduled_at, params, state, nodes }: RunJson): Listed => ({
   scheduledMs: msOfTime(scheduled_at),
   order: params?.order ?? '',
   state,
+  ...(nodes && { nodes }),
 });
 
 /** Sends requests to the leader, and translates the responses into the terms of a history. */
@@ -89,8 +96,12 @@ export class Client {
     type JobJson = { readonly name: string; readonly status: string; readonly paused_after_failures?: number };
     const shown = this.send<readonly JobJson[]>('GET', '/v1/jobs');
     const { problems, nodes = [] } = this.send<ProblemsJson>('GET', '/v1/problems') ?? {};
+    // Work moves through these three lists in this order, so it can't slip between two requests.
+    const waiting = this.send<readonly AttemptJson[]>('GET', '/v1/executions?state=waiting&_end=1000');
+    const running = this.send<readonly AttemptJson[]>('GET', '/v1/executions?state=running&_end=1000');
     const notDone = this.send<{ runs: readonly RunJson[] }>('GET', '/v1/not-repeated-runs?limit=10000')?.runs;
     if (shown === undefined || problems === undefined || notDone === undefined) return undefined;
+    if (waiting === undefined || running === undefined) return undefined;
     const jobs = new Map<string, JobView>();
     for (const [first, name] of this.names) {
       const job = shown.find((one) => one.name === name);
@@ -100,6 +111,9 @@ export class Client {
         problems: problems.filter((one) => one.job === name).map(({ state }) => state),
         isPausedByFailures: job.paused_after_failures !== undefined,
         notDone: notDone.filter((one) => one.job === name).map(listedOf),
+        underWayMs: [...waiting, ...running].flatMap((one) =>
+          one.job_name === name ? msOfTime(one.scheduled_at) : [],
+        ),
       });
     }
     return { jobs, channelProblems: nodes.flatMap(({ kind, title }) => (kind === 'channel' ? title : [])) };

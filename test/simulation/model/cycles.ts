@@ -24,7 +24,7 @@ const requiredOutcomes: Readonly<Record<string, readonly Outcome[]>> = {
 
 export const awaitsAll = (job: Job): boolean => parentsOf(job).length > 1 && job.after?.when !== 'any';
 
-const followsSuccess = (job: Job): boolean => (job.after?.on ?? 'success') === 'success';
+export const followsSuccess = (job: Job): boolean => (job.after?.on ?? 'success') === 'success';
 
 function cycleOf(books: Books, job: Job, inputs: readonly Run[], isCertain: boolean): Request {
   const fromMs = Math.max(...inputs.map((one) => one.fromMs));

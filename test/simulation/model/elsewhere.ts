@@ -2,8 +2,8 @@ import { type ExecutionId, jobName, nodeOf, stampOf, wallNsOf } from '../../../s
 import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
 import type { Fleet } from '../support/fleet.ts';
 import type { Process } from './history.ts';
-import { outputOf } from './outputs.ts';
-import type { Scenario } from './scenario.ts';
+import { CALL_TIMEOUT, outputOf } from './outputs.ts';
+import { callMsOf, type Scenario } from './scenario.ts';
 
 /** What the hosts and applications outside the cluster need from the world. */
 export interface Surroundings {
@@ -65,7 +65,13 @@ export class Elsewhere {
     const end = (attempts: number, confirmed: () => void): void =>
       later(this.#nowMs + runMs, () => {
         this.#end(process, fails);
-        this.#ping(job, `${Number(fails)}${query}`, `${id}\n${outputOf(scenario, job, fails)}`, attempts, confirmed);
+        this.#ping(
+          job,
+          `${Number(fails)}${query}`,
+          `${id}\n${outputOf(scenario, process, fails)}`,
+          attempts,
+          confirmed,
+        );
       });
     if (pings === 'onlyEnd') end(1, () => begun(process));
     else
@@ -95,7 +101,7 @@ export class Elsewhere {
   runAccepted(process: Process, runMs: number, fails: boolean): void {
     const { fleet, later, nameOf, scenario } = this.#world;
     const [id, error] = [process.id as ExecutionId, 'exit status 1'];
-    const output = Buffer.from(outputOf(scenario, process.job, fails));
+    const output = Buffer.from(outputOf(scenario, process, fails));
     const report = fails
       ? ({
           outcome: 'failed',
@@ -117,6 +123,14 @@ export class Elsewhere {
       this.#unconfirmed.add(request);
       send();
     });
+  }
+
+  /** Returns the settings with which the simulated executor plays the call itself. */
+  callOf(job: string, withinMs: number): Readonly<Record<string, string>> {
+    const run_ms = String(callMsOf(job));
+    const { answers } = this.#world.scenario;
+    if (answers === undefined) return { run_ms, result_within_ms: String(withinMs) };
+    return answers === 'ok' ? { run_ms } : { run_ms, fail: CALL_TIMEOUT };
   }
 
   resultApplied(request: number): void {

@@ -1,4 +1,5 @@
 import type { History, JobView, Listed, Process } from './history.ts';
+import { type ResultJson, resultIn } from './result-rules.ts';
 
 /** Returns all ways in which one kind of mistake can be added to a correct history. */
 type Falsify = (history: History) => readonly History[];
@@ -45,6 +46,18 @@ function withoutEachListedRun(history: History): readonly History[] {
   });
 }
 
+/** Changes each webhook about the result of an attempt in turn. */
+const withEachResult = (
+  history: History,
+  change: (result: ResultJson) => Partial<ResultJson> | undefined,
+): readonly History[] =>
+  history.received.flatMap((message, at) => {
+    const result = message.atMs < history.endMs ? resultIn(message) : undefined;
+    const changes = result && change(result);
+    const text = JSON.stringify({ ...result, ...changes });
+    return changes === undefined ? [] : { ...history, received: history.received.with(at, { ...message, text }) };
+  });
+
 export const falsifications: Readonly<Record<string, Falsify>> = {
   // The list of work that wasn't done would give a failed run away.
   'a run vanishes': (history) =>
@@ -64,4 +77,7 @@ export const falsifications: Readonly<Record<string, Falsify>> = {
       .filter(({ atMs }) => atMs < history.endMs)
       .map((_, at) => ({ ...history, received: history.received.toSpliced(at, 1) })),
   'a listed run is missing': withoutEachListedRun,
+  'a result is inverted': (history) =>
+    withEachResult(history, ({ success }) => ({ success: !success, outcome: success ? 'failed' : 'success' })),
+  'an output is missing': (history) => withEachResult(history, ({ output }) => (output ? { output: '' } : undefined)),
 };

@@ -117,11 +117,13 @@ export function drawScenario(seed: number): Scenario {
   const varied = dice.weighted([
     [2, () => scenario],
     [1, () => withPauseByFailures(dice, scenario)],
-    [1, () => withAbsentHost(dice, scenario, periodS)],
-    [4, () => withWebhook(dice, scenario)],
+    [2, () => withAbsentHost(dice, scenario, periodS)],
+    [3, () => withWebhook(dice, scenario)],
+    [2, () => withPayments(dice, scenario)],
+    [1, () => withStopBetweenNodes(dice, scenario)],
     [2, () => withHeartbeat(dice, scenario, periodS)],
     [2, () => withDeadlineOfJoin(dice, scenario, periodS)],
-    [1, () => withLateResults(dice, scenario)],
+    [3, () => withLateResults(dice, scenario)],
   ])();
   const placed = { ...varied, jobs: withTagsOfParents(varied.jobs) };
   return dice.pick(false, true) ? withTeams(dice, placed) : placed;
@@ -204,7 +206,57 @@ function withAbsentHost(dice: Dice, scenario: Scenario, periodS: number): Scenar
   });
   const type = dice.pick('killAgent', 'cutAgent');
   const absence: Action = { atS: drawTime(dice), type, node: dice.pick(...agents), forS: 40 };
-  return { ...scenario, jobs: replaceJob(scenario, job), actions: [absence] };
+  const follow = (child: Job): Job =>
+    tidy({ ...child, placement: 'parent', retry: { interval: child.retry?.interval } });
+  const jobs = replaceJob(scenario, job).map((one) =>
+    one.parent_job === job.name ? dice.pick(one, follow(one), follow(one)) : one,
+  );
+  return { ...scenario, jobs, actions: [absence] };
+}
+
+/** Lets deliveries of which each counts arrive while the first or the second job of their chain is paused or disabled. */
+function withPayments(dice: Dice, scenario: Scenario): Scenario {
+  const starts = [
+    { trigger, latest_only: false },
+    { parent_job: 'a', latest_only: undefined },
+  ];
+  const jobs = scenario.jobs.map((job, at) =>
+    at < starts.length ? tidy({ ...job, schedule: undefined, after: undefined, ...starts[at] }) : job,
+  );
+  const [atS, job] = [drawTime(dice), dice.pick('a', 'b', 'b')];
+  const obstacle = dice.pick<Action>(
+    { atS, type: 'pause', job, forS: 15, onResume: 'run-once' },
+    { atS, type: 'disable', job, forS: 15 },
+  );
+  const payments = [1, 4, 7].map(
+    (afterS): Action => ({ atS: atS + afterS, type: 'deliver', job: 'a', order: `h${afterS}` }),
+  );
+  return { ...scenario, jobs, actions: [...scenario.actions, obstacle, ...payments] };
+}
+
+/** Lets a user stop a run that counts while its nodes are at different points: in a rollout, or because one is away. */
+function withStopBetweenNodes(dice: Dice, scenario: Scenario): Scenario {
+  const chosen = dice.pick(...rootsIn(scenario));
+  const job = tidy({
+    ...chosen,
+    schedule: '0/20 * * * * *',
+    tags: { kind: 'agent' },
+    retry: { interval: chosen.retry?.interval },
+    latest_only: false,
+  });
+  const dueS = dice.pick(40, 60, 80);
+  const stop: Action = { atS: dueS + 6.55, type: 'stop', job: job.name, isWhole: true };
+  if (dice.pick(true, false, false)) {
+    const absence: Action = { atS: dueS - 14.45, type: 'killAgent', node: dice.pick(...agents), forS: 40 };
+    return {
+      ...scenario,
+      jobs: replaceJob(scenario, { ...job, catchup: { window: '60s' } }),
+      actions: [absence, stop],
+    };
+  }
+  const slow: Phase = { job: job.name, fromS: dueS + dice.pick(0, 0.2), toS: dueS + 5, does: 'slow' };
+  const jobs = replaceJob(scenario, { ...job, rollout: { at_once: 1 } });
+  return { ...scenario, jobs, phases: [slow, ...scenario.phases], actions: [...scenario.actions, stop] };
 }
 
 /** Lets the third job wait for two independent ones, and gives it a deadline. Chance alone rarely leads to this. */
@@ -246,7 +298,12 @@ function withLateResults(dice: Dice, scenario: Scenario): Scenario {
     executor_config: { result_within: within },
   });
   const phases = [...phasesElsewhere(scenario, job.name, (does) => does), slow];
-  return { ...scenario, jobs: replaceJob(scenario, job), phases };
+  const answers = dice.pick(undefined, 'ok', 'timeout');
+  if (answers === undefined) return { ...scenario, jobs: replaceJob(scenario, job), phases };
+  // The call ends the attempt. A retry would overlap its work, and retention could delete it before the report arrives.
+  const answered = tidy({ ...job, retries: undefined, retention: undefined, ephemeral: undefined });
+  const failures: Phase = { job: job.name, fromS: fromS + 20, toS: fromS + 45, does: 'fail' };
+  return { ...scenario, answers, jobs: replaceJob(scenario, answered), phases: [...phases, failures] };
 }
 
 function withHeartbeat(dice: Dice, scenario: Scenario, periodS: number): Scenario {

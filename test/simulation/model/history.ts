@@ -68,6 +68,8 @@ export interface Listed {
   readonly scheduledMs: number;
   readonly order: string;
   readonly state: string;
+  /** The nodes on which the work is missing. Without them, it is missing as a whole. */
+  readonly nodes?: readonly string[];
 }
 
 /** What the API says about a job. */
@@ -77,6 +79,8 @@ export interface JobView {
   readonly problems: readonly string[];
   readonly isPausedByFailures: boolean;
   readonly notDone: readonly Listed[];
+  /** The scheduled times of the attempts that run or wait. */
+  readonly underWayMs: readonly number[];
 }
 
 export interface View {

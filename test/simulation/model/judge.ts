@@ -5,15 +5,26 @@ import { checkHealth } from './health-rules.ts';
 import type { Contradiction, History } from './history.ts';
 import { checkLists } from './list-rules.ts';
 import { checkPrivacy } from './privacy-rules.ts';
+import { checkResults } from './result-rules.ts';
 import { formatScenario, type Job, parentsOf, type Scenario } from './scenario.ts';
 import { checkStarts } from './start-rules.ts';
+import { checkWork } from './work-rules.ts';
 import { play } from './world.ts';
 
 /** Yields everything in a history that contradicts the model. */
 export function* contradictionsIn(history: History): Generator<Contradiction> {
   const books = new Books(history);
   yield* books.contradictions;
-  for (const check of [checkStarts, checkHealth, checkLists, checkAlarms, checkChannels, checkPrivacy])
+  for (const check of [
+    checkWork,
+    checkResults,
+    checkStarts,
+    checkHealth,
+    checkLists,
+    checkAlarms,
+    checkChannels,
+    checkPrivacy,
+  ])
     yield* check(books);
   yield* history.incidents;
 }

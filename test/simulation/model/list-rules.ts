@@ -4,18 +4,28 @@ import { type Answer, mayComplete, mayFailUnseen } from './health-rules.ts';
 import type { Contradiction, Listed, Note } from './history.ts';
 import { unmet } from './matching.ts';
 import { isKnownDelivery } from './requests.ts';
-import { eachCounts, followsUser, hasLimit, isUnidentified, may, must, type Run } from './runs.ts';
-import { isOnAllNodes, type Job, msOf, serverFaults } from './scenario.ts';
+import {
+  eachCounts,
+  followsUser,
+  hasLimit,
+  isUnidentified,
+  may,
+  must,
+  originsOf,
+  type Purpose,
+  type Run,
+} from './runs.ts';
+import { type Job, msOf, serverFaults } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
 /* Which work wasn't done? */
 
 /** Carillon receives a request within this time. */
-const SAME_TIME_MS = 20;
+export const SAME_TIME_MS = 20;
 
-const isLatestOnly = (job: Job): boolean => job.latest_only === true || job.heartbeat !== undefined;
+export const isLatestOnly = (job: Job): boolean => job.latest_only === true || job.heartbeat !== undefined;
 
-const isManual = (run: Run): boolean => run.work.startsWith('manual');
+export const isManual = ({ work }: Purpose): boolean => work.startsWith('manual');
 
 /** Whether a success can do or settle the work of another run. */
 export function maySettle(success: Run, open: Run): boolean {
@@ -71,9 +81,16 @@ function isClosed(books: Books, run: Run, atMs: number): boolean {
   const dismissals = books.timeline
     .deeds(job, ['dismiss'])
     .filter((deed) => !books.timeline.has(job, ['delete'], deed.atMs, deed.untilMs));
+  // A request for a certain node is another request.
+  const nodeOf = ({ processes: [first] }: Run) =>
+    books.timeline.deeds(job, ['runOn']).find((deed) => deed.run === first?.run)?.node;
   const isDismissed = dismissals.some((deed) => deed.atMs > untilMs && deed.untilMs < atMs);
   const isDone = (success: Run): boolean =>
-    must(success, 'success', 'idle') && success.untilMs <= atMs && success.fromMs > untilMs && settles(success, run);
+    must(success, 'success', 'idle') &&
+    success.untilMs <= atMs &&
+    success.fromMs > untilMs &&
+    settles(success, run) &&
+    (success.work === run.work || nodeOf(success) === nodeOf(run));
   return isDismissed || books.of(job).some(isDone);
 }
 
@@ -116,13 +133,19 @@ function isListed(books: Books, entry: Entry, atMs: number): Answer {
 }
 
 /** Whether an item of the list can stand for this request. */
-function standsFor({ scheduledMs, order }: Listed, { run, request }: Entry): boolean {
+export function standsFor(
+  { scheduledMs, order }: Pick<Listed, 'scheduledMs' | 'order'>,
+  { run, request }: Entry,
+): boolean {
   if (order !== run.order) return false;
   if (order.length > 1 || scheduledMs === run.processes[0]?.scheduledMs) return true;
   if (!run.isRequested && scheduledMs === run.forMs) return true;
   const isNear = (fromMs: number, untilMs: number): boolean =>
     fromMs - SLACK_MS <= scheduledMs && scheduledMs <= untilMs + SLACK_MS;
   if (run.job.heartbeat !== undefined) return isNear(request.fromMs, request.untilMs);
+  // During a pause, the run of a heartbeat has the time of its ping.
+  if (originsOf(run).some(({ job, forMs }) => job.heartbeat !== undefined && isNear(forMs, forMs + SLACK_MS)))
+    return true;
   if (run.isRequested && [run, ...run.inputs].some(({ forMs }) => isNear(forMs, forMs))) return true;
   return request.origin === 'cycle' && run.processes.length === 0 && isNear(request.fromMs, request.untilMs);
 }
@@ -198,7 +221,8 @@ function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
   const { timeline } = books;
   const { notes, views, repairMs } = books.history;
   const line = timeline.lineOf(job);
-  if (!line.some(awaitsAll)) return;
+  // Without fixed due times, a later result of one parent can take the place of its earlier one.
+  if (!line.some(awaitsAll) || line.some(({ schedule }) => schedule?.endsWith('after the last run'))) return;
   for (const note of notes.filter((one) => one.job === job.name && one.state === 'missed' && !one.isManual)) {
     const { fromMs, reason } = note;
     const mayClose = (run: Run): boolean => {
@@ -208,7 +232,9 @@ function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
       // A poll with nothing to do moves its earlier result to a later cycle.
       if (run.job !== job && may(run, 'idle')) return true;
       return (
-        (run.job === job && isLatestOnly(job)) || (followsUser(run) && (isNear || run.job === job)) || run.mayBeLate
+        (run.job === job && isLatestOnly(job)) ||
+        (followsUser(run) && (isNear || run.job === job)) ||
+        (run.mayBeLate && isNear)
       );
     };
     const mayBeOver = (atMs: number): boolean =>
@@ -229,28 +255,6 @@ function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
           details: `${job.name} for ${fromMs} at ${atMs}: ${reason}`,
         };
     }
-  }
-}
-
-/** If a job for all nodes sets `catchup`, a host that is away either catches up, or its part is listed. */
-function* checkAbsentHosts(books: Books, job: Job): Generator<Contradiction> {
-  const { timeline } = books;
-  if (!isOnAllNodes(job) || job.catchup === undefined || isLatestOnly(job) || job.concurrency === 'replace') return;
-  for (const { request, run } of books.entriesOf(job)) {
-    const nodes = new Set(run.processes.map(({ node }) => node));
-    const view = books.history.views.find(({ atMs }) => atMs > Math.max(run.untilMs, run.forMs + 65_000));
-    const items = view?.jobs.get(job.name)?.notDone;
-    if (request.origin !== 'due' || nodes.size !== 1 || view === undefined || items === undefined) continue;
-    const mayBeOver = timeline.has(
-      job,
-      ['rerun', 'backfill', 'runOn', 'runFailed', 'dismiss', 'delete', 'disable', 'pause', 'stop'],
-      run.forMs,
-      view.atMs,
-    );
-    const isAway = timeline.covering(job, ['killAgent', 'cutAgent'], run.forMs).length > 0;
-    const mayForget = timeline.isDisturbed(0, view.atMs, serverFaults);
-    if (isAway && !mayBeOver && !mayForget && !items.some(({ scheduledMs }) => scheduledMs === run.forMs))
-      yield { rule: 'the part of an absent host is neither caught up nor listed', details: describe(run) };
   }
 }
 
@@ -340,7 +344,6 @@ export function* checkLists(books: Books): Generator<Contradiction> {
   for (const job of books.timeline.jobs) {
     yield* checkDeliveries(books, job);
     yield* checkNotedCycles(books, job);
-    yield* checkAbsentHosts(books, job);
   }
   for (const { atMs, jobs } of books.history.views)
     for (const [name, { notDone }] of jobs) yield* checkList(books, books.timeline.job(name), notDone, atMs);

@@ -61,12 +61,11 @@ function readForPeople({ atMs, text: body }: Received, job: Job): readonly Messa
   });
 }
 
-/** Returns what the recipient in a channel was told about a job, in the order of arrival. */
-export function messagesOf(
+function readMessages(
   received: readonly Received[],
   job: Job,
   channel: Channel,
-  recipient = addressOf(job, channel),
+  recipient: string,
 ): readonly Message[] {
   return received.flatMap((one): readonly Message[] => {
     const [address, query = ''] = one.to.split('?');
@@ -80,4 +79,22 @@ export function messagesOf(
       { atMs: one.atMs, event: eventOf(event), isOver: /succeeded since$/.test(text), text, problem, execution, group },
     ];
   });
+}
+
+/** Many rules read the same messages. */
+const alreadyRead = new WeakMap<readonly Received[], Map<string, readonly Message[]>>();
+
+/** Returns what the recipient in a channel was told about a job, in the order of arrival. */
+export function messagesOf(
+  received: readonly Received[],
+  job: Job,
+  channel: Channel,
+  recipient = addressOf(job, channel),
+): readonly Message[] {
+  const known = alreadyRead.get(received) ?? new Map<string, readonly Message[]>();
+  const key = `${job.name} ${channel} ${recipient}`;
+  const messages = known.get(key) ?? readMessages(received, job, channel, recipient);
+  known.set(key, messages);
+  alreadyRead.set(received, known);
+  return messages;
 }

@@ -1,3 +1,4 @@
+import type { Process } from './history.ts';
 import { markOf } from './recipients.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -5,11 +6,16 @@ import type { Scenario } from './scenario.ts';
 export const errorOf = ({ teams }: Scenario, job: string): string =>
   `error: ${teams === 'sameError' ? 'the database' : job} is broken`;
 
+/** The error of a call that gets no response. */
+export const CALL_TIMEOUT = 'the call has timed out';
+
 const loginOf = (job: string): string => `user ${markOf(job)}`;
 
-export function outputOf(scenario: Scenario, job: string, fails: boolean): string {
-  const last = fails ? errorOf(scenario, job) : 'fine';
-  return scenario.teams === undefined ? `${last}\n` : `${loginOf(job)}\n${last}\n`;
+/** Its first line tells the outputs of a job's attempts apart. */
+export function outputOf(scenario: Scenario, { job, startMs }: Process, fails: boolean): string {
+  const login = scenario.teams === undefined ? [] : [loginOf(job)];
+  const lines = [`begun at ${startMs.toFixed(3)}`, ...login, fails ? errorOf(scenario, job) : 'fine'];
+  return `${lines.join('\n')}\n`;
 }
 
 /** Returns the lines that no other job prints. */

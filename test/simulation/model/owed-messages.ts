@@ -1,16 +1,16 @@
 import type { Books, Entry } from './books.ts';
-import { isPausedByFailures, mayBePausedByFailures } from './health-rules.ts';
+import { isPausedByFailures, mayBePausedByFailures, mayBeUntold } from './health-rules.ts';
 import { isCutShort } from './list-rules.ts';
 import { unmet } from './matching.ts';
 import { type Event, type Message, messagesOf } from './messages.ts';
 import { errorOf } from './outputs.ts';
 import { FIRST_ALARM_MS, FIRST_PAUSE_MS, type Finding, GATHER_MS, Reader } from './reader.ts';
 import { addressOf, eventsOf, hasObserver } from './recipients.ts';
-import { followsUser, may, must, type Run } from './runs.ts';
+import { followsUser, may, must, type Run, watchedProcessesOf } from './runs.ts';
 import { type Action, type Job, msOf } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
-/* While no fault interferes, the manual says exactly which messages a recipient gets. Each of them must arrive. */
+/* While the servers and the receivers work, the manual says exactly which messages a recipient gets. Each of them must arrive. */
 
 /** An event that must be reported. It occurs between the two times. */
 interface Owed {
@@ -32,6 +32,15 @@ function failures(reader: Reader): readonly Owed[] {
   return [...runs].map(({ fromMs, untilMs }) => ({ event: 'failure', fromMs, untilMs }));
 }
 
+/** A fault of an agent can delay the result of a run whose command has failed, or turn it into a loss. Either is reported. */
+function delayedFailures({ books, runs, repeatMs, afterFailures }: Reader): readonly Owed[] {
+  if (repeatMs > 0 || afterFailures > 1) return [];
+  const failed = runs.filter((run) => run.mayBeLate && must(run, 'failure') && !mayBeUntold(books, run));
+  return failed.flatMap(({ fromMs, untilMs }) =>
+    untilMs < books.history.endMs ? { event: 'failure', fromMs, untilMs } : [],
+  );
+}
+
 /** Returns the actions that end a trouble without a recovery. */
 const silentEndsOf = (event: Event): readonly Action['type'][] =>
   event === 'missed' ? ['disable', 'delete', 'dismiss'] : ['disable', 'delete'];
@@ -45,7 +54,9 @@ function recoveries(reader: Reader): readonly Owed[] {
   const owed = new Map<Run, Owed>();
   for (const { atMs, event, problem } of reader.messages) {
     const needsEnd = events.includes(event) || (event === 'missed' && problem !== undefined);
-    const success = runs.find((run) => run.fromMs > atMs && needsEnd && reader.isCurrentSuccess(run));
+    const isLater = ({ fromMs, mayBeLate, processes }: Run): boolean =>
+      fromMs > atMs || (mayBeLate && processes.some(({ endMs }) => endMs > atMs));
+    const success = runs.find((run) => isLater(run) && needsEnd && reader.isCurrentSuccess(run));
     if (success !== undefined && !books.timeline.has(job, silentEndsOf(event), atMs, success.untilMs))
       owed.set(success, { event: 'recovery', fromMs: atMs, untilMs: success.untilMs });
   }
@@ -90,10 +101,12 @@ function misses(reader: Reader): readonly Owed[] {
 
 function slowRuns({ books, job }: Reader): readonly Owed[] {
   const limitMs = msOf(job.notify?.slow_after ?? '1h');
-  const processes = books.history.processes.filter((one) => one.job === job.name && !one.isTrial);
+  const processes = watchedProcessesOf(books.history, job).filter((one) => !one.isTrial);
   return processes.flatMap(({ startMs, endMs }) => {
     const fromMs = Math.max(startMs + limitMs, FIRST_ALARM_MS - ALARM_MS);
     const slow = processes.filter((one) => one.startMs <= startMs + SLACK_MS && one.endMs > fromMs);
+    // A lost attempt is no longer slow.
+    if (books.timeline.isDisturbed(startMs, fromMs + 2 * ALARM_MS)) return [];
     return endMs > fromMs + 2 * ALARM_MS && slow.length < 4 && !books.timeline.has(job, ['delete'], startMs, fromMs)
       ? { event: 'slow', fromMs, untilMs: fromMs + 2 * ALARM_MS }
       : [];
@@ -119,7 +132,8 @@ function reminders(reader: Reader): readonly Owed[] {
 function notedMisses(reader: Reader): readonly Owed[] {
   const { notes, endMs } = reader.books.history;
   const own = notes.filter(
-    ({ job, reason }) => job === reader.job.name && /^blocked|ended more than|forbid|queue/.test(reason),
+    ({ job, reason }) =>
+      job === reader.job.name && /^blocked|ended more than|forbid|queue|was away|no target nodes/.test(reason),
   );
   return reader.wants('missed') ? own.map(({ fromMs }) => ({ event: 'missed', fromMs, untilMs: endMs })) : [];
 }
@@ -201,7 +215,8 @@ function* newsOfProblem(
       ['success', 'unclear'].includes(other.event) &&
       other.atMs > atMs &&
       other.atMs < (nextMs ?? 0);
-    if (nextMs === undefined || ((event === 'overdue' || event === 'slow') && events.some(isOutdated))) continue;
+    const canExpire = event === 'overdue' || event === 'slow' || (event === 'missed' && isRelapse);
+    if (nextMs === undefined || (canExpire && events.some(isOutdated))) continue;
     if (event === 'overdue' || event === 'deadline') told.add(job);
     yield [one, nextMs - FIRST_DELAY_MS];
   }
@@ -347,7 +362,7 @@ function messagesOfOtherPerson(reader: Reader): readonly Owed[] {
 function* checkLastNews(reader: Reader): Generator<Finding> {
   const { books, job, messages, runs } = reader;
   const { timeline, history } = books;
-  if (!reader.isUndisturbed(0, history.endMs)) return;
+  if (!reader.isReachable(0, history.endMs)) return;
   const troubles = troublesOf(books, job).filter(({ event, problem }) => event !== 'slow' && problem !== undefined);
   const last = troubles.at(-1);
   if (last === undefined || last.atMs > history.endMs || timeline.has(job, silentEndsOf(last.event), last.atMs)) return;
@@ -371,21 +386,30 @@ function missesOfChat({ books, job }: Reader): readonly Owed[] {
   return told.map(({ event, atMs }) => ({ event, fromMs: 0, untilMs: atMs }));
 }
 
+/** Default recipients include no ping URL. But each alarm in their chat follows from an event that the webhook has got. */
+function troublesOfChat({ books, job }: Reader): readonly Owed[] {
+  const told = messagesOf(books.history.received, job, 'chat');
+  const troubles = told.filter(({ event }) => event !== 'recovery' && event !== 'missed');
+  return troubles.map(({ event, atMs }) => ({ event, fromMs: 0, untilMs: atMs }));
+}
+
 function messagesOfPeer(reader: Reader): readonly Owed[] {
   if (reader.channel === 'observer') return missesOfChat(reader);
+  if (reader.channel === 'webhook' && reader.job.recipients === 'default') return troublesOfChat(reader);
   return reader.isPerson ? messagesOfOtherPerson(reader) : eventsOfOtherProgram(reader);
 }
 
 /** Within each group, every event needs a separate message. */
 function groupsOf({ channel, isPerson }: Reader): readonly (readonly ((reader: Reader) => readonly Owed[])[])[] {
   if (channel === 'observer') return [[misses]];
-  return isPerson ? [[news]] : [[failures, recoveries, misses, slowRuns, reminders], [notedMisses]];
+  return isPerson ? [[news]] : [[failures, delayedFailures, recoveries, misses, slowRuns, reminders], [notedMisses]];
 }
 
 export function* checkOwedMessages(reader: Reader): Generator<Finding> {
   const { isPerson, messages, books, job } = reader;
   const isCalm = ({ fromMs, untilMs }: Owed): boolean =>
-    fromMs < books.history.endMs - 1_000 && reader.isUndisturbed(isPerson ? 0 : fromMs, untilMs);
+    fromMs < books.history.endMs - 1_000 &&
+    (isPerson ? reader.isUndisturbed(0, untilMs) : reader.isReachable(fromMs, untilMs));
   const isSilenced = ({ fromMs, untilMs }: Owed): boolean =>
     isPerson
       ? books.timeline.has(job, ['acknowledge', 'delete'], fromMs - 5_000, untilMs + GATHER_MS)
@@ -402,7 +426,9 @@ export function* checkOwedMessages(reader: Reader): Generator<Finding> {
       yield [`a message is missing (${event}${isPerson ? ', people' : ''})`, fromMs];
   }
   // An acknowledgement or a deletion affects all recipients of a kind in the same way.
-  const toldOthers = messagesOfPeer(reader).filter(isCalm);
+  const toldOthers = messagesOfPeer(reader).filter(
+    ({ untilMs }) => untilMs < books.history.endMs - 1_000 && reader.isInStep(untilMs),
+  );
   for (const { event, fromMs } of unmet(toldOthers, messages, reports))
     yield [`only another recipient gets a message (${event})`, fromMs];
   if (isPerson) yield* checkLastNews(reader);

@@ -1,3 +1,4 @@
+import type { Sent } from '../support/receivers.ts';
 import type { Books } from './books.ts';
 import { awaitsAll } from './cycles.ts';
 import { isFailing, mayBeUntold, mayHaveFailed } from './health-rules.ts';
@@ -83,9 +84,36 @@ export class Reader {
     return second === undefined && latestMs < this.books.history.endMs ? latestMs : Number.POSITIVE_INFINITY;
   }
 
-  isUndisturbed(fromMs: number, untilMs: number): boolean {
+  /** Whether the servers and the receivers have worked. Faults of agents delay no messages. */
+  isReachable(fromMs: number, untilMs: number): boolean {
     const faultlessMs = untilMs + SENDING_MS + (this.isPerson ? GATHER_MS : 0);
-    return this.afterFaults(untilMs) === faultlessMs && !this.books.timeline.isDisturbed(fromMs, untilMs);
+    return this.afterFaults(untilMs) === faultlessMs && !this.books.timeline.isDisturbed(fromMs, untilMs, serverFaults);
+  }
+
+  isUndisturbed(fromMs: number, untilMs: number): boolean {
+    return this.isReachable(fromMs, untilMs) && !this.books.timeline.isDisturbed(fromMs, untilMs);
+  }
+
+  /**
+   * Whether recipients of one kind get the same messages at this time. A leader that is killed may only have reached one
+   * of them. After a receiver was down, late pings are dropped, and each recipient has its own retries.
+   */
+  isInStep(atMs: number): boolean {
+    const { timeline, history } = this.books;
+    const kills = timeline.deeds(this.job, serverFaults, 0, atMs);
+    const isInterrupted = kills.some((kill) => history.sent.some((one) => Math.abs(one.atMs - kill.atMs) < 100));
+    const outages = timeline.deeds(this.job, ['breakReceivers'], 0, atMs);
+    const address = addressOf(this.job, this.channel);
+    const refusals = history.sent.filter((one) => !one.isAccepted && one.to.startsWith(address) && one.atMs < atMs);
+    return !isInterrupted && (outages.length === 0 || refusals.length === 0 || this.#hasCaughtUp(refusals, atMs));
+  }
+
+  /** Messages to a program keep their order, so one that arrives after a refusal ends the retries. */
+  #hasCaughtUp(refusals: readonly Sent[], atMs: number): boolean {
+    const refusedMs = refusals.at(-1)?.atMs ?? 0;
+    return (
+      this.channel === 'webhook' && this.messages.some((one) => one.atMs > refusedMs && one.atMs < atMs - HANDOVER_MS)
+    );
   }
 
   /** Whether it may lack news on purpose, because a user has acknowledged a problem, or has deleted the job. */

@@ -222,7 +222,7 @@ export const reasons: readonly Reason[] = [
       given.job.latest_only === true &&
       canBeHeld(given.request) &&
       isHeld(given) &&
-      given.rivals.some(({ request }) => canBeHeld(request) && request.untilMs > given.fromMs),
+      given.rivals.some(({ request }) => canBeHeld(request) && request.untilMs > given.request.purpose.forMs),
   },
   {
     // It stays listed until the later run has succeeded.

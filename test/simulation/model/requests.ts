@@ -157,7 +157,10 @@ function catchUps(books: Books, job: Job): readonly Request[] {
       first.startMs > whole.first.startMs &&
       processes.every(({ node }) => whole.processes.every((one) => one.node !== node));
     const part = whole.mayBeLate ? own.find(isMissingPart) : undefined;
-    if (part === undefined || [...steps(books, job), ...manualRequests(books, job)].some(({ fits }) => fits(part)))
+    if (
+      part === undefined ||
+      [...steps(books, job), ...manualRequests(books, job)].some(({ fits }) => own.find(fits) === part)
+    )
       return [];
     const times = { fromMs: whole.first.startMs, untilMs: part.first.startMs };
     return { origin: 'step', purpose: part, ...times, isCertain: false, fits: (run) => run === part };

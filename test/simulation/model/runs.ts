@@ -1,5 +1,5 @@
-import type { Process } from './history.ts';
-import { agentFaults, agents, isOnAllNodes, type Job, msOf } from './scenario.ts';
+import type { History, Process } from './history.ts';
+import { agentFaults, agents, callMsOf, isOnAllNodes, type Job, msOf, type Scenario } from './scenario.ts';
 import { SLACK_MS, type Timeline } from './timeline.ts';
 
 /** `none`: the run says nothing about its job, for example because it was stopped. `absent`: it should have started. */
@@ -111,6 +111,19 @@ export function givenUpAt(job: Job, { startMs }: Process): number {
   return within === undefined ? Number.POSITIVE_INFINITY : startMs + msOf(within) - SLACK_MS;
 }
 
+export const hasWorked = ({ end }: Process): boolean => end === 'success' || end === 'idle';
+
+/** Returns the result that the end of a call suggests before its application reports. Undefined if there is no such time. */
+export function presumedResultOf({ answers }: Scenario, process: Process): 'success' | 'failure' | undefined {
+  const { job, settings, startMs, endMs } = process;
+  if (answers === undefined || !settings.includes('result_within') || endMs < startMs + callMsOf(job)) return undefined;
+  return answers === 'ok' ? 'success' : 'failure';
+}
+
+/** Returns the commands of a job whose attempts have stayed open for as long as they ran. */
+export const watchedProcessesOf = ({ scenario, processes }: History, { name }: Job): readonly Process[] =>
+  processes.filter((one) => one.job === name && presumedResultOf(scenario, one) === undefined);
+
 /** The longest time for which the model expects a part of a run to wait for capacity. */
 const LONGEST_WAIT_MS = 60_000;
 /** A request to stop a process that ends within this time may or may not count. */
@@ -167,8 +180,13 @@ class RunReader {
     const timeline = this.#timeline;
     const isOnAll = isOnAllNodes(job);
     const last = lastAttempts(job, processes);
-    const endMs = Math.max(...processes.map((one) => one.endMs));
     const outcomes = new Set([outcomeOf(last)]);
+    const presumed = presumedResultOf(timeline.history.scenario, first);
+    const answeredMs = first.startMs + callMsOf(job.name);
+    const isConfirmed = presumed === 'success' && outcomes.has(presumed);
+    const endMs = isConfirmed ? answeredMs : Math.max(...processes.map((one) => one.endMs));
+    // Until its report arrives, a failure has all effects of a success. `work-rules.ts` requires that it is listed.
+    if (presumed === 'success') outcomes.add(presumed);
 
     // The run may have waited for a retry or for another node, and may have been cancelled meanwhile.
     const intervalMs = msOf(job.retry?.interval ?? '1s');
@@ -206,7 +224,9 @@ class RunReader {
     if ((isCutOff && job.on_lost !== undefined) || (isDisturbed && isOnAll && mayRetry))
       outcomes.add('success').add('idle');
     // A run whose application reports too late counts as lost until then.
-    const givenUpMs = Math.min(...last.map((one) => givenUpAt(job, one)));
+    const givenUpMs = presumed !== undefined ? answeredMs : Math.min(...last.map((one) => givenUpAt(job, one)));
+    // Retention may delete a lost attempt before its result arrives.
+    if (givenUpMs < endMs && job.retention !== undefined) outcomes.add('failure');
     return {
       outcomes: [...outcomes],
       mayBeLate: isDisturbed || givenUpMs < endMs,

@@ -64,7 +64,9 @@ export interface Breakage {
 
 /** What users do. Jobs are called by their first names. */
 export type UserAction = { readonly atS: number } & (
-  | { readonly type: 'trial' | 'runFailed' | 'stop' | 'resume' | 'skip' | 'rename'; readonly job: string }
+  | { readonly type: 'trial' | 'runFailed' | 'resume' | 'skip' | 'rename'; readonly job: string }
+  /** Stops the latest attempt. With `isWhole`, its run also doesn't start on further nodes. */
+  | { readonly type: 'stop'; readonly job: string; readonly isWhole?: boolean }
   /** `order` is the value of a parameter. For a delivery, it is also its ID. */
   | { readonly type: 'run'; readonly job: string; readonly order?: string }
   | { readonly type: 'deliver' | 'deliverAgain'; readonly job: string; readonly order: string }
@@ -100,6 +102,8 @@ export interface Scenario {
   readonly waits?: boolean;
   /** Which pings a heartbeat sends for each run. By default, a start and an end with `rid`. */
   readonly pings?: 'withoutRid' | 'onlyEnd';
+  /** How an application answers a call before it reports the result. `ok`: with 200. `timeout`: not at all. By default, with 202. */
+  readonly answers?: 'ok' | 'timeout';
   /** Whether the cluster has default recipients, and a team for each job. `sameError`: all jobs also fail with one error. */
   readonly teams?: 'ownErrors' | 'sameError';
   readonly breakages?: readonly Breakage[];
@@ -127,6 +131,9 @@ export const isPoll = (job: Job): boolean => job.executor_config?.nothing_to_do_
 
 /** Whether the job's work is done by a host or an application that Carillon can't stop. */
 export const runsElsewhere = (job: Job): boolean => (job.heartbeat ?? job.executor_config?.result_within) !== undefined;
+
+/** Returns how long a call takes. That of the job `c` only ends after a quick application has reported its result. */
+export const callMsOf = (job: string): number => (job === 'c' ? 600 : 50);
 
 /** Returns the time of `done_by`, which is in the first hour. */
 export const deadlineOf = ({ notify }: Job): number => Number(notify?.done_by?.slice(3) ?? 60) * 60_000;

@@ -121,7 +121,7 @@ export class User {
         return client.send('POST', '/v1/not-repeated-runs/dismiss', { selector: {}, ...selection }) && {};
       case 'stop': {
         const latest = this.#processes.findLast((one) => one.job === action.job);
-        return latest && post(`executions/${latest.id}/stop`) && {};
+        return latest && post(`executions/${action.isWhole ? latest.run : latest.id}/stop`) && {};
       }
       case 'resume':
       case 'skip':

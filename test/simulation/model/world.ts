@@ -224,15 +224,13 @@ class World {
     const fails = ownEnd === 'timeout' || ownEnd === 'failure';
     if (config.result_within !== undefined) {
       this.#elsewhere.runAccepted(process, ownMs, fails);
-      // The application of the job `c` only answers the call after it has reported the result.
-      const run_ms = job === 'c' ? '600' : '50';
-      return { config: { run_ms, result_within_ms: String(msOf(config.result_within)) }, ended: () => undefined };
+      return { config: this.#elsewhere.callOf(job, msOf(config.result_within)), ended: () => undefined };
     }
     return {
       config: {
         run_ms: String(Math.min(ownMs, limitMs)),
         exit_code: fails ? '1' : ownEnd === 'idle' ? '9' : '0',
-        output: outputOf(this.#scenario, job, fails),
+        output: outputOf(this.#scenario, process, fails),
       },
       ended: (how: 'exit' | 'signal' | 'crash'): void => {
         process.end = how === 'exit' ? ownEnd : how === 'signal' ? 'stopped' : 'vanished';

@@ -1,0 +1,69 @@
+import type { Received } from '../support/receivers.ts';
+import type { Books } from './books.ts';
+import { pingedProcessIn } from './elsewhere.ts';
+import type { Contradiction, Process } from './history.ts';
+import { CALL_TIMEOUT, outputOf } from './outputs.ts';
+import { givenUpAt, hasWorked, presumedResultOf } from './runs.ts';
+import { serverFaults } from './scenario.ts';
+import { SLACK_MS } from './timeline.ts';
+
+/* Does each webhook say what the command did? */
+
+/** The body of a webhook about an attempt. */
+export interface ResultJson {
+  readonly event: string;
+  readonly text: string;
+  readonly execution: string;
+  readonly success: boolean;
+  readonly outcome: string;
+  readonly output?: string;
+}
+
+/** Undefined for messages without a result. */
+export function resultIn({ text }: Received): ResultJson | undefined {
+  const body = text.startsWith('{') ? JSON.parse(text) : {};
+  return body.success === undefined ? undefined : body;
+}
+
+function* compare(books: Books, result: ResultJson, process: Process, atMs: number): Generator<string> {
+  const { timeline, history } = books;
+  const { success, outcome, output = '' } = result;
+  const job = timeline.job(process.job);
+  if (outcome === 'lost') {
+    const mayBeLost = timeline.isDisturbed(process.startMs, atMs) || givenUpAt(job, process) < process.endMs;
+    if (!mayBeLost) yield 'a webhook invents a loss';
+    return;
+  }
+  const presumed = presumedResultOf(history.scenario, process);
+  const isAboutCall = success ? presumed === 'success' : presumed === 'failure' && output.includes(CALL_TIMEOUT);
+  const mayBeEarlier =
+    atMs < process.endMs + SLACK_MS || timeline.has(job, ['breakReceivers', ...serverFaults], process.startMs, atMs);
+  if (isAboutCall && (mayBeEarlier || success === hasWorked(process))) return;
+  if (success !== hasWorked(process)) yield 'a webhook has another result than its command';
+  const written = process.end === 'stopped' ? [true, false] : [!hasWorked(process)];
+  if (!written.some((fails) => output.includes(outputOf(history.scenario, process, fails))))
+    yield 'a webhook lacks the output of its command';
+}
+
+function* checkResult(books: Books, result: ResultJson, atMs: number): Generator<string> {
+  const { event, text, execution, success, outcome, output = '' } = result;
+  // A run that has only failed by leaving out nodes has no failed attempt to show.
+  const hasSucceeded = success || text.includes('did not succeed on all nodes');
+  if (success !== (event === 'recovery') || hasSucceeded !== (outcome === 'success'))
+    yield 'a webhook contradicts itself';
+  if (event !== 'failure' && event !== 'recovery') return;
+  if (!success && output === '') yield 'a webhook about a failure has no output';
+  const id = pingedProcessIn(output) ?? execution;
+  const process = books.history.processes.find((one) => one.id === id);
+  if (process !== undefined) yield* compare(books, { ...result, success: hasSucceeded }, process, atMs);
+  else if (success) yield 'a webhook reports a success without a command';
+}
+
+export function* checkResults(books: Books): Generator<Contradiction> {
+  const { received, endMs } = books.history;
+  for (const message of received.filter(({ atMs }) => atMs < endMs)) {
+    const result = resultIn(message);
+    for (const rule of result === undefined ? [] : checkResult(books, result, message.atMs))
+      yield { rule, details: `at ${Math.round(message.atMs)}: ${message.text}` };
+  }
+}

@@ -1,0 +1,213 @@
+import type { Books, Entry } from './books.ts';
+import { awaitsAll } from './cycles.ts';
+import { type Debt, hasTime } from './debts.ts';
+import { mayBePausedByFailures } from './health-rules.ts';
+import type { Note, Process, View } from './history.ts';
+import { isLatestOnly, isManual, SAME_TIME_MS } from './list-rules.ts';
+import { canBeHeld, isAlwaysOwed } from './requests.ts';
+import { eachCounts, hasWorked, isUnidentified, may, presumedResultOf, type Run, type StartedRun } from './runs.ts';
+import { agentFaults, agents, isOnAllNodes, type Job, runsElsewhere, serverFaults } from './scenario.ts';
+import { SLACK_MS, type Timeline } from './timeline.ts';
+
+/** One node's share of a debt, at the time of a view. */
+export interface Part {
+  readonly books: Books;
+  readonly timeline: Timeline;
+  readonly job: Job;
+  readonly debt: Debt;
+  /** Null if any node can do the work. */
+  readonly node: string | null;
+  readonly view: View;
+}
+
+/** A new leader has recorded within this time what has happened without it. */
+const TAKEOVER_MS = 6_000;
+
+export const nodesOf = (job: Job): readonly Part['node'][] => (isOnAllNodes(job) ? agents : [null]);
+
+export const isOn = (node: Part['node'], process: Process): boolean => node === null || process.node === node;
+
+/** Whether Carillon may not have recorded yet what happened at this time. */
+function isRecent({ timeline, job, view }: Part, atMs: number): boolean {
+  const outages = timeline.deeds(job, serverFaults, view.atMs - TAKEOVER_MS, view.atMs);
+  return atMs > view.atMs - SLACK_MS || outages.some((outage) => outage.atMs < atMs + SLACK_MS);
+}
+
+const seemsToSucceed = ({ books, view }: Part, process: Process): boolean =>
+  presumedResultOf(books.history.scenario, process) === 'success' && process.startMs < view.atMs;
+
+/** Whether Carillon can know of a success of this command. A node that is cut off can't report it. */
+function isKnownSuccess({ timeline, job, view: { atMs } }: Part, process: Process): boolean {
+  const { node, endMs } = process;
+  if (!hasWorked(process) || endMs > atMs + SLACK_MS) return false;
+  const cuts = timeline.deeds(job, ['cutAgent'], endMs - 60_000, atMs).filter((cut) => cut.node === node);
+  const isCutOff = cuts.length > 0 && cuts.every((cut) => cut.atMs < endMs && atMs < cut.untilMs);
+  return !isCutOff || runsElsewhere(job);
+}
+
+const otherRuns = ({ books, job, debt, view }: Part): readonly StartedRun[] =>
+  books.started.filter(
+    (run) =>
+      run.job === job &&
+      ![debt.purpose.work, ''].includes(run.work) &&
+      (run.first.cause === 'manual' ? run.first.startMs : run.first.scheduledMs) < view.atMs + SLACK_MS,
+  );
+
+const begun = ({ debt, view }: Part): readonly Process[] =>
+  debt.processes.filter(({ startMs }) => startMs <= view.atMs);
+
+function laterSuccesses(part: Part): readonly StartedRun[] {
+  // Work that hasn't started anywhere isn't divided into nodes.
+  const node = begun(part).length === 0 ? null : part.node;
+  const counts = (one: Process): boolean => isOn(node, one) && (isKnownSuccess(part, one) || seemsToSucceed(part, one));
+  return otherRuns(part).filter(({ forMs, processes }) => forMs >= part.debt.purpose.forMs && processes.some(counts));
+}
+
+function partsOfParent(part: Part): readonly Part[] {
+  const debt = part.debt.parent;
+  if (debt === undefined) return [];
+  const { job } = debt.purpose;
+  return nodesOf(job).map((node) => ({ ...part, job, debt, node }));
+}
+
+const isUnderWay = ({ job, debt, view }: Part): boolean =>
+  view.jobs.get(job.name)?.underWayMs.some((ms) => hasTime(debt, ms)) === true;
+
+const isDone = (part: Part): boolean =>
+  part.debt.processes.some((one) => isOn(part.node, one) && isKnownSuccess(part, one));
+
+const isStopped = ({ timeline, job, debt, view }: Part): boolean =>
+  debt.entries.some(
+    ({
+      run: {
+        processes: [first],
+        untilMs,
+      },
+    }) => first !== undefined && timeline.has(job, ['stop'], first.startMs, Math.min(untilMs, view.atMs)),
+  );
+
+const isReplaced = ({ job, debt }: Part): boolean =>
+  job.concurrency === 'replace' && debt.entries.some(({ run }) => run.processes.length > 0 && may(run, 'none'));
+
+/** A stop doesn't erase a failure. */
+const hasFailedByItself = (part: Part): boolean =>
+  begun(part).some(
+    (one) =>
+      isOn(part.node, one) &&
+      one.end === 'failure' &&
+      !part.timeline.isDisturbed(one.endMs, one.endMs, ['cutAgent']) &&
+      one.endMs < part.view.atMs,
+  );
+
+const lacksOwnInput = ({ request, run }: Entry): boolean =>
+  request.origin === 'due' || request.origin === 'step' || run.work.includes('manual');
+
+function isHeld({ books, timeline, job, debt, view: { atMs } }: Part): boolean {
+  return debt.entries.some(({ request, run, waitsUntilMs }) => {
+    const { origin, fromMs } = request;
+    const untilMs = run.processes[0]?.startMs ?? (canBeHeld(request) ? waitsUntilMs : 0);
+    if (origin === 'step' || fromMs > atMs + SLACK_MS || untilMs < atMs - SLACK_MS) return false;
+    return timeline.has(job, ['pause'], fromMs, atMs) || mayBePausedByFailures(books, job, fromMs, atMs);
+  });
+}
+
+const mayBeSkipped = ({ request, reasons }: Entry): boolean =>
+  reasons.some(
+    ({ name, fates, keepsOwedWork }) =>
+      name !== 'still waits' && fates[request.origin]?.includes('none') && !(keepsOwedWork && isAlwaysOwed(request)),
+  );
+
+/** Several reasons can be true, especially during a fault. If Carillon has noted the run as missed, none of them has skipped it. */
+function isSkipped({ books, job, debt, view }: Part): boolean {
+  const possible = debt.entries.filter((entry) => entry.request.fromMs < view.atMs + SLACK_MS && mayBeSkipped(entry));
+  if (possible.length === 0) return false;
+  const notes = books.history.notes.filter(
+    (note) => note.job === job.name && (debt.purpose.isRequested || !note.isManual),
+  );
+  const isAtItsTime = ({ fromMs, toMs }: Note): boolean => {
+    const timesMs = [debt.purpose.forMs, ...(debt.parent?.processes ?? []).map(({ endMs }) => endMs)];
+    return timesMs.some((ms) => fromMs - SAME_TIME_MS < ms && ms < toMs + SAME_TIME_MS);
+  };
+  const states = notes.filter(isAtItsTime).map(({ state }) => state);
+  return states.includes('skipped') || !states.includes('missed');
+}
+
+function isCompletedOtherwise(part: Part): boolean {
+  const isShared = (input: Run): boolean =>
+    part.debt.purpose.inputs.some(({ job, work }) => input.job === job && input.work === work);
+  return awaitsAll(part.job) && otherRuns(part).some(({ inputs }) => inputs.some(isShared));
+}
+
+function lacksResultOfParent(part: Part): boolean {
+  const isIdle = ({ end, endMs }: Process): boolean => end === 'idle' && endMs < part.view.atMs + SLACK_MS;
+  const tellsNothing = (parent: Part): boolean =>
+    isStopped(parent) ||
+    isReplaced(parent) ||
+    parent.debt.processes.some(isIdle) ||
+    Object.values(ofWholeChain).some((applies) => applies(parent));
+  return begun(part).length === 0 && partsOfParent(part).some(tellsNothing);
+}
+
+function isNodeLeftOut(part: Part): boolean {
+  const { timeline, job, debt, node } = part;
+  const [first] = begun(part);
+  if (first === undefined || begun(part).some((one) => isOn(node, one))) return false;
+  if (timeline.deeds(job, ['runOn']).some(({ run }) => run === first.run)) return true;
+  if (job.placement === 'parent') {
+    const isLeftOut = (one: Part): boolean => one.node === node && !isDone(one) && settlementOf(one) !== undefined;
+    return debt.parent === undefined || partsOfParent(part).some(isLeftOut);
+  }
+  // A new leader doesn't know the nodes that are away.
+  if (timeline.isDisturbed(first.scheduledMs, first.startMs, serverFaults)) return true;
+  const waitsForNodes = job.catchup !== undefined && first.cause !== 'manual';
+  return !waitsForNodes && timeline.isDisturbed(first.scheduledMs, first.startMs, agentFaults);
+}
+
+type Settlements = Readonly<Record<string, (part: Part) => boolean>>;
+
+/** If one of these applies, the later steps needn't be listed either. */
+const ofWholeChain: Settlements = {
+  'it has only just been requested': (part) => isRecent(part, part.debt.sinceMs),
+  'it runs or waits': isUnderWay,
+  'it waits for its ping, or ignores it': ({ timeline, job, debt, view }) =>
+    job.heartbeat !== undefined &&
+    debt.entries.some(
+      ({ request, run }) =>
+        view.atMs < request.untilMs + SLACK_MS || timeline.has(job, ['disable', 'delete'], request.fromMs, run.untilMs),
+    ),
+  'a pause holds it back': isHeld,
+  'it was skipped for one of the `reasons`': isSkipped,
+  'the same request has succeeded': (part) =>
+    isManual(part.debt.purpose) &&
+    laterSuccesses(part).some((run) => isManual(run) && run.order === part.debt.purpose.order),
+  'it may have run without the results that identify it': (part) =>
+    otherRuns(part).some(
+      (run) =>
+        isUnidentified(run) &&
+        run.first.startMs > part.debt.sinceMs &&
+        (run.first.cause === 'parent' ? part.debt.processes.length === 0 : hasTime(part.debt, run.first.scheduledMs)),
+    ),
+  'another result of a parent has completed its cycle': isCompletedOtherwise,
+  'its parent has no result, or had nothing to do': lacksResultOfParent,
+};
+
+/** These leave the later steps owed. */
+const ofOneJob: Settlements = {
+  'it was done': isDone,
+  'its application has answered 200, and not reported yet': (part) =>
+    part.debt.processes.some((one) => seemsToSucceed(part, one) && isRecent(part, one.endMs)),
+  'a person has dismissed it': ({ timeline, job, debt, view }) =>
+    timeline.has(job, ['dismiss'], debt.sinceMs, view.atMs),
+  'a person has stopped it, and not each run counts': (part) =>
+    isStopped(part) && !eachCounts(part.debt.purpose) && !hasFailedByItself(part),
+  'a newer run has replaced it, and it has no input of its own': (part) =>
+    isReplaced(part) && part.debt.entries.every(lacksOwnInput) && !hasFailedByItself(part),
+  'a later run has succeeded, and only the latest counts': (part) =>
+    isLatestOnly(part.job) && laterSuccesses(part).length > 0,
+  'its node did not count for the run': isNodeLeftOut,
+};
+
+const settlements = Object.entries({ ...ofOneJob, ...ofWholeChain });
+
+/** Returns the name of the rule by which the work needn't be listed. Undefined if there is none. */
+export const settlementOf = (part: Part): string | undefined => settlements.find(([, applies]) => applies(part))?.[0];
