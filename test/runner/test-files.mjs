@@ -46,6 +46,7 @@ export const judgesOfGuarantees = [
     'faults',
     'kubernetes-faults',
     'leased-jobs',
+    'payment-chain',
     'payments',
     'thread-deaths',
     'upgrade',
@@ -122,6 +123,7 @@ export const notInSample = [
     'migration',
     'migration-page',
     'not-started',
+    'payment-chain',
     'payments',
     'open-files',
     'outbound',
@@ -139,6 +141,7 @@ export const notInSample = [
     'top',
     'unwritable-log',
   ]),
+  'test/unit/src/state/runs/transitions.test.ts',
   ...filesIn('test/simulation', [
     'boundaries',
     'bursts',
