@@ -1,15 +1,21 @@
 import { executionId } from '../../common/units.ts';
 import { stopExecution } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { recordDroppedWork } from './absences.ts';
 import type { Stop, StopRun } from './command-fields.ts';
-import { dropIfWaiting, dropWaiting, dropWork, markRetryCancelled, nextAttemptOf, waitingWorkOf } from './drop-work.ts';
+import {
+  dropIfWaiting,
+  dropWaiting,
+  dropWork,
+  markRetryCancelled,
+  nextAttemptOf,
+  waitingWorkOf,
+  withMissed,
+} from './drop-work.ts';
 import { settleRun } from './entrance/enter-run.ts';
 import { because } from './reasons.ts';
-import type { Run, UnplacedWork } from './records.ts';
 import { isRunningAgain, withStop } from './run-results.ts';
 
 /**
@@ -61,10 +67,4 @@ export function applyStopRun(ledger: Ledger, { job, runStamp, nowNs }: StopRun, 
   // Those that have ended and are not retried are refused, which has no effect.
   for (const { stamp, node } of executions) applyStop(ledger, { job, stamp, node, nowNs }, out);
   return DONE;
-}
-
-/** The nodes that a stop leaves out still owe their parts, unlike those that have succeeded. */
-function withMissed(ledger: Ledger, run: Run, waiting: readonly UnplacedWork[]): Run {
-  const missedNodes = [...(run.missedNodes ?? []), ...waiting.flatMap(({ node }) => node ?? [])];
-  return missedNodes.length > 0 && ledger.hasRules(release010Level) ? { ...run, missedNodes } : run;
 }

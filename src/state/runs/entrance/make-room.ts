@@ -6,7 +6,7 @@ import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { skipWaitingRuns } from '../../pauses/waiting-runs.ts';
 import { findIdleRuns, giveUpPart } from '../absent-parts.ts';
-import { dropWork, markRetryCancelled, repeatedBy, waitingWorkOf } from '../drop-work.ts';
+import { dropWork, markRetryCancelled, repeatedBy, waitingWorkOf, withMissed } from '../drop-work.ts';
 import { isExclusive, isFirstAttempt } from '../launch-rules.ts';
 import { isBelated } from '../purposes.ts';
 import { because } from '../reasons.ts';
@@ -51,7 +51,8 @@ function* replaceOpenRuns(ledger: Ledger, job: JobRecord, nowNs: WallNs, out: Ch
   for (const work of waiting) {
     const before = repeatedBy(ledger, work);
     if (before !== undefined) markRetryCancelled(ledger, before, 'replaced');
-    ledger.runs.change(work, (run) => withStop(run, 'replaced'));
+    const leftOut = isFirstAttempt(work.reason) ? [work] : [];
+    ledger.runs.change(work, (run) => withMissed(ledger, withStop(run, 'replaced'), leftOut));
     dropWork(ledger, work, isFirstAttempt(work.reason) ? because('replaced') : null, nowNs, out);
     yield work;
   }

@@ -121,6 +121,15 @@ describe('work is owed for each input', () => {
     expect([state.workOff(both), state.listed]).toEqual([['j 1@a', 'j 1@b'], []]);
   });
 
+  it('for the nodes that a replaced rollout has not reached', () => {
+    state.setJob('j', { ...payments, concurrency: 'replace', rollout: { atOnce: 1, stopAfter: null } });
+    state.deliver('j');
+    state.assign(both);
+    state.deliver('j');
+    state.end('j', 'failed');
+    expect(state.listed).toEqual(['j 1@a,b failed']);
+  });
+
   it('and a plan says if a manual run has succeeded since', () => {
     state.setJob('j', { latestOnly: false });
     runDue('j', 'failed');
