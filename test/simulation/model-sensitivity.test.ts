@@ -8,23 +8,37 @@ import type { History } from './model/history.ts';
 import { contradictionsIn } from './model/judge.ts';
 import { keyWitnesses, testsOfKeys, withoutKey } from './model/key-witnesses.ts';
 import { drawnKeys, structuralKeys } from './model/keys.ts';
-import { givenUpAt } from './model/runs.ts';
-import { isOnAllNodes } from './model/scenario.ts';
+import { givenUpAt, presumedResultOf } from './model/runs.ts';
+import { isOnAllNodes, nodeFaults } from './model/scenario.ts';
 import { play } from './model/world.ts';
 
 /* A model that agrees with Carillon proves nothing unless it can also disagree. */
 
 vi.setConfig({ testTimeout: 3_600_000, hookTimeout: 3_600_000 });
 
-const SEEDS = 100;
-/** Scenarios with faults that reach what the others lack: a skip, a late report, and a run on the failed nodes. */
-const RARE_SEEDS = [3, 10, 54];
+const FIRST_SEED = 101;
+const SEEDS = 70;
 /** Maximum number of falsifications of each kind. Judging all of them would take much longer than playing the scenarios. */
-const MAX_TRIED = 400;
+const MAX_TRIED = 200;
+/** The share of falsifications that the model must notice although nodes or receivers fail. */
+const sharesWithFaults = { 'a listed run is missing': 0.8, 'a message is missing': 0.8, 'a result is inverted': 0.95 };
 
 const isNoticed = (history: History): boolean => contradictionsIn(history).next().done !== true;
 
-const scenarios = Array.from({ length: SEEDS }, (_, at) => drawScenario(at + 1));
+const scenarios = Array.from({ length: SEEDS }, (_, at) => drawScenario(FIRST_SEED + at));
+
+const hasFaults = ({ deeds }: History): boolean =>
+  deeds.some(({ type }) => type === 'breakReceivers' || nodeFaults.some((fault) => fault === type));
+
+function noticedShare(kind: string, histories: readonly History[]): number {
+  const all = histories.flatMap((history) => falsifications[kind]?.(history) ?? []);
+  const step = Math.ceil(all.length / MAX_TRIED);
+  const tried = all.filter((_, at) => at % step === 0);
+  const noticed = tried.filter(isNoticed).length;
+  console.log(`${kind}: noticed in ${noticed} of ${tried.length} cases`);
+  expect(tried.length).toBeGreaterThan(100);
+  return noticed / tried.length;
+}
 
 it('the generator draws hosts that are away while a job for all hosts waits for them', () => {
   const withAbsentHost = scenarios.filter(
@@ -37,32 +51,35 @@ it('the generator draws hosts that are away while a job for all hosts waits for 
 
 describe('in drawn scenarios', () => {
   const histories: History[] = [];
-  const withoutFaults: History[] = [];
 
   beforeAll(async () => {
-    for (const scenario of scenarios) {
-      const hasFaults = scenario.actions.some(({ type }) => type !== 'addDefaults');
-      if (hasFaults && !RARE_SEEDS.includes(scenario.seed)) continue;
-      const history = await play(scenario);
-      histories.push(history);
-      if (!hasFaults) withoutFaults.push(history);
-    }
+    // Waiting for the last messages takes ten times as long as the rest of a scenario.
+    for (const scenario of scenarios) if (!scenario.waits) histories.push(await play(scenario));
     const disagreeing = histories.filter(isNoticed).map(({ scenario }) => scenario.seed);
     expect(disagreeing, 'seeds that disagree without a falsification').toEqual([]);
   });
 
-  it.each(Object.entries(falsifications))(
-    'the model notices in 95 of 100 cases without faults that %s',
-    (kind, falsify) => {
-      const all = withoutFaults.flatMap(falsify);
-      const step = Math.ceil(all.length / MAX_TRIED);
-      const tried = all.filter((_, at) => at % step === 0);
-      const noticed = tried.filter(isNoticed).length;
-      console.log(`${kind}: noticed in ${noticed} of ${tried.length} cases`);
-      expect(tried.length).toBeGreaterThan(100);
-      expect(noticed / tried.length).toBeGreaterThanOrEqual(0.95);
+  it.each(Object.keys(falsifications))('the model notices in 95 of 100 cases without faults that %s', (kind) => {
+    const calm = histories.filter((history) => !hasFaults(history));
+    expect(noticedShare(kind, calm)).toBeGreaterThanOrEqual(0.95);
+  });
+
+  it.each(Object.entries(sharesWithFaults))(
+    'with faults, the model notices that %s, in a share of %d',
+    (kind, share) => {
+      expect(noticedShare(kind, histories.filter(hasFaults))).toBeGreaterThanOrEqual(share);
     },
   );
+
+  it.each([
+    ['success', 'failure'],
+    ['failure', 'success'],
+  ])('some calls suggest a %s before their applications report a %s', (presumed, end) => {
+    const overruled = histories.flatMap(({ scenario, processes }) =>
+      processes.filter((one) => presumedResultOf(scenario, one) === presumed && one.end === end),
+    );
+    expect(overruled.length).toBeGreaterThan(0);
+  });
 
   it('some applications report their results after the time limit', () => {
     const runs = histories.flatMap((history) => new Books(history).started);

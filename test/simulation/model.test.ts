@@ -11,12 +11,12 @@ import { play } from './model/world.ts';
 
 vi.setConfig({ testTimeout: 24 * 3_600_000 });
 
-/** Test runs choose among this many seeds. Before you raise it, play them with `npm run sim -- --model`. */
-const AGREED_SEEDS = 31;
+/** Test runs choose among these seeds. Before you add some, play them with `npm run sim -- --model`. */
+const AGREED_SEEDS = { first: 101, count: 200 };
 
 /** `npm run sim -- --model` sets these. Otherwise, they follow from the seed of the test run, and so in CI from the commit. */
 const count = Number(process.env.SIM_SEEDS ?? 4);
-const first = Number(process.env.SIM_SEED ?? 1 + (runSeed % (AGREED_SEEDS - count + 1)));
+const first = Number(process.env.SIM_SEED ?? AGREED_SEEDS.first + (runSeed % (AGREED_SEEDS.count - count + 1)));
 const isCampaign = process.env.SIM_SEED !== undefined;
 
 it(`Carillon agrees with the model about drawn jobs, actions and faults (seeds ${first} to ${first + count - 1})`, async () => {

@@ -58,6 +58,8 @@ function mayBeRedundant(books: Books, { request, run }: Entry): boolean {
     request.origin === 'step' || run.processes[0]?.cause === 'manual' || run.inputs.some(followsUser);
   const isFirst = !books.of(run.job).some((other) => other.work === run.work && other.fromMs < run.fromMs);
   const isSettled = books.of(run.job).some((other) => isMeanwhile(other) && maySettle(other, run));
+  // A run that has counted as lost can be settled before its success arrives.
+  if (run.mayBeLate && (isSettled || books.timeline.has(run.job, ['dismiss'], run.fromMs, run.untilMs))) return true;
   return (
     isRepetition &&
     !isFirst &&

@@ -1,8 +1,8 @@
 import type { Books } from './books.ts';
 import { awaitsAll } from './cycles.ts';
 import type { Contradiction } from './history.ts';
-import { isUnidentified, lastAttempts, may, mayBeRetried, must, type Run } from './runs.ts';
-import { agentFaults, type Job } from './scenario.ts';
+import { isUnidentified, lastAttempts, may, mayBeRetried, must, presumedResultOf, RACE_MS, type Run } from './runs.ts';
+import { agentFaults, callMsOf, type Job, runsElsewhere } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
 /* Does the job work? */
@@ -106,12 +106,30 @@ export function isPausedByFailures(books: Books, job: Job, atMs: number): boolea
   );
 }
 
+/** Whether the last news of a job whose calls end before their work is a failure: a timeout, or a report after the status 200. */
+function hasJustFailed({ history, timeline }: Books, job: Job, atMs: number): boolean {
+  if (timeline.isDisturbed(atMs - 30_000, atMs) || timeline.has(job, ['delete'], 0, atMs)) return false;
+  const news = history.processes
+    .filter((one) => one.job === job.name)
+    .flatMap((one) => {
+      const presumed = presumedResultOf(history.scenario, one);
+      const report = { result: one.end, ms: one.endMs };
+      const response = { result: presumed, ms: one.startMs + callMsOf(job.name) };
+      if (presumed === undefined) return report;
+      return presumed === one.end ? response : [response, report];
+    });
+  const successesMs = news.flatMap(({ result, ms }) => (result === 'success' && ms < atMs + RACE_MS ? ms : []));
+  const workedMs = Math.max(0, ...successesMs);
+  return news.some(({ result, ms }) => result === 'failure' && workedMs + RACE_MS < ms && ms < atMs - RACE_MS);
+}
+
 function* checkStates(books: Books): Generator<Contradiction> {
   const { timeline } = books;
   for (const { atMs, jobs } of books.history.views)
     for (const [name, view] of jobs) {
       const job = timeline.job(name);
-      const expected = isFailing(books, job, atMs);
+      const isAnswered = books.history.scenario.answers !== undefined && runsElsewhere(job);
+      const expected = isAnswered && hasJustFailed(books, job, atMs) ? true : isFailing(books, job, atMs);
       const details = `${name} at ${Math.round(atMs)}`;
       if (expected === null) continue;
       if (view.isFailing !== expected)

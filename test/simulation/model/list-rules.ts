@@ -51,6 +51,18 @@ function mayBeClosed(books: Books, run: Run, atMs: number): boolean {
   return books.timeline.has(job, ['dismiss'], fromMs, atMs) || mayBeSettled(books, run, atMs);
 }
 
+/** A parent's result without a due time can enter a blocked cycle. If it moves on to the next one, that does the work of both. */
+export function mayMoveOn({ started, timeline }: Books, { job, inputs }: Purpose, atMs: number): boolean {
+  const sinceMs = Math.min(...inputs.map(({ fromMs }) => fromMs));
+  const isUndated = (run: Run): boolean => run.isRequested && may(run, 'success') && !inputs.includes(run);
+  const ofParents = awaitsAll(job) ? started.filter((run) => timeline.parentsOf(job).includes(run.job)) : [];
+  const hasDueTime = inputs.some(({ isRequested }) => !isRequested);
+  return (
+    hasDueTime &&
+    ofParents.some((run) => isUndated(run) && sinceMs < run.untilMs && run.fromMs < Math.min(atMs, sinceMs + CYCLE_MS))
+  );
+}
+
 /** Whether other runs may have done the work, or made it unnecessary. */
 function mayBeSettled(books: Books, run: Run, atMs: number): boolean {
   const { job, fromMs } = run;
@@ -72,6 +84,7 @@ function mayBeSettled(books: Books, run: Run, atMs: number): boolean {
     return true;
   // A cycle is no longer blocked if the parent's work is settled, or is being repeated.
   const isBlocked = run.processes.length === 0 && run.inputs.some((input) => !must(input, 'success'));
+  if (isBlocked && mayMoveOn(books, run, atMs)) return true;
   return isBlocked && run.inputs.some((input) => !must(input, 'success') && mayBeSettled(books, input, atMs));
 }
 

@@ -138,6 +138,13 @@ function notedMisses(reader: Reader): readonly Owed[] {
   return reader.wants('missed') ? own.map(({ fromMs }) => ({ event: 'missed', fromMs, untilMs: endMs })) : [];
 }
 
+/** The job runs on its other nodes in between, so even `not_run` reports each due time at which a host was away. */
+function absentParts(reader: Reader): readonly Owed[] {
+  const { notes, endMs } = reader.books.history;
+  const own = notes.filter(({ job, reason }) => job === reader.job.name && reason.endsWith('was away'));
+  return reader.wants('not_run') ? own.map(({ fromMs }) => ({ event: 'missed', fromMs, untilMs: endMs })) : [];
+}
+
 /** The same rules apply to all recipients, so a webhook and the URLs for pings get the same events. */
 function eventsOfOtherProgram({ books, job, channel }: Reader): readonly Owed[] {
   const other = messagesOf(books.history.received, job, channel === 'ping' ? 'webhook' : 'ping');
@@ -338,6 +345,8 @@ const troublesOf = (books: Books, job: Job): readonly Message[] =>
 
 /** Returns since when the emails about a job may wait for those about another job with the same address and problem. */
 function sharedSince({ books, job }: Reader): number {
+  // The default chat has the same jobs as the default email address.
+  if (job.recipients === 'default') return Number.POSITIVE_INFINITY;
   const own = troublesOf(books, job);
   const team = books.timeline.jobs.filter((one) => one !== job && addressOf(one, 'email') === addressOf(job, 'email'));
   const sinceMs = team
@@ -401,8 +410,10 @@ function messagesOfPeer(reader: Reader): readonly Owed[] {
 
 /** Within each group, every event needs a separate message. */
 function groupsOf({ channel, isPerson }: Reader): readonly (readonly ((reader: Reader) => readonly Owed[])[])[] {
-  if (channel === 'observer') return [[misses]];
-  return isPerson ? [[news]] : [[failures, delayedFailures, recoveries, misses, slowRuns, reminders], [notedMisses]];
+  if (channel === 'observer') return [[misses], [absentParts]];
+  return isPerson
+    ? [[news]]
+    : [[failures, delayedFailures, recoveries, misses, slowRuns, reminders], [notedMisses], [absentParts]];
 }
 
 export function* checkOwedMessages(reader: Reader): Generator<Finding> {
@@ -412,7 +423,8 @@ export function* checkOwedMessages(reader: Reader): Generator<Finding> {
     (isPerson ? reader.isUndisturbed(0, untilMs) : reader.isReachable(fromMs, untilMs));
   const isSilenced = ({ fromMs, untilMs }: Owed): boolean =>
     isPerson
-      ? books.timeline.has(job, ['acknowledge', 'delete'], fromMs - 5_000, untilMs + GATHER_MS)
+      ? books.timeline.has(job, ['acknowledge', 'delete'], fromMs - 5_000, untilMs + GATHER_MS) ||
+        books.timeline.covering(job, ['disable'], untilMs + ALARM_MS, untilMs + GATHER_MS).length > 0
       : reader.isSilenced(untilMs);
   const isCertain = (owed: Owed): boolean => isCalm(owed) && !isSilenced(owed);
   // A message to people only names one event of each job.

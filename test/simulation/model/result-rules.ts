@@ -2,7 +2,7 @@ import type { Received } from '../support/receivers.ts';
 import type { Books } from './books.ts';
 import { pingedProcessIn } from './elsewhere.ts';
 import type { Contradiction, Process } from './history.ts';
-import { CALL_TIMEOUT, outputOf } from './outputs.ts';
+import { CALL_TIMEOUT, errorOf, outputOf } from './outputs.ts';
 import { givenUpAt, hasWorked, presumedResultOf } from './runs.ts';
 import { serverFaults } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
@@ -40,6 +40,9 @@ function* compare(books: Books, result: ResultJson, process: Process, atMs: numb
     atMs < process.endMs + SLACK_MS || timeline.has(job, ['breakReceivers', ...serverFaults], process.startMs, atMs);
   if (isAboutCall && (mayBeEarlier || success === hasWorked(process))) return;
   if (success !== hasWorked(process)) yield 'a webhook has another result than its command';
+  // If retention has deleted the attempt while its message was waiting, only the error is left.
+  const mayBeDeleted = job.retention !== undefined && atMs > process.endMs + SLACK_MS;
+  if (mayBeDeleted && (success || output.includes(errorOf(history.scenario, job.name)))) return;
   const written = process.end === 'stopped' ? [true, false] : [!hasWorked(process)];
   if (!written.some((fails) => output.includes(outputOf(history.scenario, process, fails))))
     yield 'a webhook lacks the output of its command';

@@ -126,8 +126,8 @@ export const watchedProcessesOf = ({ scenario, processes }: History, { name }: J
 
 /** The longest time for which the model expects a part of a run to wait for capacity. */
 const LONGEST_WAIT_MS = 60_000;
-/** A request to stop a process that ends within this time may or may not count. */
-const RACE_MS = 100;
+/** Events within this time can reach Carillon in either order, such as the end of a process and a request to stop it. */
+export const RACE_MS = 100;
 
 /** Derives what each run was for, and how it has ended, from the commands that ran and from the actions of users. */
 class RunReader {

@@ -3,9 +3,19 @@ import { awaitsAll } from './cycles.ts';
 import { type Debt, hasTime } from './debts.ts';
 import { mayBePausedByFailures } from './health-rules.ts';
 import type { Note, Process, View } from './history.ts';
-import { isLatestOnly, isManual, SAME_TIME_MS } from './list-rules.ts';
+import { isLatestOnly, isManual, mayMoveOn, SAME_TIME_MS } from './list-rules.ts';
 import { canBeHeld, isAlwaysOwed } from './requests.ts';
-import { eachCounts, hasWorked, isUnidentified, may, presumedResultOf, type Run, type StartedRun } from './runs.ts';
+import {
+  eachCounts,
+  hasWorked,
+  isUnidentified,
+  lastAttempts,
+  may,
+  mayBeRetried,
+  presumedResultOf,
+  type Run,
+  type StartedRun,
+} from './runs.ts';
 import { agentFaults, agents, isOnAllNodes, type Job, runsElsewhere, serverFaults } from './scenario.ts';
 import { SLACK_MS, type Timeline } from './timeline.ts';
 
@@ -138,11 +148,20 @@ function isCompletedOtherwise(part: Part): boolean {
   return awaitsAll(part.job) && otherRuns(part).some(({ inputs }) => inputs.some(isShared));
 }
 
+/** A run has no result if a later one succeeds while it waits for its retry, or for the last ping of a heartbeat. */
+function isAbandoned(part: Part): boolean {
+  const { timeline, job, debt } = part;
+  const mayLackPing = job.heartbeat !== undefined && timeline.isDisturbed(debt.sinceMs, debt.sinceMs, serverFaults);
+  const mayBeUnfinished = mayLackPing || lastAttempts(job, begun(part)).some((one) => mayBeRetried(job, one));
+  return mayBeUnfinished && isLatestOnly(job) && laterSuccesses(part).length > 0;
+}
+
 function lacksResultOfParent(part: Part): boolean {
   const isIdle = ({ end, endMs }: Process): boolean => end === 'idle' && endMs < part.view.atMs + SLACK_MS;
+  const hasFailed = partsOfParent(part).some((one) => hasFailedByItself(one) && !isDone(one));
   const tellsNothing = (parent: Part): boolean =>
-    isStopped(parent) ||
-    isReplaced(parent) ||
+    ((isStopped(parent) || isReplaced(parent)) && !hasFailed) ||
+    isAbandoned(parent) ||
     parent.debt.processes.some(isIdle) ||
     Object.values(ofWholeChain).some((applies) => applies(parent));
   return begun(part).length === 0 && partsOfParent(part).some(tellsNothing);
@@ -188,6 +207,8 @@ const ofWholeChain: Settlements = {
         (run.first.cause === 'parent' ? part.debt.processes.length === 0 : hasTime(part.debt, run.first.scheduledMs)),
     ),
   'another result of a parent has completed its cycle': isCompletedOtherwise,
+  'a later cycle has taken over one of its results': (part) =>
+    begun(part).length === 0 && mayMoveOn(part.books, part.debt.purpose, part.view.atMs),
   'its parent has no result, or had nothing to do': lacksResultOfParent,
 };
 
