@@ -51,6 +51,7 @@ import { unrepeatedRoutes } from './reruns/not-repeated.ts';
 import { rerunRoutes } from './reruns/reruns.ts';
 import { busyRoutes } from './runs/busy.ts';
 import { chainRoutes } from './runs/chains.ts';
+import { dayRoutes } from './runs/days.ts';
 import { executionRoutes } from './runs/executions.ts';
 import { launchRoutes } from './runs/launches.ts';
 import { plannedRunRoutes } from './runs/planned-runs.ts';
@@ -121,6 +122,7 @@ export const routes: readonly Route[] = [
   ...jobActionRoutes,
   ...latestJobChangeRoutes,
   ...whyRoutes,
+  ...dayRoutes,
   ...backfillRoutes,
   ...busyRoutes,
   ...plannedRunRoutes,

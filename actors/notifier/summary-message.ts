@@ -66,11 +66,13 @@ export function writeSummary(facts: SummaryFacts): RunSummaryMessage {
   const countJobs = (status: JobGroup['status']): number => report.jobs.filter((job) => job.status === status).length;
   const [failed, missed, succeeded] = [countJobs('failed'), countJobs('missed'), sum('succeeded')];
   const hasProblems = open.length + failed + missed + held.length + unrepeated.total > 0;
+  const stopped = sum('stopped');
   const problems = [
     ...(open.length === 0 ? [] : [counted(open.length, 'open problem')]),
     ...(failed === 0 ? [] : [`${counted(failed, 'job')} failed`]),
     ...(missed === 0 ? [] : [`${counted(missed, 'job')} did not run`]),
     ...(unrepeated.total === 0 ? [] : [`${counted(unrepeated.total, 'run')} not done`]),
+    ...(stopped === 0 ? [] : [`${counted(stopped, 'run')} stopped`]),
     ...(held.length === 0 ? [] : [`${counted(held.length, 'run')} late`]),
     ...(running.length === 0 ? [] : [`${counted(running.length, 'run')} still running`]),
   ];
@@ -78,7 +80,7 @@ export function writeSummary(facts: SummaryFacts): RunSummaryMessage {
     succeeded === 0
       ? []
       : [
-          `${hasProblems || countJobs('recovered') > 0 ? '' : 'all '}${counted(succeeded, 'run')} succeeded`.replace(
+          `${hasProblems || countJobs('recovered') + stopped > 0 ? '' : 'all '}${counted(succeeded, 'run')} succeeded`.replace(
             'all 1 ',
             '1 ',
           ),

@@ -30,6 +30,8 @@ type TellTime = (phrase: (times: LocalTimes) => string) => string;
 
 /** A notification about an event of a job, such as a failure. */
 export interface Notification {
+  /** Set if the event is `missed`, but the run had started, and a newer one has replaced it. */
+  readonly isReplaced?: true;
   readonly event: ReportedEvent;
   readonly job: JobName;
   /** A single line without the job's name, such as `failed on node1: exit status 3`. */

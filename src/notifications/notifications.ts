@@ -4,6 +4,7 @@ import type { ReportedEvent } from '../state/notifications/notify-policy.ts';
 import { causeOfFailure, shorten } from '../state/problems/causes.ts';
 import type { JobAlarm, RunEvidence } from '../state/problems/records.ts';
 import { explainSkip, reasonText } from '../state/runs/explanations/reason-texts.ts';
+import { isReplacement } from '../state/runs/reasons.ts';
 import type { RunNote } from '../state/runs/records.ts';
 import { describeTrigger } from '../state/runs/runs.ts';
 import { formatDuration, type LocalTimes } from '../state/schedules/local-time.ts';
@@ -227,12 +228,18 @@ export function missedNotification(
 ): Notification {
   const isOne = count === 1;
   const where = reason.code === 'nodes_away' ? ' on some of its nodes' : '';
-  const what = `${isOne ? 'did not run' : `${result} ${count} runs`}${where}`;
+  const absent = isOne ? 'did not run' : `${result} ${count} runs`;
+  const replaced = isOne ? 'was replaced' : `was replaced ${count} times`;
+  const what = isReplacement(reason) ? replaced : `${absent}${where}`;
   const dueAt = (times: LocalTimes): string =>
     fromMs === toMs ? `at ${times.at(fromMs)}` : `from ${times.at(fromMs)} to ${times.at(toMs)}`;
   const summary = `${result} ${isOne ? 'a run' : `${count} runs`}: ${reasonText(reason)}`;
   const headline: Notification['headline'] = (tell) => withReason(`${what}${tell(dueAt)}`, text);
-  return { ...notice('missed', job, summary, headline), cause: { key: text, title: text } };
+  return {
+    ...notice('missed', job, summary, headline),
+    cause: { key: text, title: text },
+    ...(isReplacement(reason) && { isReplaced: true }),
+  };
 }
 
 export const lateNotification = (

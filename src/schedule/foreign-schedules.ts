@@ -46,6 +46,12 @@ export function withSecondsField(schedule: string): string {
   return parts.join(';');
 }
 
+/** Returns a stored schedule as the guide writes it: without the field for seconds, if that means the same. */
+export function shortSchedule(schedule: string): string {
+  const short = schedule.replace(/(^|;)((?:CRON_)?TZ=\S* )?0 /g, '$1$2');
+  return withSecondsField(short) === schedule ? short : schedule;
+}
+
 function translateUnzoned(text: string): Translation | null {
   const [, kind = '', content = ''] = /^(cron|rate|at)\s*\(\s*(.*?)\s*\)$/i.exec(text) ?? [];
   if (kind !== '') return translateAws(kind.toLowerCase(), content);

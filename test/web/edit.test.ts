@@ -42,7 +42,7 @@ describe('the job form', needsBrowser, () => {
       await page.getByLabel('Time zone').selectOption('Asia/Tokyo');
       await addChip(page, 'Add calendar', 'holidays');
       await page.getByText('Weekly on Thu and Fri at 08:15 and 17:15').waitFor();
-      await page.getByText('Cron expression 0 15 8,17 * * 4,5').waitFor();
+      await page.getByText('Cron expression 15 8,17 * * 4,5').waitFor();
       await commandIn(page).fill('true');
       await save(page);
       await page.waitForURL('**/ui/jobs/weekly-report');

@@ -8,6 +8,7 @@ import { blockingParents } from '../../../src/state/runs/chains/after.ts';
 import { countUnrepeated, findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { timeOf } from '../server/answers.ts';
 import type { Services } from '../server/services.ts';
+import { findStoppedJob } from './stopped-job.ts';
 
 /**
  * Returns what Dkron's fields don't say about a job. Clients have to ask for it, so that Dkron's responses stay the same.
@@ -26,17 +27,19 @@ export function healthJson(
   const { unrepeated = null, lastDone = null } = progress ?? {};
   const isBehindSuccess = unrepeated !== null && unrepeated.latestMs < (lastDone?.forMs ?? 0);
   const isUndecided = isBehindSuccess && job?.heartbeat == null && !/"latest_only":(?:true|false)/.test(json);
+  const timing = timingIn(json);
   return {
+    stopped_job: progress && findStoppedJob(state, name, progress, timing.parentJob !== ''),
     blocked_by: (job && blockingParents(job)) ?? undefined,
     not_repeated: (progress && countUnrepeated(progress)) || undefined,
     only_earlier: isUndecided || undefined,
     undone_due_time: progress && undoneDueTime(state, name, progress),
     first_due: job && firstDueOf(rules, job),
-    actions: actionsOfKind({ runsElsewhere: job?.heartbeat != null, ...timingIn(json) }),
+    actions: actionsOfKind({ runsElsewhere: job?.heartbeat != null, ...timing }),
   };
 }
 
-function undoneDueTime(
+export function undoneDueTime(
   state: Services['state'],
   name: JobName,
   { unrepeated, highWaterMs }: Pick<JobRecord, 'unrepeated' | 'highWaterMs'>,

@@ -69,6 +69,10 @@ export const listedJobSchema = named('ListedJob', {
       description:
         'The parents because of which the job could not start in its latest cycle. Empty if their results had expired. Omitted if it is not blocked.',
     }),
+    stopped_job: optional({
+      ...text,
+      description: 'With `health`: this job or one before it in its chain, if a user has stopped its latest run.',
+    }),
     undone_due_time: optional({ ...time, description: 'With `health`: the latest due time, if its work is not done.' }),
     not_repeated: optional({
       ...count,

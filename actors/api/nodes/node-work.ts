@@ -13,9 +13,11 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { placeTest, runsOnlyOn } from '../../../src/state/nodes/job-places.ts';
+import { isStop } from '../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { unrepeatedByJob } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
+import { explained } from '../runs/launch-schemas.ts';
 import { type AgendaServices, type FirstDue, findDueOnNode } from '../schedules/agenda-routes.ts';
 import { timeOf } from '../server/answers.ts';
 import { route } from '../server/route.ts';
@@ -52,7 +54,7 @@ const workSchema = objectOf({
   only_here: section('The enabled jobs that no other node can run now.', objectOf({ job: text })),
   owed: section(
     'The runs that wait for this node, or whose work on it was not done.',
-    objectOf({ job: text, scheduled_at: time, state: text }),
+    objectOf({ job: text, scheduled_at: time, state: text, stopped: explained.stopped }),
   ),
 });
 type Work = ValueOf<typeof workSchema>;
@@ -81,7 +83,8 @@ function* readOwed({ state, cluster }: AgendaServices, { member, prefix, waiting
     job.startsWith(prefix) && (nodes?.includes(member.name) ?? needsNode(job));
   const owed = [];
   for (const [at, { job, node, scheduledAtMs }] of waiting.entries()) {
-    if (isOwed(job, node === null ? undefined : [node])) owed.push({ job, atMs: scheduledAtMs, state: 'waiting' });
+    if (isOwed(job, node === null ? undefined : [node]))
+      owed.push({ job, atMs: scheduledAtMs, state: 'waiting', reason: undefined });
     if (at % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
   }
   let jobs = 0;
@@ -90,7 +93,12 @@ function* readOwed({ state, cluster }: AgendaServices, { member, prefix, waiting
     jobs += 1;
     if (jobs % JOBS_PER_SLICE === 0) yield;
   }
-  return firstRows(owed, (run) => ({ job: run.job, scheduled_at: timeOf(run.atMs), state: run.state }));
+  return firstRows(owed, (run) => ({
+    job: run.job,
+    scheduled_at: timeOf(run.atMs),
+    state: run.state,
+    stopped: isStop(run.reason) || undefined,
+  }));
 }
 
 function rebootSentences({ cluster }: AgendaServices, { member, prefix, onlyHere }: Found, running: number): string[] {

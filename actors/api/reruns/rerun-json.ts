@@ -29,8 +29,10 @@ import {
 import { isRerunActive } from '../../../src/state/reruns/reruns.ts';
 import { stepKey, stepsPrefix } from '../../../src/state/reruns/step-keys.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
-import { because } from '../../../src/state/runs/reasons.ts';
+import { runWord } from '../../../src/state/runs/explanations/run-words.ts';
+import { because, isStop } from '../../../src/state/runs/reasons.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
+import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { withVisibleNames } from '../jobs/job-selection.ts';
 import { explainedJson, perhapsExplained } from '../runs/launch-schemas.ts';
 import { timeOf, timeOrNull } from '../server/answers.ts';
@@ -93,6 +95,10 @@ export const planSchema = objectOf({
     ...listOf(
       objectOf({
         ...step,
+        listed_as: optional({
+          ...text,
+          description: 'The word for the run in lists, if it is more exact than `outcome`.',
+        }),
         missing_nodes: optional({
           ...listOf(text),
           description: 'The nodes on which the work is missing, if the job ran on several.',
@@ -231,6 +237,14 @@ const leftOutFields = ({ job, fromMs, toMs, count, reason }: LeftOutRuns) => ({
   reason,
 });
 
+function listedWordOf({ state }: DateSources, { job: name, purpose, cause }: PlannedStep): string | undefined {
+  // A plan can have thousands of jobs, and reading their definitions takes long.
+  const progress = state.get('progress', name);
+  const listed = progress && purpose && findUnrepeated(state, { name, unrepeated: progress.unrepeated }, purpose);
+  const word = listed && runWord(listed.state, { stopped: isStop(listed.reason) });
+  return word === cause ? undefined : word;
+}
+
 export const planJson = (
   sources: DateSources,
   request: RerunRequest,
@@ -241,6 +255,7 @@ export const planJson = (
   ...requestFields(request),
   steps: steps.map((step) =>
     withFields(plannedFields(sources, step), {
+      listed_as: listedWordOf(sources, step),
       missing_nodes: missingNodesOf(step),
       triggers: (triggered.get(step.job) ?? []).filter(mayAccessJob),
     }),

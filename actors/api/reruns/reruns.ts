@@ -1,5 +1,5 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { jobName, type WallMs, wallMs, wallNsOf } from '../../../src/common/units.ts';
+import { type JobName, jobName, type WallMs, wallMs, wallNsOf } from '../../../src/common/units.ts';
 import {
   allOptional,
   flag,
@@ -32,6 +32,7 @@ import { runLimits } from '../../../src/state/runs/limits.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { type Caller, local, mayAccessJob } from '../access/authentication.ts';
 import { limits as bulkLimits } from '../jobs/bulk-changes.ts';
+import { undoneDueTime } from '../jobs/health-json.ts';
 import { refuseOverrides } from '../runs/runs.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
@@ -110,7 +111,8 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
       new_runs: optional({
         ...listOf(text),
         maxItems: bulkLimits.bulkChangeNames,
-        description: 'Jobs that the client will run in addition. They only affect `jobs`. `runs` can then be empty.',
+        description:
+          'Jobs that the client will run in addition. They only affect `jobs` and `notes`. `runs` can then be empty.',
       }),
     }),
     example: wish.example,
@@ -129,12 +131,26 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
       request,
       (plan) =>
         ({ answer }) =>
-          runInSlices(plannedJobs(services, plan, fresh, isVisible), services.after, (jobs) =>
-            answer({ ...planJson(services, request, plan, isVisible), jobs }),
-          ),
+          runInSlices(plannedJobs(services, plan, fresh, isVisible), services.after, (jobs) => {
+            const shown = planJson(services, request, plan, isVisible);
+            answer({
+              ...shown,
+              notes: [...shown.notes, ...fresh.flatMap((job) => notesOnNewRun(services.state, job))],
+              jobs,
+            });
+          }),
     );
   },
 });
+
+/** A new run doesn't settle a due time. Whoever uses it as a repair would later be offered the same work again. */
+function notesOnNewRun(state: Services['state'], job: JobName) {
+  const progress = state.get('progress', job);
+  const isUndone = progress !== undefined && undoneDueTime(state, job, progress) !== undefined;
+  const message =
+    'this starts an additional run. The latest due run is not done, and stays listed: to do its work, use Rerun';
+  return isUndone && state.job(job)?.latestOnly !== true ? [{ job, message }] : [];
+}
 
 const startRerun = route('POST /v1/reruns', {
   id: 'startRerun',

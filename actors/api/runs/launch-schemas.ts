@@ -11,7 +11,7 @@ import {
   time,
 } from '../../../src/encoding/json-schema.ts';
 import { explainSkip } from '../../../src/state/runs/explanations/reason-texts.ts';
-import { isBlocked, type Reason } from '../../../src/state/runs/reasons.ts';
+import { isBlocked, isStop, type Reason } from '../../../src/state/runs/reasons.ts';
 import { runIdSchema } from './run-schemas.ts';
 
 /** Due times at which a job did not run. */
@@ -27,12 +27,14 @@ export const noted = {
 export const explained = {
   explanation: { ...text, description: 'The reason in words for people. They may change.' },
   blocked: optional({ ...flag, description: 'True if the job did not start because of its parents.' }),
+  stopped: optional({ ...flag, description: 'True if the run had started, and a user or a newer run has stopped it.' }),
   manual: optional({ ...flag, description: 'True if a user had requested the run.' }),
 };
 
 export const explainedJson = (reason: Reason) => ({
   explanation: explainSkip(reason).text,
   blocked: isBlocked(reason) || undefined,
+  stopped: isStop(reason) || undefined,
   manual: reason.request !== undefined || undefined,
 });
 

@@ -15,7 +15,9 @@ import {
 import { configKeys } from '../../../src/state/jobs/executor-keys.ts';
 import { readFailure } from '../../../src/state/problems/stored-failure.ts';
 import { actionsOfRun, runActions } from '../../../src/state/runs/actions.ts';
+import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { purposeOf } from '../../../src/state/runs/purposes.ts';
+import { reasonOfAbsence } from '../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord, RunRef } from '../../../src/state/runs/records.ts';
 import { hasSucceeded, lastAttempts } from '../../../src/state/runs/run-results.ts';
 import { isTrialRun, runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
@@ -53,6 +55,11 @@ const runProperties = {
   trial: { ...flag, description: 'Whether the run had a different command or environment than the job.' },
   state: oneOf(whyOutcomes),
   answer: { ...text, description: 'What happened to the run, in one sentence.' },
+  late_result: optional({
+    ...text,
+    description: 'If a late report has changed the result: whether the children of the job have run.',
+  }),
+  absence: optional({ ...text, description: 'Names the nodes that the run has left out because they were away.' }),
   waited: optional({ ...text, description: 'What a scheduled run waited for. Omitted if it started on time.' }),
   attempts: {
     ...listOf(either(recentExecutionSchema, waitingExecutionSchema)),
@@ -166,6 +173,11 @@ function exitCodeOf({ state }: RunReads, attempt: ExecutionRecord): number | und
   return runsProgram && attempt.state.result === 'success' ? 0 : undefined;
 }
 
+function describeAbsence({ absentNodes, reason }: RunSituation['record']): string | undefined {
+  if (absentNodes !== undefined) return reasonText(reasonOfAbsence(absentNodes));
+  return reason?.code === 'nodes_long_away' ? reasonText(reason) : undefined;
+}
+
 function runJson(services: RunReads, job: JobName, situation: RunSituation): ValueOf<typeof runSchema> {
   const { record, runs, waiting, repetition, waitedFor, atMs } = situation;
   const { outcome, answer } = reachVerdict(situation);
@@ -188,6 +200,8 @@ function runJson(services: RunReads, job: JobName, situation: RunSituation): Val
     trial: isTrialRun(record),
     state: outcome,
     answer,
+    late_result: situation.lateResult || undefined,
+    absence: describeAbsence(record),
     waited: waitedFor === null ? undefined : waitTexts[waitedFor].past(situation),
     attempts,
     actions: stored === undefined ? [] : actionsOfRun(stored, record, listed),

@@ -33,8 +33,10 @@ const pluralVerbs: Readonly<Record<ReportedEvent, string>> = {
   fast: 'were unusually short',
 };
 
-export const verbOf = ({ event, run }: Notification): string =>
-  event === 'failure' && run?.outcome === 'lost' ? 'were interrupted' : pluralVerbs[event];
+export function verbOf({ event, run, isReplaced }: Notification): string {
+  if (isReplaced) return 'were replaced';
+  return event === 'failure' && run?.outcome === 'lost' ? 'were interrupted' : pluralVerbs[event];
+}
 
 /** A job in a message about several jobs. Its title and line are empty if it is only counted. */
 export interface JobNews {

@@ -22,12 +22,13 @@ import {
 } from '../../../src/notifications/notifications.ts';
 import { describeDelay, errorOfRun, titleOfCause, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
 import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
-import { findBlockedJobs } from '../../../src/state/problems/blocked-jobs.ts';
+import { findBlockedJobs, hasStartedDespite } from '../../../src/state/problems/blocked-jobs.ts';
 import { kindOf, namedValuesOf, shorten } from '../../../src/state/problems/causes.ts';
 import type { JobEvent, TroubleEvent } from '../../../src/state/problems/job-events.ts';
 import type { JobInProblem } from '../../../src/state/problems/problem-reads.ts';
 import { openDurationMs, openSince } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob, JobAlarm, Problem, ProblemCause, RunEvidence } from '../../../src/state/problems/records.ts';
+import { childrenOf } from '../../../src/state/runs/chains/after.ts';
 import { plainEnding } from '../../../src/state/runs/endings.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import type { ExecutionRecord, LateStartCause } from '../../../src/state/runs/records.ts';
@@ -193,6 +194,7 @@ export function writeNews(
           ...describeCount(items, times),
           ...describeRecovered(items),
           ...describeBlocked(sources, items),
+          ...describeStarted(sources, items),
           ...describeWindow(items),
         ]),
     ...[...runbooks].slice(0, LISTED_RUNBOOKS).map((runbook) => `Runbook: ${runbook}`),
@@ -277,6 +279,16 @@ function describeBlocked(sources: TextSources, items: readonly NewsItem[]): read
   if (first === undefined) return [];
   if (blocked.length === 1) return [`${first.job} will not start until ${first.after} succeeds.`];
   return [`These later jobs of the chain will not start: ${listNames(blocked.map(({ job }) => job))}.`];
+}
+
+function describeStarted(sources: TextSources, items: readonly NewsItem[]): readonly string[] {
+  const started = items.slice(0, LISTED_JOBS).flatMap(({ event, affected }) => {
+    const job = sources.job(event.job);
+    if (job === undefined || event.type !== 'failure' || affected.end !== null) return [];
+    return childrenOf(sources, job).filter((child) => hasStartedDespite(child, event.evidence.run.runStamp));
+  });
+  const names = [...new Set(started.map(({ name }) => name))];
+  return names.length === 0 ? [] : [`${listNames(names)} ${names.length === 1 ? 'has' : 'have'} already started.`];
 }
 
 function writeList(sources: TextSources, problem: Problem, items: readonly NewsItem[], sequel: Sequel): Notification {

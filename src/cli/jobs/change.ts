@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { shortSchedule } from '../../schedule/foreign-schedules.ts';
 import { type FieldType, keyOf, namedFields, type Part } from '../../state/jobs/job-fields.ts';
 import { inShortSpelling } from '../../state/jobs/spelling/short-keys.ts';
 import { mainParts, splitAt, withUsualForms } from '../../state/jobs/spelling/usual-forms.ts';
@@ -150,7 +151,7 @@ function planText(plan: Preview): string {
     namesText(group),
     ...objectsOf(group, 'settings').map((setting) => {
       const key = inShortSpelling(textOf(setting, 'key'));
-      const [before, after] = [shownValue(setting.before), shownValue(setting.after)];
+      const [before, after] = [shownValue(key, setting.before), shownValue(key, setting.after)];
       return lineDifferences(key, before, after) ?? changeLine({ key, before, after });
     }),
   ]);
@@ -165,7 +166,10 @@ function planText(plan: Preview): string {
   return `${[...lines, ...(more === 0 ? [] : [`… and ${quantity(more, 'job')} with other differences`]), ...problems, counts.join(', ')].join('\n')}\n`;
 }
 
-const shownValue = (value: unknown): string | null => (typeof value === 'string' ? value : null);
+function shownValue(key: string, value: unknown): string | null {
+  if (typeof value !== 'string') return null;
+  return key === 'schedule' ? shortSchedule(value) : value;
+}
 
 const maxNames = 5;
 

@@ -246,7 +246,7 @@ function statusCell(job: AnyJob): Cell {
   const text = parts.filter((part) => part !== '').join(', ');
   if (text === '') return '';
   if (textOf(job, 'status').endsWith('failed')) return { text, style: 'red' };
-  return { text, style: missing > 0 || job.blocked_by !== undefined ? 'yellow' : 'green' };
+  return { text, style: missing > 0 || (job.blocked_by ?? job.stopped_job) !== undefined ? 'yellow' : 'green' };
 }
 
 async function getJob(name: string, { api, json, secrets }: GetOptions, host: CliHost): Promise<void> {

@@ -1,4 +1,5 @@
 import { visible } from '../../encoding/visible-text.ts';
+import { runWord } from '../../state/runs/explanations/run-words.ts';
 import { formatDuration } from '../../state/schedules/local-time.ts';
 import { type ApiClient, objectIn } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
@@ -42,7 +43,7 @@ export async function showNode(node: string, options: ApiOptions, host: CliHost)
       onlyHere.rows.map(({ job }) => [job]),
       '',
     );
-    const owedRows = owed.rows.map((run) => [run.job, time(run.scheduled_at), run.state.replace('_', ' ')]);
+    const owedRows = owed.rows.map((run) => [run.job, time(run.scheduled_at), runWord(run.state, run)]);
     print(['NOT DONE', 'DUE', 'STATE'], owed.total, owedRows, '\nIt owes no work.\n');
   });
 }

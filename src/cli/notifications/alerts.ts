@@ -62,6 +62,9 @@ function deliveryText({ last_delivery: last }: Channel, time: TimeFormat): strin
   return last.delivered ? time(last.at) : `failed at ${time(last.at)}: ${last.response ?? last.reason}`;
 }
 
+const weeklyText = (when: string): string =>
+  `The weekly summary is ${when === 'never' ? 'not sent' : 'sent on Mondays'}\n`;
+
 async function listChannels(options: ApiOptions, host: CliHost): Promise<void> {
   await showAnswer({ path: 'v1/channels', about: 'the channels' }, options, host, async (answer, client) => {
     const time = await timeFormatFor(client);
@@ -73,6 +76,9 @@ async function listChannels(options: ApiOptions, host: CliHost): Promise<void> {
     ]);
     if (rows.length === 0) host.output.error('No channels: add one in the web interface, under Settings\n');
     else host.output.out(renderTable(['CHANNEL', 'TYPE', 'DEFAULT', 'LAST DELIVERY'], rows, painter(host)));
+    const settings = await client.send({ method: 'GET', path: 'v1/settings', about: 'the settings' });
+    const weekly = settings.status === 200 ? objectIn(settings).weekly_summary : undefined;
+    if (weekly !== undefined) host.output.error(weeklyText(weekly));
   });
 }
 
@@ -107,9 +113,7 @@ async function setWeeklySummary(when: string, { api, json }: ApiOptions, host: C
   await withApi(api, host, async (client) => {
     const body = JSON.stringify({ weekly_summary: when });
     const answer = await client.ask({ method: 'PUT', path: 'v1/settings', body, about: 'the weekly summary' });
-    host.output.out(
-      json ? `${answer.text}\n` : `The weekly summary is ${when === 'never' ? 'not sent' : 'sent on Mondays'}\n`,
-    );
+    host.output.out(json ? `${answer.text}\n` : weeklyText(when));
   });
 }
 

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { type ApiClient, objectIn, withApi } from '../client/api-client.ts';
+import { timeFormatFor } from '../client/time-zones.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { executionPath, executionsOf, idOf, isRunning, reportHttpStatus } from '../runs/execution-requests.ts';
@@ -41,7 +42,7 @@ async function showOutput(
       await followOutput(client, job, execution ?? null, host);
       return;
     }
-    const id = execution ?? (await newestExecution(client, job));
+    const id = execution ?? (await newestExecution(client, job, host));
     if (full) {
       await printWholeOutput(client, job, id, host);
       return;
@@ -106,9 +107,17 @@ async function bytesOf(client: ApiClient, job: string, id: string): Promise<Uint
   }
 }
 
-async function newestExecution(client: ApiClient, job: string): Promise<string> {
+/** An older output gets its date, because it could be mistaken for that of a run that was missed. */
+const RECENT_OUTPUT_MS = 12 * 3_600_000;
+
+async function newestExecution(client: ApiClient, job: string, host: CliHost): Promise<string> {
   const [newest] = await executionsOf(client, job);
-  if (newest !== undefined) return idOf(newest);
   const shown = visible(job);
-  throw new CliError(`job ${shown} has no runs yet. To run it: carillon jobs run ${shown}`, exitCodes.notFound);
+  if (newest === undefined)
+    throw new CliError(`job ${shown} has no runs yet. To run it: carillon jobs run ${shown}`, exitCodes.notFound);
+  if (host.clock.nowMs() - Date.parse(newest.started_at) > RECENT_OUTPUT_MS) {
+    const time = await timeFormatFor(client, job);
+    host.output.error(`The latest attempt of ${shown} started at ${time(newest.started_at)}\n`);
+  }
+  return idOf(newest);
 }

@@ -6,6 +6,7 @@ import { CliError, type CliHost, exitCodes, untilInterrupted } from '../program/
 import {
   executionPath,
   executionsOf,
+  httpStatusText,
   idOf,
   isGone,
   isRunning,
@@ -194,6 +195,9 @@ class Follower {
         if (this.#signal.aborted) break;
         const execution = await this.#execution();
         if (!isRunning(execution)) {
+          // A log often contains both streams. There, the status or the error would continue the last line of the output.
+          const hasNote = httpStatusText(execution) !== '' || execution.success !== true;
+          if (this.#isLineOpen && hasNote) this.#host.output.error('\n');
           reportHttpStatus(execution, this.#host);
           await this.#reportMissing(execution);
           return execution;
@@ -220,7 +224,8 @@ class Follower {
     this.#printer.end();
     // In a terminal, a line break is added, so that the next message starts on a new line. In a pipe, the output must
     // not be changed.
-    if (this.#isLineOpen && this.#host.terminal.isOutputTty) this.#host.output.out('\n');
+    if (!this.#isLineOpen || !this.#host.terminal.isOutputTty) return;
+    this.#host.output.out('\n');
     this.#isLineOpen = false;
   }
 

@@ -99,8 +99,7 @@ function causeRow(cause: Answer<'GET /v1/problems'>['causes'][number], time: Tim
   const [only = ''] = jobs;
   const { acknowledged } = cause;
   const title = textOf(cause, 'title');
-  const state =
-    cause.state === 'missed' && cause.latest?.blocked ? 'blocked' : problemStateWords(textOf(cause, 'state'));
+  const state = problemStateWords(textOf(cause, 'state'), cause.latest);
   return [
     textOf(cause, 'id'),
     time(textOf(cause, 'since')),

@@ -84,10 +84,11 @@ function statusOf(
   return `Resolved: it ${reopened === undefined ? 'lasted' : 'was open again'} from ${since} to ${time(resolved)}${first}`;
 }
 
-function stateOf({ problem: { state, running, alarm }, end }: Account['jobs'][number], time: TimeFormat): string {
+function stateOf({ problem, end }: Account['jobs'][number], time: TimeFormat): string {
+  const { state, running, alarm } = problem;
   if (end !== null) return `${end.how === 'cleared' ? 'resolved' : end.how} at ${time(end.at)}`;
   return [
-    problemStateWords(state),
+    problemStateWords(state, problem),
     ...(running === true ? ['running now'] : []),
     ...(alarm === undefined ? [] : [alarm]),
   ].join(', ');

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { runWord } from '../../state/runs/explanations/run-words.ts';
 import type { Answer } from '../client/answer-types.ts';
 import { type ApiClient, objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
@@ -81,7 +82,7 @@ async function listOrRun(client: ApiClient, name: string, options: BackfillOptio
     const hasDetails = times.some((time) => detailsOf(time) !== '');
     const rows = times.map((time) => [
       shownTime(textOf(time, 'time')),
-      textOf(time, 'state'),
+      runWord(textOf(time, 'state')),
       ...(hasDetails ? [detailsOf(time)] : []),
     ]);
     host.output.out(renderTable(hasDetails ? columns : columns.slice(0, 2), rows, painter(host)));

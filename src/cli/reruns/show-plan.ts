@@ -28,10 +28,12 @@ export function showPlan(plan: Plan, host: CliHost): void {
 /** The last columns are omitted if they would be empty. */
 const stepColumns: readonly Column[] = ['SCHEDULED', 'JOB', 'OUTCOME', 'NOT DONE ON', 'PARAMETERS', 'TRIGGERS'];
 
+const outcomeOf = (step: Plan['steps'][number]): string => step.listed_as ?? textOf(step, 'outcome');
+
 function stepsText(steps: Readonly<Plan['steps']>, paint: Paint): string {
   if (steps.length === 0) return '';
   if (steps.length > singleRows) {
-    const rows = largestGroups(steps, (step) => textOf(step, 'outcome')).groups.map(({ key, items }) => {
+    const rows = largestGroups(steps, outcomeOf).groups.map(({ key, items }) => {
       const times = items.map((step) => shownTime(textOf(step, 'scheduled_at'))).sort();
       return [key, String(items.length), times[0] ?? '', times.at(-1) ?? '', someJobs(items)];
     });
@@ -40,7 +42,7 @@ function stepsText(steps: Readonly<Plan['steps']>, paint: Paint): string {
   const rows = steps.map((step) => [
     shownTime(textOf(step, 'scheduled_at')),
     textOf(step, 'job'),
-    textOf(step, 'outcome'),
+    outcomeOf(step),
     someNames(step.missing_nodes ?? []),
     shownParams(step.params),
     listOf(step, 'triggers').join(' '),

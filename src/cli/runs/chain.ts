@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { runWord } from '../../state/runs/explanations/run-words.ts';
 import { formatDuration } from '../../state/schedules/local-time.ts';
 import { type ApiClient, codeOf, objectIn, objectsIn, objectsOf, refusalOf, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
@@ -92,7 +93,7 @@ function rowOf(run: JsonObject, runs: readonly JsonObject[], axis: Axis): readon
   const late = lateMs === 0 ? '' : `${formatDuration(lateMs)} late: ${textOf(run, 'delay')}`;
   return [
     textOf(run, 'job'),
-    { text: state.replaceAll('_', ' '), style: styles[state] },
+    { text: runWord(state, run), style: styles[state] },
     shownTime(started),
     shownDuration(started, ended),
     barOf(started, ended, axis),

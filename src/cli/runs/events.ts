@@ -2,12 +2,12 @@ import type { Command } from 'commander';
 import { type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { compareIds, parseId } from '../../state/machine/change-messages.ts';
+import { runWord } from '../../state/runs/explanations/run-words.ts';
 import { withApi } from '../client/api-client.ts';
 import { streamEvents } from '../client/event-stream.ts';
 import { type ApiOptions, addApiOptions, parseCount } from '../program/shared.ts';
 import { type CliHost, untilInterrupted } from '../program/types.ts';
 import { type Paint, painter, type StyleName, shownDuration } from '../show/table.ts';
-import { statusWord } from '../show/words.ts';
 import { shownReason } from './execution-requests.ts';
 
 interface EventsOptions extends ApiOptions {
@@ -141,7 +141,7 @@ function detailsOf(event: JsonObject): readonly string[] {
     case 'launch waits':
       return [`attempt ${numberOf(event, 'attempt')}`, text('reason'), `due ${text('due')}`];
     case 'launch ended':
-      return [statusWord(text('status')) || 'nothing ran'];
+      return [runWord(text('status')) || 'nothing ran'];
     case 'launch skipped':
     case 'launch missed':
       return [...rangeOf(event), shownReason(event)];
@@ -149,12 +149,7 @@ function detailsOf(event: JsonObject): readonly string[] {
       return [text('execution'), ...attemptOf(event)];
     case 'execution ended': {
       const duration = shownDuration(text('started_at'), text('finished_at'));
-      return [
-        text('execution'),
-        statusWord(text('outcome')),
-        ...(duration === '' ? [] : [duration]),
-        ...attemptOf(event),
-      ];
+      return [text('execution'), runWord(text('outcome')), ...(duration === '' ? [] : [duration]), ...attemptOf(event)];
     }
     case 'execution stopping':
       return [text('execution'), text('reason')];

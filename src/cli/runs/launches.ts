@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander';
 import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { runWord } from '../../state/runs/explanations/run-words.ts';
 import { formatDuration } from '../../state/schedules/local-time.ts';
 import type { Listed } from '../client/answer-types.ts';
 import { objectsIn, withApi } from '../client/api-client.ts';
@@ -66,7 +67,7 @@ function launchRow(launch: Listed<'GET /v1/launches'>, time: TimeFormat): readon
   const state = textOf(launch, 'state');
   return [
     textOf(launch, 'job'),
-    { text: state, style: styles[state] },
+    { text: runWord(state, { blocked: 'blocked' in launch && launch.blocked }), style: styles[state] },
     time(textOf(launch, 'from') || textOf(launch, 'scheduled_at')),
     String(numberOf(launch, 'count') || 1),
     reasonOf(launch),

@@ -2,18 +2,21 @@ import type { Command } from 'commander';
 import { Option } from 'commander';
 import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { runWord } from '../../state/runs/explanations/run-words.ts';
 import { runLimits } from '../../state/runs/limits.ts';
 import type { Answer, Listed } from '../client/answer-types.ts';
-import { type ApiClient, objectIn, objectsIn, withApi } from '../client/api-client.ts';
+import { type ApiClient, codeOf, objectIn, objectsIn, refusalOf, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { reasonOf } from '../jobs/job-notes.ts';
 import { periodText, searchOutputs } from '../outputs/search.ts';
 import { type ApiOptions, addApiOptions, nonEmpty, parseCount } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
+import { CliError } from '../program/types.ts';
 import { someNames } from '../show/groups.ts';
 import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
-import type { TimeFormat } from '../show/time-zone.ts';
+import { type TimeFormat, timesIn } from '../show/time-zone.ts';
 import { quantity } from '../show/words.ts';
+import { daysText } from './days.ts';
 import { executionsOf, jobPath, nestedText, shownReason } from './execution-requests.ts';
 import { executionColumns, executionRow } from './executions.ts';
 import { readUnrepeatedText } from './unrepeated.ts';
@@ -30,18 +33,20 @@ interface RunsOptions extends ApiOptions {
 }
 
 /** Statuses of runs that somebody may have to look at. */
-const notable = 'failed,recovered,stopped,missed';
+const notable = 'failed,repeated,stopped,missed';
+
+const defaultCount = 100;
 
 export function addRunsCommand(program: Command, host: CliHost): void {
   const runs = program
     .command('runs [job]')
     .description(
-      'Show how the runs of a period went, by default of the last 24 hours: what failed and what did not run. With a job, list all its runs',
+      'Show how the runs of a period went, by default of the last 24 hours: what failed and what did not run. With a job, list all its runs or, for more than 31 days, count them by day',
     )
     .usage('[job] [options]')
     .option(
       '--since <time>',
-      'Only runs that were due after this time, such as 22:00, 12h or 2026-12-24T22:00:00Z',
+      'Only runs that were due after this time, such as 22:00, 365d or 2026-12-24T22:00:00Z',
       '24h',
     )
     .option('--before <time>', 'Only runs that were due before this time')
@@ -49,7 +54,7 @@ export function addRunsCommand(program: Command, host: CliHost): void {
     .option('--reason <text>', 'Only runs that were stopped, missed or skipped for a reason that contains this text')
     .option(
       '--status <list>',
-      `succeeded, failed, recovered, stopped, missed (also lists blocked runs) or skipped (default: ${notable})`,
+      `succeeded, failed, repeated, stopped, missed (also lists blocked runs) or skipped (default: ${notable})`,
     )
     .addOption(
       new Option('--search <text>', 'List the runs whose stored output contains this text').conflicts([
@@ -58,7 +63,7 @@ export function addRunsCommand(program: Command, host: CliHost): void {
       ]),
     )
     .option('--all', 'List all runs, also successful and skipped ones')
-    .option('-n, --count <number>', 'Maximum number of listed runs', parseCount, 100);
+    .option('-n, --count <number>', 'Maximum number of listed runs', parseCount, defaultCount);
   addApiOptions(runs).action((job: string | undefined, options: RunsOptions) =>
     options.search === undefined
       ? showRuns(job, options, host)
@@ -69,6 +74,8 @@ export function addRunsCommand(program: Command, host: CliHost): void {
 const columns: readonly Column[] = ['JOB', 'DUE', 'STATUS', 'RUN', { title: 'WHY', ifNarrow: 'below' }];
 const styles: Readonly<Record<string, StyleName>> = {
   failed: 'red',
+  'partly failed': 'red',
+  lost: 'red',
   missed: 'red',
   blocked: 'red',
   succeeded: 'green',
@@ -85,14 +92,20 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
     ...(owner && { owner }),
     ...(job && { job }),
   });
+  const statuses = options.status ?? (all || job || reason !== undefined ? '' : notable);
   const filter = {
-    status: options.status ?? (all || job || reason !== undefined ? '' : notable),
+    status: statuses.replace(runWord('recovered'), 'recovered'),
     ...(reason && { reason }),
   };
   await withApi(api, host, async (client) => {
-    const summary = json
-      ? null
-      : objectIn(await client.ask({ method: 'GET', path: `v1/runs/summary?${period}`, about: 'the runs' }));
+    const report =
+      json && job === undefined
+        ? null
+        : await client.send({ method: 'GET', path: `v1/runs/summary?${period}`, about: 'the runs' });
+    // Reports refuse long periods. If a time is invalid instead, the request for the days fails too.
+    if (job !== undefined && report?.status === 400 && (await showDays(client, job, options, host))) return;
+    if (report !== null && report.status !== 200) throw refusalOf(report, 'the runs');
+    const summary = report && objectIn(report);
     // With exactly the same period, the server takes the list from the report that it has just created.
     if (summary !== null) for (const end of ['from', 'to'] as const) period.set(end, textOf(summary, end));
     const runs: Listed<'GET /v1/runs'>[] = [];
@@ -105,10 +118,17 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
       total = answer.total;
       if (runs.length >= total) break;
     }
-    if (summary === null) {
+    if (summary === null || json) {
       host.output.out(`${JSON.stringify(runs)}\n`);
+      if (summary?.stored_since)
+        host.output.error(
+          `Incomplete: not all runs before ${summary.stored_since} are still stored. For counts by day, use --since 365d\n`,
+        );
       return;
     }
+    const days =
+      job !== undefined && owner === undefined && summary.stored_since ? await readDays(client, job, options) : null;
+    if (days !== null) host.output.out(`${daysText(objectIn(days), host)}\nStill stored: `);
     const counts = summary.statuses;
     host.output.out(`${isJsonObject(counts) ? summaryOf(counts) : ''}\n`);
     if (summary.partly_done !== undefined)
@@ -130,6 +150,31 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
     if (total > runs.length) host.output.error(`${total - runs.length} more; ${advice}\n`);
     host.output.error(`${periodText(since)}\n`);
   });
+}
+
+/** Null if the server is of an earlier release. */
+async function readDays(client: ApiClient, job: string, { since, before }: RunsOptions) {
+  const query = new URLSearchParams({ from: since, ...(before && { to: before }) });
+  const about = `job ${visible(job)}`;
+  const answer = await client.send({ method: 'GET', path: jobPath(job, `/days?${query}`), about });
+  if (answer.status === 404 && codeOf(answer) !== 'job_not_found') return null;
+  if (answer.status !== 200) throw refusalOf(answer, about);
+  return answer;
+}
+
+/** Returns false if the server has no days. */
+async function showDays(client: ApiClient, job: string, options: RunsOptions, host: CliHost): Promise<boolean> {
+  const answer = await readDays(client, job, options);
+  if (answer === null) return false;
+  const { status, reason, owner, count, json } = options;
+  if ((status ?? reason ?? owner) !== undefined || count !== defaultCount)
+    throw new CliError(
+      'runs of more than 31 days are only counted. Remove --status, --reason, --owner and --count, or choose a shorter period',
+    );
+  const days = objectIn(answer);
+  host.output.out(json ? `${answer.text}\n` : daysText(days, host));
+  if (!json) host.output.out(await readUnrepeatedText(client, { job }, timesIn(days.timezone), host));
+  return true;
 }
 
 const latestAttempts = 5;
@@ -158,13 +203,13 @@ function summaryOf(counts: Partial<Answer<'GET /v1/runs/summary'>['statuses']>):
   const parts = (['succeeded', 'failed', 'recovered', 'stopped', 'missed', 'blocked', 'skipped'] as const)
     .map((key) => [numberOf(counts, key), key] as const)
     .filter(([count]) => count > 0)
-    .map(([count, key]) => `${count.toLocaleString('en')} ${key}`);
+    .map(([count, key]) => `${count.toLocaleString('en')} ${runWord(key)}`);
   return parts.length === 0 ? 'No runs have ended in this period' : parts.join(', ');
 }
 
 function statusOf(run: Listed<'GET /v1/runs'>): string {
   if (run.missing_nodes !== undefined) return 'partly done';
-  return run.status === 'missed' && run.blocked ? 'blocked' : textOf(run, 'status');
+  return run.status === 'recovered' ? runWord(run.status) : runWord(textOf(run, 'result'), run);
 }
 
 function rowOf(run: Listed<'GET /v1/runs'>, time: TimeFormat): readonly Cell[] {

@@ -121,7 +121,7 @@ async function runJob(name: string, options: RunOptions, host: CliHost): Promise
       return;
     }
     if (!wait) {
-      if (!json) host.output.out(`${await describeStart(client, name, answer.launch)}\n`);
+      if (!json) host.output.out(`${await describeStart(client, name, answer.launch, host)}\n`);
       return;
     }
     const outcome = await readRunResult(client, name, answer, host);
@@ -149,17 +149,26 @@ async function showRun(client: ApiClient, name: string, answer: Started, host: C
   }
   const [state, text] = [textOf(ended, 'state'), textOf(ended, 'answer')];
   if (state !== 'succeeded') throw new CliError(`${visible(name)}: ${visible(text)}`, exitCodes.jobFailed);
+  reportAbsence(ended, host);
+}
+
+/** A manual run doesn't wait for nodes that are away, so its success doesn't include them. */
+function reportAbsence({ job, absence, failed_nodes: owing }: Answer<'GET /v1/runs/{run}'>, host: CliHost): void {
+  if (absence === undefined) return;
+  const advice = owing === undefined ? '' : `. To complete the run later: carillon run ${job} --failed-nodes`;
+  host.output.error(`Warning: ${visible(absence + advice)}\n`);
 }
 
 /** Says that a job has started, or why it still has to wait. `launch` is empty if the server doesn't report launches. */
-async function describeStart(client: ApiClient, name: string, launch: string): Promise<string> {
+async function describeStart(client: ApiClient, name: string, launch: string, host: CliHost): Promise<string> {
   const shown = visible(name);
   const follow = `Started ${shown}. To follow its output: carillon logs -f ${shown}`;
   if (launch === '') return follow;
   const own = (await executionsOf(client, name)).find((execution) => textOf(execution, 'group') === launch);
-  if (own !== undefined) return `${follow} ${visible(idOf(own))}`;
   const run = runId(stamp(BigInt(launch)));
   const found = await client.send({ method: 'GET', path: `v1/runs/${run}`, about: `run ${run}` });
+  if (found.status === 200) reportAbsence(objectIn(found), host);
+  if (own !== undefined) return `${follow} ${visible(idOf(own))}`;
   if (found.status !== 200 || textOf(objectIn(found), 'state') !== 'waiting') return follow;
   return `${shown}: ${visible(textOf(objectIn(found), 'answer'))}. To see its progress: carillon status ${shown}`;
 }
@@ -187,6 +196,7 @@ async function readRunResult(
   const run = objectIn(found);
   const lastAttempt = objectsOf(run, 'attempts').at(-1);
   if (lastAttempt !== undefined) reportHttpStatus(lastAttempt, host);
+  reportAbsence(run, host);
   const { state } = run;
   return isResult(state) ? state : null;
 }

@@ -15,7 +15,7 @@ import { painter, renderTable } from '../show/table.ts';
 import { type TimeFormat, timesIn } from '../show/time-zone.ts';
 import { executionsOf, isRunning, jobPath } from './execution-requests.ts';
 import { executionColumns, executionRow } from './executions.ts';
-import { showTop } from './top.ts';
+import { showBriefly, showTop } from './top.ts';
 import { healthText, readUnrepeatedText } from './unrepeated.ts';
 
 export function addStatusCommand(program: Command, host: CliHost): void {
@@ -31,14 +31,15 @@ export function addStatusCommand(program: Command, host: CliHost): void {
 async function showCluster(options: ApiOptions, host: CliHost): Promise<void> {
   if (options.json) return showTop({ ...options, once: true }, host);
   // The server reads both at the same time.
+  const shownJobs = withApi(options.api, host, (client) => showBriefly(client, host));
   const [further] = await Promise.all([
     withApi(options.api, host, async (client) => {
       const time = await timeFormatFor(client);
-      const unrepeated = await readUnrepeatedText(client, { limit: briefUnrepeated }, time, host);
+      const unrepeated = await readUnrepeatedText(client, { limit: briefUnrepeated, shownJobs }, time, host);
       const pauses = await readPausesText(client, time);
       return unrepeated + pauses + (await readActiveRerunsText(client)) + (await readUnheardText(client));
     }),
-    showTop({ ...options, once: true }, host, true),
+    shownJobs,
   ]);
   host.output.out(further);
 }
@@ -73,7 +74,8 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
     const lines = [
       `${name}: ${job.disabled === true ? 'disabled' : isActive ? 'running' : state}`,
       ...(await readWaitLines(client, job, time)),
-      `Latest run: ${textOf(latest, 'answer')}`,
+      // For a job that was never due, the server explains its first due time.
+      ...(latest.outcome === 'upcoming' ? [] : [`Latest run: ${textOf(latest, 'answer')}`]),
       await nextText(client, job, time),
       `Attempts: ${numberOf(job, 'success_count')} succeeded, ${numberOf(job, 'error_count')} failed`,
     ];

@@ -3,6 +3,7 @@ import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { toPlainText } from '../../encoding/plain-text.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { problemLimits } from '../../state/problems/limits.ts';
+import { runWord } from '../../state/runs/explanations/run-words.ts';
 import type { Answer, AnyExecution, Listed } from '../client/answer-types.ts';
 import {
   type ApiClient,
@@ -155,7 +156,7 @@ export function bodyLines({ nowMs, snapshot, recent, isBrief }: Frame, view: Vie
   ]);
   const failingRows = failing.map(({ job, status, last_error: lastError, error_count: errors }) => [
     { text: job, style: 'red' as const },
-    status,
+    runWord(status),
     time(lastError),
     String(errors),
   ]);
@@ -448,15 +449,28 @@ export function addTopCommand(program: Command, host: CliHost): void {
   addApiOptions(top).action((options: TopOptions) => showTop(options, host));
 }
 
-export async function showTop({ api, json, once }: TopOptions, host: CliHost, isBrief = false): Promise<void> {
+/** Prints the first part of `carillon status`. Returns the jobs that its problems name. */
+export async function showBriefly(client: ApiClient, host: CliHost): Promise<ReadonlySet<string>> {
+  const snapshot = await readSnapshot(client);
+  printOnce(client, snapshot, host, true);
+  const causes = snapshot.problems === null ? [] : objectsOf(snapshot.problems, 'causes').slice(0, briefCauses);
+  return new Set(
+    causes.flatMap(({ jobs, state }) => (jobs.length === 1 && state !== 'late' && state !== 'slow' ? jobs : [])),
+  );
+}
+
+function printOnce(client: ApiClient, snapshot: Snapshot, host: CliHost, isBrief: boolean): void {
+  const frame = { api: client.url.href, nowMs: host.clock.nowMs(), snapshot, problem: null, recent: null, isBrief };
+  host.output.out(`${plainLines(frame, firstView, painter(host)).join('\n').trimEnd()}\n`);
+}
+
+export async function showTop({ api, json, once }: TopOptions, host: CliHost): Promise<void> {
   const { openScreen } = host.terminal;
   await withApi(api, host, async (client) => {
     const snapshot = await readSnapshot(client);
     if (json) host.output.out(`${snapshotJson(snapshot)}\n`);
-    else if (once || openScreen === null) {
-      const frame = { api: client.url.href, nowMs: host.clock.nowMs(), snapshot, problem: null, recent: null, isBrief };
-      host.output.out(`${plainLines(frame, firstView, painter(host)).join('\n').trimEnd()}\n`);
-    } else await new Top(client, host, snapshot).run(openScreen());
+    else if (once || openScreen === null) printOnce(client, snapshot, host, false);
+    else await new Top(client, host, snapshot).run(openScreen());
   });
 }
 

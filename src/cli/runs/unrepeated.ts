@@ -1,20 +1,23 @@
 import { textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { runWord } from '../../state/runs/explanations/run-words.ts';
 import type { Answer, AnyJob } from '../client/answer-types.ts';
 import { type ApiClient, listOf, objectIn } from '../client/api-client.ts';
 import { wordOf } from '../crontabs/switch-steps.ts';
 import type { CliHost } from '../program/types.ts';
 import { painter, renderTable } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
-import { quantity, statusWord } from '../show/words.ts';
+import { quantity } from '../show/words.ts';
 import { jobPath } from './execution-requests.ts';
 import { shownParams } from './params.ts';
 
 /** Says whether a job works. Empty if it hasn't run yet. */
 export function healthText(job: AnyJob): string {
   const [status, parents] = [textOf(job, 'status'), listOf(job, 'blocked_by')];
+  const stopped = textOf(job, 'stopped_job');
+  if (stopped !== '') return stopped === job.name ? 'stopped' : `stopped with ${stopped}`;
   if (job.undone_due_time !== undefined && !status.endsWith('failed')) return 'not done';
-  if (job.blocked_by === undefined || status.endsWith('failed')) return statusWord(status);
+  if (job.blocked_by === undefined || status.endsWith('failed')) return runWord(status);
   return parents.length === 0 ? 'blocked' : `blocked by ${parents.join(' and ')}`;
 }
 
@@ -34,7 +37,7 @@ export function unrepeatedTable(runs: readonly Unrepeated[], time: TimeFormat, h
   const rows = runs.slice(0, listedUnrepeated).map((run) => {
     const { job, scheduled_at: at, state, nodes, reason } = run;
     const details = [...identifyRequest(run), nodes && `on ${nodes.join(', ')}`, reason];
-    return [job, time(at), state.replace('_', ' '), details.filter((text) => text).join('; ')];
+    return [job, time(at), runWord(state, run), details.filter((text) => text).join('; ')];
   });
   return renderTable(['NOT DONE', 'DUE', 'STATE', 'DETAILS'], rows, painter(host));
 }
@@ -46,11 +49,14 @@ interface Listed {
   readonly total: number;
   readonly runs: readonly Unrepeated[];
   readonly earlier?: number;
+  /** Runs that are only counted, because the output already has a row for them. */
+  readonly isShown?: ((run: Unrepeated) => boolean) | undefined;
+  readonly maxRows?: number;
 }
 
 /** Describes the runs whose work is missing. `selection`: the options of `jobs rerun` that select them. */
 export function unrepeatedText(
-  { total, runs, earlier = 0 }: Listed,
+  { total, runs, earlier = 0, isShown, maxRows = listedUnrepeated }: Listed,
   selection: string,
   time: TimeFormat,
   host: CliHost,
@@ -64,33 +70,42 @@ export function unrepeatedText(
       : `${quantity(earlier, 'earlier run')} not done, from before a success. If a later run makes earlier ones unnecessary, set latest_only: true in the job\n`;
   const current = runs.filter((run) => run.is_earlier !== true);
   if (current.length === 0 && earlier > 0) return `\n${aboutEarlier}To see what can be repeated: ${plan}\n`;
-  const unlisted = total - earlier - Math.min(current.length, listedUnrepeated);
+  const rows = current.filter((run) => !isShown?.(run)).slice(0, maxRows);
+  const unlisted = total - earlier - rows.length;
   const aboutUnlisted = unlisted > 0 ? `and ${unlisted} more\n` : '';
-  const table = unrepeatedTable(current, time, host) + aboutUnlisted + aboutEarlier;
+  const aboutCurrent =
+    rows.length === 0 ? `${quantity(unlisted, 'run')} not done\n` : unrepeatedTable(rows, time, host) + aboutUnlisted;
+  const table = aboutCurrent + aboutEarlier;
   const repeatable = runs.filter(mayRerun).length;
   // The command dismisses all runs, also those that the list leaves out and that a rerun could repeat.
   if (repeatable === 0 && runs.length === total)
     return `\n${table}Carillon can't repeat ${total === 1 ? 'this run' : 'these runs'}. To remove ${total === 1 ? 'it' : 'them'} from the list: ${dismiss}\n`;
-  const all =
-    total === 1 ? 'this run' : `${total > Math.min(current.length, listedUnrepeated) ? 'all' : 'these'} ${total} runs`;
+  const all = total === 1 ? 'this run' : `${total > rows.length ? 'all' : 'these'} ${total} runs`;
   const which = repeatable === runs.length ? all : 'the runs that Carillon can start';
   return `\n${table}To repeat ${which}: ${plan}\n`;
 }
 
+interface Wanted {
+  readonly job?: string | undefined;
+  readonly owner?: string | undefined;
+  readonly limit?: number;
+  /** Jobs whose problems are printed above, so that their runs need no rows. */
+  readonly shownJobs?: Promise<ReadonlySet<string>>;
+}
+
+/** Number of runs among which those of other jobs than `shownJobs` are searched. */
+const searchedUnrepeated = 500;
+
 /** The same for a job, an owner or the whole cluster. Empty if the server doesn't list such runs, like Dkron. */
 export async function readUnrepeatedText(
   client: ApiClient,
-  {
-    job,
-    owner,
-    limit = listedUnrepeated,
-  }: { readonly job?: string | undefined; readonly owner?: string | undefined; readonly limit?: number },
+  { job, owner, limit = listedUnrepeated, shownJobs }: Wanted,
   time: TimeFormat,
   host: CliHost,
 ): Promise<string> {
   // Otherwise, the earlier runs of a job that works again could take the place of more urgent ones.
   const query = new URLSearchParams({
-    limit: String(limit),
+    limit: String(shownJobs === undefined ? limit : searchedUnrepeated),
     earlier: 'false',
     ...(job && { job }),
     ...(owner && { owner }),
@@ -99,8 +114,9 @@ export async function readUnrepeatedText(
   const selection = ['--not-done', job && `--job ${job}`, owner && `--owner ${wordOf(owner)}`];
   if (answer.status !== 200) return '';
   const { total, runs, earlier } = objectIn(answer);
+  const shown = await shownJobs;
   return unrepeatedText(
-    { total: total + earlier, runs, earlier },
+    { total: total + earlier, runs, earlier, maxRows: limit, isShown: (run) => shown?.has(run.job) === true },
     selection.filter((one) => one).join(' '),
     time,
     host,

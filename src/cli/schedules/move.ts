@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { goDurationMs } from '../../encoding/go-text.ts';
 import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { shortSchedule } from '../../schedule/foreign-schedules.ts';
 import { objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import { requestBulkChange } from '../jobs/bulk-changes.ts';
 import { type ApiOptions, addApiOptions, answersYes } from '../program/shared.ts';
@@ -68,7 +69,7 @@ async function moveJobs(names: readonly string[], options: MoveOptions, host: Cl
     host.output.error(`${visible(textOf(one, 'job'))} is not moved: it ${visible(textOf(one, 'problem'))}\n`);
   if (json && dryRun) host.output.out(`${answer.text}\n`);
   else if (!json) {
-    const rows = moves.map((one) => (['job', 'before', 'after'] as const).map((key) => textOf(one, key)));
+    const rows = moves.map(({ job, before, after }) => [job, shortSchedule(before), shortSchedule(after)]);
     const peak = `Highest number of active runs in the next 24 hours: ${peakOf(plan.before)} → ${peakOf(plan.after)}\n`;
     if (moves.length > 0) host.output.out(`${renderTable(columns, rows, painter(host))}${peak}`);
     else host.output.error('No job is moved\n');

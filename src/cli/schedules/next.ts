@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { afterEndWords } from '../../schedule/after-end.ts';
+import { shortSchedule } from '../../schedule/foreign-schedules.ts';
 import { jobLimits } from '../../state/jobs/limits.ts';
 import type { AnyJob } from '../client/answer-types.ts';
 import { type ApiClient, codeOf, listOf, objectIn, parentsIn, refusalOf, withApi } from '../client/api-client.ts';
@@ -28,7 +29,7 @@ const isOnWebhook = (job: AnyJob): boolean =>
 /** Describes what starts the job, for a column of a table. */
 export function timingText(job: AnyJob): string {
   if (isOnWebhook(job)) return 'On webhook';
-  return parentsIn(job).length === 0 ? textOf(job, 'schedule') : afterText(job);
+  return parentsIn(job).length === 0 ? shortSchedule(textOf(job, 'schedule')) : afterText(job);
 }
 
 const skippedMark = ' (skipped)';
@@ -93,7 +94,7 @@ function reasonWithoutTimes(job: AnyJob, time?: TimeFormat): string | null {
   const parent = textOf(job, 'parent_job');
   if (isJsonObject(job.after)) return `has no schedule: it runs ${visible(afterText(job))}`;
   if (parent !== '') return `has no schedule: it runs after each success of ${visible(parent)}`;
-  const schedule = textOf(job, 'schedule');
+  const schedule = shortSchedule(textOf(job, 'schedule'));
   if (isOnWebhook(job)) return 'runs on webhook: it has no schedule';
   if (schedule === '@manually') return 'has no schedule: it only runs when it is started manually';
   if (shownTime(textOf(job, 'next')) === '' && schedule.endsWith(afterEndWords))

@@ -1,11 +1,9 @@
+import { type RunMarks, runWord } from '../../state/runs/explanations/run-words.ts';
 import { formatDuration } from '../../state/schedules/local-time.ts';
 
-/** The status of a job or an event contains Dkron's `success`. The command line always says `succeeded`. */
-export const statusWord = (status: string): string => (status === 'success' ? 'succeeded' : status);
-
 /** A job in the state `never_runs` does run again when its node is back. */
-export const problemStateWords = (state: string): string =>
-  state === 'never_runs' ? "can't run" : state.replace('_', ' ');
+export const problemStateWords = (state: string, marks?: RunMarks): string =>
+  state === 'never_runs' ? "can't run" : runWord(state, marks);
 
 export const quantity = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
 

@@ -24,6 +24,10 @@ export interface BlockedJob {
 const isStopped = ({ failures, misses, condition }: AffectedJob): boolean =>
   failures + misses > 0 || (condition !== null && condition.state !== 'slow' && condition.state !== 'runs_twice');
 
+/** Whether a child has started although this run has failed, for example because the failure was reported late. */
+export const hasStartedDespite = ({ after, blocked, latestRun }: JobRecord, failedRun: Stamp): boolean =>
+  (after?.on ?? 'success') === 'success' && blocked === null && latestRun > failedRun;
+
 /** Returns the jobs that only start after a success of the affected ones. */
 export function findBlockedJobs(
   state: Pick<StateReads, 'job'>,
@@ -40,7 +44,9 @@ export function findBlockedJobs(
   // The map grows while it is iterated, because a blocked job blocks its own children.
   for (const [name, stop] of parents) {
     const parent = state.job(name);
-    for (const { name: job, disabled, after } of parent === undefined ? [] : childrenOf(state, parent)) {
+    for (const child of parent === undefined ? [] : childrenOf(state, parent)) {
+      const { name: job, disabled, after } = child;
+      if (stop !== null && hasStartedDespite(child, stop.runStamp)) continue;
       const hasOtherParent = after?.when === 'any' && after.jobs.some((other) => !parents.has(other as JobName));
       const needsSuccess = (after?.on ?? 'success') === 'success';
       if (disabled || isAffected.has(job) || parents.has(job) || hasOtherParent || !needsSuccess) continue;

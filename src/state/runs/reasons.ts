@@ -154,3 +154,11 @@ export const isBlocked = (reason: Reason | undefined): boolean =>
 
 export const reasonOfAbsence = (nodes: readonly string[]): Reason =>
   because('nodes_away', nodes.length, nodes[0] ?? '');
+
+/** Whether the work is missing because a newer run has replaced its run, which had started. */
+export const isReplacement = (reason: Reason | undefined): boolean =>
+  reason?.code === 'cut_short' || reason?.code === 'always_replaced';
+
+/** The same, or because a user has stopped the run. */
+export const isStop = (reason: Reason | undefined): boolean =>
+  isReplacement(reason) || reason?.code === 'stopped_unfinished';

@@ -54,19 +54,20 @@ export function historyOf<One extends Pick<Run, 'state' | 'stop' | 'started_at'>
   return (missed.length === 0 ? entries : entries.sort((a, b) => b.atMs - a.atMs)).slice(0, most);
 }
 
-type Health = Pick<ListedJob, 'status' | 'blocked_by'>;
+type Health = Pick<ListedJob, 'status' | 'blocked_by' | 'stopped_job'>;
 
 /** Answers whether a job works. The server decides this, because the run that ended last may be a backfill or a trial. */
-export function healthOf({ status, blocked_by: parents }: Health): StateName {
+export function healthOf({ status, blocked_by: parents, stopped_job: stopped }: Health): StateName {
   if (status === 'failed') return 'failed';
   if (status === 'partially_failed') return 'partly';
   if (parents !== undefined) return 'blocked';
+  if (stopped !== undefined) return 'stopped';
   return status === 'success' ? 'succeeded' : 'fresh';
 }
 
 /** Returns whether a job is running, disabled or about to be retried, and otherwise whether it works. */
 export function jobState(
-  job: Health & Pick<ListedJob, 'disabled' | 'runs' | 'missed_runs' | 'not_repeated'>,
+  job: Health & Pick<ListedJob, 'disabled' | 'runs' | 'missed_runs' | 'not_repeated' | 'undone_due_time'>,
 ): StateName {
   const [last] = job.runs ?? [];
   if (last?.state === 'running') return 'running';
@@ -77,12 +78,16 @@ export function jobState(
   const [missed] = job.missed_runs ?? [];
   const isLatestMissed = missed?.state === 'missed' && Date.parse(missed.to) > Date.parse(last?.started_at ?? '0');
   if (isLatestMissed && health !== 'blocked' && job.not_repeated !== undefined) return 'missed';
+  if (health === 'succeeded' && job.undone_due_time !== undefined) return 'unrepeated';
   return last?.stop !== undefined && health !== 'blocked' ? runState(last) : health;
 }
 
-/** Returns the word for the state of a job, with the parents that block it. */
-export const jobStateWords = (state: StateName, { blocked_by: parents = [] }: Health): string =>
-  state === 'blocked' && parents.length > 0 ? `Blocked by ${parents.join(' and ')}` : stateWords[state];
+/** Returns the word for the state of a job, with the other jobs that have caused it. */
+export function jobStateWords(state: StateName, job: Health & { readonly name?: string }): string {
+  const { name, blocked_by: parents = [], stopped_job: stopped = name } = job;
+  if (state === 'stopped' && stopped !== name) return `Stopped with ${stopped}`;
+  return state === 'blocked' && parents.length > 0 ? `Blocked by ${parents.join(' and ')}` : stateWords[state];
+}
 
 export const isUnwell = (state: StateName): boolean => ['failed', 'partly', 'stopped', 'lost'].includes(state);
 

@@ -29,6 +29,7 @@ export function problemSentence(problem: Problem, cause?: Cause): string {
     case 'lost':
       return lostWords(problem, node ?? '');
     case 'missed':
+      if (problem.stopped || problem.blocked) return capital(problem.explanation ?? error);
       return `Missed ${count === 1 ? 'a run' : `${count.toLocaleString(locale)} runs`}: ${title === '' ? (problem.explanation ?? error) : title.slice(0, 1).toLowerCase() + title.slice(1)}`;
     case 'late':
       if (node === undefined) return `Due since ${timeOfDay(since)}, but not started: ${error}`;

@@ -1,5 +1,6 @@
 import { toString as describeCron } from 'cronstrue';
 import type { Job } from '../../../dist/api-types.d.ts';
+import { shortSchedule } from '../../schedule/foreign-schedules.ts';
 import { describeSchedule } from '../../schedule/kinds.ts';
 import { afterWords } from './after.ts';
 import { locale } from './formats.ts';
@@ -42,7 +43,7 @@ const units: readonly (readonly [letter: string, one: string])[] = [
 export function scheduleWords({ schedule, ...follower }: Timed): string {
   if (follower.parent_job !== '') return afterWords(follower);
   if (follower.trigger && (schedule === '' || schedule === '@manually')) return 'On webhook';
-  return specWords(schedule) ?? schedule;
+  return specWords(schedule) ?? shortSchedule(schedule);
 }
 
 /** Describes a schedule in words. Returns null if this isn't possible. */

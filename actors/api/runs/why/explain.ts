@@ -1,4 +1,5 @@
 import { wallMs, wallMsOf } from '../../../../src/common/units.ts';
+import { shortSchedule } from '../../../../src/schedule/foreign-schedules.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
 import { onNodeOf } from '../../../../src/state/inbound/records.ts';
 import { firstResultOf, plainStates } from '../../../../src/state/runs/attempt-state.ts';
@@ -89,7 +90,7 @@ function definitionFacts({
   const { job, by, isCreated } = definition;
   const schedule =
     job.parentJob === ''
-      ? `${job.schedule === '' ? 'no schedule' : `Schedule ${job.schedule}`}, ${zoneOfSchedule(job.schedule, { jobTimes, defaultZone })}`
+      ? `${job.schedule === '' ? 'no schedule' : `Schedule ${shortSchedule(job.schedule)}`}, ${zoneOfSchedule(job.schedule, { jobTimes, defaultZone })}`
       : 'Runs after other jobs';
   const change = by === null ? '' : `. ${isCreated ? 'Created' : 'Changed'} at ${times.at(by.atMs)}${byWhom(by)}`;
   facts.push(fact('definition', `${schedule}${change}`, by?.atMs ?? null, { definition }));

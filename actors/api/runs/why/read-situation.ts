@@ -9,10 +9,11 @@ import {
   wallMsOfInstant,
 } from '../../../../src/common/units.ts';
 import { dateOfDay } from '../../../../src/schedule/calendars.ts';
+import { hasDueTimes } from '../../../../src/schedule/kinds.ts';
 import type { Requester } from '../../../../src/state/access/records.ts';
 import { shownPings } from '../../../../src/state/inbound/shown-pings.ts';
 import { selectsJob } from '../../../../src/state/jobs/job-selector.ts';
-import { isPausedByFailures, type JobDefinition } from '../../../../src/state/jobs/records.ts';
+import { isPausedByFailures, type JobDefinition, type JobRecord } from '../../../../src/state/jobs/records.ts';
 import { liveTags, noNodeReason } from '../../../../src/state/nodes/live-tags.ts';
 import {
   describeCaseMismatch,
@@ -45,6 +46,7 @@ import { zoneOfTexts } from '../../schedules/time-zone.ts';
 import type { Services } from '../../server/services.ts';
 import { startOf, usualMs } from '../execution-texts.ts';
 import { holdOf } from '../wait-reasons.ts';
+import { describeLateResult } from './late-result.ts';
 import type { DefinitionInForce, DueInfo, ParentSituation, RunSituation, Situation } from './situation.ts';
 
 /** A definition with the period in which it was in force. The end is exclusive, and infinite for the current one. */
@@ -132,12 +134,20 @@ export class JobTimes {
     const { state } = this.#sources;
     const job = state.job(this.#name);
     const parents = job === undefined ? [] : parentsOf(job).map((parent) => findLastRun(state, parent, this.#nowMs));
+    if (job !== undefined && this.#wasDueWhileDisabled(job, Math.max(0, ...past))) return this.#nowMs;
     if (job?.blocked != null && job.waitsFor === null) return job.blocked.forMs;
     // If a parent has run after that time without starting this job, users want to know why the job isn't running now.
     if (parents.some(({ atMs }) => atMs !== null && atMs > Math.max(0, ...past))) return this.#nowMs;
     // The same applies if one of their own parents prevented them from running.
     if (job !== undefined && past.length > 0 && this.#parentDelay(job, this.#nowMs) !== '') return this.#nowMs;
     return past.length > 0 ? wallMs(Math.max(...past)) : (due.nextMs ?? this.#nowMs);
+  }
+
+  /** If so, the latest run doesn't answer why the job no longer runs. */
+  #wasDueWhileDisabled(job: JobRecord, latestMs: number): boolean {
+    if (!job.disabled || job.openRuns > 0 || job.parentJob !== '' || !hasDueTimes(job.schedule)) return false;
+    const next = this.#sources.rules.next(job, job.anchorMs, wallMs(latestMs || this.#nowMs));
+    return next !== null && wallMsOfInstant(next) <= this.#nowMs;
   }
 
   /**
@@ -232,6 +242,7 @@ export class JobTimes {
       waitedFor: this.#outcomes.waitOf(atMs),
       record,
       runs,
+      lateResult: describeLateResult(state, runs),
       repetition: findRepetition(this.#runs, atMs, null),
       unrepeated,
       blockage: unrepeated?.state === 'blocked' ? describeBlockage(state, unrepeated, times, this.#nowMs) : '',
@@ -296,6 +307,7 @@ export class JobTimes {
       outcome: absence === undefined ? null : rangeOfNote(noteOf(record)),
       // Only scheduled runs have a record of what they waited for.
       waitedFor: record.cause === 'schedule' ? situation.waitedFor : null,
+      lateResult: describeLateResult(state, begun?.executions ?? []),
       repetition: findRepetition(this.#runs, dueMs, runStamp),
       unrepeated: this.#unrepeated.find((run) => run.runStamp === runStamp) ?? null,
       others: this.#activeAt(dueMs).filter((one) => one.runStamp !== runStamp),

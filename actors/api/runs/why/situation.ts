@@ -69,6 +69,8 @@ export interface Situation {
   readonly record: Run | null;
   /** The executions of the run, in the order of their attempts. */
   readonly runs: readonly ExecutionRecord[];
+  /** See `describeLateResult`. */
+  readonly lateResult: string;
   /** The latest run that has repeated this one, in a rerun or backfill. Null if there is none. */
   readonly repetition: StoredRun | null;
   /** Set if the work of that time is still missing. */

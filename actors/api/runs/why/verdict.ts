@@ -14,7 +14,7 @@ import type { ExecutionRecord, RunResult } from '../../../../src/state/runs/reco
 import { hasSucceeded, isRunningAgain, isRunResult, knownResultOf } from '../../../../src/state/runs/run-results.ts';
 import { isTrialRun } from '../../../../src/state/runs/runs.ts';
 import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
-import { formatDuration } from '../../../../src/state/schedules/local-time.ts';
+import { formatDuration, LocalTimes } from '../../../../src/state/schedules/local-time.ts';
 import { durationMs, latenessMs, startOf } from '../execution-texts.ts';
 import { verdictOnAwaited } from './elsewhere.ts';
 import type { FactKind, Situation, Verdict } from './situation.ts';
@@ -28,7 +28,8 @@ export function reachVerdict(situation: Situation): Verdict {
     verdictOnRun(situation) ??
     verdictOnAbsence(situation) ??
     (situation.atMs > situation.nowMs ? verdictOnFuture(situation) : verdictOnUnknown(situation));
-  return { ...verdict, answer: `${verdict.answer}${trialText(situation)}${repetitionText(situation)}` };
+  const late = situation.lateResult === '' ? '' : `. ${situation.lateResult}`;
+  return { ...verdict, answer: `${verdict.answer}${late}${trialText(situation)}${repetitionText(situation)}` };
 }
 
 /** Says that the run had a different command or environment than the job, to be appended to the answer. */
@@ -68,7 +69,9 @@ function verdictOnRun(situation: Situation): Verdict | null {
   }
   if (running !== undefined) {
     const waits = running.progress?.waitingFor ? `. It is waiting: ${running.progress.waitingFor}` : '';
-    const answer = `Still running${onNodeOf(running)} since ${times.at(startOf(running))}${lateText(situation)}${waits}`;
+    // The text is about the present, so it needs the date even if the run began on the day that was asked for.
+    const since = new LocalTimes(times.zone, situation.nowMs).at(startOf(running));
+    const answer = `Still running${onNodeOf(running)} since ${since}${lateText(situation)}${waits}`;
     return { outcome: 'running', answer, decidedBy: lateKind(situation) };
   }
   // If retention has deleted the run, the history still has its result.

@@ -2,6 +2,7 @@ import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-ob
 import { formatInstant } from '../../../encoding/json-time.ts';
 import { visible } from '../../../encoding/visible-text.ts';
 import { unusedName } from '../../../importers/crontab/crontab-jobs.ts';
+import { shortSchedule } from '../../../schedule/foreign-schedules.ts';
 import { isComputedKey } from '../../../state/jobs/definition/defined-part.ts';
 import { decodeJob, explain, type JobDraft, submittedJob } from '../../../state/jobs/definition/job-json.ts';
 import { type JobRules, validateJob } from '../../../state/jobs/definition/job-rules.ts';
@@ -638,7 +639,8 @@ function readDefinition(job: JsonObject, rules: JobRules | null, stored?: JsonOb
       ? { ok: true, job: decoded.value }
       : secrets.keep(decoded.value, known?.ok ? known.value : undefined);
   if (!kept.ok) return { ok: false, error: describeLostSecret(kept.key) };
-  return { ok: true, definition: definitionOf(kept.job), shown: () => definitionOf(secrets.hide(kept.job)) };
+  const shown = () => definitionOf({ ...secrets.hide(kept.job), schedule: shortSchedule(kept.job.schedule) });
+  return { ok: true, definition: definitionOf(kept.job), shown };
 }
 
 const decode = (job: JsonObject): ReturnType<typeof decodeJob> =>

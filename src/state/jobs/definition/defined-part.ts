@@ -11,6 +11,7 @@ export const shownKeys: ReadonlySet<string> = new Set([
   'blocked_by',
   'not_repeated',
   'undone_due_time',
+  'stopped_job',
   'skips_next',
   'first_due',
   'only_earlier',

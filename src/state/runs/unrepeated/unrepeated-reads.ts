@@ -32,9 +32,10 @@ export function eachRunOf(record: UnrepeatedRun): readonly UnrepeatedRun[] {
 }
 
 type Reads = Pick<TableReader, 'get' | 'scan'>;
+type ListOwner = Pick<JobRecord, 'name' | 'unrepeated'>;
 
 /** Returns the stored record that contains this work. */
-export function findRecord(reads: Reads, job: JobRecord, work: WorkRef): UnrepeatedRun | undefined {
+export function findRecord(reads: Reads, job: ListOwner, work: WorkRef): UnrepeatedRun | undefined {
   if (job.unrepeated === null || work.forMs > job.unrepeated.latestMs) return undefined;
   let found = reads.get('unrepeated', unrepeatedKey(job.name, work));
   const search = (_: string, one: UnrepeatedRun): boolean => {
@@ -46,7 +47,7 @@ export function findRecord(reads: Reads, job: JobRecord, work: WorkRef): Unrepea
 }
 
 /** Returns the run for this work, if it is listed as not repeated. */
-export function findUnrepeated(reads: Reads, job: JobRecord, work: WorkRef): UnrepeatedRun | undefined {
+export function findUnrepeated(reads: Reads, job: ListOwner, work: WorkRef): UnrepeatedRun | undefined {
   const found = findRecord(reads, job, work);
   return found && eachRunOf(found).find(({ purpose }) => isSameWork(purpose, work));
 }

@@ -1,5 +1,6 @@
 import type { ReactNode } from 'react';
 import { Link, useParams } from 'wouter';
+import { runWord } from '../../../state/runs/explanations/run-words.ts';
 import { useLiveQuery } from '../../api/live.ts';
 import { Loading } from '../../components/loading.tsx';
 import { Notice } from '../../components/notice.tsx';
@@ -74,7 +75,7 @@ export default function NodePage() {
             </div>
             <div>
               <Section title="Not done" list={work.owed}>
-                {(run) => `${run.state.replace('_', ' ')}, due ${timeOfDay(run.scheduled_at)}`}
+                {(run) => `${runWord(run.state, run)}, due ${timeOfDay(run.scheduled_at)}`}
               </Section>
               <Section title="Can run nowhere else" list={work.only_here} />
             </div>

@@ -110,6 +110,7 @@ function effectOnJobs(cause: Cause): string {
     case 'lost':
       return `${runs} lost${until === null ? '' : ` ${atClock(until)}`}, outcome unknown`;
     case 'missed':
+      if (latest.stopped) return `${jobs} had runs that were replaced`;
       return `${jobs} ${latest.blocked ? 'were blocked' : 'missed runs'}`;
     case 'late':
       if (isUnstarted(latest)) return `${jobs} are due${from}, but have not started`;
@@ -132,7 +133,8 @@ function effectOnJob(problem: Problem): string {
     case 'lost':
       return `lost a run${when}, outcome unknown`;
     case 'missed':
-      if (problem.blocked) return `was blocked${count === 1 ? '' : ` ${number(count)} times, last`}${when}`;
+      if (problem.blocked || problem.stopped)
+        return `was ${problem.stopped ? 'replaced' : 'blocked'}${count === 1 ? '' : ` ${number(count)} times, last`}${when}`;
       return `missed ${count === 1 ? 'a run' : `${number(count)} runs, the last one`}${when}`;
     case 'late':
       if (isUnstarted(problem)) return `has been due for ${roughly(lateMs)}, but has not started`;

@@ -49,13 +49,13 @@ export function DismissButton({ asked, count, job, className, about }: Props) {
           onClose={() => setAsking(false)}
         >
           <p>This work will not be done. It is no longer listed, and reruns leave it out.</p>
-          <label>
+          <label className="dialog-option">
             <input
               className="pick"
               type="checkbox"
               checked={withBlocked}
               onChange={({ target }) => setWithBlocked(target.checked)}
-            />{' '}
+            />
             Include the runs of other jobs that this work blocks
           </label>
         </Confirm>

@@ -86,7 +86,7 @@ function largest(counts: readonly (readonly [key: string, count: number])[]): re
 /** Describes a long plan in a few lines, one for each reason why runs are repeated or left out, and for each note. */
 export function summaryOf({ steps, left_out: leftOut, notes }: Plan): readonly string[] {
   return [
-    ...largest(steps.map(({ outcome = '' }) => [outcome, 1])).map(
+    ...largest(steps.map(({ outcome = '', listed_as: word = outcome }) => [word, 1])).map(
       ([outcome, runs]) => `Repeats ${countText(runs, `${outcome} run`.trim())}`,
     ),
     ...largest(leftOut.map(({ reason, runs }) => [reason, runs])).map(

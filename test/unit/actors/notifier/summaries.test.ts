@@ -2,7 +2,7 @@ import { beforeEach, expect, it } from 'vitest';
 import type { LogCommand } from '../../../../actors/log/protocol.ts';
 import { definition } from '../../../../actors/notifier/actor.ts';
 import type { NotifierCommand } from '../../../../actors/notifier/protocol.ts';
-import { logIndex, term, type WallMs, wallMs } from '../../../../src/common/units.ts';
+import { logIndex, term, type WallMs, wallMs, wallNsOf } from '../../../../src/common/units.ts';
 import type { Senders } from '../../../../src/notifications/senders.ts';
 import { systemTimers } from '../../../../src/platform/timers.ts';
 import { SecretKeys } from '../../../../src/security/secret-keys.ts';
@@ -104,6 +104,20 @@ it('sends the summary of a night once, in its time zone, even after the leader h
   expect(await sentAt(at(6, 31))).toEqual([]);
   run('backup', at(25), 'success');
   expect(await sentAt(at(30, 30))).toEqual(['Carillon: 1 run succeeded']);
+});
+
+it('does not say that all runs succeeded if one was stopped', async () => {
+  for (const name of ['backup', 'report']) state.setJob(name, { schedule: '0 0 * * * *' });
+  state.apply({ type: 'setRunSummary', summary: { ...night, since: '18:00', timezone: 'Europe/Berlin' } });
+  for (const hour of [1, 2]) run('report', at(hour), 'success');
+  state.launch('backup', 0);
+  for (const attempt of state.running('backup')) {
+    const { job, stamp, node } = attempt;
+    state.apply({ type: 'stop', nowNs: wallNsOf(state.nowMs), job, stamp, node });
+    state.finish(attempt, 'failed');
+  }
+  expect(await sentAt(at(6, 29))).toEqual([]);
+  expect(await sentAt(at(6, 30))).toEqual(['Carillon: 1 run stopped, 2 runs succeeded']);
 });
 
 it('sends a summary again if the leader was killed before it was recorded, but not half a day later', async () => {

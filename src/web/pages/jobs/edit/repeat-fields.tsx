@@ -1,4 +1,5 @@
 import { useEffect, useId, useRef, useState } from 'react';
+import { shortSchedule } from '../../../../schedule/foreign-schedules.ts';
 import { usualSchedule } from '../../../../state/jobs/spelling/usual-forms.ts';
 import { useCalendars } from '../../../api/calendars.ts';
 import { useClusterClockChange } from '../../../api/cluster-zone.ts';
@@ -339,7 +340,7 @@ function Cron({ form, isKnown, error }: CronProps) {
   return (
     <details className="cron" open={isOpen || !isKnown} onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
       <summary>
-        Cron expression <code>{schedule.replaceAll(';', ' and')}</code>
+        Cron expression <code>{shortSchedule(schedule).replaceAll(';', ' and')}</code>
         <Icon name="right" />
       </summary>
       <Written

@@ -1,5 +1,6 @@
 import { Link } from 'wouter';
 import type { ListedJob, RecentExecution } from '../../../../../dist/api-types.d.ts';
+import { shortSchedule } from '../../../../schedule/foreign-schedules.ts';
 import { useClusterZone } from '../../../api/cluster-zone.ts';
 import { allows } from '../../../api/job-actions.ts';
 import { pauseOf, usePauses } from '../../../api/pauses.ts';
@@ -60,7 +61,7 @@ export function JobHead({ job, state, next, start, runWith, backfill, rename }: 
               {' · '}
             </>
           )}
-          <span title={job.schedule}>{scheduleWords(job)}</span>
+          <span title={shortSchedule(job.schedule)}>{scheduleWords(job)}</span>
           {zone !== '' && <>, {zone}</>}
           {owner !== '' && (
             <>

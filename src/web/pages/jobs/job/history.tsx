@@ -24,7 +24,8 @@ const tookMs = ({ state, started_at, finished_at }: RecentExecution): number =>
  */
 export function History({ entries, selected, select }: Props) {
   const places = Math.max(30, entries.length);
-  const longestMs = Math.max(1, ...entries.map(({ run }) => (run === null ? 0 : tookMs(run))));
+  // How long a lost run took is unknown, so it must not flatten the others.
+  const longestMs = Math.max(1, ...entries.map(({ run }) => (run === null || run.state === 'lost' ? 0 : tookMs(run))));
   const width = places * step - (step - barWidth);
   const summary = stateCounts(entries);
   return (
@@ -51,7 +52,7 @@ export function History({ entries, selected, select }: Props) {
                 </path>
               );
             }
-            const height = Math.max(3, Math.round((tookMs(run) / longestMs) * (ground - 3)));
+            const height = Math.max(3, Math.round(Math.min(1, tookMs(run) / longestMs) * (ground - 3)));
             return (
               // There is no keyboard support here, because the same runs can be selected in the table below.
               <g key={run.id} className={`history-run bar-${state}`} onPointerDown={() => select(run.id)}>

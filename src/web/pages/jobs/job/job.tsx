@@ -8,7 +8,6 @@ import { useLiveQuery } from '../../../api/live.ts';
 import { executionsPerJob } from '../../../api/server-limits.ts';
 import { useRefusal } from '../../../api/session.ts';
 import { useTargets } from '../../../api/targets.ts';
-import { Confirm } from '../../../components/confirm.tsx';
 import { Problem } from '../../../components/dialog-parts.tsx';
 import { Loading } from '../../../components/loading.tsx';
 import { Notice } from '../../../components/notice.tsx';
@@ -22,8 +21,10 @@ import { useKeys } from '../../../layout/keys.ts';
 import { JobActivity } from '../../access/activity/job-activity.tsx';
 import { NotRepeated } from '../../reruns/not-repeated.tsx';
 import { runOrAsk } from '../../reruns/run-now.tsx';
+import { ConfirmDeletion } from '../list/confirm-deletion.tsx';
 import { Refusal } from '../list/refusal.tsx';
 import { type ActionKind, useJobActions } from '../list/use-job-actions.ts';
+import { Days } from './days/days.tsx';
 import { Definition } from './facts.tsx';
 import { JobHead } from './head.tsx';
 import { History } from './history.tsx';
@@ -131,6 +132,7 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
           )}
           {run !== undefined && <OutputPane key={run.id} execution={run} />}
           {isWhole && history.length > 0 && <History entries={history} selected={run?.id} select={select} />}
+          {isWhole && <Days job={name} />}
           {isWhole && runs.length + unrun.length + waiting.length > 0 && (
             <section>
               <div className="section-head">
@@ -164,14 +166,12 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
       </div>
       {isRenaming && <Rename name={name} onClose={() => setRenaming(false)} />}
       {isDeleting && (
-        <Confirm
-          title={`Delete ${name}?`}
-          label="Delete job"
+        <ConfirmDeletion
+          names={[name]}
+          loaded={[job]}
           onClose={() => setDeleting(false)}
           onConfirm={() => void act('delete', [name]).then((isDone) => isDone && navigate('/jobs'))}
-        >
-          <p>You can restore the job under Activity, but not its stored runs and their output. Active runs continue.</p>
-        </Confirm>
+        />
       )}
     </>
   );

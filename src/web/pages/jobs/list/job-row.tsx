@@ -1,6 +1,7 @@
 import { memo, type ReactNode, useDeferredValue } from 'react';
 import { navigate } from 'wouter/use-browser-location';
 import type { ListedJob } from '../../../../../dist/api-types.d.ts';
+import { shortSchedule } from '../../../../schedule/foreign-schedules.ts';
 import { uiBase } from '../../../api/client.ts';
 import { useClusterZone } from '../../../api/cluster-zone.ts';
 import { allows } from '../../../api/job-actions.ts';
@@ -131,8 +132,8 @@ function Details({ job, hasNoNode, pausedUntil, actions }: Props) {
   const history = historyOf(runs, missed, shownRuns);
   return (
     <>
-      <td className="cell-words" title={job.schedule}>
-        <span className="spec code">{job.parent_job === '' ? job.schedule : ''}</span>
+      <td className="cell-words" title={shortSchedule(job.schedule)}>
+        <span className="spec code">{job.parent_job === '' ? shortSchedule(job.schedule) : ''}</span>
         <span className="words">
           {scheduleWords(job)}
           <ZoneLabel job={job} />

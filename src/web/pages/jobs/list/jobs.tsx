@@ -3,7 +3,6 @@ import type { ListedJob } from '../../../../../dist/api-types.d.ts';
 import { everyJob, listedOnly, listedPrefix, selectorOf } from '../../../api/job-selection.ts';
 import { bulkChangeNames } from '../../../api/server-limits.ts';
 import { useRefusal, useWho } from '../../../api/session.ts';
-import { Confirm } from '../../../components/confirm.tsx';
 import { FormLink } from '../../../components/form-link.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
@@ -17,6 +16,7 @@ import { openPauseDialog } from '../../pauses/pause-selection.ts';
 import { RerunButton } from '../../reruns/not-repeated.tsx';
 import { runOrAsk } from '../../reruns/run-now.tsx';
 import { dialog } from '../../reruns/start.ts';
+import { ConfirmDeletion } from './confirm-deletion.tsx';
 import { Empty } from './empty.tsx';
 import { Filters } from './filters.tsx';
 import { isFiltered, type JobFilter, noFilter, selectionOf } from './job-filter.ts';
@@ -64,9 +64,11 @@ export function Jobs() {
 
   const start = (kind: ActionKind, jobs: readonly string[]): void => {
     if (!(kind === 'run' ? mayRun : mayChange)) return;
+    const only = jobs.length === 1 ? loaded().find(({ name }) => name === jobs[0]) : undefined;
     if (kind === 'delete') setToDelete(jobs);
     else if (kind === 'change') setToChange(jobs);
-    else if (kind === 'run' && jobs.length > 1 && jobs.length <= bulkChangeNames)
+    else if (kind === 'run' && only !== undefined) runOrAsk(only, () => void act(kind, jobs));
+    else if (kind === 'run' && jobs.length <= bulkChangeNames)
       dialog.ask({ runs: jobs.map((job) => ({ job })), startNew: (names) => void act('run', names) });
     else void act(kind, jobs, { selection: selectionFor(jobs) });
   };
@@ -165,7 +167,8 @@ export function Jobs() {
       {toStop !== null && <StopRuns choice={toStop} onClose={() => setToStop(null)} />}
       {toDelete !== null && (
         <ConfirmDeletion
-          jobs={toDelete}
+          names={toDelete}
+          loaded={loaded()}
           onConfirm={() => {
             selection.clear();
             void act('delete', toDelete);
@@ -185,30 +188,6 @@ function commonExecutor(loaded: readonly ListedJob[], names: readonly string[]):
   return other === undefined && jobs.length === names.length ? executor : '';
 }
 
-interface DeletionProps {
-  readonly jobs: readonly string[];
-  readonly onConfirm: () => void;
-  readonly onClose: () => void;
-}
-
-function ConfirmDeletion({ jobs, onConfirm, onClose }: DeletionProps) {
-  const isOne = jobs.length === 1;
-  const count = `${jobs.length.toLocaleString(locale)} jobs`;
-  return (
-    <Confirm
-      title={`Delete ${isOne ? jobs[0] : count}?`}
-      label={`Delete ${isOne ? 'job' : count}`}
-      onConfirm={onConfirm}
-      onClose={onClose}
-    >
-      <p>
-        You can restore the {isOne ? 'job' : 'jobs'} under Activity, but not the stored runs and their output. Active
-        runs continue.
-      </p>
-    </Confirm>
-  );
-}
-
 /** Returns functions that never change, so that a row is only rendered again when its job has changed. */
 function useStableActions(
   start: (kind: ActionKind, jobs: readonly string[]) => void,
@@ -218,7 +197,7 @@ function useStableActions(
   latest.current = { start, selection };
   return useMemo(
     () => ({
-      run: (job) => runOrAsk(job, () => latest.current.start('run', [job.name])),
+      run: ({ name }) => latest.current.start('run', [name]),
       toggle: ({ name, disabled }) => latest.current.start(disabled ? 'enable' : 'disable', [name]),
       remove: ({ name }) => latest.current.start('delete', [name]),
       select: ({ name }, isRange) => {

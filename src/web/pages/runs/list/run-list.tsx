@@ -1,19 +1,15 @@
 import { memo, useDeferredValue, useEffect, useMemo, useRef } from 'react';
 import { Link } from 'wouter';
 import type { Operations } from '../../../../../dist/api-types.d.ts';
-import { shownFailure } from '../../../../state/runs/explanations/shown-failure.ts';
 import { useLiveQuery } from '../../../api/live.ts';
-import { State } from '../../../components/state.tsx';
 import type { Period } from '../../../components/time-axis.tsx';
 import { roughly } from '../../../format/duration.ts';
 import { repetitionWords } from '../../../format/follow-up.ts';
 import { locale } from '../../../format/formats.ts';
 import { runPath, whyPath } from '../../../format/job-state.ts';
-import { endWords } from '../../../format/problem.ts';
-import { shownRunStates } from '../../../format/states.ts';
-import { reasonWords, triggerWords } from '../../../format/trigger.ts';
-import { hostNames } from '../../crontabs/groups.ts';
+import { triggerWords } from '../../../format/trigger.ts';
 import { Pages, pageLength } from './pages.tsx';
+import { RunState, reasonOf } from './run-result.tsx';
 import { RunTable } from './run-table.tsx';
 import { type RunSummary, sumOf, timeFormatOf } from './summary.ts';
 import type { View, ViewChange } from './view.ts';
@@ -171,20 +167,3 @@ const Row = memo(function Row({ run, time }: RowProps) {
     </tr>
   );
 });
-
-function RunState({ run }: Pick<RowProps, 'run'>) {
-  if (run.status === 'recovered') return <State state="succeeded" label="Repeated" />;
-  if (run.missing_nodes !== undefined) return <State state="missed" label="Partly done" />;
-  return <State state={run.blocked ? 'blocked' : shownRunStates[run.result]} />;
-}
-
-function reasonOf(run: Run): string {
-  const { result, error, reason = '' } = run;
-  if (run.missing_nodes !== undefined) return `Not done on ${hostNames(run.missing_nodes)}`;
-  if (result === 'succeeded') return '';
-  if (reason !== '') return reasonWords({ explanation: reason, ...run });
-  const { line } = shownFailure(run);
-  if (line !== '') return line;
-  if (error !== undefined) return endWords(run);
-  return result === 'lost' ? 'Outcome unknown' : '';
-}

@@ -8,7 +8,7 @@ import { ViewLink } from './view-link.tsx';
 /** Summarises the period: which jobs don't work, and which work wasn't done. */
 export function Verdict({ summary, team }: { readonly summary: RunSummary; readonly team: string }) {
   const { jobs, runs, before, not_repeated: unrepeated } = summary;
-  const total = runs.succeeded + runs.failed + runs.missed;
+  const total = runs.succeeded + runs.failed + runs.missed + runs.stopped;
   const usual = before.succeeded + before.failed;
   const ofAllTimes = useNotRepeated({ owner: team }).answer?.body.total ?? 0;
   const failingNow = useJobCount('failed', team) + useJobCount('partially_failed', team);
@@ -43,6 +43,11 @@ export function Verdict({ summary, team }: { readonly summary: RunSummary; reado
           <b>{share(runs.succeeded, total)}</b>
           of {countText(total, 'run')} succeeded
           {usual > 0 && `, usually ${share(before.succeeded, usual)}`}
+          {runs.stopped > 0 && (
+            <>
+              . <ViewLink result="stopped">{runs.stopped.toLocaleString(locale)} stopped</ViewLink>
+            </>
+          )}
           {runs.missed > 0 && (
             <>
               . <ViewLink result="missed">{runs.missed.toLocaleString(locale)} did not start</ViewLink>

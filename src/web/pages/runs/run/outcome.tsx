@@ -1,5 +1,6 @@
 import { Link } from 'wouter';
 import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
+import { useLiveQuery } from '../../../api/live.ts';
 import { useNow } from '../../../components/use-now.ts';
 import { duration, elapsedMs, roughly, tookMs } from '../../../format/duration.ts';
 import { awaitedWords } from '../../../format/elsewhere.ts';
@@ -29,6 +30,7 @@ export function RunEnd({ run, runs }: RunProps) {
   return (
     <p className="quiet">
       {startWords(run)} {when}. {run.state === 'running' ? <Progress run={run} /> : endOf(run, runs)}
+      {run.late_end !== undefined && <LateResult run={run} />}
       {repetition !== undefined && (
         <>
           {'. '}
@@ -39,6 +41,15 @@ export function RunEnd({ run, runs }: RunProps) {
       )}
     </p>
   );
+}
+
+function LateResult({ run }: Pick<RunProps, 'run'>) {
+  const { answer } = useLiveQuery(
+    'GET /v1/runs/{run}',
+    {},
+    { path: { run: run.run }, concerns: ({ topic }) => topic === 'launch', restMs: 3_000 },
+  );
+  return `. ${answer?.body.late_result ?? 'The result was reported late'}`;
 }
 
 function Progress({ run }: Pick<RunProps, 'run'>) {

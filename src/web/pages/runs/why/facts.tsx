@@ -1,5 +1,6 @@
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
+import { shortSchedule } from '../../../../schedule/foreign-schedules.ts';
 import { StateIcon } from '../../../components/state.tsx';
 import { activityPath } from '../../../format/job-state.ts';
 import { specWords } from '../../../format/schedule.ts';
@@ -66,7 +67,7 @@ function textOf({ job }: Explanation, fact: Fact): ReactNode {
   const { kind, text, at, run, definition } = fact;
   if (definition !== undefined) {
     const { schedule, timezone, created, by } = definition;
-    const words = specWords(schedule) ?? schedule;
+    const words = specWords(schedule) ?? shortSchedule(schedule);
     return (
       <>
         {definition.has_parents ? 'Runs after other jobs' : `${words || 'No schedule'}, ${timezone}`}.{' '}

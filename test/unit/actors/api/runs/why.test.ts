@@ -39,7 +39,7 @@ describe('why a job ran', () => {
       facts: [
         {
           kind: 'definition',
-          text: 'Schedule 0 0 * * * *, Europe/Berlin. Created at 00:00 by ann',
+          text: 'Schedule 0 * * * *, Europe/Berlin. Created at 00:00 by ann',
           at: '2027-03-22T00:00:00+01:00',
           definition: { schedule: '0 0 * * * *', timezone: 'Europe/Berlin', created: true, by: 'ann' },
         },
@@ -590,7 +590,7 @@ it('explains a time in the time zone of the user, but the schedule in that of th
     outcome: 'succeeded',
     facts: [
       {
-        text: 'Schedule 0 0 * * * *, Europe/Berlin. Created at 08:00 by ann',
+        text: 'Schedule 0 * * * *, Europe/Berlin. Created at 08:00 by ann',
         definition: { timezone: 'Europe/Berlin' },
       },
       ...Array(5).fill({}),

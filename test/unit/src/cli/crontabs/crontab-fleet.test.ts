@@ -630,7 +630,7 @@ describe('carillon jobs import --machine', () => {
       expect(error.trim().split('\n')).toEqual([
         expect.stringMatching(/^Warning: cron will run these lines with their old settings/),
         `/etc/crontab, line 1, and the job ${first}:`,
-        '    schedule: "0 0 6 * * *" → "0 0 5 * * *"',
+        '    schedule: "0 6 * * *" → "0 5 * * *"',
         expect.stringMatching(/^Warning: cron will also run these lines/),
         `/etc/crontab, line 2: its job ${second} is disabled`,
         '/etc/crontab, line 3: its job no longer exists',

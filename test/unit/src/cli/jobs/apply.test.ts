@@ -129,7 +129,7 @@ describe('carillon jobs apply', () => {
     api.create(job('report', { schedule: '0 0 6 * * *' }) as Record<string, unknown>);
     const changed = JSON.stringify(job('report', { schedule: '* * 6 * * *' }));
     folder.write('a.json', changed);
-    const effects = '    schedule: "0 0 6 * * *" → "* * 6 * * *"\n    1 → 3,600 runs a day\n';
+    const effects = '    schedule: "0 6 * * *" → "* * 6 * * *"\n    1 → 3,600 runs a day\n';
     expect(await run('diff')).toMatchObject({ exitCode: 0, out: expect.stringContaining(effects) });
     expect(await api.cli(['jobs', 'apply', '-f', '-'], noTerminal, folder.path, changed)).toMatchObject({
       exitCode: 0,

@@ -147,3 +147,9 @@ it('alerts default adds recipients with --add, and otherwise names those that it
   const { error } = await run('alerts', 'default', 'ann@b.c');
   expect(error).toContain('No longer notified: slack:https://chat.example/***. ');
 });
+
+it('alerts shows whether the weekly summary is sent', async () => {
+  expect((await run('alerts')).error).toContain('The weekly summary is sent on Mondays\n');
+  await run('alerts', 'weekly', 'never');
+  expect((await run('alerts')).error).toContain('The weekly summary is not sent\n');
+});

@@ -173,6 +173,16 @@ it('carillon executions logs prints the HTTP status to stderr, and only the body
   expect(await api.cli(['executions', 'logs', 'a'])).toMatchObject({ out: 'busy\n', error: 'HTTP status 503\n' });
 });
 
+it('the HTTP status begins a new line after a followed body, which stays unchanged', async () => {
+  await run();
+  const { state } = api.harness;
+  follow = (stream) => {
+    for (const record of state.running('a')) state.finish(record, 'success', '{}', { http_status: '200' });
+    endWith(stream, '{}');
+  };
+  expect(await api.cli(['logs', '-f', 'a'])).toMatchObject({ out: '{}', error: '\nHTTP status 200\n' });
+});
+
 it('carillon jobs run --wait prints the HTTP status', async () => {
   const { state } = api.harness;
   api.intercept = ({ request }) => {

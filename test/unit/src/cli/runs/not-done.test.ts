@@ -1,14 +1,8 @@
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { FateWorld } from '../../../../support/api/fate-world.ts';
 import { Fleet } from '../../../../support/api/fleet-of-parts.ts';
-import { HttpApi } from '../../../../support/api/http-api.ts';
+import { commandLineOf } from '../../../../support/cli/command-line.ts';
 import { NotifiedWorld } from '../../../../support/state/notified-world.ts';
-
-async function commandLineOf(world: FateWorld) {
-  const api = await HttpApi.serve(world);
-  onTestFinished(() => api.close());
-  return (...words: readonly string[]) => api.cli(words);
-}
 
 describe('status of a job', () => {
   it('shows its pause and its waiting deliveries', async () => {
@@ -165,4 +159,55 @@ describe('after a node has missed its parts of two runs', () => {
     await world.pass(200);
     expect(world.chats.at(-1)).toMatch(/succeeded again.*\n2 failed or missed runs were not done/);
   });
+});
+
+describe('status of the cluster', () => {
+  it('shows a pause until it ends', async () => {
+    const world = new FateWorld();
+    const cli = await commandLineOf(world);
+    const resume = world.pause();
+    world.deliver(1);
+    expect((await cli('status')).out).toContain('\nJobs are paused until 2026-11-21T19:05:00Z\n');
+    resume();
+    expect((await cli('status')).out).not.toContain('paused');
+  });
+
+  it('has one row for a failing job, so that the owed work of others stays visible', async () => {
+    const world = new FateWorld({ latest_only: false });
+    const cli = await commandLineOf(world);
+    world.deliver(1);
+    world.end('failed');
+    expect((await cli('status')).out).toContain(
+      '\n1 run not done\nTo repeat this run: carillon jobs rerun --not-done\n',
+    );
+    world.deliver(2);
+    world.drain();
+    world.save('broken', { schedule: '@every 1m' });
+    for (let times = 0; times < 4; times += 1) {
+      world.tick('broken');
+      world.end('failed', 'broken');
+    }
+    const { out } = await cli('status');
+    expect(out.match(/^.*broken/gm)).toHaveLength(1);
+    expect(out).toMatch(/^a .* failed .*order=1\nand 4 more\nTo repeat all 5 runs/m);
+  });
+});
+
+it('status of a job that was never due names no latest run', async () => {
+  const cli = await commandLineOf(new Fleet({ schedule: '0 0 2 * * *', tags: {} }));
+  expect((await cli('status', 'p')).out).toMatch(/^p: not run yet\nNext run: /);
+});
+
+it('jobs delete warns of failed and waiting deliveries, but only for the job that has some', async () => {
+  const world = new FateWorld();
+  const cli = await commandLineOf(world);
+  world.save('other', { schedule: '@manually' });
+  world.deliver(1);
+  world.end('failed');
+  world.pause();
+  world.deliver(2);
+  const { error } = await cli('jobs', 'delete', 'a', 'other', '--yes');
+  expect(error.match(/^Warning.*/gm)).toEqual([
+    'Warning: a still owes 2 runs. To restore the job with its work: carillon jobs undo a',
+  ]);
 });

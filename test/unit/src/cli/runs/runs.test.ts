@@ -42,7 +42,7 @@ it('carillon runs distinguishes blocked runs from missed ones', async () => {
   ]);
 });
 
-it('carillon runs counts failed, missed and blocked runs as recovered after a rerun', async () => {
+it('carillon runs counts failed, missed and blocked runs as repeated after a rerun', async () => {
   expect((await api.cli(['jobs', 'rerun', '--not-done', '--run'])).exitCode).toBe(0);
   const { state } = api.harness;
   for (const job of ['orders', 'report', 'orders', 'report']) {
@@ -51,11 +51,11 @@ it('carillon runs counts failed, missed and blocked runs as recovered after a re
     for (const record of state.running(job)) state.finish(record, 'success');
   }
   expect(await listRuns()).toEqual([
-    expect.stringMatching(/^(?:\d succeeded, )?4 recovered$/),
-    'orders 01 recovered',
-    'orders 02 recovered',
-    'report 01 recovered',
-    'report 02 recovered',
+    expect.stringMatching(/^(?:\d succeeded, )?4 repeated$/),
+    'orders 01 repeated',
+    'orders 02 repeated',
+    'report 01 repeated',
+    'report 02 repeated',
   ]);
 });
 

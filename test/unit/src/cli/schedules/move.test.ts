@@ -13,7 +13,7 @@ const schedules = () => ['a', 'b'].map((name) => api.harness.state.job(name).sch
 
 it('carillon jobs move shows the new times and the load, and moves the jobs', async () => {
   const { out, error } = await api.cli(['jobs', 'move', 'a', 'b', 'c', '--spread', '10m', '--yes']);
-  expect(out).toContain('JOB  SCHEDULE     NEW SCHEDULE\nb    0 0 2 * * *  0 1 2 * * *\n');
+  expect(out).toContain('JOB  SCHEDULE   NEW SCHEDULE\nb    0 2 * * *  1 2 * * *\n');
   expect(out).toMatch(/active runs in the next 24 hours: \d → \d\nChanged 1 job\nTo undo: /);
   expect(error).toBe('c is not moved: it has the schedule @every 1h\n');
   expect(schedules()).toEqual(['0 0 2 * * *', '0 1 2 * * *']);

@@ -4,7 +4,9 @@ import { resultToken } from '../../../../../src/security/result-tokens.ts';
 import type { FinishItem } from '../../../../../src/state/runs/command-fields.ts';
 import { plainEnding } from '../../../../../src/state/runs/endings.ts';
 import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
+import { runId } from '../../../../../src/state/runs/runs.ts';
 import { FateWorld } from '../../../../support/api/fate-world.ts';
+import { NotifiedWorld } from '../../../../support/state/notified-world.ts';
 import { finishItem } from '../../../../support/state/state-harness.ts';
 
 const HOUR = 3_600_000;
@@ -52,6 +54,22 @@ describe('a node that returns with a lost attempt', () => {
     });
     expect(Date.parse(shown.finished_at)).toBe(finishedMs);
     expect([world.drain('child'), world.notDone('p'), world.problems]).toEqual([['parents'], [], []]);
+  });
+
+  it('is explained together with what the child has done', () => {
+    const { world, attempt } = lost();
+    const explain = (): string => world.ask('GET', '/v1/jobs/p/why').answer;
+    expect(explain()).not.toContain('child');
+    finish(world, attempt, 'success');
+    expect(explain()).toMatch(/^Succeeded .*\. The result was reported late, and child is about to run$/);
+    world.running('child');
+    expect(explain()).toContain('child is already running');
+  });
+
+  it('is explained without a run of the child if it has failed', () => {
+    const { world, attempt } = lost();
+    finish(world, attempt, 'failed');
+    expect(world.ask('GET', '/v1/jobs/p/why').answer).toContain('child has not run');
   });
 
   it('turns the loss into a failure with its exit code', () => {
@@ -141,6 +159,21 @@ describe('an application that reports a result', () => {
       ['lost'],
       1,
     ]);
+  });
+
+  it('can overturn a success, after which texts say that the child has already run', async () => {
+    const { world, attempt, report } = called({ notify: { to: ['mail:ops@example.com'] } });
+    finish(world, attempt, 'success');
+    world.drain('child');
+    report(attempt, '/fail');
+    const { answer, late_result: text } = world.ask('GET', `/v1/runs/${runId(attempt.runStamp)}`);
+    expect(text).toBe('The result was reported late, and child has already run');
+    expect(answer).toMatch(new RegExp(`^Failed .*${text}$`));
+    expect(world.ask('GET', '/v1/problems').causes).toMatchObject([{ blocked: [] }]);
+    const notified = new NotifiedWorld(world.state);
+    await notified.pass(100);
+    expect(JSON.stringify(notified.mails)).toContain('child has already started.');
+    expect(JSON.stringify(notified.mails)).not.toContain('will not start');
   });
 
   it('ends the repetitions with a late success', () => {
