@@ -2,19 +2,21 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
+import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
 import { needsBrowser, openBrowser, openPage, showAs } from './support/browser.ts';
-import { takePicture } from './support/pictures.ts';
+import { allLooks, takePicture } from './support/pictures.ts';
 
 const script = path.resolve(import.meta.dirname, '../../src/packaging/demo/run.mjs');
 
 /** The pages that the documentation shows, each with a text that appears when it has loaded. */
 const views = [
   ['jobs-wide-light', 'jobs', 'accounts-sync'],
-  ['job-wide-dark', 'jobs/catalogue-embeddings', 'stored 212,479 vectors'],
+  ['job-wide-dark', 'jobs/backup-billing-db', 'at first'],
+  ['nodes-wide-light', 'nodes', 'db1'],
   ['edit-wide-light', 'jobs/backup-users-db/edit', 'What should happen?'],
   ['problems-wide-light', 'problems', 'too many connections'],
   ['schedule-wide-light', 'schedule', 'Now'],
@@ -23,8 +25,49 @@ const views = [
   ['heartbeat-wide-light', 'jobs/office-nas-backup', 'copied 1,204 files'],
 ] as const;
 
+/** Ends with a selected day on which the backup has failed. */
+async function exploreDays(page: Page): Promise<void> {
+  const grid = page.getByRole('grid', { name: 'Results by day' });
+  const days = (name: RegExp) => grid.getByLabel(name);
+  const selected = page.getByRole('region', { name: 'Selected day' });
+  await page.goto('/ui/jobs/invoice-mail');
+  await days(/^1 .*: 1 failed, 1 repeated$/).focus();
+  expect(await grid.locator('[tabindex="0"]').count()).toBe(1);
+  for (const key of ['ArrowDown', 'ArrowRight', 'Enter']) await page.keyboard.press(key);
+  await selected.getByText('No runs.').waitFor();
+  for (const key of ['Home', 'Space']) await page.keyboard.press(key);
+  await selected.getByRole('link', { name: '09:00:00' }).press('Enter');
+  await page.waitForURL(/invoice-mail\/runs\//);
+
+  await page.goto('/ui/jobs/accounts-sync');
+  await days(/: 1\d\d succeeded$/)
+    .last()
+    .click();
+  await selected.getByRole('button', { name: 'Later runs' }).click();
+  await selected.getByRole('link', { name: '01:40:00' }).waitFor();
+  await takePicture(page, 'days-frequent');
+
+  await page.goto('/ui/jobs/backup-billing-db');
+  await days(/: 4 succeeded$/)
+    .first()
+    .click();
+  await page.reload();
+  await selected.getByText(/^4 succeeded\. Usually \d+ s, longest attempt \d+ s/).waitFor();
+  await selected.getByText('4 runs are no longer stored.').waitFor();
+  await takePicture(page, 'days-deleted');
+
+  await page.goto('/ui/jobs/backup-users-db');
+  await page.getByText(/^Usually [34]\d s now, [12]\d s at first$/).waitFor();
+  await days(/: 1 failed$/)
+    .last()
+    .click();
+  await selected.getByText('could not obtain a lock').waitFor();
+}
+
 describe('npm run demo', needsBrowser, () => {
-  it('shows a week with an outage, a chain and a heartbeat, and leaves nothing behind', async () => {
+  it('shows months with an outage, a chain, a heartbeat and two hosts, and leaves nothing behind', {
+    timeout: 600_000,
+  }, async () => {
     const folder = new TemporaryFolder();
     const env = { ...process.env, TMPDIR: folder.path, TZ: 'Europe/Berlin', PORT: '0' };
     const demo = spawn(process.execPath, [script], { env, stdio: ['ignore', 'pipe', 'inherit'] });
@@ -48,6 +91,16 @@ describe('npm run demo', needsBrowser, () => {
         barriers.push(...(await barriersOf(page, name)));
         await takePicture(page, name);
       }
+      await exploreDays(page);
+      for (const [look, options] of allLooks) {
+        await showAs(page, options);
+        await page.getByRole('region', { name: 'Duration' }).scrollIntoViewIfNeeded();
+        expect(await page.evaluate('document.documentElement.scrollWidth - innerWidth'), look).toBeLessThanOrEqual(0);
+        barriers.push(...(await barriersOf(page, `days-${look}`)));
+        await takePicture(page, `days-${look}`);
+      }
+      const answer = await fetch(`${url}/v1/jobs/backup-billing-db/runs?wait=0`, { method: 'POST' });
+      expect(await answer.json()).toMatchObject({ attempts: [{ node_name: 'db1' }] });
       expect([...complaints, ...barriers]).toEqual([]);
     } finally {
       await browser.close();

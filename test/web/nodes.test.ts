@@ -6,7 +6,6 @@ import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
 import { isNarrow, needsBrowser, openBrowser, openPage } from './support/browser.ts';
-import { allLooks, pictures, takePicture } from './support/pictures.ts';
 
 async function leaderOf(nodes: readonly NodeProcess[]): Promise<string> {
   const answers = await Promise.all(nodes.map((node) => node.request({ method: 'GET', path: '/v1/leader' })));
@@ -31,56 +30,6 @@ describe('the Nodes page', needsBrowser, () => {
   afterAll(async () => {
     await browser?.close();
     await Promise.all(nodes.map((node) => node.dispose()));
-  });
-
-  it.runIf(pictures !== undefined)('appears in screenshots with several agents', async () => {
-    const [first] = nodes;
-    if (first === undefined) throw new Error('there is no server');
-    const agentOf = (name: string, ...tags: readonly string[]): Promise<NodeProcess> => {
-      const flags = [
-        `--retry-join=${first.gossipAddress}`,
-        ...tags.map((tag) => `--tag=${tag}`),
-        '--max-executions=8',
-        key,
-      ];
-      return NodeProcess.start({ name, isAgent: true, servesWithinMs: 90_000, flags });
-    };
-    const agents = [
-      await agentOf('batch-1', 'kind=batch', 'zone=a'),
-      await agentOf('gpu-1', 'kind=gpu', 'zone=a'),
-      await agentOf('gpu-2', 'kind=gpu', 'zone=b'),
-      await agentOf('web-1', 'kind=web', 'zone=b'),
-    ];
-    try {
-      // An agent serves requests before it has joined, and a manual run only uses the nodes that are present.
-      const countMembers = async (): Promise<number> =>
-        JSON.parse((await first.request({ method: 'GET', path: '/v1/members' })).text).length;
-      await waitUntil(async () => (await countMembers()) === nodes.length + agents.length, { what: 'all have joined' });
-      for (const [kind, runs] of [
-        ['batch', 5],
-        ['gpu', 1],
-        ['web', 8],
-      ] as const) {
-        const job = { name: `${kind}-work`, schedule: '@manually', tags: { kind }, executor: 'shell' };
-        const body = JSON.stringify({ ...job, executor_config: { command: 'sleep 600' } });
-        await first.request({ method: 'POST', path: '/v1/jobs', body });
-        for (let run = 0; run < runs; run += 1)
-          await first.request({ method: 'POST', path: `/v1/jobs/${kind}-work/run` });
-      }
-      for (const [look, options] of allLooks) {
-        const { page } = await openPage(browser, first.url, options);
-        await page.goto('/ui/nodes');
-        await page.getByText('8 of 8').waitFor({ state: 'attached', timeout: 60_000 });
-        await takePicture(page, `nodes-${look}`);
-        await page.close();
-      }
-    } finally {
-      // The next test counts the jobs that can only run on its node.
-      await new DkronClient(first).deleteAll();
-      // If most members die without leaving, gossip takes much longer to notice the leader that a later test kills.
-      await Promise.allSettled(agents.map((agent) => agent.stop()));
-      await Promise.all(agents.map((agent) => agent.dispose()));
-    }
   });
 
   it('shows how to add a node, and warns before draining it if some jobs can only run there', async () => {

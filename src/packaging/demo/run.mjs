@@ -1,4 +1,5 @@
-// `npm run demo`: starts a server with a made-up week of history in a temporary folder, and removes it at the end.
+// `npm run demo`: starts a server and an agent with made-up months of history in a temporary folder, and removes it at
+// the end.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -27,74 +28,94 @@ async function reservePort(wanted = 0) {
 }
 
 let isStopping = false;
-let child = null;
+const children = new Set();
+
+function stop() {
+  // npm passes on the signal that this process has already got from the terminal.
+  if (!isStopping) for (const child of children) child.kill('SIGTERM');
+  isStopping = true;
+}
 
 /** Runs Carillon without the user's configuration, which could name a real cluster. Resolves when it has ended. */
 async function carillon(folder, args) {
   if (isStopping) return;
   // With its own process group, the child doesn't get Ctrl-C as a second signal.
-  child = spawn(process.execPath, [program, ...args], {
+  const child = spawn(process.execPath, [program, ...args], {
     cwd: folder,
     env: { PATH: process.env.PATH, HOME: folder, TMPDIR: folder, CARILLON_CONTAINER_SOCKET: join(folder, 'no-engine') },
     stdio: ['ignore', 'pipe', 'pipe'],
     detached: true,
   });
+  children.add(child);
   let log = '';
   for (const stream of [child.stdout, child.stderr])
     stream.on('data', (text) => {
       log = (log + text).slice(-keptLogCharacters);
     });
   const [code] = await once(child, 'exit');
-  child = null;
+  children.delete(child);
   if (code !== 0 && !isStopping) throw new Error(`carillon ${args[0]} failed:\n${log}`);
 }
 
 async function announce(url) {
-  const isReady = () =>
-    fetch(`${url}/health/ready`).then(
-      ({ ok }) => ok,
-      () => false,
-    );
-  while (child !== null && !(await isReady())) await sleep(100);
-  if (child === null || isStopping) return;
+  const isReady = async () => {
+    const { ok } = await fetch(`${url}/health/ready`);
+    const members = await fetch(`${url}/v1/members`);
+    return ok && (await members.json()).length === children.size;
+  };
+  while (!isStopping && !(await isReady().catch(() => false))) await sleep(100);
+  if (isStopping) return;
   console.log(`
 Open ${url}/ui/
 
 The shop and its history are made up. From now on, its jobs really run, but they only print and sleep.
 Last night, an export failed and the server was down. Open Problems, and repeat the missing runs.
+The page of backup-users-db shows each day of the last months, and that the job is getting slower.
 The job office-nas-backup is a heartbeat. Its page has the lines with which you can ping it.
 For the command line: export CARILLON_API=${url}
 
-Press Ctrl-C to stop the server and remove its data.`);
+Press Ctrl-C to stop both nodes and remove their data.`);
 }
 
 async function demonstrate(folder) {
-  const { logArguments, writeDemo } = await import('../../../dist/src/packaging/demo/week.js');
-  const node = 'demo';
-  console.log(`Making up a week of history in ${folder}`);
-  await writeDemo({ folder, node, zone: Intl.DateTimeFormat().resolvedOptions().timeZone ?? 'UTC', nowMs: Date.now() });
+  const { logArguments, writeDemo } = await import('../../../dist/src/packaging/demo/history.js');
+  const [node, databaseNode] = ['shop1', 'db1'];
+  console.log(`Making up three months of history in ${folder}`);
+  const zone = Intl.DateTimeFormat().resolvedOptions().timeZone ?? 'UTC';
+  await writeDemo({ folder, node, databaseNode, days: 92, frequentDays: 3, zone, nowMs: Date.now() });
   await carillon(folder, logArguments(folder));
-  const [http, gossip, rpc] = [await reservePort(usualPort), await reservePort(), await reservePort()];
-  await Promise.all([http, gossip, rpc].map(({ release }) => release()));
+  const reserved = await Promise.all([usualPort, 0, 0, 0, 0].map((port) => reservePort(port)));
+  await Promise.all(reserved.map(({ release }) => release()));
+  const [http, gossip, rpc, agentGossip, agentRpc] = reserved.map(({ port }) => port);
   const config = join(folder, 'carillon.json');
   writeFileSync(config, '{}');
-  const running = carillon(folder, [
-    ...['agent', '--server', '--bootstrap-expect=1', `--node-name=${node}`, `--config=${config}`, '--data-dir=data'],
-    ...[`--http-addr=${host}:${http.port}`, `--bind-addr=${host}:${gossip.port}`, `--rpc-port=${rpc.port}`],
-    ...['--untagged-jobs=one', '--drain-timeout=0s', '--stop-grace=1s'],
-  ]);
-  await Promise.all([running, announce(`http://${host}:${http.port}`)]);
+  const common = ['agent', `--config=${config}`, '--drain-timeout=0s', '--stop-grace=1s'];
+  const server = [
+    ...['--server', '--bootstrap-expect=1', `--node-name=${node}`, '--data-dir=data', '--untagged-jobs=one'],
+    ...[`--http-addr=${host}:${http}`, `--bind-addr=${host}:${gossip}`, `--rpc-port=${rpc}`],
+  ];
+  const agent = [
+    ...[`--node-name=${databaseNode}`, `--data-dir=${databaseNode}`, '--tag=kind=db', '--retry-interval=500ms'],
+    ...[`--retry-join=${host}:${gossip}`, `--bind-addr=${host}:${agentGossip}`, `--rpc-port=${agentRpc}`],
+  ];
+  const stopAndThrow = (error) => {
+    stop();
+    throw error;
+  };
+  // A visitor may drain the agent, which then exits.
+  const nodes = [
+    carillon(folder, [...common, ...server]).finally(stop),
+    carillon(folder, [...common, ...agent]).catch(stopAndThrow),
+  ];
+  // The folder must not be removed before both have ended.
+  await Promise.allSettled([...nodes, announce(`http://${host}:${http}`)]);
+  await Promise.all(nodes);
 }
 
 try {
   if (process.argv.length > 2) throw new Error('npm run demo has no options');
   await ensure();
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
-    process.on(signal, () => {
-      // npm passes on the signal that this process has already got from the terminal.
-      if (!isStopping) child?.kill('SIGTERM');
-      isStopping = true;
-    });
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, stop);
   const folder = mkdtempSync(join(tmpdir(), 'carillon-demo-'));
   try {
     await demonstrate(folder);

@@ -6,7 +6,6 @@ import {
   type JobName,
   jobName,
   logIndex,
-  type NodeName,
   nodeName,
   type WallMs,
   wallMs,
@@ -15,6 +14,7 @@ import {
 } from '../../common/units.ts';
 import { cronExtensions } from '../../schedule/cron-extensions.ts';
 import { IntlZones } from '../../schedule/time-zones.ts';
+import { noNode } from '../../state/inbound/records.ts';
 import { decodeJob, submittedJob } from '../../state/jobs/definition/job-json.ts';
 import { ScheduleRules } from '../../state/jobs/definition/schedule-rules.ts';
 import { everyJob } from '../../state/jobs/job-selector.ts';
@@ -47,7 +47,6 @@ export interface Behaviour {
 }
 
 interface Options {
-  readonly node: string;
   readonly zone: string;
   readonly fromMs: number;
   /** The end of the history. Runs are cut short so that none is active then, because the real server would lose it. */
@@ -79,7 +78,7 @@ function lossByRestart(): Result {
 }
 
 /**
- * A single server in virtual time. It applies the commands that its scheduler, its dispatcher and its users would
+ * A single server and its hosts in virtual time. It applies the commands that its scheduler, its dispatcher and its users would
  * propose to the real state machine, so all results, chains and problems follow the rules of this release.
  */
 export class VirtualServer {
@@ -88,7 +87,6 @@ export class VirtualServer {
   readonly #ledger: Ledger;
   readonly #rules: ScheduleRules;
   readonly #options: Options;
-  readonly #node: NodeName;
   #nowMs: WallMs;
   #index = 0;
   #events: { readonly atMs: number; readonly happen: () => void }[] = [];
@@ -102,7 +100,6 @@ export class VirtualServer {
     this.#ledger = new Ledger(new RecordReader(store), new IntlZones(options.zone));
     this.#rules = new ScheduleRules(new IntlZones(options.zone), cronExtensions);
     this.#options = options;
-    this.#node = nodeName(options.node);
     this.#nowMs = wallMs(options.fromMs);
     this.#apply({ type: 'adoptRules', level: commandLevel });
     this.#apply({ type: 'setClockChange', clockChange: 'once', timezone: options.zone, isChosen: false });
@@ -208,7 +205,7 @@ export class VirtualServer {
     if (this.#missed !== null) this.#missed.set(name, [...(this.#missed.get(name) ?? []), this.#nowMs]);
     else {
       const isHeartbeat = this.#state.job(name)?.heartbeat != null;
-      const item = { ...schedule, scheduledAtMs: this.#nowMs, targets: isHeartbeat ? [] : this.#targets };
+      const item = { ...schedule, scheduledAtMs: this.#nowMs, targets: isHeartbeat ? [] : this.#targetsOf(name) };
       this.#apply({ type: 'launch', nowNs: wallNsOf(this.#nowMs), items: [item] });
       if (isHeartbeat) this.#runElsewhere(name);
     }
@@ -229,8 +226,8 @@ export class VirtualServer {
     );
   }
 
-  get #targets() {
-    return [{ node: this.#node, epoch: epoch(1) }];
+  #targetsOf(job: JobName) {
+    return [{ node: nodeName(this.#state.job(job)?.tags?.node ?? ''), epoch: epoch(1) }];
   }
 
   #begin(start: Start): void {
@@ -268,10 +265,10 @@ export class VirtualServer {
     assert(result.type !== 'refused', `the command ${command.type} must be accepted`);
     this.#store.publish(stateWrites(this.#ledger.drain(), logIndex(this.#index)));
     for (const change of changes) {
-      if (change.type === 'executionOpened' && change.start.node === this.#node) this.#begin(change.start);
+      if (change.type === 'executionOpened' && change.start.node !== noNode) this.#begin(change.start);
       if (change.type !== 'workOpened') continue;
       const { job, stamp, dueAtMs } = change.work;
-      const items = [{ job, stamp, targets: this.#targets }];
+      const items = [{ job, stamp, targets: this.#targetsOf(job) }];
       this.at(dueAtMs, () => this.#apply({ type: 'assign', nowNs: wallNsOf(this.#nowMs), items }));
     }
   }
