@@ -34,6 +34,7 @@ export const guarantees = filesIn('test/cluster', [
   'recover',
   'released-data',
   'windows',
+  'year',
 ]);
 
 /** The files that compare what real nodes have done with the guarantees. They are only run again after a timeout. */
@@ -133,6 +134,7 @@ export const notInSample = [
     'overload',
     'production-page',
     'retention',
+    'run-without-host',
     'script-recipes',
     'slow-line',
     'small-disk',
@@ -174,6 +176,7 @@ export const notInSample = [
     'problem-page',
     'problems',
     'rehearsal',
+    'repairs',
     'rollout',
     'run',
     'run-with',
