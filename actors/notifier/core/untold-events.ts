@@ -51,16 +51,20 @@ function isUnheardAndOwed(
   return problem !== undefined && unrepeatedInProblem(state, problem, affected).length > 0;
 }
 
-/** Only the latest failure is stored. It stands for the one that has paused the job, if a person hasn't heard of that yet. */
-function hidesPause(
+/**
+ * Only the latest failure is stored. It stands for the one that has paused the job or has reached `after_failures`, if a
+ * person hasn't heard of that yet.
+ */
+function hidesNews(
   sources: NewsSources,
   event: JobEvent,
-  { job: name, firstRevision }: AffectedJob,
+  { job: name, firstRevision, longRowSinceMs }: AffectedJob,
   { isPerson, hash, topics }: Listener,
   told: Knowledge,
 ): boolean {
   if (event.type !== 'failure' || !isPerson || !topics.has('failure') || event.order <= told.orders.failure)
     return false;
+  if ((longRowSinceMs ?? 0) > Math.max(told.failingSinceMs, told.untilMs)) return true;
   const last = sources.recipients.last(event.problem ?? '', hash);
   const job = last !== undefined && last.revision < (firstRevision ?? 0) ? sources.job(name) : undefined;
   return job !== undefined && isPausedByFailures(job);
@@ -82,7 +86,7 @@ export function untoldEvents(
     event.type === 'recovery' && ['failure' as const, ...event.ended].some((type) => awaitsEnd(before, type));
   let told = before;
   return eventsIn(problem, affected).filter((event) => {
-    const isUntold = isNews(event, listener, told) || hidesPause(sources, event, affected, listener, told);
+    const isUntold = isNews(event, listener, told) || hidesNews(sources, event, affected, listener, told);
     if ((isLongOver && !isAwaited(event)) || !isUntold || isOutdated(sources, event, nowMs)) return false;
     told = withTold(told, event, listener);
     return true;

@@ -110,6 +110,14 @@ function keepFailure(after: AffectedJob, stored: AffectedJob | undefined): Affec
   return failure === undefined || failure === after.latest ? rest : { ...rest, earlierFailure: failure };
 }
 
+/** With `notify.after_failures`, a short row of failures must not hide a long one whose message is still waiting. */
+function keepLongRow({ longRowSinceMs: _, ...after }: AffectedJob, stored: AffectedJob | undefined): AffectedJob {
+  if (stored === undefined || after.firstRevision !== null || after.failures === 0) return after;
+  const wasLong = stored.firstRevision !== null && stored.failures > 0 && stored.misses === 0;
+  const longRowSinceMs = wasLong ? lastFailureOf(stored)?.row?.sinceMs : stored.longRowSinceMs;
+  return longRowSinceMs === undefined ? after : { ...after, longRowSinceMs };
+}
+
 /** Returns the part with which a job that has left a problem is affected again. */
 function rejoined(stored: AffectedJob, { job, sinceMs, isAftermath }: Occurrence): AffectedJob {
   const { end, totals, runs, failingSinceMs } = stored;
@@ -221,7 +229,7 @@ export class ProblemLedger {
     const isJoining = stored === undefined || stored.end !== null;
     const before = stored === undefined ? unaffected(job, sinceMs) : isJoining ? rejoined(stored, occurrence) : stored;
     const revision = given.revision + 1;
-    this.#jobs.put(partKey(given.id, job), keepFailure(add(before, revision), stored));
+    this.#jobs.put(partKey(given.id, job), keepLongRow(keepFailure(add(before, revision), stored), stored));
     const { resolvedMs } = given;
     const problem: Problem = {
       ...(resolvedMs === null ? given : reopened(given, resolvedMs, sinceMs, occurrence.isAftermath === true)),

@@ -224,6 +224,8 @@ export const affectedJob = record({
   recovery: later(jobEnd),
   /** Set if the job was already failing when it was affected: since when. */
   failingSinceMs: later(amount<WallMs>()),
+  /** Set while the job hasn't failed often enough after a relapse: when the last row of failures began that was long enough. */
+  longRowSinceMs: later(amount<WallMs>()),
 });
 export type AffectedJob = Static<typeof affectedJob>;
 

@@ -74,6 +74,19 @@ it('an ephemeral job that is deleted after its success reports its earlier failu
 });
 
 describe('`after_failures`', () => {
+  it('tells of enough failures once, although a success and a single failure follow while the email waits', async () => {
+    create('a');
+    create('b', { afterFailures: 2 });
+    run('a', refused);
+    await world.pass(4);
+    for (const details of [refused, refused, {}, refused]) run('b', details);
+    expect(await world.pass(120)).toEqual([expect.stringContaining('b failed')]);
+    run('b');
+    await world.pass(4);
+    run('b', refused);
+    expect(await world.pass(300)).not.toContainEqual(expect.stringContaining('b failed'));
+  });
+
   it.each([4, 3])('counts %i failures although retention keeps two runs', async (failures) => {
     create('a', { afterFailures: 4 }, { retention: { count: 2, age: null } });
     for (let count = 0; count < failures; count += 1) run('a', refused);
