@@ -32,7 +32,7 @@ import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts
 import { runWord } from '../../../src/state/runs/explanations/run-words.ts';
 import { because, isStop } from '../../../src/state/runs/reasons.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
-import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { withVisibleNames } from '../jobs/job-selection.ts';
 import { explainedJson, perhapsExplained } from '../runs/launch-schemas.ts';
 import { timeOf, timeOrNull } from '../server/answers.ts';
@@ -237,26 +237,22 @@ const leftOutFields = ({ job, fromMs, toMs, count, reason }: LeftOutRuns) => ({
   reason,
 });
 
-function listedWordOf({ state }: DateSources, { job: name, purpose, cause }: PlannedStep): string | undefined {
-  // A plan can have thousands of jobs, and reading their definitions takes long.
-  const progress = state.get('progress', name);
-  const listed = progress && purpose && findUnrepeated(state, { name, unrepeated: progress.unrepeated }, purpose);
+function listedFields({ cause }: PlannedStep, listed: UnrepeatedRun | undefined) {
   const word = listed && runWord(listed.state, { stopped: isStop(listed.reason) });
-  return word === cause ? undefined : word;
+  return { listed_as: word === cause ? undefined : word, missing_nodes: listed?.nodes };
 }
 
 export const planJson = (
   sources: DateSources,
   request: RerunRequest,
-  { id, steps, leftOut, triggered, missingNodesOf, notes }: RerunPlan,
+  { id, steps, leftOut, triggered, listedOf, notes }: RerunPlan,
   mayAccessJob: (job: string) => boolean,
 ): Omit<ValueOf<typeof planSchema>, 'jobs'> => ({
   id,
   ...requestFields(request),
   steps: steps.map((step) =>
     withFields(plannedFields(sources, step), {
-      listed_as: listedWordOf(sources, step),
-      missing_nodes: missingNodesOf(step),
+      ...listedFields(step, listedOf(step)),
       triggers: (triggered.get(step.job) ?? []).filter(mayAccessJob),
     }),
   ),

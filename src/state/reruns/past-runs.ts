@@ -40,7 +40,7 @@ export interface PastRun extends Omit<PlannedStep, 'after' | 'cause' | 'purpose'
   readonly purpose: RunPurpose;
   /** The work of its parents that has to be done first. */
   readonly blockedBy?: UnrepeatedRun['blockedBy'];
-  readonly missingNodes?: UnrepeatedRun['nodes'];
+  readonly listed?: UnrepeatedRun;
   readonly haveChildrenRun?: true | undefined;
   /** Whether a user has requested the run, and its input is unknown, because retention has deleted it. */
   readonly isInputLost: boolean;
@@ -102,7 +102,7 @@ export function pastRunOf(
     ...(purpose.id !== '' && follows === undefined && runStamp && { repeats: runStamp }),
     ...(follows?.length && { follows: follows.map((parent) => ({ ...parent, endedAtMs: atMs, origins: [] })) }),
     blockedBy,
-    missingNodes: nodes,
+    listed: run,
     haveChildrenRun: wasDone,
     isInputLost: false,
     settled: (isRunning ? 'is running now' : null) ?? describeRecovery(job, recordedMs, skipsRecovered),

@@ -68,8 +68,8 @@ export interface RerunPlan {
   readonly leftOut: readonly LeftOutRuns[];
   /** For the job of each step, the jobs that start after it has succeeded, one after the other. */
   readonly triggered: ReadonlyMap<JobName, readonly JobName[]>;
-  /** Returns the nodes that lack the work of a step. Undefined if it is missing as a whole. */
-  readonly missingNodesOf: (step: PlannedStep) => UnrepeatedRun['nodes'];
+  /** Returns how the work of a step is listed as not done. */
+  readonly listedOf: (step: PlannedStep) => UnrepeatedRun | undefined;
   /** What users should know before they start the rerun, such as that a job was changed. */
   readonly notes: readonly { readonly job: JobName; readonly message: string }[];
 }
@@ -204,7 +204,7 @@ class PlanDraft {
   /** The blocked runs that start by themselves when the steps have succeeded. */
   readonly #blocked: UnrepeatedRun[] = [];
   /** By `workKey`. */
-  readonly #missingNodes = new Map<string, UnrepeatedRun['nodes']>();
+  readonly #listed = new Map<string, UnrepeatedRun>();
   readonly #seen = new Set<string>();
   /** The jobs of the steps. Reading them again would take seconds in a large plan. */
   readonly #jobs = new Map<JobName, JobRecord>();
@@ -249,7 +249,7 @@ class PlanDraft {
     if (verdict.type === 'step') {
       this.#steps.push(run);
       this.#jobs.set(name, job);
-      if (run.missingNodes !== undefined) this.#missingNodes.set(key, run.missingNodes);
+      if (run.listed !== undefined) this.#listed.set(key, run.listed);
     } else {
       if (verdict.type === 'blocked') this.#addBlockers(job, run, verdict.by);
       this.leftOut.add(name, scheduledAtMs, describeVerdict(verdict));
@@ -283,7 +283,7 @@ class PlanDraft {
     return parent !== undefined && (parent.disabled || isOutstanding(state, parent, work));
   }
 
-  #isOvertaken(job: JobRecord, { purpose, missingNodes }: PastRun): boolean {
+  #isOvertaken(job: JobRecord, { purpose, listed }: PastRun): boolean {
     if (job.latestOnly !== true) return false;
     const { state, nowMs } = this.sources;
     const isForEachNode = needsEachNode(
@@ -291,7 +291,7 @@ class PlanDraft {
       job,
     );
     const later = findLaterWork(state, job, isForEachNode, purpose, nowMs);
-    return missingNodes?.every((node) => later.hasStartedOn(node)) ?? later.hasStartedOn(null);
+    return listed?.nodes?.every((node) => later.hasStartedOn(node)) ?? later.hasStartedOn(null);
   }
 
   /** A blocked job starts by itself once the work of its parents is done, so that work is repeated instead. */
@@ -310,7 +310,7 @@ class PlanDraft {
     const { state } = this.sources;
     if (this.size > rerunLimits.rerunSteps) return tooMany;
     const separate = this.#withoutTriggered().map(
-      ({ blockedBy, missingNodes, haveChildrenRun, isInputLost, settled, ...step }) => step,
+      ({ blockedBy, listed, haveChildrenRun, isInputLost, settled, ...step }) => step,
     );
     yield;
     const steps = orderSteps(separate, (name) => this.#jobs.get(name) ?? state.job(name));
@@ -343,7 +343,7 @@ class PlanDraft {
       steps,
       leftOut: this.leftOut.all,
       triggered,
-      missingNodesOf: ({ job, purpose }) => purpose && this.#missingNodes.get(workKey(job, purpose)),
+      listedOf: ({ job, purpose }) => purpose && this.#listed.get(workKey(job, purpose)),
       notes: [...notes, ...this.#warnings(steps)],
     };
   }
@@ -352,7 +352,7 @@ class PlanDraft {
   #withoutOvertaken(): readonly PastRun[] {
     const candidates = this.#steps.filter(({ job }) => this.#jobs.get(job)?.latestOnly === true);
     const kept = new Set(
-      [...byJob(candidates).values()].flatMap((steps) => latestForEachNode(steps, ({ missingNodes }) => missingNodes)),
+      [...byJob(candidates).values()].flatMap((steps) => latestForEachNode(steps, ({ listed }) => listed?.nodes)),
     );
     const overtaken = new Set(candidates.filter((step) => !kept.has(step)));
     for (const { job, scheduledAtMs } of overtaken)
