@@ -14,7 +14,7 @@ import {
   readRuns,
   type StartedRun,
 } from './runs.ts';
-import { isOnAllNodes, type Job } from './scenario.ts';
+import { isOnAllNodes, type Job, timeText } from './scenario.ts';
 import { SLACK_MS, Timeline } from './timeline.ts';
 
 /** A request and its fate. */
@@ -183,7 +183,10 @@ export class Books {
     const possible = reasons.filter(
       (reason) => reason.fates[origin] !== undefined && request.hasSucceeded !== true && reason.wasTrue(given),
     );
-    const own = notes.filter((note) => origin === 'due' && covers(note, purpose.forMs));
+    // The run that makes up for a pause has a note of its own.
+    const isMadeUp = ({ reason }: Note): boolean =>
+      reason.includes(`for ${timeText(purpose.forMs).replace('.000', '')}: schedule paused`);
+    const own = notes.filter((note) => origin === 'due' && (covers(note, purpose.forMs) || isMadeUp(note)));
     const noted = possible.filter(({ text }) => own.some((note) => text?.test(note.reason)));
     const found =
       noted.length > 0 ? noted : possible.filter(({ needsNoNote }) => needsNoNote === true || origin !== 'due');
@@ -240,7 +243,8 @@ export class Books {
         isOnAllNodes(job) ||
         (job.retries ?? 0) > 0;
       // The part of one node can be dropped while it waits for its turn, or for another attempt.
-      const isAboutPart = run !== undefined && isOnAllNodes(job) && (run.mayBeLate || hasLimit(job));
+      const isAboutPart =
+        run !== undefined && (isOnAllNodes(job) || job.rollout !== undefined) && (run.mayBeLate || hasLimit(job));
       const untilMs = isAboutPart ? Math.max(given.untilMs, run.untilMs) : given.untilMs;
       return mayAlsoRun && isAbout(note, given) && meant.some((reason) => reason.wasTrue({ ...given, untilMs }));
     };

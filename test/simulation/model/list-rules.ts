@@ -1,5 +1,5 @@
 import { type Books, describe, type Entry } from './books.ts';
-import { awaitsAll } from './cycles.ts';
+import { awaitsAll, cycleFinderOf } from './cycles.ts';
 import { type Answer, mayComplete, mayFailUnseen } from './health-rules.ts';
 import type { Contradiction, Listed, Note } from './history.ts';
 import { unmet } from './matching.ts';
@@ -242,6 +242,12 @@ function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
       const isNear = Math.abs(run.forMs - fromMs) < CYCLE_MS;
       // In a job with several roots, a result without a due time can unblock a cycle.
       if (run.isRequested) return true;
+      // The next result of a parent that is due more often can complete the cycle.
+      const isNextResult = ({ job: parent, forMs }: Run): boolean =>
+        reason.includes(`by ${parent.name}`) &&
+        forMs > run.forMs &&
+        timeline.dueTimes(parent).find((dueMs) => dueMs > fromMs) === forMs;
+      if (run.job === job && cycleFinderOf(books, job) === undefined && run.inputs.some(isNextResult)) return true;
       // A poll with nothing to do moves its earlier result to a later cycle.
       if (run.job !== job && may(run, 'idle')) return true;
       return (

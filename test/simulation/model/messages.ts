@@ -8,7 +8,7 @@ const words = {
   overdue: /not succeeded (since|for)/,
   deadline: /not done (by|in time)/,
   slow: /has been running|taking too long/,
-  missed: /did not run|(missed|skipped) \d+ runs/,
+  missed: /did not run|(was|were) replaced|(missed|skipped) \d+ runs/,
   failure: /failed|interrupted|lost|not succeed on all/,
 } as const;
 export type Event = keyof typeof words;

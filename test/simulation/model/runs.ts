@@ -213,9 +213,11 @@ class RunReader {
     // A stop may have come too late for the process, or may have concerned a node on which it hadn't started.
     const isStoppable =
       job.concurrency === 'replace' || timeline.has(job, ['stop'], first.startMs, Math.max(overMs, calmMs));
-    if (isStoppable && (isDisturbed || lacksNode || this.#endsNearStop(job, last))) outcomes.add('none');
+    if (isStoppable && (isDisturbed || lacksNode || endsNearStop(timeline, job, last))) outcomes.add('none');
     // A deleted job has no results, and a disabled heartbeat ignores pings.
     if (timeline.has(job, job.heartbeat ? ['delete', 'disable'] : ['delete'], beganMs, overMs)) outcomes.add('none');
+    // The URL of a deleted heartbeat refuses the last ping, so its run is lost.
+    if (job.heartbeat && timeline.has(job, ['delete'], endMs, endMs)) outcomes.add('failure');
     // An attempt may have been lost before it started, and nodes stop limited jobs if they lose contact.
     const isLimited = hasLimit(job) || job.concurrency !== undefined;
     const mayLose = (isDisturbed && (isLimited || isOnAll)) || (isCutOff && job.on_lost !== undefined);
@@ -234,19 +236,18 @@ class RunReader {
       untilMs: Math.max(overMs + SLACK_MS, calmMs),
     };
   }
+}
 
-  #endsNearStop(job: Job, last: readonly Process[]): boolean {
-    const timeline = this.#timeline;
-    const parents = timeline.parentsOf(job).map(({ name }) => name);
-    const stopsMs = [
-      ...timeline
-        .deeds(job, ['stop', 'deliver', 'deliverAgain', 'pause'])
-        .flatMap(({ atMs, untilMs }) => [atMs, untilMs]),
-      ...timeline.dueTimes(job),
-      ...timeline.history.processes.flatMap((one) => (parents.includes(one.job) ? one.endMs : [])),
-    ];
-    return last.some(({ end, endMs }) => end !== 'stopped' && stopsMs.some((atMs) => Math.abs(endMs - atMs) < RACE_MS));
-  }
+export function endsNearStop(timeline: Timeline, job: Job, last: readonly Process[]): boolean {
+  const parents = timeline.parentsOf(job).map(({ name }) => name);
+  const stopsMs = [
+    ...timeline
+      .deeds(job, ['stop', 'deliver', 'deliverAgain', 'pause'])
+      .flatMap(({ atMs, untilMs }) => [atMs, untilMs]),
+    ...timeline.dueTimes(job),
+    ...timeline.history.processes.flatMap((one) => (parents.includes(one.job) ? one.endMs : [])),
+  ];
+  return last.some(({ end, endMs }) => end !== 'stopped' && stopsMs.some((atMs) => Math.abs(endMs - atMs) < RACE_MS));
 }
 
 /** A stopped attempt says nothing, but it doesn't erase the failure of the attempt before it. */

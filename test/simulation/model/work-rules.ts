@@ -2,7 +2,7 @@ import { type Books, describe } from './books.ts';
 import { type Debt, debtsIn, hasTime } from './debts.ts';
 import type { Contradiction, Listed, Process } from './history.ts';
 import { unmet } from './matching.ts';
-import { givenUpAt, hasWorked, presumedResultOf } from './runs.ts';
+import { endsNearStop, givenUpAt, hasWorked, may, presumedResultOf } from './runs.ts';
 import { isOnAllNodes, type Job } from './scenario.ts';
 import { isOn, nodesOf, settlementOf } from './settlements.ts';
 import { SLACK_MS } from './timeline.ts';
@@ -39,12 +39,17 @@ function* checkRepetitions({ timeline }: Books, job: Job, debts: readonly Debt[]
   // The guarantee P2 has an exception for lost attempts that retention deletes.
   const mayBeForgotten = (one: Process): boolean =>
     job.retention !== undefined && (givenUpAt(job, one) < one.endMs || timeline.isDisturbed(one.startMs, one.endMs));
-  for (const { purpose, processes } of debts)
+  for (const { purpose, processes, entries } of debts)
     for (const again of processes) {
       const isWanted = line.some((one) => timeline.has(one, ['backfill', 'runOn', 'runFailed'], 0, again.startMs));
+      // An attempt that gets a stop as it ends counts as stopped, whatever its exit code is.
+      const mayBeStopped = (one: Process): boolean =>
+        entries.some(({ run }) => run.processes.includes(one) && may(run, 'none')) &&
+        endsNearStop(timeline, job, [one]);
       const isRepeated = (one: Process): boolean =>
         hasWorked(one) &&
         !mayBeForgotten(one) &&
+        !mayBeStopped(one) &&
         isOn(isOnAllNodes(job) ? again.node : null, one) &&
         Math.max(one.endMs + SLACK_MS, timeline.disturbedUntil(one.startMs, one.endMs)) < again.startMs;
       if (!isWanted && processes.some(isRepeated))
