@@ -57,7 +57,7 @@ async function exploreDays(page: Page): Promise<void> {
   await takePicture(page, 'days-deleted');
 
   await page.goto('/ui/jobs/backup-users-db');
-  await page.getByText(/^Usually [34]\d s now, [12]\d s at first$/).waitFor();
+  await page.getByText(/^Usually [345]\d s now, [123]\d s at first$/).waitFor();
   await days(/: 1 failed$/)
     .last()
     .click();

@@ -40,6 +40,7 @@ const daySchema = named(
     from: time,
     to: time,
     runs: runCounts,
+    deleted_runs: { ...count, description: 'Number of these runs whose details and outputs are no longer stored.' },
     usual_ms: optional({ ...count, description: 'Mean duration of the successful attempts.' }),
     longest_ms: optional({ ...count, description: 'Duration of the longest attempt, whatever its result.' }),
   }),
@@ -118,6 +119,7 @@ const dayJson = (zone: Zone, one: JobDay) => ({
   from: timeOf(fromLocal(zone, one.day * DAY_MS)),
   to: timeOf(fromLocal(zone, (one.day + 1) * DAY_MS)),
   runs: countRuns([one]),
+  deleted_runs: Math.max(0, dayOutcomes.reduce((sum, outcome) => sum + one.runs[outcome], 0) - one.storedRuns),
   usual_ms: one.usualMs ?? undefined,
   longest_ms: one.longestMs ?? undefined,
 });

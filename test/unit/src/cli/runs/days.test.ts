@@ -56,6 +56,7 @@ describe('runs of a job for a long period', () => {
       from: '2027-02-02T15:00:00Z',
       to: '2027-02-03T15:00:00Z',
       runs: { failed: 1 },
+      deleted_runs: 1,
       longest_ms: 120_000,
     });
   });

@@ -23,7 +23,7 @@ interface Props {
 }
 
 /** Lists the runs of a day, as far as they are still stored. */
-export function DayRuns({ job, timezone, line: { from, to, runs: counts } }: Props) {
+export function DayRuns({ job, timezone, line: { from, to, runs: counts, deleted_runs: deleted } }: Props) {
   const { repeated: _, failed_again: __, ...firstResults } = counts;
   const total = Object.values(firstResults).reduce((sum, count) => sum + count, 0);
   const unsuccessful = total - (counts.succeeded ?? 0);
@@ -32,10 +32,9 @@ export function DayRuns({ job, timezone, line: { from, to, runs: counts } }: Pro
   const status = isFiltered ? 'failed,recovered,stopped,missed,skipped' : '';
   const query = { job, from, to, status, _order: 'ASC', _start: start, _end: start + PAGE_LENGTH } as const;
   const concerns = (event: ServerEvent): boolean => event.job === job && event.topic === 'launch';
-  const { answer, error, isPrevious } = useLiveQuery('GET /v1/runs', query, { concerns, restMs: 5_000 });
+  const { answer, error } = useLiveQuery('GET /v1/runs', query, { concerns, restMs: 5_000 });
   if (answer === undefined) return <Problem error={error && `Couldn't load the runs: ${error.message}`} />;
   const stored = answer.total ?? 0;
-  const deleted = isPrevious ? 0 : (isFiltered ? unsuccessful : total) - stored;
   const clock = dateFormat({ timeStyle: 'medium', timeZone: timezone });
   const turn = (runs: number) => () => setView({ isFiltered, start: start + runs });
   return (
@@ -80,9 +79,7 @@ export function DayRuns({ job, timezone, line: { from, to, runs: counts } }: Pro
         </div>
       )}
       {deleted > 0 && (
-        <p className="quiet">
-          {countText(deleted, 'run is', 'runs are')} no longer stored. Only the figures above remain.
-        </p>
+        <p className="quiet">The details and outputs of {countText(deleted, 'run')} are no longer stored.</p>
       )}
     </>
   );
