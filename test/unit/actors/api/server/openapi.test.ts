@@ -11,7 +11,7 @@ import { routes } from '../../../../../actors/api/routes.ts';
 import { executionStates } from '../../../../../actors/api/runs/run-schemas.ts';
 import type { Route } from '../../../../../actors/api/server/route.ts';
 import type { CrontabsCommand } from '../../../../../actors/crontabs/protocol.ts';
-import { jobName, nodeName, wallMs, wallNs } from '../../../../../src/common/units.ts';
+import { jobName, nodeName, wallMs, wallNs, wallNsOf } from '../../../../../src/common/units.ts';
 import { httpLimits } from '../../../../../src/http/limits.ts';
 import type { ReportedLine } from '../../../../../src/importers/crontab/reported-lines.ts';
 import { resultToken } from '../../../../../src/security/result-tokens.ts';
@@ -33,6 +33,7 @@ import {
 import { withSingleSignOn } from '../../../../support/api/login-provider.ts';
 import { type DocumentedOperation, differences, errorsOf, openApi } from '../../../../support/api/openapi.ts';
 import { registering } from '../../../../support/state/outbound.ts';
+import { finishItem } from '../../../../support/state/state-harness.ts';
 
 const templateOf = (pattern: string): string => pattern.replace(/:(\w+)/g, '{$1}').replace('*', '{path}');
 
@@ -209,6 +210,12 @@ const withLongOutput = (wholeOutput: ApiHarness['wholeOutput']) => (api: ApiHarn
   for (const record of api.state.running('runs')) api.state.finish(record, 'success', 'end', undefined, undefined, 9);
   api.wholeOutput = wholeOutput;
 };
+function withDamagedOutput({ state }: ApiHarness): void {
+  const items = state
+    .running('runs')
+    .map((record) => ({ ...finishItem(record, 'success', 'no gzip', state.nowMs), compressedBytes: 7 }));
+  state.apply({ type: 'finish', nowNs: wallNsOf(state.nowMs), items });
+}
 const withStoredOutputs = (api: ApiHarness): void => {
   api.state.setJob('stored', { processors: { s3: {} } });
 };
@@ -877,6 +884,7 @@ const executionCases: Case[] = [
   { ask: 'GET /v1/jobs/none/executions/1-n0/comparison', code: 'job_not_found' },
   { ask: 'GET /v1/jobs/ended/executions/ENDED/output' },
   { ask: 'GET /v1/jobs/runs/executions/RUNS/output', code: 'output_not_stored' },
+  { ask: 'GET /v1/jobs/runs/executions/RUNS/output', given: withDamagedOutput, code: 'output_damaged' },
   { ask: 'GET /v1/jobs/ended/executions/ENDED/output?follow&from=1' },
   { ask: 'GET /v1/jobs/ended/executions/ENDED/output?follow&from=x', code: 'query_invalid' },
   {

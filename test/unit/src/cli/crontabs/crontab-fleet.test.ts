@@ -509,7 +509,7 @@ describe('carillon jobs import --machine', () => {
       '    executor_config.su: "ann"',
       '    notify.on: ["failure"]',
       '    notify.to: ["default","output:mail:ann","not_run:mail:ann"]',
-      '    schedule: "0 0 2 * * *"',
+      '    schedule: "0 2 * * *"',
       '',
     ]);
     expect(error).toMatch(/^Error: nothing was changed, .*: belfry-backup\. .* add --keep-jobs$/m);
