@@ -173,7 +173,9 @@ function* checkMisses(reader: Reader): Generator<Finding> {
     const mayHaveBegun =
       job.heartbeat !== undefined &&
       books.timeline.deeds(job, serverFaults, forMs, forMs + 1_000).some(({ atMs }) => atMs > forMs);
-    const mayHaveFailed = mayHaveBegun || books.timeline.isDisturbed(forMs, untilMs, agentFaults);
+    // A missing ping is a failure, which `after_failures` may leave untold.
+    const mayBeTooFew = job.heartbeat !== undefined && reader.afterFailures > 1;
+    const mayHaveFailed = mayHaveBegun || mayBeTooFew || books.timeline.isDisturbed(forMs, untilMs, agentFaults);
     if (
       news.length === 0 &&
       !mayBeKnown &&

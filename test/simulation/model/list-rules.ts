@@ -13,9 +13,10 @@ import {
   must,
   originsOf,
   type Purpose,
+  presumedResultOf,
   type Run,
 } from './runs.ts';
-import { type Job, msOf, serverFaults } from './scenario.ts';
+import { type Job, msOf, runsElsewhere, serverFaults } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
 /* Which work wasn't done? */
@@ -121,7 +122,7 @@ function isListed(books: Books, entry: Entry, atMs: number): Answer {
   if (run.work === '') return false;
   // A deletion lists the unfinished runs, until they succeed.
   const wasInterrupted = run.processes.length > 0 && books.timeline.has(run.job, ['delete'], request.fromMs, atMs);
-  if (wasInterrupted && atMs < run.untilMs) return null;
+  if (wasInterrupted && (atMs < run.untilMs || must(run, 'none'))) return null;
   if (run.fromMs > atMs + SLACK_MS) return false;
   const isOver = run.untilMs <= atMs;
   // A late success is lost if retention has deleted its attempt.
@@ -220,7 +221,17 @@ function notedUntil(books: Books, job: Job, { fromMs, reason }: Note): number {
   const ofCycle = earlier
     .filter((run) => !must(run, 'none') && (!run.isRequested || Math.abs(run.forMs - fromMs) < SAME_TIME_MS))
     .filter((run) => Math.abs(run.forMs - fromMs) < CYCLE_MS && run.fromMs < books.history.repairMs);
-  const endedMs = Math.max(fromMs + CYCLE_MS, ...ofCycle.map(({ untilMs }) => untilMs));
+  // A call that times out blocks the cycle long before its application reports.
+  const hasTimedOut = ({ processes, fromMs, untilMs }: Run): boolean =>
+    processes.some((one) => presumedResultOf(books.history.scenario, one) === 'failure') &&
+    !books.timeline.isDisturbed(fromMs, untilMs);
+  const firstResultMsOf = (run: Run): number => {
+    if (hasTimedOut(run)) return run.fromMs + SLACK_MS;
+    const entry = books.entriesOf(run.job).find((one) => one.run === run);
+    const isDropped = entry !== undefined && run.processes.length === 0 && run.job.heartbeat === undefined;
+    return isDropped ? entry.waitsUntilMs + SLACK_MS : run.untilMs;
+  };
+  const endedMs = Math.max(fromMs + CYCLE_MS, ...ofCycle.map(firstResultMsOf));
   // A disabled parent only blocks a job when the other parent's result has expired.
   const line = books.timeline.lineOf(job);
   const isDisabled = (one: Job): boolean => one.disabled === true || books.timeline.has(one, ['disable'], fromMs);
@@ -228,6 +239,15 @@ function notedUntil(books: Books, job: Job, { fromMs, reason }: Note): number {
   const decidedMs = line.slice(1).some(isDisabled) ? endedMs + withinMs : endedMs;
   return Math.max(decidedMs, books.timeline.disturbedUntil(fromMs, decidedMs, serverFaults));
 }
+
+/** Whether a run that has succeeded may have counted as lost or missed before. */
+const mayHaveBlocked = ({ timeline }: Books, { job, mayBeLate, processes }: Run): boolean =>
+  mayBeLate &&
+  (runsElsewhere(job) ||
+    processes.some(
+      ({ cause, startMs, endMs, node }) =>
+        cause === 'manual' || timeline.deeds(job, ['cutAgent'], startMs, endMs).some((cut) => cut.node === node),
+    ));
 
 /** The model doesn't know all cycles of a job with several parents, but those that Carillon has noted as missed must be listed. */
 function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
@@ -253,17 +273,22 @@ function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
       return (
         (run.job === job && isLatestOnly(job)) ||
         (followsUser(run) && (isNear || run.job === job)) ||
-        (run.mayBeLate && isNear)
+        (isNear && mayHaveBlocked(books, run))
       );
     };
+    const mayHaveEnded = (run: Run, atMs: number): boolean =>
+      run.fromMs <= atMs &&
+      run.processes.some((one) => one.endMs <= atMs || presumedResultOf(books.history.scenario, one) === 'success');
     const mayBeOver = (atMs: number): boolean =>
       timeline.has(job, ['dismiss'], fromMs, atMs) ||
       line.some(
         (one) =>
-          timeline.has(one, ['delete', 'edit'], fromMs, atMs) ||
+          timeline.has(one, ['edit'], fromMs, atMs) ||
           books
             .of(one)
-            .some((run) => may(run, 'success', 'idle') && run.untilMs >= fromMs && run.fromMs <= atMs && mayClose(run)),
+            .some(
+              (run) => may(run, 'success', 'idle') && run.untilMs >= fromMs && mayHaveEnded(run, atMs) && mayClose(run),
+            ),
       );
     const notedMs = notedUntil(books, job, note);
     for (const { atMs, jobs } of views.filter((view) => view.atMs > notedMs && view.atMs < repairMs)) {

@@ -216,13 +216,13 @@ function* newsOfProblem(
     else if (second === undefined && atMs > first - 1_000)
       sentMs = [first, Math.max(atMs + FIRST_DELAY_MS, first + FIRST_PAUSE_MS)];
     const nextMs = sentMs.find((ms) => ms > atMs + 1_000);
-    // An alarm that is outdated by then is dropped.
+    // An alarm that is outdated by then is dropped, and so is a further miss.
     const isOutdated = (other: TeamEvent): boolean =>
       other.job === job &&
       ['success', 'unclear'].includes(other.event) &&
       other.atMs > atMs &&
       other.atMs < (nextMs ?? 0);
-    const canExpire = event === 'overdue' || event === 'slow' || (event === 'missed' && isRelapse);
+    const canExpire = event === 'overdue' || event === 'slow' || (event === 'missed' && (isRelapse || isKnown));
     if (nextMs === undefined || (canExpire && events.some(isOutdated))) continue;
     if (event === 'overdue' || event === 'deadline') told.add(job);
     yield [one, nextMs - FIRST_DELAY_MS];

@@ -4,7 +4,7 @@ import { pingedProcessIn } from './elsewhere.ts';
 import type { Contradiction, Process } from './history.ts';
 import { CALL_TIMEOUT, errorOf, outputOf } from './outputs.ts';
 import { givenUpAt, hasWorked, presumedResultOf } from './runs.ts';
-import { serverFaults } from './scenario.ts';
+import { isOnAllNodes, serverFaults } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
 /* Does each webhook say what the command did? */
@@ -12,6 +12,7 @@ import { SLACK_MS } from './timeline.ts';
 /** The body of a webhook about an attempt. */
 export interface ResultJson {
   readonly event: string;
+  readonly job: string;
   readonly text: string;
   readonly execution: string;
   readonly success: boolean;
@@ -50,8 +51,10 @@ function* compare(books: Books, result: ResultJson, process: Process, atMs: numb
 
 function* checkResult(books: Books, result: ResultJson, atMs: number): Generator<string> {
   const { event, text, execution, success, outcome, output = '' } = result;
+  // A rename only appends letters.
+  const isForAll = isOnAllNodes(books.timeline.job(result.job.charAt(0)));
   // A run that has only failed by leaving out nodes has no failed attempt to show.
-  const hasSucceeded = success || text.includes('did not succeed on all nodes');
+  const hasSucceeded = success || (isForAll && text.includes('did not succeed on all nodes'));
   if (success !== (event === 'recovery') || hasSucceeded !== (outcome === 'success'))
     yield 'a webhook contradicts itself';
   if (event !== 'failure' && event !== 'recovery') return;

@@ -80,8 +80,15 @@ function partsOfParent(part: Part): readonly Part[] {
   return nodesOf(job).map((node) => ({ ...part, job, debt, node }));
 }
 
-const isUnderWay = ({ job, debt, view }: Part): boolean =>
-  view.jobs.get(job.name)?.underWayMs.some((ms) => hasTime(debt, ms)) === true;
+const isUnderWay = ({ books, job, debt, view }: Part): boolean => {
+  const isOwn = (ms: number): boolean => {
+    const runs = books.started.filter((run) => run.job === job && run.first.scheduledMs === ms);
+    const belongsToOthers =
+      runs.length > 0 && runs.every((run) => run.work !== debt.purpose.work && !isUnidentified(run));
+    return !belongsToOthers || debt.purpose.inputs.length === 0;
+  };
+  return view.jobs.get(job.name)?.underWayMs.some((ms) => hasTime(debt, ms) && isOwn(ms)) === true;
+};
 
 const isDone = (part: Part): boolean =>
   part.debt.processes.some((one) => isOn(part.node, one) && isKnownSuccess(part, one));
@@ -130,7 +137,8 @@ const mayBeSkipped = ({ request, reasons }: Entry): boolean =>
 /** Several reasons can be true, especially during a fault. If Carillon has noted the run as missed, none of them has skipped it. */
 function isSkipped({ books, job, debt, view }: Part): boolean {
   const possible = debt.entries.filter((entry) => entry.request.fromMs < view.atMs + SLACK_MS && mayBeSkipped(entry));
-  if (possible.length === 0) return false;
+  const hasFailed = debt.processes.some(({ end, endMs }) => end === 'failure' && endMs < view.atMs);
+  if (possible.length === 0 || (hasFailed && job.heartbeat === undefined)) return false;
   const notes = books.history.notes.filter(
     (note) => note.job === job.name && (debt.purpose.isRequested || !note.isManual),
   );
@@ -218,7 +226,12 @@ const ofOneJob: Settlements = {
   'its application has answered 200, and not reported yet': (part) =>
     part.debt.processes.some((one) => seemsToSucceed(part, one) && isRecent(part, one.endMs)),
   'a person has dismissed it': ({ timeline, job, debt, view }) =>
-    timeline.has(job, ['dismiss'], debt.sinceMs, view.atMs),
+    timeline.has(
+      job,
+      ['dismiss'],
+      Math.min(debt.sinceMs, ...debt.entries.map(({ request }) => request.fromMs)),
+      view.atMs,
+    ),
   'a person has stopped it, and not each run counts': (part) =>
     isStopped(part) && !eachCounts(part.debt.purpose) && !hasFailedByItself(part),
   'a newer run has replaced it, and it has no input of its own': (part) =>
