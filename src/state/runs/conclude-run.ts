@@ -11,7 +11,7 @@ import type { ChildStart, WorkEnd } from './chains/apply-after.ts';
 import { dropBlockedCycle, passOn } from './chains/apply-after.ts';
 import { passOnParts, withParentParts } from './chains/parent-parts.ts';
 import type { DueTimes } from './history/outcome-ranges.ts';
-import { afterFailure, afterSuccess, isForPast, withoutLoss } from './job-health.ts';
+import { afterFailure, afterSuccess, isForPast, withLongestRow, withoutLoss } from './job-health.ts';
 import { belated, forDueTime, isPart, isRepair, purposeOf, sourceOf, wholeOf } from './purposes.ts';
 import { isNotDone } from './reason-rows.ts';
 import type { Reason } from './reasons.ts';
@@ -170,7 +170,9 @@ const isStoppedButOwed = (ledger: Ledger, { job, run, purpose }: Ended): boolean
   run.result === 'stopped' && eachCounts(job, purpose) && ledger.hasRules(release010Level);
 
 function noteSuccess(ledger: Ledger, { job, run, lost, nowMs }: Ended, purpose: RunPurpose): void {
-  const health = lost === undefined ? job : withoutLoss(job, lost, countLaterFailures(ledger, job, purpose));
+  const before =
+    lost !== undefined && ledger.hasRules(release010Level) ? { ...job, failure: withLongestRow(job) } : job;
+  const health = lost === undefined ? job : withoutLoss(before, lost, countLaterFailures(ledger, job, purpose));
   ledger.changeProgress(job, afterSuccess(health, purpose, hadNothingToDo(run), nowMs));
 }
 

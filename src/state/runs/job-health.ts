@@ -99,10 +99,14 @@ export const failureOfStatus = ({ status, lastError }: Pick<Progress, 'status' |
 export const longestRowOf = ({ failure, failuresInRow }: Pick<Health, 'failure' | 'failuresInRow'>): number =>
   Math.max(failuresInRow, failure?.mostInRow ?? 0);
 
+/** Must be stored before the row is shortened. */
+export const withLongestRow = (job: Pick<Health, 'failure' | 'failuresInRow'>): Health['failure'] =>
+  job.failure && { ...job.failure, mostInRow: longestRowOf(job) };
+
 /** Called when a user enables or resumes a job. It still fails, but `pause_after_failures` counts anew. */
 export const withNewRow = (
   job: Pick<Health, 'failure' | 'failuresInRow'>,
 ): Pick<Health, 'failure' | 'failuresInRow'> => ({
   failuresInRow: 0,
-  failure: job.failure && { ...job.failure, mostInRow: longestRowOf(job) },
+  failure: withLongestRow(job),
 });

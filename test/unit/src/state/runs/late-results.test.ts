@@ -56,6 +56,16 @@ describe('a node that returns with a lost attempt', () => {
     expect([world.drain('child'), world.notDone('p'), world.problems]).toEqual([['parents'], [], []]);
   });
 
+  it('keeps the recovery that is owed for two failures, when both succeed late', () => {
+    const { world, attempt } = lost();
+    world.tick('p');
+    const second = attemptOf(world, 'p');
+    finish(world, second, 'lost');
+    finish(world, attempt, 'success');
+    finish(world, second, 'success');
+    expect(world.state.changes).toContainEqual(expect.objectContaining({ endedFailures: 2 }));
+  });
+
   it('is explained together with what the child has done', () => {
     const { world, attempt } = lost();
     const explain = (): string => world.ask('GET', '/v1/jobs/p/why').answer;
