@@ -304,6 +304,8 @@ describe('three servers with --encrypt and their log in etcd', needs('etcd'), ()
     const servers = await NodeProcess.startCluster({ servers: 3, flags, ownOptions, servesWithinMs: 120_000 });
     try {
       const leader = await leaderOf(servers);
+      // With etcd, a server can lead before gossip has told it of the others.
+      for (const { name } of servers) await untilStatus(leader, name, 'alive');
       const create = () =>
         call<{ token: string; urls: string[] }>(leader, 'POST', '/v1/registration-tokens', { name: 'web1' });
       const created = await waitUntil(() => create().catch(() => null), {
