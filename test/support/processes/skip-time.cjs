@@ -25,7 +25,7 @@ function readShared(folder) {
   const skippedMs = new Float64Array(new SharedArrayBuffer(8)).fill(offsets.skippedMs);
   const openRequests = new Int32Array(new SharedArrayBuffer(4));
   const isOutbound = process.argv.some((word) => word.startsWith('--connect'));
-return { folder, isOutbound, startOffsetMs: offsets.startOffsetMs, skippedMs, openRequests };
+  return { folder, isOutbound, startOffsetMs: offsets.startOffsetMs, skippedMs, openRequests };
 }
 
 /** @param {Shared} shared */
@@ -99,7 +99,8 @@ function followClock({ folder, skippedMs, openRequests }) {
 
 // Jobs inherit the environment, but keep the real time.
 const isCarillon = /actors\b.*\bmain\.js$/.test(process.argv[1] ?? '');
-if (isMainThread && isCarillon && process.env.SKIP_TIME) setEnvironmentData('skip-time', readShared(process.env.SKIP_TIME));
+if (isMainThread && isCarillon && process.env.SKIP_TIME)
+  setEnvironmentData('skip-time', readShared(process.env.SKIP_TIME));
 const ownShared = /** @type {Shared | undefined} */ (getEnvironmentData('skip-time'));
 if (ownShared !== undefined) {
   replaceClocks(ownShared);

@@ -75,7 +75,6 @@ export function DayGrid({ days, selected, select }: Props) {
   };
   return (
     <>
-      {/* biome-ignore lint/a11y/noNoninteractiveElementToInteractiveRole: ARIA allows this role for tables */}
       <table className="day-grid" role="grid" aria-label="Results by day">
         <thead>
           <tr>
