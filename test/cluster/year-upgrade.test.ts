@@ -28,6 +28,6 @@ it.runIf(previous !== '')(
     const texts = messages.filter(({ atMs }) => atMs >= upgradeMs).map(({ text }) => text);
     console.log(texts.join('\n'));
     expect(texts).toHaveLength(1);
-    for (const name of ['newsletter', 'invoices', 'pay-rent', 'ledger', 'web2']) expect(texts[0]).toContain(name);
+    for (const name of ['invoices and 3 more', 'web2']) expect(texts[0]).toContain(name);
   },
 );
