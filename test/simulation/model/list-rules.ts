@@ -8,6 +8,7 @@ import {
   eachCounts,
   followsUser,
   hasLimit,
+  isDelivered,
   isUnidentified,
   may,
   must,
@@ -261,7 +262,13 @@ function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
     const mayClose = (run: Run): boolean => {
       const isNear = Math.abs(run.forMs - fromMs) < CYCLE_MS;
       // In a job with several roots, a result without a due time can unblock a cycle.
-      if (run.isRequested) return true;
+      const hasOwnCycle = isDelivered(run) && timeline.rootsOf(job).length === 1;
+      if (run.isRequested && !hasOwnCycle) return true;
+      if (hasOwnCycle)
+        return (
+          Math.abs(run.forMs - fromMs) < SAME_TIME_MS ||
+          (run.job === job && (isLatestOnly(job) || !reason.startsWith('blocked')))
+        );
       // The next result of a parent that is due more often can complete the cycle.
       const isNextResult = ({ job: parent, forMs }: Run): boolean =>
         reason.includes(`by ${parent.name}`) &&

@@ -186,7 +186,9 @@ function isNodeLeftOut(part: Part): boolean {
   }
   // A new leader doesn't know the nodes that are away.
   if (timeline.isDisturbed(first.scheduledMs, first.startMs, serverFaults)) return true;
-  const waitsForNodes = job.catchup !== undefined && first.cause !== 'manual';
+  const isFirstDelivery = ({ request, run }: Entry): boolean =>
+    request.origin === 'delivery' && run.processes[0] === first;
+  const waitsForNodes = job.catchup !== undefined && (first.cause !== 'manual' || debt.entries.some(isFirstDelivery));
   return !waitsForNodes && timeline.isDisturbed(first.scheduledMs, first.startMs, agentFaults);
 }
 
