@@ -180,8 +180,13 @@ interface Difference {
 /** All that may tell a late result from a punctual one. */
 const declared: Readonly<Record<string, Difference>> = {
   'the attempt and its history say that the result was late': {
-    paths: /\/late_end$|^\/why\/facts\/3\//,
+    paths: /\/late_(end|result)$|^\/why\/facts\/3\//,
     appliesTo: isCorrection,
+  },
+  'the answer adds what has become of the child': {
+    paths: /\/answer$/,
+    appliesTo: isCorrection,
+    parts: /\. The result was reported late, and child [a-z ]+/,
   },
   "Dkron's counters keep the first result too": {
     paths: /^\/job\/((error|success)_count|last_(error|success))$/,
