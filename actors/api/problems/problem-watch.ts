@@ -10,6 +10,7 @@ import {
 } from '../../../src/common/units.ts';
 import type { MetricsSource } from '../../../src/runtime/counters.ts';
 import { release010Level } from '../../../src/state/machine/command-levels.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { outboundTag, tagsWithName, uploadErrorTag } from '../../../src/state/nodes/targets.ts';
 import { findExpiredJobs, waitsForNode } from '../../../src/state/problems/apply-findings.ts';
 import { causeOf, groupOf, kindOf } from '../../../src/state/problems/causes.ts';
@@ -142,7 +143,7 @@ export class ProblemWatch {
         this.#checkNodes(stored, (ofNodes) =>
           sources.jobIndex((index) =>
             this.#propose({
-              nodes: changedNodes(stored, members, sources.nowMs()),
+              nodes: changedNodes(sources.state, stored, members, sources.nowMs()),
               reports: [
                 ...changedReports(stored, members),
                 ...ofNodes,
@@ -239,6 +240,7 @@ export class ProblemWatch {
 
 /** A node that was shut down, drained or removed is not down. */
 function changedNodes(
+  state: Pick<StateReads, 'get'>,
   stored: readonly ProblemWithJobs[],
   members: readonly ClusterMember[],
   nowMs: WallMs,
@@ -251,8 +253,10 @@ function changedNodes(
   const listed = new Map(members.map((member) => [member.name, member]));
   const findings: NodeFinding[] = [];
   for (const { name: node, tags, hasDied } of members.filter(isDown)) {
-    const since = hasDied ? { sinceMs: wallMs(Math.trunc(nowMs) - problemLimits.longOpenMs) } : {};
-    if (!known.has(node)) findings.push({ node, tags: tagsWithName(node, tags), ...since });
+    if (known.has(node)) continue;
+    const diedMs = state.get('agentSessions', node)?.end?.atMs ?? nowMs - problemLimits.longOpenMs;
+    const since = hasDied ? { sinceMs: wallMs(Math.trunc(Math.min(diedMs, nowMs))) } : {};
+    findings.push({ node, tags: tagsWithName(node, tags), ...since });
   }
   for (const [node, tags] of known) {
     const member = listed.get(node);

@@ -150,7 +150,7 @@ function newsOfNode(problem: Problem, listener: Listener, last: ToldRecipient | 
   const isKnown = last !== undefined && !last.isOver;
   if (problem.downTags === null) return isKnown ? 'recovery' : null;
   // An earlier release has reported this node when it died. The weekly summary reminds of it.
-  if (problem.jobs === 0 && problem.lastMs - openSince(problem) >= problemLimits.longOpenMs) return null;
+  if (problem.lastMs - openSince(problem) >= problemLimits.longOpenMs) return null;
   return !isKnown && listener.isPerson && wantsOnlyFirstMiss(listener) ? 'failure' : null;
 }
 
