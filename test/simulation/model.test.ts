@@ -13,14 +13,6 @@ vi.setConfig({ testTimeout: 24 * 3_600_000 });
 
 /** Test runs choose among these seeds. Before you add some, play them with `npm run sim -- --model`. */
 const AGREED_SEEDS = { first: 101, count: 205 };
-/** These seeds disagree, so only campaigns play them. */
-const openSeeds: Readonly<Record<number, string>> = {
-  259: 'after a late success has shortened a row of failures, a ping URL gets no recovery',
-  275: 'a heartbeat is enabled during its run, and the email about its blocked child is late',
-  285: 'the model expects a message about a failed attempt of an ephemeral job',
-  299: 'the model expects a blocked cycle of a job with several parents to stay listed',
-  301: 'the model expects a problem for a broken channel',
-};
 
 /** `npm run sim -- --model` sets these. Otherwise, they follow from the seed of the test run, and so in CI from the commit. */
 const count = Number(process.env.SIM_SEEDS ?? 4);
@@ -29,7 +21,6 @@ const isCampaign = process.env.SIM_SEED !== undefined;
 
 it(`Carillon agrees with the model about drawn jobs, actions and faults (seeds ${first} to ${first + count - 1})`, async () => {
   for (let seed = first; seed < first + count; seed += 1) {
-    if (seed in openSeeds && !isCampaign) continue;
     const repeat = `seed ${seed}; to repeat it: npm run sim -- --model --seed ${seed}`;
     const history = await play(drawScenario(seed)).catch((cause) => Promise.reject(new Error(repeat, { cause })));
     const [found] = contradictionsIn(history);

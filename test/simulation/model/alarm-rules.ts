@@ -125,7 +125,12 @@ function* checkRecoveries(reader: Reader): Generator<Finding> {
     if (isPerson && team.some(({ name }) => views.at(-1)?.jobs.get(name)?.problems.length !== 0)) continue;
     const dueMs = isPerson || atMs === views.at(-1)?.atMs ? Number.POSITIVE_INFINITY : atMs;
     const last = reader.afterFaults(success.untilMs) <= dueMs ? lastAt(dueMs) : undefined;
-    if (last?.event === 'failure' && !last.isOver) yield ['a reported failure gets no all-clear', atMs];
+    // A call that starts after the last view can still time out.
+    const isAboutLaterRun = reader.runs.some(
+      (run) => run.fromMs > atMs && run.fromMs < (last?.atMs ?? 0) && !must(run, 'success', 'idle'),
+    );
+    if (last?.event === 'failure' && !last.isOver && !isAboutLaterRun)
+      yield ['a reported failure gets no all-clear', atMs];
   }
 }
 

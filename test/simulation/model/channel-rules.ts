@@ -51,7 +51,10 @@ function* checkProblem(books: Books, breakage: Breakage): Generator<Finding> {
     const hasRefused = first !== undefined && first.atMs < atMs;
     const isBroken = sinceMs !== undefined && sinceMs < atMs && deliveries.every((one) => one.atMs > atMs);
     if (isShown && !hasRefused) yield ['a channel that has delivered all alerts is a problem', atMs];
-    if (!isShown && isBroken) yield ['a broken channel is no problem', atMs];
+    // While the mail server is away, nobody can know that it would reject an address.
+    const isHidden =
+      breakage.kind === 'mail' && channelProblems.some((title) => title.includes(' to the mail server '));
+    if (!isShown && !isHidden && isBroken) yield ['a broken channel is no problem', atMs];
   }
 }
 

@@ -33,12 +33,18 @@ function mayBeAbandoned({ started }: Books, { job, processes, forMs, untilMs }: 
   );
 }
 
+/** An ephemeral job is deleted by its success, together with the retry that another run waits for. */
+const mayBeDeleted = ({ started }: Books, { job, processes, untilMs }: Run): boolean =>
+  job.ephemeral === true &&
+  lastAttempts(job, processes).some((one) => mayBeRetried(job, one)) &&
+  started.some((run) => run.job === job && may(run, 'success', 'idle') && run.fromMs <= untilMs);
+
 /** A pause can't stop a heartbeat. Its failures in that time are recorded, but are no problem. */
 const mayBeMuted = ({ timeline }: Books, { job, forMs }: Run): boolean =>
   job.heartbeat !== undefined && timeline.has(job, ['pause'], forMs, forMs + 1_000);
 
 export const mayBeUntold = (books: Books, failure: Run): boolean =>
-  mayBeAbandoned(books, failure) || mayBeMuted(books, failure);
+  mayBeAbandoned(books, failure) || mayBeDeleted(books, failure) || mayBeMuted(books, failure);
 
 /** A failure is ended by a success that repeats it, or that ends later and is for the same or a later time. */
 export function isFailing(books: Books, job: Job, atMs: number): Answer {

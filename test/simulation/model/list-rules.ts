@@ -259,6 +259,8 @@ function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
   if (!line.some(awaitsAll) || line.some(({ schedule }) => schedule?.endsWith('after the last run'))) return;
   for (const note of notes.filter((one) => one.job === job.name && one.state === 'missed' && !one.isManual)) {
     const { fromMs, reason } = note;
+    // A disabled job owes nothing.
+    if (timeline.covering(job, ['disable'], fromMs).length > 0) continue;
     const mayClose = (run: Run): boolean => {
       const isNear = Math.abs(run.forMs - fromMs) < CYCLE_MS;
       // In a job with several roots, a result without a due time can unblock a cycle.

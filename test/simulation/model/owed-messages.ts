@@ -201,6 +201,11 @@ function* newsOfProblem(
         return;
       if (eventsOf(job).includes('recovery') || told.has(job)) yield [one, atMs];
       else if (sentMs.some((ms) => ms > atMs)) return;
+      // Without an all-clear, the last message stays true, so the next one waits for its pause.
+      else if (
+        events.some((next) => isTrouble(next) && next.atMs > atMs && next.atMs < (sentMs.at(-1) ?? 0) + FIRST_PAUSE_MS)
+      )
+        return;
       // If one success ends several problems, the all-clear may belong to another one. Then this one has no relapse.
       const worked = events.findLast((other) => other.job === job && other.event === 'success' && other.atMs < atMs);
       if (hasOtherProblem(job, worked?.atMs ?? 0, atMs)) return;

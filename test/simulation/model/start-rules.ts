@@ -245,7 +245,11 @@ function* checkInputs(books: Books, job: Job, { request, run }: Start): Generato
   const mayBeRepair = followsUser(run) || run.inputs.some(({ mayBeLate }) => mayBeLate);
   if (apartMs > msOf(job.after?.within ?? '12h') && !mayBeRepair) yield 'a child uses a result that has expired';
   const findCycle = cycleFinderOf(books, job);
-  const cycles = new Set(run.inputs.flatMap((input) => (input.isPart ? [] : (findCycle?.(input) ?? []))));
+  // If a heartbeat was disabled at its due time, a later ping is a result without one.
+  const isUndated = (input: Run): boolean =>
+    input.isPart ||
+    (input.job.heartbeat !== undefined && timeline.has(input.job, ['disable'], input.forMs, input.forMs));
+  const cycles = new Set(run.inputs.flatMap((input) => (isUndated(input) ? [] : (findCycle?.(input) ?? []))));
   if (
     cycles.size > 1 &&
     ![...cycles].some((cycle) => cycle.includes('before')) &&
