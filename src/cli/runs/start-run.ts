@@ -81,10 +81,13 @@ async function inputOfExecution(client: ApiClient, name: string, id: string, hos
   const about = `attempt ${visible(id)}`;
   const answer = await client.ask({ method: 'GET', path: executionPath(name, id, '?run=true'), about });
   const { input, run, started_by: starter } = objectIn(answer);
-  if (starter?.how === 'webhook') {
-    const rerun = visible(`carillon jobs rerun --job ${name} --only ${run}`);
+  const rerun = visible(`carillon jobs rerun --job ${name} --only ${run}`);
+  if (starter?.how === 'webhook')
     host.output.error(`Warning: this run doesn't get the webhook's body. To repeat a failed delivery: ${rerun}\n`);
-  }
+  if (starter?.how === 'parents')
+    host.output.error(
+      `Warning: this run doesn't get the values of the parents. To repeat a failed run with them: ${rerun}\n`,
+    );
   return isJsonObject(input) ? input : {};
 }
 

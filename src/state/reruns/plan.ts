@@ -14,6 +14,7 @@ import { awaitsAll, parentsOf } from '../runs/chains/after.ts';
 import { checkRequestedRun } from '../runs/check-run.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
 import { keyOfRunsSince } from '../runs/history/stored-outcomes.ts';
+import { sourceOf } from '../runs/purposes.ts';
 import type { Reason } from '../runs/reasons.ts';
 import { because } from '../runs/reasons.ts';
 import type { RunInput, WorkRef } from '../runs/records.ts';
@@ -517,7 +518,10 @@ function manualRunsSince(
     if (first === undefined || (jobs.get(job)?.lastDone?.forMs ?? 0) <= first.scheduledAtMs) return [];
     const manual: Run[] = [];
     const collect = (_: string, run: Run): boolean => {
-      const isManualSuccess = run.startedBy?.how === 'request' && run.result === 'succeeded' && !isTrialRun(run);
+      const followsRequest =
+        run.purpose?.type === 'first' && run.startedBy?.how === 'parents' && sourceOf(run.purpose) === 'request';
+      const isManualSuccess =
+        (run.startedBy?.how === 'request' || followsRequest) && run.result === 'succeeded' && !isTrialRun(run);
       if (isManualSuccess && run.scheduledAtMs > first.scheduledAtMs) manual.push(run);
       return true;
     };

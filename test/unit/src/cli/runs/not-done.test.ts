@@ -57,6 +57,24 @@ it('run --again names the command that repeats a delivery with its body', async 
   expect(world.notDone()).toEqual([]);
 });
 
+it('the repair of a child by hand names what it lacks, and what a rerun would do twice', async () => {
+  const world = new FateWorld();
+  const cli = await commandLineOf(world);
+  world.save('p', { schedule: '@manually' });
+  world.save('child', { parent_job: 'p', latest_only: false });
+  await cli('run', 'p', '--detach');
+  world.drain('p');
+  world.end('failed', 'child');
+  const [{ id }] = world.ask('GET', '/v1/jobs/child/executions');
+  const planned = await cli('run', 'child', '--again', id, '--at', '2026-11-22T00:00:00Z');
+  const [, rerun = ''] = /doesn't get the values of the parents.*: carillon (.*)/.exec(planned.error) ?? [];
+  expect((await cli(...rerun.split(' '))).error).toMatch(/^To repeat this run/);
+  await cli('run', 'p', '--detach');
+  world.drain('p');
+  world.drain('child');
+  expect((await cli('jobs', 'rerun', '--not-done')).error).toContain('child: a manual run succeeded');
+});
+
 describe('four deliveries that got no run', () => {
   /** The last two arrive in the same second. */
   function dropDeliveries(): FateWorld {
