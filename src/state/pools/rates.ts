@@ -20,17 +20,23 @@ export const rateError = (rate: string): string | null =>
  * length, or of this share of the period if that is less. Otherwise, the disk would limit the rate.
  */
 const CATCH_UP_MS = 250;
+/** On a busy host, the first call of a burst can reach its application this much later than the following ones. */
+const TRAVEL_MS = 1_750;
 const CATCH_UP_SHARE = 1 / 25;
 
 /**
- * The interval leaves room for catching up, and as much again for the way to the node, so that no period has more starts than
+ * The interval leaves room for catching up, and for the way to the node, so that no period has more starts than
  * the rate allows.
  */
 export function paceOf(rate: string): { readonly intervalUs: number; readonly catchUpUs: number } {
   const [, starts = '1', unit = ''] = ratePattern.exec(rate) ?? [];
   const periodMs = periodsMs[unit] ?? 0;
   const catchUpMs = Math.min(CATCH_UP_MS, periodMs * CATCH_UP_SHARE);
-  return { intervalUs: Math.ceil(((periodMs + 2 * catchUpMs) * 1_000) / Number(starts)), catchUpUs: catchUpMs * 1_000 };
+  const travelMs = Math.min(TRAVEL_MS, periodMs * CATCH_UP_SHARE);
+  return {
+    intervalUs: Math.ceil(((periodMs + catchUpMs + travelMs) * 1_000) / Number(starts)),
+    catchUpUs: catchUpMs * 1_000,
+  };
 }
 
 /** Returns how long it takes until the next attempt may start. It is at most one interval, even after a clock was set back. */

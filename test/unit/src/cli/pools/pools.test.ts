@@ -43,7 +43,7 @@ it('a rate spaces the starts, also after the clock was set back', async () => {
     state.assignAll();
     return state.running('a').length;
   };
-  expect([59, 2, -86_400, 59, 2].map(startedAfter)).toEqual([1, 2, 2, 2, 3]);
+  expect([59, 3, -86_400, 59, 3].map(startedAfter)).toEqual([1, 2, 2, 2, 3]);
 });
 
 it.each([
