@@ -42,7 +42,10 @@ describe('a CLI command that cannot write to stdout', () => {
     const id = `${newest.stamp}-${newest.node}`;
     const quiet = { code: 0, error: '' };
     expect(await withoutReader('jobs', 'list')).toMatchObject(quiet);
-    expect(await withoutReader('executions', 'logs', 'a')).toMatchObject(quiet);
+    expect(await withoutReader('executions', 'logs', 'a')).toMatchObject({
+      code: 0,
+      error: expect.stringMatching(/^The latest attempt .*\n$/),
+    });
     expect(await withoutReader('executions', 'logs', 'a', id, '-f')).toMatchObject(quiet);
   });
 

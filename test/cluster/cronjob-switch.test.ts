@@ -147,7 +147,7 @@ describe('carillon jobs import --switch, with Kubernetes CronJobs', options, () 
       3,
       expect.stringContaining('these CronJobs were edited after the import: shop/a'),
     ]);
-    expect(error).toMatch(/schedule: .* → "0 0 0 1 1 \*"/);
+    expect(error).toMatch(/schedule: .* → "0 0 1 1 \*"/);
     expect(await stateOf('a')).toEqual(inKubernetes);
     expect(await switchAll('--keep-jobs')).toMatchObject({ exitCode: 0 });
   });

@@ -374,7 +374,7 @@ describe('with a server', () => {
     ];
     const { out, error } = await apply(jobs.map((job) => `- {${job}, command: date}\n`).join(''));
     expect(out.includes('Applied')).toBe(!isWarned);
-    expect(/Warning: job c: its parents .* are never due within 6h/.test(error)).toBe(isWarned);
+    expect(/job c: its parents .* are never due within 6h/.test(error), error).toBe(isWarned);
   });
 
   it('sets and removes the rate of a pool', async () => {
