@@ -298,7 +298,7 @@ describe('carillon fleet', () => {
     expect(out).toMatchInlineSnapshot(`
       "1 job changed since the switch. Cron will run the old lines, and the jobs keep their changes (job → crontab):
         web1-report
-          schedule: "0 30 6 * * *" → "0 0 6 * * *"
+          schedule: "30 6 * * *" → "0 6 * * *"
       Cron will also run the lines of 1 disabled job: web1-disabled
       Cron will also run the lines of 1 deleted job: web1-deleted
       Will disable 2 jobs, and restore the lines of web1. No job is deleted

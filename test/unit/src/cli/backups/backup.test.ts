@@ -223,6 +223,12 @@ describe('carillon backup and restore', () => {
     expect(readdirSync(folder.path)).toEqual(['file', 'link', 'pipe']);
   });
 
+  /** A restore compresses long outputs. */
+  const attemptsIn = ({ harness: { state } }: HttpApi, job: string) =>
+    state
+      .executions(job)
+      .map((one) => ({ ...one, compressedBytes: undefined, output: Buffer.from(state.reader.output(one)).toString() }));
+
   it('carillon restore sends a large backup in chunks', async () => {
     for (let at = 0; at < 12; at += 1) {
       source.harness.state.run('b');
@@ -233,7 +239,7 @@ describe('carillon backup and restore', () => {
     await backup('-o', 'x.backup');
     expect((await restore('x.backup')).exitCode).toBe(0);
     expect(target.requests.filter((request) => request === 'POST /v1/restore')).toHaveLength(2);
-    expect(target.harness.state.executions('b')).toEqual(source.harness.state.executions('b'));
+    expect(attemptsIn(target, 'b')).toEqual(attemptsIn(source, 'b'));
     expect(target.harness.state.job('b').executionsKept).toBe(12);
   });
 
@@ -251,7 +257,7 @@ describe('carillon backup and restore', () => {
     expect(broken.error).toContain('1 of 4 jobs were restored. Repeat the command to restore the rest');
     await target.reopen();
     expect((await restore('x.backup')).exitCode).toBe(0);
-    expect(target.harness.state.executions('a')).toEqual(source.harness.state.executions('a'));
+    expect(attemptsIn(target, 'a')).toEqual(attemptsIn(source, 'a'));
     expect(target.names()).toEqual(['a', 'b', 'c', 'child']);
   });
 
