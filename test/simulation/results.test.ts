@@ -21,5 +21,5 @@ describe('result, status, children, notification and report of each run', () => 
     }
     // A single log can't contain everything.
     if (count > 1) expect(judgedCases.filter((what) => !seen.has(what))).toEqual([]);
-  }, 120_000);
+  });
 });

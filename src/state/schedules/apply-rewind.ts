@@ -78,10 +78,10 @@ const DAY_MS = 86_400_000;
 const firstMissOf = ({ missed }: Ahead): number => Math.min(...missed.map(({ fromMs }) => fromMs));
 
 /**
- * A clock that has jumped ahead has missed the job's next due time. If the misses begin later, the clock may be behind now,
+ * A clock that has jumped ahead has missed the job's next due time. If the misses begin much later, the clock may be behind now,
  * and their work is really owed.
  */
-const mayBeRealMisses = (ahead: Ahead, nextMs: WallMs): boolean => firstMissOf(ahead) > nextMs;
+const mayBeRealMisses = (ahead: Ahead, nextMs: WallMs): boolean => firstMissOf(ahead) > nextMs + DAY_MS;
 
 /** These runs will still take place, and so will those of the jobs after them. */
 function forgetMissesAhead(ledger: Ledger, first: JobRecord, nowMs: WallMs): void {

@@ -107,7 +107,7 @@ describe('a clock that is repeatedly ahead', () => {
           expect(notes.filter(({ toMs }) => toMs > world.trueMs - 200_000)).toEqual([]);
         },
       ),
-      { numRuns: 15 },
+      { numRuns: 15, examples: [['@every 17s', 'skip', [{ calmMs: 0, aheadMs: 86_407_018, lastsMs: 3_982 }]]] },
     );
   });
 });
