@@ -181,7 +181,10 @@ class RunJudge {
     // Neither do changes tell what remains of a run whose job was deleted, and then created again.
     if (model.hasLostJob || (model.unstarted.size > 0 && stored === undefined)) return announced;
     if (model.unstarted.size > 0 && stored?.stop === 'replaced') model.stops.add('replaced');
-    return model.expectedResult(leavesOutNodes(stored?.reason));
+    // A run whose stop has left out a certain node is known to be incomplete, even if all its attempts were lost.
+    const hasMoreNodes = stored !== undefined && stored.succeeded + stored.failed > model.last.length;
+    const isCutShort = model.stops.size > 0 && [...model.unstarted.values()].includes(true) && hasMoreNodes;
+    return model.expectedResult(leavesOutNodes(stored?.reason) || isCutShort);
   }
 
   #judgeEnd(change: RunEnded, following: readonly Change[]): void {
