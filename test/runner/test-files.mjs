@@ -23,6 +23,7 @@ export const withRealProcesses = [
 
 /** The tests of the guarantees with real processes that `npm test` leaves out. `.ci/run` always runs them. */
 export const guarantees = filesIn('test/cluster', [
+  'year',
   'kills',
   'keeper',
   'linearizability',
@@ -34,7 +35,6 @@ export const guarantees = filesIn('test/cluster', [
   'recover',
   'released-data',
   'windows',
-  'year',
 ]);
 
 /** The files that compare what real nodes have done with the guarantees. They are only run again after a timeout. */
@@ -153,6 +153,7 @@ export const notInSample = [
     'handovers',
     'model-sensitivity',
     'mutants',
+    'one-node',
     'rate-limits',
     'reminders',
     'outbound',

@@ -2,6 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { scheduleKinds } from '../../src/schedule/kinds.ts';
 import { configKeys } from '../../src/state/jobs/executor-keys.ts';
 import { definitionFields, keyOf } from '../../src/state/jobs/job-fields.ts';
+import { isSample } from '../support/sample.ts';
 import { runSeed } from '../support/seed.ts';
 import { drawScenario, schedules } from './model/generator.ts';
 import { contradictionsIn, findContradictions, shrink } from './model/judge.ts';
@@ -15,7 +16,7 @@ vi.setConfig({ testTimeout: 24 * 3_600_000 });
 const AGREED_SEEDS = { first: 101, count: 205 };
 
 /** `npm run sim -- --model` sets these. Otherwise, they follow from the seed of the test run, and so in CI from the commit. */
-const count = Number(process.env.SIM_SEEDS ?? 4);
+const count = Number(process.env.SIM_SEEDS ?? (isSample ? 2 : 4));
 const first = Number(process.env.SIM_SEED ?? AGREED_SEEDS.first + (runSeed % (AGREED_SEEDS.count - count + 1)));
 const isCampaign = process.env.SIM_SEED !== undefined;
 
@@ -29,7 +30,10 @@ it(`Carillon agrees with the model about drawn jobs, actions and faults (seeds $
   }
 });
 
-it.each(isCampaign ? [] : [...savedScenarios()])('Carillon agrees with the model about %s', async (_, scenario) => {
+/** Waiting for the last messages takes ten times as long as the rest of a scenario. */
+const saved = [...savedScenarios()].filter(([, { waits }]) => !(isSample && waits));
+
+it.each(isCampaign ? [] : saved)('Carillon agrees with the model about %s', async (_, scenario) => {
   expect(await findContradictions(scenario)).toEqual([]);
 });
 
