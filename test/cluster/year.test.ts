@@ -7,9 +7,9 @@ import { type History, judge, mentions } from './support/year/judge.ts';
 import { Player } from './support/year/play.ts';
 import { brokenWeekend, setUp, wholeYear } from './support/year/story.ts';
 
-/** `npm run year` sets these variables. Without them, only January is played. */
+/** `npm run year` sets these variables. Without them, the story ends before the five-minute job, which takes long. */
 const isCampaign = process.env.YEAR_DAYS !== undefined;
-const days = Number(process.env.YEAR_DAYS ?? 31);
+const days = Number(process.env.YEAR_DAYS ?? 11);
 const clone = process.env.YEAR_CLONE || path.resolve(import.meta.dirname, '../..');
 const fromMs = timeOf('01-01 00:00');
 
@@ -39,10 +39,10 @@ it('reports all trouble within a day, calls nothing resolved too early, and is s
   const work = `${history.attempts.size} runs on nodes, ${troubleCount} troubles`;
   if (isCampaign) console.log(`${days} days: ${work}, ${history.messages.length} messages, ${quietWeeks} quiet weeks`);
   expect(violations).toEqual([]);
-  expect(quietWeeks).toBeGreaterThan(0);
+  expect(isCampaign ? quietWeeks : troubleCount).toBeGreaterThan(0);
 });
 
-it('sends at most eight messages about a five-minute job that fails for a weekend', () => {
+it.runIf(isCampaign)('sends at most eight messages about a five-minute job that fails for a weekend', () => {
   const sent = history.messages.filter(({ atMs }) => atMs >= brokenWeekend.fromMs && atMs < brokenWeekend.untilMs);
   expect(sent.filter(({ text }) => mentions(text, brokenWeekend.job))).not.toEqual([]);
   expect(sent.length).toBeLessThanOrEqual(8);
