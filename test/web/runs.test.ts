@@ -43,10 +43,10 @@ describe('the Runs page', needsBrowser, () => {
       });
       await page.reload();
       const verdict = region(page, 'Summary');
-      await verdict.getByText('of 112 runs succeeded, usually 99.97 %. 2 did not start').waitFor();
+      await verdict.getByText('runs succeeded, usually 99.97 %').waitFor();
       await verdict.getByText('22 including other times').waitFor();
       expect(await textOf(verdict)).toBe(
-        '6 jobs still failing, 8 including other times 19 runs not done, 22 including other times 3 jobs failed, and work again 83.03 % of 112 runs succeeded, usually 99.97 %. 2 did not start View problems',
+        '6 jobs still failing, 8 including other times 19 runs not done, 22 including other times 3 jobs failed, and work again 82.30 % of 113 runs succeeded, usually 99.97 %. 1 stopped. 2 did not start View problems',
       );
       await verdict.getByRole('link', { name: /did not start/ }).click();
       await shows(rows(page), [/Missed/, /Missed/]);
