@@ -25,7 +25,7 @@ export const limits = {
 
 /**
  * If a probe has just shown that the host accepts some jobs, the next hold is probed after this time. A customer with many
- * jobs would otherwise delay the others again and again. By then, nodes no longer return calls.
+ * jobs would otherwise delay the others again and again. An earlier probe could still be handed back by its node.
  */
 const EARLY_PROBE_MS = 1_500;
 
@@ -80,7 +80,10 @@ export class HostHolds {
     }
     // A node only returns calls after it has counted enough refusals itself.
     const refusesAll = isReturned || this.#refusals.refused(host, job);
-    if (hold === undefined && refusesAll) this.#record(now, host, this.#hold(now.monoMs, host, retryDelayMs), out);
+    if (hold === undefined && refusesAll) {
+      const holdMs = this.#hold(now.monoMs, host, retryDelayMs);
+      this.#record(now, host, holdMs, out);
+    }
     if (!isReturned) this.#holds.get(host)?.refusedJobs.add(job);
   }
 
@@ -126,7 +129,7 @@ export class HostHolds {
     this.#record(now, host, 0, out);
   }
 
-  /** The outcome is ignored. Without the record, a new leader only has to be refused a few times itself. */
+  /** A lost proposal isn't repeated: a new leader that lacks the record begins the hold again after a few refusals. */
   #record(now: Now, host: string, holdMs: number, out: Effect[]): void {
     const nowMs = wallMsOf(now.wallNs);
     this.#proposals.propose({ type: 'holdHost', nowMs, hold: { host, untilMs: wallMs(nowMs + holdMs) } }, out);

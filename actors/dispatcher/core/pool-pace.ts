@@ -3,7 +3,7 @@ import { type FreedPool, getFreeCapacity } from '../../../src/state/pools/pools.
 import { allowedStarts, isClockSetBack, nextStartInMs, paceOf } from '../../../src/state/pools/rates.ts';
 import type { StoredRuns } from './types.ts';
 
-/** Offers the waiting work of pools with a rate to the state when it may start. The state has the last word. */
+/** Proposes the waiting work of a pool with a rate when its turn has come. The state checks the rate again. */
 export class PoolPace {
   readonly #stored: StoredRuns;
   /** When each pool is looked at again. Null while its last offer is pending. */
@@ -22,8 +22,8 @@ export class PoolPace {
   }
 
   /**
-   * Called if an attempt starts long after the state has allowed it, for example because its leader has died first. It takes
-   * another turn, because it would otherwise come on top of the current ones.
+   * Called if an attempt starts long after the state has allowed it, for example because its leader has died first. The next
+   * start is then delayed by one interval, because the two together would exceed the rate.
    */
   startsLate(nowMs: MonoMs, job: JobName): void {
     const name = this.#stored.job(job)?.pool ?? null;
