@@ -53,6 +53,7 @@ export class Client {
   readonly #fleet: Fleet;
   /** The current name of each job, by its first name. */
   readonly names = new Map<string, string>();
+  readonly #notesSeenMs = new Map<string, number>();
   /** The latest response. Null if there was no leader to give one. */
   answer: HttpAnswer | null = null;
 
@@ -127,13 +128,15 @@ export class Client {
   }
 
   /** Undefined if the job doesn't exist. */
-  notesOf(job: string): readonly Note[] | undefined {
+  notesOf(job: string, atMs: number = this.#fleet.simulation.nowMs): readonly Note[] | undefined {
     const notes = this.send<readonly NoteJson[]>('GET', `/v1/launches?job=${this.nameOf(job)}&_end=1000`);
-    return notes?.flatMap(({ state, from, to, count, reason, manual = false }) =>
-      state === 'held'
-        ? []
-        : { job, state, fromMs: msOfTime(from), toMs: msOfTime(to), count, reason, isManual: manual },
-    );
+    return notes?.flatMap(({ state, from, to, count, reason, manual = false }) => {
+      if (state === 'held') return [];
+      const key = `${job} ${state} ${from} ${reason}`;
+      const seenMs = this.#notesSeenMs.get(key) ?? atMs;
+      this.#notesSeenMs.set(key, seenMs);
+      return { job, state, fromMs: msOfTime(from), toMs: msOfTime(to), count, reason, isManual: manual, seenMs };
+    });
   }
 
   /** Returns the ID of the latest rerun of a kind. */

@@ -87,7 +87,10 @@ function cyclesAfterEachRun(books: Books, job: Job, parent: Job): readonly Reque
       ? may(run, ...required) || run.mayBeLate
       : required.includes('failure') && may(run, 'failure');
     if (mayEnd) {
-      const isCertain = must(run, ...required) && isWhole && (hasRun || (must(run, 'failure') && request.isCertain));
+      // The pings of a disabled heartbeat are no run, so they have no end either.
+      const mayBeIgnored = parent.heartbeat !== undefined && may(run, 'none');
+      const isCertain =
+        must(run, ...required) && isWhole && !mayBeIgnored && (hasRun || (must(run, 'failure') && request.isCertain));
       // A rerun only repeats the parts that have failed, and another failure of these isn't passed on.
       const mayBeUntold = run.mayBeLate || (isOnAllNodes(parent) && others.some((one) => one.fromMs < run.fromMs));
       cycles.push(cycleOf(books, job, [run], isCertain && (followsSuccess(job) || !mayBeUntold)));

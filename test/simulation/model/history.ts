@@ -61,6 +61,8 @@ export interface Note {
   /** The text for programs, which never changes. */
   readonly reason: string;
   readonly isManual: boolean;
+  /** The time of the first view at which it existed. A cycle can be blocked long after the time that it is for. */
+  readonly seenMs: number;
 }
 
 /** An item in the list of work that wasn't done. */

@@ -1,13 +1,14 @@
 import { type Books, describe, type Entry } from './books.ts';
 import { awaitsAll, cycleFinderOf } from './cycles.ts';
 import { type Answer, mayComplete, mayFailUnseen } from './health-rules.ts';
-import type { Contradiction, Listed, Note } from './history.ts';
+import type { Contradiction, Listed } from './history.ts';
 import { unmet } from './matching.ts';
 import { isKnownDelivery } from './requests.ts';
 import {
   eachCounts,
   followsUser,
   hasLimit,
+  hasWorked,
   isDelivered,
   isUnidentified,
   may,
@@ -17,7 +18,7 @@ import {
   presumedResultOf,
   type Run,
 } from './runs.ts';
-import { type Job, msOf, runsElsewhere, serverFaults } from './scenario.ts';
+import { type Job, runsElsewhere } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
 /* Which work wasn't done? */
@@ -68,8 +69,10 @@ export function mayMoveOn({ started, timeline }: Books, { job, inputs }: Purpose
 /** Whether other runs may have done the work, or made it unnecessary. */
 function mayBeSettled(books: Books, run: Run, atMs: number): boolean {
   const { job, fromMs } = run;
+  // With `latest_only`, a run that fails on one node still settles earlier work on the other.
+  const settlesOneNode = (later: Run): boolean => later !== run && isLatestOnly(job) && later.processes.some(hasWorked);
   const isDone = (success: Run): boolean =>
-    may(success, 'success', 'idle') &&
+    (may(success, 'success', 'idle') || settlesOneNode(success)) &&
     success.fromMs <= atMs &&
     (success.untilMs >= fromMs || isLatestOnly(job) || success.work === run.work) &&
     maySettle(success, run);
@@ -211,36 +214,6 @@ function* checkList(books: Books, job: Job, items: readonly Listed[], atMs: numb
 /** The parents of a job are due at most this far apart in one cycle. */
 const CYCLE_MS = 20_000;
 
-/** Returns by when Carillon has written a note about a cycle. A blocked cycle has the time at which it began. */
-function notedUntil(books: Books, job: Job, { fromMs, reason }: Note): number {
-  if (/forbid|failures in a row/.test(reason)) return fromMs + SLACK_MS;
-  if (!reason.startsWith('blocked by')) return fromMs + 60_000;
-  const earlier = books.timeline
-    .lineOf(job)
-    .slice(1)
-    .flatMap((one) => books.of(one));
-  const ofCycle = earlier
-    .filter((run) => !must(run, 'none') && (!run.isRequested || Math.abs(run.forMs - fromMs) < SAME_TIME_MS))
-    .filter((run) => Math.abs(run.forMs - fromMs) < CYCLE_MS && run.fromMs < books.history.repairMs);
-  // A call that times out blocks the cycle long before its application reports.
-  const hasTimedOut = ({ processes, fromMs, untilMs }: Run): boolean =>
-    processes.some((one) => presumedResultOf(books.history.scenario, one) === 'failure') &&
-    !books.timeline.isDisturbed(fromMs, untilMs);
-  const firstResultMsOf = (run: Run): number => {
-    if (hasTimedOut(run)) return run.fromMs + SLACK_MS;
-    const entry = books.entriesOf(run.job).find((one) => one.run === run);
-    const isDropped = entry !== undefined && run.processes.length === 0 && run.job.heartbeat === undefined;
-    return isDropped ? entry.waitsUntilMs + SLACK_MS : run.untilMs;
-  };
-  const endedMs = Math.max(fromMs + CYCLE_MS, ...ofCycle.map(firstResultMsOf));
-  // A disabled parent only blocks a job when the other parent's result has expired.
-  const line = books.timeline.lineOf(job);
-  const isDisabled = (one: Job): boolean => one.disabled === true || books.timeline.has(one, ['disable'], fromMs);
-  const withinMs = Math.max(...line.map(({ after }) => msOf(after?.within ?? '0s')));
-  const decidedMs = line.slice(1).some(isDisabled) ? endedMs + withinMs : endedMs;
-  return Math.max(decidedMs, books.timeline.disturbedUntil(fromMs, decidedMs, serverFaults));
-}
-
 /** Whether a run that has succeeded may have counted as lost or missed before. */
 const mayHaveBlocked = ({ timeline }: Books, { job, mayBeLate, processes }: Run): boolean =>
   mayBeLate &&
@@ -258,9 +231,8 @@ function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
   // Without fixed due times, a later result of one parent can take the place of its earlier one.
   if (!line.some(awaitsAll) || line.some(({ schedule }) => schedule?.endsWith('after the last run'))) return;
   for (const note of notes.filter((one) => one.job === job.name && one.state === 'missed' && !one.isManual)) {
-    const { fromMs, reason } = note;
-    // A disabled job owes nothing.
-    if (timeline.covering(job, ['disable'], fromMs).length > 0) continue;
+    const { fromMs, reason, seenMs } = note;
+    const unseenMs = Math.max(fromMs, views.findLast(({ atMs }) => atMs < seenMs)?.atMs ?? 0);
     const mayClose = (run: Run): boolean => {
       const isNear = Math.abs(run.forMs - fromMs) < CYCLE_MS;
       // In a job with several roots, a result without a due time can unblock a cycle.
@@ -289,18 +261,18 @@ function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
       run.fromMs <= atMs &&
       run.processes.some((one) => one.endMs <= atMs || presumedResultOf(books.history.scenario, one) === 'success');
     const mayBeOver = (atMs: number): boolean =>
-      timeline.has(job, ['dismiss'], fromMs, atMs) ||
+      timeline.has(job, ['dismiss'], unseenMs, atMs) ||
       line.some(
         (one) =>
           timeline.has(one, ['edit'], fromMs, atMs) ||
           books
             .of(one)
             .some(
-              (run) => may(run, 'success', 'idle') && run.untilMs >= fromMs && mayHaveEnded(run, atMs) && mayClose(run),
+              (run) =>
+                may(run, 'success', 'idle') && run.untilMs >= unseenMs && mayHaveEnded(run, atMs) && mayClose(run),
             ),
       );
-    const notedMs = notedUntil(books, job, note);
-    for (const { atMs, jobs } of views.filter((view) => view.atMs > notedMs && view.atMs < repairMs)) {
+    for (const { atMs, jobs } of views.filter((view) => view.atMs >= seenMs && view.atMs < repairMs)) {
       const isMissing = jobs.get(job.name)?.notDone.every(({ scheduledMs }) => scheduledMs !== fromMs) === true;
       if (isMissing && !mayBeOver(atMs))
         yield {

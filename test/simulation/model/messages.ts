@@ -49,8 +49,9 @@ function readForPeople({ atMs, text: body }: Received, job: Job): readonly Messa
   const [head = '', ...rest] = whole.split('\n');
   const isOver = /succeeded since$/.test(head) || new RegExp(`succeeded since: .*\\b${job.name}x*\\b`).test(whole);
   return [head, ...rest].flatMap((line) => {
-    // An ephemeral job is deleted by its success, so the all-clear only has its name.
-    const isUntitled = job.ephemeral === true && new RegExp(`^\\*?${job.name}x*\\*? succeeded again`).test(line);
+    // An ephemeral job is deleted by its success, so later messages only have its name.
+    const isUntitled =
+      job.ephemeral === true && new RegExp(`^\\*?${job.name}x*\\*? `).test(line) && eventIn(line) !== undefined;
     const own = isUntitled ? line : line.split(titleOf(job))[1];
     if (own === undefined) return [];
     // In a list, the first line may say what has happened to all jobs.

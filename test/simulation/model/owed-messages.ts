@@ -6,7 +6,8 @@ import { type Event, type Message, messagesOf } from './messages.ts';
 import { errorOf } from './outputs.ts';
 import { FIRST_ALARM_MS, FIRST_PAUSE_MS, type Finding, GATHER_MS, Reader } from './reader.ts';
 import { addressOf, eventsOf, hasObserver } from './recipients.ts';
-import { followsUser, may, must, type Run, watchedProcessesOf } from './runs.ts';
+import { mayBeAboutStep } from './requests.ts';
+import { followsLateResult, followsUser, may, must, type Run, watchedProcessesOf } from './runs.ts';
 import { type Action, type Job, msOf } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
@@ -72,7 +73,8 @@ function misses(reader: Reader): readonly Owed[] {
     reasons.every(({ reportedFor = [] }) => reportedFor.includes(request.origin)) &&
     (request.origin !== 'blocked' || must(run, 'absent'));
   // Neither a trial nor the repetition of an earlier due time shows that the job runs again.
-  const isRegular = (run: Run): boolean => run.work !== '' && (run.isRequested || !followsUser(run));
+  const isRegular = (run: Run): boolean =>
+    run.work !== '' && (run.isRequested || !followsUser(run)) && !followsLateResult(run);
   const isFirstSinceRun = ({ run: { fromMs } }: Entry): boolean => {
     const toldMs = reader.about('missed', 0, fromMs - SLACK_MS).at(-1)?.atMs;
     return (
@@ -141,7 +143,9 @@ function notedMisses(reader: Reader): readonly Owed[] {
 /** The job runs on its other nodes in between, so even `not_run` reports each due time at which a host was away. */
 function absentParts(reader: Reader): readonly Owed[] {
   const { notes, endMs } = reader.books.history;
-  const own = notes.filter(({ job, reason }) => job === reader.job.name && reason.endsWith('was away'));
+  const own = notes.filter(
+    (note) => note.job === reader.job.name && note.reason.endsWith('was away') && !mayBeAboutStep(reader.books, note),
+  );
   return reader.wants('not_run') ? own.map(({ fromMs }) => ({ event: 'missed', fromMs, untilMs: endMs })) : [];
 }
 
@@ -397,7 +401,9 @@ function* checkLastNews(reader: Reader): Generator<Finding> {
 /** If a chat was told that a run didn't start, a webhook for `not_run` has got this event before. */
 function missesOfChat({ books, job }: Reader): readonly Owed[] {
   const told = messagesOf(books.history.received, job, 'chat').filter(({ event }) => event === 'missed');
-  return told.map(({ event, atMs }) => ({ event, fromMs: 0, untilMs: atMs }));
+  // Misses that occur together are one event, but people get a message for each of their problems.
+  const distinct = told.filter(({ atMs }, at) => atMs > (told[at - 1]?.atMs ?? 0) + GATHER_MS);
+  return distinct.map(({ event, atMs }) => ({ event, fromMs: 0, untilMs: atMs }));
 }
 
 /** Default recipients include no ping URL. But each alarm in their chat follows from an event that the webhook has got. */
@@ -431,7 +437,14 @@ export function* checkOwedMessages(reader: Reader): Generator<Finding> {
       ? books.timeline.has(job, ['acknowledge', 'delete'], fromMs - 5_000, untilMs + GATHER_MS) ||
         books.timeline.covering(job, ['disable'], untilMs + ALARM_MS, untilMs + GATHER_MS).length > 0
       : reader.isSilenced(untilMs);
-  const isCertain = (owed: Owed): boolean => isCalm(owed) && !isSilenced(owed);
+  // The news that failures have paused a job is outdated once a user has resumed it.
+  const mayBeOutdated = ({ event, fromMs, untilMs }: Owed): boolean =>
+    isPerson && event === 'failure' && books.timeline.has(job, ['resume'], fromMs, untilMs + GATHER_MS);
+  // The all-clear of another problem may already have said that the job works.
+  const isKnown = ({ event, fromMs }: Owed): boolean =>
+    isPerson && event === 'recovery' && messages.findLast(({ atMs }) => atMs < fromMs)?.event === 'recovery';
+  const isCertain = (owed: Owed): boolean =>
+    isCalm(owed) && !isSilenced(owed) && !mayBeOutdated(owed) && !isKnown(owed);
   // A message to people only names one event of each job.
   const reports = ({ event, fromMs, untilMs }: Owed, message: Message): boolean =>
     (isPerson || message.event === event) &&

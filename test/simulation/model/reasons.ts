@@ -2,7 +2,7 @@ import type { Books } from './books.ts';
 import { mayBePausedByFailures } from './health-rules.ts';
 import type { Origin, Request } from './requests.ts';
 import { canBeHeld } from './requests.ts';
-import { hasLimit, may, type Outcome, type Purpose, type StartedRun } from './runs.ts';
+import { followsLateResult, followsUser, hasLimit, may, type Outcome, type Purpose, type StartedRun } from './runs.ts';
 import { agentFaults, type Job, msOf, msOfTime, serverFaults } from './scenario.ts';
 import { SLACK_MS, type Timeline } from './timeline.ts';
 
@@ -89,7 +89,13 @@ function hasLostPlaceInQueue(given: Case): boolean {
   const hasOlder = (atMs: number): boolean =>
     rivals.some(
       ({ request: other, run }) =>
-        hasOwnInput(other) && other.untilMs < fromMs && run !== undefined && run.first.startMs > atMs + SLACK_MS,
+        hasOwnInput(other) &&
+        other.untilMs < fromMs &&
+        run !== undefined &&
+        run.first.startMs > atMs + SLACK_MS &&
+        // The children of a repair keep their places.
+        !run.inputs.some(followsUser) &&
+        !followsLateResult(run),
     );
   const arrivalsMs = [request, ...rivals.map((one) => one.request)]
     .filter((one) => one.untilMs >= fromMs && one.fromMs <= untilMs && one.origin !== 'step')
@@ -122,6 +128,14 @@ const pausesOf = ({ timeline, job, fromMs, untilMs }: Case) => timeline.deeds(jo
 
 const isHeld = (given: Case): boolean =>
   pausesOf(given).length > 0 || mayBePausedByFailures(given.books, given.job, given.fromMs, given.untilMs);
+
+/** The run that makes up for a pause can find another one in its way. */
+const overlapsAfterPause = (given: Case): boolean =>
+  !canBeHeld(given.request) &&
+  pausesOf(given).some(
+    ({ onResume, untilMs }) =>
+      onResume === 'run-once' && isOverlapping({ ...given, fromMs: untilMs, request: { ...given.request, untilMs } }),
+  );
 
 const isHeldForCertain = ({ timeline, job, request }: Case): boolean =>
   timeline.covering(job, ['pause'], request.fromMs, request.untilMs).length > 0;
@@ -244,14 +258,18 @@ export const reasons: readonly Reason[] = [
     reportedFor: ['due', 'cycle', 'delivery'],
     text: /concurrent execution \(forbid\)/,
     fates: ofOverlap,
-    wasTrue: (given) => given.job.concurrency === 'forbid' && isOverlapping(given) && !isHeldForCertain(given),
+    wasTrue: (given) =>
+      given.job.concurrency === 'forbid' &&
+      (isHeldForCertain(given) ? overlapsAfterPause(given) : isOverlapping(given)),
   },
   {
     name: 'full queue',
     reportedFor: ['due', 'cycle', 'delivery'],
     text: /as many launches wait as may|took its place in the queue/,
     fates: ofOverlap,
-    wasTrue: (given) => given.job.concurrency === 'queue' && hasLostPlaceInQueue(given) && !isHeldForCertain(given),
+    wasTrue: (given) =>
+      given.job.concurrency === 'queue' &&
+      (isHeldForCertain(given) ? overlapsAfterPause(given) : hasLostPlaceInQueue(given)),
   },
   {
     name: 'replaced',

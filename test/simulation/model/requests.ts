@@ -1,5 +1,6 @@
 import type { Books } from './books.ts';
 import { cyclesOf } from './cycles.ts';
+import type { Note } from './history.ts';
 import { eachCounts, isDelivered, type Purpose, purposeOfDueTime, purposeOfRequest, type StartedRun } from './runs.ts';
 import { CREATED_S, isOnAllNodes, type Job, msOf, planOf } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
@@ -144,6 +145,14 @@ const steps = ({ timeline }: Books, job: Job): readonly Request[] =>
             first.scheduledMs === scheduledMs,
         }),
       ),
+  );
+
+/** The note about the absent host of a rerun or a backfill has the time that the step is for. */
+export const mayBeAboutStep = ({ history }: Books, { job, fromMs, reason }: Note): boolean =>
+  reason.endsWith('was away') &&
+  history.deeds.some(
+    ({ atMs, steps = [] }) =>
+      atMs < history.repairMs && steps.some((step) => step.job === job && step.scheduledMs === fromMs),
   );
 
 /** If a run can't wait for an absent host, the host's part may catch up once, in a run of its own. */

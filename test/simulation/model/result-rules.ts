@@ -1,7 +1,7 @@
 import type { Received } from '../support/receivers.ts';
 import type { Books } from './books.ts';
 import { pingedProcessIn } from './elsewhere.ts';
-import type { Contradiction, Process } from './history.ts';
+import type { Contradiction, History, Process } from './history.ts';
 import { CALL_TIMEOUT, errorOf, outputOf } from './outputs.ts';
 import { givenUpAt, hasWorked, presumedResultOf } from './runs.ts';
 import { isOnAllNodes, serverFaults } from './scenario.ts';
@@ -26,6 +26,12 @@ export function resultIn({ text }: Received): ResultJson | undefined {
   return body.success === undefined ? undefined : body;
 }
 
+/** A recipient gets one message after the other. Returns since when they have followed each other without a break. */
+function queuedSince(history: History, atMs: number): number {
+  const before = history.received.find((one) => atMs - SLACK_MS < one.atMs && one.atMs < atMs);
+  return before === undefined ? atMs : queuedSince(history, before.atMs);
+}
+
 function* compare(books: Books, result: ResultJson, process: Process, atMs: number): Generator<string> {
   const { timeline, history } = books;
   const { success, outcome, output = '' } = result;
@@ -38,7 +44,8 @@ function* compare(books: Books, result: ResultJson, process: Process, atMs: numb
   const presumed = presumedResultOf(history.scenario, process);
   const isAboutCall = success ? presumed === 'success' : presumed === 'failure' && output.includes(CALL_TIMEOUT);
   const mayBeEarlier =
-    atMs < process.endMs + SLACK_MS || timeline.has(job, ['breakReceivers', ...serverFaults], process.startMs, atMs);
+    queuedSince(history, atMs) < process.endMs + SLACK_MS ||
+    timeline.has(job, ['breakReceivers', ...serverFaults], process.startMs, atMs);
   if (isAboutCall && (mayBeEarlier || success === hasWorked(process))) return;
   if (success !== hasWorked(process)) yield 'a webhook has another result than its command';
   // If retention has deleted the attempt while its message was waiting, only the error is left.

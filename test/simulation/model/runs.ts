@@ -60,6 +60,10 @@ export const originsOf = (run: Run): readonly Run[] =>
 export const followsUser = (run: Pick<Run, 'inputs' | 'processes'>): boolean =>
   run.processes[0]?.cause === 'manual' || run.inputs.some(followsUser);
 
+/** Whether a late report may have started this run, or one of those before it. Such a run counts as a repair. */
+export const followsLateResult = ({ inputs }: Pick<Run, 'inputs'>): boolean =>
+  inputs.some((input) => input.mayBeLate || followsLateResult(input));
+
 /** Whether the work is a delivery, or a cycle that only deliveries have begun. */
 export const isDelivered = ({ order, inputs }: Purpose): boolean =>
   inputs.length === 0 ? order.startsWith('h') : inputs.every(isDelivered);

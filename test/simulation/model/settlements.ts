@@ -103,8 +103,10 @@ const isStopped = ({ timeline, job, debt, view }: Part): boolean =>
     }) => first !== undefined && timeline.has(job, ['stop'], first.startMs, Math.min(untilMs, view.atMs)),
   );
 
+/** An attempt can also be replaced after it was sent to a dead node, on which its command never starts. */
 const isReplaced = ({ job, debt }: Part): boolean =>
-  job.concurrency === 'replace' && debt.entries.some(({ run }) => run.processes.length > 0 && may(run, 'none'));
+  job.concurrency === 'replace' &&
+  debt.entries.some(({ run }) => (run.processes.length > 0 || may(run, 'failure')) && may(run, 'none'));
 
 /** A stop doesn't erase a failure. */
 const hasFailedByItself = (part: Part): boolean =>
@@ -119,12 +121,24 @@ const hasFailedByItself = (part: Part): boolean =>
 const lacksOwnInput = ({ request, run }: Entry): boolean =>
   request.origin === 'due' || request.origin === 'step' || run.work.includes('manual');
 
+/** After a pause, new deliveries wait behind those that it has held. Returns since when that line has never been empty. */
+function lineBeganMs(books: Books, job: Job, atMs: number): number {
+  const isWaiting = ({ request, run, waitsUntilMs }: Entry): boolean =>
+    canBeHeld(request) && request.fromMs < atMs && atMs < (run.processes[0]?.startMs ?? waitsUntilMs) + SLACK_MS;
+  const arrivalsMs = books
+    .entriesOf(job)
+    .filter(isWaiting)
+    .map(({ request }) => request.fromMs);
+  return arrivalsMs.length === 0 ? atMs : lineBeganMs(books, job, Math.min(...arrivalsMs));
+}
+
 function isHeld({ books, timeline, job, debt, view: { atMs } }: Part): boolean {
   return debt.entries.some(({ request, run, waitsUntilMs }) => {
     const { origin, fromMs } = request;
     const untilMs = run.processes[0]?.startMs ?? (canBeHeld(request) ? waitsUntilMs : 0);
     if (origin === 'step' || fromMs > atMs + SLACK_MS || untilMs < atMs - SLACK_MS) return false;
-    return timeline.has(job, ['pause'], fromMs, atMs) || mayBePausedByFailures(books, job, fromMs, atMs);
+    const sinceMs = canBeHeld(request) ? lineBeganMs(books, job, fromMs) : fromMs;
+    return timeline.has(job, ['pause'], sinceMs, atMs) || mayBePausedByFailures(books, job, sinceMs, atMs);
   });
 }
 
@@ -140,7 +154,7 @@ function isSkipped({ books, job, debt, view }: Part): boolean {
   const hasFailed = debt.processes.some(({ end, endMs }) => end === 'failure' && endMs < view.atMs);
   if (possible.length === 0 || (hasFailed && job.heartbeat === undefined)) return false;
   const notes = books.history.notes.filter(
-    (note) => note.job === job.name && (debt.purpose.isRequested || !note.isManual),
+    (note) => note.job === job.name && (debt.purpose.isRequested || !note.isManual) && note.seenMs <= view.atMs,
   );
   const isAtItsTime = ({ fromMs, toMs }: Note): boolean => {
     const timesMs = [debt.purpose.forMs, ...(debt.parent?.processes ?? []).map(({ endMs }) => endMs)];

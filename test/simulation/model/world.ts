@@ -111,7 +111,7 @@ class World {
     const deeds = this.#deeds.map(({ rerun, ...deed }) =>
       rerun === undefined ? deed : { ...deed, steps: this.#client.stepsOf(rerun) },
     );
-    for (const job of scenario.jobs) this.#readNotes(job);
+    for (const job of scenario.jobs) this.#readNotes(job, endMs);
     const processes = structuredClone(this.#processes);
     const state = this.#fleet.leader()?.read();
     const afterRestore = state == null ? [] : checkBackup(state, MIDNIGHT_MS + Math.ceil(this.#nowMs));
@@ -317,15 +317,14 @@ class World {
   #look(): void {
     const atMs = this.#nowMs;
     this.#nextViewMs += VIEW_INTERVAL_MS;
+    for (const job of this.#scenario.jobs) this.#readNotes(job, atMs);
     const view = this.#client.look();
     if (view !== undefined) this.#views.push({ atMs, ...view });
     this.#teams.look();
-    // Such a job may be deleted at any time, together with its notes.
-    for (const job of this.#scenario.jobs) if (job.ephemeral === true) this.#readNotes(job);
   }
 
-  #readNotes({ name }: Job): void {
-    const notes = this.#client.notesOf(name);
+  #readNotes({ name }: Job, atMs: number): void {
+    const notes = this.#client.notesOf(name, atMs);
     if (notes !== undefined) this.#notes.set(name, notes);
   }
 }
