@@ -95,11 +95,11 @@ export function placementOf(job: JobDefinition | undefined): PlacementWish {
 
 /**
  * Returns whether only the assigned node can do the work, as an object to spread into a message. This is the case for
- * rollouts, for `placement: parent`, for runs that a user has limited to one node, and for first attempts of a job that
- * runs on all matching nodes: any other node has its own execution.
+ * rollouts, for `placement: parent`, for runs that a user has limited to one node, and for a job that runs on all matching
+ * nodes: any other node has its own execution. Only `retry.elsewhere` lets the later attempts of such a job move.
  */
 export function boundToNode(
-  job: Pick<JobRecord, 'rollout' | 'placement' | 'tags' | 'executor' | 'executorConfig'> | undefined,
+  job: Pick<JobRecord, 'rollout' | 'placement' | 'tags' | 'executor' | 'executorConfig' | 'retry'> | undefined,
   { node, reason, isPart }: Pick<UnplacedWork, 'node' | 'reason' | 'isPart'>,
   run: Pick<Run, 'cause' | 'input' | 'pending' | 'succeeded' | 'failed' | 'absentNodes'> | undefined,
 ): { readonly needsItsNode?: true } {
@@ -107,11 +107,12 @@ export function boundToNode(
   // A manual run may only repeat the job on the nodes on which it has failed, even if this is a single one.
   const isForEachNode =
     hasSeveralNodes(run) || run?.absentNodes !== undefined || (run?.cause === 'manual' && job.tags !== null);
+  const mayMove = !isFirstAttempt(reason) && job.retry?.elsewhere === true;
   const isBound =
     isPart === true ||
     keepsItsNodes(job) ||
     run?.input?.node === node ||
-    (isFirstAttempt(reason) && isForEachNode && parseTags(neededTags(job)).cardinality === UNLIMITED);
+    (!mayMove && isForEachNode && parseTags(neededTags(job)).cardinality === UNLIMITED);
   return isBound ? { needsItsNode: true } : {};
 }
 
