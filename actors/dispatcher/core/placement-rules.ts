@@ -3,6 +3,7 @@ import { compareBytewise } from '../../../src/encoding/bytes.ts';
 import type { PlacementRule } from '../../../src/state/jobs/records.ts';
 import type { Worker } from '../../../src/state/nodes/targets.ts';
 import type { Nodes } from './nodes.ts';
+import type { StoredRuns } from './types.ts';
 
 /**
  * Sorts the nodes that qualify for a job by its placement rule, best first. Many jobs can be due at the same time, so
@@ -10,13 +11,15 @@ import type { Nodes } from './nodes.ts';
  */
 export class PlacementRules {
   readonly #nodes: Nodes;
+  readonly #stored: Pick<StoredRuns, 'get'>;
   /** The node that each `round_robin` job used last. */
   readonly #last = new Map<JobName, NodeName>();
   /** The node that was last chosen for any `round_robin` job. A new job begins after it. */
   #latest: NodeName | undefined;
 
-  constructor(nodes: Nodes) {
+  constructor(nodes: Nodes, stored: Pick<StoredRuns, 'get'>) {
     this.#nodes = nodes;
+    this.#stored = stored;
   }
 
   order(workers: readonly Worker[], rule: PlacementRule, job: JobName): readonly Worker[] {
@@ -25,8 +28,11 @@ export class PlacementRules {
         return workers.toSorted((a, b) => this.#load(a.node) - this.#load(b.node));
       case 'round_robin':
         return this.#roundRobin(workers, job);
-      case 'sticky':
-        return workers.toSorted((a, b) => affinity(job, b.node) - affinity(job, a.node));
+      case 'sticky': {
+        // A rename must not take the job away from its files.
+        const firstName = this.#stored.get('firstNames', job) ?? job;
+        return workers.toSorted((a, b) => affinity(firstName, b.node) - affinity(firstName, a.node));
+      }
       // The parent's run has decided this, so there is nothing to prefer.
       case 'parent':
         return workers;

@@ -120,7 +120,7 @@ export class Placement {
     this.#nodeQueues = new NodeQueues(nodes, this.#capacity, this.#queued);
     this.#pace = new BurstPace(nodes, this.#capacity, this.#queued, stored);
     this.#poolPace = new PoolPace(stored);
-    this.#rules = new PlacementRules(nodes);
+    this.#rules = new PlacementRules(nodes, stored);
   }
 
   begin(now: Now, work: readonly WaitingWorkInput[], unknownUntilMs: WallMs): void {
