@@ -24,12 +24,11 @@ import { because } from '../runs/reasons.ts';
 import type { Run } from '../runs/records.ts';
 import { isTrialRun } from '../runs/runs.ts';
 import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
-import { restoreWork } from '../runs/unrepeated/saved-work.ts';
 import { catchupWindowOf } from '../schedules/catchup.ts';
 import { restartInterval } from '../schedules/interval-after-end.ts';
 import { changeTimezone, setCatchupWindow, setClockChange, setUntagged } from '../settings/apply-settings.ts';
 import type { Import, ImportItem } from './command-fields.ts';
-import { importDelivery, importGap } from './import-work.ts';
+import { importDelivery, importGap, importWork } from './import-work.ts';
 import type { BackedUpSettings } from './records.ts';
 
 type Item<Type extends ImportItem['type']> = Extract<ImportItem, { type: Type }>;
@@ -97,7 +96,7 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
     if (job !== undefined) recordPastTroubles(ledger, job, command.nowMs, []);
   }
   for (const item of command.items) {
-    if (item.type === 'work') restoreWork(ledger, item, command.nowMs);
+    if (item.type === 'work') importWork(ledger, item, command.nowMs);
     else if (item.type === 'delivery') importDelivery(ledger, item);
     else if (item.type === 'gap') importGap(ledger, item, command.nowMs, out);
   }

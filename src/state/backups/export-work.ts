@@ -10,8 +10,13 @@ import { saveWork } from '../runs/unrepeated/saved-work.ts';
 import type { BackedUpDelivery } from './records.ts';
 
 /** Unfinished work continues in the original cluster, so after a restore, it may have run. */
-export const workOf = (snapshot: StoredTables, job: JobRecord, nowMs: WallMs): Iterable<BackedUpWork> =>
-  saveWork(snapshot, job, nowMs, () => ({ state: 'lost', reason: because('open_in_backup') }));
+export function* workOf(snapshot: StoredTables, job: JobRecord, nowMs: WallMs): Generator<BackedUpWork> {
+  const { status, failuresInRow, failure, executionsRunning } = job;
+  // Running attempts are restored as lost, which is a failure too.
+  const keepsHealth = failure !== null || executionsRunning === 0;
+  for (const piece of saveWork(snapshot, job, nowMs, () => ({ state: 'lost', reason: because('open_in_backup') })))
+    yield piece.isFirst && keepsHealth ? { ...piece, health: { status, failuresInRow, failure } } : piece;
+}
 
 /** Yields the deliveries of a job with their bodies. Their states follow from the restored work. */
 export function* deliveriesOf(snapshot: StoredTables, job: JobName): Generator<BackedUpDelivery> {

@@ -1,15 +1,27 @@
 import { stamp, type WallMs, wallNsOf } from '../../common/units.ts';
 import { addDelivery, deliveryOf, stateOfWork } from '../inbound/deliveries.ts';
 import type { Change } from '../machine/changes.ts';
+import { release010Level } from '../machine/command-levels.ts';
 import { type Ledger, raiseHighWater } from '../machine/ledger.ts';
+import { recordPastTroubles } from '../problems/past-troubles.ts';
 import { passOn } from '../runs/chains/apply-after.ts';
 import { enterRun } from '../runs/entrance/enter-run.ts';
 import { forDueTime } from '../runs/purposes.ts';
 import { because } from '../runs/reasons.ts';
+import type { BackedUpWork } from '../runs/unrepeated/saved-records.ts';
+import { restoreWork } from '../runs/unrepeated/saved-work.ts';
 import { findUnrepeated } from '../runs/unrepeated/unrepeated-reads.ts';
 import type { BackedUpDelivery, RestoreGap } from './records.ts';
 
 /* Restores what a job still has to do. None of it starts by itself, because the original cluster may have done it. */
+
+export function importWork(ledger: Ledger, work: BackedUpWork, nowMs: WallMs): void {
+  restoreWork(ledger, work, nowMs);
+  const job = ledger.job(work.job);
+  if (job === undefined || !work.isFirst || work.health === undefined || !ledger.hasRules(release010Level)) return;
+  const restored = ledger.changeProgress(job, work.health);
+  if (restored.status !== job.status) recordPastTroubles(ledger, restored, nowMs, []);
+}
 
 export function importDelivery(ledger: Ledger, { job, delivery, body }: BackedUpDelivery): void {
   const { id, keys, work, runStamp } = delivery;

@@ -1,5 +1,6 @@
 import type { JobName } from '../../../common/units.ts';
-import { flag, later, listOf, record, type Static, text } from '../../../encoding/shapes.ts';
+import { count, flag, later, listOf, record, type Static, text } from '../../../encoding/shapes.ts';
+import { progressFields } from '../../jobs/records.ts';
 import { waitingCycle } from '../chains/records.ts';
 import { unrepeatedRun, unrepeatedSummary } from './records.ts';
 
@@ -11,5 +12,7 @@ export const backedUpWork = record({
   cycles: listOf(waitingCycle),
   /** Only in the first piece, and if some runs are only counted. */
   summary: later(unrepeatedSummary),
+  /** Only in the first piece of a backup. Retention may have deleted the run that shows whether the job works. */
+  health: later(record({ status: text(), failuresInRow: count(), failure: progressFields.failure })),
 });
 export type BackedUpWork = Static<typeof backedUpWork>;
