@@ -10,12 +10,13 @@ import {
   type WallMs,
   wallMs,
   wallMsOf,
+  wallMsOfInstant,
   wallNsOf,
   ZERO_INSTANT,
 } from '../../common/units.ts';
 import { openAnchorMs } from '../../schedule/after-end.ts';
 import type { CalendarRule } from '../../schedule/calendars.ts';
-import { isDueAfterEnd } from '../../schedule/kinds.ts';
+import { isDueAfterEnd, kindOfSchedule, scheduleKinds } from '../../schedule/kinds.ts';
 import { awaitResult } from '../inbound/deadlines.ts';
 import { recountDeliveries } from '../inbound/deliveries.ts';
 import { catchupOf } from '../inbound/grace.ts';
@@ -111,6 +112,7 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
     lastDisabled: disabledPeriod(stored, submitted.disabled, command.nowMs),
     quarantine: null,
   });
+  if (stored === undefined && command.jobId !== undefined) Object.assign(computed, withoutGrace(ledger, command));
   const job = jobRecordOf(submitted, computed, computed);
   // If a deleted job had the same name, its executions may still be running. They are then counted again.
   const isRepaired = stored === undefined ? ledger.runs.openRuns(job.name, 1).length > 0 : stored.quarantine !== null;
@@ -239,6 +241,13 @@ function timingFields(command: SetJob, index: LogIndex, stored: JobRecord | unde
         ? (command.next ?? ZERO_INSTANT)
         : (laterOf(job.next, stored?.next ?? EPOCH_INSTANT) ?? ZERO_INSTANT),
   };
+}
+
+/** The grace period of `@after` is for new jobs. A job whose deletion is undone would otherwise run a second time. */
+function withoutGrace(ledger: Ledger, { job, next, nowMs }: SetJob): Partial<JobRecord> {
+  const isInGrace =
+    kindOfSchedule(job.schedule) === scheduleKinds.at && next != null && wallMsOfInstant(next) <= nowMs + 1;
+  return isInGrace && ledger.hasRules(release010Level) ? { anchorMs: wallMs(0), next: ZERO_INSTANT } : {};
 }
 
 const hasExpired = ({ expiresAt }: JobDefinition, nowMs: WallMs): boolean =>
