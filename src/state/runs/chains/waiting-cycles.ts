@@ -7,7 +7,7 @@ import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { runLimits } from '../limits.ts';
 import { timeKey } from '../plan-ledger.ts';
-import { currentGapMs, forDueTime, isBelated, isRepair, isSameWork } from '../purposes.ts';
+import { currentGapMs, forDueTime, isBelated, isRepair, isSameWork, purposeOf } from '../purposes.ts';
 import type { RunPurpose } from '../records.ts';
 import { isCountingDelivery } from '../unrepeated/latest-only.ts';
 import { isOutstanding } from '../unrepeated/unrepeated-reads.ts';
@@ -341,12 +341,25 @@ export class WaitingCycles {
     if (
       real === undefined ||
       isBound ||
+      this.#awaitsRunningParent(real) ||
       real.purpose.forMs > purpose.forMs ||
       (cycle !== undefined && this.isWanted(resultOf(cycle, parent)))
     )
       return undefined;
     this.#remove(real);
     return { ...real, purpose: { ...real.purpose, forMs: purpose.forMs, gapMs: purpose.gapMs } };
+  }
+
+  /** Whether another parent is still working on the cycle of this result. Its own result would then find no partner. */
+  #awaitsRunningParent(result: ParentResult): boolean {
+    const cycle = this.#cycles.find(({ results }) => results.includes(result));
+    if (cycle === undefined || !this.#ledger.hasRules(release010Level)) return false;
+    return this.#lines.some((line, parent) => {
+      const open =
+        resultOf(cycle, parent) === undefined ? line.flatMap((job) => this.#ledger.runs.openRunsOf(job)) : [];
+      const purposes = open.flatMap((run) => purposeOf(run) ?? []);
+      return purposes.some((purpose) => belongTogether(this.#parents, result, { parent, purpose }) === true);
+    });
   }
 
   /** A cycle that loses a result is no longer blocked, because a later cycle does its work. */
