@@ -6,11 +6,11 @@ import type { JobRecord } from '../../jobs/records.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
 import { parentsOf } from '../chains/after.ts';
 import type { OutcomeRange } from '../history/history-records.ts';
-import { keyOfRunsSince, type OutcomeReads, StoredOutcomes } from '../history/stored-outcomes.ts';
+import { type DueRange, keyOfRunsSince, type OutcomeReads, StoredOutcomes } from '../history/stored-outcomes.ts';
 import { findPeriodReason } from '../launch-rules.ts';
-import { sourceOf } from '../purposes.ts';
+import { purposeOf, sourceOf } from '../purposes.ts';
 import { isExcuse } from '../reason-rows.ts';
-import { type Run, type RunNote, startedRuns } from '../records.ts';
+import { keyOfRun, type Run, type RunNote, startedRuns } from '../records.ts';
 import type { Period } from '../report/due-times.ts';
 import { isFailedResult } from '../run-results.ts';
 import type { UnrepeatedRun } from '../unrepeated/records.ts';
@@ -39,7 +39,8 @@ const single = (atMs: WallMs): Times => ({ firstMs: atMs, lastMs: atMs, count: 1
 
 /** Returns the due times of a job that has a schedule. Ranges may reach beyond the period. */
 export function dueFatesOf({ state, rules }: FateReads, job: JobRecord, { fromMs, toMs }: Period): DueFates {
-  const ranges = new StoredOutcomes(state, job.name, rules, fromMs).between(fromMs, toMs).filter(isOfDueTimes);
+  const outcomes = new StoredOutcomes(state, job.name, rules, fromMs).between(fromMs, toMs);
+  const ranges = outcomes.filter((range) => isOfDueTimes(range) || repeatsDueTime(state, job, range));
   const open = job.openRuns === 0 ? [] : state.openRuns(job.name).filter(({ cause }) => cause === 'schedule');
   const awaitedPings = job.heartbeat === null ? [] : (state.get('pings', job.name)?.waiting ?? []);
   // A failed repetition takes the place of a due time's result in the history.
@@ -59,6 +60,13 @@ export function dueFatesOf({ state, rules }: FateReads, job: JobRecord, { fromMs
 
 const isFailedDueTime = ({ purpose, state }: UnrepeatedRun): boolean =>
   sourceOf(purpose) === 'due_time' && isFailedResult(state === 'blocked' ? null : state);
+
+/** After a dismissal, only the run itself shows that a failed repetition was for a due time. */
+function repeatsDueTime(state: FateReads['state'], { name }: JobRecord, { kind, runStamp }: DueRange): boolean {
+  const run = runStamp !== undefined && isFailedResult(kind) ? state.get('runs', keyOfRun(name, runStamp)) : undefined;
+  const purpose = run && purposeOf(run);
+  return purpose != null && sourceOf(purpose) === 'due_time';
+}
 
 const isOfDueTimes = ({ runStamp, isTrial, isRequest, reason }: OutcomeRange): boolean =>
   (runStamp ?? isTrial ?? isRequest ?? reason?.request) === undefined;
