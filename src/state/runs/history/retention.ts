@@ -14,7 +14,7 @@ import { followsParentNodes } from '../chains/parent-nodes.ts';
 import { readCycles } from '../chains/waiting-cycles.ts';
 import type { Prune } from '../command-fields.ts';
 import { runLimits } from '../limits.ts';
-import { purposeOf } from '../purposes.ts';
+import { isBelated, purposeOf } from '../purposes.ts';
 import type { ExecutionRecord, Run } from '../records.ts';
 import { keyOfRun, startedRuns } from '../records.ts';
 import { visitExecutions } from '../run-ledger.ts';
@@ -193,7 +193,8 @@ function runsNeededByChildren(reads: RetentionReads, job: JobRecord): ReadonlySe
   const add = (runs: readonly { readonly runStamp: Stamp }[] = []): void => {
     for (const { runStamp } of runs) needed.add(runStamp);
   };
-  for (const child of childrenOf(reads, job)) {
+  const children = childrenOf(reads, job);
+  for (const child of children) {
     for (const { results } of awaitsAll(child) ? readCycles(reads, child.name) : [])
       add(results.filter(({ outcome }) => startsChild(child, outcome)));
     // A rerun of the child gets the same results again.
@@ -213,5 +214,22 @@ function runsNeededByChildren(reads: RetentionReads, job: JobRecord): ReadonlySe
     add(runs);
     return true;
   });
+  if (children.some(followsParentNodes)) add(otherPartsOf(reads, job, needed));
   return needed;
+}
+
+/** A repair, or a run with absent nodes, has only had some nodes. The other runs for the same work show a child the rest. */
+function otherPartsOf(reads: RetentionReads, { name }: JobRecord, stamps: ReadonlySet<Stamp>): readonly Run[] {
+  if ((reads.single('ruleLevel') ?? 0) < release010Level) return [];
+  const needed = [...stamps].flatMap((runStamp) => reads.get('runs', keyOfRun(name, runStamp)) ?? []);
+  const divided = needed.filter(({ purpose, absentNodes }) => isBelated(purpose) || absentNodes !== undefined);
+  const dividedMs = new Set(divided.flatMap((run) => purposeOf(run)?.forMs ?? []));
+  const runs: Run[] = [];
+  const collect = (_: string, run: Run): boolean => {
+    const purpose = purposeOf(run);
+    if (purpose !== null && dividedMs.has(purpose.forMs) && run.succeeded > 0) runs.push(run);
+    return true;
+  };
+  if (dividedMs.size > 0) reads.scan('runs', startedRuns(name), collect);
+  return runs;
 }
