@@ -26,6 +26,7 @@ import {
   statusOfResult,
 } from './run-results.ts';
 import { isRepetition, isTrialRun } from './runs.ts';
+import { needsEachNode } from './unrepeated/each-node.ts';
 import { laterWorkIn } from './unrepeated/later-work.ts';
 import { eachCounts, isBeforeSuccess, needsOnlyLatest } from './unrepeated/latest-only.ts';
 import { unrepeatedOf } from './unrepeated/record-of-run.ts';
@@ -235,9 +236,9 @@ function keepRemainingNodes(ledger: Ledger, { run, listed }: Ended): void {
 function listWork(ledger: Ledger, ended: Ended): void {
   const { job, run, purpose, listed, nowMs } = ended;
   // A slow run can fail after a later one has succeeded.
-  const isSuperseded = needsOnlyLatest(job) && isBeforeSuccess(job, purpose) && listed === undefined;
-  if (isRedundant(ended) || isSuperseded) return;
-  const nodes = missingNodes(run, purpose, listed);
+  const isOvertaken = needsOnlyLatest(job) && isBeforeSuccess(job, purpose) && listed === undefined;
+  const nodes = isOvertaken ? nodesWithoutLaterSuccess(ledger, ended) : missingNodes(run, purpose, listed);
+  if (isRedundant(ended) || (isOvertaken && nodes?.length === 0)) return;
   const wasDone = listed === undefined ? isPart(purpose) : listed.wasDone;
   // If a user has limited this run to one node, a rerun must still reach the others.
   const keepsInput = listed !== undefined && isPart(purpose) && ledger.hasRules(release010Level);
@@ -252,6 +253,13 @@ function listWork(ledger: Ledger, ended: Ended): void {
     ...(nodes && { nodes }),
     ...(wasDone && { wasDone: true }),
   });
+}
+
+/** The later run may have left out a node, for example because it was cordoned. That node still owes its part. */
+function nodesWithoutLaterSuccess(ledger: Ledger, { job, run, purpose, nowMs }: Ended): readonly NodeName[] {
+  if (!ledger.hasRules(release010Level) || !needsEachNode(ledger, job)) return [];
+  const later = laterWorkIn(ledger, job, purpose, nowMs);
+  return (missingNodes(run, purpose, undefined) ?? []).filter((node) => !later.hasSucceededOn(node));
 }
 
 /** If each run is replaced by the next one, the job never gets anything done, although no run fails. */
