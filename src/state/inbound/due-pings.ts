@@ -9,6 +9,7 @@ import { goDurationMs } from '../../encoding/go-text.ts';
 import { hasDueTimes } from '../../schedule/kinds.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { recordSkippedRun } from '../runs/absences.ts';
 import type { NewRun } from '../runs/entrance/requests.ts';
@@ -126,7 +127,9 @@ export function takeDueTime(
   if (purpose !== undefined) return { cause: 'schedule', scheduledAtMs: purpose.forMs, purpose };
   // A job that was late, or was started again after a failure, has now done the work of its last due time.
   const lastMs = wallMs(Math.max(job.highWaterMs, earlyDueMs));
-  const missed = nowMs - offsetMs === lastMs ? findUnrepeated(ledger.runs.reads, job, forDueTime(lastMs)) : undefined;
+  const isIgnored = job.disabled && ledger.hasRules(release010Level);
+  const isForLast = nowMs - offsetMs === lastMs && !isIgnored;
+  const missed = isForLast ? findUnrepeated(ledger.runs.reads, job, forDueTime(lastMs)) : undefined;
   const startedBy = { how: missed === undefined ? 'ping' : 'late_ping', who: '' } as const;
   const repair = missed && repeating(missed.purpose);
   return { cause: 'manual', scheduledAtMs: repair?.forMs ?? nowMs, purpose: repair, startedBy };
