@@ -111,8 +111,11 @@ function endsKnownTrouble(recovery: Recovery, { ends, topics, afterFailures }: L
   const { failures, ended, sinceMs, order } = recovery;
   if (told.orders.failure > order) return false;
   // Monitors have one URL for failures and another one for recoveries, so the recipient needn't know the failure.
-  const wasReported = awaitsEnd(told, 'failure') || (failures.count > 0 && hasFailedEnough(failures, afterFailures));
-  if (ends.has('failure') && wasReported) return true;
+  const endsLongRow =
+    recovery.followsLongRow === true || (failures.count > 0 && hasFailedEnough(failures, afterFailures));
+  const wasReported = awaitsEnd(told, 'failure') || endsLongRow;
+  const isEarlierOneOwed = (recovery.longRowEndOrder ?? 0) > told.orders.recovery;
+  if (ends.has('failure') && (wasReported || isEarlierOneOwed)) return true;
   const wasToldEarlier = (type: TroubleEvent['type']): boolean =>
     sinceMs <= told.untilMs && (topics.has(type) || (type === 'missed' && topics.has('not_run')));
   return ended.some((type) => ends.has(type) && (awaitsEnd(told, type) || wasToldEarlier(type)));

@@ -36,8 +36,11 @@ export interface Recovery extends Event {
   readonly sinceMs: WallMs;
   /** The last failure that it has ended. */
   readonly failures: Pick<NonNullable<RunEvidence['row']>, 'count' | 'hasPaused'>;
+  readonly followsLongRow?: boolean;
   /** The other trouble that it has ended. */
   readonly ended: readonly TroubleEvent['type'][];
+  /** Set if it has only ended a short row of failures: the `order` of the recovery from the long row before that. */
+  readonly longRowEndOrder?: number | undefined;
 }
 
 /** Each command can cause this many events. */
@@ -79,7 +82,9 @@ export function recoveryIn(problem: string, affected: AffectedJob): Recovery | u
     atMs,
     sinceMs,
     failures: row ?? { count: 0, hasPaused: false },
+    followsLongRow: failures > 0 && lastFailureOf(affected)?.followsLongRow === true,
     ended,
+    longRowEndOrder: affected.longRowEndOrder,
   };
 }
 

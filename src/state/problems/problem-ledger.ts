@@ -110,12 +110,15 @@ function keepFailure(after: AffectedJob, stored: AffectedJob | undefined): Affec
   return failure === undefined || failure === after.latest ? rest : { ...rest, earlierFailure: failure };
 }
 
-/** With `notify.after_failures`, a short row of failures must not hide a long one whose message is still waiting. */
-function keepLongRow({ longRowSinceMs: _, ...after }: AffectedJob, stored: AffectedJob | undefined): AffectedJob {
+/** With `notify.after_failures`, a short row of failures must not hide a long one whose messages are still waiting. */
+function keepLongRow(given: AffectedJob, stored: AffectedJob | undefined): AffectedJob {
+  const { longRowSinceMs: _since, longRowEndOrder: _end, ...after } = given;
   if (stored === undefined || after.firstRevision !== null || after.failures === 0) return after;
   const wasLong = stored.firstRevision !== null && stored.failures > 0 && stored.misses === 0;
   const longRowSinceMs = wasLong ? lastFailureOf(stored)?.row?.sinceMs : stored.longRowSinceMs;
-  return longRowSinceMs === undefined ? after : { ...after, longRowSinceMs };
+  const longRowEndOrder = wasLong ? stored.end?.order : stored.longRowEndOrder;
+  if (longRowSinceMs === undefined) return after;
+  return { ...after, longRowSinceMs, ...(longRowEndOrder !== undefined && { longRowEndOrder }) };
 }
 
 /** Returns the part with which a job that has left a problem is affected again. */

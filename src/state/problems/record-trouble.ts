@@ -41,8 +41,10 @@ export function asEvent(problems: ProblemLedger, job: JobRecord, evidence: RunEv
     const lastEndMs = Math.max(...[lastSuccess, lastError].map((at) => (at === null ? 0 : wallMsOfInstant(at))));
     return { ...evidence, order, lastEndMs };
   }
+  const longRow = Math.min(job.notify?.afterFailures ?? 1, pauseAfterFailures ?? Number.POSITIVE_INFINITY);
   return withFields(evidence, {
     order,
+    ...((failure?.mostInRow ?? 0) >= longRow && { followsLongRow: true }),
     // The failure of a backfill doesn't extend the row.
     row: { count: Math.max(1, count), sinceMs: failure?.sinceMs ?? atMs, hasPaused: count === pauseAfterFailures },
   });

@@ -145,6 +145,8 @@ export const runEvidence = record({
   /** For a missed run: when the job had last run. */
   lastEndMs: later(amount()),
   order: later(eventOrder),
+  /** Set if the job had failed often enough to be reported before a user began a new row, for example by resuming it. */
+  followsLongRow: later(flag),
 });
 export type RunEvidence = Static<typeof runEvidence>;
 
@@ -226,6 +228,8 @@ export const affectedJob = record({
   failingSinceMs: later(amount<WallMs>()),
   /** Set while the job hasn't failed often enough after a relapse: when the last row of failures began that was long enough. */
   longRowSinceMs: later(amount<WallMs>()),
+  /** The `eventOrder` of the success that has ended this long row. */
+  longRowEndOrder: later(count()),
 });
 export type AffectedJob = Static<typeof affectedJob>;
 
