@@ -33,6 +33,7 @@ import type { ImportRefusal } from '../../../src/state/machine/command-results.t
 import { stateMachineLimits } from '../../../src/state/machine/limits.ts';
 import { compressOutput } from '../../../src/state/outputs/compressed-outputs.ts';
 import { plainStates } from '../../../src/state/runs/attempt-state.ts';
+import { lostInBackup } from '../../../src/state/runs/ending-rows.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { local } from '../access/authentication.ts';
 import { calendarChange } from '../calendars/calendar-change.ts';
@@ -195,9 +196,7 @@ type RestoreServices = Pick<Services, 'rules' | 'nowMs' | 'after'> & {
 
 const GAPS_PER_COMMAND = 100;
 
-const lostOutput = new TextEncoder().encode(
-  'carillon: this attempt was running when the backup was made, so its result is unknown\n',
-);
+const lostOutput = new TextEncoder().encode(`${lostInBackup}\n`);
 
 /** Restores a backup that was made by Carillon. The whole file is checked first, and then it is imported in batches. */
 export class BackupRestore {

@@ -52,6 +52,9 @@ const ofTimeLimit = ({ cause, value, code, key }: Ended): Cause => [
   key,
 ];
 
+/** The output of a restored attempt. It counts as lost, although its node may be fine. */
+export const lostInBackup = 'carillon: this attempt was running when the backup was made, so its result is unknown';
+
 /** Recipients hear of each of these endings as the event `failure`. */
 export const endingRows: Readonly<Record<WayOfEnding['code'], EndingRow>> = {
   exit: {
@@ -82,7 +85,12 @@ export const endingRows: Readonly<Record<WayOfEnding['code'], EndingRow>> = {
   },
   connection: { class: 'failure', problem: ofOutput, text: ofExecutor },
   no_contact: { class: 'failure', problem: ({ node }) => ['no_contact', { node }], text: ofExecutor },
-  lost: { class: 'intervention', problem: ({ node }) => ['node_down', { node }], text: ({ value }) => value },
+  lost: {
+    class: 'intervention',
+    problem: ({ node, value }) =>
+      value === lostInBackup ? ['incomplete', { reason: 'open_in_backup' }, 'open_in_backup'] : ['node_down', { node }],
+    text: ({ value }) => value,
+  },
   error: { class: 'failure', problem: ofOutput, text: ofExecutor },
   no_ping: {
     class: 'failure',

@@ -323,6 +323,17 @@ describe('a backup', () => {
     expect(target.state.assignAll()).toBe(0);
   });
 
+  it("doesn't blame the node for an attempt that was running when it was made", () => {
+    source.state.setJob('makes-backups', { schedule: '@every 10s' });
+    source.state.launch('makes-backups', 70_000);
+    expect(source.state.running('makes-backups')).toHaveLength(1);
+    restore(target, backupOf(source));
+    const { causes }: { causes: { title: string }[] } = JSON.parse(textOf(target.send('GET', '/v1/problems')));
+    expect(causes.map(({ title }) => title)).toContain(
+      'may have run: it was unfinished when the restored backup was made',
+    );
+  });
+
   it('restores only future run times, continues @every intervals, and causes no duplicate execution IDs', () => {
     source.state.setJob('planned', {}, instantOfMs(wallMs(source.state.nowMs + 10_000)));
     const file = backupOf(source);
