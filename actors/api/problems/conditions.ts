@@ -15,7 +15,13 @@ import { tagsOf } from '../../../src/state/jobs/listed-job.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { limits as changeLimits } from '../../../src/state/machine/changes.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import { explainMissingNode, hasNode, type LiveTags, liveTags } from '../../../src/state/nodes/live-tags.ts';
+import {
+  explainMissingNode,
+  hasNode,
+  type LiveTags,
+  liveTags,
+  type TaggedNode,
+} from '../../../src/state/nodes/live-tags.ts';
 import { causeOf, causeOfMissingNode, causeOfObstacle } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import type { JobCondition, ProblemCause } from '../../../src/state/problems/records.ts';
@@ -98,7 +104,13 @@ class ConditionSearch {
 
   constructor(services: ConditionSources) {
     this.#services = services;
-    this.#live = liveTags(services.cluster.regionMembers());
+    const { cluster, state, nowMs } = services;
+    // A node that has announced its restart isn't missing.
+    const isRestarting = ({ name }: TaggedNode): boolean => (state.get('handovers', name)?.untilMs ?? 0) > nowMs();
+    const members = cluster.regionMembers();
+    this.#live = liveTags(
+      members.map((one) => (one.status !== 'alive' && isRestarting(one) ? { ...one, status: 'alive' } : one)),
+    );
   }
 
   /** Adds jobs that are due but haven't started. */

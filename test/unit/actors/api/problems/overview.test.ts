@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { problemListLimits } from '../../../../../actors/api/problems/limits.ts';
 import { noProblems } from '../../../../../actors/api/problems/problems-json.ts';
 
-import { instantOfMs, jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { epoch, instantOfMs, jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
 import { tableKey } from '../../../../../src/state/machine/keys.ts';
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
@@ -729,6 +729,16 @@ describe('job problems', () => {
     expect(states()).toEqual(['expired never_runs', 'never never_runs', 'none never_runs']);
     api.members = [{ ...testMember, status: 'failed' }];
     expect(states()).toContain('fits never_runs');
+  });
+
+  it('a node that has announced its restart is only missing when that time is over', () => {
+    api.state.setJob('backup', { tags: { node: testMember.name } });
+    const untilMs = wallMs(api.state.nowMs + 300_000);
+    api.state.apply({ type: 'recordHandover', node: testMember.name, epoch: epoch(1), untilMs });
+    api.members = [{ ...testMember, status: 'left' }];
+    expect(states()).toEqual([]);
+    pass(300_000);
+    expect(states()).toEqual(['backup never_runs']);
   });
 
   it('a job that is running or waiting for a retry needs no further due time', () => {
