@@ -147,7 +147,7 @@ function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
       assert(isFailedResult(run.result), 'a failure must have such a result');
       noteFailure(ledger, ended, run.result);
       listWork(ledger, ended);
-      return isPart(purpose) ? null : statusOfResult(run.result);
+      return isPart(purpose) && !repeatsStoppedWork(ledger, ended) ? null : statusOfResult(run.result);
     case 'missed':
       // If the work has failed before, its record says more than that it was missed this time.
       if (ended.listed === undefined || ended.listed.state === 'blocked') listWork(ledger, ended);
@@ -169,6 +169,12 @@ export const isCutShort = (ledger: Ledger, run: Run): boolean =>
 
 const isStoppedButOwed = (ledger: Ledger, { job, run, purpose }: Ended): boolean =>
   run.result === 'stopped' && eachCounts(job, purpose) && ledger.hasRules(release010Level);
+
+/** The children of stopped work aren't blocked, so its first failure is news to them. */
+const repeatsStoppedWork = (ledger: Ledger, { listed }: Ended): boolean =>
+  (listed?.reason?.code === 'stopped_unfinished' || listed?.reason?.code === 'cut_short') &&
+  listed.wasDone !== true &&
+  ledger.hasRules(release010Level);
 
 function noteSuccess(ledger: Ledger, { job, run, lost, nowMs }: Ended, purpose: RunPurpose): void {
   const before =
