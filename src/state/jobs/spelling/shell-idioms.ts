@@ -15,7 +15,11 @@ export const findBashSyntax = (script: string): string | undefined =>
 
 const ownPath = String.raw`\$\{?(?:0|BASH_SOURCE)\b`;
 /** The same in other languages. */
-const ownArgument = String.raw`\bsys\.argv\[0\]|\bprocess\.argv\[1\]|\b__filename\b|\$argv\[0\]|\$PROGRAM_NAME\b`;
+const ownArgument = [
+  String.raw`\bsys\.argv\[0\]|\binspect\.get(?:source|abs)?file\b`,
+  String.raw`\bprocess\.argv\[1\]|\b__filename\b|\b(?:require\.main|mainModule|module)\.filename\b`,
+  String.raw`\$argv\[0\]|\$PROGRAM_NAME\b`,
+].join('|');
 const anyOwnPath = new RegExp(`${ownPath}|${ownArgument}`);
 /** Only the name of the file, which is the same in each run. */
 const nameOnly = String.raw`basename[\s(]{1,9}(?:--\s)?"?(?:${ownPath}|${ownArgument}|__file__)|${ownPath}(?:\[0\])?##\*/\}`;
@@ -26,7 +30,7 @@ const ownFolder = new RegExp(
     String.raw`\b(?:dirname|readlink|realpath)\b[^\n;|]{0,60}${ownPath}`,
     String.raw`${ownPath}(?:\[0\])?(?:%/|:[Aah])`,
     String.raw`\b(?:__file__|__FILE__|__dir__|__DIR__|__dirname|FindBin|import\.meta\.(?:url|dirname)|sys\.path\[0\])`,
-    String.raw`\bdirname\([^\n]{0,40}sys\.argv\[0\]`,
+    String.raw`\bdirname\([^\n]{0,40}(?:${ownArgument})`,
   ].join('|'),
 );
 
@@ -58,10 +62,10 @@ const harmlessUse = new RegExp(
     String.raw`^(?![^\n]{0,300}\|(?! ?(?:tee|logger|mailx?)\b))[^=]{0,80}\b(?:echo|printf?|puts|die|warn|error|fail|log\w{0,10})\b|\busage\b`,
     // A comparison, for example to find out whether the script was sourced.
     String.raw`\s[=!]?=\s[^\n]{0,80}\s\]`,
-    // The script reads itself.
-    String.raw`\b(?:sed(?! -i)|awk|grep|head|tail|cat)\s`,
-    // It starts itself again, as the same user.
-    String.raw`^(?![^\n]{0,200}\b(?:su|sudo|doas|runuser|setpriv|gosu|chpst|systemd-run)\b)[^\n]{0,80}\b(?:exec|flock|timeout|nice|ionice)\s`,
+    // The script reads itself. After a pipe, these commands would get its path instead.
+    String.raw`\b(?:sed(?! -i)|awk|grep|head|tail|cat)\s[^\n]{0,300}${ownPath}`,
+    // It starts itself again as the same user, and not in the background, where it would outlive its run.
+    String.raw`^(?![^\n]{0,300}(?<![<>|])&(?!>))(?![^\n]{0,200}\b(?:su|sudo|doas|runuser|setpriv|gosu|chpst|systemd-run)\b)[^\n]{0,80}\b(?:exec|flock|timeout|nice|ionice)\s`,
   ].join('|'),
   'i',
 );

@@ -133,6 +133,10 @@ describe('the notes about a script', () => {
     ['#!/bin/sh\n[ "$USER" = shop ] || exec runuser -u shop "$0"', 'install the script'],
     ['#!/bin/sh\nbackup || echo "$0" | at noon', 'install the script'],
     ['#!/usr/bin/env python3\nlock = Lock(sys.argv[0])', 'install the script'],
+    ['#!/bin/sh\n[ "$DETACHED" ] || { DETACHED=1 nice "$0" >/dev/null 2>&1 & exit; }', 'install the script'],
+    ['#!/bin/sh\nhere=$(echo $0 | sed "s,/[^/]*$,,")', 'install the script'],
+    ['#!/usr/bin/env python3\nhere = dirname(abspath(inspect.getfile(inspect.currentframe())))', 'Set cwd'],
+    ['#!/usr/bin/env node\nconst here = path.dirname(require.main.filename);', 'Set cwd'],
   ])('say why %j differs from a file', (script, advice) => {
     expect(notesOf({ executor: 'kubernetes', image: 'debian', script })).toEqual(notesOf({ script }));
     expect(notesOf({ script })).toEqual([expect.stringContaining(advice)]);
@@ -145,6 +149,7 @@ describe('the notes about a script', () => {
     'find . -exec cp {} source /srv +',
     '#!/bin/sh\nbackup || echo "$0: failed" | tee -a /var/log/backup',
     '#!/bin/bash\nif [[ "${BASH_SOURCE[0]}" == "$0" ]]; then backup; fi',
+    '#!/bin/sh\n[ "$NICE" ] || NICE=1 exec nice "$0" 2>&1',
     '#!/bin/sh\nsed -n 2,9p "$0"',
     '#!/bin/sh\nnames="$(ls | awk \'{n = $0; print n}\')"',
     '#!/bin/sh\npgrep -cf "$(basename "$0")"',
