@@ -130,7 +130,7 @@ describe('the job form', needsBrowser, () => {
     await visit('/ui/jobs/fortnightly/edit', async (page) => {
       const cron = page.getByRole('textbox', { name: 'Cron expression' });
       await page.getByText("The fields above don't apply to this schedule.").waitFor();
-      expect(await cron.inputValue()).toBe(schedule);
+      expect(await cron.inputValue()).toBe('0 9 * * MON every 2 weeks from 2027-01-04');
       await commandIn(page).fill('date');
       await save(page);
       await page.waitForURL('**/ui/jobs/fortnightly');
@@ -141,6 +141,19 @@ describe('the job form', needsBrowser, () => {
       await page.getByRole('radio', { name: 'Monthly', checked: true }).waitFor();
       expect(await page.getByLabel('Time', { exact: true }).inputValue()).toBe('06:30');
       expect(await page.getByRole('checkbox', { name: 'Last day', checked: true }).count()).toBe(1);
+    });
+  });
+
+  it('shows a changed schedule with five fields, in the form and in the history of the job', async () => {
+    await create({ name: 'moved', schedule: '0 0 3 * * *' });
+    await visit('/ui/jobs/moved/edit', async (page) => {
+      const change = page.locator('.diff').getByText('0 3 * * * → 30 4 * * *', { exact: true });
+      await fillCron(page, '30 4 * * *');
+      await change.waitFor();
+      await save(page);
+      await page.waitForURL('**/ui/jobs/moved');
+      await page.goto('/ui/activity?job=moved');
+      await change.waitFor();
     });
   });
 

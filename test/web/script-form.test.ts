@@ -93,7 +93,7 @@ describe('scripts in the job form', needsBrowser, () => {
 
       await page.getByRole('button', { name: 'Edit job' }).click();
       await commandIn(page).fill('#!/bin/bash -e\nfalse');
-      await page.locator('.diff').getByText('executor_config.interpreter').waitFor();
+      await page.locator('.diff').getByText('interpreter', { exact: true }).waitFor();
       await save(page, 'stored');
       await page.getByText('Interpreter', { exact: true }).waitFor();
       expect(await page.getByText('is ignored').count()).toBe(0);

@@ -1,9 +1,8 @@
 import type { Command } from 'commander';
 import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import { shortSchedule } from '../../schedule/foreign-schedules.ts';
 import { type FieldType, keyOf, namedFields, type Part } from '../../state/jobs/job-fields.ts';
-import { inShortSpelling } from '../../state/jobs/spelling/short-keys.ts';
+import { shortChange } from '../../state/jobs/spelling/short-change.ts';
 import { mainParts, splitAt, withUsualForms } from '../../state/jobs/spelling/usual-forms.ts';
 import { nodeTag } from '../../state/nodes/targets.ts';
 import { withRecipientKind } from '../../state/notifications/recipients.ts';
@@ -150,8 +149,7 @@ function planText(plan: Preview): string {
   const lines = changes.flatMap((group) => [
     namesText(group),
     ...objectsOf(group, 'settings').map((setting) => {
-      const key = inShortSpelling(textOf(setting, 'key'));
-      const [before, after] = [shownValue(key, setting.before), shownValue(key, setting.after)];
+      const { key, before, after } = shortChange(setting);
       return lineDifferences(key, before, after) ?? changeLine({ key, before, after });
     }),
   ]);
@@ -164,11 +162,6 @@ function planText(plan: Preview): string {
   const unchanged = numberOf(plan, 'jobs') - changed - refused;
   const counts = [`${changed} to change`, `${unchanged} unchanged`, ...(refused === 0 ? [] : [`${refused} invalid`])];
   return `${[...lines, ...(more === 0 ? [] : [`… and ${quantity(more, 'job')} with other differences`]), ...problems, counts.join(', ')].join('\n')}\n`;
-}
-
-function shownValue(key: string, value: unknown): string | null {
-  if (typeof value !== 'string') return null;
-  return key === 'schedule' ? shortSchedule(value) : value;
 }
 
 const maxNames = 5;

@@ -2,7 +2,7 @@ import { type Command, Option } from 'commander';
 import { oncePerKey } from '../../common/caches.ts';
 import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import { inShortSpelling } from '../../state/jobs/spelling/short-keys.ts';
+import { shortChange } from '../../state/jobs/spelling/short-change.ts';
 import { jobSortFields } from '../../state/machine/reads.ts';
 import { nodeTag } from '../../state/nodes/targets.ts';
 import type { AnyJob, Listed } from '../client/answer-types.ts';
@@ -356,8 +356,8 @@ function changeText(change: Listed<'GET /v1/jobs/{job}/changes'>): string {
   return `${visible(`${textOf(change, 'id')}  ${by}`)}\n${lines.join('')}`;
 }
 
-function settingText({ key: path, before, after }: Listed<'GET /v1/jobs/{job}/changes'>['settings'][number]): string {
-  const key = inShortSpelling(path);
+function settingText(setting: Listed<'GET /v1/jobs/{job}/changes'>['settings'][number]): string {
+  const { key, before, after } = shortChange(setting);
   const lines = before === after ? null : lineDifferences(key, before, after);
   if (lines !== null) return `${lines}\n`;
   const shown = (value: unknown): string => (typeof value === 'string' ? visible(value) : '(not set)');

@@ -1,4 +1,5 @@
 import type { JobChange } from '../../../dist/api-types.d.ts';
+import { shortChange } from '../../state/jobs/spelling/short-change.ts';
 import { linesBetween } from '../format/changed-lines.ts';
 import { capital } from '../format/formats.ts';
 
@@ -11,7 +12,7 @@ const longest = 14;
 export function Diff({ settings }: { readonly settings: readonly Setting[] }) {
   return (
     <div className="diff">
-      {settings.map(({ key, before, after }) => {
+      {settings.map(shortChange).map(({ key, before, after }) => {
         if (before === after) {
           return (
             <p key={key} className="brief">

@@ -329,7 +329,11 @@ const readCron = (text: string): string =>
     .filter((line) => line.trim() !== '')
     .map((line) => usualSchedule(line.trim()))
     .join('; ');
-const writeCron = (value: unknown): string => String(value).replace(/\s*;\s*/g, '\n');
+const writeCron = (value: unknown): string =>
+  String(value)
+    .split(/\s*;\s*/)
+    .map(shortSchedule)
+    .join('\n');
 
 const fieldsHelp = 'Five fields as in a crontab, or six with the second in front. One expression per line.';
 

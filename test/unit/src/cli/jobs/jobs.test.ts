@@ -511,6 +511,18 @@ it('carillon jobs history lists the changed lines of a script', async () => {
   ]);
 });
 
+it('carillon jobs history uses the spelling of the guide', async () => {
+  for (const hour of [3, 4]) {
+    const { harness } = api;
+    harness.signature = { by: { who: 'Mira', from: '', atMs: harness.state.nowMs }, keepsFormer: true };
+    const config = { method: 'GET', url: 'http://shop.example/', timeout: `${hour}0` };
+    const job = { name: 'call', schedule: `0 0 ${hour} * * *`, executor: 'http', executor_config: config };
+    harness.send('POST', '/v1/jobs', { body: JSON.stringify(job) });
+  }
+  const { out } = await api.cli(['jobs', 'history', 'call']);
+  expect(out).toContain('    schedule: 0 3 * * * → 0 4 * * *\n    timeout: 30s → 40s\n');
+});
+
 it("carillon jobs history, restore and undo show a job's changes and revert them", async () => {
   const { harness } = api;
   const set = (owner: string): void => {
