@@ -40,11 +40,10 @@ const numberOfDate = (date: string): number => dayOfDate(date) ?? 0;
 /** Accounts for each day of the period, including those without runs. */
 export function daysText(answer: Days, host: CliHost): string {
   const stretches = stretchesOf(answer);
-  const length = numberOfDate(answer.last_day) - numberOfDate(answer.first_day) + 1;
   const successful = answer.days.filter(({ runs }) => hasSuccess(runs)).length;
   const lines = [
     `${answer.job} from ${answer.first_day} to ${answer.last_day} (${answer.timezone}): ${describeCounts(answer.runs, answer.has_parents) || 'no runs are known'}`,
-    `Days with a success: ${successful} of ${length}. Days with runs, but no success: ${answer.days.length - successful}`,
+    `Days with a success: ${successful}. Days with runs, but no success: ${answer.days.length - successful}`,
     ...(answer.is_complete ? [] : [`Incomplete: not all runs before ${answer.complete_since} are known`]),
   ];
   return `${lines.map(visible).join('\n')}\n\n${renderTable(columns, stretches.map(rowOf), painter(host))}`;

@@ -28,7 +28,7 @@ describe('runs of a job for a long period', () => {
     expect(world.api.state.executions('backup').length).toBeLessThan(30);
     expect((await cli('runs', 'backup', '--since', '365d')).out).toMatchInlineSnapshot(`
       "backup from 2026-05-30 to 2027-05-30 (Asia/Tokyo): 126 succeeded, 23 failed
-      Days with a success: 126 of 366. Days with runs, but no success: 23
+      Days with a success: 126. Days with runs, but no success: 23
 
       FROM        TO          DAYS  RUNS ON EACH DAY  USUAL  LONGEST
       2026-05-30  2026-12-31   216  no runs               -        -
