@@ -225,6 +225,9 @@ async function removeNode(client: ApiClient, node: string, host: CliHost): Promi
     ? ', and its key was revoked'
     : ' from the list. If it is started again, it rejoins the cluster';
   host.output.error(`${visible(node)} was removed${sequel}\n${stranded}`);
+  host.output.error(
+    `Long outputs that ${visible(node)} has kept can no longer be fetched in full; only their ends are stored\n`,
+  );
   if (token !== undefined)
     host.output.error(
       `Whoever has its token can still register hosts. To prevent this: carillon members revoke ${visible(token)}\n`,

@@ -466,7 +466,7 @@ const Revoke = ({ node, onDone }: ActionOnNode) => (
   <AskedAction
     name="Remove"
     node={node}
-    text="The host is disconnected at once, stops its active runs, and its key is revoked. To use it again, add it with a new token."
+    text="The host is disconnected at once, stops its active runs, and its key is revoked. Long outputs that it has kept can no longer be downloaded in full. To use it again, add it with a new token."
     act={() => request('DELETE /v1/members/{node}', { path: { node } })}
     onDone={onDone}
   >

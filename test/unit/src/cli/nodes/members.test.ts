@@ -110,7 +110,11 @@ describe('carillon members --remove', () => {
     for (const name of ['a1', 'a2']) {
       const { exitCode, out, error } = await api.cli(['members', '--remove', name]);
       expect(exitCode).toBe(0);
-      expect(error).toBe(`${name} was removed from the list. If it is started again, it rejoins the cluster\n`);
+      expect(error.split('\n')).toEqual([
+        `${name} was removed from the list. If it is started again, it rejoins the cluster`,
+        `Long outputs that ${name} has kept can no longer be fetched in full; only their ends are stored`,
+        '',
+      ]);
       expect(out).not.toContain(name);
     }
   });
