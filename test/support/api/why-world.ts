@@ -36,6 +36,7 @@ interface End {
   /** Delay between the start and the end. Default: 1 min. */
   readonly tookMs?: number;
   readonly outcome?: FinishItem['outcome'];
+  readonly ending?: FinishItem['ending'];
   /** When a failed attempt is retried. */
   readonly retryAt?: string;
   /** When the run started on its node. Default: when it was assigned. */
@@ -163,7 +164,7 @@ export class WhyWorld {
   /** Ends the first running execution of a job, or the one that is given. */
   finish(name: string, end: End = {}, record = this.running(name)[0]): void {
     if (record === undefined) throw new Error(`${name} is not running`);
-    const { tookMs = MINUTE_MS, outcome = 'success', retryAt, startedAt } = end;
+    const { tookMs = MINUTE_MS, outcome = 'success', ending, retryAt, startedAt } = end;
     const startedAtNs = startedAt === undefined ? record.startedAtNs : wallNsOf(wallMs(Date.parse(startedAt)));
     const endMs = wallMs(Number(startedAtNs / 1_000_000n) + tookMs);
     const { job, stamp, node } = record;
@@ -171,7 +172,7 @@ export class WhyWorld {
     const times = { startedAtNs, finishedAtNs: wallNsOf(endMs) };
     const retryAtMs = wallMs(retryAt === undefined ? 0 : Date.parse(retryAt));
     const item = { job, stamp, node, ...times, outcome, output: new Uint8Array(), droppedBytes: 0, retryAtMs };
-    this.apply({ type: 'finish', nowNs: wallNsOf(endMs), items: [item] });
+    this.apply({ type: 'finish', nowNs: wallNsOf(endMs), items: [{ ...item, ...(ending && { ending }) }] });
   }
 
   /** Launches a due time and ends its run. */

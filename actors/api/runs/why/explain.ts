@@ -1,4 +1,5 @@
 import { wallMs, wallMsOf } from '../../../../src/common/units.ts';
+import { describeEnding } from '../../../../src/notifications/ending-texts.ts';
 import { shortSchedule } from '../../../../src/schedule/foreign-schedules.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
 import { onNodeOf } from '../../../../src/state/inbound/records.ts';
@@ -245,7 +246,7 @@ const parentFacts = ({ parents, times }: Situation): readonly Fact[] =>
   });
 
 function runFacts(run: ExecutionRecord, kind: 'run' | 'previous', { times }: Situation): readonly Fact[] {
-  const { attempt, state, stop, stoppedBy, cause } = run;
+  const { attempt, state, stop, stoppedBy, cause, ending } = run;
   const outcome = firstResultOf(run);
   if (hadNoPing(run))
     return [fact(kind, 'No ping had arrived', wallMsOf(run.finishedAtNs), { run, outcome: 'failed' })];
@@ -261,10 +262,11 @@ function runFacts(run: ExecutionRecord, kind: 'run' | 'previous', { times }: Sit
     state.type !== 'corrected'
       ? ''
       : `. ${onNodeOf(run) === '' ? 'A ping' : state.isByApplication || hadNoResult(run) ? 'The application' : 'Its node'} later reported that it ${state.result === 'success' ? 'succeeded' : 'failed'}`;
+  const how = outcome === 'failed' && stop === null && ending !== undefined ? describeEnding(ending) : '';
   const endMs = wallMsOf(run.finishedAtNs);
   return [
     started,
-    fact(kind, `${ends[outcome]}${onNodeOf(run)} after ${ranFor(run)}${correction}`, endMs, {
+    fact(kind, `${ends[outcome]}${onNodeOf(run)} after ${ranFor(run)}${how && `: ${how}`}${correction}`, endMs, {
       run,
       // If the execution was lost and its node reported a result later, that result is ignored here, because the text
       // mentions it separately.

@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { changesOf } from '../../../../../actors/api/jobs/job-changes.ts';
 import { JobTimes } from '../../../../../actors/api/runs/why/read-situation.ts';
 import { jobName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { plainEnding } from '../../../../../src/state/runs/endings.ts';
 import { describeSkip } from '../../../../../src/state/runs/explanations/reason-texts.ts';
 import { because } from '../../../../../src/state/runs/reasons.ts';
 import { textOf } from '../../../../support/api/api-harness.ts';
@@ -678,6 +679,19 @@ it('marks runs with a different command', () => {
   const { answer, facts } = world.ask('report');
   expect(answer).toBe('Failed on n0 after 1 min. The run had a different command or environment than the job');
   expect(facts.filter(({ kind }) => kind === 'run')[0]?.text).toMatch(/^Started .*\(different command\) on n0$/);
+});
+
+it('names the HTTP status of each failed attempt, also while the run waits for its retry', () => {
+  const failure = (value: string) =>
+    ({ outcome: 'failed', ending: plainEnding({ code: 'http_status', value }) }) as const;
+  const lastFact = () => world.ask('report', NOON).facts.at(-1)?.text;
+  const retryAt = new Date(Date.parse(NOON) + 600_000).toISOString();
+  world.set('report', { schedule: '0 0 * * * *', timezone: 'Europe/Berlin', retries: 1 });
+  world.run('report', NOON, { ...failure('429'), retryAt });
+  expect(lastFact()).toBe('Failed on n0 after 1 min: HTTP 429 Too Many Requests');
+  world.assign(retryAt);
+  world.finish('report', failure('503'));
+  expect(lastFact()).toBe('Failed on n0 after 1 min: HTTP 503 Service Unavailable');
 });
 
 it('a lost run has failed if its node later reports this', () => {
