@@ -102,6 +102,14 @@ function splitByAge(
   return { earlier: runs.filter(isEarlier), current: runs.filter((run) => !isEarlier(run)) };
 }
 
+/** Whether the runs of one job can differ in more than their time, so that a later one may do somebody else's work. */
+function mayHaveInput(state: Reads, runs: readonly UnrepeatedRun[]): boolean {
+  const job = runs[0] && state.job(runs[0].job);
+  if (job === undefined) return false;
+  // The values of parents are the input of a child.
+  return (job.params ?? []).length > 0 || job.trigger !== null || job.parentJob !== '';
+}
+
 /** Returns how many runs of one job a rerun would start. A blocked run starts by itself after its parents. */
 function countRepeatable(state: Reads, runs: readonly UnrepeatedRun[]): number {
   const own = runs.filter(({ blockedBy = [] }) => blockedBy.length === 0);
@@ -215,6 +223,10 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
         jobs: { ...count, description: 'Number of their jobs.' },
         repeatable: { ...count, description: 'Number of listed runs that a rerun starts itself.' },
         earlier: { ...count, description: 'Number of runs with `is_earlier`, regardless of the parameter `earlier`.' },
+        earlier_with_input: {
+          ...count,
+          description: 'Number of those whose jobs have parameters, a webhook or parents.',
+        },
         older: {
           ...count,
           description:
@@ -238,7 +250,7 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
     });
     function* read() {
       let latest: UnrepeatedRun[] = [];
-      const counts = { total: 0, jobs: 0, repeatable: 0, earlier: 0, older: 0 };
+      const counts = { total: 0, jobs: 0, repeatable: 0, earlier: 0, earlier_with_input: 0, older: 0 };
       const cut = (): UnrepeatedRun[] => latest.sort((a, b) => b.atMs - a.atMs).slice(0, limit);
       let read = 0;
       for (const all of selected) {
@@ -246,6 +258,7 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
         const byAge = splitByAge(state, all, progress);
         const runs = earlier === undefined ? all : byAge[earlier ? 'earlier' : 'current'];
         counts.earlier += byAge.earlier.length;
+        if (mayHaveInput(state, byAge.earlier)) counts.earlier_with_input += byAge.earlier.length;
         counts.repeatable += countRepeatable(state, runs);
         const own = runs[0] && problem === undefined ? progress : undefined;
         counts.total += runs.length;

@@ -49,6 +49,8 @@ interface Listed {
   readonly total: number;
   readonly runs: readonly Unrepeated[];
   readonly earlier?: number;
+  /** False if the earlier runs may be for other customers or payments, which `latest_only` would settle too. */
+  readonly suggestsLatestOnly?: boolean;
   /** Runs that are only counted, because the output already has a row for them. */
   readonly isShown?: ((run: Unrepeated) => boolean) | undefined;
   readonly maxRows?: number;
@@ -56,7 +58,7 @@ interface Listed {
 
 /** Describes the runs whose work is missing. `selection`: the options of `jobs rerun` that select them. */
 export function unrepeatedText(
-  { total, runs, earlier = 0, isShown, maxRows = listedUnrepeated }: Listed,
+  { total, runs, earlier = 0, suggestsLatestOnly, isShown, maxRows = listedUnrepeated }: Listed,
   selection: string,
   time: TimeFormat,
   host: CliHost,
@@ -64,10 +66,11 @@ export function unrepeatedText(
   if (total === 0) return '';
   const dismiss = ['carillon jobs dismiss', visible(selection).replace('--not-done', '').trim()].join(' ').trim();
   const plan = `carillon jobs rerun ${visible(selection)}`;
+  const advice = suggestsLatestOnly
+    ? '. If a later run makes earlier ones unnecessary, set latest_only: true in the job'
+    : '';
   const aboutEarlier =
-    earlier === 0
-      ? ''
-      : `${quantity(earlier, 'earlier run')} not done, from before a success. If a later run makes earlier ones unnecessary, set latest_only: true in the job\n`;
+    earlier === 0 ? '' : `${quantity(earlier, 'earlier run')} not done, from before a success${advice}\n`;
   const current = runs.filter((run) => run.is_earlier !== true);
   if (current.length === 0 && earlier > 0) return `\n${aboutEarlier}To see what can be repeated: ${plan}\n`;
   const rows = current.filter((run) => !isShown?.(run)).slice(0, maxRows);
@@ -113,10 +116,17 @@ export async function readUnrepeatedText(
   const answer = await client.send({ method: 'GET', path: `v1/not-repeated-runs?${query}`, about: 'the runs' });
   const selection = ['--not-done', job && `--job ${job}`, owner && `--owner ${wordOf(owner)}`];
   if (answer.status !== 200) return '';
-  const { total, runs, earlier } = objectIn(answer);
+  const { total, runs, earlier, earlier_with_input: withInput } = objectIn(answer);
   const shown = await shownJobs;
   return unrepeatedText(
-    { total: total + earlier, runs, earlier, maxRows: limit, isShown: (run) => shown?.has(run.job) === true },
+    {
+      total: total + earlier,
+      runs,
+      earlier,
+      suggestsLatestOnly: withInput === 0,
+      maxRows: limit,
+      isShown: (run) => shown?.has(run.job) === true,
+    },
     selection.filter((one) => one).join(' '),
     time,
     host,

@@ -92,7 +92,7 @@ export function NotRepeated({ scope, ...props }: Props) {
   const [showsEarlier, setShowsEarlier] = useState(false);
   // All runs of a problem belong together.
   const current = scope.problem === undefined ? { ...scope, earlier: false } : scope;
-  const earlier = useNotRepeated(current).answer?.body.earlier ?? 0;
+  const { earlier = 0, earlier_with_input: withInput } = useNotRepeated(current).answer?.body ?? {};
   const hasEarlier = earlier > 0 && scope.problem === undefined;
   return (
     <>
@@ -108,7 +108,11 @@ export function NotRepeated({ scope, ...props }: Props) {
               not done, from before a success.{' '}
             </>
           )}
-          If a later run makes earlier ones unnecessary, <Setting job={scope.job} />.
+          {withInput === 0 && (
+            <>
+              If a later run makes earlier ones unnecessary, <Setting job={scope.job} />.
+            </>
+          )}
         </p>
       )}
     </>

@@ -44,6 +44,30 @@ describe('status of a job', () => {
   });
 });
 
+describe('status of a job that has succeeded after a failure', () => {
+  it.each([
+    ['suggests latest_only if the runs only differ in their time', {}, true],
+    [
+      "doesn't suggest latest_only for a job with parameters",
+      { params: [{ name: 'customer', default: 'all' }] },
+      false,
+    ],
+    ["doesn't suggest latest_only for a job with a webhook", { trigger: { from: 'token', secret: 'key' } }, false],
+  ])('%s', async (_, settings, isSuggested) => {
+    const world = new FateWorld();
+    const cli = await commandLineOf(world);
+    world.save('sync', { schedule: '@every 1m', ...settings });
+    for (const outcome of ['failed', 'success'] as const) {
+      world.tick('sync');
+      world.end(outcome, 'sync');
+    }
+    for (const { out } of [await cli('status', 'sync'), await cli('status')]) {
+      expect(out).toContain('1 earlier run not done');
+      expect(out.includes('latest_only')).toBe(isSuggested);
+    }
+  });
+});
+
 it('run --again names the command that repeats a delivery with its body', async () => {
   const world = new FateWorld();
   const cli = await commandLineOf(world);
