@@ -37,6 +37,7 @@ import { withVisibleNames } from '../jobs/job-selection.ts';
 import { explainedJson, perhapsExplained } from '../runs/launch-schemas.ts';
 import { timeOf, timeOrNull } from '../server/answers.ts';
 import type { Clock } from '../server/clock.ts';
+import { parentInputOf } from './parent-input.ts';
 import type { DateSources } from './repeated-params.ts';
 import { repeatedParams } from './repeated-params.ts';
 
@@ -45,6 +46,8 @@ const limits = {
   maxConcurrentRerunSteps: 50,
   /** Maximum number of steps in a response with `steps=notable`. */
   notableSteps: 100,
+  /** Number of steps of a plan for which the runs of their parents are read, which takes a few milliseconds. */
+  stepsWithParentInput: 200,
 } as const;
 
 const outcome = { ...oneOf(rerunCauses), description: 'What happened to the original run.' };
@@ -102,6 +105,10 @@ export const planSchema = objectOf({
         missing_nodes: optional({
           ...listOf(text),
           description: 'The nodes on which the work is missing, if the job ran on several.',
+        }),
+        parent_input: optional({
+          ...stringMap,
+          description: `The values that the parents have passed on, or else their parameters. Only for the first ${limits.stepsWithParentInput} steps.`,
         }),
         triggers: { ...listOf(text), description: 'Jobs that start one after the other when this step has succeeded.' },
       }),
@@ -250,9 +257,11 @@ export const planJson = (
 ): Omit<ValueOf<typeof planSchema>, 'jobs'> => ({
   id,
   ...requestFields(request),
-  steps: steps.map((step) =>
+  steps: steps.map((step, at) =>
     withFields(plannedFields(sources, step), {
       ...listedFields(step, listedOf(step)),
+      parent_input:
+        at < limits.stepsWithParentInput ? parentInputOf(sources.state, step.follows ?? [], mayAccessJob) : undefined,
       triggers: (triggered.get(step.job) ?? []).filter(mayAccessJob),
     }),
   ),

@@ -26,7 +26,15 @@ export function showPlan(plan: Plan, host: CliHost): void {
 }
 
 /** The last columns are omitted if they would be empty. */
-const stepColumns: readonly Column[] = ['SCHEDULED', 'JOB', 'OUTCOME', 'NOT DONE ON', 'PARAMETERS', 'TRIGGERS'];
+const stepColumns: readonly Column[] = [
+  'SCHEDULED',
+  'JOB',
+  'OUTCOME',
+  'NOT DONE ON',
+  'PARAMETERS',
+  'FROM PARENTS',
+  'TRIGGERS',
+];
 
 const outcomeOf = (step: Plan['steps'][number]): string => step.listed_as ?? textOf(step, 'outcome');
 
@@ -45,6 +53,7 @@ function stepsText(steps: Readonly<Plan['steps']>, paint: Paint): string {
     outcomeOf(step),
     someNames(step.missing_nodes ?? []),
     shownParams(step.params),
+    shownParams(step.parent_input),
     listOf(step, 'triggers').join(' '),
   ]);
   const isShown = stepColumns.map((_, at) => at < 3 || rows.some((row) => row[at] !== ''));

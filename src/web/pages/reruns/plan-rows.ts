@@ -53,10 +53,10 @@ export function detailsOf(asked: Asked, { steps, left_out: leftOut }: Plan): Rea
     details.set(job, all.length === 1 ? first : `${countText(all.length, 'run')} since ${timeOfDay(Math.min(...all))}`);
   }
   const paramsOf = new Map<string, string[]>();
-  for (const { job, params } of steps) {
+  for (const { job, params = {}, parent_input: fromParents = {} } of steps) {
     const texts = paramsOf.get(job) ?? [];
     paramsOf.set(job, texts);
-    if (params !== undefined) texts.push(pairTexts(params).join(', '));
+    texts.push([...pairTexts(params), ...pairTexts(fromParents)].join(', '));
   }
   for (const [job, texts] of paramsOf) {
     const distinct = [...new Set(texts)].filter((text) => text !== '');

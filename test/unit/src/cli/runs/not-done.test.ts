@@ -99,6 +99,27 @@ it('the repair of a child by hand names what it lacks, and what a rerun would do
   expect((await cli('jobs', 'rerun', '--not-done')).error).toContain('child: a manual run succeeded');
 });
 
+it.each([
+  [
+    'the values that its parent has passed on',
+    (order: number) => ({ payment: `p${order}` }),
+    ['payment=p1', 'payment=p2'],
+  ],
+  ['the parameters of a parent without values', () => undefined, ['order=1', 'order=2']],
+])('the plan of a rerun shows for a child %s', async (_, valuesOf, expected) => {
+  const world = new FateWorld({ latest_only: false });
+  const cli = await commandLineOf(world);
+  world.save('receipt', { parent_job: 'a' });
+  for (const order of [1, 2]) {
+    world.deliver(order);
+    world.running();
+    for (const attempt of world.state.running('a')) world.state.finish(attempt, 'success', '', valuesOf(order));
+    world.end('failed', 'receipt');
+  }
+  const { out } = await cli('jobs', 'rerun', '--not-done');
+  expect(out.match(/(?<=receipt +failed +)\S+/g)).toEqual(expected);
+});
+
 describe('four deliveries that got no run', () => {
   /** The last two arrive in the same second. */
   function dropDeliveries(): FateWorld {
