@@ -11,7 +11,7 @@ import { findAwsSchedule } from '../../../state/jobs/definition/schedule-warning
 import { importKeys } from '../../../state/jobs/import-keys.ts';
 import { definitionFields, keyOf } from '../../../state/jobs/job-fields.ts';
 import { OwnerChanges } from '../../../state/jobs/owner-change.ts';
-import { inShortSpelling } from '../../../state/jobs/spelling/short-keys.ts';
+import { inShortSpelling, withShortSchedules } from '../../../state/jobs/spelling/short-keys.ts';
 import { findParentCycle } from '../../../state/runs/chains/after.ts';
 import { describeLostSecret, JobSecrets, type SecretRestoreResult } from '../../../state/secrets/job-secrets.ts';
 import { parentsIn } from '../../client/api-client.ts';
@@ -187,7 +187,7 @@ export function makePlan({ files: read, stored: current, prune, rules, isOffline
     if (isStopped) (staysEnabled ? stayEnabled : willBeDisabled).push(name);
     const job = staysEnabled ? { ...entry.job, disabled: false } : withUsersChoice(withoutStaleHash(entry), before);
     const write = planWrite(name, file, job, before, rules, isOffline ? job : before);
-    if (typeof write === 'string') problems.push(`${file}: job ${JSON.stringify(name)}: ${write}`);
+    if (typeof write === 'string') problems.push(`${file}: job ${JSON.stringify(name)}: ${withShortSchedules(write)}`);
     else if (write !== null) writes.push(write);
   }
   const unlisted = missing.filter((name) => !wanted.has(name));

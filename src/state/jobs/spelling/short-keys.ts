@@ -1,4 +1,5 @@
 import type { JsonObject } from '../../../encoding/json-object.ts';
+import { shortSchedule } from '../../../schedule/foreign-schedules.ts';
 
 /** The key with which a job in a file names its former name. It isn't stored. */
 export const renamedFromKey = 'renamed_from';
@@ -81,4 +82,14 @@ export const executorsBySetting = [
 ] as const;
 
 /** Rewords a message for a job whose settings stand next to its name. */
-export const inShortSpelling = (message: string): string => message.replace(/\bexecutor_config\.(?=\w)/g, '');
+export const inShortSpelling = (message: string): string =>
+  withShortSchedules(message.replace(/\bexecutor_config\.(?=\w)/g, ''));
+
+/** Rewords a message of the API for a place that also accepts schedules with five fields. */
+export function withShortSchedules(message: string): string {
+  // These five fields weren't converted, so the message has to suggest six.
+  if (message.includes('6 fields, found 5')) return message;
+  return message
+    .replace('expected exactly 6 fields', 'expected 5 fields, or 6 with the second in front')
+    .replace(/(?<=")0 [^"]+(?=")/g, shortSchedule);
+}

@@ -1,3 +1,4 @@
+import { withShortSchedules } from '../../../../state/jobs/spelling/short-keys.ts';
 import { capital } from '../../../format/formats.ts';
 import { type Field, labelledFields } from './fields.ts';
 
@@ -23,7 +24,7 @@ const parameterWords = (_: string, name: string, value: string): string =>
  * pages of the web interface, as in `set "Shell" to "sh"`.
  */
 export const inWordsOfForm = (sentence: string): string =>
-  sentence
+  withShortSchedules(sentence)
     .replace(/\bset "(\w+)": "([^"]*)"/g, settingWords)
     .replace(/\badd \{"name": "(\w+)", "default": (".*?")\} to params/g, parameterWords)
     .replace(/, or export the job with GET \S+?(?=\.?$)/, '')

@@ -3,6 +3,7 @@ import { type RefObject, useEffect, useRef, useState } from 'react';
 import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
 import { chosenShellOf, withScript } from '../../../../state/jobs/spelling/edit-job.ts';
 import { hasScript, scriptNotes } from '../../../../state/jobs/spelling/script-notes.ts';
+import { withShortSchedules } from '../../../../state/jobs/spelling/short-keys.ts';
 import { ApiError, request, textOfHeader } from '../../../api/client.ts';
 import type { LeftOutTime } from '../../../components/due-times.tsx';
 import { bodyOf, type Draft, type Kind, kindOf, textAt, withEvents, withTeamRecipients, withValue } from './draft.ts';
@@ -267,7 +268,7 @@ export function usePreview(draft: Draft, count: number): Preview | null {
         return { times: body.next, leftOut: body.left_out ?? [], error: null };
       } catch (error) {
         if (error instanceof ApiError && error.status === 400)
-          return { times: [], leftOut: [], error: plainSentence(error.message) };
+          return { times: [], leftOut: [], error: withShortSchedules(plainSentence(error.message)) };
         throw error;
       }
     },

@@ -398,7 +398,7 @@ describe('carillon jobs apply with an invalid file', () => {
     const schedule = '0 9 ? * 2-6 *';
     folder.write('a.json', job('a', { schedule }));
     const { exitCode, error } = await run('apply', '--yes');
-    expect([exitCode, error]).toEqual([3, expect.stringContaining('did you mean "0 0 9 * * MON-FRI"?')]);
+    expect([exitCode, error]).toEqual([3, expect.stringContaining('did you mean "0 9 * * MON-FRI"?')]);
     api.create(job('a', { schedule }) as Record<string, unknown>);
     folder.write('a.json', job('a', { schedule, retries: 1 }));
     expect((await run('apply', '--yes')).exitCode).toBe(0);

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
+import { withSecondsField } from '../../../../../src/schedule/foreign-schedules.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 import { noTerminal } from '../../../../support/cli/cli.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
@@ -243,6 +244,17 @@ describe('schedules', () => {
     if (first.job !== null) return;
     const [, form = '""'] = /did you mean ("(?:[^"\\]|\\.)*")/.exec(first.error) ?? [];
     const again = await applied(stringify({ name: 'one', schedule: JSON.parse(form), command: 'echo 1' }));
-    expect(again).toMatchObject({ job: { schedule: JSON.parse(form) } });
+    expect(again).toMatchObject({ job: { schedule: withSecondsField(JSON.parse(form)) } });
+  });
+
+  it.each([
+    ['30 2 * *', 'expected 5 fields, or 6 with the second in front, found 4'],
+    ['Mon..Fri 09:00', 'did you mean "0 9 * * MON-FRI"?'],
+    [
+      '* 2 * * *',
+      '"* 2 * * *" runs every minute while the other fields match, which is 60 times an hour: did you mean "0 2 * * *"?',
+    ],
+  ])('the message about %j has five fields, like the guide', async (schedule, message) => {
+    expect((await applied(stringify({ name: 'one', schedule, command: 'echo 1' }))).error).toContain(message);
   });
 });
