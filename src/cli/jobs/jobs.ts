@@ -242,7 +242,8 @@ function lastEnd(job: AnyJob): string {
 /** A job is only green if it works, and if all of its work was done. */
 function statusCell(job: AnyJob): Cell {
   const missing = numberOf(job, 'not_repeated');
-  const parts = [healthText(job), missing === 0 ? '' : `${missing} not done`];
+  const health = healthText(job);
+  const parts = missing === 0 ? [health] : [health === 'not done' ? '' : health, `${missing} not done`];
   const text = parts.filter((part) => part !== '').join(', ');
   if (text === '') return '';
   if (textOf(job, 'status').endsWith('failed')) return { text, style: 'red' };

@@ -97,3 +97,14 @@ it.each([
   );
   expect(JSON.parse((await cli('jobs', 'get', 'p', '--json')).out).schedule).toBe(schedule);
 });
+
+it('jobs list says only once that the work of a job is not done', async () => {
+  const world = new FateWorld();
+  const cli = await commandLineOf(world);
+  world.save('audit', { schedule: '@every 1m' });
+  world.tick('audit');
+  world.end('failed', 'audit');
+  world.state.run('audit');
+  world.drain('audit');
+  expect((await cli('jobs', 'list')).out).toMatch(/^audit .*\dZ +1 not done /m);
+});
