@@ -147,7 +147,8 @@ async function listMembers(options: MembersOptions, host: CliHost): Promise<void
     if (catchupWindow !== undefined)
       await client.ask({ method: 'PUT', ...settings, body: JSON.stringify({ catchup_window: catchupWindow }) });
     const answer = await client.ask({ method: 'GET', path: 'v1/members', about: 'the members' });
-    const members = objectsIn(answer);
+    // An outbound agent is listed until its connection has closed.
+    const members = objectsIn(answer).filter(({ Name }) => Name !== remove);
     if (json) {
       host.output.out(`${answer.text}\n`);
       return;

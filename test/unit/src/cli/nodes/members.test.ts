@@ -119,6 +119,16 @@ describe('carillon members --remove', () => {
     }
   });
 
+  it('does not list a removed outbound agent whose connection is still closing', async () => {
+    const { members } = api.harness;
+    const web1 = memberOf('web1', '10.0.0.6', 'alive', { [outboundTag]: 'n0' });
+    for (const command of registering(api.harness.state.nowMs)) api.harness.state.apply(command);
+    api.harness.members = [...members, web1];
+    const { out, error } = await api.cli(['members', 'remove', 'web1']);
+    expect(error).toContain('web1 was removed, and its key was revoked');
+    expect(out).not.toContain('web1');
+  });
+
   it.each([
     ['a running node', 'a3', 'a3 is running, so it was not removed. To make it leave the cluster, use'],
     ['a server that has a vote', 'n1', "first remove it from the servers with 'carillon raft remove-peer"],
