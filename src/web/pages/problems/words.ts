@@ -13,8 +13,8 @@ export const problemPath = (id: string): string => `/problems/${id}`;
 export const hasPage = ({ code }: Cause): boolean => code !== 'no_leader';
 
 /** A node that is down has the same icon on all pages, whatever this has done to its jobs. */
-export const stateOfCause = ({ state, is_node_down: isNodeDown }: Cause): StateName =>
-  isNodeDown ? 'failed' : problemStates[state];
+export const stateOfCause = ({ state, is_node_down: isNodeDown, latest }: Cause): StateName =>
+  isNodeDown ? 'failed' : state === 'missed' && latest.blocked ? 'blocked' : problemStates[state];
 
 const isToday = (at: string): boolean => new Date(at).toDateString() === new Date(Date.now()).toDateString();
 

@@ -12,7 +12,7 @@ import { startWords, triggerWords } from '../../../../src/web/format/trigger.ts'
 import { fateOf, scheduledDuringBackfill, waitingSentence } from '../../../../src/web/format/waiting.ts';
 import { ownZone, zoneLabel } from '../../../../src/web/format/zone.ts';
 import { currentAddressOf } from '../../../../src/web/layout/old-links.ts';
-import { type Cause, effectOf, othersOf } from '../../../../src/web/pages/problems/words.ts';
+import { type Cause, effectOf, othersOf, stateOfCause } from '../../../../src/web/pages/problems/words.ts';
 
 const minute = 60_000;
 const hour = 60 * minute;
@@ -353,4 +353,9 @@ it('the difference between two scripts shows only the changed lines, and those n
   const changed = script.map((line) => (line === 'make check' ? 'make test' : line));
   const shown = linesBetween(script.join('\n'), changed.join('\n')).map(({ sign, text }) => sign + text);
   expect(shown).toEqual([' cd /srv', ' make', '-make check', '+make test', ' make install', ' date']);
+});
+
+it('the problem of a blocked job is marked as blocked, not as missed', () => {
+  const latest = { job: 'a', state: 'missed', blocked: true } as Problem;
+  expect(stateOfCause({ state: 'missed', latest } as Cause)).toBe('blocked');
 });
