@@ -126,7 +126,10 @@ function writeTrouble(
       part && kindOf(part.problem.cause) === 'node' ? titleOfProblem(part.problem, null) : undefined,
     );
   }
-  const run = (isAlone ? sources.run(name, runStamp, execution) : null) ?? runOfEvidence(name, evidence);
+  const stored = isAlone ? sources.run(name, runStamp, execution) : null;
+  // After a late success, only the problem still knows what had gone wrong.
+  const isCorrected = stored?.outcome === 'success' && evidence.cause?.code !== 'incomplete';
+  const run = stored === null || isCorrected ? runOfEvidence(name, evidence) : stored;
   const input = sources.inputOf(name, runStamp);
   const plain = failureNotification(run, { isAgain: isRelapse, others: evidence.others });
   const failure = input.length === 0 ? plain : withRemark(plain, `with ${shorten(input.join(', '))}`);

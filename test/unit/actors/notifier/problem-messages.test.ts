@@ -331,6 +331,20 @@ it('the owner of a job gets a delayed email about a failure, which says that the
   expect(await pass(40)).toEqual([`job0 failed on n0: exit status 1 (${REFUSED}); it has succeeded since`]);
 });
 
+it('a delayed email names the loss of an attempt that has since reported a success', async () => {
+  create(1);
+  world.mailServer = 'is down';
+  state.nowMs = wallMs(state.nowMs + 1);
+  state.launch('job0', 0);
+  const attempts = state.running('job0');
+  for (const attempt of attempts) state.finish(attempt, 'lost', 'its node did not respond\n');
+  await pass(5);
+  for (const attempt of attempts) state.finish(attempt, 'success');
+  await pass(3);
+  world.mailServer = 'works';
+  expect(await pass(400)).toEqual([expect.stringMatching(/^job0 was lost on n0: .*; it has succeeded since$/)]);
+});
+
 it('the requests to a program about a failure, an alarm and the recovery link to their problem', async () => {
   const notify: NotifyPolicy = { on: ['failure', 'recovery'], to: ['webhook:http://pager/'], overdueAfter: '1m' };
   const jobs = create(1, { schedule: '@every 1s', notify });
