@@ -11,6 +11,7 @@ import {
   time,
 } from '../../../src/encoding/json-schema.ts';
 import { endStates } from '../../../src/state/runs/run-results.ts';
+import { limits as deletedLimits } from './deleted-outputs.ts';
 
 export const droppedBytes = {
   ...count,
@@ -84,6 +85,10 @@ export const foundOutputs = objectOf({
     }),
   ),
   searched: { ...count, description: 'Number of outputs that were searched.' },
+  incomplete_jobs: {
+    ...listOf(text),
+    description: `Jobs whose \`retention\` has deleted outputs of this period. At most ${deletedLimits.incompleteJobs} are listed.`,
+  },
   reached: {
     ...nullable(time),
     description:

@@ -21,6 +21,7 @@ import { timeOfNs } from '../server/answers.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { type QueryValues, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+import { findIncompleteJobs } from './deleted-outputs.ts';
 import { foundOutputs, searchedText } from './output-schemas.ts';
 import { type FoundOutputs, searchOutputs } from './search.ts';
 
@@ -92,12 +93,14 @@ const findInOutputs = route('GET /v1/executions/matches', {
       jobIndex((jobs) => {
         const { job } = query;
         const isAll = isListed(caller, '') && asked.owner === '' && job === undefined;
-        const own = isAll
-          ? null
-          : ownJobs(jobs, asked.owner, asked.since, caller).filter((name) => name === (job ?? name));
-        runInSlices(searchOutputs(state, { ...asked, jobs: own, isOver, isCancelled }), after, (outputs) => {
+        const own = ownJobs(jobs, asked.owner, asked.since, caller).filter((name) => name === (job ?? name));
+        function* search() {
+          const outputs = yield* searchOutputs(state, { ...asked, jobs: isAll ? null : own, isOver, isCancelled });
+          return { outputs, incomplete: yield* findIncompleteJobs(state, isAborted ? [] : own, asked) };
+        }
+        runInSlices(search(), after, ({ outputs, incomplete }) => {
           running.searches -= 1;
-          if (!isAborted) answer(outputsJson(outputs, (name) => jobs.find(name)?.owner ?? ''));
+          if (!isAborted) answer(outputsJson(outputs, incomplete, (name) => jobs.find(name)?.owner ?? ''));
         });
       });
   },
@@ -116,6 +119,7 @@ const stampAt = ([seconds, nanos]: Instant): Stamp => stamp(BigInt(seconds) * 1_
 
 const outputsJson = (
   { found, searched, reached }: FoundOutputs,
+  incomplete: readonly JobName[],
   ownerOf: (job: string) => string,
 ): ValueOf<typeof foundOutputs> => ({
   matches: found.map(({ execution, lines, line, text }) => ({
@@ -129,5 +133,6 @@ const outputsJson = (
     text,
   })),
   searched,
+  incomplete_jobs: incomplete,
   reached: reached === null ? null : timeOfNs(wallNs(reached)),
 });

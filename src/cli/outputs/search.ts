@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
 import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { describeDeletedOutputs } from '../../state/runs/explanations/incomplete-periods.ts';
 import type { Answer } from '../client/answer-types.ts';
-import { objectIn, objectsOf, withApi } from '../client/api-client.ts';
+import { listOf, objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, nonEmpty, parseDurationMs } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
@@ -62,13 +63,14 @@ export async function searchOutputs(text: string, options: SearchOptions, host: 
     }
     const answer = await client.ask({ method: 'GET', path: `v1/executions/matches?${query}`, about: 'outputs' });
     const result = objectIn(answer);
-    if (json) {
-      host.output.out(`${answer.text}\n`);
-      return;
-    }
     const matches = objectsOf(result, 'matches');
-    if (matches.length > 0) host.output.out(renderTable(columns, matches.map(rowOf), painter(host)));
-    host.output.error(`${summaryOf(matches.length, since, result)}\n`);
+    const incomplete = listOf(result, 'incomplete_jobs');
+    if (json) host.output.out(`${answer.text}\n`);
+    else {
+      if (matches.length > 0) host.output.out(renderTable(columns, matches.map(rowOf), painter(host)));
+      host.output.error(`${summaryOf(matches.length, since, result)}\n`);
+    }
+    if (incomplete.length > 0) host.output.error(`Incomplete. ${visible(describeDeletedOutputs(incomplete))}\n`);
   });
 }
 
@@ -93,14 +95,19 @@ const rowOf = (match: Answer<'GET /v1/executions/matches'>['matches'][number]) =
 function summaryOf(found: number, since: string, result: Answer<'GET /v1/executions/matches'>): string {
   const outputs = quantity(numberOf(result, 'searched'), 'output');
   const reached = textOf(result, 'reached');
-  const what = `${found === 0 ? 'No matches' : found === 1 ? '1 match' : `${found} matches`} in ${outputs} (of long outputs, only the stored end is searched)`;
-  return reached === ''
-    ? `${what}. ${periodText(since)}`
-    : `${what}. To search earlier runs, add --before ${visible(reached)}`;
+  const what = `${found === 0 ? 'No matches' : found === 1 ? '1 match' : `${found} matches`} in ${outputs}`;
+  const limit = '(of long outputs, only the stored end is searched)';
+  if (reached !== '') return `${what} ${limit}. To search earlier runs, add --before ${visible(reached)}`;
+  return listOf(result, 'incomplete_jobs').length > 0
+    ? `${what} from ${periodName(since)} ${limit}`
+    : `${what} ${limit}. ${periodText(since)}`;
 }
 
+export const periodName = (since: string): string =>
+  parseDurationMs(since) === null ? `the time since ${visible(since)}` : `the last ${since}`;
+
+export const widerPeriodText = (since: string): string =>
+  `To look further back, ${since === '24h' ? 'add --since 30d' : 'change --since'}`;
+
 /** Names the period to which an answer is limited, and says how to widen it. */
-export function periodText(since: string): string {
-  const period = parseDurationMs(since) === null ? `the time since ${visible(since)}` : `the last ${since}`;
-  return `This covers ${period}. To look further back, ${since === '24h' ? 'add --since 30d' : 'change --since'}`;
-}
+export const periodText = (since: string): string => `This covers ${periodName(since)}. ${widerPeriodText(since)}`;

@@ -2,13 +2,14 @@ import type { Command } from 'commander';
 import { Option } from 'commander';
 import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { expiredBefore } from '../../state/runs/explanations/incomplete-periods.ts';
 import { runWord } from '../../state/runs/explanations/run-words.ts';
 import { runLimits } from '../../state/runs/limits.ts';
 import type { Answer, Listed } from '../client/answer-types.ts';
 import { type ApiClient, codeOf, objectIn, objectsIn, refusalOf, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { reasonOf } from '../jobs/job-notes.ts';
-import { periodText, searchOutputs } from '../outputs/search.ts';
+import { periodName, periodText, searchOutputs, widerPeriodText } from '../outputs/search.ts';
 import { type ApiOptions, addApiOptions, nonEmpty, parseCount } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
 import { CliError } from '../program/types.ts';
@@ -118,39 +119,47 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
       total = answer.total;
       if (runs.length >= total) break;
     }
+    const expired = summary && expiredBefore(summary);
+    const days = job !== undefined && expired !== null ? await readDays(client, job, options) : null;
+    const gapEnd = expired !== null && (days === null || lacksRunsBefore(objectIn(days), expired)) ? expired : null;
     if (summary === null || json) {
       host.output.out(`${JSON.stringify(runs)}\n`);
-      if (summary?.stored_since)
+      if (gapEnd !== null)
         host.output.error(
-          `Incomplete: not all runs before ${summary.stored_since} are still stored. For counts by day, use --since 365d\n`,
+          `Incomplete: not all runs before ${gapEnd} are still stored. For counts by day, use --since 365d\n`,
         );
       return;
     }
-    const days =
-      job !== undefined && owner === undefined && summary.stored_since ? await readDays(client, job, options) : null;
-    if (days !== null) host.output.out(`${daysText(objectIn(days), host)}\nStill stored: `);
-    const counts = summary.statuses;
-    host.output.out(`${isJsonObject(counts) ? summaryOf(counts) : ''}\n`);
+    if (days !== null && gapEnd !== null && owner === undefined)
+      host.output.out(`${daysText(objectIn(days), host)}\nStill stored: `);
+    const counts = isJsonObject(summary.statuses) ? summaryOf(summary.statuses) : '';
+    host.output.out(
+      `${counts || `No runs have ended in ${before === undefined ? periodName(since) : 'this period'}`}\n`,
+    );
     if (summary.partly_done !== undefined)
       host.output.out(
         `Of the successful runs, ${summary.partly_done} ${summary.partly_done === 1 ? 'is' : 'are'} not done on all nodes\n`,
       );
     const time = await timeFormatFor(client, job);
-    if (summary.stored_since)
-      host.output.out(`Incomplete: not all runs before ${time(summary.stored_since)} are still stored\n`);
+    if (gapEnd !== null) host.output.out(`Incomplete: not all runs before ${time(gapEnd)} are still stored\n`);
     else if (summary.incomplete_jobs > 0)
       host.output.out(`Incomplete: some runs of ${quantity(summary.incomplete_jobs, 'job')} are no longer stored\n`);
     const rows = runs.map((run) => rowOf(run, time));
+    const showsLatest =
+      rows.length === 0 && job !== undefined && filter.status === '' && (reason ?? before) === undefined;
     if (rows.length > 0) host.output.out(`\n${renderTable(columns, rows, painter(host))}`);
-    else if (job !== undefined && filter.status === '' && (reason ?? before) === undefined)
-      host.output.out(await readLatestRunsText(client, job, summary.to, time, host));
+    if (showsLatest) host.output.out(await readLatestRunsText(client, job, summary.to, time, host));
     host.output.out(await readUnrepeatedText(client, { job, owner }, time, host));
     const advice =
       total > runLimits.listedLaunches ? 'use --count, or choose a shorter period' : 'use --count to show them';
     if (total > runs.length) host.output.error(`${total - runs.length} more; ${advice}\n`);
-    host.output.error(`${periodText(since)}\n`);
+    host.output.error(`${showsLatest ? widerPeriodText(since) : periodText(since)}\n`);
   });
 }
+
+/** The report only knows when results expire. The days know whether the job had any runs before then that are deleted. */
+const lacksRunsBefore = ({ is_complete: isComplete, days }: Answer<'GET /v1/jobs/{job}/days'>, time: string): boolean =>
+  !isComplete || days.some((day) => day.deleted_runs > 0 && Date.parse(day.from) < Date.parse(time));
 
 /** Null if the server is of an earlier release. */
 async function readDays(client: ApiClient, job: string, { since, before }: RunsOptions) {
@@ -192,19 +201,22 @@ async function readLatestRunsText(
   const latest = objectIn(answer);
   const attempts = (await executionsOf(client, job)).slice(0, latestAttempts);
   const rows = attempts.map((one) => executionRow(one, host.clock.nowMs(), time));
-  const table = rows.length === 0 ? '' : `\n${renderTable(executionColumns, rows, painter(host))}`;
+  const table =
+    rows.length === 0
+      ? ''
+      : `\nLatest attempts, regardless of the period:\n${renderTable(executionColumns, rows, painter(host))}`;
   // For a job that was never due, the server explains its first due time.
   const title = Date.parse(latest.at) > Date.parse(until) ? 'Next run' : 'Latest run';
   return `${title}, ${time(latest.at)}: ${visible(latest.answer)}\n${table}`;
 }
 
-/** For example `1,200 succeeded, 3 failed, 2 missed`. */
+/** For example `1,200 succeeded, 3 failed, 2 missed`. Empty if there are no runs. */
 function summaryOf(counts: Partial<Answer<'GET /v1/runs/summary'>['statuses']>): string {
   const parts = (['succeeded', 'failed', 'recovered', 'stopped', 'missed', 'blocked', 'skipped'] as const)
     .map((key) => [numberOf(counts, key), key] as const)
     .filter(([count]) => count > 0)
     .map(([count, key]) => `${count.toLocaleString('en')} ${runWord(key)}`);
-  return parts.length === 0 ? 'No runs have ended in this period' : parts.join(', ');
+  return parts.join(', ');
 }
 
 function statusOf(run: Listed<'GET /v1/runs'>): string {

@@ -1,5 +1,6 @@
 import { type FormEvent, useState } from 'react';
 import { Link } from 'wouter';
+import { describeDeletedOutputs } from '../../../../state/runs/explanations/incomplete-periods.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { Icon } from '../../../components/icon.tsx';
 import { Loading } from '../../../components/loading.tsx';
@@ -96,7 +97,7 @@ function Part({ text, from, before, team, searchOn }: PartProps) {
       </Notice>
     );
   if (answer === undefined) return <Loading />;
-  const { matches, searched, reached } = answer.body;
+  const { matches, searched, reached, incomplete_jobs: incomplete } = answer.body;
   const end = reached === null ? '' : ` back to ${minuteWords(reached)}`;
   return (
     <>
@@ -118,6 +119,9 @@ function Part({ text, from, before, team, searchOn }: PartProps) {
           </li>
         ))}
       </ul>
+      {searchOn !== undefined && incomplete.length > 0 && (
+        <Notice title="Incomplete:">{describeDeletedOutputs(incomplete)}.</Notice>
+      )}
       {searchOn !== undefined && (
         <p className="quiet nothing">
           {matches.length === 0 && 'No matches. '}

@@ -1,4 +1,5 @@
 import { type ComponentProps, useDeferredValue, useEffect } from 'react';
+import { expiredBefore } from '../../../../state/runs/explanations/incomplete-periods.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { Loading } from '../../../components/loading.tsx';
 import { Notice } from '../../../components/notice.tsx';
@@ -104,7 +105,8 @@ function Report({ summary, view, change, team }: ComponentProps<typeof RunList>)
 }
 
 /** Says which runs are missing, because they are no longer stored. */
-function Gaps({ summary: { stored_since: since, incomplete_jobs: jobs } }: { readonly summary: RunSummary }) {
+function Gaps({ summary }: { readonly summary: RunSummary }) {
+  const [since, jobs] = [expiredBefore(summary), summary.incomplete_jobs];
   if (since === null && jobs === 0) return null;
   const earlier = since === null ? '' : `Runs before ${whenWords(Date.parse(since))} are no longer stored.`;
   const some = jobs === 0 ? '' : `Some runs of ${countText(jobs, 'job')} are no longer stored.`;

@@ -54,6 +54,18 @@ describe('GET /v1/executions/matches', () => {
     expect(found('text=deadlock')).toEqual(['b 1: deadlock 2', 'a 1: deadlock 1']);
   });
 
+  it('names the jobs whose outputs of the period were deleted, even if an older failure is still stored', () => {
+    api.state.adoptRules();
+    run('a', 'deadlock', 'failed');
+    run('b', 'fine');
+    const afterFailure = new Date(api.state.nowMs).toISOString();
+    for (let count = 0; count < 200; count += 1) run('a', 'fine');
+    expect(search(`text=deadlock&from=${afterFailure}`).incomplete_jobs).toEqual(['a']);
+    expect(search('text=deadlock&owner=Web').incomplete_jobs).toEqual([]);
+    const lastHour = new Date(api.state.nowMs - 3_600_000).toISOString();
+    expect(search(`text=deadlock&from=${lastHour}`).incomplete_jobs).toEqual([]);
+  });
+
   it('only searches the requested period, and the jobs of the requested team', () => {
     const beginMs = api.state.nowMs;
     const at = (minutes: number): string => new Date(beginMs + minutes * 60_000).toISOString();

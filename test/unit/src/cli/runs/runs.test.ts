@@ -78,8 +78,10 @@ it('carillon runs names its period, and shows the latest runs of a job that has 
   for (const record of state.running('invoices')) state.finish(record, 'success', 'No space left');
   state.nowMs = at(100);
   const { out, error } = await api.cli(['runs', 'invoices']);
-  expect(out).toMatch(/^No runs .*\nLatest run, 2026-11-21T03:00:00Z: Succeeded.*\n\nID .*\n.* succeeded /);
-  expect(error).toBe('This covers the last 24h. To look further back, add --since 30d\n');
+  expect(out).toMatch(
+    /^No runs .* the last 24h\nLatest run, 2026-11-21T03:00:00Z: Succeeded.*\n\nLatest attempts, regardless of the period:\nID .*\n.* succeeded /,
+  );
+  expect(error).toBe('To look further back, add --since 30d\n');
   const search = (job: string) => api.cli(['runs', job, '--search', 'no space', '--since', '2026-11-01T00:00:00Z']);
   expect((await search('invoices')).out).toMatch(/^invoices .* No space left$/m);
   expect((await search('orders')).error).toMatch(/^No matches .* since 2026-11-01/);
@@ -100,4 +102,41 @@ it.each(['jobs list', 'status', 'runs'])('%s fits a terminal with 80 columns, an
   expect(out.replace(/\s+/g, ' ')).toContain(reason);
   expect(out).not.toContain('Failing');
   expect((await api.cli(line.split(' '))).out).toContain(reason);
+});
+
+/** Creates a job that stores two attempts, and runs it in each of the hours 3 to 7. */
+function runBeyondRetention(): void {
+  const { state } = api.harness;
+  api.create({ name: 'brief', schedule: '0 0 * * * *', retention: { count: 2 } });
+  for (let hour = 3; hour <= 7; hour += 1) {
+    state.nowMs = at(hour);
+    state.launch('brief', 0);
+    for (const record of state.running('brief')) state.finish(record, 'success', `hour ${hour}`);
+  }
+}
+
+it.each(['runs brief --search', 'executions search', 'executions search --json'])(
+  '%s says if retention has deleted outputs of the period',
+  async (line) => {
+    runBeyondRetention();
+    const search = (hour: number) =>
+      api.cli([...line.split(' '), 'hour 3', '--since', new Date(at(hour)).toISOString()]);
+    const { error } = await search(2);
+    expect(error).toMatch(/^Incomplete\. Some outputs of brief .* retention$/m);
+    expect(error).not.toContain('This covers');
+    expect((await search(5.5)).error).not.toContain('Incomplete');
+  },
+);
+
+it('carillon runs only calls a period incomplete if the job had runs that have expired', async () => {
+  runBeyondRetention();
+  const print = async (...words: string[]) => {
+    const { out, error } = await api.cli(['runs', 'brief', ...words]);
+    return out + error;
+  };
+  for (const words of [['7d'], ['30d'], ['30d', '--json']])
+    expect(await print('--since', ...words)).not.toContain('Incomplete');
+  api.harness.state.nowMs = at(24 * 7 + 12);
+  expect(await print('--since', '30d')).toContain('Incomplete');
+  expect(await print('--since', new Date(at(12) - 5).toISOString())).not.toContain('Incomplete');
 });
