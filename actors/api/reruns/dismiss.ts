@@ -17,18 +17,20 @@ import { childrenOf } from '../../../src/state/runs/chains/after.ts';
 import type { DismissItem } from '../../../src/state/runs/command-fields.ts';
 import type { WorkRef } from '../../../src/state/runs/records.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
-import { unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { findUnrepeated, unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { local } from '../access/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { reject } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
-import { earlierFlag, selectUnrepeated } from './not-repeated.ts';
+import { earlierFlag, selectUnrepeated, unrepeatedJson, unrepeatedSchema } from './not-repeated.ts';
 import { proposeInOrder } from './reruns.ts';
 
 /** Number of runs that one command dismisses, so that it takes only some milliseconds. */
 const RUNS_PER_COMMAND = 500;
 const JOBS_PER_SLICE = 100;
+/** Number of blocked runs that a response describes, which takes a few milliseconds. */
+const LISTED_BLOCKED_RUNS = 100;
 
 const wish = {
   ...objectOf({
@@ -42,6 +44,7 @@ const wish = {
     problem: optional({ ...text, description: 'Only runs of the problem with this ID.' }),
     earlier: optional(earlierFlag),
     with_blocked: optional({ ...flag, description: 'Also dismiss the runs of other jobs that these runs block.' }),
+    dry_run: optional({ ...flag, description: 'Only return what would be dismissed.' }),
     expected: optional({
       ...count,
       description: 'The number of runs that the user has seen. If another number is selected, nothing is dismissed.',
@@ -68,11 +71,16 @@ const dismissRuns = route('POST /v1/not-repeated-runs/dismiss', {
           ...listOf(text),
           description: 'Jobs with runs that were blocked by these, and stay listed.',
         }),
+        blocked: optional({
+          ...objectOf({ total: count, runs: listOf(unrepeatedSchema) }),
+          description: `The runs that these block, also with \`with_blocked\`. At most ${LISTED_BLOCKED_RUNS} are listed.`,
+        }),
       }),
     ],
   },
   errors: ['problem_not_found', 'plan_changed', 'servers_too_old', ...writeCodes],
-  handle({ body, caller }, { state, after, nowMs, writes }: Pick<Services, 'state' | 'after' | 'nowMs' | 'writes'>) {
+  handle({ body, caller }, services: Pick<Services, 'state' | 'rules' | 'after' | 'nowMs' | 'writes'>) {
+    const { state, after, nowMs, writes } = services;
     const { problem, earlier, expected } = body;
     const prefixes = prefixesFor(caller ?? local, 'operator');
     const selected = selectUnrepeated(state, {
@@ -99,8 +107,13 @@ const dismissRuns = route('POST /v1/not-repeated-runs/dismiss', {
           rejectSharedIds(body.runs ?? [], items);
           const all = body.with_blocked === true ? [...items, ...blocked] : items;
           const left = body.with_blocked === true || blocked.length === 0 ? undefined : jobsIn(blocked);
-          const answer = { runs: countRuns(all), jobs: jobsIn(all).length, blocked_jobs: left };
-          return proposeInOrder(writes, commandsOf(all, nowMs()), () => answer);
+          const answer = {
+            runs: countRuns(all),
+            jobs: jobsIn(all).length,
+            blocked_jobs: left,
+            blocked: blocked.length === 0 ? undefined : blockedJson(services, blocked),
+          };
+          return proposeInOrder(writes, body.dry_run === true ? [] : commandsOf(all, nowMs()), () => answer);
         });
       });
   },
@@ -179,6 +192,17 @@ function* blockedItemsOf(
     if ((at + 1) % JOBS_PER_SLICE === 0) yield;
   }
   return all.slice(selected.length);
+}
+
+function blockedJson(services: Pick<Services, 'state' | 'rules'>, items: readonly DismissItem[]) {
+  const { state } = services;
+  const first = items.flatMap(({ job, works }) => works.map((work) => ({ job, work }))).slice(0, LISTED_BLOCKED_RUNS);
+  const runs = first.flatMap(({ job: name, work }) => {
+    const job = state.job(name);
+    const run = job && findUnrepeated(state, job, work);
+    return run === undefined ? [] : unrepeatedJson(services, run);
+  });
+  return { total: countRuns(items), runs };
 }
 
 const countRuns = (items: readonly DismissItem[]): number => items.reduce((sum, { works }) => sum + works.length, 0);

@@ -2,9 +2,10 @@ import type { Command } from 'commander';
 import { numberOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { objectIn, withApi } from '../client/api-client.ts';
+import { wordOf } from '../crontabs/switch-steps.ts';
 import { type ApiOptions, addApiOptions, answersYes } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
-import { listedUnrepeated, unrepeatedTable } from '../runs/unrepeated.ts';
+import { listedUnrepeated, type Unrepeated, unrepeatedTable } from '../runs/unrepeated.ts';
 import { shownTime } from '../show/table.ts';
 import { quantity } from '../show/words.ts';
 import { onlyOption, readChosenRun, selectionOf } from './chosen-run.ts';
@@ -61,22 +62,48 @@ async function dismissRuns(
     else host.output.error('There is nothing to dismiss\n');
     return;
   }
-  if (!json) host.output.out(unrepeatedTable(runs, shownTime, host));
+  const selector = { owner, names: job === undefined ? undefined : [job] };
+  const selection = chosen === null ? { selector, problem, earlier } : selectionOf(chosen);
+  const dismiss = (more: { readonly dry_run?: true }) => {
+    const body = JSON.stringify({ ...selection, expected: total, with_blocked: withBlocked, ...more });
+    return withApi(api, host, (client) =>
+      client.ask({ method: 'POST', path: 'v1/not-repeated-runs/dismiss', about, body }),
+    );
+  };
+  const blocked = withBlocked ? objectIn(await dismiss({ dry_run: true })).blocked : undefined;
+  const all = total + (blocked?.total ?? 0);
+  if (!json) host.output.out(listText({ runs, total }, host) + (blocked ? `\n${listText(blocked, host)}` : ''));
   if (!yes && host.terminal.ask === null)
     throw new CliError("can't ask for confirmation without a terminal: use --yes to dismiss these runs");
-  if (!yes && !(await answersYes(`Dismiss ${quantity(total, 'run')}?`, host))) {
+  if (!yes && !(await answersYes(`Dismiss ${quantity(all, 'run')}?`, host))) {
     host.output.error('Nothing was dismissed\n');
     return;
   }
-  const selector = { owner, names: job === undefined ? undefined : [job] };
-  const selection = chosen === null ? { selector, problem, earlier } : selectionOf(chosen);
-  const body = JSON.stringify({ ...selection, expected: total, with_blocked: withBlocked });
-  const answer = await withApi(api, host, (client) =>
-    client.ask({ method: 'POST', path: 'v1/not-repeated-runs/dismiss', about, body }),
+  const answer = await dismiss({});
+  const result = objectIn(answer);
+  host.output.out(json ? `${answer.text}\n` : `Dismissed ${quantity(numberOf(result, 'runs'), 'run')}\n`);
+  if (!withBlocked && result.blocked !== undefined) host.output.error(blockedText(result.blocked));
+}
+
+interface SomeRuns {
+  readonly runs: readonly Unrepeated[];
+  readonly total: number;
+}
+
+function listText({ runs, total }: SomeRuns, host: CliHost): string {
+  const more = total - Math.min(runs.length, listedUnrepeated);
+  return unrepeatedTable(runs, shownTime, host) + (more > 0 ? `and ${more} more\n` : '');
+}
+
+/** Each run needs a separate command, because its job may also have blocked runs that are still needed. */
+function blockedText({ runs, total }: SomeRuns): string {
+  const commands = runs.map(
+    ({ job, id, scheduled_at: at }) =>
+      `  ${visible(`carillon jobs dismiss --job ${job} --only ${wordOf(id || at)}`)}\n`,
   );
-  host.output.out(json ? `${answer.text}\n` : `Dismissed ${quantity(numberOf(objectIn(answer), 'runs'), 'run')}\n`);
-  for (const name of (objectIn(answer).blocked_jobs ?? []).map(visible))
-    host.output.error(
-      `The blocked runs of ${name} stay listed. To dismiss them: carillon jobs dismiss --job ${name}\n`,
-    );
+  const title =
+    total === 1 ? '1 blocked run stays listed. To dismiss it' : `${total} blocked runs stay listed. To dismiss them`;
+  const more =
+    total > runs.length ? `and ${total - runs.length} more. To list them: carillon jobs rerun --not-done\n` : '';
+  return `${title}:\n${commands.join('')}${more}`;
 }

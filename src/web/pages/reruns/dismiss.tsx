@@ -1,4 +1,4 @@
-import { useQueryClient } from '@tanstack/react-query';
+import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { request } from '../../api/client.ts';
 import { ActionButton } from '../../components/action-button.tsx';
@@ -6,7 +6,10 @@ import { Confirm } from '../../components/confirm.tsx';
 import { Problem } from '../../components/dialog-parts.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { countText } from '../../format/formats.ts';
+import { timeOfDay } from '../../format/time-of-day.ts';
 import { type Asked, dismissalOf } from './start.ts';
+
+const listedRuns = 10;
 
 interface Props {
   readonly asked: Asked;
@@ -24,9 +27,17 @@ export function DismissButton({ asked, count, job, className, about }: Props) {
   const { attempt, error, isBusy } = useAttempt();
   const [withBlocked, setWithBlocked] = useState(false);
   const queries = useQueryClient();
-  const runs = countText(count, 'run');
+  const body = { ...dismissalOf(asked), expected: count, ...(withBlocked && { with_blocked: true }) };
+  const { data: preview } = useQuery({
+    queryKey: ['dismissal preview', body],
+    queryFn: () => request('POST /v1/not-repeated-runs/dismiss', { body: { ...body, dry_run: true } }),
+    enabled: isAsking && withBlocked,
+    gcTime: 0,
+    retry: false,
+  });
+  const { total: blocked = 0, runs: blockedRuns = [] } = preview?.body.blocked ?? {};
+  const runs = countText(count + blocked, 'run');
   const dismiss = async (): Promise<void> => {
-    const body = { ...dismissalOf(asked), expected: count, ...(withBlocked && { with_blocked: true }) };
     await request('POST /v1/not-repeated-runs/dismiss', { body }).finally(() => queries.invalidateQueries());
   };
   return (
@@ -58,6 +69,16 @@ export function DismissButton({ asked, count, job, className, about }: Props) {
             />
             Include the runs of other jobs that this work blocks
           </label>
+          {blocked > 0 && (
+            <ul aria-label="Blocked runs">
+              {blockedRuns.slice(0, listedRuns).map(({ job: child, id, scheduled_at: at }) => (
+                <li key={`${child} ${at} ${id}`}>
+                  {child}, {timeOfDay(at)}
+                </li>
+              ))}
+              {blocked > listedRuns && <li>and {countText(blocked - listedRuns, 'more run')}</li>}
+            </ul>
+          )}
         </Confirm>
       )}
     </>

@@ -343,7 +343,8 @@ it.each([
   world.save('announce', { parent_job: 'deploy' });
   ran(world, 'test', 'failed');
   const wish = { selector: { names: ['test'] }, expected: 1, with_blocked: withBlocked };
-  expect(world.ask('POST', '/v1/not-repeated-runs/dismiss', wish)).toEqual(answer);
+  const blocked = { total: 2, runs: ['deploy', 'announce'].map((job) => expect.objectContaining({ job })) };
+  expect(world.ask('POST', '/v1/not-repeated-runs/dismiss', wish)).toEqual({ ...answer, blocked });
   expect([world.notDone('deploy'), world.notDone('announce')]).toEqual([left, left]);
 });
 
