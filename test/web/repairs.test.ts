@@ -65,6 +65,14 @@ describe('a job whose latest due run is not done', needsBrowser, () => {
     });
   });
 
+  it('has a child that only runs without its values after a question', async () => {
+    await createFailed('invoice');
+    await visit('/ui/jobs/invoice-receipt', async (page) => {
+      await button(page, 'Run now').click();
+      await page.getByRole('dialog').getByText("This run doesn't get the values of invoice.").waitFor();
+    });
+  });
+
   it('says what it owes before it is deleted', async () => {
     await createFailed('dunning');
     await visit('/ui/jobs/dunning', async (page) => {
@@ -88,7 +96,8 @@ describe('a job whose latest due run is not done', needsBrowser, () => {
         await page.getByRole('checkbox', { name: /that this work blocks/ }).setChecked(isChecked);
         expect(await barriersOf(page, 'dismissal')).toEqual([]);
         await takePicture(page, `repair-dismiss-${name}`);
-        await button(page, 'Dismiss 1 run').click();
+        if (isChecked) await page.getByRole('list', { name: 'Blocked runs' }).getByText(`${name}-receipt`).waitFor();
+        await button(page, isChecked ? 'Dismiss 2 runs' : 'Dismiss 1 run').click();
         await expect.poll(() => owedBy(name)).toBe(0);
         expect(await owedBy(`${name}-receipt`)).toBe(owed);
       },

@@ -28,6 +28,8 @@ import { type Rerun, type RerunRequest, type RerunStep, rerunKinds } from '../..
 import { isRerunActive } from '../../../src/state/reruns/reruns.ts';
 import { commandsToStart } from '../../../src/state/reruns/start-commands.ts';
 import { rerunKey } from '../../../src/state/reruns/step-keys.ts';
+import { parentsOf } from '../../../src/state/runs/chains/after.ts';
+import { describeRunWithoutParents } from '../../../src/state/runs/explanations/manual-runs.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { type Caller, local, mayAccessJob } from '../access/authentication.ts';
@@ -143,13 +145,17 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
   },
 });
 
-/** A new run doesn't settle a due time. Whoever uses it as a repair would later be offered the same work again. */
-function notesOnNewRun(state: Services['state'], job: JobName) {
-  const progress = state.get('progress', job);
-  const isUndone = progress !== undefined && undoneDueTime(state, job, progress) !== undefined;
-  const message =
-    'this starts an additional run. The latest due run is not done, and stays listed: to do its work, use Rerun';
-  return isUndone && state.job(job)?.latestOnly !== true ? [{ job, message }] : [];
+function notesOnNewRun(state: Services['state'], name: JobName) {
+  const job = state.job(name);
+  if (job === undefined) return [];
+  const messages: string[] = [];
+  // A new run doesn't settle a due time. Whoever uses it as a repair would later be offered the same work again.
+  if (job.latestOnly !== true && undoneDueTime(state, name, job) !== undefined)
+    messages.push(
+      'this starts an additional run. The latest due run is not done, and stays listed: to do its work, use Rerun',
+    );
+  if (job.parentJob !== '') messages.push(describeRunWithoutParents(parentsOf(job), job.dependentJobs));
+  return messages.map((message) => ({ job: name, message }));
 }
 
 const startRerun = route('POST /v1/reruns', {

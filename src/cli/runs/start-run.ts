@@ -2,11 +2,12 @@ import type { Command } from 'commander';
 import { stamp } from '../../common/units.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { describeRunWithoutParents } from '../../state/runs/explanations/manual-runs.ts';
 import { endWords } from '../../state/runs/explanations/repetition.ts';
 import type { RunResult } from '../../state/runs/records.ts';
 import { runId } from '../../state/runs/runs.ts';
 import type { Answer } from '../client/answer-types.ts';
-import { type ApiAnswer, type ApiClient, objectIn, objectsOf, withApi } from '../client/api-client.ts';
+import { type ApiAnswer, type ApiClient, listOf, objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import { followRun } from '../outputs/output-follower.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
@@ -84,11 +85,19 @@ async function inputOfExecution(client: ApiClient, name: string, id: string, hos
   const rerun = visible(`carillon jobs rerun --job ${name} --only ${run}`);
   if (starter?.how === 'webhook')
     host.output.error(`Warning: this run doesn't get the webhook's body. To repeat a failed delivery: ${rerun}\n`);
-  if (starter?.how === 'parents')
-    host.output.error(
-      `Warning: this run doesn't get the values of the parents. To repeat a failed run with them: ${rerun}\n`,
-    );
   return isJsonObject(input) ? input : {};
+}
+
+/** If the job can't be read, the request that starts it reports why. */
+async function warnOfParents(client: ApiClient, name: string, host: CliHost): Promise<void> {
+  const answer = await client.send({ method: 'GET', path: jobPath(name), about: `job ${visible(name)}` });
+  if (answer.status !== 200) return;
+  const job = objectIn(answer);
+  const parent = textOf(job, 'parent_job');
+  if (parent === '') return;
+  const warning = describeRunWithoutParents(job.after?.jobs ?? [parent], listOf(job, 'dependent_jobs'));
+  const advice = `To repeat a failed run with these values: carillon jobs rerun --not-done --job ${job.name}`;
+  host.output.error(`Warning: ${visible(warning)}. ${visible(advice)}\n`);
 }
 
 async function runJob(name: string, options: RunOptions, host: CliHost): Promise<void> {
@@ -103,6 +112,7 @@ async function runJob(name: string, options: RunOptions, host: CliHost): Promise
     const input = await inputOf(client, name, options, host);
     if (failedNodes && input !== null)
       throw new CliError('--failed-nodes uses the parameters of the latest run, so no others can be set');
+    await warnOfParents(client, name, host);
     if (at !== undefined) {
       await planRun(client, name, { ...input, at }, options, host);
       return;

@@ -4,7 +4,7 @@ import { jobName } from '../../common/units.ts';
 import { currentName } from '../jobs/former-names.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/state-reader.ts';
-import { awaitsAll, childrenOf, parentsOf } from '../runs/chains/after.ts';
+import { awaitsAll, childrenOf, parentsOf, startsChild } from '../runs/chains/after.ts';
 import { readCycles } from '../runs/chains/waiting-cycles.ts';
 import { isSameWork } from '../runs/purposes.ts';
 import type { RunParent, WorkRef } from '../runs/records.ts';
@@ -49,7 +49,25 @@ export function findLostCycles(state: Reads, job: JobRecord, blocked: readonly U
   return `the job won't start for ${cyclesText}, because the results of its other parents are no longer stored; backfill all of its parents for these times`;
 }
 
-/** Returns a warning if a job would start without the output and the values of a parent. */
+/**
+ * Returns a warning if a parent hasn't triggered one of these runs. This is the case for a blocked run that a user has
+ * chosen, and for the repetition of a manual run.
+ */
+export function findMissingParents(
+  state: Reads,
+  job: JobRecord,
+  runs: readonly { readonly follows?: readonly RunParent[] | undefined }[],
+): string | null {
+  const missing = runs.flatMap(({ follows = [] }) => {
+    const given = follows.filter(({ status }) => startsChild(job, status)).map((run) => currentName(state, run.job));
+    const others = parentsOf(job).filter((parent) => !given.includes(jobName(parent)));
+    return awaitsAll(job) || others.length === parentsOf(job).length ? others : [];
+  });
+  if (missing.length === 0) return null;
+  return `the job runs without the results of ${[...new Set(missing)].join(' and ')}, so values that it needs may be empty`;
+}
+
+/** Returns a warning if retention has deleted the output and the values of a parent. */
 export function findLostResults(
   state: Reads,
   runs: readonly { readonly follows?: readonly RunParent[] | undefined }[],

@@ -25,7 +25,7 @@ import { findLaterWork, latestForEachNode } from '../runs/unrepeated/later-work.
 import { findOutdatedReason } from '../runs/unrepeated/latest-only.ts';
 import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
 import { findUnrepeated, isOutstanding, unrepeatedKey } from '../runs/unrepeated/unrepeated-reads.ts';
-import { findLostCycles, findLostResults, followersIn } from './followers.ts';
+import { findLostCycles, findLostResults, findMissingParents, followersIn } from './followers.ts';
 import { rerunLimits } from './limits.ts';
 import { orderSteps } from './order.ts';
 import { findPastRuns, type MissedPeriod, type PastRun, type PastRunSources, pastRunOf } from './past-runs.ts';
@@ -404,17 +404,18 @@ class PlanDraft {
       job,
       follows: follows?.filter(({ status }) => status === 'success'),
     }));
-    const children = new Set(
-      [...blocked, ...steps.filter(({ follows }) => follows !== undefined)].map(({ job }) => job),
-    );
-    const blockedOf = byJob(blocked);
+    const childSteps = steps.filter(({ job }) => this.#jobs.get(job)?.parentJob !== '');
+    const children = new Set([...blocked, ...childSteps].map(({ job }) => job));
+    const [blockedOf, stepsOf] = [byJob(blocked), byJob(childSteps)];
     const resultsOf = byJob([...successes, ...steps]);
     return [...children].flatMap((name) => {
-      const job = state.job(name);
-      const message =
-        (job && findLostCycles(state, job, blockedOf.get(name) ?? [])) ??
-        findLostResults(state, resultsOf.get(name) ?? []);
-      return message === null ? [] : { job: name, message };
+      const job = this.#jobs.get(name) ?? state.job(name);
+      if (job === undefined) return [];
+      const messages = [
+        findMissingParents(state, job, stepsOf.get(name) ?? []),
+        findLostCycles(state, job, blockedOf.get(name) ?? []) ?? findLostResults(state, resultsOf.get(name) ?? []),
+      ];
+      return messages.flatMap((message) => (message === null ? [] : { job: name, message }));
     });
   }
 }

@@ -2,9 +2,12 @@ import { Dialog, DialogDismiss, DialogHeading } from '@ariakit/react';
 import { useQueryClient } from '@tanstack/react-query';
 import { type FormEvent, type KeyboardEvent, type ReactNode, useId, useState } from 'react';
 import type { Job, RunInput } from '../../../dist/api-types.d.ts';
+import { describeRunWithoutParents } from '../../state/runs/explanations/manual-runs.ts';
 import { request } from '../api/client.ts';
 import { useRefusal } from '../api/session.ts';
 import { usePlacement, useTargets } from '../api/targets.ts';
+import { parentsOf } from '../format/after.ts';
+import { capital } from '../format/formats.ts';
 import { readRunOn, runOnWords } from '../format/run-on.ts';
 import { choicesOf, type Param } from '../format/run-params.ts';
 import { fieldTime } from '../format/time-of-day.ts';
@@ -89,6 +92,7 @@ export function RunWith({ job, input, onClose, onStarted }: Props) {
               <b>Starts later.</b> The run uses the job definition at that time.
             </p>
           )}
+          {job.parent_job !== '' && <p>{capital(describeRunWithoutParents(parentsOf(job), job.dependent_jobs))}.</p>}
           {given.length > 0 && <p className="code">{given.map((pair) => pair.join('=')).join(' ')}</p>}
         </div>
         <Problem error={error} />

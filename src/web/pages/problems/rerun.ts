@@ -16,9 +16,13 @@ export async function rerunJobs(cause: Cause, owner: string, all: Asked): Promis
     .body;
   if (total > 1 && jobs <= rerunSteps) await rerunOrAsk(all);
   else if (count > 1) await rerunOrAsk({ runs: await loadIdleJobs(cause, owner) });
-  else if (state === 'partially_failed') await jobActions.runFailed(latest.job);
+  else if (state === 'partially_failed' && !(await hasParents(latest.job))) await jobActions.runFailed(latest.job);
   else await rerunOrAsk({ runs: total === 1 ? runs : [latest] });
 }
+
+/** Only a rerun passes the values of the parents again. A new run on the failed nodes doesn't. */
+const hasParents = async (job: string): Promise<boolean> =>
+  (await request('GET /v1/jobs/{job}', { path: { job } })).body.parent_job !== '';
 
 /**
  * Loads the jobs with this problem that aren't running, as many as one response of the API can contain.

@@ -1,33 +1,57 @@
-import type { ListedJob } from '../../../../dist/api-types.d.ts';
+import type { Job, ListedJob } from '../../../../dist/api-types.d.ts';
+import { describeRunWithoutParents } from '../../../state/runs/explanations/manual-runs.ts';
 import { Confirm } from '../../components/confirm.tsx';
 import { createQuestion } from '../../components/question.ts';
+import { type Follower, parentsOf } from '../../format/after.ts';
+import { capital } from '../../format/formats.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
 
-const question = createQuestion<{ readonly job: string; readonly dueTime: string; readonly run: () => unknown }>();
+type ChainedJob = Follower & Pick<Job, 'name' | 'dependent_jobs'>;
+
+interface Asked {
+  readonly job: ChainedJob;
+  /** The latest due time, if its work is not done. */
+  readonly dueTime?: string | undefined;
+  readonly run: () => unknown;
+}
+
+const question = createQuestion<Asked>();
+
+/** Starts a manual run, but asks first if it gets no values from the job's parents. Undefined if the user is asked. */
+export function runOrAskIfChild<Result>(job: ChainedJob, run: () => Result): Result | undefined {
+  if (parentsOf(job).length === 0) return run();
+  question.ask({ job, run });
+  return undefined;
+}
 
 /** A new run doesn't settle a due time. Whoever uses it as a repair would later be offered the same work again. */
-export function runOrAsk<Result>(
-  { name, undone_due_time: dueTime, latest_only: isLatestOnly }: ListedJob,
-  run: () => Result,
-): Result | undefined {
-  if (dueTime === undefined || isLatestOnly === true) return run();
-  question.ask({ job: name, dueTime, run });
+export function runOrAsk<Result>(job: ListedJob, run: () => Result): Result | undefined {
+  const { undone_due_time: dueTime, latest_only: isLatestOnly } = job;
+  if (dueTime === undefined || isLatestOnly === true) return runOrAskIfChild(job, run);
+  question.ask({ job, dueTime, run });
   return undefined;
 }
 
 export function RunNowQuestion() {
   const asked = question.useQuestion();
   if (asked === null) return null;
+  const { job, dueTime, run } = asked;
+  const parents = parentsOf(job);
   return (
     <Confirm
       isHarmless
-      title={`Start an additional run of ${asked.job}?`}
+      title={`Start an additional run of ${job.name}?`}
       label="Start an additional run"
-      onConfirm={asked.run}
+      onConfirm={run}
       onClose={() => question.ask(null)}
     >
-      The run that was due at {timeOfDay(asked.dueTime)} is not done, and stays listed. To do its work, cancel and use
-      Rerun on the job's page.
+      {dueTime !== undefined && (
+        <p>
+          The run that was due at {timeOfDay(dueTime)} is not done, and stays listed. To do its work, cancel and use
+          Rerun on the job's page.
+        </p>
+      )}
+      {parents.length > 0 && <p>{capital(describeRunWithoutParents(parents, job.dependent_jobs))}.</p>}
     </Confirm>
   );
 }

@@ -7,12 +7,14 @@ import { useTitle } from '../../../components/use-title.ts';
 import { countText } from '../../../format/formats.ts';
 import { jobPath } from '../../../format/job-state.ts';
 import { LeaveGuard } from '../../../layout/leave-guard.tsx';
+import { runOrAskIfChild } from '../../reruns/run-now.tsx';
 import { Conflict } from './conflict.tsx';
 import { changes, type Draft, isHeartbeat, merged, textAt } from './draft.ts';
 import { reveal } from './folded.tsx';
 import { FormView } from './form-view.tsx';
 import type { Mistake } from './gaps.ts';
 import { OfferedDraft, useStoredDraft } from './offered-drafts.tsx';
+import { followerIn } from './parents.ts';
 import { Changes, NextLine, NextRuns } from './preview.tsx';
 import { ConfirmMoreRuns, Effects } from './rehearsal.tsx';
 import { restored } from './stored-drafts.ts';
@@ -54,6 +56,8 @@ export function Editor({ before, start, original }: Props) {
     setRunning(isRunning);
     checkAndSave();
   };
+  const saveAndRun = (): void =>
+    runOrAskIfChild({ ...followerIn(draft), name: textAt(draft, 'name'), dependent_jobs: null }, () => submit(true));
 
   return (
     <form
@@ -137,7 +141,7 @@ export function Editor({ before, start, original }: Props) {
           Cancel
         </button>
         {!isHeartbeat(draft) && (
-          <ActionButton job={textAt(draft, 'name')} className="button" disabled={isSaving} onClick={() => submit(true)}>
+          <ActionButton job={textAt(draft, 'name')} className="button" disabled={isSaving} onClick={saveAndRun}>
             Save and run
           </ActionButton>
         )}

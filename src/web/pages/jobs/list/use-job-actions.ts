@@ -11,12 +11,13 @@ import {
   participleOf,
   undoChange,
 } from '../../../api/bulk-changes.ts';
-import { codeOf, messageOf } from '../../../api/client.ts';
+import { codeOf, messageOf, request } from '../../../api/client.ts';
 import { type JobSelection, listedOnly, listedPrefix, selectorOf } from '../../../api/job-selection.ts';
 import { bulkChangeNames } from '../../../api/server-limits.ts';
 import { useWho } from '../../../api/session.ts';
 import { loadActiveRuns } from '../../../api/stop-runs.ts';
 import { locale } from '../../../format/formats.ts';
+import { runOrAskIfChild } from '../../reruns/run-now.tsx';
 import { type RunToStart, rerunOrAsk } from '../../reruns/start.ts';
 import { type JobPage, LISTED, without } from './steady-order.ts';
 
@@ -146,13 +147,22 @@ export function useJobActions() {
       setBusy(false);
     }
   };
+  /** Starts a new run from an earlier one. Returns false if it hasn't started, for example because the user has to confirm it. */
+  const runAgain = async (kind: 'run' | 'runFailed', job: string, input?: RunInput): Promise<boolean> => {
+    const run = (): Promise<boolean> => act(kind, [job], { input });
+    setBusy(true);
+    // If the job can't be read, the request that starts it reports why.
+    const found = await request('GET /v1/jobs/{job}', { path: { job } }).catch(() => null);
+    setBusy(false);
+    return (found === null ? run() : runOrAskIfChild(found.body, run)) ?? false;
+  };
   /**
    * Runs a job again with the input of an earlier run. If that run didn't succeed, the new run also has the same
    * scheduled time.
    */
   const rerun = (run: Pick<RecentExecution, 'job_name' | 'scheduled_at' | 'state' | 'input'>): Promise<boolean> =>
     run.state === 'succeeded'
-      ? act('run', [run.job_name], { input: run.input })
+      ? runAgain('run', run.job_name, run.input)
       : repeat({ job: run.job_name, scheduled_at: run.scheduled_at });
   const undo = async ({ id, changed }: BulkChange): Promise<void> => {
     setRefused(null);
@@ -168,7 +178,19 @@ export function useJobActions() {
       await client.invalidateQueries({ queryKey: [LISTED] });
     }
   };
-  return { act, repeat, rerun, isBusy, doing, refused, forget: () => setRefused(null), undoable, undo, started };
+  return {
+    act,
+    repeat,
+    rerun,
+    runAgain,
+    isBusy,
+    doing,
+    refused,
+    forget: () => setRefused(null),
+    undoable,
+    undo,
+    started,
+  };
 }
 
 type BulkKind = Exclude<ActionKind, 'runFailed'>;

@@ -55,7 +55,7 @@ export default function RunPage() {
 function Run({ run, runs }: RunProps) {
   const { job_name: job, state, next_attempt: next } = run;
   const isRunning = state === 'running';
-  const { act, rerun, isBusy, refused, forget } = useJobActions();
+  const { runAgain, rerun, isBusy, refused, forget } = useJobActions();
   const mayRerun = useAllows(run.job_name, 'rerun');
   const at = runs.indexOf(run);
   return (
@@ -74,7 +74,7 @@ function Run({ run, runs }: RunProps) {
         {(isRunning || next !== undefined || run.running_at !== undefined) && (
           <StopButton run={run} className="button danger" />
         )}
-        {!isRunning && mayRerun && <Again run={run} runs={runs} act={act} rerun={rerun} isBusy={isBusy} />}
+        {!isRunning && mayRerun && <Again run={run} runs={runs} runAgain={runAgain} rerun={rerun} isBusy={isBusy} />}
         <span className="pair">
           <Step to={runs[at + 1]} label="Previous run" none="This is the first stored run" icon="left" />
           <Step to={runs[at - 1]} label="Next run" none="This is the latest run" icon="right" />
@@ -94,10 +94,10 @@ function Run({ run, runs }: RunProps) {
   );
 }
 
-type AgainProps = RunProps & Pick<ReturnType<typeof useJobActions>, 'act' | 'rerun' | 'isBusy'>;
+type AgainProps = RunProps & Pick<ReturnType<typeof useJobActions>, 'runAgain' | 'rerun' | 'isBusy'>;
 
 /** Buttons that run the job again, or compare the run with an earlier one. */
-function Again({ run, runs, act, rerun, isBusy }: AgainProps) {
+function Again({ run, runs, runAgain, rerun, isBusy }: AgainProps) {
   const { id, job_name: job } = run;
   const [, navigate] = useLocation();
   /** Shows the page of the job if the new run has started. */
@@ -128,7 +128,7 @@ function Again({ run, runs, act, rerun, isBusy }: AgainProps) {
           job={job}
           className="button"
           disabled={isBusy}
-          onClick={() => void follow(act('runFailed', [job]))}
+          onClick={() => void follow(runAgain('runFailed', job))}
         >
           Rerun on failed nodes
         </ActionButton>

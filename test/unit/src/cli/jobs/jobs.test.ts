@@ -189,7 +189,7 @@ describe('carillon jobs run and backfill', () => {
       0,
       expect.stringMatching(/^Started a. To follow its output: carillon logs -f a \d{19}-\S+\n$/),
     ]);
-    expect(api.requests[0]).toBe('POST /v1/jobs/a/run');
+    expect(api.requests).toContain('POST /v1/jobs/a/run');
   });
 
   it("run says why the job can't start yet", async () => {

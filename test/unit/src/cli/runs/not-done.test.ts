@@ -91,7 +91,7 @@ it('the repair of a child by hand names what it lacks, and what a rerun would do
   world.end('failed', 'child');
   const [{ id }] = world.ask('GET', '/v1/jobs/child/executions');
   const planned = await cli('run', 'child', '--again', id, '--at', '2026-11-22T00:00:00Z');
-  const [, rerun = ''] = /doesn't get the values of the parents.*: carillon (.*)/.exec(planned.error) ?? [];
+  const [, rerun = ''] = /doesn't get the values of p\..*: carillon (.*)/.exec(planned.error) ?? [];
   expect((await cli(...rerun.split(' '))).error).toMatch(/^To repeat this run/);
   await cli('run', 'p', '--detach');
   world.drain('p');
@@ -273,4 +273,66 @@ it('jobs delete warns of failed and waiting deliveries, but only for the job tha
   expect(error.match(/^Warning.*/gm)).toEqual([
     'Warning: a still owes 2 runs. To restore the job with its work: carillon jobs undo a',
   ]);
+});
+
+describe('a chain whose second job has failed for two payments', () => {
+  async function failTwice() {
+    const world = new FateWorld({ latest_only: false });
+    const cli = await commandLineOf(world);
+    world.save('book', { parent_job: 'a' });
+    world.save('mail', { parent_job: 'book' });
+    world.save('archive', { parent_job: 'mail' });
+    for (const order of [1, 2]) {
+      world.deliver(order);
+      world.drain();
+      world.end('failed', 'book');
+    }
+    const [{ id }] = world.ask('GET', '/v1/not-repeated-runs?job=book').runs;
+    const dismiss = (...words: string[]) => cli('jobs', 'dismiss', '--job', 'book', '--only', id, '--yes', ...words);
+    return { world, cli, id, dismiss };
+  }
+
+  it('has a note in the plan of a run that lacks the results of its parent, and only there', async () => {
+    const { cli, id, dismiss } = await failTwice();
+    expect((await cli('jobs', 'rerun', '--job', 'book', '--only', id)).error).not.toContain('without');
+    await dismiss();
+    const { error } = await cli('jobs', 'rerun', '--not-done', '--job', 'mail', '--only', id);
+    expect(error).toContain('mail: the job runs without the results of book');
+  });
+
+  it('warns of each manual run of a child, and of its repetition', async () => {
+    const { world, cli } = await failTwice();
+    const warning = "this run doesn't get the values of book, and can still start archive";
+    for (const words of [['--detach'], ['--at', '2026-11-22T00:00:00Z']])
+      expect(await cli('run', 'mail', ...words)).toMatchObject({
+        exitCode: 0,
+        error: expect.stringContaining(warning),
+      });
+    const { notes } = world.ask('POST', '/v1/reruns/plan', { runs: [], new_runs: ['a', 'mail'] });
+    expect(notes).toEqual([{ job: 'mail', message: warning }]);
+    world.end('failed', 'mail');
+    expect((await cli('jobs', 'rerun', '--not-done')).error).toContain(
+      'mail: the job runs without the results of book',
+    );
+  });
+
+  it('suggests commands that only dismiss the blocked runs of the dismissed payment', async () => {
+    const { world, cli, dismiss } = await failTwice();
+    const commands = (await dismiss()).error.match(/(?<=carillon ).*/g) ?? [];
+    expect(commands).toHaveLength(2);
+    for (const command of commands) {
+      const words = command.match(/'.*'|\S+/g)?.map((word) => word.replaceAll("'", '')) ?? [];
+      expect((await cli(...words, '--yes')).out).toContain('Dismissed 1 run');
+    }
+    expect([world.notDone('mail'), world.notDone('archive')]).toEqual([['blocked'], ['blocked']]);
+  });
+
+  it('lists the blocked runs that --with-blocked dismisses, and dismisses nothing without a confirmation', async () => {
+    const { world, cli, dismiss } = await failTwice();
+    await cli('jobs', 'dismiss', '--job', 'book', '--with-blocked');
+    expect(world.notDone('mail')).toHaveLength(2);
+    const { out } = await dismiss('--with-blocked');
+    expect(out.match(/^[a-z]+/gm)).toEqual(['book', 'mail', 'archive']);
+    expect(out).toContain('Dismissed 3 runs');
+  });
 });
