@@ -28,6 +28,7 @@ import type { Call } from '../server/call.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import type { Services } from '../server/services.ts';
 import { settingsJson } from './job-changes.ts';
+import { RemovedRecipients } from './removed-recipients.ts';
 
 const limits = {
   /** Maximum number of different changes, and of jobs for each of them, that the preview of a bulk change lists. */
@@ -118,7 +119,10 @@ export const previewSchema = objectOf({
     ...listOf(objectOf({ ...examples, problem: text })),
     description: 'Why jobs cannot be changed.',
   },
-  notes: optional({ ...listOf(text), description: 'What stays as it is, although the jobs get another owner.' }),
+  notes: optional({
+    ...listOf(text),
+    description: 'What stays as it is, although the jobs get another owner or lose a recipient.',
+  }),
 });
 type Preview = ValueOf<typeof previewSchema>;
 
@@ -205,6 +209,7 @@ function* comparison(
   const changes = new Groups<{ readonly before: JobRecord; readonly after: SubmittedJob }>();
   const problems = new Groups<string>();
   const owners = new OwnerChanges();
+  const recipients = new RemovedRecipients([...new Set(change.edit.patches)].map((patch) => JSON.parse(patch)));
   const total = { jobs: 0, changed: 0, refused: 0 };
   for (const [at, name] of names.entries()) {
     if (at % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
@@ -213,7 +218,10 @@ function* comparison(
     if (before === undefined || (change.names.length === 0 && !selectsJob(change.selector, before))) continue;
     total.jobs += 1;
     const result = edited(before);
-    if (result === null) continue;
+    if (result === null) {
+      recipients.add(before);
+      continue;
+    }
     if ('problem' in result) {
       total.refused += 1;
       problems.add(result.problem, name, result.problem);
@@ -222,12 +230,13 @@ function* comparison(
     total.changed += 1;
     const { job: after } = result;
     owners.add(before, after);
+    recipients.add(after);
     const different = properties.flatMap((key) =>
       before[key] === after[key] ? [] : differences(key, before[key], after[key]),
     );
     changes.add(JSON.stringify(different), name, { before, after });
   }
-  const notes = owners.notes();
+  const notes = [...owners.notes(state.list('runSummaries')), ...recipients.notes()];
   return {
     ...total,
     notes: notes.length === 0 ? undefined : notes,

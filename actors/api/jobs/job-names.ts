@@ -1,9 +1,11 @@
 import { jobName } from '../../../src/common/units.ts';
-import { listOf, objectOf, text, time } from '../../../src/encoding/json-schema.ts';
-import { hasRoleFor } from '../../../src/state/access/sessions.ts';
+import { listOf, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
+import { hasRole, hasRoleFor } from '../../../src/state/access/sessions.ts';
 import { nameError } from '../../../src/state/jobs/definition/job-rules.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { childrenOf } from '../../../src/state/runs/chains/after.ts';
+import { findReferencedSecrets } from '../../../src/state/secrets/stored-secrets.ts';
 import { isListed } from '../access/authentication.ts';
 import { timeOf } from '../server/answers.ts';
 import { writeCodes } from '../server/documentation.ts';
@@ -33,6 +35,7 @@ const renameJob = route('POST /v1/jobs/:job/rename', {
         name: text,
         former: { ...text, description: 'The former name. It can only be used for a new job after it is released.' },
         updated: { ...listOf(text), description: 'Jobs that run after this one, and now contain its new name.' },
+        notes: optional({ ...listOf(text), description: 'Secrets of the job that its new team may not use.' }),
       }),
     ],
   },
@@ -45,13 +48,28 @@ const renameJob = route('POST /v1/jobs/:job/rename', {
       refuse('not_allowed', `renaming a job requires the role operator for both names, also for ${name}`);
     const to = jobName(name);
     const updated = childrenOf(services.state, job).map((child) => child.name);
+    const notes = notesOnSecrets(services.state, job, name);
     return propose(services.writes, { type: 'renameJob', name: job.name, to, nowMs: services.nowMs() }, () => ({
       name,
       former: job.name,
       updated,
+      notes: notes.length === 0 ? undefined : notes,
     }));
   },
 });
+
+/** Whoever changes a job needs the role operator for its secrets, and their names stay the same. */
+function notesOnSecrets(state: Services['state'], job: JobRecord, to: string): readonly string[] {
+  const grants = [...state.list('tokens'), ...(state.single('loginGroups') ?? [])];
+  const teams = grants
+    .filter((grant) => hasRole(grant, 'operator') && to.startsWith(grant.jobs) && !job.name.startsWith(grant.jobs))
+    .map(({ jobs }) => jobs);
+  return [...new Set(teams)].flatMap((prefix) => {
+    const foreign = findReferencedSecrets(job).filter((secret) => !secret.startsWith(prefix));
+    if (foreign.length === 0) return [];
+    return `Operators of ${prefix} can't change the job while it uses ${foreign.join(' and ')}. Use secrets whose names begin with ${prefix} instead`;
+  });
+}
 
 const formerName = objectOf({
   name: { ...text, description: 'The former name.' },

@@ -32,6 +32,7 @@ async function renameJob(name: string, to: string, { api, json }: ApiOptions, ho
     const others = updated === '' ? '' : `Updated the jobs that run after it: ${updated}\n`;
     const files = `If files for 'carillon apply' contain ${visible(name)}, change the name there, too\n`;
     host.output.out(json ? `${answer.text}\n` : `Renamed ${visible(name)} to ${visible(to)}\n${others}${files}`);
+    for (const note of listOf(objectIn(answer), 'notes')) host.output.error(`Note: ${visible(note)}\n`);
   });
 }
 

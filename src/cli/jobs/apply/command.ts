@@ -196,7 +196,7 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
     await refuseFormerNames(plan, client);
     const rehearsals = await rehearsePlan(plan, client);
     showPlan(withShortKeys(plan, read.shortJobs), rehearsals, yes ? { ...options, yes } : options, host);
-    for (const note of ownerNotes(plan, stored)) host.output.error(`Note: ${visible(note)}\n`);
+    for (const note of await ownerNotes(plan, stored, client)) host.output.error(`Note: ${visible(note)}\n`);
     noteScopes(plan, files, options, host);
     noteOutdated(maybeOutdated, host);
     noteReplaced(plan, host);

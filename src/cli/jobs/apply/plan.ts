@@ -14,7 +14,7 @@ import { OwnerChanges } from '../../../state/jobs/owner-change.ts';
 import { inShortSpelling, withShortSchedules } from '../../../state/jobs/spelling/short-keys.ts';
 import { findParentCycle } from '../../../state/runs/chains/after.ts';
 import { describeLostSecret, JobSecrets, type SecretRestoreResult } from '../../../state/secrets/job-secrets.ts';
-import { parentsIn } from '../../client/api-client.ts';
+import { type ApiClient, objectsIn, parentsIn } from '../../client/api-client.ts';
 import { withRespacedLines } from '../../crontabs/respaced-lines.ts';
 import { CliError, exitCodes } from '../../program/types.ts';
 import { lineDifferences } from '../../show/line-differences.ts';
@@ -459,7 +459,11 @@ function inWaves<Item>(items: readonly Item[], depth: (item: Item) => number): r
 }
 
 /** Says what stays with the former team of the jobs whose owner the plan changes. */
-export function ownerNotes({ writes, formerNames }: Plan, stored: readonly JsonObject[]): readonly string[] {
+export async function ownerNotes(
+  { writes, formerNames, settings }: Plan,
+  stored: readonly JsonObject[],
+  client: ApiClient,
+): Promise<readonly string[]> {
   const owners = new OwnerChanges();
   const byName = new Map(stored.map((job) => [job.name, job]));
   for (const { name, changes, body } of writes.flat()) {
@@ -467,7 +471,13 @@ export function ownerNotes({ writes, formerNames }: Plan, stored: readonly JsonO
     const [before, after] = [decode(byName.get(formerNames.get(name) ?? name) ?? {}), decode(JSON.parse(body))];
     if (before.ok && after.ok) owners.add(submittedJob(before.value), submittedJob(after.value));
   }
-  return owners.notes();
+  if (owners.isEmpty) return [];
+  const answer = await client.send({ method: 'GET', path: 'v1/summaries', about: 'the summaries' });
+  // The files may hand over a summary together with its jobs.
+  const isChanged = (name: string): boolean =>
+    settings.some(({ setting }) => setting.section === 'summaries' && setting.name === name);
+  const summaries = answer.status === 200 ? objectsIn(answer).filter(({ name }) => !isChanged(name)) : [];
+  return owners.notes(summaries.map((summary) => ({ name: summary.name, owner: textOf(summary, 'owner') })));
 }
 
 /** Names the changed settings of these jobs as their files do. */

@@ -20,7 +20,7 @@ export function Rename({ name, onClose }: Props) {
           name: 'name',
           label: 'New name',
           value: name,
-          hint: 'The job keeps its history. Jobs that run after it are updated. If you apply jobs from files, change the name there, too.',
+          hint: 'The job keeps its history. Jobs that run after it are updated. If you apply jobs from files, change the name there, too. Another team can only change the job if the names of its secrets have the prefix of that team.',
         },
       ]}
       submit={async ({ name: to = '' }) => {

@@ -114,3 +114,31 @@ it('the plan for another owner says that access and alerts stay', async () => {
   expect((await api.cli(args)).error).toMatch(/keep their access.*\nNote: Alerts still go to mail:billing@b\.c\./);
   expect((await api.cli([...args, '--set', 'owner_email=shop@b.c'])).error).not.toContain('Alerts');
 });
+
+it('the plan for another owner names the summaries that lose the jobs', async () => {
+  for (const owner of ['billing', 'search'])
+    await api.cli([
+      'summaries',
+      'set',
+      `${owner}-day`,
+      '--at',
+      '07:00',
+      '--to',
+      'slack:https://chat.example/',
+      '--owner',
+      owner,
+    ]);
+  const { error } = await api.cli(['jobs', 'change', 'a', '--set', 'owner=shop', '--dry-run']);
+  expect(error.match(/(?<=The summary )\S+/g)).toEqual(['billing-day']);
+});
+
+it.each([
+  [{ notify: { to: ['mail:ops@b.c', 'failure:mail:ops@b.c'] } }, 'failure:mail:ops@b.c'],
+  [{ notify: { to: ['failure:mail:ops@b.c'] } }, 'failure:mail:ops@b.c'],
+  [{ notify: { to: ['mail:ops@b.c'] }, owner_email: 'ops@b.c' }, 'mail:ops@b.c as owner_email'],
+  [{ notify: { to: ['mail:ops@b.c', 'failure:mail:ann@b.c'] } }, undefined],
+])('the plan that removes a recipient from %j says whether it is still notified', async (fields, remaining) => {
+  api.create({ name: 'd', ...fields });
+  const { error } = await api.cli(['jobs', 'change', 'd', '--set', 'notify.to.remove=ops@b.c', '--dry-run']);
+  expect(/still have (.*)\. To/.exec(error)?.[1]).toBe(remaining);
+});

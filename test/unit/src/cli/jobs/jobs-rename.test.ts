@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { textOf } from '../../../../support/api/api-harness.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
+import { personWithRoles } from '../../../../support/api/login-provider.ts';
 import { noTerminal } from '../../../../support/cli/cli.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 
@@ -26,6 +27,13 @@ const signed = (): void => {
 const get = (path: string) => JSON.parse(textOf(api.harness.send('GET', path)));
 
 describe('carillon jobs rename', () => {
+  it('names the secrets that the team of the new name may not use', async () => {
+    api.create({ name: 'ops-dump', env_secrets: { KEY: 'ops-key' } });
+    personWithRoles(api.harness, ['operator', 'shop-']);
+    expect((await run('jobs rename ops-dump shop-dump')).error).toMatch(/^Note: Operators of shop- .* uses ops-key\./);
+    expect((await run('jobs rename backup shop-backup')).error).toBe('');
+  });
+
   it('renames the job, and updates the jobs that run after it', async () => {
     signed();
     const times = get('/v1/schedule/preview?spec=0+H+H+*+*+*&name=backup').next;
