@@ -18,7 +18,7 @@ export const nextAttempt = {
     at: time,
     text: {
       ...text,
-      description: 'For example `failed, attempt 2 of 3 at 14:16`, in the time zone of the job.',
+      description: 'For example `failed; attempt 2 of 3 starts at 14:16`, in the time zone of the job.',
     },
   }),
   description: 'The retry of a failed attempt. Omitted if none is planned.',

@@ -11,7 +11,7 @@ export async function clusterTimezone(client: ApiClient, limit: { readonly timeo
 
 /**
  * Returns the format for all times of one output: the time zone of `job` or, without a job, that of the cluster. The
- * API mixes UTC with local times, and its sentences, such as `attempt 2 of 3 at 14:16`, use the time zone of the job.
+ * API mixes UTC with local times, and its sentences, such as `attempt 2 of 3 starts at 14:16`, use the time zone of the job.
  */
 export async function timeFormatFor(client: ApiClient, job?: string): Promise<TimeFormat> {
   if (job === undefined) return timesIn(await clusterTimezone(client));

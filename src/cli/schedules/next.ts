@@ -99,12 +99,12 @@ function reasonWithoutTimes(job: AnyJob, time?: TimeFormat): string | null {
   if (schedule === '@manually') return 'has no schedule: it only runs when it is started manually';
   if (shownTime(textOf(job, 'next')) === '' && schedule.endsWith(afterEndWords))
     return `is running, and its next interval begins when this run ends: ${visible(schedule)}`;
-  if (shownTime(textOf(job, 'next')) === '') return `will not run again: its schedule is ${visible(schedule)}`;
+  if (shownTime(textOf(job, 'next')) === '') return `will not be due again: its schedule is ${visible(schedule)}`;
   return isBefore(textOf(job, 'next'), textOf(job, 'expires_at')) ? null : expiryText(job, time);
 }
 
 const expiryText = (job: AnyJob, time: TimeFormat = (text) => text): string =>
-  `will not run again: its expires_at is ${time(textOf(job, 'expires_at'))}`;
+  `will not be due again: its expires_at is ${time(textOf(job, 'expires_at'))}`;
 
 /**
  * Returns the due times of the job, starting with its `next`. As in Dkron, `next` may also be the start time of the

@@ -6,11 +6,11 @@ import { timeOfDay } from './time-of-day.ts';
 type NextAttempt = Pick<NonNullable<RecentExecution['next_attempt']>, 'attempt' | 'attempts' | 'at'>;
 
 /**
- * Describes a failed run with a retry that is still to come: "Failed, attempt 2 of 3 at 14:16". The API returns the same
+ * Describes a failed run with a retry that is still to come: "Failed; attempt 2 of 3 starts at 14:16". The API returns the same
  * text, but in the time zone of the job, and this interface shows all times in that of the browser.
  */
 export const nextAttemptWords = ({ attempt, attempts, at }: NextAttempt): string =>
-  `Failed, attempt ${attempt} of ${attempts} at ${timeOfDay(at)}`;
+  `Failed; attempt ${attempt} of ${attempts} starts at ${timeOfDay(at)}`;
 
 const endWords: Readonly<Record<NonNullable<RecentExecution['repeated_by']>['state'], string>> = {
   succeeded: 'succeeded at',

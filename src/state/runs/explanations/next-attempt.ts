@@ -24,8 +24,8 @@ export function nextAttemptOf(
 export const isNextAttempt = ({ repeats }: UnplacedWork, { stamp, node }: ExecutionRecord): boolean =>
   repeats === executionId(stamp, node);
 
-/** Describes a failed execution with a retry that is still to come: `failed, attempt 2 of 3 at 14:16`. */
+/** Describes a failed execution with a retry that is still to come: `failed; attempt 2 of 3 starts at 14:16`. */
 export const describeNextAttempt = (
   { attempt, attempts, atMs }: NextAttempt,
   timeOf: (atMs: WallMs) => string,
-): string => `failed, attempt ${attempt} of ${attempts} at ${timeOf(atMs)}`;
+): string => `failed; attempt ${attempt} of ${attempts} starts at ${timeOf(atMs)}`;

@@ -317,7 +317,7 @@ describe('a run with a follow-up', () => {
   const at = new Date(2027, 0, 20, 14, 16).toISOString();
 
   it('is described with its next attempt, also in the list of waiting runs', () => {
-    const words = 'Failed, attempt 2 of 3 at 14:16';
+    const words = 'Failed; attempt 2 of 3 starts at 14:16';
     expect(nextAttemptWords({ attempt: 2, attempts: 3, at })).toBe(words);
     const waiting = {
       job_name: 'a',

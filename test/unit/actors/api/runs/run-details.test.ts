@@ -97,7 +97,7 @@ describe('GET /v1/runs/:run', () => {
       trigger: '',
       trial: false,
       state: 'waiting',
-      answer: 'Failed, attempt 2 of 3 at 02:15',
+      answer: 'Failed; attempt 2 of 3 starts at 02:15',
       attempts: [
         { attempt: 1, state: 'failed', run },
         { attempt: 2, state: 'waiting', due_at: '2027-03-22T01:15:00Z', run },

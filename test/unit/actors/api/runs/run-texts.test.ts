@@ -20,12 +20,17 @@ describe('a retry that is still to come', () => {
   it('is described in the same way everywhere', () => {
     world.launch('backup', '2027-03-26T14:00:00Z');
     world.finish('backup', { outcome: 'failed', retryAt: '2027-03-26T14:16:00Z' });
-    const next = { attempt: 2, attempts: 3, at: '2027-03-26T14:16:00Z', text: 'failed, attempt 2 of 3 at 14:16' };
+    const next = {
+      attempt: 2,
+      attempts: 3,
+      at: '2027-03-26T14:16:00Z',
+      text: 'failed; attempt 2 of 3 starts at 14:16',
+    };
     expect(get('/v1/executions?state=waiting')).toMatchObject([{ attempt: 2, attempts: 3, reason: next.text }]);
     expect(get('/v1/executions')).toMatchObject([{ state: 'failed', next_attempt: next }]);
     const { entries } = get('/v1/agenda?from=2027-03-26T14:00:00Z&to=2027-03-26T14:30:00Z');
     expect(entries).toMatchObject([{ state: 'waiting', jobs: [{ job: 'backup', next_attempt: next }] }]);
-    expect(world.ask('backup', '14:00').answer).toBe('Failed, attempt 2 of 3 at 14:16');
+    expect(world.ask('backup', '14:00').answer).toBe('Failed; attempt 2 of 3 starts at 14:16');
   });
 
   it('is not mentioned for earlier attempts', () => {
@@ -34,7 +39,7 @@ describe('a retry that is still to come', () => {
     world.assign('2027-03-26T14:16:00Z');
     world.finish('backup', { outcome: 'failed', retryAt: '2027-03-26T14:30:00Z' });
     const texts = get('/v1/executions').map((one: { next_attempt?: { text: string } }) => one.next_attempt?.text);
-    expect(texts).toEqual(['failed, attempt 3 of 3 at 14:30', undefined]);
+    expect(texts).toEqual(['failed; attempt 3 of 3 starts at 14:30', undefined]);
   });
 });
 

@@ -105,7 +105,7 @@ const states: readonly (readonly [state: string, outcome: string, answer: string
   [
     'waiting for a retry',
     'waiting',
-    'Failed, attempt 2 of 2 at 12:15',
+    'Failed; attempt 2 of 2 starts at 12:15',
     () => {
       set({ retries: 1 });
       launch();
@@ -739,7 +739,7 @@ describe('a job that runs after another one', () => {
   it('has not run yet if the other one is retried', () => {
     world.set('import', { schedule: '0 0 12 * * *', timezone: 'Europe/Berlin', retries: 1 });
     world.finish('import', { outcome: 'failed', retryAt: '2027-03-22T12:40:00+01:00' });
-    expect(world.ask('load').answer).toBe("Didn't run: import failed, attempt 2 of 2 at 11:40");
+    expect(world.ask('load').answer).toBe("Didn't run: import failed; attempt 2 of 2 starts at 11:40");
   });
 
   it('did not run if a user has stopped the other one', () => {

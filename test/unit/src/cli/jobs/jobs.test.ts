@@ -78,9 +78,9 @@ describe('carillon jobs list', () => {
     if (record === undefined) throw new Error('breaks is not running');
     api.harness.state.finish(record, 'failed');
     const { out } = await api.cli(['jobs', 'list']);
-    expect(out).toMatch(/^breaks .* failed, attempt 2 of 3 at \S+$/m);
+    expect(out).toMatch(/^breaks .* failed; attempt 2 of 3 starts at \S+$/m);
     expect((await api.cli(['status', 'breaks'])).out).toMatch(
-      /^breaks: waiting\nLatest run: Failed, attempt 2 of 3 at /,
+      /^breaks: waiting\nLatest run: Failed; attempt 2 of 3 starts at /,
     );
   });
 
@@ -307,7 +307,7 @@ describe('carillon jobs next', () => {
       expect([exitCode, out, error]).toEqual([
         0,
         '',
-        `${name} will not run again: its expires_at is 2026-11-21T10:00:00Z\n`,
+        `${name} will not be due again: its expires_at is 2026-11-21T10:00:00Z\n`,
       ]);
       expect((await api.cli(['status', name])).out).toContain(error);
     }

@@ -146,7 +146,7 @@ describe('carillon executions list', () => {
     const [execution] = api.harness.state.running('breaks');
     if (execution === undefined) throw new Error('the job is not running');
     api.harness.state.finish(execution, 'failed');
-    expect((await api.cli(['executions', 'list'])).out).toMatch(/ failed, attempt 2 of 3 at \d\d:\d\d/);
+    expect((await api.cli(['executions', 'list'])).out).toMatch(/ failed; attempt 2 of 3 starts at \d\d:\d\d/);
   });
 
   it('executions list reports that no job has run yet', async () => {

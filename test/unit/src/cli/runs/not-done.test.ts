@@ -336,3 +336,12 @@ describe('a chain whose second job has failed for two payments', () => {
     expect(out).toContain('Dismissed 3 runs');
   });
 });
+
+it('status of a one-time job announces its retry, and does not contradict it', async () => {
+  const world = new FateWorld();
+  const cli = await commandLineOf(world);
+  world.save('once', { schedule: `@at ${new Date(world.state.nowMs + 60_000).toISOString()}`, retries: 3 });
+  world.tick('once');
+  world.end('failed', 'once');
+  expect((await cli('status', 'once')).out).toMatch(/Failed; attempt 2 of 4 starts at .*\nonce will not be due again/);
+});

@@ -207,7 +207,7 @@ describe('carillon top', () => {
       {
         job: 'again',
         scheduled_at: expect.stringMatching(/^2026-/),
-        reason: expect.stringMatching(/^failed, attempt 2 of 3 at /),
+        reason: expect.stringMatching(/^failed; attempt 2 of 3 starts at /),
       },
     ]);
   });
