@@ -112,6 +112,12 @@ async function runJob(name: string, options: RunOptions, host: CliHost): Promise
     const input = await inputOf(client, name, options, host);
     if (failedNodes && input !== null)
       throw new CliError('--failed-nodes uses the parameters of the latest run, so no others can be set');
+    const override = ['command', 'env', 'node'].find((key) => input?.[key] !== undefined);
+    if (at !== undefined && override !== undefined)
+      throw new CliError(
+        `a run with --at can't have its own ${override}, only parameters: run it now, or change the job`,
+        exitCodes.refused,
+      );
     await warnOfParents(client, name, host);
     if (at !== undefined) {
       await planRun(client, name, { ...input, at }, options, host);

@@ -124,7 +124,7 @@ const explainRun = route('GET /v1/jobs/:job/why', {
       (query.at === undefined ? job.latestMs() : readLocalTime(query.at, job.zone, services.nowMs(), 'today')) ??
       reject(
         'at',
-        'at must be a time such as 2026-12-24T03:00:00Z or, in the time zone of the job, 03:00 or yesterday 03:00',
+        "at must include a time of day, such as 2026-12-24T03:00:00Z or, in the time zone of the job, 03:00, 'yesterday 03:00' or '2026-12-24 03:00'",
       );
     const situation = job.at(atMs);
     const [earlier = [], later = []] = job.around(situation).map((near) => near.map(neighbourOf));

@@ -140,3 +140,13 @@ it('carillon runs only calls a period incomplete if the job had runs that have e
   expect(await print('--since', '30d')).toContain('Incomplete');
   expect(await print('--since', new Date(at(12) - 5).toISOString())).not.toContain('Incomplete');
 });
+
+it('carillon why shows how to add a time of day to a date', async () => {
+  expect((await api.cli(['why', 'orders', '2026-11-01'])).error).toMatch(/time of day.*'2026-12-24 03:00'/);
+});
+
+it.each(['node', 'command', 'env'])('carillon run explains why --at and --%s exclude each other', async (key) => {
+  const { error, exitCode } = await api.cli(['run', 'orders', '--at', '23:40', `--${key}`, 'A=1']);
+  expect(error).toContain(`--at can't have its own ${key}`);
+  expect(exitCode).toBe((await api.cli(['run', 'orders', '--at', 'never'])).exitCode);
+});
