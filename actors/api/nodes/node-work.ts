@@ -51,7 +51,10 @@ const workSchema = objectOf({
     }),
     description: 'The next jobs that may run here and are due within 24 hours, each with its first time.',
   },
-  only_here: section('The enabled jobs that no other node can run now.', objectOf({ job: text })),
+  only_here: section(
+    'The enabled jobs that no other node can run now, unless their schedules have ended.',
+    objectOf({ job: text }),
+  ),
   owed: section(
     'The runs that wait for this node, or whose work on it was not done.',
     objectOf({ job: text, scheduled_at: time, state: text, stopped: explained.stopped }),

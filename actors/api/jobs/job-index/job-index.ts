@@ -1,5 +1,6 @@
 import { keepRecent } from '../../../../src/common/caches.ts';
 import { compareInstants, EPOCH_INSTANT, type Instant, type JobName, jobName } from '../../../../src/common/units.ts';
+import { hasFixedDueTimes } from '../../../../src/schedule/kinds.ts';
 import { crontabKey } from '../../../../src/state/crontabs/crontab-key.ts';
 import { lineKey } from '../../../../src/state/crontabs/crontab-switches.ts';
 import type { TimedJobs } from '../../../../src/state/jobs/definition/job-rules.ts';
@@ -502,11 +503,15 @@ export class JobIndex {
     }
   }
 
-  /** The enabled jobs for which `placeTest` returns true, by name. */
+  /** The enabled jobs for which `placeTest` returns true, by name, except those whose schedules have ended. */
   enabledWhere(place: TagTest): readonly JobName[] {
     const isPlaced = this.#placeTest(place);
+    const { disabled, nexts, timings } = this.#columns;
+    const hasEnded = (slot: Slot): boolean =>
+      lacksDueTime(nexts.get(slot)?.[0] ?? 0, timings.get(slot)) &&
+      hasFixedDueTimes(readTimingText(timings.get(slot)).schedule);
     return this.#names(
-      [...this.#orders.name.slots()].filter((slot) => !this.#columns.disabled.get(slot) && isPlaced(slot)),
+      [...this.#orders.name.slots()].filter((slot) => !disabled.get(slot) && isPlaced(slot) && !hasEnded(slot)),
     );
   }
 

@@ -76,3 +76,17 @@ it('the work of a node contains no jobs of another team', () => {
   expect(text).toContain('step-two');
   expect(text).not.toMatch(/by-|zone/);
 });
+
+it('a one-time job only needs its node until it has run, unlike a manual job', async () => {
+  const { state } = api.harness;
+  const tags = { node: 'n0' };
+  api.create({ name: 'once', schedule: `@at ${new Date(state.nowMs + 5_000).toISOString()}`, tags });
+  api.create({ name: 'manual', schedule: '@manually', tags });
+  const onlyHere = async () =>
+    jobsIn((await json('members show n0')).only_here.rows).filter((job) => !bound.includes(job));
+  expect(await onlyHere()).toEqual(['manual', 'once']);
+  state.nowMs = wallMs(state.nowMs + 5_000);
+  state.launch('once', 0);
+  state.finishAll('once');
+  expect(await onlyHere()).toEqual(['manual']);
+});
