@@ -5,6 +5,7 @@ import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { actionsOfKind } from '../../../src/state/runs/actions.ts';
 import { blockingParents } from '../../../src/state/runs/chains/after.ts';
+import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { countUnrepeated, findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { timeOf } from '../server/answers.ts';
 import type { Services } from '../server/services.ts';
@@ -30,6 +31,7 @@ export function healthJson(
   const timing = timingIn(json);
   return {
     stopped_job: progress && findStoppedJob(state, name, progress, timing.parentJob !== ''),
+    is_lost: (progress && isLost(state, name, progress)) || undefined,
     blocked_by: (job && blockingParents(job)) ?? undefined,
     not_repeated: (progress && countUnrepeated(progress)) || undefined,
     only_earlier: isUndecided || undefined,
@@ -38,6 +40,14 @@ export function healthJson(
     actions: actionsOfKind({ runsElsewhere: job?.heartbeat != null, ...timing }),
   };
 }
+
+/** Dkron's status has no word for a lost run, and calls it failed. */
+const isLost = (
+  state: Services['state'],
+  name: JobName,
+  { status, failure }: Pick<JobRecord, 'status' | 'failure'>,
+): boolean =>
+  status === 'failed' && failure !== null && state.get('runs', keyOfRun(name, failure.runStamp))?.result === 'lost';
 
 export function undoneDueTime(
   state: Services['state'],

@@ -73,6 +73,7 @@ export const listedJobSchema = named('ListedJob', {
       ...text,
       description: 'With `health`: this job or one before it in its chain, if a user has stopped its latest run.',
     }),
+    is_lost: optional({ ...flag, description: 'With `health`: set if the status is `failed` because a run was lost.' }),
     undone_due_time: optional({ ...time, description: 'With `health`: the latest due time, if its work is not done.' }),
     not_repeated: optional({
       ...count,

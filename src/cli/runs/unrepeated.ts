@@ -16,6 +16,7 @@ export function healthText(job: AnyJob): string {
   const [status, parents] = [textOf(job, 'status'), listOf(job, 'blocked_by')];
   const stopped = textOf(job, 'stopped_job');
   if (stopped !== '') return stopped === job.name ? 'stopped' : `stopped with ${stopped}`;
+  if (job.is_lost === true) return runWord('lost');
   if (job.undone_due_time !== undefined && !status.endsWith('failed')) return 'not done';
   if (job.blocked_by === undefined || status.endsWith('failed')) return runWord(status);
   return parents.length === 0 ? 'blocked' : `blocked by ${parents.join(' and ')}`;

@@ -12,6 +12,7 @@ export const shownKeys: ReadonlySet<string> = new Set([
   'not_repeated',
   'undone_due_time',
   'stopped_job',
+  'is_lost',
   'skips_next',
   'first_due',
   'only_earlier',

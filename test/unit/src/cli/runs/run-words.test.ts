@@ -33,6 +33,8 @@ it.each<[string, (world: Fleet) => unknown]>([
     expect(rows, line).not.toEqual([]);
     for (const cells of rows) expect(cells, line).toContain(word);
   }
+  expect((await cli('status', 'p')).out.split('\n')[0]).toBe(`p: ${word}`);
+  expect((await cli('jobs', 'list')).out).toMatch(new RegExp(`^p .*  ${word}\\b`, 'm'));
 });
 
 it('a stopped parent and the jobs that need it are shown as stopped until they have succeeded again', async () => {
