@@ -258,7 +258,7 @@ describe('the page of a run', needsBrowser, () => {
     }
     if (isPhone) return;
     await visit('/ui/jobs/calls', async (page) => {
-      await page.getByText('response status 404').waitFor();
+      await page.getByText(': HTTP 404 Not Found').waitFor();
     });
   });
 

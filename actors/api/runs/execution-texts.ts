@@ -7,9 +7,11 @@ import { latenessNs } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { shorten } from '../../../src/state/problems/causes.ts';
 import { readFailure } from '../../../src/state/problems/stored-failure.ts';
+import { STATUS_VALUE } from '../../../src/state/runs/chains/after.ts';
 import type { WayOfEnding } from '../../../src/state/runs/endings.ts';
 import { endingCodes } from '../../../src/state/runs/endings.ts';
 import { isNextAttempt } from '../../../src/state/runs/explanations/next-attempt.ts';
+import { UNEXPECTED_STATUS } from '../../../src/state/runs/explanations/shown-failure.ts';
 import { isBlocked } from '../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { knownResultOf } from '../../../src/state/runs/run-results.ts';
@@ -21,10 +23,13 @@ export function failureJson(state: Pick<StateReads, 'outputPart'>, execution: Ex
   const failure = readFailure(state, execution);
   if (failure === null) return {};
   const { error, line } = failure;
+  const ending = endingJson(failure);
+  // The ending only contains statuses from 400 on, but a job can also expect 200 and receive 204.
+  const status = error === UNEXPECTED_STATUS ? execution.values?.[STATUS_VALUE] : undefined;
   return {
     error: error || undefined,
     last_line: shorten(line, LINE_CHARACTERS) || undefined,
-    ending: endingJson(failure),
+    ending: status === undefined ? ending : { ...ending, text: describeEnding({ code: 'http_status', value: status }) },
   };
 }
 

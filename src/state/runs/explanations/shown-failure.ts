@@ -5,6 +5,9 @@ interface Failure {
   readonly ending?: { readonly code: string; readonly text?: string | undefined } | undefined;
 }
 
+/** Dkron's error for an unexpected HTTP status, which doesn't name the status. */
+export const UNEXPECTED_STATUS = 'received response code does not match the expected code';
+
 /**
  * Returns the error and the line of output that pages and the command line show. After a loss or a timeout, both are
  * Carillon's own stored texts, in the words of Dkron or of the release that stored them, so the description of
@@ -12,6 +15,7 @@ interface Failure {
  */
 export function shownFailure({ error = '', last_line: line = '', ending }: Failure): { error: string; line: string } {
   if (ending?.text === undefined) return { error, line };
+  if (error === UNEXPECTED_STATUS) return { error: ending.text, line: line === error ? '' : line };
   if (ending.code === 'lost') return { error: `lost: ${ending.text}`, line: '' };
   return ending.code === 'time_limit' ? { error: ending.text, line: '' } : { error, line };
 }

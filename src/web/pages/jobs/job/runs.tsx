@@ -1,6 +1,6 @@
 import { Link } from 'wouter';
 import type { Operations, RecentExecution, UnrunLaunch, WaitingExecution } from '../../../../../dist/api-types.d.ts';
-import { shownFailure } from '../../../../state/runs/explanations/shown-failure.ts';
+import { shownFailure, UNEXPECTED_STATUS } from '../../../../state/runs/explanations/shown-failure.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { State } from '../../../components/state.tsx';
 import { askToStop, StopWaiting } from '../../../components/stop-run.tsx';
@@ -200,7 +200,7 @@ function Took({ run }: { readonly run: RecentExecution }) {
  */
 function startedBy(run: RecentExecution): string {
   const { attempt, late_ms: lateMs, error, values, next_attempt: next } = run;
-  const status = values?.http_status;
+  const status = error === UNEXPECTED_STATUS ? undefined : values?.http_status;
   const parts = [
     next === undefined ? '' : nextAttemptWords(next),
     repetitionWords(run),

@@ -1,5 +1,6 @@
 import { Link } from 'wouter';
 import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
+import { UNEXPECTED_STATUS } from '../../../../state/runs/explanations/shown-failure.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { useNow } from '../../../components/use-now.ts';
 import { duration, elapsedMs, roughly, tookMs } from '../../../format/duration.ts';
@@ -82,7 +83,7 @@ function endOf(run: RecentExecution, runs: readonly RecentExecution[]): string {
 function whyFailed(run: RecentExecution): string {
   const status = run.values?.http_status;
   if (status === undefined) return endWords(run);
-  return run.ending?.code === 'http_status'
+  return run.ending?.code === 'http_status' || run.error === UNEXPECTED_STATUS
     ? `HTTP ${statusWords(status)}`
     : `${endWords(run)} (HTTP ${statusWords(status)})`;
 }

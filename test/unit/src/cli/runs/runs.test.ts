@@ -1,8 +1,9 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { jobName, wallMs } from '../../../../../src/common/units.ts';
+import { jobName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { textOf } from '../../../../support/api/api-harness.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 import { noTerminal } from '../../../../support/cli/cli.ts';
+import { finishItem } from '../../../../support/state/state-harness.ts';
 
 const HOUR = 3_600_000;
 const at = (hour: number) => wallMs(Date.UTC(2026, 10, 21) + hour * HOUR);
@@ -149,4 +150,29 @@ it.each(['node', 'command', 'env'])('carillon run explains why --at and --%s exc
   const { error, exitCode } = await api.cli(['run', 'orders', '--at', '23:40', `--${key}`, 'A=1']);
   expect(error).toContain(`--at can't have its own ${key}`);
   expect(exitCode).toBe((await api.cli(['run', 'orders', '--at', 'never'])).exitCode);
+});
+
+it.each([
+  ['runs', '503', 'HTTP 503 Service Unavailable'],
+  ['jobs list', '503', 'HTTP 503 Service Unavailable'],
+  ['runs', '204', 'HTTP 204 No Content'],
+])('%s names the unexpected HTTP status %s', async (line, status, words) => {
+  const { state } = api.harness;
+  api.create({ name: 'call', schedule: '0 0 * * * *' });
+  state.nowMs = at(3);
+  state.launch('call', 0);
+  const error = 'received response code does not match the expected code';
+  const way =
+    status === '204' ? ({ code: 'error', value: '' } as const) : ({ code: 'http_status', value: status } as const);
+  const ending = { ...way, error, line: '', context: [], cause: error, key: error };
+  const items = state
+    .running('call')
+    .map((record) => ({
+      ...finishItem(record, 'failed', error, state.nowMs),
+      ending,
+      values: { http_status: status },
+    }));
+  state.apply({ type: 'finish', nowNs: wallNsOf(state.nowMs), items });
+  state.nowMs = at(3.1);
+  expect((await api.cli(line.split(' '))).out).toMatch(new RegExp(`^call .* ${words}$`, 'm'));
 });
