@@ -120,14 +120,15 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   putAndNotify(ledger, isRepaired ? recounted(ledger, job) : job, how, out, command.encodedDefinition);
   ledger.identifyJob(job.name, command.nowMs, command.jobId);
   if (stored === undefined && command.url !== undefined) restoreUrl(ledger, job.name, command.url);
-  if (stored === undefined && isRestored) {
-    const hasList = restoreWorkOfDeleted(ledger, job.name, command.nowMs);
-    deriveFromPastRuns(ledger, job.name, command.nowMs, hasList);
-  }
+  const isUndone = stored === undefined && isRestored;
+  const hasList = isUndone && restoreWorkOfDeleted(ledger, job.name, command.nowMs);
+  if (isUndone) deriveFromPastRuns(ledger, job.name, command.nowMs, hasList);
   const [oldParents, parents] = [stored === undefined ? [] : parentsOf(stored), parentsOf(job)];
   for (const parent of oldParents) if (!parents.includes(parent)) removeChild(ledger, parent, job.name);
   for (const parent of parents) if (!oldParents.includes(parent)) addChild(ledger, parent, job.name);
-  if (job.latestOnly === true && stored?.latestOnly !== true) settleWorkBeforeSuccess(ledger, job.name);
+  // The list of a deleted job returns as it was, also with the parts that a later success has left out.
+  const wasLatestOnly = stored === undefined ? hasList : stored.latestOnly === true;
+  if (job.latestOnly === true && !wasLatestOnly) settleWorkBeforeSuccess(ledger, job.name);
   if (stored !== undefined && isExclusive(stored) && !isExclusive(job))
     ledger.reruns.jobChanged(job.name, wallNsOf(command.nowMs));
   return DONE;
