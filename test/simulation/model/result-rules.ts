@@ -32,6 +32,13 @@ function queuedSince(history: History, atMs: number): number {
   return before === undefined ? atMs : queuedSince(history, before.atMs);
 }
 
+/** Retention can delete an attempt as soon as its job has a later run, which may still be waiting for its start. */
+function mayBeDeleted({ timeline, history }: Books, { job, run, startMs, endMs }: Process, atMs: number): boolean {
+  const isLater = (one: Process): boolean =>
+    one.job === job && one.run !== run && startMs < one.startMs && one.startMs < atMs;
+  return timeline.job(job).retention !== undefined && (atMs > endMs + SLACK_MS || history.processes.some(isLater));
+}
+
 function* compare(books: Books, result: ResultJson, process: Process, atMs: number): Generator<string> {
   const { timeline, history } = books;
   const { success, outcome, output = '' } = result;
@@ -49,8 +56,7 @@ function* compare(books: Books, result: ResultJson, process: Process, atMs: numb
   if (isAboutCall && (mayBeEarlier || success === hasWorked(process))) return;
   if (success !== hasWorked(process)) yield 'a webhook has another result than its command';
   // If retention has deleted the attempt while its message was waiting, only the error is left.
-  const mayBeDeleted = job.retention !== undefined && atMs > process.endMs + SLACK_MS;
-  if (mayBeDeleted && (success || output.includes(errorOf(history.scenario, job.name)))) return;
+  if (mayBeDeleted(books, process, atMs) && (success || output.includes(errorOf(history.scenario, job.name)))) return;
   const written = process.end === 'stopped' ? [true, false] : [!hasWorked(process)];
   if (!written.some((fails) => output.includes(outputOf(history.scenario, process, fails))))
     yield 'a webhook lacks the output of its command';
