@@ -399,10 +399,14 @@ function* checkLastNews(reader: Reader): Generator<Finding> {
 }
 
 /** If a chat was told that a run didn't start, a webhook for `not_run` has got this event before. */
-function missesOfChat({ books, job }: Reader): readonly Owed[] {
+function missesOfChat(reader: Reader): readonly Owed[] {
+  const { books, job } = reader;
   const told = messagesOf(books.history.received, job, 'chat').filter(({ event }) => event === 'missed');
   // Misses that occur together are one event, but people get a message for each of their problems.
-  const distinct = told.filter(({ atMs }, at) => atMs > (told[at - 1]?.atMs ?? 0) + GATHER_MS);
+  const distinct = told.filter(({ atMs }, at) => {
+    const before = told[at - 1];
+    return before === undefined || (atMs > before.atMs + GATHER_MS && !reader.mayArriveAgain(before));
+  });
   return distinct.map(({ event, atMs }) => ({ event, fromMs: 0, untilMs: atMs }));
 }
 

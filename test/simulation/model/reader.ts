@@ -124,10 +124,14 @@ export class Reader {
     return isAcknowledged || timeline.has(this.job, ['delete'], isRecent ? untilMs - 10_000 : 0, untilMs);
   }
 
-  /** How many messages may arrive twice, because their leader was killed before it had stored their delivery. */
+  /** Whether a message may arrive again, because its leader was killed before it had stored the delivery. */
+  mayArriveAgain({ atMs }: Message): boolean {
+    return this.books.timeline.deeds(this.job, serverFaults).some((kill) => Math.abs(kill.atMs - atMs) < 2_500);
+  }
+
+  /** How many messages may arrive twice. */
   doubles(event: Event): number {
-    const kills = this.books.timeline.deeds(this.job, serverFaults);
-    return this.about(event).filter(({ atMs }) => kills.some((kill) => Math.abs(kill.atMs - atMs) < 2_500)).length;
+    return this.about(event).filter((message) => this.mayArriveAgain(message)).length;
   }
 
   maySucceed(fromMs: number, untilMs: number): boolean {
