@@ -243,12 +243,13 @@ function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
           Math.abs(run.forMs - fromMs) < SAME_TIME_MS ||
           (run.job === job && (isLatestOnly(job) || !reason.startsWith('blocked')))
         );
-      // The next result of a parent that is due more often can complete the cycle.
-      const isNextResult = ({ job: parent, forMs }: Run): boolean =>
+      // A later result of a parent that is due more often can complete the cycle, until the next cycle is closer.
+      const isLaterResult = ({ job: parent, forMs }: Run): boolean =>
         reason.includes(`by ${parent.name}`) &&
         forMs > run.forMs &&
-        timeline.dueTimes(parent).find((dueMs) => dueMs > fromMs) === forMs;
-      if (run.job === job && cycleFinderOf(books, job) === undefined && run.inputs.some(isNextResult)) return true;
+        forMs > fromMs &&
+        (forMs <= fromMs + CYCLE_MS / 2 || timeline.dueTimes(parent).find((dueMs) => dueMs > fromMs) === forMs);
+      if (run.job === job && cycleFinderOf(books, job) === undefined && run.inputs.some(isLaterResult)) return true;
       // A poll with nothing to do moves its earlier result to a later cycle.
       if (run.job !== job && may(run, 'idle')) return true;
       return (
