@@ -183,9 +183,11 @@ export class Books {
     const possible = reasons.filter(
       (reason) => reason.fates[origin] !== undefined && request.hasSucceeded !== true && reason.wasTrue(given),
     );
-    // The run that makes up for a pause has a note of its own.
-    const isMadeUp = ({ reason }: Note): boolean =>
-      reason.includes(`for ${timeText(purpose.forMs).replace('.000', '')}: schedule paused`);
+    // The run that makes up for a pause has a note of its own, with any reason that prevents it.
+    const isMadeUp = ({ reason, fromMs }: Note): boolean =>
+      reason.includes(`for ${timeText(purpose.forMs).replace('.000', '')}: `) &&
+      fromMs <= untilMs + SLACK_MS &&
+      this.timeline.has(job, ['pause'], request.fromMs, request.untilMs);
     const own = notes.filter((note) => origin === 'due' && (covers(note, purpose.forMs) || isMadeUp(note)));
     const noted = possible.filter(({ text }) => own.some((note) => text?.test(note.reason)));
     const found =
