@@ -133,6 +133,13 @@ const LONGEST_WAIT_MS = 60_000;
 /** Events within this time can reach Carillon in either order, such as the end of a process and a request to stop it. */
 export const RACE_MS = 100;
 
+/** Work only has nothing to do if that is true on all its nodes, including those that an earlier run has covered. */
+const hasSucceededElsewhere = ({ job, work }: Purpose, own: readonly Process[], earlier: readonly Run[]): boolean =>
+  isOnAllNodes(job) &&
+  earlier
+    .flatMap((run) => (run.work === work ? run.processes : []))
+    .some(({ node, end }) => end === 'success' && own.every((one) => one.node !== node));
+
 /** Derives what each run was for, and how it has ended, from the commands that ran and from the actions of users. */
 class RunReader {
   readonly runs: StartedRun[] = [];
@@ -156,7 +163,10 @@ class RunReader {
     const { work, forMs, order, inputs, isRequested } = continued ?? this.#purposeOf(job, first, earlier);
     const purpose = { job, work: first.isTrial ? '' : work, forMs, order, inputs, isRequested };
     const isOnSomeNodes = first.cause === 'manual' && !this.#timeline.isDisturbed(first.startMs, first.startMs);
-    this.runs.push({ ...purpose, first, processes, isPart, ...this.#resultOf(job, first, processes, isOnSomeNodes) });
+    const result = this.#resultOf(job, first, processes, isOnSomeNodes);
+    const completesSuccess = result.outcomes.includes('idle') && hasSucceededElsewhere(purpose, processes, earlier);
+    const outcomes = completesSuccess ? [...new Set<Outcome>([...result.outcomes, 'success'])] : result.outcomes;
+    this.runs.push({ ...purpose, first, processes, isPart, ...result, outcomes });
   }
 
   #purposeOf(job: Job, first: Process, earlier: readonly StartedRun[]): Purpose {
