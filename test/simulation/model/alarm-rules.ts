@@ -7,6 +7,7 @@ import { type Message, messagesOf } from './messages.ts';
 import { errorOf } from './outputs.ts';
 import { checkOwedMessages } from './owed-messages.ts';
 import { FIRST_ALARM_MS, type Finding, GATHER_MS, Reader } from './reader.ts';
+import { mayBeSkippedByUser } from './reasons.ts';
 import { addressOf, channelsOf, hasObserver, newcomers } from './recipients.ts';
 import { hasFailed, hasLimit, may, must, type Run, watchedProcessesOf } from './runs.ts';
 import { agentFaults, agents, msOf, serverFaults } from './scenario.ts';
@@ -194,6 +195,12 @@ function* checkMisses(reader: Reader): Generator<Finding> {
   const notStarted = runs.filter(
     (run) => may(run, 'absent') || (may(run, 'none') && (reader.wants('missed') || job.concurrency === 'replace')),
   );
+  // The host of a heartbeat doesn't know that a user has skipped a due time, and runs anyway.
+  const skipsMs =
+    job.heartbeat !== undefined && reader.wants('missed')
+      ? books.timeline.dueTimes(job).filter((dueMs) => mayBeSkippedByUser(books.timeline, job, dueMs))
+      : [];
+  const firstMissMs = Math.min(...notStarted.map(({ fromMs }) => fromMs), ...skipsMs);
   const mayMissUnseen =
     books.timeline.lineOf(job).some((one) => awaitsAll(one) || one.schedule?.endsWith('after the last run')) ||
     hasLimit(job) ||
@@ -202,7 +209,7 @@ function* checkMisses(reader: Reader): Generator<Finding> {
     ) ||
     !reader.isUndisturbed(0, books.history.endMs);
   for (const [at, { atMs }] of messages.entries()) {
-    if (!mayMissUnseen && !notStarted.some(({ fromMs }) => fromMs <= atMs)) yield ['a missed run is invented', atMs];
+    if (!mayMissUnseen && atMs < firstMissMs) yield ['a missed run is invented', atMs];
     const beforeMs = messages[at - 1]?.atMs ?? Number.NEGATIVE_INFINITY;
     const hasRun = books
       .of(job)

@@ -148,6 +148,14 @@ export const mayBeOvertakenAt = ({ started }: Books, { job, work, forMs }: Purpo
       run.job === job && ![work, ''].includes(run.work) && run.forMs >= forMs && run.first.startMs <= atMs + SLACK_MS,
   );
 
+/** A skip concerns the next due time at which the job is active. */
+export const mayBeSkippedByUser = (timeline: Timeline, job: Job, dueMs: number): boolean =>
+  timeline.deeds(job, ['skip'], 0, dueMs).some(({ atMs }) => {
+    const isPassedOver =
+      timeline.has(job, ['disable', 'pause', 'delete', 'skip'], atMs + 1_000, dueMs) || job.starts_at !== undefined;
+    return isPassedOver || timeline.dueTimes(job).find((one) => one > atMs) === dueMs;
+  });
+
 /** Every reason that the manual gives for a run that doesn't start. */
 export const reasons: readonly Reason[] = [
   {
@@ -213,13 +221,7 @@ export const reasons: readonly Reason[] = [
     text: /a user skipped/,
     isChoice: true,
     fates: { due: skipped },
-    wasTrue: ({ job, timeline, fromMs }) =>
-      timeline.deeds(job, ['skip'], 0, fromMs).some(({ atMs }) => {
-        const isPassedOver =
-          timeline.has(job, ['disable', 'pause', 'delete', 'skip'], atMs + 1_000, fromMs) ||
-          job.starts_at !== undefined;
-        return isPassedOver || timeline.dueTimes(job).find((dueMs) => dueMs > atMs) === fromMs;
-      }),
+    wasTrue: ({ job, timeline, fromMs }) => mayBeSkippedByUser(timeline, job, fromMs),
   },
   {
     name: 'a pause that skips',
