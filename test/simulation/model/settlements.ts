@@ -178,13 +178,25 @@ function isAbandoned(part: Part): boolean {
   return mayBeUnfinished && isLatestOnly(job) && laterSuccesses(part).length > 0;
 }
 
-function lacksResultOfParent(part: Part): boolean {
+/** A run with nothing to do starts no other job, even if it repeats work that has blocked one. */
+function followsEmptyPoll(part: Part): boolean {
   const isIdle = ({ end, endMs }: Process): boolean => end === 'idle' && endMs < part.view.atMs + SLACK_MS;
+  const isEmpty = ({ job, work, inputs }: Run): boolean => {
+    const runs = part.books.started.filter(
+      (run) => run.job === job && run.work === work && run.first.startMs <= part.view.atMs,
+    );
+    return runs.length === 0
+      ? inputs.some(isEmpty)
+      : runs.some((run) => may(run, 'idle') && run.processes.some(isIdle));
+  };
+  return begun(part).length === 0 && part.debt.purpose.inputs.some(isEmpty);
+}
+
+function lacksResultOfParent(part: Part): boolean {
   const hasFailed = partsOfParent(part).some((one) => hasFailedByItself(one) && !isDone(one));
   const tellsNothing = (parent: Part): boolean =>
     ((isStopped(parent) || isReplaced(parent)) && !hasFailed) ||
     isAbandoned(parent) ||
-    parent.debt.processes.some(isIdle) ||
     Object.values(ofWholeChain).some((applies) => applies(parent));
   return begun(part).length === 0 && partsOfParent(part).some(tellsNothing);
 }
@@ -233,7 +245,8 @@ const ofWholeChain: Settlements = {
   'another result of a parent has completed its cycle': isCompletedOtherwise,
   'a later cycle has taken over one of its results': (part) =>
     begun(part).length === 0 && mayMoveOn(part.books, part.debt.purpose, part.view.atMs),
-  'its parent has no result, or had nothing to do': lacksResultOfParent,
+  'a job before it had nothing to do': followsEmptyPoll,
+  'its parent has no result': lacksResultOfParent,
 };
 
 /** These leave the later steps owed. */
