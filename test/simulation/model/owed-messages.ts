@@ -244,9 +244,13 @@ function endsOfTrouble(hook: Reader, problem: string | undefined, first: Event):
   const own = hook.messages.filter((message) => message.problem === (problem ?? message.problem));
   // A success for an earlier time ends a failure, but not a missed deadline. Then a second recovery ends the problem.
   const recoveries = own.filter(({ event }, at) => event === 'recovery' && own[at + 1]?.event !== 'recovery');
+  // A problem lasts while the latest due run isn't done, even if a success for an earlier time counts as a recovery.
+  const isBeforeMiss = ({ forMs, fromMs }: Run): boolean =>
+    runs.some((other) => must(other, 'absent') && other.forMs > forMs && other.fromMs < fromMs);
+  const hasRecovery = ({ mayBeLate, fromMs }: Run): boolean =>
+    !mayBeLate && recoveries.some(({ atMs }) => atMs > fromMs && atMs < fromMs + 100);
   const endsProblem = (run: Run): boolean =>
-    (problem !== undefined && hook.isCurrentSuccess(run)) ||
-    recoveries.some(({ atMs }) => !run.mayBeLate && atMs > run.fromMs && atMs < run.fromMs + 100);
+    (problem !== undefined && hook.isCurrentSuccess(run)) || (hasRecovery(run) && !isBeforeMiss(run));
   return [
     ...runs
       .filter((run) => may(run, 'success', 'idle'))
