@@ -223,6 +223,16 @@ const mayHaveBlocked = ({ timeline }: Books, { job, mayBeLate, processes }: Run)
         cause === 'manual' || timeline.deeds(job, ['cutAgent'], startMs, endMs).some((cut) => cut.node === node),
     ));
 
+/** A later result of a parent that is due more often can complete a blocked cycle, until the next cycle is closer. */
+function mayCompleteBlockedCycle(books: Books, run: Run, cycleMs: number): boolean {
+  const notes = books.history.notes.filter(({ job, fromMs }) => job === run.job.name && fromMs === cycleMs);
+  const isLaterResult = ({ job: parent, forMs }: Run): boolean =>
+    notes.some(({ reason }) => reason.includes(`by ${parent.name}`)) &&
+    forMs > Math.max(run.forMs, cycleMs) &&
+    (forMs <= cycleMs + CYCLE_MS / 2 || books.timeline.dueTimes(parent).find((dueMs) => dueMs > cycleMs) === forMs);
+  return run.inputs.some(isLaterResult) && cycleFinderOf(books, run.job) === undefined;
+}
+
 /** The model doesn't know all cycles of a job with several parents, but those that Carillon has noted as missed must be listed. */
 function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
   const { timeline } = books;
@@ -243,13 +253,7 @@ function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
           Math.abs(run.forMs - fromMs) < SAME_TIME_MS ||
           (run.job === job && (isLatestOnly(job) || !reason.startsWith('blocked')))
         );
-      // A later result of a parent that is due more often can complete the cycle, until the next cycle is closer.
-      const isLaterResult = ({ job: parent, forMs }: Run): boolean =>
-        reason.includes(`by ${parent.name}`) &&
-        forMs > run.forMs &&
-        forMs > fromMs &&
-        (forMs <= fromMs + CYCLE_MS / 2 || timeline.dueTimes(parent).find((dueMs) => dueMs > fromMs) === forMs);
-      if (run.job === job && cycleFinderOf(books, job) === undefined && run.inputs.some(isLaterResult)) return true;
+      if (mayCompleteBlockedCycle(books, run, fromMs)) return true;
       // A poll with nothing to do moves its earlier result to a later cycle.
       if (run.job !== job && may(run, 'idle')) return true;
       return (
