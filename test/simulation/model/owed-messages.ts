@@ -245,12 +245,13 @@ function endsOfTrouble(hook: Reader, problem: string | undefined, first: Event):
   // A success for an earlier time ends a failure, but not a missed deadline. Then a second recovery ends the problem.
   const recoveries = own.filter(({ event }, at) => event === 'recovery' && own[at + 1]?.event !== 'recovery');
   // A problem lasts while the latest due run isn't done, even if a success for an earlier time counts as a recovery.
-  const isBeforeMiss = ({ forMs, fromMs }: Run): boolean =>
-    runs.some((other) => must(other, 'absent') && other.forMs > forMs && other.fromMs < fromMs);
+  const leavesProblemOpen = (run: Run): boolean =>
+    runs.some((other) => must(other, 'absent') && other.forMs > run.forMs && other.fromMs < run.fromMs) ||
+    (own.some(({ event }) => event === 'deadline') && hook.isBeforeLastCycle(run));
   const hasRecovery = ({ mayBeLate, fromMs }: Run): boolean =>
     !mayBeLate && recoveries.some(({ atMs }) => atMs > fromMs && atMs < fromMs + 100);
   const endsProblem = (run: Run): boolean =>
-    (problem !== undefined && hook.isCurrentSuccess(run)) || (hasRecovery(run) && !isBeforeMiss(run));
+    (problem !== undefined && hook.isCurrentSuccess(run)) || (hasRecovery(run) && !leavesProblemOpen(run));
   return [
     ...runs
       .filter((run) => may(run, 'success', 'idle'))

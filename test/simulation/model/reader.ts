@@ -144,7 +144,7 @@ export class Reader {
       must(run, 'success', 'idle') &&
       !run.isPart &&
       !isUnidentified(run) &&
-      !this.#isBeforeLastCycle(run) &&
+      !this.isBeforeLastCycle(run) &&
       !this.#isBeforeNotedMiss(run) &&
       this.runs.every((other) => other.forMs <= run.forMs || other.fromMs > run.untilMs) &&
       isFailing(this.books, this.job, run.untilMs) === false
@@ -160,7 +160,7 @@ export class Reader {
   }
 
   /** Whether a run ends after the job's deadline, and is for an earlier time than the one that the deadline is about. */
-  #isBeforeLastCycle(run: Run): boolean {
+  isBeforeLastCycle(run: Run): boolean {
     const { timeline } = this.books;
     const deadlineMs = deadlineOf(this.job);
     const isNewer = (root: Job): boolean =>
