@@ -172,6 +172,16 @@ export function standsFor(
 const mayBeSameWork = (one: Run, other: Run): boolean =>
   one.work === other.work || ([one, other].some(isUnidentified) && Math.abs(one.forMs - other.forMs) < SAME_TIME_MS);
 
+/** If a schedule counts from the last run, only Carillon's notes show which due times were missed. */
+const followsUnknownDueTime = ({ timeline, history }: Books, job: Job, { scheduledMs }: Listed): boolean =>
+  history.notes.some(
+    ({ job: name, state, fromMs, toMs }) =>
+      state === 'missed' &&
+      fromMs <= scheduledMs &&
+      scheduledMs <= toMs &&
+      timeline.rootsOf(job).some((root) => root.name === name && root.schedule?.endsWith('after the last run')),
+  );
+
 function* checkList(books: Books, job: Job, items: readonly Listed[], atMs: number): Generator<Contradiction> {
   const answers = new Map(books.entriesOf(job).map((entry) => [entry, isListed(books, entry, atMs)]));
   const withAnswer = (answer: Answer): readonly Entry[] =>
@@ -199,6 +209,7 @@ function* checkList(books: Books, job: Job, items: readonly Listed[], atMs: numb
   const mayBeOpen = [...withAnswer(true), ...withAnswer(null)];
   for (const item of items) {
     if (mayBeOpen.some((entry) => ofSameWork(entry).some((one) => standsFor(item, one)))) continue;
+    if (item.state === 'blocked' && followsUnknownDueTime(books, job, item)) continue;
     const isKnown =
       job.after === undefined &&
       !job.schedule?.endsWith('after the last run') &&
