@@ -27,7 +27,7 @@ function describes({ text, execution }: Message, run: Run, error: string): boole
     return false;
   if (mayBeLate || processes.length === 0 || processes.some(({ end }) => end === 'stopped') || text === '') return true;
   if (text.includes('not succeed on all nodes')) return !must(run, 'failure');
-  const named = agents.filter((node) => text.includes(node));
+  const named = agents.filter((node) => new RegExp(`\\b${node}\\b`).test(text));
   const last = job.tags.kind === 'agent' ? agents.map((node) => processes.findLast((one) => one.node === node)) : [];
   const failed = [...last, processes.at(-1)].flatMap((one) =>
     one?.end === 'failure' || one?.end === 'timeout' ? one.node : [],
