@@ -58,7 +58,7 @@ function dueTimesAfterRuns(books: Books, job: Job): readonly number[] {
       !notes.some((note) => note.fromMs <= untilMs && note.toMs >= end.fromMs) &&
       !timeline.has(job, ['disable', 'delete', 'deliver', 'deliverAgain', 'restore'], end.fromMs, untilMs) &&
       !timeline.isDisturbed(end.fromMs, untilMs);
-    return isQuiet ? Math.max(fromMs, end.fromMs + msOf(pause)) : [];
+    return isQuiet && Number.isFinite(fromMs) ? Math.max(fromMs, end.fromMs + msOf(pause)) : [];
   });
   return [...seen, ...missing];
 }
