@@ -348,7 +348,9 @@ function includes(sent: Owed, other: Owed): boolean {
     waiting.fromMs < event.fromMs && event.fromMs <= waiting.untilMs + FIRST_DELAY_MS;
   // A message that is sent after a success says that the job has succeeded since.
   if (other.event === 'recovery') return occursWhileWaiting(other, sent) && sent.untilMs <= other.untilMs;
-  return sent.event === other.event && occursWhileWaiting(sent, other);
+  // A message names one event of each job, so a failure with another error also stands for the alarms that wait.
+  const standsForAlarm = sent.event === 'failure' && (other.event === 'overdue' || other.event === 'deadline');
+  return (sent.event === other.event || standsForAlarm) && occursWhileWaiting(sent, other);
 }
 
 /** Returns what programs were told about the problems of a job. */
