@@ -285,6 +285,18 @@ function newsOfHook(hook: Reader): readonly Message[] {
   });
 }
 
+/** `not_run` isn't repeated until the job has run again, so a problem can begin with a miss that only people hear of. */
+function followsUntoldMiss({ books, job, runs }: Reader, { event, atMs }: TeamEvent): boolean {
+  const told = messagesOf(books.history.received, job, hasObserver(job) ? 'observer' : 'webhook');
+  const isUntold = ({ fromMs, untilMs }: Run): boolean =>
+    !told.some((one) => one.event === 'missed' && fromMs - SLACK_MS <= one.atMs && one.atMs <= untilMs);
+  const isOver = ({ forMs }: Run): boolean =>
+    runs.some((run) => must(run, 'success', 'idle') && run.forMs >= forMs && run.untilMs < atMs);
+  return (
+    event === 'missed' && runs.some((run) => must(run, 'absent') && run.untilMs < atMs && isUntold(run) && !isOver(run))
+  );
+}
+
 function news(reader: Reader): readonly Owed[] {
   const { books, job, channel } = reader;
   const team = books.timeline.jobs.filter((one) => addressOf(one, channel) === addressOf(job, channel));
@@ -299,6 +311,8 @@ function news(reader: Reader): readonly Owed[] {
   );
   const all = [...new Set(troubles.map(({ key }) => key))].flatMap((key): readonly Owed[] => {
     const own = troubles.filter((one) => one.key === key);
+    const [first] = own.toSorted((a, b) => a.atMs - b.atMs);
+    if (hooks.some((hook) => hook.job === first?.job && followsUntoldMiss(hook, first))) return [];
     // A run that was skipped, or that took long, gets no recovery.
     const hasEnd = own.every(({ problem, event }) => problem !== undefined && event !== 'slow');
     const events = [
