@@ -51,7 +51,7 @@ export function isFailing(books: Books, job: Job, atMs: number): Answer {
   const runs = books.of(job);
   const mayEnd = (success: Run, failure: Run): boolean =>
     may(success, 'success', 'idle') &&
-    success.fromMs <= atMs &&
+    success.fromMs <= atMs + RACE_MS &&
     success.untilMs >= failure.fromMs &&
     (success.forMs >= failure.forMs ||
       books.timeline.has(job, ['delete'], failure.fromMs, atMs) ||

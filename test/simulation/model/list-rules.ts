@@ -16,6 +16,7 @@ import {
   originsOf,
   type Purpose,
   presumedResultOf,
+  RACE_MS,
   type Run,
 } from './runs.ts';
 import { type Job, runsElsewhere } from './scenario.ts';
@@ -73,7 +74,7 @@ function mayBeSettled(books: Books, run: Run, atMs: number): boolean {
   const settlesOneNode = (later: Run): boolean => later !== run && isLatestOnly(job) && later.processes.some(hasWorked);
   const isDone = (success: Run): boolean =>
     (may(success, 'success', 'idle') || settlesOneNode(success)) &&
-    success.fromMs <= atMs &&
+    success.fromMs <= atMs + RACE_MS &&
     (success.untilMs >= fromMs || isLatestOnly(job) || success.work === run.work) &&
     maySettle(success, run);
   if (books.of(job).some(isDone)) return true;
