@@ -5,6 +5,7 @@ import type { Contradiction, Process } from './history.ts';
 import { mayBeOvertakenAt } from './reasons.ts';
 import { canBeHeld, followsPause } from './requests.ts';
 import {
+  followsLateResult,
   followsUser,
   hasFailed,
   hasLimit,
@@ -242,7 +243,7 @@ function* checkInputs(books: Books, job: Job, { request, run }: Start): Generato
   const line = timeline.lineOf(job);
   if (!awaitsAll(job) || line.some(({ after }) => after?.on !== undefined || after?.when === 'any')) return;
   const apartMs = Math.max(...run.inputs.map((one) => one.fromMs)) - Math.min(...run.inputs.map((one) => one.untilMs));
-  const mayBeRepair = followsUser(run) || run.inputs.some(({ mayBeLate }) => mayBeLate);
+  const mayBeRepair = followsUser(run) || followsLateResult(run);
   if (apartMs > msOf(job.after?.within ?? '12h') && !mayBeRepair) yield 'a child uses a result that has expired';
   const findCycle = cycleFinderOf(books, job);
   // If a heartbeat was disabled at its due time, a later ping is a result without one.
