@@ -159,18 +159,21 @@ export const mayBeAboutStep = ({ history }: Books, { job, fromMs, reason }: Note
 function catchUps(books: Books, job: Job): readonly Request[] {
   if (job.catchup === undefined || !isOnAllNodes(job)) return [];
   const own = books.started.filter((run) => run.job === job);
+  // A due time and its backfill can both wait for the same host.
+  const unclaimed = new Set(own);
   return own.flatMap((whole): Request | readonly Request[] => {
     const isMissingPart = ({ first, processes }: StartedRun): boolean =>
       first.cause === 'manual' &&
       first.scheduledMs === whole.first.scheduledMs &&
       first.startMs > whole.first.startMs &&
       processes.every(({ node }) => whole.processes.every((one) => one.node !== node));
-    const part = whole.mayBeLate ? own.find(isMissingPart) : undefined;
+    const part = whole.mayBeLate ? [...unclaimed].find(isMissingPart) : undefined;
     if (
       part === undefined ||
       [...steps(books, job), ...manualRequests(books, job)].some(({ fits }) => own.find(fits) === part)
     )
       return [];
+    unclaimed.delete(part);
     const times = { fromMs: whole.first.startMs, untilMs: part.first.startMs };
     return { origin: 'step', purpose: part, ...times, isCertain: false, fits: (run) => run === part };
   });
