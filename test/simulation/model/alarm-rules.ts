@@ -9,7 +9,7 @@ import { checkOwedMessages } from './owed-messages.ts';
 import { FIRST_ALARM_MS, type Finding, GATHER_MS, Reader } from './reader.ts';
 import { mayBeSkippedByUser } from './reasons.ts';
 import { addressOf, channelsOf, hasObserver, newcomers } from './recipients.ts';
-import { hasFailed, hasLimit, may, must, type Run, watchedProcessesOf } from './runs.ts';
+import { hasFailed, hasLimit, may, must, presumedResultOf, type Run, watchedProcessesOf } from './runs.ts';
 import { agentFaults, agents, msOf, serverFaults } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
@@ -88,6 +88,13 @@ function* checkFailures(reader: Reader): Generator<Finding> {
     yield ['a failure is repeated', messages.at(-1)?.atMs ?? 0];
 }
 
+/** After a relapse, people only hear of the end after five minutes without a failure. Calls that always time out prevent that. */
+function keepsRelapsing({ books: { history }, job, isPerson }: Reader): boolean {
+  const last = history.processes.findLast((one) => one.job === job.name);
+  const { scenario } = history;
+  return isPerson && scenario.waits === true && last !== undefined && presumedResultOf(scenario, last) === 'failure';
+}
+
 /** The last message about failures and recoveries becomes true in time, and stays so. */
 function* checkRecoveries(reader: Reader): Generator<Finding> {
   const { books, job, messages, isPerson } = reader;
@@ -113,7 +120,7 @@ function* checkRecoveries(reader: Reader): Generator<Finding> {
     )
       yield ['the last message says that a failing job works', dueMs];
   }
-  if (!reader.wants('recovery') || books.timeline.has(job, ['delete'])) return;
+  if (!reader.wants('recovery') || books.timeline.has(job, ['delete']) || keepsRelapsing(reader)) return;
   for (const { atMs } of isPerson ? views.slice(-1) : views) {
     const troubles = reader.runs.filter((run) => run.fromMs <= atMs + SLACK_MS && !must(run, 'success', 'idle'));
     const sinceMs = Math.max(...troubles.map(({ untilMs }) => untilMs), 0);
