@@ -276,7 +276,8 @@ function newsOfHook(hook: Reader): readonly Message[] {
   const hasOwnError = ({ text }: Message): boolean => text.includes(errorOf(books.history.scenario, job.name));
   return messages.filter((message, at) => {
     const before = messages.slice(0, at).findLast(({ event }) => event === 'failure');
-    if (message.event !== 'failure' || before === undefined || message.text.includes('paused')) return true;
+    // The failure of a disabled job belongs to no problem, so the next one is news.
+    if (message.event !== 'failure' || before?.problem === undefined || message.text.includes('paused')) return true;
     const hasWorked = hook.runs.some(
       (run) => run.fromMs > before.atMs && run.fromMs < message.atMs && hook.isCurrentSuccess(run),
     );
