@@ -277,7 +277,8 @@ function outcomeOf(lastAttempts: readonly Process[]): Outcome {
 /** Returns the runs whose commands have started, in the order of their starts. */
 export function readRuns(timeline: Timeline): readonly StartedRun[] {
   const byRun = new Map<string, [Process, ...Process[]]>();
-  for (const process of timeline.history.processes) {
+  // The command of a heartbeat is recorded when its ping is confirmed, which can be after the start of a child.
+  for (const process of timeline.history.processes.toSorted((a, b) => a.startMs - b.startMs)) {
     const known = byRun.get(process.run);
     if (known === undefined) byRun.set(process.run, [process]);
     else known.push(process);
