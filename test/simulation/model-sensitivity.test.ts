@@ -87,11 +87,16 @@ describe('in drawn scenarios', () => {
     expect(late.length).toBeGreaterThan(0);
   });
 
-  it.each(Object.keys(choices))('Carillon accepts the action %s at least half the time', (kind) => {
-    const accepted = histories.flatMap(({ deeds, repairMs }) =>
+  it.each(Object.keys(choices))('Carillon accepts the action %s at least half the time', async (kind) => {
+    const played = [...histories];
+    const hasAction = ({ scenario }: History): boolean => scenario.actions.some(({ type }) => type === kind);
+    // Some actions only make sense in rare situations, so it may take further scenarios until one is chosen.
+    for (let seed = FIRST_SEED + SEEDS; seed < FIRST_SEED + 3 * SEEDS && !played.some(hasAction); seed += 1)
+      played.push(await play({ ...drawScenario(seed), waits: false }));
+    const accepted = played.flatMap(({ deeds, repairMs }) =>
       deeds.filter(({ type, atMs }) => type === kind && atMs < repairMs),
     );
-    const refused = histories.flatMap((history) => history.refused.filter(({ type }) => type === kind));
+    const refused = played.flatMap((history) => history.refused.filter(({ type }) => type === kind));
     expect(accepted.length).toBeGreaterThanOrEqual(Math.max(1, refused.length));
   });
 });
