@@ -162,6 +162,7 @@ export function* checkDeadline(reader: Reader): Generator<Finding> {
   const mayBeDone = (run: Run): boolean =>
     may(run, 'success', 'idle') && run.fromMs < noticedMs && originsOf(run).some(({ forMs }) => forMs >= firstMs);
   if (runs.some(mayBeDone) || mayBeExcused(books, job, firstMs, deadlineMs) || reader.isSilenced(dueMs)) return;
+  if (reader.isPerson && books.timeline.has(job, ['disable'], deadlineMs, dueMs)) return;
   // Later trouble can take the place of the deadline in a message to people, but an all-clear can't.
   const news = reader.isPerson
     ? reader.messages.filter(({ atMs, event }) => atMs > deadlineMs && event !== 'recovery')

@@ -461,7 +461,7 @@ export function* checkOwedMessages(reader: Reader): Generator<Finding> {
   const isSilenced = ({ fromMs, untilMs }: Owed): boolean =>
     isPerson
       ? books.timeline.has(job, ['acknowledge', 'delete'], fromMs - 5_000, untilMs + GATHER_MS) ||
-        books.timeline.covering(job, ['disable'], untilMs + ALARM_MS, untilMs + GATHER_MS).length > 0
+        books.timeline.has(job, ['disable'], fromMs, untilMs + GATHER_MS)
       : reader.isSilenced(untilMs);
   // The news that failures have paused a job is outdated once a user has resumed it.
   const mayBeOutdated = ({ event, fromMs, untilMs }: Owed): boolean =>
