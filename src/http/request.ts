@@ -143,22 +143,23 @@ type Parts = Omit<HttpRequest, 'wire'>;
 
 function wireOf(request: Parts, userAgent: string): Wire {
   const { url, method, headers } = request;
-  const unsendableReason = whyImpossible(request);
+  const host = asciiHost(url);
+  const unsendableReason = whyImpossible(request, host);
   if (unsendableReason !== null)
     return { unsendableReason, origin: '', path: '', headers: [], serverName: null, hasImplicitGzip: false };
   return {
     unsendableReason,
-    origin: `${url.scheme}://${asciiHost(url)}`,
+    origin: `${url.scheme}://${host}`,
     // Go sends the query as it is, but many servers reject spaces and bytes beyond ASCII.
     path: requestTarget(url).replace(/[ \x80-\xff]/g, percentOf),
-    headers: sentHeaders(request, userAgent),
-    serverName: headers.has('Host') ? serverNameOf(url) : null,
+    headers: sentHeaders(request, host, userAgent),
+    serverName: headers.has('Host') ? serverNameOf(host) : null,
     hasImplicitGzip: asksForGzip(method, headers),
   };
 }
 
 /** Returns Go's error message for a request that can't be sent, or null. The checks are in the same order as in Go. */
-function whyImpossible({ url, headers, method }: Parts): string | null {
+function whyImpossible({ url, headers, method }: Parts, host: string): string | null {
   const isHttp = url.scheme === 'http' || url.scheme === 'https';
   if (!isHttp) return `unsupported protocol scheme ${quoteAsGo(url.scheme)}`;
   const bad = invalidHeader(headers);
@@ -166,7 +167,7 @@ function whyImpossible({ url, headers, method }: Parts): string | null {
   if (url.host === '') return 'http: no Host in request URL';
   const [, name = '', port = ''] = /^(.*?)(?::([0-9]*))?$/.exec(url.host) ?? [];
   if (Number(port) > 65_535) return `dial tcp: address ${Number(port)}: invalid port`;
-  if (asciiHost(url) === '') return `dial tcp: lookup ${Buffer.from(name, 'latin1').toString()}: no such host`;
+  if (host === '') return `dial tcp: lookup ${Buffer.from(name, 'latin1').toString()}: no such host`;
   // CONNECT isn't supported, because the connection no longer uses HTTP after such a request.
   return method === 'CONNECT' ? 'invalid method' : null;
 }
@@ -175,20 +176,22 @@ function whyImpossible({ url, headers, method }: Parts): string | null {
  * Returns the server name for TLS. Null if the URL contains an IP address, in which case the certificate must match the
  * `Host` header.
  */
-function serverNameOf(url: GoUrl): string | null {
-  const name = asciiHost(url).replace(/:[0-9]*$/, '');
+function serverNameOf(host: string): string | null {
+  const name = host.replace(/:[0-9]*$/, '');
   return isIP(name) !== 0 || name.startsWith('[') ? null : name;
 }
 
-function sentHeaders({ method, url, headers }: Parts, userAgent: string): string[] {
-  const sent = new Map<string, string>([['Host', asciiHost(url)]]);
+function sentHeaders({ method, url, headers }: Parts, host: string, userAgent: string): string[] {
+  const sent = new Map<string, string>([['Host', host]]);
   sent.set('User-Agent', userAgent);
   for (const [name, value] of headers) sent.set(name, value);
   if (sent.get('User-Agent') === '') sent.delete('User-Agent');
   const authorization = basicAuthorization(url);
   if (authorization !== null && !sent.has('Authorization')) sent.set('Authorization', authorization);
   if (asksForGzip(method, headers)) sent.set('Accept-Encoding', 'gzip');
-  return [...sent].flatMap(([name, value]) => [name, Buffer.from(value).toString('latin1')]);
+  const list: string[] = [];
+  for (const [name, value] of sent) list.push(name, Buffer.from(value).toString('latin1'));
+  return list;
 }
 
 /**
