@@ -6,6 +6,7 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { actionsOfKind } from '../../../src/state/runs/actions.ts';
 import { blockingParents } from '../../../src/state/runs/chains/after.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
+import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { countUnrepeated, findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { timeOf } from '../server/answers.ts';
 import type { Services } from '../server/services.ts';
@@ -29,35 +30,39 @@ export function healthJson(
   const isBehindSuccess = unrepeated !== null && unrepeated.latestMs < (lastDone?.forMs ?? 0);
   const isUndecided = isBehindSuccess && job?.heartbeat == null && !/"latest_only":(?:true|false)/.test(json);
   const timing = timingIn(json);
+  const undone = progress && findUndoneDueRun(state, name, progress);
   return {
     stopped_job: progress && findStoppedJob(state, name, progress, timing.parentJob !== ''),
-    is_lost: (progress && isLost(state, name, progress)) || undefined,
+    is_lost: (progress && isLost(state, name, progress, undone)) || undefined,
     blocked_by: (job && blockingParents(job)) ?? undefined,
     not_repeated: (progress && countUnrepeated(progress)) || undefined,
     only_earlier: isUndecided || undefined,
-    undone_due_time: progress && undoneDueTime(state, name, progress),
+    undone_due_time: undone && timeOf(undone.atMs),
     first_due: job && firstDueOf(rules, job),
     actions: actionsOfKind({ runsElsewhere: job?.heartbeat != null, ...timing }),
   };
 }
 
 /** Dkron's status has no word for a lost run, and calls it failed. */
-const isLost = (
+function isLost(
   state: Services['state'],
   name: JobName,
   { status, failure }: Pick<JobRecord, 'status' | 'failure'>,
-): boolean =>
-  status === 'failed' && failure !== null && state.get('runs', keyOfRun(name, failure.runStamp))?.result === 'lost';
+  undone: UnrepeatedRun | undefined,
+): boolean {
+  if (status !== 'failed' || failure === null) return false;
+  if (undone?.runStamp === failure.runStamp) return undone.state === 'lost';
+  return state.get('runs', keyOfRun(name, failure.runStamp))?.result === 'lost';
+}
 
-export function undoneDueTime(
+/** Returns the run for the latest due time, if its work is not done. */
+export function findUndoneDueRun(
   state: Services['state'],
   name: JobName,
   { unrepeated, highWaterMs }: Pick<JobRecord, 'unrepeated' | 'highWaterMs'>,
-): string | undefined {
+): UnrepeatedRun | undefined {
   if (unrepeated === null || unrepeated.dueRecords === 0 || unrepeated.latestMs < highWaterMs) return undefined;
-  const job = state.job(name);
-  const listed = job && findUnrepeated(state, job, { forMs: highWaterMs, id: '' });
-  return listed && timeOf(listed.atMs);
+  return findUnrepeated(state, { name, unrepeated }, { forMs: highWaterMs, id: '' });
 }
 
 /** Reads two keys without parsing the text. Users can have the same names in maps, but not in these places. */

@@ -34,7 +34,7 @@ import { runLimits } from '../../../src/state/runs/limits.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { type Caller, local, mayAccessJob } from '../access/authentication.ts';
 import { limits as bulkLimits } from '../jobs/bulk-changes.ts';
-import { undoneDueTime } from '../jobs/health-json.ts';
+import { findUndoneDueRun } from '../jobs/health-json.ts';
 import { refuseOverrides } from '../runs/runs.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
@@ -150,7 +150,7 @@ function notesOnNewRun(state: Services['state'], name: JobName) {
   if (job === undefined) return [];
   const messages: string[] = [];
   // A new run doesn't settle a due time. Whoever uses it as a repair would later be offered the same work again.
-  if (job.latestOnly !== true && undoneDueTime(state, name, job) !== undefined)
+  if (job.latestOnly !== true && findUndoneDueRun(state, name, job) !== undefined)
     messages.push(
       'this starts an additional run. The latest due run is not done, and stays listed: to do its work, use Rerun',
     );
