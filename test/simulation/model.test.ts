@@ -13,7 +13,7 @@ import { play } from './model/world.ts';
 vi.setConfig({ testTimeout: 24 * 3_600_000 });
 
 /** Test runs choose among these seeds. Before you add some, play them with `npm run sim -- --model`. */
-const AGREED_SEEDS = { first: 1001, count: 249 };
+const AGREED_SEEDS = { first: 1001, count: 400 };
 
 /** `npm run sim -- --model` sets these. Otherwise, they follow from the seed of the test run, and so in CI from the commit. */
 const count = Number(process.env.SIM_SEEDS ?? (isSample ? 2 : 4));
