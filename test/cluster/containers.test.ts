@@ -121,6 +121,8 @@ describe.skipIf(why !== '').each(sampleOf(places))(
     it('container jobs pull their image from a registry, with a login, according to the pull policy', async () => {
       const theirs = { image: `${podman.registry}/busybox:1`, command: 'echo pulled' };
       const login = { registry_user: registryLogin.user, registry_password: registryLogin.password };
+      // The other variant of this suite may have pulled it.
+      podman.run('rmi', '--ignore', theirs.image);
       const never = await begin({ ...theirs, ...login, pull: 'never' }).result;
       expect(never.error).toMatch(/^container: .*no such image/i);
       const stranger = await begin({ ...theirs, ...login, registry_password: 'sec-ret' }).result;
@@ -151,7 +153,8 @@ describe.skipIf(why !== '').each(sampleOf(places))(
 
     it('if the container engine crashes, a container job succeeds only if its exit code can still be read', async () => {
       const folder = path.dirname(podman.socket);
-      const command = 'sh -c "echo on; until [ -e /flags/end ]; do sleep 0.1; done"';
+      const flag = `end-${count}`;
+      const command = `sh -c "echo on; until [ -e /flags/${flag} ]; do sleep 0.1; done"`;
       const runs = [0, 1].map(() => {
         const timers = new HeldTimers([limits.engineRetryMs]);
         return { timers, ...begin({ command, mounts: `${folder}:/flags` }, open('bells', timers)) };
@@ -167,7 +170,7 @@ describe.skipIf(why !== '').each(sampleOf(places))(
       const isRetrying = ({ timers }: { readonly timers: HeldTimers }): boolean =>
         timers.count(limits.engineRetryMs) === 1;
       await waitUntil(() => runs.every(isRetrying), { what: 'both executions are about to contact the engine again' });
-      writeFileSync(path.join(folder, 'end'), '');
+      writeFileSync(path.join(folder, flag), '');
       const [abandoned, recovered] = runs;
       // The container exits with code 0, but the engine isn't there to report it.
       let isOver = false;
