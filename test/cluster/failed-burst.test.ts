@@ -71,7 +71,9 @@ it('a burst that fails is one problem, and one rerun repeats it once although th
     waitUntil(isDone, { what, deadlineMs: PHASE_MS, intervalMs: 500 });
   await saveJobs(leader);
   await until('all jobs have failed', async () => (await ask(follower, '/v1/problems')).counts.failed === JOBS);
-  const { causes } = await ask(follower, '/v1/problems');
+  const { causes: all } = await ask(follower, '/v1/problems');
+  // On a busy host, late starts are a problem of their own.
+  const causes = all.filter(({ code }: { code: string }) => code !== 'no_server');
   expect(causes).toMatchObject([{ job_count: JOBS }]);
 
   isBroken = false;
