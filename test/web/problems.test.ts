@@ -291,17 +291,18 @@ describe('the Problems page', needsBrowser, () => {
 
   it('does not move the problem under the pointer when other problems appear or disappear', async () => {
     const names = ['first', 'second', 'third'];
+    // Errors that only differ in the names of their jobs would be one problem.
     await create(
-      ...names.map((name) => job(`order-${name}`, failOnce(`order-${name}`, `echo "error: ${name}"`), 'Order')),
+      ...names.map((name, at) => job(`order-${at}`, failOnce(`order-${at}`, `echo "error: ${name}"`), 'Order')),
     );
-    await run('order-first', 'order-second');
+    await run('order-0', 'order-1');
     await visit('/ui/problems?owner=Order', async (page) => {
       const titles = page.getByRole('region', { name: 'Open problems' }).getByRole('heading', { level: 3 });
       const second = problem(page, 'error: second');
       const first = problem(page, 'error: first');
       await first.hover();
       const before = await first.boundingBox();
-      await run('order-second', 'order-third');
+      await run('order-1', 'order-2');
       await problem(page, 'error: third').waitFor();
       await second.getByText('Resolved', { exact: true }).last().waitFor();
       expect(await first.boundingBox()).toEqual(before);
