@@ -165,13 +165,11 @@ it.each([
   const way =
     status === '204' ? ({ code: 'error', value: '' } as const) : ({ code: 'http_status', value: status } as const);
   const ending = { ...way, error, line: '', context: [], cause: error, key: error };
-  const items = state
-    .running('call')
-    .map((record) => ({
-      ...finishItem(record, 'failed', error, state.nowMs),
-      ending,
-      values: { http_status: status },
-    }));
+  const items = state.running('call').map((record) => ({
+    ...finishItem(record, 'failed', error, state.nowMs),
+    ending,
+    values: { http_status: status },
+  }));
   state.apply({ type: 'finish', nowNs: wallNsOf(state.nowMs), items });
   state.nowMs = at(3.1);
   expect((await api.cli(line.split(' '))).out).toMatch(new RegExp(`^call .* ${words}$`, 'm'));
