@@ -1,4 +1,4 @@
-import { readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
 import { createContainerExecutor, limits } from '../../src/executors/container/executor.ts';
@@ -153,8 +153,8 @@ describe.skipIf(why !== '').each(sampleOf(places))(
 
     it('if the container engine crashes, a container job succeeds only if its exit code can still be read', async () => {
       const folder = path.dirname(podman.socket);
-      const flag = `end-${count}`;
-      const command = `sh -c "echo on; until [ -e /flags/${flag} ]; do sleep 0.1; done"`;
+      rmSync(path.join(folder, 'end'), { force: true });
+      const command = 'sh -c "echo on; until [ -e /flags/end ]; do sleep 0.1; done"';
       const runs = [0, 1].map(() => {
         const timers = new HeldTimers([limits.engineRetryMs]);
         return { timers, ...begin({ command, mounts: `${folder}:/flags` }, open('bells', timers)) };
@@ -170,7 +170,7 @@ describe.skipIf(why !== '').each(sampleOf(places))(
       const isRetrying = ({ timers }: { readonly timers: HeldTimers }): boolean =>
         timers.count(limits.engineRetryMs) === 1;
       await waitUntil(() => runs.every(isRetrying), { what: 'both executions are about to contact the engine again' });
-      writeFileSync(path.join(folder, flag), '');
+      writeFileSync(path.join(folder, 'end'), '');
       const [abandoned, recovered] = runs;
       // The container exits with code 0, but the engine isn't there to report it.
       let isOver = false;
