@@ -266,11 +266,7 @@ export class WaitingCycles {
             ? false
             : belongTogether(this.#parents, result, other),
       );
-    // While a slow third parent delays the first cycle, the next results of the others begin the second one.
-    const isTaken = ({ results }: Cycle): boolean =>
-      results.some((one) => one.parent === result.parent && hasDueTime(one) && this.isWanted(one)) &&
-      results.some((one) => one.parent !== result.parent && isGuess(this.#parents, result, one));
-    const fitting = this.#cycles.filter((cycle) => !answers(cycle).includes(false) && !isTaken(cycle));
+    const fitting = this.#cycles.filter((cycle) => !answers(cycle).includes(false) && !this.#isTaken(cycle, result));
     const isSame = (other: ParentResult): boolean =>
       other.parent === result.parent && isSameWork(other.purpose, result.purpose);
     const isOpenForAny = (cycle: Cycle): boolean =>
@@ -287,6 +283,21 @@ export class WaitingCycles {
       fitting.findLast((cycle) => answers(cycle).includes(true)) ??
       (isRepair(result.purpose) ? undefined : fitting.findLast(isOpenForAny))
     );
+  }
+
+  /**
+   * Whether the first cycle already has its result of this parent, so that the given one begins the second. A slow third
+   * parent or a failure can keep the first one open for that long.
+   */
+  #isTaken(cycle: Cycle, result: ParentResult): boolean {
+    const own = resultOf(cycle, result.parent);
+    if (own === undefined || !this.isWanted(own)) return false;
+    const guesses = cycle.results.filter((one) => one !== own && isGuess(this.#parents, result, one));
+    if (hasDueTime(own)) return guesses.length > 0;
+    // A manual run may have replaced the scheduled result, or preceded it. So the order says nothing, and the distance decides.
+    const { forMs, gapMs } = result.purpose;
+    const isDistant = ({ purpose }: ParentResult): boolean => Math.abs(purpose.forMs - forMs) > gapMs / 2;
+    return this.#ledger.hasRules(release010Level) && guesses.some(isDistant);
   }
 
   /** Whether a result takes the place of another one of its parent in a cycle. A failure doesn't erase a success. */

@@ -140,6 +140,19 @@ describe('a job that runs after several scheduled jobs', () => {
     expect(state.playUntil(57).reports).toEqual(['10+15', '20+25', '37+35', '40+45', '50+55']);
   });
 
+  it.each([
+    ['before', 0, 12, ['20+24', '30+34', '40+44']],
+    ['after', 8, 5, ['28+24', '38+34', '48+44']],
+  ])(
+    'learns the right distance if the first cycle is blocked, and the parent that is due %s the failed one has run manually',
+    (_, offset, manualAt, reports) => {
+      const parents = { orders: { due: every(10, offset) }, prices: { due: every(10, 4), failsAt: [14] } };
+      const state = new Cycles(parents).playUntil(manualAt);
+      state.run('orders');
+      expect(state.playUntil(52).reports).toEqual(reports);
+    },
+  );
+
   it('forms new cycles after the schedule of a parent was changed', () => {
     const state = new Cycles({ orders: { due: [10, 20, 37, 47, 57] }, prices: { due: every(10, 5) } }).playUntil(30);
     state.setJob('orders', { schedule: '@every 11s' });
