@@ -221,9 +221,12 @@ function* checkMisses(reader: Reader): Generator<Finding> {
     const hasRun = books
       .of(job)
       .some((run) => !must(run, 'absent') && run.untilMs > beforeMs - 60_000 && run.fromMs < atMs);
+    // People get a message for each problem, and each outage is one.
+    const mayBeOtherOutage = reader.isPerson && books.timeline.deeds(job, serverFaults, 0, atMs).length > 1;
     if (
       at > 0 &&
       reader.wants('not_run') &&
+      !mayBeOtherOutage &&
       !hasRun &&
       reader.doubles('missed') === 0 &&
       !mayFailUnseen(books, job, atMs)

@@ -140,8 +140,13 @@ export class Books {
     const isInLine = job.concurrency !== undefined && origin !== 'manual' && origin !== 'plan';
     // Like the steps of a rerun, the children that it starts wait for their turn.
     const isRepair = inputs.some((input) => followsUser(input) || input.mayBeLate);
+    // A new delivery waits behind those that a pause has held.
+    const isBehindHeld = (run: StartedRun): boolean =>
+      run.job === job && run.first.startMs > fromMs - SLACK_MS && timeline.has(job, ['pause'], run.forMs, fromMs);
     const isHeld = (atMs: number): boolean =>
-      timeline.has(job, ['pause'], fromMs, atMs) || job.pause_after_failures !== undefined;
+      timeline.has(job, ['pause'], fromMs, atMs) ||
+      job.pause_after_failures !== undefined ||
+      (canBeHeld(request) && this.started.some(isBehindHeld));
     const isRival = (run: StartedRun, atMs: number): boolean => {
       if (run === own || run.first.startMs > atMs + SLACK_MS) return false;
       if (job.pool !== undefined && run.job.pool !== undefined) return true;

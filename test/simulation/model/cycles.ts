@@ -293,7 +293,14 @@ function cyclesOfJoin(books: Books, job: Job): readonly Request[] {
   // A run on one node only reaches the children if it completes another run.
   const mayComplete = (part: Run): boolean =>
     all.some((run) => run.job === part.job && run.work === part.work && !must(run, 'success'));
-  const strays = all.filter((run) => findCycle?.(run) === undefined || (run.isPart && mayComplete(run)));
+  // During a pause, the run of a heartbeat has the time of its ping.
+  const lacksDueTime = (run: Run): boolean =>
+    originsOf(run).some(
+      (one) => one.job.heartbeat !== undefined && timeline.has(one.job, ['pause'], one.forMs, one.forMs),
+    );
+  const strays = all.filter(
+    (run) => findCycle?.(run) === undefined || lacksDueTime(run) || (run.isPart && mayComplete(run)),
+  );
   // The result of a poll moves on to later cycles, unless a common ancestor binds it to its own.
   const isBound = findCycleByAncestor(books, job) !== undefined;
   const emptyPolls = timeline

@@ -82,7 +82,7 @@ export function* checkOverdue(reader: Reader): Generator<Finding> {
       yield ['an overdue job is not reported', dueMs];
   }
   const messages = reader.about('overdue');
-  for (const [at, { atMs }] of messages.entries()) {
+  for (const [at, { atMs, isOver }] of messages.entries()) {
     const isRecent = (run: Run): boolean => run.fromMs > atMs - limitMs + GATHER_MS && run.untilMs < atMs - GATHER_MS;
     const hasWorked = successes.some((run) => isRecent(run) && !followsUser(run) && reader.isCurrentSuccess(run));
     if (atMs < limitMs || hasWorked) yield ['a job that works is reported as overdue', atMs];
@@ -94,6 +94,8 @@ export function* checkOverdue(reader: Reader): Generator<Finding> {
       (isDelayed || atMs - beforeMs >= reader.repeatMs - 1_000);
     const mayBeNew =
       at === 0 ||
+      // While the receivers are down, the alarm about an earlier period can wait behind a later one.
+      (isOver && books.timeline.has(job, ['breakReceivers'], 0, atMs)) ||
       reader.maySucceed(beforeMs - GATHER_MS, atMs) ||
       books.timeline.has(job, ['disable', 'delete', 'pause'], 0, atMs);
     if (!mayRemind && !mayBeNew && reader.doubles('overdue') === 0) yield ['an overdue job is reported twice', atMs];

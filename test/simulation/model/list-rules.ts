@@ -46,7 +46,12 @@ function settles(success: Run, open: Run): boolean {
   const isSameRequest = isManual(open) && isManual(success) && success.order === open.order;
   // A later run only settles earlier ones on its own nodes.
   const hasAllNodes = !success.mayBeLate && success.processes[0]?.cause !== 'manual';
-  return success.work === open.work || (isLater && ((isLatestOnly(open.job) && hasAllNodes) || isSameRequest));
+  // With `when: any`, the reaction to a repeated run of a parent is further work.
+  const isFurtherWork = open.job.after?.when === 'any' && success.inputs.some((input) => !open.inputs.includes(input));
+  return (
+    (success.work === open.work && !isFurtherWork) ||
+    (isLater && ((isLatestOnly(open.job) && hasAllNodes) || isSameRequest))
+  );
 }
 
 /** Whether the work of a run that has failed or didn't start may be no longer open at this time. */
@@ -162,9 +167,11 @@ export function standsFor(
   const isNear = (fromMs: number, untilMs: number): boolean =>
     fromMs - SLACK_MS <= scheduledMs && scheduledMs <= untilMs + SLACK_MS;
   if (run.job.heartbeat !== undefined) return isNear(request.fromMs, request.untilMs);
-  // During a pause, the run of a heartbeat has the time of its ping.
-  if (originsOf(run).some(({ job, forMs }) => job.heartbeat !== undefined && isNear(forMs, forMs + SLACK_MS)))
-    return true;
+  // If its due time was paused or skipped, the run of a heartbeat has the time of its first ping.
+  const isAtPing = ({ job, forMs, processes }: Run): boolean =>
+    job.heartbeat !== undefined &&
+    (isNear(forMs, forMs + SLACK_MS) || processes.some(({ endMs }) => isNear(endMs, endMs)));
+  if (originsOf(run).some(isAtPing)) return true;
   if (run.isRequested && [run, ...run.inputs].some(({ forMs }) => isNear(forMs, forMs))) return true;
   return request.origin === 'cycle' && run.processes.length === 0 && isNear(request.fromMs, request.untilMs);
 }
@@ -254,6 +261,8 @@ function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
   if (!line.some(awaitsAll) || line.some(({ schedule }) => schedule?.endsWith('after the last run'))) return;
   for (const note of notes.filter((one) => one.job === job.name && one.state === 'missed' && !one.isManual)) {
     const { fromMs, reason, seenMs } = note;
+    // The list keeps the time at which such a cycle was blocked, before a rerun has completed it.
+    if (reason.endsWith('(latest_only)')) continue;
     const unseenMs = Math.max(fromMs, views.findLast(({ atMs }) => atMs < seenMs)?.atMs ?? 0);
     const mayClose = (run: Run): boolean => {
       const isNear = Math.abs(run.forMs - fromMs) < CYCLE_MS;

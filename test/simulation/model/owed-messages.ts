@@ -5,7 +5,7 @@ import { unmet } from './matching.ts';
 import { type Event, type Message, messagesOf } from './messages.ts';
 import { errorOf } from './outputs.ts';
 import { FIRST_ALARM_MS, FIRST_PAUSE_MS, type Finding, GATHER_MS, Reader } from './reader.ts';
-import { addressOf, eventsOf, hasObserver } from './recipients.ts';
+import { addressOf, channelsOf, eventsOf, hasObserver } from './recipients.ts';
 import { mayBeAboutStep } from './requests.ts';
 import { followsLateResult, followsUser, may, must, type Run, watchedProcessesOf } from './runs.ts';
 import { type Action, type Job, msOf } from './scenario.ts';
@@ -298,6 +298,14 @@ function followsUntoldMiss({ books, job, runs }: Reader, { event, atMs }: TeamEv
   );
 }
 
+/** Jobs with the same error share a problem. If one of another team has just ended it, the next message is already being gathered. */
+function followsOtherTeam({ history }: Books, team: readonly Job[], { event, atMs }: TeamEvent): boolean {
+  const reporting = team.filter((one) => channelsOf(one).length > 0).map(({ name }) => name);
+  const others = history.processes.filter(({ job, endMs }) => endMs < atMs && !reporting.includes(job));
+  const failing = new Set(others.filter(({ end }) => end === 'failure').map(({ job }) => job));
+  return event === 'failure' && others.some(({ job, endMs }) => failing.has(job) && endMs > atMs - FIRST_DELAY_MS);
+}
+
 function news(reader: Reader): readonly Owed[] {
   const { books, job, channel } = reader;
   const team = books.timeline.jobs.filter((one) => addressOf(one, channel) === addressOf(job, channel));
@@ -314,6 +322,7 @@ function news(reader: Reader): readonly Owed[] {
     const own = troubles.filter((one) => one.key === key);
     const [first] = own.toSorted((a, b) => a.atMs - b.atMs);
     if (hooks.some((hook) => hook.job === first?.job && followsUntoldMiss(hook, first))) return [];
+    if (first !== undefined && followsOtherTeam(books, team, first)) return [];
     // A run that was skipped, or that took long, gets no recovery.
     const hasEnd = own.every(({ problem, event }) => problem !== undefined && event !== 'slow');
     const events = [
@@ -332,10 +341,10 @@ function news(reader: Reader): readonly Owed[] {
       );
     const owed = [...newsOfProblem(events, hasEnd, hasOtherProblem)].filter(([one]) => one.job === job);
     // One message stands for all events that have waited for it, and for those that wait when the problem ends.
-    const isCovered = ([one, beginMs]: (typeof owed)[number]): boolean =>
-      owed.some(([other]) => other.atMs > one.atMs && other.atMs <= beginMs + FIRST_DELAY_MS);
+    const isCovered = (beginMs: number, at: number): boolean =>
+      owed.slice(at + 1).some(([other]) => other.atMs <= beginMs + FIRST_DELAY_MS);
     return owed
-      .filter((one) => !isCovered(one))
+      .filter(([, beginMs], at) => !isCovered(beginMs, at))
       .map(([{ event, atMs }, untilMs]) => ({
         event: event === 'success' || event === 'unclear' ? 'recovery' : event,
         fromMs: atMs,
