@@ -56,8 +56,8 @@ export function makeFleet(perSecond: number, observer: Pick<Observer, 'command'>
 
 export const isExclusive = ({ name }: FleetJob): boolean => name.startsWith('alone-') || isEndless(name);
 
-/** Whether the job is due every second and never skipped. */
-export const isSteady = (name: string): boolean => name.startsWith('every-') || name.startsWith('cron-');
+/** Whether the job makes one attempt a second, including its retries, and is never skipped. */
+export const isSteady = (name: string): boolean => /^(?:every|cron|processed|failing)-/.test(name);
 
 /** Whether the job runs longer than the test waits for orphaned processes. Such a job must be stopped. */
 export const isEndless = (name: string): boolean => name.startsWith('endless-');

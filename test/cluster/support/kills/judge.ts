@@ -54,6 +54,7 @@ interface Note {
   readonly from: string;
   readonly to: string;
   readonly count: number;
+  readonly reason: string;
 }
 
 /** Compares the starts and ends that were observed with the records of the node. */
@@ -63,6 +64,7 @@ export async function judge(episode: Episode): Promise<Verdict> {
   const records: Recorded[] = [];
   const dueTimes: DueTime[] = [];
   const losses: Loss[] = [];
+  const notesByJob = new Map<string, readonly Note[]>();
   const counts = {
     executions: 0,
     lost: 0,
@@ -80,6 +82,7 @@ export async function judge(episode: Episode): Promise<Verdict> {
     dueTimes.push(...dueTimesOf(job, episode, jobRecords));
     if (completeSinceMs(jobRecords) > 0) counts['incomplete histories'] += 1;
     records.push(...recordsOf(job.name, jobRecords));
+    notesByJob.set(job.name, jobRecords.notes);
     losses.push(...lossesOf(jobRecords));
     counts.executions += jobRecords.executions.length;
     counts.lost += jobRecords.losses.length;
@@ -107,7 +110,8 @@ export async function judge(episode: Episode): Promise<Verdict> {
     },
   );
   for (const [kind, found] of Object.entries(findings)) {
-    for (const one of found) wrong.push(`${kind}: ${JSON.stringify(one)}`);
+    for (const one of found)
+      wrong.push(`${kind}: ${JSON.stringify({ ...one, reasons: reasonsAt(notesByJob.get(one.job) ?? [], one.atMs) })}`);
   }
   // For each kill, the maximum number of lost executions whose start wasn't observed. Some are recorded, but their
   // process hasn't started yet. Others are killed before they have reported their start.
@@ -136,6 +140,9 @@ export async function judge(episode: Episode): Promise<Verdict> {
 }
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, number) => total + number, 0);
+
+const reasonsAt = (notes: readonly Note[], atMs: number): string[] =>
+  notes.filter(({ from, to }) => Date.parse(from) <= atMs && atMs <= Date.parse(to)).map(({ reason }) => reason);
 
 async function readJobRecords(node: NodeProcess, name: string): Promise<JobRecords> {
   const get = async (target: string): Promise<never> => {
