@@ -1,8 +1,12 @@
 import { expect, it } from 'vitest';
 import { jobName, wallMs } from '../../../../../src/common/units.ts';
+import type { JobRecord } from '../../../../../src/state/jobs/records.ts';
 import { release08Level } from '../../../../../src/state/machine/command-levels.ts';
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
+import { parentsOf } from '../../../../../src/state/runs/chains/after.ts';
+import { forgetCycles, readCycles } from '../../../../../src/state/runs/chains/waiting-cycles.ts';
+import type { ParentEnd } from '../../../../../src/state/runs/records.ts';
 import { forgetUnrepeated } from '../../../../../src/state/runs/unrepeated/unrepeated-ledger.ts';
 import { unrepeatedRuns } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
@@ -10,13 +14,26 @@ import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 const name = jobName('a');
 const previousRelease = (): StateHarness => new StateHarness(undefined, release08Level - 1);
 
+/** Release 0.7 has no cycles, and keeps the successes with which a child waits in its record. */
+function takeParentEnds(ledger: Ledger, child: JobRecord): readonly ParentEnd[] {
+  const results = readCycles(ledger.runs.reads, child.name).flatMap((cycle) => cycle.results);
+  forgetCycles(ledger, child.name);
+  return results.map(({ parent, runStamp, endedAtMs }) => {
+    const job = jobName(parentsOf(child)[parent] ?? '');
+    return { job, status: 'success', runStamp, endedAtMs, origins: [] };
+  });
+}
+
 /** Removes what release 0.7 doesn't store, converts the state, and adopts the newer rules. */
 function upgrade(before: StateHarness): StateHarness {
   const ledger = new Ledger(before.reader);
   for (const { name: job } of before.reader.jobsAfter('', 10)) {
     forgetUnrepeated(ledger, job);
     const stored = ledger.job(job);
-    if (stored !== undefined) ledger.changeProgress(stored, { failure: null, lastDone: null, failuresInRow: 0 });
+    if (stored !== undefined) {
+      const parentEnds = takeParentEnds(ledger, stored);
+      ledger.changeProgress(stored, { failure: null, lastDone: null, failuresInRow: 0, parentEnds });
+    }
     for (const { purpose: _, ...run } of before.reader.runs(job)) ledger.runs.put(run);
   }
   const counters = { ...before.reader.meta(), origin: 1, format: 3 };
