@@ -61,6 +61,10 @@ const options = readOptions('npm run sim:mutants -- [options]', {
   },
 });
 
+// `endOfGroup` only ends the simulations and tests that are running.
+let isInterrupted = false;
+for (const signal of endSignals) process.on(signal, () => (isInterrupted = true));
+
 /** Returns the selected patches, or all of them. Exits if a name or file doesn't exist. */
 function chosenPatches() {
   const wanted = (options.only ?? mutantNames()).map((name) => `${name}.patch`);
@@ -171,7 +175,8 @@ async function missedByTests(patches, paths) {
     for (const patch of patches) {
       if (gitApply(tree, patch).status !== 0) throw new Error(`${patch} does not apply to the sources`);
       fs.rmSync(report, { force: true });
-      const status = await endOfGroup(spawnTests(tree, args, { env, stdio: 'ignore' }));
+      const status = isInterrupted ? 1 : await endOfGroup(spawnTests(tree, args, { env, stdio: 'ignore' }));
+      if (isInterrupted) return patches.length;
       gitApply(tree, patch, '--reverse');
       const files = fs.existsSync(report) ? JSON.parse(fs.readFileSync(report, 'utf8')).testResults : [];
       const broken = files.find((file) => file.status === 'failed' && file.assertionResults.length === 0);
@@ -237,9 +242,6 @@ function recordSeed(patch, seed) {
 
 async function missedBySimulation(patches) {
   let missed = 0;
-  // `endOfGroup` only ends the running simulations.
-  let isInterrupted = false;
-  for (const signal of endSignals) process.on(signal, () => (isInterrupted = true));
   await inParallel(patches, availableParallelism(), async (patch) => {
     if (isInterrupted) {
       missed += 1;
