@@ -221,7 +221,7 @@ function* checkMisses(reader: Reader): Generator<Finding> {
     const hasRun = books
       .of(job)
       .some((run) => !must(run, 'absent') && run.untilMs > beforeMs - 60_000 && run.fromMs < atMs);
-    // People get a message for each problem, and each outage is one.
+    // Each outage of the servers is a separate problem, so it gets a separate email or chat message.
     const mayBeOtherOutage = reader.isPerson && books.timeline.deeds(job, serverFaults, 0, atMs).length > 1;
     if (
       at > 0 &&

@@ -140,7 +140,7 @@ export class Books {
     const isInLine = job.concurrency !== undefined && origin !== 'manual' && origin !== 'plan';
     // Like the steps of a rerun, the children that it starts wait for their turn.
     const isRepair = inputs.some((input) => followsUser(input) || input.mayBeLate);
-    // A new delivery waits behind those that a pause has held.
+    // After a pause, a new webhook delivery waits until the deliveries from the pause have run.
     const isBehindHeld = (run: StartedRun): boolean =>
       run.job === job && run.first.startMs > fromMs - SLACK_MS && timeline.has(job, ['pause'], run.forMs, fromMs);
     const isHeld = (atMs: number): boolean =>

@@ -94,7 +94,7 @@ export function* checkOverdue(reader: Reader): Generator<Finding> {
       (isDelayed || atMs - beforeMs >= reader.repeatMs - 1_000);
     const mayBeNew =
       at === 0 ||
-      // While the receivers are down, the alarm about an earlier period can wait behind a later one.
+      // After the recipients were unreachable, an old alarm can arrive after a newer one.
       (isOver && books.timeline.has(job, ['breakReceivers'], 0, atMs)) ||
       reader.maySucceed(beforeMs - GATHER_MS, atMs) ||
       books.timeline.has(job, ['disable', 'delete', 'pause'], 0, atMs);

@@ -46,7 +46,7 @@ function settles(success: Run, open: Run): boolean {
   const isSameRequest = isManual(open) && isManual(success) && success.order === open.order;
   // A later run only settles earlier ones on its own nodes.
   const hasAllNodes = !success.mayBeLate && success.processes[0]?.cause !== 'manual';
-  // With `when: any`, the reaction to a repeated run of a parent is further work.
+  // With `when: any`, each run of a parent needs its own run of the child, even for the same due time.
   const isFurtherWork = open.job.after?.when === 'any' && success.inputs.some((input) => !open.inputs.includes(input));
   return (
     (success.work === open.work && !isFurtherWork) ||
@@ -261,7 +261,7 @@ function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
   if (!line.some(awaitsAll) || line.some(({ schedule }) => schedule?.endsWith('after the last run'))) return;
   for (const note of notes.filter((one) => one.job === job.name && one.state === 'missed' && !one.isManual)) {
     const { fromMs, reason, seenMs } = note;
-    // The list keeps the time at which such a cycle was blocked, before a rerun has completed it.
+    // This note has the time of the rerun, but the list shows the cycle with its original due time.
     if (reason.endsWith('(latest_only)')) continue;
     const unseenMs = Math.max(fromMs, views.findLast(({ atMs }) => atMs < seenMs)?.atMs ?? 0);
     const mayClose = (run: Run): boolean => {

@@ -298,7 +298,10 @@ function followsUntoldMiss({ books, job, runs }: Reader, { event, atMs }: TeamEv
   );
 }
 
-/** Jobs with the same error share a problem. If one of another team has just ended it, the next message is already being gathered. */
+/**
+ * Jobs with the same error share a problem, and the timer for its next message. So if a failing job of another team has
+ * just run, the model can't predict when this failure is sent.
+ */
 function followsOtherTeam({ history }: Books, team: readonly Job[], { event, atMs }: TeamEvent): boolean {
   const reporting = team.filter((one) => channelsOf(one).length > 0).map(({ name }) => name);
   const others = history.processes.filter(({ job, endMs }) => endMs < atMs && !reporting.includes(job));

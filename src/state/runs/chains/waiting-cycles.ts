@@ -286,8 +286,8 @@ export class WaitingCycles {
   }
 
   /**
-   * Whether the first cycle already has its result of this parent, so that the given one begins the second. A slow third
-   * parent or a failure can keep the first one open for that long.
+   * Whether the first cycle already has its result of this parent, so that the given one begins the second. The first cycle
+   * can still be stored then, because a third parent is slow or another parent has failed.
    */
   #isTaken(cycle: Cycle, result: ParentResult): boolean {
     const own = resultOf(cycle, result.parent);

@@ -152,8 +152,8 @@ async function untilAcknowledged(writers: readonly Writer[]): Promise<void> {
 }
 
 /**
- * Waits until every steady job has started for a due time after `sinceMs`. The runs of a job start in order, and jobs
- * take turns. So those that are due less often have then caught up, too.
+ * Waits until every steady job has started for a due time after `sinceMs`. The runs of a job start in order, so its
+ * earlier due times then have a record. Jobs take turns, so jobs with fewer runs have no backlog either.
  */
 async function untilCaughtUp(observer: Observer, fleet: readonly FleetJob[], sinceMs: number): Promise<void> {
   const isBehind = ({ name }: FleetJob): boolean =>

@@ -14,7 +14,7 @@ import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 const name = jobName('a');
 const previousRelease = (): StateHarness => new StateHarness(undefined, release08Level - 1);
 
-/** Release 0.7 has no cycles, and keeps the successes with which a child waits in its record. */
+/** Removes a child's cycles, and returns the results of its parents in the form that release 0.7 stores in the job. */
 function takeParentEnds(ledger: Ledger, child: JobRecord): readonly ParentEnd[] {
   const results = readCycles(ledger.runs.reads, child.name).flatMap((cycle) => cycle.results);
   forgetCycles(ledger, child.name);
