@@ -146,7 +146,9 @@ function decide(
   const follows = parentRunsOf(child, cycle);
   if (missing.length === 0 && !cycles.hasExpired(cycle, arrived)) {
     cycles.drop((one) => one === cycle);
-    return [{ job: child.name, purpose, follows }];
+    // Another run of a parent may have taken the place of the one that blocked the cycle.
+    const forks = ledger.hasRules(release010Level) ? combined.forks : undefined;
+    return [{ job: child.name, purpose: { ...purpose, ...(forks && { forks }) }, follows }];
   }
   const isBlocked = child.after?.on !== 'failure' && missing.every(({ outcome }) => blocksChild(child, outcome));
   if (!isBlocked || !isExpectedToRun(ledger, child, arrived)) return [];

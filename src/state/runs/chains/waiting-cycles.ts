@@ -142,7 +142,7 @@ export class WaitingCycles {
     if (former !== undefined && !this.#replaces(result, former)) return undefined;
     if (found === undefined && !this.#supersedes(result)) return undefined;
     const cycle = found ?? { ordinal: (this.#stored.at(-1)?.ordinal ?? 0) + this.#cycles.length + 1, results: [] };
-    const others = cycle.results.filter((one) => one !== former);
+    const others = this.#takePartners(cycle, result);
     const results = [...others, result, ...this.#takeUndated([...others, result], given.endedAtMs)];
     const changed = this.put({ ...cycle, results: results.sort((a, b) => a.parent - b.parent) });
     if (this.isComplete(changed)) this.#learnDistances(changed);
@@ -310,6 +310,23 @@ export class WaitingCycles {
   /** A parent that is due several times in a cycle contributes its first result until that expires. A poll contributes its latest. */
   #outlasts(former: ParentResult, later: ParentResult): boolean {
     return this.isWanted(former) && this.#isFresh(former, later.endedAtMs) && !this.#lines[former.parent]?.some(isPoll);
+  }
+
+  /**
+   * Returns the results of the other parents that remain in a cycle when it gets this one. If the parent's work was
+   * repaired with another run of a common ancestor, the results that stem from that run replace the former ones.
+   */
+  #takePartners(cycle: Cycle, result: ParentResult): readonly ParentResult[] {
+    const others = cycle.results.filter(({ parent }) => parent !== result.parent);
+    const kept = others.filter((one) => haveSameAncestry(this.#parents, one, result) !== false);
+    if (kept.length === others.length || !this.#ledger.hasRules(release010Level)) return others;
+    for (const other of this.#cycles.flatMap(({ results }) => results)) {
+      const isMissing = [result, ...kept].every(({ parent }) => parent !== other.parent);
+      if (!isMissing || haveSameAncestry(this.#parents, other, result) !== true) continue;
+      this.#remove(other);
+      kept.push(other);
+    }
+    return kept;
   }
 
   /** Moves results without due times into a cycle that lacks these parents, unless it is an earlier one. */
