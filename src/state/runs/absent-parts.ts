@@ -10,9 +10,9 @@ import { dropWork, waitingWorkOf } from './drop-work.ts';
 import type { StartRequest } from './entrance/requests.ts';
 import { awaitsNode, boundToNode, isFirstAttempt } from './launch-rules.ts';
 import { type Opening, openUnplacedWork } from './open-attempt.ts';
-import { isPart, partOf, purposeOf, repairing, wholeOf } from './purposes.ts';
+import { isPart, isSameWork, partOf, purposeOf, repairing, wholeOf } from './purposes.ts';
 import { because, type Reason, reasonOfAbsence } from './reasons.ts';
-import type { EndedRun, Run, RunRef, UnplacedWork } from './records.ts';
+import type { EndedRun, Run, RunRef, UnplacedWork, WorkRef } from './records.ts';
 import { isRunResult, isStoppedResult } from './run-results.ts';
 import { isRequestedRun } from './runs.ts';
 import { laterWorkIn } from './unrepeated/later-work.ts';
@@ -92,11 +92,21 @@ export function postponePart(ledger: Ledger, job: JobRecord, work: UnplacedWork)
   return true;
 }
 
+/** Returns the nodes whose parts of this work wait or run in separate runs. */
+export const nodesUnderWay = (ledger: Ledger, job: JobRecord, work: WorkRef): readonly NodeName[] =>
+  ledger.runs
+    .openRunsOf(job)
+    .flatMap(({ purpose }) => (isPart(purpose) && isSameWork(purpose, work) ? purpose.nodes : []));
+
 /** Returns the request for the postponed parts of a run that has ended. */
-export function catchUpOf(run: EndedRun, nowNs: WallNs): readonly StartRequest[] {
-  const { job, scheduledAtMs, input, catchUpNodes, result } = run;
+export function catchUpOf(ledger: Ledger, job: JobRecord, run: EndedRun, nowNs: WallNs): readonly StartRequest[] {
+  const { scheduledAtMs, input, catchUpNodes, result } = run;
   const work = catchUpNodes === undefined ? null : purposeOf(run);
   if (catchUpNodes === undefined || work === null || !isRunResult(result) || isStoppedResult(result)) return [];
+  // After a backfill, the part of the original run may still be waiting for the same node.
+  const underWay = nodesUnderWay(ledger, job, work);
+  const nodes = catchUpNodes.filter((node) => !underWay.includes(node));
+  if (nodes.length === 0) return [];
   const parents = run.startedBy?.parents;
   const startedBy = {
     how: 'failed_nodes',
@@ -104,9 +114,9 @@ export function catchUpOf(run: EndedRun, nowNs: WallNs): readonly StartRequest[]
     ...(parents && { parents }),
     ...(isRequestedRun(run) && { repeats: run.runStamp }),
   } as const;
-  const purpose = partOf(wholeOf(repairing(work)), catchUpNodes);
+  const purpose = partOf(wholeOf(repairing(work)), nodes);
   const request = {
-    job,
+    job: job.name,
     cause: 'manual',
     scheduledAtMs,
     nowNs,

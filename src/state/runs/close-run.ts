@@ -51,7 +51,7 @@ export function closeRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[]
   const isDone = run.result === 'succeeded' && !hadNothingToDo(run) && !isTrialRun(run) && !isPart(run.purpose);
   // As in Dkron, an ephemeral job with children is not deleted: `applyDeleteJob` refuses this.
   if (isDone && job.ephemeral) applyDeleteJob(ledger, job.name, 'kept', out);
-  return before === undefined ? [...children, ...catchUpOf(run, atNs)] : children;
+  return before === undefined ? [...children, ...catchUpOf(ledger, job, run, atNs)] : children;
 }
 
 function abandon(ledger: Ledger, job: JobRecord, run: EndedRun, atNs: WallNs, out: Change[]): readonly StartRequest[] {

@@ -105,7 +105,21 @@ export function concludeRun(
   countReplacements(ledger, ended);
   const current = ledger.job(run.job);
   if (current?.unrepeated != null && run.succeeded > 0) settleOtherWork(ledger, current, run, purpose, nowMs);
-  if (listed?.wasDone === true) return passOnParts(ledger, job, run, listed, nowMs, out);
+  if (listed?.wasDone !== true) return tellChildren(ledger, ended, outcome, out);
+  // The children have already run, so they only get the missing parts, unless a backfill starts them again.
+  const isBackfill = given.isBackfill === true && given.type === 'repetition' && lost === undefined;
+  const whole = isBackfill && outcome === 'success' ? tellChildren(ledger, ended, outcome, out) : [];
+  const parts = passOnParts(ledger, job, run, listed, nowMs, out);
+  return [...whole, ...parts.filter((part) => whole.every((start) => start.job !== part.job))];
+}
+
+function tellChildren(
+  ledger: Ledger,
+  ended: Ended,
+  outcome: WorkEnd['outcome'] | null,
+  out: Change[],
+): readonly ChildStart[] {
+  const { job, run, purpose, lost, nowMs } = ended;
   if (outcome === null || job.dependentJobs === null || isRedundant(ended)) return [];
   const end = { purpose, outcome, runStamp: run.runStamp, endedAtMs: nowMs, isCorrection: lost !== undefined };
   return passOn(ledger, job, end, out);

@@ -2,9 +2,9 @@ import type { NodeName } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import { release010Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import { nodesUnderWay } from '../absent-parts.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
 import { findParentParts } from '../chains/parent-parts.ts';
-import { isPart, isSameWork } from '../purposes.ts';
 import { needsEachNode } from '../unrepeated/each-node.ts';
 import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import type { NewRun } from './requests.ts';
@@ -23,9 +23,7 @@ export function nodesToRepeat(
   const listed = findUnrepeated(ledger.runs.reads, job, purpose);
   if (listed?.nodes === undefined || listed.nodes.length === 0) return undefined;
   if (!ledger.hasRules(release010Level)) return listed.nodes;
-  const underWay = ledger.runs
-    .openRunsOf(job)
-    .flatMap((run) => (isPart(run.purpose) && isSameWork(run.purpose, purpose) ? run.purpose.nodes : []));
+  const underWay = nodesUnderWay(ledger, job, purpose);
   const excluded = new Set([...underWay, ...(findParentParts(ledger, job, listed)?.nodes ?? [])]);
   return listed.nodes.filter((node) => !excluded.has(node));
 }

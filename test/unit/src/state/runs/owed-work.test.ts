@@ -263,6 +263,31 @@ describe('the part of an absent node', () => {
     expect([state.done.filter((one) => /^(?!report).*@b/.test(one)), state.listed]).toEqual([onB, []]);
   });
 
+  function backfill(): void {
+    const dueTimes = [state.job('dump').highWaterMs];
+    state.apply({ type: 'backfill', name: jobName('dump'), nowNs: state.nowNs, dueTimes, atOnce: 1 });
+  }
+
+  it('is done by a backfill, which starts all children again', () => {
+    state.giveUp();
+    state.workOff();
+    backfill();
+    const onBoth = ['dump', 'report', 'upload', 'verify'].flatMap((job) => [`${job} 1@a`, `${job} 1@b`]);
+    expect([state.workOff(both).toSorted(), state.listed]).toEqual([onBoth, []]);
+  });
+
+  it('catches up once if the node also misses a backfill', () => {
+    state.giveUp({ catchesUp: true });
+    state.workOff();
+    backfill();
+    state.assign(['a'], ['b']);
+    state.end('dump');
+    const { job, stamp } = state.reader.list('work').at(-1)!;
+    state.apply({ type: 'assign', nowNs: state.nowNs, items: [{ job, stamp, targets: [], catchesUp: true }] });
+    expect(state.workOff().toSorted()).toEqual(['report 1@a', 'upload 1@a', 'verify 1@a']);
+    expect([state.workOff(both), state.listed]).toEqual([onB, []]);
+  });
+
   it('stays listed once if it fails to catch up', () => {
     state.giveUp({ catchesUp: true });
     state.workOff();
