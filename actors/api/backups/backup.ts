@@ -403,6 +403,10 @@ export class BackupRestore {
     const { state, rules, nowMs } = this.#services;
     if (state.job(job.name) !== undefined) this.#gaps.keepJob(job.name);
     else this.#gaps.addJob(rules, job, nowMs());
+    // The pauses that haven't ended were restored before the first job.
+    for (const { pause, paused } of attachments.dueInPauses ?? [])
+      if (paused.isOwed && state.get('schedulePauses', pause) === undefined)
+        this.#gaps.addRunAfterPause(job.name, paused, nowMs());
     const { effectiveFromMs, anchorMs, highWaterMs, quarantine, failuresInRow, skipsNext } = job;
     const submitted: SubmittedJob = { ...job, id: '', next: this.#nextOf(job) };
     const failures = { ...(failuresInRow === 0 ? {} : { failuresInRow }), ...(skipsNext && { skipsNext }) };

@@ -3,6 +3,9 @@ import type { ImportItem } from '../../../src/state/backups/command-fields.ts';
 import type { RestoreGap } from '../../../src/state/backups/records.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import type { PausedJob } from '../../../src/state/pauses/records.ts';
+import { forDueTime } from '../../../src/state/runs/purposes.ts';
+import { because } from '../../../src/state/runs/reasons.ts';
 import type { WorkRef } from '../../../src/state/runs/records.ts';
 import type { BackedUpWork } from '../../../src/state/runs/unrepeated/saved-records.ts';
 import { limits } from '../../../src/state/runs/unrepeated/unrepeated-ledger.ts';
@@ -15,11 +18,21 @@ export class RestoreGaps {
   runs = 0;
   readonly #gaps = new Map<JobName, { readonly open: WorkRef[]; readonly due: RestoreGap['due'] }>();
   readonly #kept = new Set<JobName>();
+  readonly #afterPauses: BackedUpWork[] = [];
 
   addJob(rules: Rules, job: JobRecord, nowMs: WallMs): void {
     const due = dueTimesSince(rules, job, nowMs);
     this.#gaps.set(job.name, { open: [], due });
     this.runs += due?.count ?? 0;
+  }
+
+  /** Called for a run that was waiting for a pause which has ended since the backup. */
+  addRunAfterPause(job: JobName, paused: PausedJob, nowMs: WallMs): void {
+    const { dueMs, input, purpose = forDueTime(dueMs) } = paused;
+    const follows = paused.follows?.map(({ job, runStamp, status }) => ({ job, runStamp, status }));
+    const work = { job, purpose, atMs: dueMs, recordedMs: nowMs, ...(input && { input }), ...(follows && { follows }) };
+    const run = { ...work, state: 'lost', reason: because('open_in_backup') } as const;
+    this.#afterPauses.push({ job, isFirst: false, runs: [run], cycles: [] });
   }
 
   /** Called for a job that this cluster already has. Its own list remains as it is. */
@@ -46,6 +59,7 @@ export class RestoreGaps {
   }
 
   *items(): Generator<ImportItem> {
+    yield* this.#afterPauses.flatMap((work) => this.addWork(work) ?? []);
     for (const [job, { open, due }] of this.#gaps)
       if (open.length > 0 || due !== null) yield { type: 'gap', job, open, due };
   }

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import { type ApiClient, objectIn, withApi } from '../client/api-client.ts';
+import { type ApiClient, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { standardInput } from '../jobs/apply/job-files.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
@@ -93,6 +93,7 @@ async function restoreFile(file: string, options: RestoreOptions, host: CliHost)
       host.output.error(
         `The backup is from ${shownTime(restored.gap.from)}. ${quantity(restored.gap.runs, 'run')} that it shows as unfinished, or that became due since then, may have taken place in the original cluster. None of them starts by itself. To see them, and to run them: carillon jobs rerun --not-done\n`,
       );
+    await warnOfPauses(client, host);
     if (restored.missing_keys !== undefined)
       host.output.error(
         `Warning: the secrets of this backup need ${nameKeys(restored.missing_keys)}, which the server doesn't have. Jobs that use them fail until you add the lines of the old secrets.key to secrets.key in the data directory of each server, or to the file of --secrets-key-file\n`,
@@ -117,6 +118,16 @@ async function restoreFile(file: string, options: RestoreOptions, host: CliHost)
     }
     if (refused.length > 0) throw new CliError(refused, exitCodes.refused);
   });
+}
+
+/** The backup can't show whether somebody has ended a pause early, and has thereby started the runs that it held. */
+async function warnOfPauses(client: ApiClient, host: CliHost): Promise<void> {
+  const answer = await client.send({ method: 'GET', path: 'v1/schedule-pauses', about: 'the pauses' });
+  const pauses = answer.status === 200 ? objectsIn(answer) : [];
+  if (!pauses.some((pause) => pause.on_resume === 'run-once')) return;
+  host.output.error(
+    'Warning: paused jobs that were due run when their pause ends, even if the original cluster has resumed them since the backup. To prevent this, disable them until then. To see the pauses: carillon pause list\n',
+  );
 }
 
 /**

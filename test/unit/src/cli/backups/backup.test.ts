@@ -63,6 +63,14 @@ describe('carillon backup and restore', () => {
     expect(target.harness.state.executions('a')).toEqual(source.harness.state.executions('a'));
   });
 
+  it('carillon restore warns if the end of a pause can repeat a run', async () => {
+    await backup('-o', 'x.backup');
+    expect((await restore('x.backup')).error).not.toContain('pause');
+    await source.cli(['pause', '--jobs', 'a', '--until', '2h']);
+    await backup('-o', 'y.backup');
+    expect((await restore('y.backup')).error).toContain('even if the original cluster has resumed them');
+  });
+
   it('carillon restore --disabled restores everything, and one command enables the jobs that were enabled', async () => {
     source.create({ name: 'off', disabled: true });
     await backup('-o', 'x.backup');
