@@ -345,7 +345,7 @@ class PlanDraft {
       leftOut: this.leftOut.all,
       triggered,
       listedOf: ({ job, purpose }) => purpose && this.#listed.get(workKey(job, purpose)),
-      notes: [...notes, ...this.#warnings(steps)],
+      notes: [...notes, ...this.#warnings(steps), ...this.#pausedJobs(triggered)],
     };
   }
 
@@ -389,6 +389,17 @@ class PlanDraft {
         open.push({ parent: job, work: blocked?.purpose ?? work });
       }
     return [...found];
+  }
+
+  /** Like a manual run, a rerun ignores pauses. Whoever starts it may not know that a later step is paused. */
+  #pausedJobs(triggered: RerunPlan['triggered']): RerunPlan['notes'] {
+    const { state, nowMs } = this.sources;
+    const pauses = state.list('schedulePauses').filter(({ fromMs, untilMs }) => fromMs <= nowMs && nowMs < untilMs);
+    if (pauses.length === 0) return [];
+    const names = new Set([...triggered].flatMap(([name, followers]) => [name, ...followers]));
+    const jobs = [...names].flatMap((name) => this.#jobs.get(name) ?? state.job(name) ?? []);
+    const paused = jobs.filter((job) => pauses.some(({ selector }) => selectsJob(selector, job)));
+    return paused.map(({ name }) => ({ job: name, message: 'the job is paused, but the rerun starts it anyway' }));
   }
 
   #warnings(steps: readonly PlannedStep[]): RerunPlan['notes'] {
