@@ -174,6 +174,7 @@ export class EventMessages {
     if (event.type !== 'failure' && event.type !== 'missed' && event.type !== 'deadline') return false;
     const job = this.#sources.job(currentName(this.#sources.state, event.job));
     const atMs = 'alarm' in event ? event.alarm.raisedMs : event.evidence.run.atMs;
-    return job?.failure === null && (job.lastDone?.atMs ?? 0) > atMs;
+    const isStillBlocked = event.type === 'missed' && job?.blocked != null;
+    return job?.failure === null && !isStillBlocked && (job.lastDone?.atMs ?? 0) > atMs;
   }
 }

@@ -226,7 +226,9 @@ function isCaughtUp(job: JobRecord | undefined, { failures, runs }: AffectedJob,
   // The part of a child is missed when its parent ends, which is later than the time that its work is for.
   const hasDoneLastPart = success.completesWork === true && job?.unrepeated === null;
   const hasDoneMissed = hasDoneLastPart || missedMs.every((atMs) => reaches(doneMs, atMs, nowMs));
-  return (failures === 0 || job?.failure == null) && hasDoneMissed;
+  // After a slow parent, a child can succeed for one cycle when it is already blocked for the next.
+  const isStillBlocked = missedMs.some((atMs) => atMs === job?.blocked?.forMs && atMs <= nowMs);
+  return (failures === 0 || job?.failure == null) && hasDoneMissed && !isStillBlocked;
 }
 
 /** Only a success for the latest time ends an alarm. After a deadline, a rerun of the night before doesn't. */

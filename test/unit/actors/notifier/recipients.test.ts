@@ -127,6 +127,20 @@ describe('receivers that are down for longer than the retries of a message', () 
     expect(posts()).toMatchObject([{ event: 'failure', text }, { event: 'recovery' }]);
   });
 
+  it('are not told that a blocked job has succeeded since, if that was for an earlier cycle', async () => {
+    state.setJob('parent');
+    create('child', { on: ['not_run'] }, { schedule: '', parentJob: 'parent' });
+    run('parent');
+    state.assignAll();
+    run('parent', refused);
+    await world.pass(1);
+    end('child');
+    await world.pass(160);
+    world.webServer = 'works';
+    await world.pass(160);
+    expect(posts()).toContainEqual(expect.objectContaining({ text: 'child missed a run: blocked by parent' }));
+  });
+
   it('get the failure from the next leader', async () => {
     world.killLeader();
     [world.mailServer, world.webServer] = ['works', 'works'];

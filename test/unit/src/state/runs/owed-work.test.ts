@@ -222,6 +222,47 @@ describe('a cycle is owed like the delivery that has begun it', () => {
   });
 });
 
+describe('a paused job', () => {
+  beforeEach(() => {
+    state.setJob('j', { schedule: '@yearly' });
+    state.setJob('child', childOf('j'));
+  });
+
+  it.each([
+    [1, []],
+    [31, ['child blocked', 'j lost']],
+  ])('is only listed after a restore if its pause has ended since the backup (%i days later)', (days, listed) => {
+    state.pause('j');
+    state.due('j');
+    const restored = new OwedWork();
+    restored.nowMs = wallMs(state.nowMs + days * DAY_MS);
+    restoreBytes(restored, backupBytes(state), (command) => restored.apply(command));
+    expect(restored.reader.list('unrepeated').map((run) => `${run.job} ${run.state}`)).toEqual(listed);
+    expect(restored.workOff()).toEqual([]);
+  });
+
+  it.each(['j', 'child'])('is named in the plan of a rerun that starts it (%s)', (job) => {
+    runDue('j', 'failed');
+    expect(state.plan().notes).toEqual([]);
+    state.pause(job);
+    expect(state.plan().notes).toEqual([{ job, message: expect.stringContaining('paused') }]);
+  });
+});
+
+it('a child that is blocked does not recover by a success for an earlier cycle', () => {
+  state.setJob('j');
+  state.setJob('child', { ...childOf('j'), owner: 'other team' });
+  state.due('j', ['a']);
+  state.due('j', ['b']);
+  state.end('j', 'failed', 'b');
+  state.workOff();
+  const ofChild = () => state.reader.list('affectedJobs').filter(({ job }) => job === 'child');
+  expect(ofChild()).toMatchObject([{ awaits: 'success' }]);
+  state.rerun();
+  state.workOff();
+  expect(ofChild()).toMatchObject([{ awaits: null }]);
+});
+
 describe('the part of an absent node', () => {
   beforeEach(() => {
     state.setJob('dump');
