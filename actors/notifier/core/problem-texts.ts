@@ -62,7 +62,9 @@ export type Sequel = 'first' | 'more' | 'again' | 'relapse' | 'reminder';
 function runOfEvidence(job: JobName, evidence: RunEvidence): NotifiedExecution {
   const { run, node, attempt, startedMs, line, way, cause } = evidence;
   const error = errorOfRun(evidence);
-  const outcome = run.state === 'lost' ? 'lost' : 'failed';
+  const failure = run.state === 'lost' ? 'lost' : 'failed';
+  // A run that has only failed by leaving out nodes has no failed attempt.
+  const outcome = cause?.code === 'incomplete' ? 'success' : failure;
   const ended = { node, outcome, startedAtNs: wallNsOf(startedMs), finishedAtNs: wallNsOf(run.atMs) } as const;
   const { execution: id, runStamp } = run;
   const named = cause && namedValuesOf(cause);

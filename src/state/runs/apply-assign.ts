@@ -120,9 +120,15 @@ function bindToParentNodes(ledger: Ledger, work: UnplacedWork, job: JobRecord, n
 
 function missForHost(ledger: Ledger, work: UnplacedWork, host: string, nowNs: WallNs, out: Change[]): void {
   const { node } = work;
-  // A run on several nodes must not succeed without this one.
-  if (node !== null) ledger.runs.change(work, (run) => ({ ...run, missedNodes: [...(run.missedNodes ?? []), node] }));
-  dropUnplaced(ledger, work, because('host_refusing', host), nowNs, out);
+  const reason = because('host_refusing', host);
+  if (node !== null) noteMissedNode(ledger, work, node, reason);
+  dropUnplaced(ledger, work, reason, nowNs, out);
+}
+
+/** A run on several nodes must not succeed without this one. Without the reason, messages would blame a node that has succeeded. */
+function noteMissedNode(ledger: Ledger, work: UnplacedWork, node: NodeName, reason: Reason): void {
+  const why = ledger.hasRules(release010Level) ? { reason } : {};
+  ledger.runs.change(work, (run) => ({ ...run, ...why, missedNodes: [...(run.missedNodes ?? []), node] }));
 }
 
 function missParentNode(
@@ -133,8 +139,8 @@ function missParentNode(
   nowNs: WallNs,
   out: Change[],
 ): void {
-  ledger.runs.change(work, (run) => ({ ...run, missedNodes: [...(run.missedNodes ?? []), node] }));
   const reason = because(cordonedNode === undefined ? 'parent_node_away' : 'node_cordoned', node);
+  noteMissedNode(ledger, work, node, reason);
   dropUnplaced(ledger, work, reason, nowNs, out);
 }
 
