@@ -190,6 +190,7 @@ function pausesFor(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest
     case 'past_due_times':
       return ledger.pauses.covering(job, origin.due.fromMs);
     case 'parents':
+      if (job.disabled && isDeliveredCycle(ledger, run)) return [];
       return run.ignoresPauses === true ? [] : ledger.pauses.covering(job, nowMs);
     case 'delivery':
       return job.disabled ? [] : ledger.pauses.covering(job, nowMs);
