@@ -1,6 +1,6 @@
 import { assert } from '../../../common/assert.ts';
 import type { WallMs } from '../../../common/units.ts';
-import { belated, isBelated, isSameWork } from '../purposes.ts';
+import { belated, isBelated, isSameWork, sourceOf } from '../purposes.ts';
 import type { RunPurpose } from '../records.ts';
 import type { ParentResult } from './records.ts';
 
@@ -63,6 +63,17 @@ export const isGuess = (parents: Parents, one: Timed, other: Timed): boolean =>
   one.purpose.forMs !== other.purpose.forMs &&
   !isMoreFrequent(one, other) &&
   !isMoreFrequent(other, one);
+
+/**
+ * Whether a parent was run on request before one of its ancestors began the cycle of the other result. That cycle runs the
+ * parent again, so the earlier result must neither start nor block the job.
+ */
+export const predatesCycle = (parents: Parents, requested: Timed, other: Timed): boolean =>
+  ['request', 'plan'].includes(sourceOf(requested.purpose)) &&
+  haveSameAncestry(parents, requested, other) === null &&
+  (other.purpose.forks ?? []).some(
+    ({ jobId, forMs }) => parents.ancestorIds[requested.parent]?.has(jobId) && requested.purpose.forMs < forMs,
+  );
 
 /** Whether two results of different parents belong together. Null if one of them fits into any cycle. */
 export const belongTogether = (parents: Parents, one: Timed, other: Timed): boolean | null =>

@@ -21,6 +21,7 @@ import {
   haveSameAncestry,
   isGuess,
   isMoreFrequent,
+  predatesCycle,
 } from './cycle-matching.ts';
 import type { Cycle, ParentResult } from './records.ts';
 
@@ -254,6 +255,11 @@ export class WaitingCycles {
     };
   }
 
+  #belongTogether(one: ParentResult, other: ParentResult): boolean | null {
+    const isOutdated = predatesCycle(this.#parents, one, other) || predatesCycle(this.#parents, other, one);
+    return isOutdated && this.#ledger.hasRules(release010Level) ? false : belongTogether(this.#parents, one, other);
+  }
+
   #find(result: ParentResult): Cycle | undefined {
     // A job that is created between the runs of its parents must not learn that the later one comes first.
     const isStale = (other: ParentResult): boolean =>
@@ -264,7 +270,7 @@ export class WaitingCycles {
           ? haveSameAncestry(this.#parents, result, other) && null
           : isStale(other)
             ? false
-            : belongTogether(this.#parents, result, other),
+            : this.#belongTogether(result, other),
       );
     const fitting = this.#cycles.filter((cycle) => !answers(cycle).includes(false) && !this.#isTaken(cycle, result));
     const isSame = (other: ParentResult): boolean =>
@@ -335,7 +341,7 @@ export class WaitingCycles {
     const taken: ParentResult[] = [];
     for (const other of isLatest ? this.#cycles.flatMap((cycle) => cycle.results).reverse() : []) {
       const fits = (one: ParentResult): boolean =>
-        one.parent !== other.parent && belongTogether(this.#parents, one, other) === null;
+        one.parent !== other.parent && this.#belongTogether(one, other) === null;
       if (
         !hasDueTime(other) &&
         this.isWanted(other) &&
@@ -357,7 +363,10 @@ export class WaitingCycles {
     for (const one of own) if (isSameWork(one.purpose, purpose) && !this.isWanted(one)) this.#remove(one);
     if (!hasDueTime(idle) || isBelated(purpose)) return undefined;
     const isOver = (one: ParentResult): boolean =>
-      hasDueTime(one) && one.purpose.forMs < purpose.forMs && belongTogether(this.#parents, idle, one) === false;
+      hasDueTime(one) &&
+      one.purpose.forMs < purpose.forMs &&
+      belongTogether(this.#parents, idle, one) === false &&
+      !this.#awaitsRunningParent(one);
     this.drop((cycle) => resultOf(cycle, parent) === undefined && cycle.results.some(isOver));
     // A result that still waits in a blocked cycle is outdated if the child has used a later one.
     const latestMs = this.#lines[parent]?.[0]?.lastDone?.realForMs ?? 0;

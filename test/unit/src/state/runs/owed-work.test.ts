@@ -222,6 +222,30 @@ describe('a cycle is owed like the delivery that has begun it', () => {
   });
 });
 
+describe('a payment', () => {
+  beforeEach(() => {
+    state.setJob('pay', payments);
+    state.setJob('book', childOf('pay'));
+  });
+
+  it.each(['success', 'failed'] as const)('is not combined with an earlier manual run of a step (%s)', (outcome) => {
+    const after = { jobs: ['pay', 'book'], when: 'all', on: 'success', within: '12h' } as const;
+    state.setJob('mail', { ...childOf('pay'), after });
+    state.request('book');
+    state.end('book', outcome);
+    deliver('pay', 'success');
+    expect(state.job('mail')).toMatchObject({ openRuns: 0, blocked: null });
+    expect(state.workOff()).toEqual(['book 2@a', 'mail 2@a']);
+  });
+
+  it('is listed for a disabled step, even if that is also paused', () => {
+    state.setJob('book', { ...childOf('pay'), disabled: true });
+    state.pause('book');
+    deliver('pay', 'success');
+    expect(state.listed).toEqual(['book 1 missed']);
+  });
+});
+
 describe('a paused job', () => {
   beforeEach(() => {
     state.setJob('j', { schedule: '@yearly' });
