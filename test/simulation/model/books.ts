@@ -258,7 +258,7 @@ export class Books {
     const hasUnknownCycles = this.timeline
       .lineOf(job)
       .slice(1)
-      .some((one) => awaitsAll(one) || this.timeline.isDisturbed(0, note.toMs));
+      .some((one) => awaitsAll(one) || this.timeline.isDisturbed(0, note.seenMs));
     if (cases.filter(isExplained).length < note.count && !hasUnknownCycles)
       this.#contradict('a note is about a run that has started, or its reason was not true', details);
   }

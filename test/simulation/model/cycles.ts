@@ -1,5 +1,7 @@
 import type { Books, Entry } from './books.ts';
+import { mayBeAbandoned } from './health-rules.ts';
 import { maySettle } from './list-rules.ts';
+import { mayBeSkippedByUser } from './reasons.ts';
 import { followsPause, type Request } from './requests.ts';
 import {
   followsUser,
@@ -162,6 +164,7 @@ function findCycleByTime(books: Books, job: Job): CycleFinder | undefined {
   const [first, second] = [ofCycle(0), ofCycle(1)];
   const beginsInOrder =
     first.length === 2 &&
+    first.every((run) => first.every(({ fromMs }) => run.untilMs - fromMs < msOf(job.after?.within ?? '12h'))) &&
     first.every((run) => must(run, 'success', 'failure') && second.every(({ fromMs }) => run.untilMs < fromMs));
   if (beginsInOrder) return (run) => numberOf(run)?.toString();
   // Otherwise, the first run of the job shows what Carillon has learned.
@@ -197,7 +200,8 @@ function joinedCycles(
   const required = requiredOutcomes[job.after?.on ?? 'success'] ?? [];
   const mayCount = (run: Run): boolean =>
     run.processes.length > 0 ? may(run, ...required) : required.includes('failure') && may(run, 'failure');
-  const blocks = (entry: Entry): boolean => isObstacle(entry) && !mayCount(entry.run);
+  const blocks = (entry: Entry): boolean =>
+    isObstacle(entry) && !mayCount(entry.run) && !mayBeAbandoned(books, entry.run);
   const successes = entries.flatMap((own) => own.find(({ run }) => mayCount(run))?.run ?? []);
   const cycles: Request[] = [];
   if (firsts.length < entries.length) return cycles;
@@ -283,6 +287,14 @@ function mayInterfere(books: Books, job: Job, stray: Run, fromMs: number, untilM
   return stray.fromMs < untilMs && !isOutdated;
 }
 
+/** If no ping was expected at a due time, the run of a heartbeat has the time of its ping. */
+export const lacksDueTime = ({ timeline }: Books, run: Run): boolean =>
+  originsOf(run).some(
+    ({ job, forMs }) =>
+      job.heartbeat !== undefined &&
+      (timeline.has(job, ['pause', 'disable'], forMs, forMs) || mayBeSkippedByUser(timeline, job, forMs)),
+  );
+
 function cyclesOfJoin(books: Books, job: Job): readonly Request[] {
   const { timeline } = books;
   const findCycle = cycleFinderOf(books, job);
@@ -293,13 +305,8 @@ function cyclesOfJoin(books: Books, job: Job): readonly Request[] {
   // A run on one node only reaches the children if it completes another run.
   const mayComplete = (part: Run): boolean =>
     all.some((run) => run.job === part.job && run.work === part.work && !must(run, 'success'));
-  // During a pause, the run of a heartbeat has the time of its ping.
-  const lacksDueTime = (run: Run): boolean =>
-    originsOf(run).some(
-      (one) => one.job.heartbeat !== undefined && timeline.has(one.job, ['pause'], one.forMs, one.forMs),
-    );
   const strays = all.filter(
-    (run) => findCycle?.(run) === undefined || lacksDueTime(run) || (run.isPart && mayComplete(run)),
+    (run) => findCycle?.(run) === undefined || lacksDueTime(books, run) || (run.isPart && mayComplete(run)),
   );
   // The result of a poll moves on to later cycles, unless a common ancestor binds it to its own.
   const isBound = findCycleByAncestor(books, job) !== undefined;

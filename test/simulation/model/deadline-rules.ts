@@ -1,4 +1,5 @@
 import type { Books, Entry } from './books.ts';
+import { awaitsAll } from './cycles.ts';
 import { type Finding, GATHER_MS, type Reader } from './reader.ts';
 import { isEphemeral } from './reasons.ts';
 import { followsUser, isUnidentified, may, must, originsOf, type Run } from './runs.ts';
@@ -16,7 +17,8 @@ function mayBeExcused(books: Books, job: Job, fromMs: number, deadlineMs: number
     one.disabled === true ||
     isEphemeral(timeline, one) ||
     (one.expires_at !== undefined && msOfTime(one.expires_at) <= untilMs) ||
-    timeline.has(one, ['pause'], deadlineMs, untilMs) ||
+    // The model doesn't know all cycles that a pause has skipped in a job with several parents.
+    timeline.has(one, ['pause'], awaitsAll(one) ? fromMs : deadlineMs, untilMs) ||
     // The pings of a heartbeat are recorded although its due time is skipped.
     timeline.has(
       one,

@@ -53,7 +53,8 @@ export function debtsIn(books: Books): ReadonlyMap<Job, readonly Debt[]> {
     const own = parents.flatMap((parent) => debts.get(parent) ?? []).map((parent) => inherit(books, job, parent));
     for (const { request, run } of books.entriesOf(job).filter(isInput)) {
       const isKnown = own.some(({ purpose }) => purpose.work === run.work);
-      const arrivedMs = Math.min(request.untilMs, ...run.processes.map(({ startMs }) => startMs));
+      const askedMs = request.isCertain ? request.untilMs : Number.POSITIVE_INFINITY;
+      const arrivedMs = Math.min(askedMs, ...run.processes.map(({ startMs }) => startMs));
       if (!isKnown) own.push(debtOf(books, run, arrivedMs));
     }
     debts.set(job, own);

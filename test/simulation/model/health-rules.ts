@@ -25,7 +25,7 @@ export const mayFailUnseen = ({ timeline }: Books, job: Job, atMs: number): bool
     timeline.has(job, ['pause'], 0, atMs));
 
 /** With `latest_only: true`, a failure doesn't count if a later run succeeds while it waits for its retry. */
-function mayBeAbandoned({ started }: Books, { job, processes, forMs, untilMs }: Run): boolean {
+export function mayBeAbandoned({ started }: Books, { job, processes, forMs, untilMs }: Run): boolean {
   const awaitsRetry = job.latest_only === true && lastAttempts(job, processes).some((one) => mayBeRetried(job, one));
   return (
     awaitsRetry &&

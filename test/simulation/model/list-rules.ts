@@ -1,7 +1,7 @@
 import { type Books, describe, type Entry } from './books.ts';
-import { awaitsAll, cycleFinderOf } from './cycles.ts';
+import { awaitsAll } from './cycles.ts';
 import { type Answer, mayComplete, mayFailUnseen } from './health-rules.ts';
-import type { Contradiction, Listed } from './history.ts';
+import type { Contradiction, Listed, Note } from './history.ts';
 import { unmet } from './matching.ts';
 import { isKnownDelivery } from './requests.ts';
 import {
@@ -156,6 +156,9 @@ function isListed(books: Books, entry: Entry, atMs: number): Answer {
     : null;
 }
 
+const followsJoin = ({ inputs, processes }: Run): boolean =>
+  (inputs.length > 1 && processes.length > 0) || inputs.some(followsJoin);
+
 /** Whether an item of the list can stand for this request. */
 export function standsFor(
   { scheduledMs, order }: Pick<Listed, 'scheduledMs' | 'order'>,
@@ -164,6 +167,9 @@ export function standsFor(
   if (order !== run.order) return false;
   if (order.length > 1 || scheduledMs === run.processes[0]?.scheduledMs) return true;
   if (!run.isRequested && scheduledMs === run.forMs) return true;
+  // If a later result of a parent completes a blocked cycle, the cycle keeps its time.
+  const isEarlierInCycle = scheduledMs < run.forMs && run.forMs < scheduledMs + CYCLE_MS / 2;
+  if (isEarlierInCycle && followsJoin(run)) return true;
   const isNear = (fromMs: number, untilMs: number): boolean =>
     fromMs - SLACK_MS <= scheduledMs && scheduledMs <= untilMs + SLACK_MS;
   if (run.job.heartbeat !== undefined) return isNear(request.fromMs, request.untilMs);
@@ -242,15 +248,9 @@ const mayHaveBlocked = ({ timeline }: Books, { job, mayBeLate, processes }: Run)
         cause === 'manual' || timeline.deeds(job, ['cutAgent'], startMs, endMs).some((cut) => cut.node === node),
     ));
 
-/** A later result of a parent that is due more often can complete a blocked cycle, until the next cycle is closer. */
-function mayCompleteBlockedCycle(books: Books, run: Run, cycleMs: number): boolean {
-  const notes = books.history.notes.filter(({ job, fromMs }) => job === run.job.name && fromMs === cycleMs);
-  const isLaterResult = ({ job: parent, forMs }: Run): boolean =>
-    notes.some(({ reason }) => reason.includes(`by ${parent.name}`)) &&
-    forMs > Math.max(run.forMs, cycleMs) &&
-    (forMs <= cycleMs + CYCLE_MS / 2 || books.timeline.dueTimes(parent).find((dueMs) => dueMs > cycleMs) === forMs);
-  return run.inputs.some(isLaterResult) && cycleFinderOf(books, run.job) === undefined;
-}
+/** Another result of a parent can complete a blocked cycle. The run then uses a result that has waited in this cycle. */
+const mayCompleteBlockedCycle = ({ job, inputs }: Run, { fromMs, seenMs }: Note): boolean =>
+  awaitsAll(job) && inputs.some((input) => input.fromMs <= seenMs && (input.isRequested || input.forMs >= fromMs));
 
 /** The model doesn't know all cycles of a job with several parents, but those that Carillon has noted as missed must be listed. */
 function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
@@ -265,6 +265,7 @@ function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
     if (reason.endsWith('(latest_only)')) continue;
     const unseenMs = Math.max(fromMs, views.findLast(({ atMs }) => atMs < seenMs)?.atMs ?? 0);
     const mayClose = (run: Run): boolean => {
+      if (mayCompleteBlockedCycle(run, note)) return true;
       const isNear = Math.abs(run.forMs - fromMs) < CYCLE_MS;
       // In a job with several roots, a result without a due time can unblock a cycle.
       const hasOwnCycle = isDelivered(run) && timeline.rootsOf(job).length === 1;
@@ -274,7 +275,6 @@ function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
           Math.abs(run.forMs - fromMs) < SAME_TIME_MS ||
           (run.job === job && (isLatestOnly(job) || !reason.startsWith('blocked')))
         );
-      if (mayCompleteBlockedCycle(books, run, fromMs)) return true;
       // A poll with nothing to do moves its earlier result to a later cycle.
       if (run.job !== job && may(run, 'idle')) return true;
       return (

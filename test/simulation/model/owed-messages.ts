@@ -1,5 +1,6 @@
 import type { Books, Entry } from './books.ts';
 import { isPausedByFailures, mayBePausedByFailures, mayBeUntold } from './health-rules.ts';
+import type { JobView } from './history.ts';
 import { isCutShort } from './list-rules.ts';
 import { unmet } from './matching.ts';
 import { type Event, type Message, messagesOf } from './messages.ts';
@@ -7,8 +8,8 @@ import { errorOf } from './outputs.ts';
 import { FIRST_ALARM_MS, FIRST_PAUSE_MS, type Finding, GATHER_MS, Reader } from './reader.ts';
 import { addressOf, channelsOf, eventsOf, hasObserver } from './recipients.ts';
 import { mayBeAboutStep } from './requests.ts';
-import { followsLateResult, followsUser, may, must, type Run, watchedProcessesOf } from './runs.ts';
-import { type Action, type Job, msOf } from './scenario.ts';
+import { followsLateResult, followsUser, hasWorked, may, must, type Run, watchedProcessesOf } from './runs.ts';
+import { type Action, agentFaults, type Job, msOf } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
 /* While the servers and the receivers work, the manual says exactly which messages a recipient gets. Each of them must arrive. */
@@ -28,7 +29,7 @@ function failures(reader: Reader): readonly Owed[] {
   const pausesJob = (run: Run): boolean =>
     must(run, 'failure') &&
     isPausedByFailures(books, job, run.untilMs + 1) &&
-    !mayBePausedByFailures(books, job, run.fromMs - 1_000, run.fromMs - 1_000);
+    !mayBePausedByFailures(books, job, run.fromMs - 1_000, run.fromMs - SLACK_MS - 1);
   const runs = new Set([...(reader.repeatMs === 0 ? reader.reportableFailures : []), ...reader.runs.filter(pausesJob)]);
   return [...runs].map(({ fromMs, untilMs }) => ({ event: 'failure', fromMs, untilMs }));
 }
@@ -55,11 +56,30 @@ function recoveries(reader: Reader): readonly Owed[] {
   const owed = new Map<Run, Owed>();
   for (const { atMs, event, problem } of reader.messages) {
     const needsEnd = events.includes(event) || (event === 'missed' && problem !== undefined);
-    const isLater = ({ fromMs, mayBeLate, processes }: Run): boolean =>
-      fromMs > atMs || (mayBeLate && processes.some(({ endMs }) => endMs > atMs));
+    const isLater = ({ fromMs, untilMs, mayBeLate, processes }: Run): boolean =>
+      fromMs > atMs || (mayBeLate && untilMs > atMs && processes.some(({ endMs }) => endMs > atMs));
     const success = runs.find((run) => isLater(run) && needsEnd && reader.isCurrentSuccess(run));
     if (success !== undefined && !books.timeline.has(job, silentEndsOf(event), atMs, success.untilMs))
       owed.set(success, { event: 'recovery', fromMs: atMs, untilMs: success.untilMs });
+  }
+  return [...owed.values()];
+}
+
+/** During a fault, the model doesn't know which success counts. But if the API shows that a reported trouble is over, that is news. */
+function shownRecoveries(reader: Reader): readonly Owed[] {
+  const { books, job, messages } = reader;
+  const { views, processes } = books.history;
+  if (!reader.wants('recovery') || job.ephemeral === true) return [];
+  const works = (view: JobView | undefined): boolean => view?.problems.length === 0 && !view.isFailing;
+  const owed = new Map<number, Owed>();
+  for (const { event, problem, atMs: fromMs } of messages) {
+    const untilMs = views.find(({ atMs, jobs }) => atMs > fromMs && works(jobs.get(job.name)))?.atMs;
+    if (problem === undefined || event === 'recovery' || event === 'slow' || untilMs === undefined) continue;
+    const hasSucceeded = processes.some(
+      (one) => one.job === job.name && hasWorked(one) && fromMs < one.endMs && one.endMs < untilMs,
+    );
+    if (hasSucceeded && !books.timeline.has(job, silentEndsOf(event), fromMs, untilMs))
+      owed.set(untilMs, { event: 'recovery', fromMs, untilMs });
   }
   return [...owed.values()];
 }
@@ -152,8 +172,11 @@ function absentParts(reader: Reader): readonly Owed[] {
 /** The same rules apply to all recipients, so a webhook and the URLs for pings get the same events. */
 function eventsOfOtherProgram({ books, job, channel }: Reader): readonly Owed[] {
   const other = messagesOf(books.history.received, job, channel === 'ping' ? 'webhook' : 'ping');
-  return other.flatMap(({ event, atMs }) =>
-    event === 'recovery' && channel === 'ping' ? [] : { event, fromMs: atMs, untilMs: atMs },
+  // The URL for recoveries only hears of the end of failures.
+  const endsFailure = (at: number): boolean =>
+    other.slice(0, at).findLast(({ event }) => event === 'failure' || event === 'recovery')?.event === 'failure';
+  return other.flatMap(({ event, atMs }, at) =>
+    event === 'recovery' && channel === 'ping' && !endsFailure(at) ? [] : { event, fromMs: atMs, untilMs: atMs },
   );
 }
 
@@ -278,11 +301,11 @@ function newsOfHook(hook: Reader): readonly Message[] {
     const before = messages.slice(0, at).findLast(({ event }) => event === 'failure');
     // The failure of a disabled job belongs to no problem, so the next one is news.
     if (message.event !== 'failure' || before?.problem === undefined || message.text.includes('paused')) return true;
-    const hasWorked = hook.runs.some(
+    const hasSucceeded = hook.runs.some(
       (run) => run.fromMs > before.atMs && run.fromMs < message.atMs && hook.isCurrentSuccess(run),
     );
     const hasRecovered = hook.about('recovery', before.atMs + SLACK_MS, message.atMs).length > 0;
-    return hasWorked || hasRecovered || hasOwnError(message) !== hasOwnError(before);
+    return hasSucceeded || hasRecovered || hasOwnError(message) !== hasOwnError(before);
   });
 }
 
@@ -366,7 +389,23 @@ function news(reader: Reader): readonly Owed[] {
       (one) =>
         one.job === job.name && one.startMs + limitMs < fromMs + SLACK_MS && one.endMs > untilMs + FIRST_DELAY_MS,
     );
-  return distinct.filter(isStillTrue).filter((one) => !distinct.some((other) => includes(other, one)));
+  const unknownMs = Math.min(...hooks.map((hook) => unpredictableSince(hook, job)));
+  const predictable = distinct.filter(({ untilMs }) => untilMs + FIRST_DELAY_MS < unknownMs);
+  return predictable.filter(isStillTrue).filter((one) => !distinct.some((other) => includes(other, one)));
+}
+
+/**
+ * The pauses between messages belong to problems. Returns since when the webhook of a job in the team no longer shows them:
+ * `repeat` hides the events of another job, or a job has two problems, between which its alarms can move.
+ */
+function unpredictableSince(hook: Reader, judged: Job): number {
+  const messages = hook.messages.filter(({ event, problem }) => event !== 'slow' && problem !== undefined);
+  const changesProblem = ({ problem }: Message, at: number): boolean => {
+    const before = messages[at - 1];
+    return before !== undefined && before.event !== 'recovery' && before.problem !== problem;
+  };
+  const first = hook.job !== judged && hook.repeatMs > 0 ? messages[0] : messages.find(changesProblem);
+  return first?.atMs ?? Number.POSITIVE_INFINITY;
 }
 
 /** Whether the message about one problem of a job makes that about another problem unnecessary. */
@@ -397,7 +436,11 @@ function sharedSince({ books, job }: Reader): number {
     .flatMap((other) =>
       own.filter(({ problem }) => problem === other.problem).map(({ atMs }) => Math.max(atMs, other.atMs)),
     );
-  return Math.min(...sinceMs);
+  // With `repeat`, a webhook may not hear of the problem of a node. Its end waits for all jobs of the recipient.
+  const ends = messagesOf(books.history.received, job, 'chat').filter(({ event }) => event === 'recovery');
+  const mayBeShared = ({ atMs }: Message): boolean =>
+    books.timeline.isDisturbed(0, atMs, agentFaults) && team.some((one) => troublesOf(books, one).length > 0);
+  return Math.min(...sinceMs, ...ends.filter(mayBeShared).map(({ atMs }) => atMs));
 }
 
 /** Emails and chats follow the same rules, so they get the same messages about the problems that a job has alone. */
@@ -419,8 +462,10 @@ function* checkLastNews(reader: Reader): Generator<Finding> {
   const last = troubles.at(-1);
   if (last === undefined || last.atMs > history.endMs || timeline.has(job, silentEndsOf(last.event), last.atMs)) return;
   const hasNewsSince = (sinceMs: number): boolean => messages.some(({ atMs }) => atMs > sinceMs);
-  if (last.event !== 'overdue' && !timeline.has(job, ['acknowledge']) && !hasNewsSince(last.atMs))
-    yield ['the last trouble of a job is never reported', last.atMs];
+  // If the webhook was unreachable, people may have heard of the event before it.
+  const mayLackNews =
+    last.event === 'overdue' || timeline.has(job, ['acknowledge']) || !reader.isReachable(last.atMs, last.atMs);
+  if (!mayLackNews && !hasNewsSince(last.atMs)) yield ['the last trouble of a job is never reported', last.atMs];
 
   const success = runs.find((run) => may(run, 'success', 'idle') && run.untilMs > last.atMs);
   const team = timeline.jobs.filter((one) => addressOf(one, reader.channel) === addressOf(job, reader.channel));
@@ -462,7 +507,12 @@ function groupsOf({ channel, isPerson }: Reader): readonly (readonly ((reader: R
   if (channel === 'observer') return [[misses], [absentParts]];
   return isPerson
     ? [[news]]
-    : [[failures, delayedFailures, recoveries, misses, slowRuns, reminders], [notedMisses], [absentParts]];
+    : [
+        [failures, delayedFailures, recoveries, misses, slowRuns, reminders],
+        [shownRecoveries],
+        [notedMisses],
+        [absentParts],
+      ];
 }
 
 export function* checkOwedMessages(reader: Reader): Generator<Finding> {
@@ -470,10 +520,11 @@ export function* checkOwedMessages(reader: Reader): Generator<Finding> {
   const isCalm = ({ fromMs, untilMs }: Owed): boolean =>
     fromMs < books.history.endMs - 1_000 &&
     (isPerson ? reader.isUndisturbed(0, untilMs) : reader.isReachable(fromMs, untilMs));
+  // After a problem has ended without a message, the model doesn't know what is news to people.
   const isSilenced = ({ fromMs, untilMs }: Owed): boolean =>
     isPerson
       ? books.timeline.has(job, ['acknowledge', 'delete'], fromMs - 5_000, untilMs + GATHER_MS) ||
-        books.timeline.has(job, ['disable'], fromMs, untilMs + GATHER_MS)
+        books.timeline.has(job, ['disable', 'dismiss'], 0, untilMs + GATHER_MS)
       : reader.isSilenced(untilMs);
   // The news that failures have paused a job is outdated once a user has resumed it.
   const mayBeOutdated = ({ event, fromMs, untilMs }: Owed): boolean =>

@@ -283,6 +283,14 @@ export const reasons: readonly Reason[] = [
       rivals.some(({ request }) => request.untilMs >= fromMs - SLACK_MS && request.fromMs <= untilMs + SLACK_MS),
   },
   {
+    // After an outage, several due times are launched together.
+    name: 'replaced before its command started',
+    needsNoNote: true,
+    fates: { due: skipped },
+    wasTrue: ({ job, timeline, fromMs, untilMs }) =>
+      job.concurrency === 'replace' && timeline.isDisturbed(fromMs, untilMs),
+  },
+  {
     name: 'too late',
     text: /not launched in time/,
     fates: { due: notDone },

@@ -1,7 +1,15 @@
 import type { Books } from './books.ts';
 import { cyclesOf } from './cycles.ts';
-import type { Note } from './history.ts';
-import { eachCounts, isDelivered, type Purpose, purposeOfDueTime, purposeOfRequest, type StartedRun } from './runs.ts';
+import type { History, Note } from './history.ts';
+import {
+  eachCounts,
+  isDelivered,
+  type Purpose,
+  purposeOfDueTime,
+  purposeOfRequest,
+  type Run,
+  type StartedRun,
+} from './runs.ts';
 import { CREATED_S, isOnAllNodes, type Job, msOf, planOf } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
@@ -147,12 +155,16 @@ const steps = ({ timeline }: Books, job: Job): readonly Request[] =>
       ),
   );
 
-/** The note about the absent host of a rerun or a backfill has the time that the step is for. */
-export const mayBeAboutStep = ({ history }: Books, { job, fromMs, reason }: Note): boolean =>
+/** Whether a note may be about the absent host of a rerun or a backfill, or of a child that follows it. */
+export const mayBeAboutStep = ({ history, started }: Books, { job, fromMs, reason }: Note): boolean =>
   reason.endsWith('was away') &&
+  started.some((run) => run.job.name === job && run.first.scheduledMs === fromMs && followsStep(history, run));
+
+const followsStep = (history: History, { job, processes: [first], inputs }: Run): boolean =>
+  inputs.some((input) => followsStep(history, input)) ||
   history.deeds.some(
     ({ atMs, steps = [] }) =>
-      atMs < history.repairMs && steps.some((step) => step.job === job && step.scheduledMs === fromMs),
+      atMs < history.repairMs && steps.some((step) => step.job === job.name && step.scheduledMs === first?.scheduledMs),
   );
 
 /** If a run can't wait for an absent host, the host's part may catch up once, in a run of its own. */

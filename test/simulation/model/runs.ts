@@ -159,7 +159,7 @@ class RunReader {
       ({ node, scheduledMs }) => node === first.node && scheduledMs !== first.scheduledMs,
     );
     const isPart = request?.type === 'runOn' && isOnAllNodes(job) && isOnlyNode !== true;
-    const continued = isPart || request?.type === 'runFailed' ? latest : undefined;
+    const continued = (isPart && latest?.order === first.order) || request?.type === 'runFailed' ? latest : undefined;
     const { work, forMs, order, inputs, isRequested } = continued ?? this.#purposeOf(job, first, earlier);
     const purpose = { job, work: first.isTrial ? '' : work, forMs, order, inputs, isRequested };
     const isOnSomeNodes = first.cause === 'manual' && !this.#timeline.isDisturbed(first.startMs, first.startMs);
@@ -241,8 +241,11 @@ class RunReader {
       outcomes.add('success').add('idle');
     // A run whose application reports too late counts as lost until then.
     const givenUpMs = presumed !== undefined ? answeredMs : Math.min(...last.map((one) => givenUpAt(job, one)));
-    // Retention may delete a lost attempt before its result arrives.
-    if (givenUpMs < endMs && job.retention !== undefined) outcomes.add('failure');
+    // Retention, or the deletion of its job, may delete a lost attempt before its result arrives.
+    const isUnheard = ({ node, startMs, endMs }: Process): boolean =>
+      timeline.deeds(job, ['cutAgent'], startMs, endMs).some((cut) => cut.node === node);
+    const mayBeDeleted = job.retention !== undefined || timeline.has(job, ['delete'], beganMs, Math.max(endMs, calmMs));
+    if (mayBeDeleted && (givenUpMs < endMs || last.some(isUnheard))) outcomes.add('failure');
     return {
       outcomes: [...outcomes],
       mayBeLate: isDisturbed || givenUpMs < endMs,

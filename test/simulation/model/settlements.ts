@@ -17,7 +17,7 @@ import {
   type StartedRun,
 } from './runs.ts';
 import { agentFaults, agents, isOnAllNodes, type Job, runsElsewhere, serverFaults } from './scenario.ts';
-import { SLACK_MS, type Timeline } from './timeline.ts';
+import { RECOVERY_MS, SLACK_MS, type Timeline } from './timeline.ts';
 
 /** One node's share of a debt, at the time of a view. */
 export interface Part {
@@ -161,7 +161,9 @@ function isSkipped({ books, job, debt, view }: Part): boolean {
     return timesMs.some((ms) => fromMs - SAME_TIME_MS < ms && ms < toMs + SAME_TIME_MS);
   };
   const states = notes.filter(isAtItsTime).map(({ state }) => state);
-  return states.includes('skipped') || !states.includes('missed');
+  const isSimultaneous = ({ work, forMs }: Run): boolean =>
+    work !== debt.purpose.work && Math.abs(forMs - debt.purpose.forMs) < SAME_TIME_MS;
+  return states.includes('skipped') || !states.includes('missed') || books.of(job).some(isSimultaneous);
 }
 
 function isCompletedOtherwise(part: Part): boolean {
@@ -211,7 +213,9 @@ function isNodeLeftOut(part: Part): boolean {
     return debt.parent === undefined || partsOfParent(part).some(isLeftOut);
   }
   // A new leader doesn't know the nodes that are away.
-  if (timeline.isDisturbed(first.scheduledMs, first.startMs, serverFaults)) return true;
+  const absences = timeline.deeds(job, agentFaults, first.scheduledMs - RECOVERY_MS, first.startMs);
+  const sinceMs = Math.min(first.scheduledMs, ...absences.map(({ atMs }) => atMs));
+  if (timeline.isDisturbed(sinceMs, first.startMs, serverFaults)) return true;
   const isFirstDelivery = ({ request, run }: Entry): boolean =>
     request.origin === 'delivery' && run.processes[0] === first;
   const waitsForNodes = job.catchup !== undefined && (first.cause !== 'manual' || debt.entries.some(isFirstDelivery));

@@ -1,5 +1,5 @@
 import { type Books, describe, type Entry } from './books.ts';
-import { awaitsAll, cycleFinderOf } from './cycles.ts';
+import { awaitsAll, cycleFinderOf, lacksDueTime } from './cycles.ts';
 import { isPausedByFailures, mayComplete } from './health-rules.ts';
 import type { Contradiction, Process } from './history.ts';
 import { mayBeOvertakenAt } from './reasons.ts';
@@ -246,10 +246,7 @@ function* checkInputs(books: Books, job: Job, { request, run }: Start): Generato
   const mayBeRepair = followsUser(run) || followsLateResult(run);
   if (apartMs > msOf(job.after?.within ?? '12h') && !mayBeRepair) yield 'a child uses a result that has expired';
   const findCycle = cycleFinderOf(books, job);
-  // If a heartbeat was disabled at its due time, a later ping is a result without one.
-  const isUndated = (input: Run): boolean =>
-    input.isPart ||
-    (input.job.heartbeat !== undefined && timeline.has(input.job, ['disable'], input.forMs, input.forMs));
+  const isUndated = (input: Run): boolean => input.isPart || lacksDueTime(books, input);
   const cycles = new Set(run.inputs.flatMap((input) => (isUndated(input) ? [] : (findCycle?.(input) ?? []))));
   if (
     cycles.size > 1 &&
@@ -264,7 +261,11 @@ function* checkInputs(books: Books, job: Job, { request, run }: Start): Generato
     other.processes.length > 0 &&
     other.inputs.some((one) => run.inputs.some((input) => one.job === input.job && one.work === input.work));
   const backfills = line.flatMap((one) => timeline.deeds(one, ['backfill'])).length;
-  if (books.entriesOf(job).filter(sharesInput).length > 1 + backfills) yield 'a child runs twice for a cycle';
+  // The part of an absent host has a separate run.
+  const hasSameNode = ({ run: other }: Entry): boolean =>
+    !isOnAllNodes(job) || other.processes.some(({ node }) => node === run.first.node);
+  if (books.entriesOf(job).filter(sharesInput).filter(hasSameNode).length > 1 + backfills)
+    yield 'a child runs twice for a cycle';
 }
 
 /** When a pause ends, a job that was due runs once, for its last due time. The deliveries of the pause run in their order. */

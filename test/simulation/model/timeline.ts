@@ -4,7 +4,7 @@ import { type Action, CREATED_S, type Job, msOfTime, nodeFaults, parentsOf } fro
 /** Time for messages and commits. */
 export const SLACK_MS = 400;
 /** After a fault, elections and expired leases can take this long. */
-const RECOVERY_MS = 28_000;
+export const RECOVERY_MS = 28_000;
 
 export type DeedOf<Type extends Action['type']> = Deed & { readonly type: Type };
 

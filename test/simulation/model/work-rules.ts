@@ -36,9 +36,10 @@ function* checkRepetitions({ timeline }: Books, job: Job, debts: readonly Debt[]
   const line = timeline.lineOf(job);
   // Such a job runs after each result for an input, including those of repetitions.
   if (line.some(({ after }) => after?.on !== undefined)) return;
-  // The guarantee P2 has an exception for lost attempts that retention deletes.
+  // The guarantee P2 has an exception for lost attempts that are deleted.
   const mayBeForgotten = (one: Process): boolean =>
-    job.retention !== undefined && (givenUpAt(job, one) < one.endMs || timeline.isDisturbed(one.startMs, one.endMs));
+    (job.retention !== undefined || timeline.has(job, ['delete'], one.startMs)) &&
+    (givenUpAt(job, one) < one.endMs || timeline.isDisturbed(one.startMs, one.endMs));
   for (const { purpose, processes, entries } of debts)
     for (const again of processes) {
       const isWanted = line.some((one) => timeline.has(one, ['backfill', 'runOn', 'runFailed'], 0, again.startMs));
