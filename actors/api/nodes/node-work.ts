@@ -18,11 +18,12 @@ import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/reco
 import { unrepeatedByJob } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
 import { explained } from '../runs/launch-schemas.ts';
-import { type AgendaServices, type FirstDue, findDueOnNode } from '../schedules/agenda-routes.ts';
+import type { AgendaServices } from '../schedules/agenda-routes.ts';
 import { timeOf } from '../server/answers.ts';
 import { route } from '../server/route.ts';
 import type { ClusterMember } from './cluster-view.ts';
 import { findMember, isRunning } from './members.ts';
+import { type NextStart, readNextStarts } from './next-starts.ts';
 
 const limits = {
   /** Maximum number of rows in each list about the work of a node. */
@@ -47,9 +48,10 @@ const workSchema = objectOf({
   due: {
     ...objectOf({
       has_more: flag,
-      rows: listOf(objectOf({ job: text, at: time, only_here: flag, usual_ms: optional(count) })),
+      rows: listOf(objectOf({ job: text, at: time, only_here: flag, usual_ms: optional(count), note: optional(text) })),
     }),
-    description: 'The next jobs that may run here and are due within 24 hours, each with its first time.',
+    description:
+      'The next jobs that may start here within 24 hours, each with its first start. Paused and skipped times are left out. `note` names a cause other than the schedule, and a cordon.',
   },
   only_here: section(
     'The enabled jobs that no other node can run now, unless their schedules have ended.',
@@ -73,7 +75,7 @@ interface Found {
   readonly prefix: string;
   readonly executions: readonly ExecutionRecord[];
   readonly waiting: readonly UnplacedWork[];
-  readonly due: readonly FirstDue[];
+  readonly due: readonly NextStart[];
   readonly onlyHere: readonly JobName[];
 }
 
@@ -127,6 +129,18 @@ function rebootSentences({ cluster }: AgendaServices, { member, prefix, onlyHere
   return sentences;
 }
 
+const causeNotes: Readonly<Partial<Record<NextStart['cause'], string>>> = {
+  parents: 'after another job',
+  plan: 'planned run',
+  retry: 'retry',
+  end_of_pause: 'when the pause ends',
+};
+
+function noteOnStart(cause: NextStart['cause'], { cordon }: ClusterMember): string | undefined {
+  const notes = [causeNotes[cause], cordon && "won't start here while the node is cordoned"];
+  return notes.filter((note) => note !== undefined).join('; ') || undefined;
+}
+
 function* workJson(services: AgendaServices, found: Found): TimeSliced<Work> {
   const { member, prefix, executions, due, onlyHere } = found;
   const usualMs = usualDurations(services.state);
@@ -143,10 +157,11 @@ function* workJson(services: AgendaServices, found: Found): TimeSliced<Work> {
     })),
     due: {
       has_more: due.length > limits.listedRows,
-      rows: due.slice(0, limits.listedRows).map(({ job, atMs }) => ({
+      rows: due.slice(0, limits.listedRows).map(({ job, atMs, cause }) => ({
         job,
         at: timeOf(atMs),
         only_here: bound.has(job),
+        note: noteOnStart(cause, member),
         usual_ms: usualMs(job) ?? undefined,
       })),
     },
@@ -167,15 +182,16 @@ const getNodeWork = route('GET /v1/members/:node/work', {
     const member = findMember(services, path.node);
     const prefix = caller?.jobs ?? '';
     return ({ answer }) =>
-      findDueOnNode(services, { node: member.name, prefix, limit: limits.listedRows + 1 }, (due) =>
-        activeWork.executions(null, (executions) =>
-          activeWork.waiting(null, (waiting) =>
-            jobIndex((index) => {
-              const all = index.enabledWhere(runsOnlyOn(cluster.regionMembers(), member.name));
-              const onlyHere = all.filter((job) => job.startsWith(prefix));
-              runInSlices(workJson(services, { member, prefix, executions, waiting, due, onlyHere }), after, answer);
-            }),
-          ),
+      activeWork.executions(null, (executions) =>
+        activeWork.waiting(null, (waiting) =>
+          jobIndex((index) => {
+            const all = index.enabledWhere(runsOnlyOn(cluster.regionMembers(), member.name));
+            const onlyHere = all.filter((job) => job.startsWith(prefix));
+            const search = { node: member.name, prefix, limit: limits.listedRows + 1, waiting };
+            runInSlices(readNextStarts(services, index, search), after, (due) =>
+              runInSlices(workJson(services, { member, prefix, executions, waiting, due, onlyHere }), after, answer),
+            );
+          }),
         ),
       );
   },

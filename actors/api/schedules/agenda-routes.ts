@@ -104,28 +104,6 @@ function agendaQuery(
   };
 }
 
-export type FirstDue = Pick<AgendaEntry['items'][number], 'job' | 'atMs'>;
-
-/** Finds the next `limit` jobs that may run on a node within 24 hours, each with its first time, in this order. */
-export function findDueOnNode(
-  services: AgendaServices,
-  { node, prefix, limit }: { readonly node: string; readonly prefix: string; readonly limit: number },
-  done: (due: readonly FirstDue[]) => void,
-): void {
-  const from = services.nowMs();
-  const wanted = { from, to: wallMs(from + 24 * HOUR_MS), owner: '', node, frequent: true, jobs: limit };
-  const query = agendaQuery(services, wanted, prefix);
-  services.jobIndex((index) => {
-    const jobs = index.agenda({ ...query, endedSince: Number.POSITIVE_INFINITY });
-    runInSlices(readAgenda(services, query, jobs, new Map()), services.after, ({ entries }) => {
-      const first = new Map<JobName, FirstDue>();
-      for (const { items } of entries.filter(({ state }) => state === 'upcoming'))
-        for (const item of items) if (!first.has(item.job)) first.set(item.job, item);
-      done([...first.values()].sort((a, b) => a.atMs - b.atMs).slice(0, limit));
-    });
-  });
-}
-
 /** Number of jobs to read in one slice, which takes a few milliseconds. */
 const JOBS_PER_SLICE = 20;
 
@@ -185,7 +163,15 @@ interface Upcoming {
 /** A job in an entry. Null if it was deleted in the meantime. `upcoming` is null for past runs. */
 function itemJson(
   services: Pick<Services, 'state' | 'rules' | 'nowMs'>,
-  { job: name, atMs, run, repetition = null, isPlanned = false }: AgendaEntry['items'][number],
+  {
+    job: name,
+    atMs,
+    run,
+    repetition = null,
+    isPlanned = false,
+    isAfterPause,
+    ignoresPauses,
+  }: AgendaEntry['items'][number],
   upcoming: Upcoming | null,
 ): ShownJob | null {
   const { state, rules } = services;
@@ -198,10 +184,11 @@ function itemJson(
     ...runOf(services, run),
     duration_ms: run.state.result === 'running' ? undefined : durationMs(run),
   };
-  // Runs that users have planned start even if schedules are paused.
-  const pause = isPlanned
-    ? undefined
-    : upcoming?.pauses.find((one) => one.fromMs <= atMs && atMs < one.untilMs && selectsJob(one.selector, job));
+  // Runs that users have planned, and the children of requested runs, start even if schedules are paused.
+  const pause =
+    isPlanned || ignoresPauses
+      ? undefined
+      : upcoming?.pauses.find((one) => one.fromMs <= atMs && atMs < one.untilMs && selectsJob(one.selector, job));
   return {
     job: name,
     at: timeOf(atMs),
@@ -215,9 +202,12 @@ function itemJson(
     ...past,
     usual_ms: upcoming?.usualMs(name) ?? undefined,
     planned: isPlanned || undefined,
+    after_pause: isAfterPause,
     paused_until: pause && timeOf(pause.untilMs),
     paused_after_failures: upcoming !== null && !isPlanned && isPausedByFailures(job) ? job.failuresInRow : undefined,
-    skipped: (upcoming !== null && !isPlanned && skippedDueMs(rules, job, services.nowMs()) === atMs) || undefined,
+    skipped:
+      (upcoming !== null && !isPlanned && !isAfterPause && skippedDueMs(rules, job, services.nowMs()) === atMs) ||
+      undefined,
   };
 }
 

@@ -40,6 +40,7 @@ const job = objectOf({
   next_attempt: optional(nextAttempt),
   repeated_by: optional(repeatedBy),
   planned: optional({ ...flag, description: 'Whether a user has planned this run, in addition to the schedule.' }),
+  after_pause: optional({ ...flag, description: 'Whether this upcoming run starts because a pause ends.' }),
   paused_until: optional({ ...time, description: 'If schedules are paused at this time: the end of the pause.' }),
   paused_after_failures: optional({
     ...count,

@@ -1,5 +1,5 @@
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
-import { type JobName, startOfMinute, type WallMs, wallNsOf } from '../../../src/common/units.ts';
+import { type JobName, startOfMinute, type WallMs, wallMs, wallNsOf } from '../../../src/common/units.ts';
 import type { ListedJob } from '../../../src/state/jobs/listed-job.ts';
 import type { RunEntry } from '../../../src/state/machine/reads.ts';
 import { describeReason } from '../../../src/state/runs/explanations/reason-texts.ts';
@@ -12,6 +12,7 @@ import { upcomingPlans } from '../../../src/state/runs/planned-runs.ts';
 import type { Reason } from '../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { StoredRun } from '../../../src/state/runs/runs.ts';
+import { readPausedJobs } from '../pauses/paused-jobs.ts';
 import { runStates } from '../runs/run-schemas.ts';
 import type { WhyOutcome } from '../runs/why/situation.ts';
 import { runningOf } from '../runs/why/verdict.ts';
@@ -46,6 +47,10 @@ interface AgendaItem {
   readonly repetition?: StoredRun | null;
   /** Whether a user has planned this run, in addition to the schedule. */
   readonly isPlanned?: boolean;
+  /** Whether the run starts because a pause ends. */
+  readonly isAfterPause?: true | undefined;
+  /** See `ExpectedStart`. */
+  readonly ignoresPauses?: boolean | undefined;
 }
 
 /** All runs that are due in the same minute and have the same state and reason. */
@@ -124,6 +129,7 @@ export function* readAgenda(
   if (query.toMs > nowMs) {
     yield* addUpcoming(sources, query, jobs, found);
     yield* addTriggered(sources, query, jobs, found);
+    yield* addAfterPauses(sources, query, jobs, found);
     addPlanned(sources, query, found);
   }
   if (query.fromMs <= nowMs) {
@@ -172,12 +178,42 @@ function* addTriggered(
   const expected = new ExpectedStarts(sources, { nowMs, toMs, hasFrequent });
   for (const [index, name] of triggered.entries()) {
     if (index % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
-    const { startsMs, isFrequent } = expected.of(name);
-    if (isFrequent && !hasFrequent) hidden.add(name);
-    else
-      for (const atMs of startsMs)
-        if (atMs >= Math.max(fromMs, nowMs) && atMs < toMs)
-          entries.add('upcoming', undefined, [name], { atMs, run: null });
+    const { starts, prevented, isHidden } = expected.of(name);
+    if (isHidden) hidden.add(name);
+    for (const { atMs, cause, ignoresPauses } of isHidden ? [] : [...starts, ...prevented]) {
+      if (atMs < fromMs || atMs >= toMs) continue;
+      if (cause === 'parents') entries.add('upcoming', undefined, [name], { atMs, run: null, ignoresPauses });
+      if (cause === 'end_of_pause') entries.add('upcoming', undefined, [name], { atMs, run: null, isAfterPause: true });
+    }
+  }
+}
+
+/** Adds the runs with which jobs without parents start when their pauses end. */
+function* addAfterPauses(
+  sources: Sources,
+  { fromMs, toMs, hasFrequent }: AgendaQuery,
+  { scheduled }: AgendaJobs,
+  { entries, hidden, nowMs }: Found,
+): TimeSliced<void> {
+  const isInPeriod = (atMs: WallMs): boolean => atMs >= fromMs && atMs < toMs;
+  const pauses = sources.state.list('schedulePauses');
+  const endsMs = pauses.map(({ untilMs }) => untilMs).filter(isInPeriod);
+  if (endsMs.length === 0) return;
+  const lastEndMs = wallMs(Math.max(...endsMs));
+  const paused = yield* readPausedJobs(sources.state, pauses);
+  const expected = new ExpectedStarts(sources, { nowMs, toMs, hasFrequent });
+  let steps = 0;
+  for (const { timing, name, jobs } of scheduled) {
+    const [dueMs] = new DueMinutes(sources.rules, timing, name).between(nowMs, lastEndMs);
+    for (const job of jobs) {
+      steps += 1;
+      if (steps % JOBS_PER_SLICE === 0) yield;
+      const mayBeAffected = dueMs !== undefined || paused.has(job);
+      if (!mayBeAffected || hidden.has(job)) continue;
+      const atMs = expected.of(job).starts.find(({ cause }) => cause === 'end_of_pause')?.atMs;
+      if (atMs !== undefined && isInPeriod(atMs))
+        entries.add('upcoming', undefined, [job], { atMs, run: null, isAfterPause: true });
+    }
   }
 }
 

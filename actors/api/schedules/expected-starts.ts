@@ -1,20 +1,48 @@
-import { type JobName, jobName, type WallMs, wallMs } from '../../../src/common/units.ts';
+import { type JobName, jobName, type NodeName, type Stamp, type WallMs, wallMs } from '../../../src/common/units.ts';
+import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
+import { timingText } from '../../../src/state/jobs/listed-job.ts';
 import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
+import { ignoresPauses } from '../../../src/state/pauses/pause-rules.ts';
+import type { SchedulePause } from '../../../src/state/pauses/records.ts';
+import { pausedJobKey } from '../../../src/state/pauses/schedule-pauses.ts';
+import { skippedDueMs } from '../../../src/state/pauses/skipped-run.ts';
 import { awaitedParents, awaitsAll, parentsOf } from '../../../src/state/runs/chains/after.ts';
-import { usualDurations } from '../runs/execution-texts.ts';
+import { nextAttemptOf } from '../../../src/state/runs/explanations/next-attempt.ts';
+import { findPeriodReason } from '../../../src/state/runs/launch-rules.ts';
+import { upcomingRefs } from '../../../src/state/runs/planned-runs.ts';
+import { startOf, usualDurations } from '../runs/execution-texts.ts';
+import { runningOf } from '../runs/why/verdict.ts';
 import type { Services } from '../server/services.ts';
 import { DueMinutes } from './due-minutes.ts';
 
-interface ExpectedRuns {
-  /** The start times in chronological order. If the job is running, the first one is in the past. */
-  readonly startsMs: readonly WallMs[];
-  /** True if these runs are triggered by a job that is due every few minutes. */
-  readonly isFrequent: boolean;
-  /** Whether only runs that have already started will take place, because the schedule is paused after failures. */
-  readonly isPaused?: boolean;
+export interface ExpectedStart {
+  readonly atMs: WallMs;
+  /** `running`: the start is in the past, but the children of the run are still to come. */
+  readonly cause: 'schedule' | 'parents' | 'plan' | 'retry' | 'end_of_pause' | 'running';
+  /** Whether a user has requested the run or begun its chain, so that pauses don't apply. */
+  readonly ignoresPauses?: boolean;
+  /** Set if the run has already begun. */
+  readonly runStamp?: Stamp;
+  /** Set if the node is already known. */
+  readonly node?: NodeName | null;
 }
 
-const none: ExpectedRuns = { startsMs: [], isFrequent: false };
+interface ExpectedRuns {
+  /** In chronological order. Retries and the run after a pause may be later than the period. */
+  readonly starts: readonly ExpectedStart[];
+  /** The starts that parents would cause if the job weren't paused. */
+  readonly prevented: readonly ExpectedStart[];
+  /** True if the job is triggered by one that is due every few minutes, and these runs are left out. */
+  readonly isHidden: boolean;
+}
+
+/** What the schedule or the parents of a job cause. */
+interface RegularRuns extends ExpectedRuns {
+  /** The first time at which a pause prevents a start. */
+  readonly firstPausedMs?: WallMs | undefined;
+}
+
+const none: RegularRuns = { starts: [], prevented: [], isHidden: false };
 
 interface Period {
   readonly nowMs: WallMs;
@@ -22,68 +50,151 @@ interface Period {
   readonly hasFrequent: boolean;
 }
 
+type Sources = Pick<Services, 'state' | 'rules'>;
+
+/** Pauses begin when they are created, so there are no gaps between them. 0 if there are none. */
+const endOf = (pauses: readonly SchedulePause[]): WallMs =>
+  wallMs(Math.max(0, ...pauses.map(({ untilMs }) => untilMs)));
+
 /**
- * Estimates the start times of jobs that run after other jobs, from the due times and the usual durations of those
- * other jobs.
+ * Predicts when jobs really start, which pauses, skips, plans and retries make different from their due times. The starts
+ * of children are estimated from the usual durations of their parents.
  */
 export class ExpectedStarts {
-  readonly #sources: Pick<Services, 'state' | 'rules'>;
+  readonly #sources: Sources;
   readonly #period: Period;
   readonly #usualMs: (job: JobName) => number | null;
-  readonly #known = new Map<JobName, ExpectedRuns>();
+  readonly #pauses: readonly SchedulePause[];
+  readonly #parents = new Map<string, ExpectedRuns>();
 
-  constructor(sources: Pick<Services, 'state' | 'rules'>, period: Period) {
+  constructor(sources: Sources, period: Period) {
     this.#sources = sources;
     this.#period = period;
     this.#usualMs = usualDurations(sources.state);
+    this.#pauses = sources.state.list('schedulePauses');
   }
 
-  /** Returns the expected runs of a job until the end of the period. */
+  /** Returns the expected runs of a job. Of the starts by its own schedule, only the first one is included. */
   of(name: JobName): ExpectedRuns {
-    const known = this.#known.get(name);
+    return this.#predict(name, 'first');
+  }
+
+  #ofParent(name: string): ExpectedRuns {
+    const known = this.#parents.get(name);
     if (known !== undefined) return known;
     // Prevents endless recursion, because older releases accepted jobs that run after themselves.
-    this.#known.set(name, none);
-    const job = this.#sources.state.job(name);
-    if (job === undefined || job.disabled) return none;
-    const { startsMs, isFrequent } = parentsOf(job).length === 0 ? this.#scheduled(name) : this.#triggered(job);
-    const [latest] = this.#sources.state.latestExecutions(name, 1);
-    const running = latest?.state.result === 'running' ? [latest.scheduledAtMs] : [];
-    const runs = { startsMs: [...running, ...startsMs], isFrequent, isPaused: isPausedByFailures(job) };
-    this.#known.set(name, runs);
+    this.#parents.set(name, none);
+    const runs = this.#predict(jobName(name), 'all');
+    this.#parents.set(name, runs);
     return runs;
   }
 
-  #scheduled(name: JobName): ExpectedRuns {
-    const { nowMs, toMs, hasFrequent } = this.#period;
-    const timing = this.#sources.state.listedJob(name)?.timing ?? '';
-    if (timing === '') return none;
-    const due = new DueMinutes(this.#sources.rules, timing, name);
-    const isFrequent = due.isFrequentAt(nowMs);
-    return { startsMs: isFrequent && !hasFrequent ? [] : [...due.between(nowMs, toMs)], isFrequent };
+  #predict(name: JobName, dueTimes: 'first' | 'all'): ExpectedRuns {
+    const job = this.#sources.state.job(name);
+    if (job === undefined || job.disabled) return none;
+    const pauses = this.#pauses.filter(({ selector }) => selectsJob(selector, job));
+    const pauseEndMs = endOf(pauses);
+    const regular =
+      parentsOf(job).length === 0 ? this.#scheduled(job, pauseEndMs, dueTimes) : this.#triggered(job, pauseEndMs);
+    const starts = [
+      ...this.#open(job),
+      ...this.#planned(job),
+      ...this.#afterPause(job, pauses, regular),
+      ...regular.starts,
+    ];
+    starts.sort((a, b) => a.atMs - b.atMs);
+    return { starts, prevented: regular.prevented, isHidden: regular.isHidden };
   }
 
-  #triggered(job: JobRecord): ExpectedRuns {
+  #scheduled(job: JobRecord, pauseEndMs: WallMs, dueTimes: 'first' | 'all'): RegularRuns {
+    const { nowMs, toMs, hasFrequent } = this.#period;
+    const { rules } = this.#sources;
+    const due = new DueMinutes(rules, timingText(job), job.name);
+    if (dueTimes === 'all' && !hasFrequent && due.isFrequentAt(nowMs)) return { ...none, isHidden: true };
+    if (isPausedByFailures(job)) return none;
+    const skippedUntilMs = skippedDueMs(rules, job, nowMs) ?? job.movedUntilMs;
+    const fromMs = wallMs(Math.max(nowMs, skippedUntilMs + 1));
+    const [firstPausedMs] = due.between(fromMs, pauseEndMs);
+    const starts: ExpectedStart[] = [];
+    for (const atMs of due.between(wallMs(Math.max(fromMs, pauseEndMs)), toMs)) {
+      starts.push({ atMs, cause: 'schedule' });
+      if (dueTimes === 'first') break;
+    }
+    return { ...none, starts, firstPausedMs };
+  }
+
+  #triggered(job: JobRecord, pauseEndMs: WallMs): RegularRuns {
     // This job only runs if another job fails, and failures can't be predicted.
     if (job.after?.on === 'failure') return none;
     const parents = parentsOf(job);
-    const ends = parents.flatMap((parent) => {
-      const tookMs = this.#usualMs(jobName(parent)) ?? 0;
-      const { startsMs, isPaused } = this.of(jobName(parent));
-      return startsMs
-        .filter((startMs) => isPaused !== true || startMs < this.#period.nowMs)
-        .map((startMs) => ({ parent, atMs: wallMs(Math.max(this.#period.nowMs, startMs + tookMs)) }));
-    });
-    const isFrequent = parents.some((parent) => this.of(jobName(parent)).isFrequent);
+    const ends = parents.flatMap((parent) => this.#endsOf(parent));
     const awaited = awaitedParents(job)?.jobs;
     const ended = new Set(parents.filter((parent) => awaited?.includes(parent) === false));
-    const startsMs: WallMs[] = [];
-    for (const { parent, atMs } of ends.sort((a, b) => a.atMs - b.atMs)) {
+    const starts: ExpectedStart[] = [];
+    const prevented: ExpectedStart[] = [];
+    for (const { parent, ...end } of ends.sort((a, b) => a.atMs - b.atMs)) {
       ended.add(parent);
       if (awaitsAll(job) && ended.size < parents.length) continue;
-      startsMs.push(atMs);
       ended.clear();
+      const isPaused = end.atMs < pauseEndMs && !end.ignoresPauses;
+      if (isPaused || isPausedByFailures(job)) prevented.push({ ...end, cause: 'parents' });
+      else starts.push({ ...end, cause: 'parents' });
     }
-    return { startsMs, isFrequent };
+    const isHidden = parents.some((parent) => this.#ofParent(parent).isHidden);
+    return { starts, prevented, isHidden, firstPausedMs: prevented[0]?.atMs };
+  }
+
+  #endsOf(parent: string) {
+    const tookMs = this.#usualMs(jobName(parent)) ?? 0;
+    const { starts } = this.#ofParent(parent);
+    // A run on several nodes can have several unfinished attempts, but only the last one triggers the children.
+    const lastOfRun = new Map(starts.map((start) => [start.runStamp ?? start, start]));
+    return [...lastOfRun.values()].map((start) => ({
+      parent,
+      atMs: wallMs(Math.max(this.#period.nowMs, start.atMs + tookMs)),
+      ignoresPauses: start.ignoresPauses === true,
+    }));
+  }
+
+  /** Yields the running attempts, and the retries whose time is known. */
+  *#open(job: JobRecord): Generator<ExpectedStart> {
+    if (job.openRuns === 0) return;
+    const { state } = this.#sources;
+    const retries = state.waitingWork(job.name).filter((work) => nextAttemptOf(work, job, this.#period.nowMs) !== null);
+    const keepsNode = job.retry?.elsewhere !== true;
+    for (const run of state.openRuns(job.name)) {
+      const ofRun = { runStamp: run.runStamp, ignoresPauses: ignoresPauses(run) };
+      const running = runningOf(run.executions);
+      if (running !== undefined) yield { ...ofRun, atMs: startOf(running), cause: 'running' };
+      for (const { runStamp, dueAtMs, node } of retries)
+        if (runStamp === run.runStamp) yield { ...ofRun, atMs: dueAtMs, cause: 'retry', node: keepsNode ? node : null };
+    }
+  }
+
+  *#planned({ name }: JobRecord): Generator<ExpectedStart> {
+    for (const { atMs } of upcomingRefs(this.#sources.state, name, this.#period.nowMs)) {
+      if (atMs >= this.#period.toMs) return;
+      yield { atMs: wallMs(atMs), cause: 'plan', ignoresPauses: true };
+    }
+  }
+
+  /** Returns the run that makes up for paused times, or the first of the held deliveries. `pauses` select the job. */
+  #afterPause(job: JobRecord, pauses: readonly SchedulePause[], regular: RegularRuns): readonly ExpectedStart[] {
+    if (job.heartbeat !== null || isPausedByFailures(job)) return [];
+    const { state } = this.#sources;
+    // A pause still owes its run to a job that it no longer selects.
+    const owing = this.#pauses.filter((pause) => state.get('pausedJobs', pausedJobKey(pause, job.name))?.isOwed);
+    const atMs = wallMs(Math.max(this.#period.nowMs, endOf(pauses), endOf(owing)));
+    if (regular.starts.some((start) => start.cause === 'schedule' && start.atMs === atMs)) return [];
+    const { firstPausedMs = Number.POSITIVE_INFINITY } = regular;
+    const willOwe = pauses.some(({ onResume, untilMs }) => onResume === 'run-once' && firstPausedMs < untilMs);
+    const runsOnce = (owing.length > 0 || willOwe) && findPeriodReason(job, atMs) === null;
+    const releasesDeliveries = pauses.length > 0 && job.heldDeliveries > 0;
+    return runsOnce || releasesDeliveries ? [{ atMs, cause: 'end_of_pause' }] : [];
   }
 }
+
+const DAY_MS = 86_400_000;
+
+/** The next 24 hours, with all jobs. */
+export const nextDay = (nowMs: WallMs): Period => ({ nowMs, toMs: wallMs(nowMs + DAY_MS), hasFrequent: true });

@@ -28,9 +28,15 @@ export async function showNode(node: string, options: ApiOptions, host: CliHost)
     host.output.out(answer.map((sentence) => `${visible(sentence)}\n`).join(''));
     const runningRows = running.rows.map((run) => [run.job, time(run.started_at), usualText(run.usual_ms)]);
     print(['RUNNING', 'STARTED', 'USUALLY'], running.total, runningRows, '');
-    const dueRows = due.rows.map((run) => [run.job, time(run.at), usualText(run.usual_ms), run.only_here ? 'yes' : '']);
+    const dueRows = due.rows.map((run) => [
+      run.job,
+      time(run.at),
+      usualText(run.usual_ms),
+      run.only_here ? 'yes' : '',
+      run.note ?? '',
+    ]);
     print(
-      ['DUE WITHIN 24 HOURS', 'NEXT', 'USUALLY', 'ONLY HERE'],
+      ['DUE WITHIN 24 HOURS', 'NEXT', 'USUALLY', 'ONLY HERE', 'NOTE'],
       dueRows.length,
       dueRows,
       '\nNothing is due within 24 hours.\n',

@@ -76,7 +76,7 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
       ...(await readWaitLines(client, job, time)),
       // For a job that was never due, the server explains its first due time.
       ...(latest.outcome === 'upcoming' ? [] : [`Latest run: ${textOf(latest, 'answer')}`]),
-      await nextText(client, job, time),
+      await readNextLine(client, job, latest.after_pause_at, time),
       `Attempts: ${numberOf(job, 'success_count')} succeeded, ${numberOf(job, 'error_count')} failed`,
     ];
     host.output.out(lines.map((line) => `${visible(line)}\n`).join(''));
@@ -87,6 +87,15 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
     const rows = executions.slice(0, listedExecutions).map((one) => executionRow(one, host.clock.nowMs(), time));
     host.output.out(`\n${renderTable(executionColumns, rows, painter(host))}`);
   });
+}
+
+async function readNextLine(
+  client: ApiClient,
+  job: AnyJob,
+  afterPause: string | undefined,
+  time: TimeFormat,
+): Promise<string> {
+  return afterPause === undefined ? nextText(client, job, time) : `Next run: ${time(afterPause)}, when the pause ends`;
 }
 
 async function readWaitLines(client: ApiClient, job: AnyJob, time: TimeFormat): Promise<readonly string[]> {

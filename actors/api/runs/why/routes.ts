@@ -21,6 +21,7 @@ import { LocalTimes, readLocalTime } from '../../../../src/state/schedules/local
 import { gatherRequests, type RequestSources } from '../../inbound/arrivals.ts';
 import { changesOf } from '../../jobs/job-changes.ts';
 import { unrepeatedJson, unrepeatedSchema } from '../../reruns/not-repeated.ts';
+import { ExpectedStarts, nextDay } from '../../schedules/expected-starts.ts';
 import { localTime } from '../../server/query.ts';
 import { refuse, reject } from '../../server/refusals.ts';
 import { route } from '../../server/route.ts';
@@ -62,6 +63,10 @@ const explanation = objectOf({
   decided_by: { ...oneOf(factKinds), description: 'The kind of the facts that led to the answer.' },
   not_repeated: optional({ ...unrepeatedSchema, description: 'Set if the work of this time is still missing.' }),
   problem: optional({ ...objectOf({ id: text, title: text }), description: 'The problem to which the run belongs.' }),
+  after_pause_at: optional({
+    ...time,
+    description: 'Set if the job starts when a pause ends, and not earlier by its schedule: the time of this start.',
+  }),
   facts: listOf(
     objectOf({
       kind: oneOf(factKinds),
@@ -131,6 +136,7 @@ const explainRun = route('GET /v1/jobs/:job/why', {
     const problem = problemOf(services, name, situation);
     const explained = explain({ ...situation, outage: problem?.outage }, earlier[0], later[0]);
     const timeOf = (ms: WallMs): string => formatInstant(instantOfMs(ms), job.zone.offsetMs(ms) / 1_000);
+    const afterPauseMs = findNextAfterPause(services, name, situation.nowMs);
     const jsonOf = ({ outcome, answer, detail, decidedBy, facts }: Explanation) => ({
       job: name,
       at: timeOf(situation.atMs),
@@ -141,6 +147,7 @@ const explainRun = route('GET /v1/jobs/:job/why', {
       decided_by: decidedBy,
       not_repeated: situation.unrepeated === null ? undefined : unrepeatedJson(services, situation.unrepeated),
       problem: problem && { id: problem.id, title: problem.title },
+      after_pause_at: afterPauseMs === undefined ? undefined : timeOf(afterPauseMs),
       facts: facts.map((fact) => ({
         kind: fact.kind,
         text: fact.text,
@@ -165,6 +172,18 @@ const explainRun = route('GET /v1/jobs/:job/why', {
 });
 
 export const whyRoutes = [explainRun];
+
+/** A job that was taken out of a pause can be due before the run that the pause still owes. */
+function findNextAfterPause(
+  sources: Pick<Services, 'state' | 'rules'>,
+  job: JobName,
+  nowMs: WallMs,
+): WallMs | undefined {
+  if (sources.state.list('schedulePauses').length === 0) return undefined;
+  const { starts } = new ExpectedStarts(sources, nextDay(nowMs)).of(job);
+  const next = starts.find(({ cause }) => cause === 'schedule' || cause === 'end_of_pause');
+  return next?.cause === 'end_of_pause' ? next.atMs : undefined;
+}
 
 /** Returns the problem of a run that has failed or was missed. Undefined if none is stored. */
 function problemOf({ state }: Pick<Services, 'state'>, job: JobName, { outcome, atMs, times }: Situation) {

@@ -14,6 +14,7 @@ import { timeOfDay } from '../../format/time-of-day.ts';
 import { CordonButton } from './node-table.tsx';
 
 const usually = (usualMs: number | undefined): string => (usualMs === undefined ? '' : `, usually ${roughly(usualMs)}`);
+const remark = (note: string | undefined): string => (note === undefined ? '' : ` (${note})`);
 
 /** Answers whether the host of a node can be rebooted now. */
 export default function NodePage() {
@@ -70,7 +71,9 @@ export default function NodePage() {
                 )}
               </Section>
               <Section title="Due within 24 hours" list={work.due}>
-                {(run) => `${timeOfDay(run.at)}${usually(run.usual_ms)}${run.only_here ? ', only here' : ''}`}
+                {(run) =>
+                  `${timeOfDay(run.at)}${usually(run.usual_ms)}${run.only_here ? ', only here' : ''}${remark(run.note)}`
+                }
               </Section>
             </div>
             <div>

@@ -80,9 +80,9 @@ export const isProblem = ({ state }: Entry): boolean => problems.includes(state)
  */
 export function withoutRepeats(entries: readonly Entry[]): readonly Entry[] {
   const seen = new Set<string>();
-  const isFirst = ({ job, planned, skipped, paused_until: pausedUntil }: Item): boolean => {
+  const isFirst = ({ job, planned, skipped, paused_until: pausedUntil, after_pause: isAfterPause }: Item): boolean => {
     if (planned) return true;
-    const key = [job, skipped, pausedUntil].join();
+    const key = [job, skipped, pausedUntil, isAfterPause].join();
     const isNew = !seen.has(key);
     seen.add(key);
     return isNew;

@@ -160,6 +160,7 @@ function timingOf(item: Item, clusterZone: string): string {
     return `Paused after ${countText(item.paused_after_failures, 'failure')} in a row`;
   if (item.paused_until !== undefined) return `Paused until ${timeOfDay(item.paused_until)}`;
   if (item.next_attempt !== undefined) return nextAttemptWords(item.next_attempt);
+  if (item.after_pause === true) return 'When the pause ends';
   if (item.planned === true) return 'Planned run';
   if (item.started_by !== undefined) return triggerWords({ ...item, scheduled_at: item.at });
   const zone = isAtHour(item.schedule) ? zoneLabel({ ...item, next: item.at }, clusterZone) : '';

@@ -233,6 +233,7 @@ describe('the agenda', () => {
           { job: 'manual', planned: true },
         ],
       },
+      { at: '2027-03-26T13:30:00Z', jobs: [{ job: 'hourly', after_pause: true }] },
       { jobs: [{ job: 'hourly' }] },
     ]);
     expect(entries[1]?.jobs[0]).not.toHaveProperty('paused_until');
@@ -252,8 +253,8 @@ describe('the agenda', () => {
     const [, blocked, next, planned, ...others] = ask('2027-03-26T12:00:00Z', '2027-03-26T14:00:00Z').entries;
     expect(blocked).toMatchObject({ state: 'missed', jobs: [{ job: 'mail' }] });
     expect(next).toMatchObject({ state: 'upcoming', jobs: [{ job: 'hourly', paused_after_failures: 1 }] });
-    // Planned runs start nevertheless. The job `mail` doesn't run, because no regular run of its parent starts.
-    expect(planned).toMatchObject({ jobs: [{ job: 'hourly', planned: true }] });
+    // Planned runs start nevertheless. The job `mail` only runs after this run of its parent.
+    expect(planned).toMatchObject({ jobs: [{ job: 'hourly', planned: true }, { job: 'mail' }] });
     expect(planned?.jobs[0]).not.toHaveProperty('paused_after_failures');
     expect(others).toEqual([]);
   });

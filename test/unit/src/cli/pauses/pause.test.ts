@@ -52,10 +52,16 @@ it('carillon resume of a job without a pause says so', async () => {
 it('carillon status says that the next run does not take place because of a pause', async () => {
   api.create({ name: 'sync', schedule: '0 0 12 * * *' });
   expect((await api.cli(['status', 'sync'])).out).toContain('Next run: 2026-11-21T12:00:00Z\n');
-  await api.cli(['pause', 'sync', '--until', '13:00']);
+  await api.cli(['pause', 'sync', '--until', '13:00', '--on-resume', 'skip']);
   expect((await api.cli(['status', 'sync'])).out).toContain(
     "Next run: Won't run at 12:00 on Sat 21 November: schedules are paused until 13:00\n",
   );
+});
+
+it('carillon status names the run at the end of a pause as the next one', async () => {
+  api.create({ name: 'sync', schedule: '0 0 12 * * *' });
+  await api.cli(['pause', 'sync', '--until', '13:00']);
+  expect((await api.cli(['status', 'sync'])).out).toContain('Next run: 2026-11-21T13:00:00Z, when the pause ends\n');
 });
 
 it('carillon jobs skip skips exactly the next run, even if the schedule changes', async () => {

@@ -1,0 +1,102 @@
+import type { TimeSliced } from '../../../src/common/time-slices.ts';
+import { type JobName, jobName, type NodeName, type WallMs } from '../../../src/common/units.ts';
+import { mayRunOn, placeTest } from '../../../src/state/nodes/job-places.ts';
+import { runLimits } from '../../../src/state/runs/limits.ts';
+import { upcomingPlans } from '../../../src/state/runs/planned-runs.ts';
+import type { UnplacedWork } from '../../../src/state/runs/records.ts';
+import type { JobIndex } from '../jobs/job-index/job-index.ts';
+import { readPausedJobs } from '../pauses/paused-jobs.ts';
+import type { ScheduledJobs } from '../schedules/agenda-jobs.ts';
+import { DueMinutes } from '../schedules/due-minutes.ts';
+import { type ExpectedStart, ExpectedStarts, nextDay } from '../schedules/expected-starts.ts';
+import type { Services } from '../server/services.ts';
+
+/** Number of jobs or schedules that are examined in one slice, which takes a few milliseconds. */
+const STEPS_PER_SLICE = 20;
+
+type Sources = Pick<Services, 'state' | 'rules' | 'cluster' | 'nowMs'>;
+
+export type NextStart = ExpectedStart & { readonly job: JobName };
+
+interface Search {
+  readonly node: NodeName;
+  /** Only jobs whose names begin with this text. */
+  readonly prefix: string;
+  readonly limit: number;
+  /** The waiting work of the whole cluster. */
+  readonly waiting: readonly UnplacedWork[];
+}
+
+/** Jobs that don't start before a certain time. */
+interface Candidates {
+  readonly earliestMs: WallMs;
+  readonly jobs: readonly JobName[];
+}
+
+/** Finds the next `limit` jobs that may start on a node within 24 hours, each with its first start, in this order. */
+export function* readNextStarts(
+  sources: Sources,
+  index: Pick<JobIndex, 'agenda'>,
+  search: Search,
+): TimeSliced<readonly NextStart[]> {
+  const { state, cluster } = sources;
+  const { node, prefix, limit, waiting } = search;
+  const period = nextDay(sources.nowMs());
+  const hasNode = placeTest(mayRunOn(cluster.regionMembers(), node), (name) => state.listedJob(jobName(name)));
+  const { scheduled, triggered } = index.agenda({ prefix, owner: null, hasNode, endedSince: Number.POSITIVE_INFINITY });
+  const paused = yield* readPausedJobs(state, state.list('schedulePauses'));
+  const plans = upcomingPlans(state, { job: null, fromMs: period.nowMs, limit: runLimits.listedLaunches });
+  const retries = waiting.filter(({ reason }) => reason === 'retry');
+  const irregular = [...triggered, ...paused, ...[...plans, ...retries].map(({ job }) => job)];
+  const regular = yield* byFirstDueTime(sources, scheduled, period);
+  const candidates = [
+    { earliestMs: period.nowMs, jobs: irregular.filter((job) => job.startsWith(prefix)) },
+    ...regular,
+  ];
+
+  const expected = new ExpectedStarts(sources, period);
+  return yield* earliestStarts(candidates, limit, (name) => {
+    const job = state.listedJob(name);
+    const mayRunHere = job !== undefined && hasNode(job);
+    const upcoming = expected.of(name).starts.filter(({ cause, atMs }) => cause !== 'running' && atMs < period.toMs);
+    return upcoming.find((start) => (start.node == null ? mayRunHere : start.node === node));
+  });
+}
+
+function* byFirstDueTime(
+  { rules }: Sources,
+  scheduled: readonly ScheduledJobs[],
+  { nowMs, toMs }: ReturnType<typeof nextDay>,
+): TimeSliced<readonly Candidates[]> {
+  const groups: Candidates[] = [];
+  for (const [at, { timing, name, jobs }] of scheduled.entries()) {
+    const [earliestMs] = new DueMinutes(rules, timing, name).between(nowMs, toMs);
+    if (earliestMs !== undefined) groups.push({ earliestMs, jobs });
+    if (at % STEPS_PER_SLICE === STEPS_PER_SLICE - 1) yield;
+  }
+  return groups.sort((a, b) => a.earliestMs - b.earliestMs);
+}
+
+/** The candidates must be in chronological order. Most of a large cluster's jobs then needn't be read. */
+function* earliestStarts(
+  candidates: readonly Candidates[],
+  limit: number,
+  firstStartOf: (job: JobName) => ExpectedStart | undefined,
+): TimeSliced<readonly NextStart[]> {
+  const found: NextStart[] = [];
+  const seen = new Set<JobName>();
+  for (const { earliestMs, jobs } of candidates)
+    for (const job of jobs) {
+      const lastMs = found[limit - 1]?.atMs ?? Number.POSITIVE_INFINITY;
+      if (lastMs <= earliestMs) return found;
+      if (seen.has(job)) continue;
+      seen.add(job);
+      if (seen.size % STEPS_PER_SLICE === 0) yield;
+      const start = firstStartOf(job);
+      if (start === undefined) continue;
+      found.push({ ...start, job });
+      found.sort((a, b) => a.atMs - b.atMs || (a.job < b.job ? -1 : 1));
+      found.splice(limit);
+    }
+  return found;
+}
