@@ -19,10 +19,12 @@ import { bulkEditor, findPatchError, type JobPatch, settingsIn } from '../../../
 import { isSameSetting } from '../../../src/state/jobs/job-changes.ts';
 import { definitionFields } from '../../../src/state/jobs/job-fields.ts';
 import { type JobSelector, selectsJob } from '../../../src/state/jobs/job-selector.ts';
+import { LeftPauses } from '../../../src/state/jobs/left-pauses.ts';
 import { OwnerChanges } from '../../../src/state/jobs/owner-change.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
 import { jobNotAllowed, local, mayAccessJob } from '../access/authentication.ts';
+import { listActivePauses } from '../pauses/pause-json.ts';
 import { belongsToChannel, findSecretAmong, forbiddenChannelSecrets } from '../secrets/secrets.ts';
 import type { Call } from '../server/call.ts';
 import { refuse, reject } from '../server/refusals.ts';
@@ -121,7 +123,8 @@ export const previewSchema = objectOf({
   },
   notes: optional({
     ...listOf(text),
-    description: 'What stays as it is, although the jobs get another owner or lose a recipient.',
+    description:
+      'Effects that are easy to overlook, such as jobs that leave a pause, or recipients that are still notified.',
   }),
 });
 type Preview = ValueOf<typeof previewSchema>;
@@ -208,6 +211,7 @@ function* comparison(
   const edited = bulkEditor(change, rules);
   const changes = new Groups<{ readonly before: JobRecord; readonly after: SubmittedJob }>();
   const problems = new Groups<string>();
+  const pauses = new LeftPauses(listActivePauses(state, rules));
   const owners = new OwnerChanges();
   const recipients = new RemovedRecipients([...new Set(change.edit.patches)].map((patch) => JSON.parse(patch)));
   const total = { jobs: 0, changed: 0, refused: 0 };
@@ -229,6 +233,7 @@ function* comparison(
     }
     total.changed += 1;
     const { job: after } = result;
+    pauses.add(before, after);
     owners.add(before, after);
     recipients.add(after);
     const different = properties.flatMap((key) =>
@@ -236,7 +241,7 @@ function* comparison(
     );
     changes.add(JSON.stringify(different), name, { before, after });
   }
-  const notes = [...owners.notes(state.list('runSummaries')), ...recipients.notes()];
+  const notes = [...pauses.notes(), ...owners.notes(state.list('runSummaries')), ...recipients.notes()];
   return {
     ...total,
     notes: notes.length === 0 ? undefined : notes,

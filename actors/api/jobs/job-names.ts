@@ -3,10 +3,12 @@ import { listOf, objectOf, optional, text, time } from '../../../src/encoding/js
 import { hasRole, hasRoleFor } from '../../../src/state/access/sessions.ts';
 import { nameError } from '../../../src/state/jobs/definition/job-rules.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
+import { LeftPauses } from '../../../src/state/jobs/left-pauses.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { childrenOf } from '../../../src/state/runs/chains/after.ts';
 import { findReferencedSecrets } from '../../../src/state/secrets/stored-secrets.ts';
 import { isListed } from '../access/authentication.ts';
+import { listActivePauses } from '../pauses/pause-json.ts';
 import { timeOf } from '../server/answers.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';
@@ -35,12 +37,15 @@ const renameJob = route('POST /v1/jobs/:job/rename', {
         name: text,
         former: { ...text, description: 'The former name. It can only be used for a new job after it is released.' },
         updated: { ...listOf(text), description: 'Jobs that run after this one, and now contain its new name.' },
-        notes: optional({ ...listOf(text), description: 'Secrets of the job that its new team may not use.' }),
+        notes: optional({
+          ...listOf(text),
+          description: 'Pauses that no longer select the job, and secrets that its new team may not use.',
+        }),
       }),
     ],
   },
   errors: ['job_not_found', 'job_exists', 'backfill_running', 'servers_too_old', ...writeCodes],
-  handle({ path, body: { name }, caller }, services: Pick<Services, 'state' | 'writes' | 'nowMs'>) {
+  handle({ path, body: { name }, caller }, services: Pick<Services, 'state' | 'writes' | 'nowMs' | 'rules'>) {
     const job = findJob(services, path.job);
     const error = nameError(name);
     if (error !== null) reject('name', error);
@@ -48,7 +53,9 @@ const renameJob = route('POST /v1/jobs/:job/rename', {
       refuse('not_allowed', `renaming a job requires the role operator for both names, also for ${name}`);
     const to = jobName(name);
     const updated = childrenOf(services.state, job).map((child) => child.name);
-    const notes = notesOnSecrets(services.state, job, name);
+    const pauses = new LeftPauses(listActivePauses(services.state, services.rules));
+    pauses.add(job, { ...job, name: to });
+    const notes = [...pauses.notes(), ...notesOnSecrets(services.state, job, name)];
     return propose(services.writes, { type: 'renameJob', name: job.name, to, nowMs: services.nowMs() }, () => ({
       name,
       former: job.name,

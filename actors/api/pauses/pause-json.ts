@@ -3,6 +3,8 @@ import { count, flag, objectOf, oneOf, optional, text, time, type ValueOf } from
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import { describeSelector, selectorSchema } from '../../../src/state/jobs/job-selector.ts';
+import type { ActivePause } from '../../../src/state/jobs/left-pauses.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { resumeRules, type SchedulePause } from '../../../src/state/pauses/records.ts';
 import { selectorJson } from '../jobs/job-selection.ts';
 
@@ -55,4 +57,9 @@ export function pauseJson(
     on_resume: onResume,
     ended: isEnded,
   };
+}
+
+export function listActivePauses(state: Pick<StateReads, 'list'>, rules: JobRules): readonly ActivePause[] {
+  const active = state.list('schedulePauses').filter(({ isEnded }) => !isEnded);
+  return active.map((pause) => ({ id: pause.id, selector: pause.selector, until: pauseJson(pause, rules).until }));
 }

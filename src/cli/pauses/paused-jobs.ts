@@ -1,8 +1,9 @@
 import type { StringMap } from '../../common/string-map.ts';
 import { jobName } from '../../common/units.ts';
-import { isJsonObject, textOf } from '../../encoding/json-object.ts';
+import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { readJson } from '../../encoding/json-schema.ts';
-import { givenSelector, selectsJob } from '../../state/jobs/job-selector.ts';
+import { givenSelector, type SelectableJob, selectsJob } from '../../state/jobs/job-selector.ts';
+import type { ActivePause } from '../../state/jobs/left-pauses.ts';
 import type { AnyJob } from '../client/answer-types.ts';
 import { type ApiClient, objectsIn } from '../client/api-client.ts';
 
@@ -10,22 +11,28 @@ import { type ApiClient, objectsIn } from '../client/api-client.ts';
 export type PauseEnds = (job: AnyJob) => string;
 
 /** Finds no pauses if the server doesn't list them, like Dkron. */
-export async function readPauseEnds(client: ApiClient): Promise<PauseEnds> {
+export async function readActivePauses(client: ApiClient): Promise<readonly ActivePause[]> {
   const answer = await client.send({ method: 'GET', path: 'v1/schedule-pauses', about: 'the pauses' });
-  const pauses = (answer.status === 200 ? objectsIn(answer) : [])
+  return (answer.status === 200 ? objectsIn(answer) : [])
     .filter(({ ended }) => ended !== true)
-    .map((pause) => ({ until: textOf(pause, 'until'), selector: readJson(givenSelector, pause.selector, 'selector') }))
-    .sort((a, b) => Date.parse(b.until) - Date.parse(a.until));
+    .map(({ id, until, selector }) => ({ id, until, selector: readJson(givenSelector, selector, 'selector') }));
+}
+
+export async function readPauseEnds(client: ApiClient): Promise<PauseEnds> {
+  const active = await readActivePauses(client);
+  const pauses = active.toSorted((a, b) => Date.parse(b.until) - Date.parse(a.until));
   return (job) => {
-    const selectable = {
-      name: jobName(textOf(job, 'name')),
-      owner: textOf(job, 'owner'),
-      tags: stringsIn(job.tags),
-      metadata: stringsIn(job.metadata),
-    };
+    const selectable = selectableJob(job);
     return pauses.find(({ selector }) => selectsJob(selector, selectable))?.until ?? '';
   };
 }
+
+export const selectableJob = (job: JsonObject): SelectableJob => ({
+  name: jobName(textOf(job, 'name')),
+  owner: textOf(job, 'owner'),
+  tags: stringsIn(job.tags),
+  metadata: stringsIn(job.metadata),
+});
 
 const stringsIn = (map: unknown): StringMap =>
   Object.fromEntries(Object.entries(isJsonObject(map) ? map : {}).map(([key, value]) => [key, String(value)]));

@@ -26,6 +26,7 @@ import { quantity } from '../../show/words.ts';
 import { UnsupportedJobs, warningsOf, warningsWithoutServer } from '../job-notes.ts';
 import { refuseFormerNames } from '../rename.ts';
 import { type FileContents, type JobFiles, readJobs, standardInput } from './job-files.ts';
+import { pauseNotes } from './pause-notes.ts';
 import {
   countsOf,
   makePlan,
@@ -196,7 +197,8 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
     await refuseFormerNames(plan, client);
     const rehearsals = await rehearsePlan(plan, client);
     showPlan(withShortKeys(plan, read.shortJobs), rehearsals, yes ? { ...options, yes } : options, host);
-    for (const note of await ownerNotes(plan, stored, client)) host.output.error(`Note: ${visible(note)}\n`);
+    for (const readNotes of [pauseNotes, ownerNotes])
+      for (const note of await readNotes(plan, stored, client)) host.output.error(`Note: ${visible(note)}\n`);
     noteScopes(plan, files, options, host);
     noteOutdated(maybeOutdated, host);
     noteReplaced(plan, host);

@@ -169,3 +169,18 @@ it('carillon pause says how many attempts it can no longer hold back', async () 
     '2 attempts had already been handed to nodes',
   );
 });
+
+it.each([
+  ['--owner ops', 'jobs change ops-sync --set owner=data --dry-run', true],
+  ['--owner ops', 'jobs change ops-sync --set retries=2 --dry-run', false],
+  ['--owner ops', 'apply - --dry-run', true],
+  ['--jobs ops-', 'jobs rename ops-sync data-sync', true],
+  ['ops-sync', 'jobs rename ops-sync data-sync', false],
+])('after pause %s, %s says whether the job leaves the pause', async (selection, line, leaves) => {
+  api.create({ name: 'ops-sync', owner: 'ops', executor_config: { command: 'sync' } });
+  await api.cli(['pause', ...selection.split(' '), '--until', '13:00']);
+  const file = 'name: ops-sync\nowner: data\nschedule: "@manually"\ncommand: sync\n';
+  const { error, exitCode } = await api.cli(line.split(' '), undefined, undefined, file);
+  expect(exitCode, error).toBe(0);
+  expect(error.includes('-sync out of the pause 1de66b1e, which lasts until 2026-11-21T13:00:00Z')).toBe(leaves);
+});
