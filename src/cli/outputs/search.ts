@@ -7,6 +7,7 @@ import { listOf, objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, nonEmpty, parseDurationMs } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
+import { readUnknownOwnerText } from '../runs/unknown-owner.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import { quantity } from '../show/words.ts';
 
@@ -65,8 +66,10 @@ export async function searchOutputs(text: string, options: SearchOptions, host: 
     const result = objectIn(answer);
     const matches = objectsOf(result, 'matches');
     const incomplete = listOf(result, 'incomplete_jobs');
+    const unknownOwner = matches.length === 0 ? await readUnknownOwnerText(client, owner) : null;
     if (json) host.output.out(`${answer.text}\n`);
-    else {
+    if (unknownOwner !== null) host.output.error(`${unknownOwner}\n`);
+    else if (!json) {
       if (matches.length > 0) host.output.out(renderTable(columns, matches.map(rowOf), painter(host)));
       host.output.error(`${summaryOf(matches.length, since, result)}\n`);
     }

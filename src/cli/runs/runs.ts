@@ -20,6 +20,7 @@ import { quantity } from '../show/words.ts';
 import { daysText } from './days.ts';
 import { executionsOf, jobPath, nestedText, shownReason } from './execution-requests.ts';
 import { executionColumns, executionRow } from './executions.ts';
+import { readUnknownOwnerText } from './unknown-owner.ts';
 import { readUnrepeatedText } from './unrepeated.ts';
 
 interface RunsOptions extends ApiOptions {
@@ -118,6 +119,12 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
       runs.push(...objectsIn(answer));
       total = answer.total;
       if (runs.length >= total) break;
+    }
+    const unknownOwner = runs.length === 0 ? await readUnknownOwnerText(client, owner) : null;
+    if (unknownOwner !== null) {
+      if (json) host.output.out('[]\n');
+      host.output.error(`${unknownOwner}\n`);
+      return;
     }
     const expired = summary && expiredBefore(summary);
     const days = job !== undefined && expired !== null ? await readDays(client, job, options) : null;

@@ -345,3 +345,12 @@ it('status of a one-time job announces its retry, and does not contradict it', a
   world.end('failed', 'once');
   expect((await cli('status', 'once')).out).toMatch(/Failed; attempt 2 of 4 starts at .*\nonce will not be due again/);
 });
+
+it('runs says that no job has the owner, instead of reporting no runs', async () => {
+  const cli = await commandLineOf(new FateWorld({ owner: 'Platform' }));
+  const unknown = { exitCode: 0, error: expect.stringMatching(/^No job matches --owner platform/) };
+  expect(await cli('runs', '--owner', 'platform')).toMatchObject({ ...unknown, out: '' });
+  expect(await cli('runs', '--owner', 'platform', '--json')).toMatchObject({ ...unknown, out: '[]\n' });
+  expect(await cli('runs', '--owner', 'platform', '--search', 'full')).toMatchObject(unknown);
+  expect((await cli('runs', '--owner', 'Platform')).out).toContain('No runs have ended');
+});
