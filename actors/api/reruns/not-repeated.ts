@@ -1,5 +1,5 @@
 import { runInSlices } from '../../../src/common/time-slices.ts';
-import type { JobName } from '../../../src/common/units.ts';
+import type { JobName, WallMs } from '../../../src/common/units.ts';
 import { jobName } from '../../../src/common/units.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import {
@@ -31,6 +31,7 @@ import { runId } from '../../../src/state/runs/runs.ts';
 import { expiryOf } from '../../../src/state/runs/unrepeated/expiry.ts';
 import { latestForEachNode } from '../../../src/state/runs/unrepeated/later-work.ts';
 import { isBeforeSuccess, isEarlierRun } from '../../../src/state/runs/unrepeated/latest-only.ts';
+import { findManualSuccess } from '../../../src/state/runs/unrepeated/manual-success.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { unrepeatedStates } from '../../../src/state/runs/unrepeated/records.ts';
 import {
@@ -227,6 +228,11 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
           ...count,
           description: 'Number of those whose jobs have parameters, a webhook or parents.',
         },
+        manual_success_at: optional({
+          ...time,
+          description:
+            'Only with `job`: its latest successful manual run, if that is later than a run that is not done.',
+        }),
         older: {
           ...count,
           description:
@@ -253,7 +259,10 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
       const counts = { total: 0, jobs: 0, repeatable: 0, earlier: 0, earlier_with_input: 0, older: 0 };
       const cut = (): UnrepeatedRun[] => latest.sort((a, b) => b.atMs - a.atMs).slice(0, limit);
       let read = 0;
+      let manualMs: WallMs | undefined;
       for (const all of selected) {
+        const [oldest] = all;
+        if (job !== undefined && oldest !== undefined) manualMs = findManualSuccess(state, oldest.job, oldest.atMs);
         const progress = progressOf(state, all);
         const byAge = splitByAge(state, all, progress);
         const runs = earlier === undefined ? all : byAge[earlier ? 'earlier' : 'current'];
@@ -268,7 +277,8 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
         read += 1;
         if (read % JOBS_PER_SLICE === 0) yield;
       }
-      return { runs: cut().map((run) => unrepeatedJson(services, run)), ...counts };
+      const runs = cut().map((run) => unrepeatedJson(services, run));
+      return { runs, ...counts, manual_success_at: manualMs === undefined ? undefined : timeOf(manualMs) };
     }
     return ({ answer }) => runInSlices(read(), after, answer);
   },

@@ -2,12 +2,13 @@ import type { Command } from 'commander';
 import { stamp } from '../../common/units.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import { describeRunWithoutParents } from '../../state/runs/explanations/manual-runs.ts';
+import { describeRunWithoutParents, describeUndoneDueRun } from '../../state/runs/explanations/manual-runs.ts';
 import { endWords } from '../../state/runs/explanations/repetition.ts';
 import type { RunResult } from '../../state/runs/records.ts';
 import { runId } from '../../state/runs/runs.ts';
 import type { Answer } from '../client/answer-types.ts';
 import { type ApiAnswer, type ApiClient, listOf, objectIn, objectsOf, withApi } from '../client/api-client.ts';
+import { timeFormatFor } from '../client/time-zones.ts';
 import { followRun } from '../outputs/output-follower.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
@@ -89,10 +90,24 @@ async function inputOfExecution(client: ApiClient, name: string, id: string, hos
 }
 
 /** If the job can't be read, the request that starts it reports why. */
-async function warnOfParents(client: ApiClient, name: string, host: CliHost): Promise<void> {
-  const answer = await client.send({ method: 'GET', path: jobPath(name), about: `job ${visible(name)}` });
+async function warnOfAdditionalRun(client: ApiClient, name: string, options: RunOptions, host: CliHost): Promise<void> {
+  const answer = await client.send({
+    method: 'GET',
+    path: jobPath(name, '?health=true'),
+    about: `job ${visible(name)}`,
+  });
   if (answer.status !== 200) return;
   const job = objectIn(answer);
+  warnOfParents(job, host);
+  const settlesDueRun = options.failedNodes === true || job.latest_only === true;
+  if (job.undone_due_time === undefined || settlesDueRun) return;
+  const time = await timeFormatFor(client, name);
+  const warning = describeUndoneDueRun(time(job.undone_due_time));
+  const advice = `If this additional run does its work, remove it from the list: carillon jobs dismiss --job ${job.name} --only ${time(job.undone_due_time)}`;
+  host.output.error(`Warning: ${warning}. ${visible(advice)}\n`);
+}
+
+function warnOfParents(job: Answer<'GET /v1/jobs/{job}'>, host: CliHost): void {
   const parent = textOf(job, 'parent_job');
   if (parent === '') return;
   const warning = describeRunWithoutParents(job.after?.jobs ?? [parent], listOf(job, 'dependent_jobs'));
@@ -118,7 +133,7 @@ async function runJob(name: string, options: RunOptions, host: CliHost): Promise
         `a run with --at can't have its own ${override}, only parameters: run it now, or change the job`,
         exitCodes.refused,
       );
-    await warnOfParents(client, name, host);
+    await warnOfAdditionalRun(client, name, options, host);
     if (at !== undefined) {
       await planRun(client, name, { ...input, at }, options, host);
       return;

@@ -117,9 +117,9 @@ export async function readUnrepeatedText(
   const answer = await client.send({ method: 'GET', path: `v1/not-repeated-runs?${query}`, about: 'the runs' });
   const selection = ['--not-done', job && `--job ${job}`, owner && `--owner ${wordOf(owner)}`];
   if (answer.status !== 200) return '';
-  const { total, runs, earlier, earlier_with_input: withInput } = objectIn(answer);
+  const { total, runs, earlier, earlier_with_input: withInput, manual_success_at: manualAt } = objectIn(answer);
   const shown = await shownJobs;
-  return unrepeatedText(
+  const listed = unrepeatedText(
     {
       total: total + earlier,
       runs,
@@ -132,6 +132,10 @@ export async function readUnrepeatedText(
     time,
     host,
   );
+  if (job === undefined || manualAt === undefined) return listed;
+  // Without --only, the command would also dismiss the work that the manual run hasn't done.
+  const dismiss = `carillon jobs dismiss --job ${visible(job)}${total + earlier > 1 ? ' --only DUE' : ''}`;
+  return `${listed}A manual run succeeded at ${time(manualAt)}. If it did the same work, dismiss that work instead: ${dismiss}\n`;
 }
 
 /** Returns a warning for each of these jobs whose deletion removes work from the list. */

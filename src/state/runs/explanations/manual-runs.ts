@@ -3,3 +3,7 @@ export function describeRunWithoutParents(parents: readonly string[], children: 
   const starts = children?.length ? `, and can still start ${children.join(' and ')}` : '';
   return `this run doesn't get the values of ${parents.join(' and ')}${starts}`;
 }
+
+/** Says that a manual run doesn't settle the latest due time. */
+export const describeUndoneDueRun = (dueTime: string): string =>
+  `the run that was due at ${dueTime} is not done, and stays listed`;

@@ -1,5 +1,5 @@
 import type { Job, ListedJob } from '../../../../dist/api-types.d.ts';
-import { describeRunWithoutParents } from '../../../state/runs/explanations/manual-runs.ts';
+import { describeRunWithoutParents, describeUndoneDueRun } from '../../../state/runs/explanations/manual-runs.ts';
 import { Confirm } from '../../components/confirm.tsx';
 import { createQuestion } from '../../components/question.ts';
 import { type Follower, parentsOf } from '../../format/after.ts';
@@ -47,8 +47,7 @@ export function RunNowQuestion() {
     >
       {dueTime !== undefined && (
         <p>
-          The run that was due at {timeOfDay(dueTime)} is not done, and stays listed. To do its work, cancel and use
-          Rerun on the job's page.
+          {capital(describeUndoneDueRun(timeOfDay(dueTime)))}. To do its work, cancel and use Rerun on the job's page.
         </p>
       )}
       {parents.length > 0 && <p>{capital(describeRunWithoutParents(parents, job.dependent_jobs))}.</p>}

@@ -354,3 +354,19 @@ it('runs says that no job has the owner, instead of reporting no runs', async ()
   expect(await cli('runs', '--owner', 'platform', '--search', 'full')).toMatchObject(unknown);
   expect((await cli('runs', '--owner', 'Platform')).out).toContain('No runs have ended');
 });
+
+it('run warns that the latest due run stays listed, and status then names the manual success', async () => {
+  const world = new FateWorld();
+  const cli = await commandLineOf(world);
+  world.save('sync', { schedule: '@every 1m' });
+  world.tick('sync');
+  world.end('failed', 'sync');
+  expect((await cli('status', 'sync')).out).not.toContain('manual run');
+  const { error, exitCode } = await cli('run', 'sync', '--detach');
+  expect([error, exitCode]).toEqual([expect.stringMatching(/^Warning: the run that was due at \S+ is not done/), 0]);
+  world.drain('sync');
+  expect((await cli('status', 'sync')).out).toMatch(/\nA manual run succeeded at .*carillon jobs dismiss --job sync\n/);
+  const suggested = error.slice(error.indexOf('jobs dismiss')).trim();
+  await cli(...suggested.split(' '), '--yes');
+  expect(world.notDone('sync')).toEqual([]);
+});

@@ -1,0 +1,23 @@
+import type { JobName, WallMs } from '../../../common/units.ts';
+import type { TableReader } from '../../machine/overlay.ts';
+import { keyOfRunsSince } from '../history/stored-outcomes.ts';
+import { sourceOf } from '../purposes.ts';
+import { type Run, startedRuns } from '../records.ts';
+import { isTrialRun } from '../runs.ts';
+
+function isManualSuccess(run: Run): boolean {
+  if (run.result !== 'succeeded' || isTrialRun(run)) return false;
+  if (run.startedBy?.how === 'request') return true;
+  return run.startedBy?.how === 'parents' && run.purpose?.type === 'first' && sourceOf(run.purpose) === 'request';
+}
+
+/** Returns the time of the latest successful manual run after `sinceMs`. It settles no other work, but may have done it. */
+export function findManualSuccess(reads: Pick<TableReader, 'scan'>, job: JobName, sinceMs: WallMs): WallMs | undefined {
+  let latestMs: WallMs | undefined;
+  const visit = (_: string, run: Run): boolean => {
+    if (isManualSuccess(run) && run.scheduledAtMs > sinceMs) latestMs = run.scheduledAtMs;
+    return true;
+  };
+  reads.scan('runs', startedRuns(job), visit, keyOfRunsSince(job, sinceMs));
+  return latestMs;
+}
