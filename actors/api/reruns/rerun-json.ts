@@ -261,7 +261,7 @@ export const planJson = (
     withFields(plannedFields(sources, step), {
       ...listedFields(step, listedOf(step)),
       parent_input:
-        at < limits.stepsWithParentInput ? parentInputOf(sources.state, step.follows ?? [], mayAccessJob) : undefined,
+        at < limits.stepsWithParentInput ? parentInputOf(sources, step.follows ?? [], mayAccessJob) : undefined,
       triggers: (triggered.get(step.job) ?? []).filter(mayAccessJob),
     }),
   ),

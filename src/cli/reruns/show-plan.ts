@@ -21,8 +21,16 @@ export function showPlan(plan: Plan, host: CliHost): void {
   const tables = [stepsText(steps, paint), leftOutText(leftOut, paint)];
   host.output.out(tables.filter((table) => table !== '').join('\n'));
   host.output.error(notesText(notes));
+  host.output.error(selectionHint(leftOut));
   if (Math.max(steps.length, leftOut.length, notes.length) > singleRows)
     host.output.error('To list each run, add --json\n');
+}
+
+/** The server's reasons are also shown in the web interface, so they name no options. */
+function selectionHint(leftOut: Readonly<Plan['left_out']>): string {
+  const run = leftOut.find(({ reason }) => reason.includes('select it'));
+  if (run === undefined) return '';
+  return `To select a run that is left out: carillon jobs rerun --job ${visible(run.job)} --only ${shownTime(run.from)}\n`;
 }
 
 /** The last columns are omitted if they would be empty. */

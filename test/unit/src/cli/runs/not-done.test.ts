@@ -370,3 +370,16 @@ it('run warns that the latest due run stays listed, and status then names the ma
   await cli(...suggested.split(' '), '--yes');
   expect(world.notDone('sync')).toEqual([]);
 });
+
+it("jobs rerun says how to select a blocked run, whose plan shows the dates in its parent's parameters", async () => {
+  const world = new FateWorld();
+  const cli = await commandLineOf(world);
+  world.save('extract', { schedule: '@every 1m', params: [{ name: 'day', default: `\${run.date}` }] });
+  world.save('load', { parent_job: 'extract' });
+  world.tick('extract');
+  world.end('failed', 'extract');
+  await cli('jobs', 'dismiss', '--job', 'extract', '--yes');
+  const { error } = await cli('jobs', 'rerun', '--not-done');
+  const [suggested = ''] = /jobs rerun --job load --only \S+/.exec(error) ?? [];
+  expect((await cli(...suggested.split(' '))).out).toContain('day=2026-11-21');
+});
