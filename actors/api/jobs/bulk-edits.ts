@@ -30,6 +30,8 @@ import type { Call } from '../server/call.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import type { Services } from '../server/services.ts';
 import { settingsJson } from './job-changes.ts';
+import { type Checking, warningContext } from './job-warnings.ts';
+import { NewWarnings } from './new-warnings.ts';
 import { RemovedRecipients } from './removed-recipients.ts';
 
 const limits = {
@@ -124,7 +126,7 @@ export const previewSchema = objectOf({
   notes: optional({
     ...listOf(text),
     description:
-      'Effects that are easy to overlook, such as jobs that leave a pause, or recipients that are still notified.',
+      'Effects that are easy to overlook, such as new warnings, jobs that leave a pause, or recipients that are still notified.',
   }),
 });
 type Preview = ValueOf<typeof previewSchema>;
@@ -145,7 +147,7 @@ interface Selected {
  * stops if the client has disconnected. The web interface does so whenever the user changes the settings.
  */
 export function previewEdit(
-  services: Pick<Services, 'state' | 'rules' | 'secrets' | 'after' | 'jobPage'>,
+  services: Checking & Pick<Services, 'secrets' | 'after' | 'jobPage' | 'requests'>,
   change: Selected,
   call: Pick<Call, 'onAborted'>,
   done: (preview: Preview) => void,
@@ -155,11 +157,11 @@ export function previewEdit(
     isAborted = true;
   });
   const compare = (names: readonly JobName[]): void =>
-    runInSlices(
-      comparison(services, change, names, () => isAborted),
-      services.after,
-      (preview) => preview !== null && done(preview),
-    );
+    services.requests.hasMailServer((hasMailServer) => {
+      const warnings = new NewWarnings(warningContext(services, hasMailServer));
+      const work = comparison(services, change, names, warnings, () => isAborted);
+      runInSlices(work, services.after, (preview) => preview !== null && done(preview));
+    });
   if (change.names.length > 0) {
     compare(change.names);
     return;
@@ -206,6 +208,7 @@ function* comparison(
   { state, rules, secrets }: Pick<Services, 'state' | 'rules' | 'secrets'>,
   change: Selected,
   names: readonly JobName[],
+  warnings: NewWarnings,
   isAborted: () => boolean,
 ): TimeSliced<Preview | null> {
   const edited = bulkEditor(change, rules);
@@ -233,6 +236,7 @@ function* comparison(
     }
     total.changed += 1;
     const { job: after } = result;
+    warnings.add(before, after);
     pauses.add(before, after);
     owners.add(before, after);
     recipients.add(after);
@@ -241,7 +245,12 @@ function* comparison(
     );
     changes.add(JSON.stringify(different), name, { before, after });
   }
-  const notes = [...pauses.notes(), ...owners.notes(state.list('runSummaries')), ...recipients.notes()];
+  const notes = [
+    ...warnings.notes(),
+    ...pauses.notes(),
+    ...owners.notes(state.list('runSummaries')),
+    ...recipients.notes(),
+  ];
   return {
     ...total,
     notes: notes.length === 0 ? undefined : notes,

@@ -8,7 +8,7 @@ import { isSigningKey } from '../secrets/signing-keys.ts';
 import { route } from '../server/route.ts';
 import { findJob, type Services, untaggedRule } from '../server/services.ts';
 
-type Checking = Pick<Services, 'cluster' | 'nowMs' | 'rules' | 'secretKeys' | 'state'>;
+export type Checking = Pick<Services, 'cluster' | 'nowMs' | 'rules' | 'secretKeys' | 'state'>;
 
 /** Returns the facts about the cluster on which the warnings about a job depend. */
 export function warningContext(services: Checking, hasMailServer: boolean | undefined): WarningContext {

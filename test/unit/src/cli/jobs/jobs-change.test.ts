@@ -142,3 +142,12 @@ it.each([
   const { error } = await api.cli(['jobs', 'change', 'd', '--set', 'notify.to.remove=ops@b.c', '--dry-run']);
   expect(/still have (.*)\. To/.exec(error)?.[1]).toBe(remaining);
 });
+
+it.each([
+  ['node=web22', /^Note: Jobs a, b: .*web22/],
+  ['notify.to=webhook:typo', /^Note: Jobs a, b: .*typo/],
+])('notes that %s does not exist, but only in the change that sets it', async (setting, note) => {
+  const change = (text: string) => api.cli(['jobs', 'change', 'a', 'b', '--set', text, '--yes']);
+  expect(await change(setting)).toMatchObject({ exitCode: 0, error: expect.stringMatching(note) });
+  expect((await api.cli(['jobs', 'change', 'a', '--set', 'retries=5', '--dry-run'])).error).toBe('');
+});
