@@ -95,7 +95,7 @@ export const signalText = ({ signal, coreDumped }: Extract<ProcessEnd, { type: '
  */
 function isHiddenFromAgent(program: string, workingDirectory: string | null): boolean {
   const whyNotEntered = workingDirectory === null ? null : findDirectoryError(workingDirectory);
-  if (whyNotEntered !== null) return whyNotEntered.code === 'EACCES';
+  if (whyNotEntered !== null) return whyNotEntered === 'EACCES';
   const isRefused = findExecutionError(program, workingDirectory) === 'EACCES';
   return isRefused && !isForNobody(resolve(workingDirectory ?? '.', program));
 }
@@ -225,7 +225,7 @@ function readJob(request: ExecutionRequest, inherited: ReadonlyMap<string, strin
   if (account !== null && !hasNul && isHiddenFromAgent(program, workingDirectory)) {
     return { ...job, plan: startedByUser(plan) };
   }
-  checkDirectory(directory, program, (config.timeout ?? '') === '' && user === null);
+  checkDirectory(directory);
   if (native !== null) return job;
   const why = hasNul ? 'EINVAL' : whyNotStarted(program, workingDirectory);
   if (why !== null) throw new BadJob(launchErrorText(job, why), shellCodeOf(why));
@@ -348,16 +348,10 @@ const absoluteOnly = (searchPath: string): string => {
     .join(':');
 };
 
-/**
- * Throws if the working directory isn't usable. As in Go, the message only mentions the directory if the job has no
- * settings that need a process group (`timeout` or `su`).
- */
-function checkDirectory(directory: string, program: string, isPlain: boolean): void {
+/** Throws if the working directory isn't usable. Go blames the program instead if the job has a `timeout` or `su`. */
+function checkDirectory(directory: string): void {
   const why = directory === '' ? null : findDirectoryError(directory);
-  if (why === null) return;
-  throw new BadJob(
-    why.isMissing && isPlain ? `chdir ${directory}: ${errorText(why.code)}` : startErrorText(program, why.code),
-  );
+  if (why !== null) throw new BadJob(`chdir ${directory}: ${errorText(why)}`);
 }
 
 function whyNotStarted(program: string, workingDirectory: string | null): string | null {

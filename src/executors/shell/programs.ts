@@ -130,17 +130,13 @@ function readHeader(path: string): string {
 }
 
 /** Returns why a path can't be used as a working directory, or null if it can. */
-export function findDirectoryError(path: string): { readonly code: string; readonly isMissing: boolean } | null {
+export function findDirectoryError(path: string): string | null {
   try {
-    if (!statSync(path).isDirectory()) return { code: 'ENOTDIR', isMissing: false };
-  } catch (error) {
-    return { code: codeOf(error), isMissing: true };
-  }
-  try {
+    if (!statSync(path).isDirectory()) return 'ENOTDIR';
     accessSync(path, constants.X_OK);
     return null;
   } catch (error) {
-    return { code: codeOf(error), isMissing: false };
+    return codeOf(error);
   }
 }
 
