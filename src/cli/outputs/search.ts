@@ -102,7 +102,7 @@ function summaryOf(found: number, since: string, result: Answer<'GET /v1/executi
   const limit = '(of long outputs, only the stored end is searched)';
   if (reached !== '') return `${what} ${limit}. To search earlier runs, add --before ${visible(reached)}`;
   return listOf(result, 'incomplete_jobs').length > 0
-    ? `${what} from ${periodName(since)} ${limit}`
+    ? `${what} from ${periodName(since)} ${limit}. ${widerPeriodText(since)}`
     : `${what} ${limit}. ${periodText(since)}`;
 }
 

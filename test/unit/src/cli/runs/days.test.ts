@@ -125,3 +125,13 @@ describe('after weeks', () => {
     );
   });
 });
+
+it('a search says how to look further back, even if some outputs are deleted', async () => {
+  const world = new WhyWorld('2027-05-01T00:00:00Z');
+  world.api.state.adoptRules();
+  world.set('sync', { schedule: '0 0 * * * *', retention: { count: 1 } });
+  for (let hour = 10; hour < 24; hour += 1) world.run('sync', `2027-05-01T${hour}:00:00Z`);
+  const cli = await commandLineOf(world.api);
+  const { error } = await cli('runs', '--search', 'full', '--since', '2027-05-01T00:00:00Z');
+  expect(error).toMatch(/To look further back, change --since\nIncomplete/);
+});
