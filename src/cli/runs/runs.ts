@@ -39,6 +39,9 @@ const notable = 'failed,repeated,stopped,missed';
 
 const defaultCount = 100;
 
+/** For longer periods, the days of a job are shown too, with their durations. The extra hour is for clock changes. */
+const shortPeriodMs = (7 * 24 + 1) * 3_600_000;
+
 export function addRunsCommand(program: Command, host: CliHost): void {
   const runs = program
     .command('runs [job]')
@@ -127,7 +130,8 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
       return;
     }
     const expired = summary && expiredBefore(summary);
-    const days = job !== undefined && expired !== null ? await readDays(client, job, options) : null;
+    const isLong = summary !== null && Date.parse(summary.to) - Date.parse(summary.from) > shortPeriodMs;
+    const days = job !== undefined && (isLong || expired !== null) ? await readDays(client, job, options) : null;
     const gapEnd = expired !== null && (days === null || lacksRunsBefore(objectIn(days), expired)) ? expired : null;
     if (summary === null || json) {
       host.output.out(`${JSON.stringify(runs)}\n`);
@@ -137,8 +141,8 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
         );
       return;
     }
-    if (days !== null && gapEnd !== null && owner === undefined)
-      host.output.out(`${daysText(objectIn(days), host)}\nStill stored: `);
+    if (days !== null && (gapEnd !== null || runs.length > 0) && owner === undefined)
+      host.output.out(`${daysText(objectIn(days), host)}\n${gapEnd === null ? '' : 'Still stored: '}`);
     const counts = isJsonObject(summary.statuses) ? summaryOf(summary.statuses) : '';
     host.output.out(
       `${counts || `No runs have ended in ${before === undefined ? periodName(since) : 'this period'}`}\n`,

@@ -11,7 +11,7 @@ export function addLoadCommand(program: Command, host: CliHost): void {
   const load = program
     .command('load')
     .description(
-      'Show how many nodes and pools will be busy in each hour of the next day, according to the schedules and usual durations of the jobs, and which jobs are getting slower',
+      "Show how many nodes and pools will be busy in each hour of the next day, according to the schedules and usual durations of the jobs, and which jobs have suddenly slowed down. For gradual changes, use 'carillon runs JOB --since 90d'",
     )
     .summary('Show the expected load of the next 24 hours')
     .usage('[options]');

@@ -135,3 +135,12 @@ it('a search says how to look further back, even if some outputs are deleted', a
   const { error } = await cli('runs', '--search', 'full', '--since', '2027-05-01T00:00:00Z');
   expect(error).toMatch(/To look further back, change --since\nIncomplete/);
 });
+
+it('runs of a job for a month shows durations, even if all runs are stored', async () => {
+  const world = new WhyWorld('2027-05-01T12:00:00Z');
+  world.set('sync', { schedule: '0 0 2 * * *' });
+  world.run('sync', '2027-05-02T02:00:00Z');
+  const cli = await commandLineOf(world.api);
+  expect((await cli('runs', 'sync', '--since', '30d')).out).toMatch(/USUAL.* 1 min\n\n1 succeeded\n\nJOB /s);
+  expect((await cli('load', '--help')).out).toMatch(/suddenly.*--since/s);
+});
