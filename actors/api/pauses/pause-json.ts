@@ -30,6 +30,7 @@ export const pauseSchema = objectOf({
   by: { ...text, description: 'Name of the token that created the pause.' },
   on_resume: resumeRule,
   ended: { ...flag, description: 'True if the pause has ended, and its jobs are just being resumed.' },
+  waiting_deliveries: optional({ ...count, description: 'Number of webhook deliveries that wait for its end.' }),
   handed_over: optional({
     ...count,
     description:

@@ -23,3 +23,18 @@ export function* readPausedJobs(
   }
   return names;
 }
+
+/** Counts the deliveries that wait for the end of a pause, at the jobs that have received them or at their children. */
+export function* countHeldDeliveries(
+  state: Pick<StateReads, 'pausedJobs' | 'get'>,
+  pause: SchedulePause,
+  isVisible: (job: JobName) => boolean,
+): TimeSliced<number> {
+  const jobs = yield* readPausedJobs(state, [pause]);
+  let count = 0;
+  for (const [at, job] of [...jobs].entries()) {
+    if (isVisible(job)) count += state.get('progress', job)?.heldDeliveries ?? 0;
+    if (at % RECORDS_PER_SLICE === RECORDS_PER_SLICE - 1) yield;
+  }
+  return count;
+}

@@ -1,6 +1,6 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { wallMs, wallNsOf } from '../../../src/common/units.ts';
-import { listOf, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
+import { flag, listOf, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
 import { everyJob, givenSelector, selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
@@ -17,6 +17,7 @@ import { refuse, reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
 import { findJob, type Services } from '../server/services.ts';
 import { pauseJson, pauseReason, pauseSchema, resumeRule } from './pause-json.ts';
+import { countHeldDeliveries } from './paused-jobs.ts';
 
 const pauseInvalid = describeError('pause_invalid', 400, 'The pause is invalid: see the message.');
 
@@ -26,17 +27,25 @@ const listSchedulePauses = route('GET /v1/schedule-pauses', {
   id: 'getSchedulePauses',
   summary: 'List schedule pauses.',
   access: 'viewer of their jobs',
+  query: { deliveries: { ...flag, description: 'Include `waiting_deliveries`.' } },
   answers: { 200: ['The pauses, oldest first.', listOf(pauseSchema)] },
-  handle({ caller }, { state, rules }: Pick<Services, 'state' | 'rules'>) {
+  handle({ query, caller }, { state, rules, after }: Pick<Services, 'state' | 'rules' | 'after'>) {
     const prefixes = prefixesFor(caller, 'viewer');
-    return state
+    const isVisible = (job: string): boolean => hasRoleFor(caller, 'viewer', job);
+    const pauses = state
       .list('schedulePauses')
       .filter(({ selector }) => prefixes.some((prefix) => canSelect(selector, prefix)))
-      .toSorted((a, b) => a.fromMs - b.fromMs)
-      .map((pause) => {
-        const selector = withVisibleNames(pause.selector, (job) => hasRoleFor(caller, 'viewer', job));
-        return pauseJson({ ...pause, selector }, rules);
-      });
+      .toSorted((a, b) => a.fromMs - b.fromMs);
+    function* read() {
+      const shown = [];
+      for (const pause of pauses) {
+        const selector = withVisibleNames(pause.selector, isVisible);
+        const deliveries = query.deliveries ? yield* countHeldDeliveries(state, pause, isVisible) : undefined;
+        shown.push({ ...pauseJson({ ...pause, selector }, rules), waiting_deliveries: deliveries });
+      }
+      return shown;
+    }
+    return ({ answer }) => runInSlices(read(), after, answer);
   },
 });
 

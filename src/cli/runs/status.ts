@@ -46,11 +46,13 @@ async function showCluster(options: ApiOptions, host: CliHost): Promise<void> {
 
 /** Deliveries and cycles wait during a pause, and no other part of the status shows them. */
 async function readPausesText(client: ApiClient, time: TimeFormat): Promise<string> {
-  const answer = await client.send({ method: 'GET', path: 'v1/schedule-pauses', about: 'the pauses' });
+  const answer = await client.send({ method: 'GET', path: 'v1/schedule-pauses?deliveries=true', about: 'the pauses' });
   const pauses = answer.status === 200 ? objectsIn(answer).filter(({ ended }) => ended !== true) : [];
-  const lines = pauses.map(
-    ({ until, reason }) => `Jobs are paused until ${time(until)}${reason && `: ${visible(reason)}`}\n`,
-  );
+  const lines = pauses.map(({ jobs, until, reason, waiting_deliveries: deliveries = 0 }) => {
+    const why = reason === '' ? '' : ` (${visible(reason)})`;
+    const waiting = deliveries === 0 ? '' : `. Waiting deliveries: ${deliveries}`;
+    return `Paused until ${time(until)}: ${visible(jobs)}${why}${waiting}\n`;
+  });
   return lines.length === 0 ? '' : `\n${lines.join('')}`;
 }
 

@@ -11,6 +11,7 @@ import {
 import { dateOfDay } from '../../../../src/schedule/calendars.ts';
 import { hasDueTimes } from '../../../../src/schedule/kinds.ts';
 import type { Requester } from '../../../../src/state/access/records.ts';
+import { oldestDeliveries } from '../../../../src/state/inbound/deliveries.ts';
 import { shownPings } from '../../../../src/state/inbound/shown-pings.ts';
 import { selectsJob } from '../../../../src/state/jobs/job-selector.ts';
 import { isPausedByFailures, type JobDefinition, type JobRecord } from '../../../../src/state/jobs/records.ts';
@@ -254,6 +255,7 @@ export class JobTimes {
       isSkipped: skippedDueMs(this.#sources.rules, job, this.#nowMs) === atMs,
       parents: definition === null ? [] : parentsOf(definition.job).map(findParent),
       parentDelay: definition === null || atMs > this.#nowMs ? '' : this.#parentDelay(definition.job, atMs),
+      holdsDelivery: oldestDeliveries(state, this.#name, 'held', 1).some(({ work }) => work.forMs <= atMs),
       awaitedParents: job === undefined ? [] : (awaitedParents(job)?.jobs ?? []),
       nodeProblem: placed === null ? null : noNodeReason(placed, live),
       offline: new Set(expectedMembers(cluster).flatMap(({ name, status }) => (status === 'alive' ? [] : [name]))),

@@ -98,6 +98,8 @@ export interface Situation {
   readonly parentDelay: string;
   /** If the job was blocked at that time: what has happened to the job at which the chain stopped. Otherwise empty. */
   readonly blockage: string;
+  /** Whether a delivery that had arrived by the requested time still waits at this job. */
+  readonly holdsDelivery: boolean;
   /** Parents for which the job still waits. */
   readonly awaitedParents: readonly string[];
   /** Why no node can run the job now. Null if one can. */

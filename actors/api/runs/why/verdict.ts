@@ -236,6 +236,7 @@ function verdictOnChild(situation: Situation): Verdict {
   const on = definition?.job.after?.on ?? 'success';
   const names = parents.map(({ job }) => job).join(' and ');
   if (atMs > nowMs) return no(`The job has no schedule: it runs after ${names}`);
+  if (situation.holdsDelivery) return verdictOnHeld(situation);
   // The chain's page says the same.
   if (
     awaitedParents.length > 0 &&
@@ -254,6 +255,12 @@ function verdictOnChild(situation: Situation): Verdict {
   if (running?.atMs != null) return no(`Didn't run: ${running.job} was still running since ${times.at(running.atMs)}`);
   if (awaitedParents.length > 0) return no(`Didn't run: still waiting for ${awaitedParents.join(' and ')} to end`);
   return no(`Didn't run: no run of ${names} had ended at that time`);
+}
+
+function verdictOnHeld({ pauses, pausedAfterFailures }: Situation): Verdict {
+  const isPaused = pauses.length > 0 || pausedAfterFailures !== null;
+  const reason = isPaused ? 'deliveries wait while the job is paused' : 'deliveries wait for their turn';
+  return { outcome: 'waiting', answer: `Not started yet: ${reason}`, decidedBy: isPaused ? 'pause' : 'parent' };
 }
 
 function verdictOnFuture(situation: Situation): Verdict {

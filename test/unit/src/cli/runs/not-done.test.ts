@@ -230,9 +230,11 @@ describe('status of the cluster', () => {
     const cli = await commandLineOf(world);
     const resume = world.pause();
     world.deliver(1);
-    expect((await cli('status')).out).toContain('\nJobs are paused until 2026-11-21T19:05:00Z\n');
+    expect((await cli('status')).out).toContain(
+      '\nPaused until 2026-11-21T19:05:00Z: all jobs. Waiting deliveries: 1\n',
+    );
     resume();
-    expect((await cli('status')).out).not.toContain('paused');
+    expect((await cli('status')).out).not.toContain('Paused');
   });
 
   it('has one row for a failing job, so that the owed work of others stays visible', async () => {
@@ -382,4 +384,15 @@ it("jobs rerun says how to select a blocked run, whose plan shows the dates in i
   const { error } = await cli('jobs', 'rerun', '--not-done');
   const [suggested = ''] = /jobs rerun --job load --only \S+/.exec(error) ?? [];
   expect((await cli(...suggested.split(' '))).out).toContain('day=2026-11-21');
+});
+
+it('status shows the deliveries that wait at a paused child', async () => {
+  const world = new FateWorld();
+  const cli = await commandLineOf(world);
+  world.save('book', { parent_job: 'a' });
+  await cli('pause', 'book', '--until', '2h', '--reason', 'audit');
+  for (const order of [1, 2]) world.deliver(order);
+  world.drain();
+  expect((await cli('status')).out).toContain(': book (audit). Waiting deliveries: 2\n');
+  expect((await cli('status', 'book')).out).toContain('Not started yet: deliveries wait while the job is paused\n');
 });
