@@ -12,7 +12,7 @@ import { type Caller, mayAccessJob } from '../../access/authentication.ts';
 import { compareTexts } from '../../jobs/job-index/stored-order.ts';
 import { jobListLimits } from '../../jobs/limits.ts';
 import { repetitionsOf } from '../../reruns/repetitions.ts';
-import { timeOf } from '../../server/answers.ts';
+import { timeOf, timeOrNull } from '../../server/answers.ts';
 import { pageWithin, readPastTime } from '../../server/query.ts';
 import { refuse, reject } from '../../server/refusals.ts';
 import { type QueryValues, route } from '../../server/route.ts';
@@ -22,6 +22,7 @@ import { explainedJson } from '../launch-schemas.ts';
 import { runListLimits } from '../limits.ts';
 import { runOf, type TriggerSources } from '../run-members.ts';
 import { runStatuses } from '../run-schemas.ts';
+import { findStoredSince } from './expired-results.ts';
 import { type JobStates, readJobStates } from './groups.ts';
 import type { GroupedReport } from './reports.ts';
 import { period, reportedRun, reportSummary } from './schemas.ts';
@@ -66,7 +67,9 @@ const summarizeRuns = route('GET /v1/runs/summary', {
     return ({ answer }) =>
       runReports.read(asked, (report) => {
         runInSlices(readJobStates(state, report.groups), after, (states) =>
-          answer(summaryJson(asked, report, states, askedMs)),
+          runInSlices(findStoredSince(state, asked.fromMs, askedMs), after, (storedSinceMs) =>
+            answer(summaryJson(asked, report, states, askedMs, storedSinceMs)),
+          ),
         );
       });
   },
@@ -77,9 +80,9 @@ function summaryJson(
   report: GroupedReport,
   states: JobStates,
   askedMs: WallMs,
+  storedSinceMs: WallMs | null,
 ): ValueOf<typeof reportSummary> {
   const { stepMs, steps, before, teams, jobs, groups, incompleteJobs } = report;
-  const storedSinceMs = wallMs(askedMs - runLimits.outcomeDays * DAY_MS);
   const countJobs = (status: RunStatus): number => jobs.filter((job) => job.status === status).length;
   const listed = (status: RunStatus) =>
     groups
@@ -99,7 +102,7 @@ function summaryJson(
     jobs_with_missed_runs: report.jobsWithMissedRuns,
     not_repeated: { total: report.unrepeated.total, jobs: report.unrepeated.jobs },
     partly_done: report.partlyDone || undefined,
-    stored_since: fromMs < storedSinceMs ? timeOf(storedSinceMs) : null,
+    stored_since: timeOrNull(storedSinceMs),
     is_current: report.begunMs >= askedMs,
     incomplete_jobs: incompleteJobs,
     step_seconds: stepMs / 1_000,

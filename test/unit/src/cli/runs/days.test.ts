@@ -144,3 +144,13 @@ it('runs of a job for a month shows durations, even if all runs are stored', asy
   expect((await cli('runs', 'sync', '--since', '30d')).out).toMatch(/USUAL.* 1 min\n\n1 succeeded\n\nJOB /s);
   expect((await cli('load', '--help')).out).toMatch(/suddenly.*--since/s);
 });
+
+it('runs only calls a long period incomplete once the cluster is old enough for results to expire', async () => {
+  const world = new WhyWorld('2027-05-01T12:00:00Z');
+  world.by('ann').set('sync', { schedule: '0 0 2 * * *' });
+  world.run('sync', '2027-05-02T02:00:00Z');
+  const cli = await commandLineOf(world.api);
+  expect((await cli('runs', '--since', '30d')).out).toBe('1 succeeded\n');
+  world.clock('2027-05-20T12:00:00Z');
+  expect((await cli('runs', '--since', '30d')).out).toContain('Incomplete');
+});
