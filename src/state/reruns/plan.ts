@@ -13,16 +13,13 @@ import { shortHash } from '../problems/causes.ts';
 import { awaitsAll, parentsOf } from '../runs/chains/after.ts';
 import { checkRequestedRun } from '../runs/check-run.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
-import { keyOfRunsSince } from '../runs/history/stored-outcomes.ts';
-import { sourceOf } from '../runs/purposes.ts';
 import type { Reason } from '../runs/reasons.ts';
 import { because } from '../runs/reasons.ts';
 import type { RunInput, WorkRef } from '../runs/records.ts';
-import { type Run, startedRuns } from '../runs/records.ts';
-import { isTrialRun } from '../runs/runs.ts';
 import { needsEachNode } from '../runs/unrepeated/each-node.ts';
 import { findLaterWork, latestForEachNode } from '../runs/unrepeated/later-work.ts';
 import { findOutdatedReason } from '../runs/unrepeated/latest-only.ts';
+import { findManualSuccess } from '../runs/unrepeated/manual-success.ts';
 import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
 import { findUnrepeated, isOutstanding, unrepeatedKey } from '../runs/unrepeated/unrepeated-reads.ts';
 import { findLostCycles, findLostResults, findMissingParents, followersIn } from './followers.ts';
@@ -528,19 +525,9 @@ function manualRunsSince(
 ): RerunPlan['notes'] {
   return [...byJob(steps)].flatMap(([job, [first]]) => {
     if (first === undefined || (jobs.get(job)?.lastDone?.forMs ?? 0) <= first.scheduledAtMs) return [];
-    const manual: Run[] = [];
-    const collect = (_: string, run: Run): boolean => {
-      const followsRequest =
-        run.purpose?.type === 'first' && run.startedBy?.how === 'parents' && sourceOf(run.purpose) === 'request';
-      const isManualSuccess =
-        (run.startedBy?.how === 'request' || followsRequest) && run.result === 'succeeded' && !isTrialRun(run);
-      if (isManualSuccess && run.scheduledAtMs > first.scheduledAtMs) manual.push(run);
-      return true;
-    };
-    state.scan('runs', startedRuns(job), collect, keyOfRunsSince(job, first.scheduledAtMs));
-    const latest = manual.at(-1);
-    if (latest === undefined) return [];
-    const time = formatInstant([Math.floor(latest.scheduledAtMs / 1_000), 0]);
+    const latestMs = findManualSuccess(state, job, first.scheduledAtMs);
+    if (latestMs === undefined) return [];
+    const time = formatInstant([Math.floor(latestMs / 1_000), 0]);
     return {
       job,
       message: `a manual run succeeded at ${time}; if it did the same work, dismiss that work instead of repeating it`,
