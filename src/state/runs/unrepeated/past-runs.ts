@@ -32,7 +32,7 @@ export function deriveFromPastRuns(ledger: Ledger, name: JobName, nowMs: WallMs,
   const stored: Run[] = [];
   ledger.runs.visit(name, (run) => stored.push(run) > 0);
   const ended = stored.filter(({ result }) => isRunResult(result)).sort((a, b) => a.endedAtMs - b.endedAtMs);
-  deriveHealth(ledger, name, stored, ended);
+  deriveHealth(ledger, name, stored, ended, hasList);
   const job = ledger.job(name);
   if (hasList || job === undefined || (job.lastError === null && job.notesKept === 0 && job.errorCount === 0)) return;
   const list = <Name extends Table>(table: Name, prefix = ''): RecordOf<Name>[] => {
@@ -115,7 +115,13 @@ function* take<Item>(items: Iterable<Item>, limit: number): Generator<Item> {
 }
 
 /** `ended`: the runs with results, in the order in which they ended. */
-function deriveHealth(ledger: Ledger, name: JobName, stored: readonly Run[], ended: readonly Run[]): void {
+function deriveHealth(
+  ledger: Ledger,
+  name: JobName,
+  stored: readonly Run[],
+  ended: readonly Run[],
+  hasList: boolean,
+): void {
   const job = ledger.job(name);
   if (job === undefined) return;
   const counting = ended.filter((run) => !isStoppedResult(run.result) && !isTrialRun(run));
@@ -136,6 +142,10 @@ function deriveHealth(ledger: Ledger, name: JobName, stored: readonly Run[], end
       : afterSuccess(health, purpose, hadNothingToDo(run), run.endedAtMs);
     health = { ...health, ...changed };
   }
+  // It can also keep a failure for a child, and delete the success that has ended it.
+  const hasWorkedSince =
+    job.failure === null && counting.every(({ endedAtMs }) => endedAtMs < (job.lastDone?.atMs ?? 0));
+  if (hasList && hasWorkedSince && health.failure !== null) health = job;
   const { status, failure, lastDone } = health;
   // The counter of a job with `pause_after_failures` was stored before, and also counts runs that were deleted.
   const failuresInRow = job.pauseAfterFailures === null ? health.failuresInRow : job.failuresInRow;
