@@ -231,10 +231,15 @@ function isCaughtUp(job: JobRecord | undefined, { failures, runs }: AffectedJob,
   return (failures === 0 || job?.failure == null) && hasDoneMissed && !isStillBlocked;
 }
 
-/** Only a success for the latest time ends an alarm. After a deadline, a rerun of the night before doesn't. */
+/**
+ * Only a success for the latest time ends an alarm. After a deadline, a rerun of the night before doesn't. Neither does a
+ * success after which the job is still failing, because no recovery could be sent.
+ */
 const endsAlarm = (job: JobRecord | undefined, { forMs = wallMs(0) }: JobAlarm, success: Run, nowMs: WallMs): boolean =>
   job === undefined ||
-  (job.lastDone?.atMs === nowMs && reaches(job.lastDone.forMs, Math.max(forMs, purposeOf(success)?.forMs ?? 0), nowMs));
+  (job.failure === null &&
+    job.lastDone?.atMs === nowMs &&
+    reaches(job.lastDone.forMs, Math.max(forMs, purposeOf(success)?.forMs ?? 0), nowMs));
 
 function jobChanged(ledger: Ledger, { schedule, how }: Extract<Change, { type: 'jobSet' }>, nowMs: WallMs): void {
   const job = ledger.job(schedule.name);

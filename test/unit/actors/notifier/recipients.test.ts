@@ -374,6 +374,20 @@ describe('a job that is renamed', () => {
   });
 });
 
+it('an overdue job gets its recovery if it succeeds for an earlier time while it is failing', async () => {
+  create('a', { overdueAfter: '10s', afterFailures: 3 }, { schedule: '@every 1s' });
+  start('a', ['n1']);
+  start('a');
+  await world.pass(15);
+  end('a', refused, 'n0');
+  end('a');
+  await world.pass(5);
+  expect(events()).toEqual(['overdue']);
+  run('a');
+  await world.pass(5);
+  expect(events()).toEqual(['recovery']);
+});
+
 describe('a new leader', () => {
   it.each([
     ['failure', () => run('a', refused)],
