@@ -349,7 +349,7 @@ export class BackupRestore {
       case 'header':
         return record.settings === null ? null : this.#settingsItem(record.settings);
       case 'job':
-        return this.#jobItem(record);
+        return this.#jobItem(record, header);
       case 'execution':
         if (record.record.state.result !== 'running') return this.#compressed(record);
         return this.#knowsRunsOf(record.record.job, header) ? null : lost(record.record, header);
@@ -394,7 +394,10 @@ export class BackupRestore {
   /**
    * Converts a job for the import. Returns null if it is invalid in this release. The response then lists it as failed.
    */
-  #jobItem({ job, ...attachments }: Extract<BackupRecord, { readonly type: 'job' }>): ImportItem | null {
+  #jobItem(
+    { job, ...attachments }: Extract<BackupRecord, { readonly type: 'job' }>,
+    header: BackupHeader,
+  ): ImportItem | null {
     const message = validateJob(draftOfStored(job), this.#services.rules, 'plain');
     if (message !== null) {
       this.#failed.push({ job: job.name, code: 'job_invalid', message });
@@ -402,12 +405,14 @@ export class BackupRestore {
     }
     const { state, rules, nowMs } = this.#services;
     if (state.job(job.name) !== undefined) this.#gaps.keepJob(job.name);
-    else this.#gaps.addJob(rules, job, nowMs());
+    else this.#gaps.addJob(rules, job, header.settings?.pauses ?? [], nowMs());
     // The pauses that haven't ended were restored before the first job.
     for (const { pause, paused } of attachments.dueInPauses ?? [])
       if (paused.isOwed && state.get('schedulePauses', pause) === undefined)
         this.#gaps.addRunAfterPause(job.name, paused, nowMs());
-    const { effectiveFromMs, anchorMs, highWaterMs, quarantine, failuresInRow, skipsNext } = job;
+    const { effectiveFromMs, anchorMs, highWaterMs, quarantine, failuresInRow } = job;
+    // If the skipped time has passed, a later run must not be skipped instead.
+    const skipsNext = job.skipsNext && compareInstants(job.next, instantOfMs(nowMs())) > 0;
     const submitted: SubmittedJob = { ...job, id: '', next: this.#nextOf(job) };
     const failures = { ...(failuresInRow === 0 ? {} : { failuresInRow }), ...(skipsNext && { skipsNext }) };
     return { ...attachments, job: submitted, effectiveFromMs, anchorMs, highWaterMs, quarantine, ...failures };

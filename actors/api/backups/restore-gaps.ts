@@ -2,8 +2,9 @@ import { type JobName, type WallMs, wallMs, wallMsOfInstant } from '../../../src
 import type { ImportItem } from '../../../src/state/backups/command-fields.ts';
 import type { RestoreGap } from '../../../src/state/backups/records.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
+import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import type { PausedJob } from '../../../src/state/pauses/records.ts';
+import type { PausedJob, SchedulePause } from '../../../src/state/pauses/records.ts';
 import { forDueTime } from '../../../src/state/runs/purposes.ts';
 import { because } from '../../../src/state/runs/reasons.ts';
 import type { WorkRef } from '../../../src/state/runs/records.ts';
@@ -20,10 +21,13 @@ export class RestoreGaps {
   readonly #kept = new Set<JobName>();
   readonly #afterPauses: BackedUpWork[] = [];
 
-  addJob(rules: Rules, job: JobRecord, nowMs: WallMs): void {
-    const due = dueTimesSince(rules, job, nowMs);
+  /** `pauses`: those in the backup. */
+  addJob(rules: Rules, job: JobRecord, pauses: readonly SchedulePause[], nowMs: WallMs): void {
+    const own = pauses.filter(({ selector }) => selectsJob(selector, job));
+    const due = dueTimesSince(rules, job, skippedUntil(job, own, nowMs), nowMs);
     this.#gaps.set(job.name, { open: [], due });
-    this.runs += due?.count ?? 0;
+    // A pause that goes on records these times itself.
+    if (own.every(({ untilMs }) => untilMs <= nowMs)) this.runs += due?.count ?? 0;
   }
 
   /** Called for a run that was waiting for a pause which has ended since the backup. */
@@ -65,11 +69,18 @@ export class RestoreGaps {
   }
 }
 
-function dueTimesSince(rules: Rules, job: JobRecord, nowMs: WallMs): RestoreGap['due'] {
+/** Returns until when a user has chosen that the job doesn't run. Nobody owes these due times. */
+function skippedUntil(job: JobRecord, pauses: readonly SchedulePause[], nowMs: WallMs): number {
+  const haveSkipped = pauses.every(({ onResume, untilMs }) => onResume === 'skip' && untilMs <= nowMs);
+  const endsMs = haveSkipped ? pauses.map(({ untilMs }) => untilMs - 1) : [];
+  return Math.max(job.skipsNext ? wallMsOfInstant(job.next) : 0, ...endsMs);
+}
+
+function dueTimesSince(rules: Rules, job: JobRecord, skippedMs: number, nowMs: WallMs): RestoreGap['due'] {
   if (job.disabled || job.parentJob !== '' || job.schedule === '') return null;
   const { startsAt, expiresAt } = job;
   const startsMs = startsAt === null ? 0 : wallMsOfInstant(startsAt) - 1;
-  const afterMs = wallMs(Math.max(job.highWaterMs, job.effectiveFromMs, job.movedUntilMs, startsMs));
+  const afterMs = wallMs(Math.max(job.highWaterMs, job.effectiveFromMs, job.movedUntilMs, skippedMs, startsMs));
   const untilMs = Math.min(nowMs, expiresAt === null ? nowMs : wallMsOfInstant(expiresAt));
   const first = readTimes(rules, job, afterMs, untilMs);
   const [fromMs] = first.times;

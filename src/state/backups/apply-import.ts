@@ -148,7 +148,6 @@ function importJob(
   const effectiveFromMs = wallMs(Math.max(item.effectiveFromMs, nowMs));
   const restored = { ...stored, next: job.next, effectiveFromMs, anchorMs, highWaterMs, quarantine, failuresInRow };
   // `changes` contains the new job without its restored times, so it is discarded, and the restored job is reported.
-  // If the skipped time has passed, a later run must not be skipped instead.
   const skipsNext = item.skipsNext === true && wallMsOfInstant(job.next) > nowMs;
   const created = putAndNotify(ledger, { ...restored, skipsNext }, 'created', out);
   // The run that was open during the backup will never end here.
