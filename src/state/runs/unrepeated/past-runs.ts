@@ -142,10 +142,10 @@ function deriveHealth(
       : afterSuccess(health, purpose, hadNothingToDo(run), run.endedAtMs);
     health = { ...health, ...changed };
   }
-  // It can also keep a failure for a child, and delete the success that has ended it.
-  const hasWorkedSince =
-    job.failure === null && counting.every(({ endedAtMs }) => endedAtMs < (job.lastDone?.atMs ?? 0));
-  if (hasList && hasWorkedSince && health.failure !== null) health = job;
+  // It can also keep old runs for a child, and delete the latest success. The job's own record then knows more.
+  const hasLaterSuccess = counting.every(({ endedAtMs }) => endedAtMs < (job.lastDone?.atMs ?? 0));
+  const isOnlyImported = job.lastDone?.forMs === successMs;
+  if (hasList && counting.length > 0 && hasLaterSuccess && !isOnlyImported) health = job;
   const { status, failure, lastDone } = health;
   // The counter of a job with `pause_after_failures` was stored before, and also counts runs that were deleted.
   const failuresInRow = job.pauseAfterFailures === null ? health.failuresInRow : job.failuresInRow;
