@@ -9,13 +9,15 @@ import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
+import type { SchedulePause } from '../../pauses/records.ts';
+import { pausedJobKey } from '../../pauses/schedule-pauses.ts';
 import { awaitsAll, childrenOf, startsChild } from '../chains/after.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
 import { readCycles } from '../chains/waiting-cycles.ts';
 import type { Prune } from '../command-fields.ts';
 import { runLimits } from '../limits.ts';
 import { isBelated, purposeOf } from '../purposes.ts';
-import type { ExecutionRecord, Run } from '../records.ts';
+import type { ExecutionRecord, ParentEnd, Run } from '../records.ts';
 import { keyOfRun, startedRuns } from '../records.ts';
 import { visitExecutions } from '../run-ledger.ts';
 import { isFailedResult } from '../run-results.ts';
@@ -201,6 +203,7 @@ function runsNeededByChildren(reads: RetentionReads, job: JobRecord): ReadonlySe
     for (const { follows, state } of child.unrepeated === null ? [] : unrepeatedRuns(reads, child.name))
       if (state !== 'blocked' || followsParentNodes(child)) add(follows);
     for (const { cycle } of heldDeliveriesOf(reads, child)) add(cycle?.follows);
+    add(resultsForEndOfPause(reads, child));
     let open = child.openRuns;
     const addOpen = (_: string, { result, startedBy }: Run): boolean => {
       if (result === null) add(startedBy?.parents);
@@ -218,11 +221,22 @@ function runsNeededByChildren(reads: RetentionReads, job: JobRecord): ReadonlySe
   return needed;
 }
 
-/** A repair, or a run with absent nodes, has only had some nodes. The other runs for the same work show a child the rest. */
+function resultsForEndOfPause(reads: RetentionReads, child: JobRecord): readonly ParentEnd[] {
+  const results: ParentEnd[] = [];
+  const collect = (_: string, pause: SchedulePause): boolean => {
+    const paused = reads.get('pausedJobs', pausedJobKey(pause, child.name));
+    if (paused?.isOwed === true) results.push(...(paused.follows ?? []));
+    return true;
+  };
+  if ((reads.single('ruleLevel') ?? 0) >= release010Level) reads.scan('schedulePauses', '', collect);
+  return results;
+}
+
+/** A repair, or a run with absent or failed nodes, has only done some parts. The other runs for the same work show a child the rest. */
 function otherPartsOf(reads: RetentionReads, { name }: JobRecord, stamps: ReadonlySet<Stamp>): readonly Run[] {
   if ((reads.single('ruleLevel') ?? 0) < release010Level) return [];
   const needed = [...stamps].flatMap((runStamp) => reads.get('runs', keyOfRun(name, runStamp)) ?? []);
-  const divided = needed.filter(({ purpose, absentNodes }) => isBelated(purpose) || absentNodes !== undefined);
+  const divided = needed.filter((run) => isBelated(run.purpose) || (run.absentNodes ?? run.failedNodes) !== undefined);
   const dividedMs = new Set(divided.flatMap((run) => purposeOf(run)?.forMs ?? []));
   const runs: Run[] = [];
   const collect = (_: string, run: Run): boolean => {
