@@ -174,8 +174,10 @@ export function reviewDelivery(ledger: Ledger, job: JobName, input: RunInput | u
 }
 
 /** A delivery that a user has stopped before it began is forgotten, so that its sender can deliver it again. */
-export function deliveryRunEnded(ledger: Ledger, { job, input, result, purpose }: EndedRun): void {
+export function deliveryRunEnded(ledger: Ledger, { job, input, result, purpose, reason }: EndedRun): void {
   reviewDelivery(ledger, job, input);
+  // If it were sent again, it would count as newer than the work that has superseded it.
+  if (reason?.code === 'superseded') return;
   const delivery = result === 'skipped' && !isBelated(purpose) ? deliveryOf(ledger, job, input) : undefined;
   if (delivery?.state === 'settled') writeDelivery(ledger, job, delivery, undefined);
 }
