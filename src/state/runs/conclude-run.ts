@@ -135,6 +135,8 @@ function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
       return null;
     case 'stopped':
       if (isCutShort(ledger, run) || isStoppedButOwed(ledger, ended)) listWork(ledger, ended);
+      else if (run.succeeded > 0 && isRepair(purpose) && ledger.hasRules(release010Level))
+        updateListed(ledger, ended, {});
       return 'stopped';
     case 'part_stopped':
       keepRemainingNodes(ledger, ended);
