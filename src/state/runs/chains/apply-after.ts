@@ -19,7 +19,7 @@ import {
 import { because } from '../reasons.ts';
 import type { RunParent, RunPurpose, WorkRef } from '../records.ts';
 import { runId } from '../runs.ts';
-import { isCountingDelivery } from '../unrepeated/latest-only.ts';
+import { eachCounts, isCountingDelivery } from '../unrepeated/latest-only.ts';
 import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { awaitsAll, blocksChild, childrenOf, isPoll, parentsOf, startsChild } from './after.ts';
 import { block, unblock } from './blocked-runs.ts';
@@ -169,7 +169,10 @@ function decide(
   return [absent(purpose, arrived)];
 }
 
-/** A child that is disabled or paused wouldn't have run anyway, but it still owes each delivery that counts. */
+/**
+ * A child that is disabled or paused wouldn't have run anyway. If each run counts, it still owes a delivery, and a cycle
+ * that could have run after the pause.
+ */
 function isExpectedToRun(
   ledger: Ledger,
   child: JobRecord,
@@ -177,7 +180,9 @@ function isExpectedToRun(
 ): boolean {
   if (purpose !== undefined && isCountingDelivery(child, purpose) && ledger.hasRules(release010Level)) return true;
   if (child.disabled || findPeriodReason(child, endedAtMs) !== null) return false;
-  return ledger.pauses.covering(child, endedAtMs).length === 0;
+  const pauses = ledger.pauses.covering(child, endedAtMs);
+  const counts = eachCounts(child, purpose ?? {}) && ledger.hasRules(release010Level);
+  return pauses.length === 0 || (counts && pauses.some(({ onResume }) => onResume === 'run-once'));
 }
 
 const absent = (
