@@ -219,8 +219,8 @@ function runEnded(ledger: Ledger, run: Run, nowMs: WallMs): readonly Recovery[] 
   return recoveries;
 }
 
-/** After failures, the job has to work again. After other trouble, it has to succeed for the last missed time or a later one. */
-function isCaughtUp(job: JobRecord | undefined, { failures, runs }: AffectedJob, success: Run, nowMs: WallMs): boolean {
+/** The job has to work again, and to succeed for the last missed time or a later one. */
+function isCaughtUp(job: JobRecord | undefined, { runs }: AffectedJob, success: Run, nowMs: WallMs): boolean {
   const missedMs = runs.map(({ state, atMs, dueMs }) => (state === 'missed' ? atMs : state === 'late' ? dueMs : 0));
   const doneMs = Math.max(isPart(success.purpose) ? 0 : success.scheduledAtMs, job?.lastDone?.forMs ?? 0);
   // The part of a child is missed when its parent ends, which is later than the time that its work is for.
@@ -228,7 +228,7 @@ function isCaughtUp(job: JobRecord | undefined, { failures, runs }: AffectedJob,
   const hasDoneMissed = hasDoneLastPart || missedMs.every((atMs) => reaches(doneMs, atMs, nowMs));
   // After a slow parent, a child can succeed for one cycle when it is already blocked for the next.
   const isStillBlocked = missedMs.some((atMs) => atMs === job?.blocked?.forMs && atMs <= nowMs);
-  return (failures === 0 || job?.failure == null) && hasDoneMissed && !isStillBlocked;
+  return job?.failure == null && hasDoneMissed && !isStillBlocked;
 }
 
 /**
