@@ -1,4 +1,5 @@
 import { assert, assertNever } from '../../common/assert.ts';
+import { oncePerKey } from '../../common/caches.ts';
 import type { TimeSliced } from '../../common/time-slices.ts';
 import { type JobName, jobName, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import { formatInstant } from '../../encoding/json-time.ts';
@@ -13,6 +14,7 @@ import { shortHash } from '../problems/causes.ts';
 import { awaitsAll, parentsOf } from '../runs/chains/after.ts';
 import { checkRequestedRun } from '../runs/check-run.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
+import { StoredOutcomes } from '../runs/history/stored-outcomes.ts';
 import type { Reason } from '../runs/reasons.ts';
 import { because } from '../runs/reasons.ts';
 import type { RunInput, WorkRef } from '../runs/records.ts';
@@ -203,6 +205,9 @@ class PlanDraft {
   readonly #blocked: UnrepeatedRun[] = [];
   /** By `workKey`. */
   readonly #listed = new Map<string, UnrepeatedRun>();
+  /** Warnings about runs that are no steps. A job gets each kind only once. */
+  readonly #childNotes = new Map<string, RerunPlan['notes']>();
+  readonly #outcomesOf = oncePerKey((job: JobName) => new StoredOutcomes(this.sources.state, job, this.sources.rules));
   readonly #seen = new Set<string>();
   /** The jobs of the steps. Reading them again would take seconds in a large plan. */
   readonly #jobs = new Map<JobName, JobRecord>();
@@ -248,12 +253,25 @@ class PlanDraft {
       this.#steps.push(run);
       this.#jobs.set(name, job);
       if (run.listed !== undefined) this.#listed.set(key, run.listed);
+      if (run.haveChildrenRun !== true) this.#noteDismissedChildren(job, purpose);
     } else {
       if (verdict.type === 'blocked') this.#addBlockers(job, run, verdict.by);
+      if ('by' in verdict && !this.#childNotes.has(name))
+        this.#childNotes.set(name, manualRunSince(this.sources.state, job, scheduledAtMs));
       this.leftOut.add(name, scheduledAtMs, describeVerdict(verdict));
     }
     for (const { blocked } of this.#selection === 'listed' ? this.#followersOf(job, purpose) : [])
       if (blocked !== undefined && mayRun(this.#planner, blocked.job)) this.addListed(blocked.job, blocked);
+  }
+
+  /** A success always starts the children, even if somebody has done their work by hand. */
+  #noteDismissedChildren(parent: JobRecord, work: WorkRef): void {
+    for (const { job, blocked } of this.#followersOf(parent, work)) {
+      if (blocked !== undefined || awaitsAll(job)) continue;
+      if (this.#outcomesOf(job.name).settlementOf(work.forMs)?.code !== 'dismissed') continue;
+      const message = `a run that was dismissed starts when ${parent.name} has succeeded; to prevent this, disable the job during the rerun`;
+      this.#childNotes.set(`${job.name} dismissed`, [{ job: job.name, message }]);
+    }
   }
 
   #judge(job: JobRecord, run: PastRun): Verdict {
@@ -342,7 +360,12 @@ class PlanDraft {
       leftOut: this.leftOut.all,
       triggered,
       listedOf: ({ job, purpose }) => purpose && this.#listed.get(workKey(job, purpose)),
-      notes: [...notes, ...this.#warnings(steps), ...this.#pausedJobs(triggered)],
+      notes: [
+        ...notes,
+        ...[...this.#childNotes.values()].flat(),
+        ...this.#warnings(steps),
+        ...this.#pausedJobs(triggered),
+      ],
     };
   }
 
@@ -523,16 +546,18 @@ function manualRunsSince(
   jobs: ReadonlyMap<JobName, JobRecord>,
   steps: readonly PlannedStep[],
 ): RerunPlan['notes'] {
-  return [...byJob(steps)].flatMap(([job, [first]]) => {
-    if (first === undefined || (jobs.get(job)?.lastDone?.forMs ?? 0) <= first.scheduledAtMs) return [];
-    const latestMs = findManualSuccess(state, job, first.scheduledAtMs);
-    if (latestMs === undefined) return [];
-    const time = formatInstant([Math.floor(latestMs / 1_000), 0]);
-    return {
-      job,
-      message: `a manual run succeeded at ${time}; if it did the same work, dismiss that work instead of repeating it`,
-    };
+  return [...byJob(steps)].flatMap(([name, [first]]) => {
+    const job = jobs.get(name);
+    return job === undefined || first === undefined ? [] : manualRunSince(state, job, first.scheduledAtMs);
   });
+}
+
+function manualRunSince(state: PlanSources['state'], job: JobRecord, sinceMs: WallMs): RerunPlan['notes'] {
+  const latestMs = (job.lastDone?.forMs ?? 0) > sinceMs ? findManualSuccess(state, job.name, sinceMs) : undefined;
+  if (latestMs === undefined) return [];
+  const time = formatInstant([Math.floor(latestMs / 1_000), 0]);
+  const message = `a manual run succeeded at ${time}; if it did the same work, dismiss that work instead of repeating it`;
+  return [{ job: job.name, message }];
 }
 
 function changesSince(state: PlanSources['state'], steps: readonly PlannedStep[]): RerunPlan['notes'] {

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
+import { instantOfMs, jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
 import { tableKey } from '../../../../../src/state/machine/keys.ts';
 import { tables } from '../../../../../src/state/machine/tables.ts';
 import { openProblems } from '../../../../../src/state/problems/problem-reads.ts';
@@ -222,6 +222,82 @@ describe('a cycle is owed like the delivery that has begun it', () => {
   });
 });
 
+it('a rerun that is stopped has done its work on the nodes on which it has succeeded', () => {
+  state.setJob('j');
+  state.due('j', []);
+  state.rerun();
+  state.assign(both);
+  state.end('j', 'success', 'a');
+  state.apply({ type: 'stopRun', job: jobName('j'), runStamp: state.job('j').latestRun, nowNs: state.nowNs });
+  state.end('j', 'failed');
+  state.rerun();
+  expect([state.workOff(both), state.listed]).toEqual([['j 1@b'], []]);
+});
+
+it('a delivery that a later success has made unnecessary does not run when it is sent again', () => {
+  state.setJob('deploy', { ...hook, latestOnly: true });
+  state.deliver('deploy');
+  state.request('deploy');
+  state.end('deploy');
+  expect(state.workOff()).toEqual([]);
+  expect(state.deliver('deploy', 1)).toBe('duplicate');
+});
+
+describe('the plan of a rerun warns of a child', () => {
+  beforeEach(() => {
+    state.setJob('j');
+    state.setJob('child', childOf('j'));
+    runDue('j', 'failed');
+  });
+
+  it('whose run was dismissed', () => {
+    state.dismiss('child');
+    expect(state.plan().notes).toEqual([{ job: 'child', message: expect.stringContaining('dismissed') }]);
+  });
+
+  it.each([true, false])('that has run manually since (its parent is repeated: %s)', (isRepeated) => {
+    state.request('child');
+    state.end('child');
+    if (!isRepeated) state.dismiss('j');
+    expect(state.plan().notes).toEqual([{ job: 'child', message: expect.stringContaining('a manual run succeeded') }]);
+  });
+});
+
+it.each([
+  ['nothing', 2],
+  ['a skip', 1],
+  ['a pause', 0],
+])('a restore lists no due time that a user has left out with %s, and skips no later one', (choice, count) => {
+  state.setJob('j', { schedule: '@every 360h' });
+  const { name, scheduleRevision } = state.job('j');
+  const next = instantOfMs(wallMs(state.nowMs + 15 * DAY_MS));
+  state.nowMs = wallMs(state.nowMs + 1_000);
+  const item = { name, scheduleRevision, scheduledAtMs: state.nowMs, next, targets: [] };
+  state.apply({ type: 'launch', nowNs: state.nowNs, items: [item] });
+  state.dismiss('j');
+  if (choice === 'a skip') state.apply({ type: 'skipNextRun', name, isSkipped: true });
+  if (choice === 'a pause') state.pause('j', 'skip');
+  const restored = new OwedWork();
+  restored.nowMs = wallMs(state.nowMs + 31 * DAY_MS);
+  restoreBytes(restored, backupBytes(state), (command) => restored.apply(command));
+  expect([restored.listed.length, restored.job('j').skipsNext]).toEqual([count, false]);
+});
+
+it('a child gets the nodes of all reruns that have done parts of its parent, whatever the retention is', () => {
+  state.setJob('dump', { retention: { count: 1, age: null } });
+  state.setJob('upload', { ...childOf('dump'), placement: 'parent' });
+  state.due('dump', both);
+  state.end('dump', 'failed');
+  state.rerun();
+  state.assign(both);
+  state.end('dump', 'failed', 'b');
+  state.end('dump');
+  for (let more = 0; more < 2; more += 1) runDue('dump', 'success');
+  state.workOff();
+  state.rerun();
+  expect(state.workOff(both).toSorted()).toEqual(['dump 1@b', 'upload 1@a', 'upload 1@b']);
+});
+
 describe('a payment', () => {
   beforeEach(() => {
     state.setJob('pay', payments);
@@ -264,6 +340,29 @@ describe('a paused job', () => {
     expect(restored.reader.list('unrepeated').map((run) => `${run.job} ${run.state}`)).toEqual(listed);
     expect(restored.workOff()).toEqual([]);
   });
+
+  it('keeps the result of its parent for the run after the pause', () => {
+    state.setJob('j', { retention: { count: 1, age: null } });
+    state.setJob('child', { ...childOf('j'), placement: 'parent' });
+    state.pause('child');
+    runDue('j', 'success');
+    for (let more = 0; more < 2; more += 1) runDue('j', 'failed');
+    state.resume('child');
+    expect(state.workOff()).toEqual(['child 1@a']);
+  });
+
+  it.each([
+    ['run-once', ['child 1 blocked', 'j 1 failed']],
+    ['skip', ['j 1 failed']],
+  ] as const)(
+    'is blocked by a parent of which each run counts, if it would have run afterwards (%s)',
+    (onResume, listed) => {
+      state.setJob('j', { latestOnly: false });
+      state.pause('child', onResume);
+      runDue('j', 'failed');
+      expect(state.listed).toEqual(listed);
+    },
+  );
 
   it.each(['j', 'child'])('is named in the plan of a rerun that starts it (%s)', (job) => {
     runDue('j', 'failed');
