@@ -58,6 +58,13 @@ function* checkFailures(reader: Reader): Generator<Finding> {
   const error = errorOf(books.history.scenario, job.name);
   for (const message of messages) {
     const earlier = possibleFailures.filter(({ fromMs }) => fromMs <= message.atMs);
+    // If a job is deleted during a run, only the end of one attempt is reported, and regardless of earlier failures.
+    if (
+      earlier.some((run) =>
+        run.processes.some(({ startMs, endMs }) => books.timeline.has(job, ['delete'], startMs, endMs)),
+      )
+    )
+      continue;
     if (earlier.length < (job.pause_after_failures === undefined ? reader.afterFailures : 1))
       yield ['a failure is reported too early', message.atMs];
     else if (!earlier.some((run) => describes(message, run, error))) yield ['a failure is misreported', message.atMs];
@@ -137,7 +144,7 @@ function* checkRecoveries(reader: Reader): Generator<Finding> {
     const isAboutLaterRun = reader.runs.some(
       (run) => run.fromMs > atMs && run.fromMs < (last?.atMs ?? 0) && !must(run, 'success', 'idle'),
     );
-    if (last?.event === 'failure' && !last.isOver && !isAboutLaterRun)
+    if (last?.event === 'failure' && last.atMs < endMs + GATHER_MS && !last.isOver && !isAboutLaterRun)
       yield ['a reported failure gets no all-clear', atMs];
   }
 }
@@ -211,6 +218,7 @@ function* checkMisses(reader: Reader): Generator<Finding> {
   const mayMissUnseen =
     books.timeline.lineOf(job).some((one) => awaitsAll(one) || one.schedule?.endsWith('after the last run')) ||
     hasLimit(job) ||
+    books.history.notes.some((note) => note.job === job.name && note.isManual) ||
     books.history.deeds.some(({ steps = [] }) =>
       steps.some((step) => step.job === job.name && step.state === 'cancelled'),
     ) ||
@@ -220,7 +228,10 @@ function* checkMisses(reader: Reader): Generator<Finding> {
     const beforeMs = messages[at - 1]?.atMs ?? Number.NEGATIVE_INFINITY;
     const hasRun = books
       .of(job)
-      .some((run) => !must(run, 'absent') && run.untilMs > beforeMs - 60_000 && run.fromMs < atMs);
+      .some(
+        (run) =>
+          !must(run, 'absent') && run.untilMs > beforeMs - 60_000 && (run.processes[0]?.startMs ?? run.fromMs) < atMs,
+      );
     // Each outage of the servers is a separate problem, so it gets a separate email or chat message.
     const mayBeOtherOutage = reader.isPerson && books.timeline.deeds(job, serverFaults, 0, atMs).length > 1;
     if (

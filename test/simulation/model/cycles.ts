@@ -75,7 +75,8 @@ function mayBeRedundant(books: Books, { request, run }: Entry): boolean {
 function cyclesAfterEachRun(books: Books, job: Job, parent: Job): readonly Request[] {
   const required = requiredOutcomes[job.after?.on ?? 'success'] ?? [];
   const entries = books.entriesOf(parent).filter(({ run }) => run.work !== '');
-  return entries.flatMap((entry) => {
+  const unclaimed = books.of(parent).filter((run) => entries.every((entry) => entry.run !== run));
+  const known = entries.flatMap((entry) => {
     const { run, request } = entry;
     const others = entries.map((one) => one.run).filter((one) => one !== run && one.work === run.work);
     // A run on some nodes, or a repetition of work that may be done, needn't start a child.
@@ -101,11 +102,18 @@ function cyclesAfterEachRun(books: Books, job: Job, parent: Job): readonly Reque
     if (mayBlock && parentsOf(job).length === 1 && job.after?.on !== 'failure') {
       const isFirst = !others.some((one) => one.fromMs <= run.untilMs);
       cycles.push(
-        blockedCycleOf(books, job, [run], isObstacle(entry) && isFirst && (followsSuccess(job) || must(run, 'absent'))),
+        blockedCycleOf(
+          books,
+          job,
+          [run],
+          isObstacle(entry) && !mayBeAbandoned(books, run) && isFirst && (followsSuccess(job) || must(run, 'absent')),
+        ),
       );
     }
     return cycles;
   });
+  // The model doesn't know the requests of all runs with several parents.
+  return [...known, ...unclaimed.map((run) => cycleOf(books, job, [run], false))];
 }
 
 /** Returns the cycle of a parent's run. Undefined if it may belong to any. */
@@ -284,7 +292,8 @@ function mayInterfere(books: Books, job: Job, stray: Run, fromMs: number, untilM
   const isOutdated = books
     .of(stray.job)
     .some((run) => must(run, 'success') && run.forMs > stray.untilMs && run.untilMs < fromMs);
-  return stray.fromMs < untilMs && !isOutdated;
+  // The job waits for it from its start.
+  return (stray.processes[0]?.startMs ?? stray.fromMs) < untilMs && !isOutdated;
 }
 
 /** If no ping was expected at a due time, the run of a heartbeat has the time of its ping. */

@@ -11,7 +11,7 @@ function mayBeExcused(books: Books, job: Job, fromMs: number, deadlineMs: number
   const { timeline } = books;
   const untilMs = Math.max(timeline.disturbedUntil(deadlineMs, deadlineMs), deadlineMs + 2_000);
   const isChosen = ({ request, reasons }: Entry): boolean =>
-    request.untilMs >= fromMs && request.fromMs < untilMs && reasons.some(({ isChoice }) => isChoice);
+    request.untilMs >= fromMs - SLACK_MS && request.fromMs < untilMs && reasons.some(({ isChoice }) => isChoice);
   const isExcused = (one: Job): boolean =>
     books.entriesOf(one).some(isChosen) ||
     one.disabled === true ||

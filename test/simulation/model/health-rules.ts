@@ -142,8 +142,8 @@ function* checkStates(books: Books): Generator<Contradiction> {
         yield { rule: expected ? 'a failing job is green' : 'a working job is red', details };
       const isDisabled = job.disabled === true || timeline.has(job, ['disable'], atMs, atMs);
       const hasProblem = view.problems.some((state) => /failed|lost/.test(state));
-      // Only the most severe problem of a job is listed, which may be a node that is away.
-      const mayBeHidden = view.problems.length > 0 && timeline.isDisturbed(atMs, atMs, agentFaults);
+      // Only the most severe problem of a job is listed, and that of a fault shows its latest trouble.
+      const mayBeHidden = view.problems.length > 0 && timeline.isDisturbed(0, atMs);
       const last = books.of(job).findLast((run) => must(run, 'failure') && run.untilMs <= atMs);
       const isMuted = last !== undefined && mayBeMuted(books, last);
       if (expected && !hasProblem && !isDisabled && !mayBeHidden && !isMuted)

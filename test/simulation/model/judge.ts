@@ -4,6 +4,7 @@ import { checkChannels } from './channel-rules.ts';
 import { checkHealth } from './health-rules.ts';
 import type { Contradiction, History } from './history.ts';
 import { checkLists } from './list-rules.ts';
+import { checkNotes } from './note-rules.ts';
 import { checkPrivacy } from './privacy-rules.ts';
 import { checkResults } from './result-rules.ts';
 import { formatScenario, type Job, parentsOf, type Scenario } from './scenario.ts';
@@ -21,6 +22,7 @@ export function* contradictionsIn(history: History): Generator<Contradiction> {
     checkStarts,
     checkHealth,
     checkLists,
+    checkNotes,
     checkAlarms,
     checkChannels,
     checkPrivacy,

@@ -1,7 +1,7 @@
 import { type Books, describe, type Entry } from './books.ts';
 import { awaitsAll } from './cycles.ts';
 import { type Answer, mayComplete, mayFailUnseen } from './health-rules.ts';
-import type { Contradiction, Listed, Note } from './history.ts';
+import type { Contradiction, Listed } from './history.ts';
 import { unmet } from './matching.ts';
 import { isKnownDelivery } from './requests.ts';
 import {
@@ -9,17 +9,15 @@ import {
   followsUser,
   hasLimit,
   hasWorked,
-  isDelivered,
   isUnidentified,
   may,
   must,
   originsOf,
   type Purpose,
-  presumedResultOf,
   RACE_MS,
   type Run,
 } from './runs.ts';
-import { type Job, runsElsewhere } from './scenario.ts';
+import { isOnAllNodes, type Job } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
 /* Which work wasn't done? */
@@ -63,12 +61,12 @@ function mayBeClosed(books: Books, run: Run, atMs: number): boolean {
 /** A parent's result without a due time can enter a blocked cycle. If it moves on to the next one, that does the work of both. */
 export function mayMoveOn({ started, timeline }: Books, { job, inputs }: Purpose, atMs: number): boolean {
   const sinceMs = Math.min(...inputs.map(({ fromMs }) => fromMs));
-  const isUndated = (run: Run): boolean => run.isRequested && may(run, 'success') && !inputs.includes(run);
+  const mayEnter = (run: Run): boolean => run.isRequested && may(run, 'success') && !inputs.includes(run);
   const ofParents = awaitsAll(job) ? started.filter((run) => timeline.parentsOf(job).includes(run.job)) : [];
   const hasDueTime = inputs.some(({ isRequested }) => !isRequested);
   return (
     hasDueTime &&
-    ofParents.some((run) => isUndated(run) && sinceMs < run.untilMs && run.fromMs < Math.min(atMs, sinceMs + CYCLE_MS))
+    ofParents.some((run) => mayEnter(run) && sinceMs < run.untilMs && run.fromMs < Math.min(atMs, sinceMs + CYCLE_MS))
   );
 }
 
@@ -218,7 +216,8 @@ function* checkList(books: Books, job: Job, items: readonly Listed[], atMs: numb
   const hasUnknownRequests =
     books.timeline.lineOf(job).some((one) => awaitsAll(one) || one.schedule?.endsWith('after the last run')) ||
     books.timeline.has(job, ['backfill'], 0, atMs) ||
-    books.of(job).some(isUnidentified) ||
+    books.timeline.lineOf(job).some((one) => books.of(one).some(isUnidentified)) ||
+    (isOnAllNodes(job) && books.timeline.has(job, ['runOn'], 0, atMs)) ||
     mayFailUnseen(books, job, atMs);
   const mayBeOpen = [...withAnswer(true), ...withAnswer(null)];
   for (const item of items) {
@@ -226,6 +225,8 @@ function* checkList(books: Books, job: Job, items: readonly Listed[], atMs: numb
     if (item.state === 'blocked' && followsUnknownDueTime(books, job, item)) continue;
     const isKnown =
       job.after === undefined &&
+      !books.timeline.has(job, ['runOn'], item.scheduledMs, item.scheduledMs) &&
+      !books.of(job).some(isUnidentified) &&
       !job.schedule?.endsWith('after the last run') &&
       withAnswer(false).some((entry) => standsFor(item, entry));
     if (isKnown ? !mayFailUnseen(books, job, atMs) && !books.timeline.lineOf(job).some(awaitsAll) : !hasUnknownRequests)
@@ -237,77 +238,7 @@ function* checkList(books: Books, job: Job, items: readonly Listed[], atMs: numb
 }
 
 /** The parents of a job are due at most this far apart in one cycle. */
-const CYCLE_MS = 20_000;
-
-/** Whether a run that has succeeded may have counted as lost or missed before. */
-const mayHaveBlocked = ({ timeline }: Books, { job, mayBeLate, processes }: Run): boolean =>
-  mayBeLate &&
-  (runsElsewhere(job) ||
-    processes.some(
-      ({ cause, startMs, endMs, node }) =>
-        cause === 'manual' || timeline.deeds(job, ['cutAgent'], startMs, endMs).some((cut) => cut.node === node),
-    ));
-
-/** Another result of a parent can complete a blocked cycle. The run then uses a result that has waited in this cycle. */
-const mayCompleteBlockedCycle = ({ job, inputs }: Run, { fromMs, seenMs }: Note): boolean =>
-  awaitsAll(job) && inputs.some((input) => input.fromMs <= seenMs && (input.isRequested || input.forMs >= fromMs));
-
-/** The model doesn't know all cycles of a job with several parents, but those that Carillon has noted as missed must be listed. */
-function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
-  const { timeline } = books;
-  const { notes, views, repairMs } = books.history;
-  const line = timeline.lineOf(job);
-  // Without fixed due times, a later result of one parent can take the place of its earlier one.
-  if (!line.some(awaitsAll) || line.some(({ schedule }) => schedule?.endsWith('after the last run'))) return;
-  for (const note of notes.filter((one) => one.job === job.name && one.state === 'missed' && !one.isManual)) {
-    const { fromMs, reason, seenMs } = note;
-    // This note has the time of the rerun, but the list shows the cycle with its original due time.
-    if (reason.endsWith('(latest_only)')) continue;
-    const unseenMs = Math.max(fromMs, views.findLast(({ atMs }) => atMs < seenMs)?.atMs ?? 0);
-    const mayClose = (run: Run): boolean => {
-      if (mayCompleteBlockedCycle(run, note)) return true;
-      const isNear = Math.abs(run.forMs - fromMs) < CYCLE_MS;
-      // In a job with several roots, a result without a due time can unblock a cycle.
-      const hasOwnCycle = isDelivered(run) && timeline.rootsOf(job).length === 1;
-      if (run.isRequested && !hasOwnCycle) return true;
-      if (hasOwnCycle)
-        return (
-          Math.abs(run.forMs - fromMs) < SAME_TIME_MS ||
-          (run.job === job && (isLatestOnly(job) || !reason.startsWith('blocked')))
-        );
-      // A poll with nothing to do moves its earlier result to a later cycle.
-      if (run.job !== job && may(run, 'idle')) return true;
-      return (
-        (run.job === job && isLatestOnly(job)) ||
-        (followsUser(run) && (isNear || run.job === job)) ||
-        (isNear && mayHaveBlocked(books, run))
-      );
-    };
-    const mayHaveEnded = (run: Run, atMs: number): boolean =>
-      run.fromMs <= atMs &&
-      run.processes.some((one) => one.endMs <= atMs || presumedResultOf(books.history.scenario, one) === 'success');
-    const mayBeOver = (atMs: number): boolean =>
-      timeline.has(job, ['dismiss'], unseenMs, atMs) ||
-      line.some(
-        (one) =>
-          timeline.has(one, ['edit'], fromMs, atMs) ||
-          books
-            .of(one)
-            .some(
-              (run) =>
-                may(run, 'success', 'idle') && run.untilMs >= unseenMs && mayHaveEnded(run, atMs) && mayClose(run),
-            ),
-      );
-    for (const { atMs, jobs } of views.filter((view) => view.atMs >= seenMs && view.atMs < repairMs)) {
-      const isMissing = jobs.get(job.name)?.notDone.every(({ scheduledMs }) => scheduledMs !== fromMs) === true;
-      if (isMissing && !mayBeOver(atMs))
-        yield {
-          rule: 'a cycle that was missed is not listed',
-          details: `${job.name} for ${fromMs} at ${atMs}: ${reason}`,
-        };
-    }
-  }
-}
+export const CYCLE_MS = 20_000;
 
 /** Whether a later delivery has succeeded before this time, so that repeating this one would undo it. */
 const isOvertaken = (books: Books, delivery: Run, atMs: number): boolean =>
@@ -392,10 +323,7 @@ function* checkRepair(books: Books): Generator<Contradiction> {
 }
 
 export function* checkLists(books: Books): Generator<Contradiction> {
-  for (const job of books.timeline.jobs) {
-    yield* checkDeliveries(books, job);
-    yield* checkNotedCycles(books, job);
-  }
+  for (const job of books.timeline.jobs) yield* checkDeliveries(books, job);
   for (const { atMs, jobs } of books.history.views)
     for (const [name, { notDone }] of jobs) yield* checkList(books, books.timeline.job(name), notDone, atMs);
   yield* checkRepair(books);

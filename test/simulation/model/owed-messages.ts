@@ -8,7 +8,16 @@ import { errorOf } from './outputs.ts';
 import { FIRST_ALARM_MS, FIRST_PAUSE_MS, type Finding, GATHER_MS, Reader } from './reader.ts';
 import { addressOf, channelsOf, eventsOf, hasObserver } from './recipients.ts';
 import { mayBeAboutStep } from './requests.ts';
-import { followsLateResult, followsUser, hasWorked, may, must, type Run, watchedProcessesOf } from './runs.ts';
+import {
+  followsLateResult,
+  followsUser,
+  hasWorked,
+  may,
+  must,
+  type Run,
+  type StartedRun,
+  watchedProcessesOf,
+} from './runs.ts';
 import { type Action, agentFaults, type Job, msOf } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
@@ -46,6 +55,9 @@ function delayedFailures({ books, runs, repeatMs, afterFailures }: Reader): read
 /** Returns the actions that end a trouble without a recovery. */
 const silentEndsOf = (event: Event): readonly Action['type'][] =>
   event === 'missed' ? ['disable', 'delete', 'dismiss'] : ['disable', 'delete'];
+
+/** These actions change a problem without an event. Afterwards, the model doesn't know when people get which news. */
+const interventions = ['acknowledge', 'delete', 'disable', 'dismiss', 'resume'] as const;
 
 /** The first success after a reported trouble is a recovery. */
 function recoveries(reader: Reader): readonly Owed[] {
@@ -121,6 +133,17 @@ function misses(reader: Reader): readonly Owed[] {
   );
 }
 
+/** A job whose runs are replaced three times in a row gets nothing done. */
+function replacements(reader: Reader): readonly Owed[] {
+  const { books, job } = reader;
+  if (job.concurrency !== 'replace' || books.timeline.has(job, ['stop', 'delete', 'restore', 'disable'])) return [];
+  const runs = books.started.filter((run) => run.job === job);
+  const isReplaced = (run: StartedRun): boolean =>
+    run.first.cause === 'schedule' && must(run, 'none') && !run.mayBeLate;
+  const thirds = runs.filter((_, at) => at >= 2 && runs.slice(at - 2, at + 1).every(isReplaced));
+  return thirds.map(({ fromMs, untilMs }) => ({ event: 'missed', fromMs, untilMs }));
+}
+
 function slowRuns({ books, job }: Reader): readonly Owed[] {
   const limitMs = msOf(job.notify?.slow_after ?? '1h');
   const processes = watchedProcessesOf(books.history, job).filter((one) => !one.isTrial);
@@ -166,18 +189,24 @@ function absentParts(reader: Reader): readonly Owed[] {
   const own = notes.filter(
     (note) => note.job === reader.job.name && note.reason.endsWith('was away') && !mayBeAboutStep(reader.books, note),
   );
-  return reader.wants('not_run') ? own.map(({ fromMs }) => ({ event: 'missed', fromMs, untilMs: endMs })) : [];
+  // If parts wait for their host at the same time, no run may lie between their notes.
+  const separate = own.filter((note) => !own.some((other) => other.fromMs < note.fromMs && note.fromMs < other.seenMs));
+  return reader.wants('not_run') ? separate.map(({ fromMs }) => ({ event: 'missed', fromMs, untilMs: endMs })) : [];
 }
 
 /** The same rules apply to all recipients, so a webhook and the URLs for pings get the same events. */
 function eventsOfOtherProgram({ books, job, channel }: Reader): readonly Owed[] {
   const other = messagesOf(books.history.received, job, channel === 'ping' ? 'webhook' : 'ping');
   // The URL for recoveries only hears of the end of failures.
+  // It doesn't know of them, so it relies on the job's own count, which a deletion or a restore can reset.
   const endsFailure = (at: number): boolean =>
+    !books.timeline.has(job, ['delete', 'restore'], 0, other[at]?.atMs) &&
     other.slice(0, at).findLast(({ event }) => event === 'failure' || event === 'recovery')?.event === 'failure';
-  return other.flatMap(({ event, atMs }, at) =>
-    event === 'recovery' && channel === 'ping' && !endsFailure(at) ? [] : { event, fromMs: atMs, untilMs: atMs },
-  );
+  // A ping can't say that the job has succeeded since.
+  const isPinged = ({ event, isOver }: Message, at: number): boolean =>
+    event === 'recovery' ? endsFailure(at) : !isOver;
+  const shared = channel === 'ping' ? other.filter(isPinged) : other;
+  return shared.map(({ event, atMs }) => ({ event, fromMs: atMs, untilMs: atMs }));
 }
 
 interface TeamEvent {
@@ -390,19 +419,25 @@ function news(reader: Reader): readonly Owed[] {
         one.job === job.name && one.startMs + limitMs < fromMs + SLACK_MS && one.endMs > untilMs + FIRST_DELAY_MS,
     );
   const unknownMs = Math.min(...hooks.map((hook) => unpredictableSince(hook, job)));
-  const predictable = distinct.filter(({ untilMs }) => untilMs + FIRST_DELAY_MS < unknownMs);
+  // The first message about a problem, and the first alarm after a recovery, wait for no pause.
+  const isPrompt = ({ event, fromMs, untilMs }: Owed): boolean =>
+    untilMs === fromMs && (event === 'overdue' || event === 'slow' || (event === 'failure' && team.length === 1));
+  const predictable = distinct.filter((one) => one.untilMs + FIRST_DELAY_MS < unknownMs || isPrompt(one));
   return predictable.filter(isStillTrue).filter((one) => !distinct.some((other) => includes(other, one)));
 }
 
 /**
  * The pauses between messages belong to problems. Returns since when the webhook of a job in the team no longer shows them:
- * `repeat` hides the events of another job, or a job has two problems, between which its alarms can move.
+ * `repeat` hides the events of another job, a job has two problems between which its alarms can move, or events race.
  */
 function unpredictableSince(hook: Reader, judged: Job): number {
-  const messages = hook.messages.filter(({ event, problem }) => event !== 'slow' && problem !== undefined);
-  const changesProblem = ({ problem }: Message, at: number): boolean => {
+  const all = [...hook.messages, ...unaskedMissesOf(hook.books, hook.job)].sort((a, b) => a.atMs - b.atMs);
+  const messages = all.filter(({ event, problem }) => event !== 'slow' && problem !== undefined);
+  const changesProblem = ({ problem, atMs }: Message, at: number): boolean => {
     const before = messages[at - 1];
-    return before !== undefined && before.event !== 'recovery' && before.problem !== problem;
+    if (before === undefined) return false;
+    // The first of two events in quick succession may be sent alone, together with the second, or not at all.
+    return (before.event !== 'recovery' && before.problem !== problem) || atMs - before.atMs < FIRST_DELAY_MS;
   };
   const first = hook.job !== judged && hook.repeatMs > 0 ? messages[0] : messages.find(changesProblem);
   return first?.atMs ?? Number.POSITIVE_INFINITY;
@@ -434,13 +469,25 @@ function sharedSince({ books, job }: Reader): number {
   const sinceMs = team
     .flatMap((one) => troublesOf(books, one))
     .flatMap((other) =>
-      own.filter(({ problem }) => problem === other.problem).map(({ atMs }) => Math.max(atMs, other.atMs)),
+      own
+        // The runs that find no node move into the problem of the node that is down.
+        .filter(
+          ({ problem, text }) =>
+            problem === other.problem || [text, other.text].every((one) => one.includes('no target nodes')),
+        )
+        .map(({ atMs }) => Math.max(atMs, other.atMs)),
     );
   // With `repeat`, a webhook may not hear of the problem of a node. Its end waits for all jobs of the recipient.
   const ends = messagesOf(books.history.received, job, 'chat').filter(({ event }) => event === 'recovery');
   const mayBeShared = ({ atMs }: Message): boolean =>
     books.timeline.isDisturbed(0, atMs, agentFaults) && team.some((one) => troublesOf(books, one).length > 0);
-  return Math.min(...sinceMs, ...ends.filter(mayBeShared).map(({ atMs }) => atMs));
+  // The failures of a disabled job only join a problem when it is enabled.
+  const hasFailedBy = (one: Job, atMs: number): boolean =>
+    books.of(one).some((run) => may(run, 'failure') && run.fromMs < atMs);
+  const disabledMs = [job, ...team]
+    .flatMap((one) => books.timeline.deeds(one, ['disable']).filter(({ untilMs }) => hasFailedBy(one, untilMs)))
+    .flatMap(({ untilMs }) => (team.length === 0 ? [] : untilMs));
+  return Math.min(...sinceMs, ...disabledMs, ...ends.filter(mayBeShared).map(({ atMs }) => atMs));
 }
 
 /** Emails and chats follow the same rules, so they get the same messages about the problems that a job has alone. */
@@ -464,7 +511,10 @@ function* checkLastNews(reader: Reader): Generator<Finding> {
   const hasNewsSince = (sinceMs: number): boolean => messages.some(({ atMs }) => atMs > sinceMs);
   // If the webhook was unreachable, people may have heard of the event before it.
   const mayLackNews =
-    last.event === 'overdue' || timeline.has(job, ['acknowledge']) || !reader.isReachable(last.atMs, last.atMs);
+    last.event === 'overdue' ||
+    timeline.has(job, ['acknowledge']) ||
+    timeline.has(job, ['resume'], last.atMs) ||
+    !reader.isReachable(last.atMs, last.atMs);
   if (!mayLackNews && !hasNewsSince(last.atMs)) yield ['the last trouble of a job is never reported', last.atMs];
 
   const success = runs.find((run) => may(run, 'success', 'idle') && run.untilMs > last.atMs);
@@ -473,7 +523,11 @@ function* checkLastNews(reader: Reader): Generator<Finding> {
   const isResolved = team.every(({ name }) => view?.jobs.get(name)?.problems.length === 0);
   if (success === undefined || !isResolved || !reader.wants('recovery') || success.untilMs > (view?.atMs ?? 0)) return;
   const told = messages.findLast(({ event }) => event !== 'slow');
-  const isOpen = told !== undefined && told.event !== 'recovery' && !told.isOver;
+  const isOpen =
+    told !== undefined &&
+    told.event !== 'recovery' &&
+    !told.isOver &&
+    !timeline.has(job, silentEndsOf(told.event), told.atMs);
   if (isOpen && !hasNewsSince(success.fromMs)) yield ['the last trouble of a job gets no all-clear', success.fromMs];
 }
 
@@ -490,9 +544,12 @@ function missesOfChat(reader: Reader): readonly Owed[] {
 }
 
 /** Default recipients include no ping URL. But each alarm in their chat follows from an event that the webhook has got. */
-function troublesOfChat({ books, job }: Reader): readonly Owed[] {
+function troublesOfChat(reader: Reader): readonly Owed[] {
+  const { books, job } = reader;
   const told = messagesOf(books.history.received, job, 'chat');
-  const troubles = told.filter(({ event }) => event !== 'recovery' && event !== 'missed');
+  const troubles = told.filter(
+    (one) => one.event !== 'recovery' && one.event !== 'missed' && !reader.mayArriveAgain(one),
+  );
   return troubles.map(({ event, atMs }) => ({ event, fromMs: 0, untilMs: atMs }));
 }
 
@@ -504,7 +561,7 @@ function messagesOfPeer(reader: Reader): readonly Owed[] {
 
 /** Within each group, every event needs a separate message. */
 function groupsOf({ channel, isPerson }: Reader): readonly (readonly ((reader: Reader) => readonly Owed[])[])[] {
-  if (channel === 'observer') return [[misses], [absentParts]];
+  if (channel === 'observer') return [[misses], [absentParts], [replacements]];
   return isPerson
     ? [[news]]
     : [
@@ -520,20 +577,14 @@ export function* checkOwedMessages(reader: Reader): Generator<Finding> {
   const isCalm = ({ fromMs, untilMs }: Owed): boolean =>
     fromMs < books.history.endMs - 1_000 &&
     (isPerson ? reader.isUndisturbed(0, untilMs) : reader.isReachable(fromMs, untilMs));
-  // After a problem has ended without a message, the model doesn't know what is news to people.
-  const isSilenced = ({ fromMs, untilMs }: Owed): boolean =>
+  const isSilenced = ({ untilMs }: Owed): boolean =>
     isPerson
-      ? books.timeline.has(job, ['acknowledge', 'delete'], fromMs - 5_000, untilMs + GATHER_MS) ||
-        books.timeline.has(job, ['disable', 'dismiss'], 0, untilMs + GATHER_MS)
+      ? (job.disabled ?? job.ephemeral) !== undefined || books.timeline.has(job, interventions, 0, untilMs + GATHER_MS)
       : reader.isSilenced(untilMs);
-  // The news that failures have paused a job is outdated once a user has resumed it.
-  const mayBeOutdated = ({ event, fromMs, untilMs }: Owed): boolean =>
-    isPerson && event === 'failure' && books.timeline.has(job, ['resume'], fromMs, untilMs + GATHER_MS);
   // The all-clear of another problem may already have said that the job works.
   const isKnown = ({ event, fromMs }: Owed): boolean =>
     isPerson && event === 'recovery' && messages.findLast(({ atMs }) => atMs < fromMs)?.event === 'recovery';
-  const isCertain = (owed: Owed): boolean =>
-    isCalm(owed) && !isSilenced(owed) && !mayBeOutdated(owed) && !isKnown(owed);
+  const isCertain = (owed: Owed): boolean => isCalm(owed) && !isSilenced(owed) && !isKnown(owed);
   // A message to people only names one event of each job.
   const reports = ({ event, fromMs, untilMs }: Owed, message: Message): boolean =>
     (isPerson || message.event === event) &&

@@ -1,11 +1,10 @@
 import type { Sent } from '../support/receivers.ts';
 import type { Books } from './books.ts';
-import { awaitsAll } from './cycles.ts';
 import { isFailing, mayBeUntold, mayHaveFailed } from './health-rules.ts';
 import { type Event, type Message, messagesOf } from './messages.ts';
 import { addressOf, type Channel, eventsOf } from './recipients.ts';
 import { followsUser, isUnidentified, may, must, originsOf, type Run } from './runs.ts';
-import { deadlineOf, type Job, msOf, serverFaults } from './scenario.ts';
+import { deadlineOf, type Job, msOf, parentsOf, serverFaults } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
 /** A message that nothing delays arrives within this time. */
@@ -14,6 +13,8 @@ const SENDING_MS = 1_000;
 const HANDOVER_MS = 15_000;
 /** The longest pause between two attempts to deliver a message, and the shorter ones before it. */
 const RETRIES_MS = 170_000;
+/** The other recipient may still be waiting this long for its next attempt. */
+const RETRY_PAUSE_MS = 35_000;
 /** Messages to people wait for more jobs with the same news, and pause for a minute after the first one. */
 export const GATHER_MS = 4_000;
 export const FIRST_PAUSE_MS = 60_000;
@@ -112,7 +113,8 @@ export class Reader {
   #hasCaughtUp(refusals: readonly Sent[], atMs: number): boolean {
     const refusedMs = refusals.at(-1)?.atMs ?? 0;
     return (
-      this.channel === 'webhook' && this.messages.some((one) => one.atMs > refusedMs && one.atMs < atMs - HANDOVER_MS)
+      this.channel === 'webhook' &&
+      this.messages.some((one) => one.atMs > refusedMs && one.atMs < atMs - RETRY_PAUSE_MS)
     );
   }
 
@@ -152,11 +154,11 @@ export class Reader {
   }
 
   /** The model doesn't know all cycles of a job with several parents, but Carillon notes those that it has missed. */
-  #isBeforeNotedMiss({ processes: [first], untilMs }: Run): boolean {
+  #isBeforeNotedMiss({ processes: [first], forMs, untilMs }: Run): boolean {
     const { timeline, history } = this.books;
-    if (first === undefined || !timeline.lineOf(this.job).some(awaitsAll)) return false;
+    if (first === undefined || timeline.lineOf(this.job).every((job) => parentsOf(job).length < 2)) return false;
     const missed = history.notes.filter(({ job, state }) => job === this.job.name && state === 'missed');
-    return missed.some(({ fromMs }) => first.scheduledMs < fromMs && fromMs <= untilMs);
+    return missed.some(({ fromMs }) => forMs < fromMs && fromMs <= untilMs);
   }
 
   /** Whether a run ends after the job's deadline, and is for an earlier time than the one that the deadline is about. */

@@ -61,7 +61,9 @@ const ofObstacle = { due: notDone, cycle: notDone, delivery: notDone, plan: notD
 /** A job isn't deleted while another one depends on it. */
 export const isEphemeral = (timeline: Timeline, job: Job): boolean =>
   job.ephemeral === true &&
-  timeline.jobs.every((one) => !timeline.parentsOf(one).includes(job) || isEphemeral(timeline, one));
+  timeline.jobs.every(
+    (one) => !timeline.parentsOf(one).includes(job) || isEphemeral(timeline, one) || timeline.has(one, ['delete']),
+  );
 
 export const hasOwnInput = ({ origin }: Request): boolean => origin === 'cycle' || origin === 'delivery';
 
@@ -145,7 +147,10 @@ export const mayBeOvertakenAt = ({ started }: Books, { job, work, forMs }: Purpo
   job.latest_only === true &&
   started.some(
     (run) =>
-      run.job === job && ![work, ''].includes(run.work) && run.forMs >= forMs && run.first.startMs <= atMs + SLACK_MS,
+      run.job === job &&
+      ![work, ''].includes(run.work) &&
+      (run.forMs >= forMs || work.includes('?')) &&
+      run.first.startMs <= atMs + SLACK_MS,
   );
 
 /** A skip concerns the next due time at which the job is active. */

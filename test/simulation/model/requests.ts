@@ -137,7 +137,9 @@ function deliveries({ timeline }: Books, job: Job): readonly Request[] {
 const steps = ({ timeline }: Books, job: Job): readonly Request[] =>
   timeline.history.deeds.flatMap(({ atMs, steps = [] }) =>
     steps
-      .filter((step) => step.job === job.name && step.state !== 'waiting' && step.state !== 'cancelled')
+      .filter((step) => step.job === job.name && step.state !== 'waiting')
+      // The deletion of a job also cancels a step that has started.
+      .filter(({ state }) => state !== 'cancelled' || timeline.has(job, ['delete'], atMs))
       .map(
         ({ scheduledMs, order, state }): Request => ({
           origin: 'step',
@@ -145,7 +147,7 @@ const steps = ({ timeline }: Books, job: Job): readonly Request[] =>
           purpose: order === '' ? purposeOfDueTime(job, scheduledMs) : purposeOfRequest(job, scheduledMs, order),
           fromMs: atMs,
           untilMs: timeline.history.endMs,
-          isCertain: true,
+          isCertain: state !== 'cancelled',
           fits: ({ first }) =>
             first.cause === 'manual' &&
             first.startMs >= atMs &&

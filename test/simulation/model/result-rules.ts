@@ -36,7 +36,10 @@ function queuedSince(history: History, atMs: number): number {
 function mayBeDeleted({ timeline, history }: Books, { job, run, startMs, endMs }: Process, atMs: number): boolean {
   const isLater = (one: Process): boolean =>
     one.job === job && one.run !== run && startMs < one.startMs && one.startMs < atMs;
-  return timeline.job(job).retention !== undefined && (atMs > endMs + SLACK_MS || history.processes.some(isLater));
+  const { retention, ephemeral } = timeline.job(job);
+  const losesAttempts =
+    (retention ?? ephemeral) !== undefined || timeline.has(timeline.job(job), ['delete'], startMs, atMs);
+  return losesAttempts && (atMs > endMs + SLACK_MS || history.processes.some(isLater));
 }
 
 function* compare(books: Books, result: ResultJson, process: Process, atMs: number): Generator<string> {

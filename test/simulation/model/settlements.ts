@@ -85,7 +85,10 @@ const isUnderWay = ({ books, job, debt, view }: Part): boolean => {
     const runs = books.started.filter((run) => run.job === job && run.first.scheduledMs === ms);
     const belongsToOthers =
       runs.length > 0 && runs.every((run) => run.work !== debt.purpose.work && !isUnidentified(run));
-    return !belongsToOthers || debt.purpose.inputs.length === 0;
+    // Two parents can end in the same millisecond.
+    const attempts = view.jobs.get(job.name)?.underWayMs.filter((one) => one === ms) ?? [];
+    const unfinished = runs.filter(({ untilMs }) => untilMs > view.atMs + SLACK_MS);
+    return !belongsToOthers || attempts.length > unfinished.length || debt.purpose.inputs.length === 0;
   };
   return view.jobs.get(job.name)?.underWayMs.some((ms) => hasTime(debt, ms) && isOwn(ms)) === true;
 };
@@ -119,7 +122,7 @@ const hasFailedByItself = (part: Part): boolean =>
   );
 
 const lacksOwnInput = ({ request, run }: Entry): boolean =>
-  request.origin === 'due' || request.origin === 'step' || run.work.includes('manual');
+  ['due', 'step', 'manual'].includes(request.origin) || run.work.includes('manual');
 
 /** After a pause, new deliveries wait behind those that it has held. Returns since when that line has never been empty. */
 function lineBeganMs(books: Books, job: Job, atMs: number): number {

@@ -165,7 +165,11 @@ function* checkNodes(books: Books, job: Job, start: Start): Generator<string> {
       yield 'a rollout continues after a failure';
   }
   if (!isAutomatic(start)) return;
-  const mayBeCancelled = hasLimit(job) || job.concurrency === 'replace' || job.placement === 'parent';
+  const mayBeCancelled =
+    hasLimit(job) ||
+    job.concurrency === 'replace' ||
+    job.placement === 'parent' ||
+    mayBeOvertakenAt(books, run, run.first.startMs);
   if (isOnAllNodes(job) && firsts.length < agents.length && !mayBeCancelled) yield 'a job leaves out a node';
   const parentNodes = lastAttempts(run.inputs[0]?.job ?? job, run.inputs[0]?.processes ?? []).map(({ node }) => node);
   const followsFirstParent = run.inputs[0]?.job === timeline.parentsOf(job)[0] && !isOnAllNodes(job);
@@ -229,10 +233,7 @@ function* checkOrder({ started, timeline }: Books, job: Job, { request, run }: S
 function* checkInputs(books: Books, job: Job, { request, run }: Start): Generator<string> {
   const { timeline } = books;
   if (request.origin !== 'cycle') return;
-  // Retention doesn't keep results for the run at the end of a pause.
-  const mayLackResult =
-    timeline.has(job, ['pause'], 0, run.fromMs) ||
-    timeline.isDisturbed(0, run.fromMs, [...agentFaults, ...serverFaults]);
+  const mayLackResult = timeline.isDisturbed(0, run.fromMs, [...agentFaults, ...serverFaults]);
   if (run.first.inputs.includes('') && !mayLackResult) yield 'a child lacks the result of a parent';
   if (run.inputs.some(({ work }) => work === '')) yield 'a trial starts a child';
   if ((job.after?.on ?? 'success') !== 'success') return;

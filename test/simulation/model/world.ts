@@ -304,8 +304,9 @@ class World {
     return { end: mend };
   }
 
-  #kill(nodes: readonly OneNode[]): Effect {
+  #kill(nodes: readonly OneNode[]): Effect | undefined {
     const victims = nodes.filter(({ node }) => node.running);
+    if (victims.length === 0) return undefined;
     for (const victim of victims) victim.crashMachine();
     const restart = (): boolean => {
       for (const { node } of victims) node.start();
