@@ -16,7 +16,8 @@ import { SLACK_MS } from './timeline.ts';
 /** Whether a message about a failure names the error of this run, and the nodes on which it has failed. */
 function describes({ text, execution }: Message, run: Run, error: string): boolean {
   const { processes, job, mayBeLate } = run;
-  if (job.heartbeat !== undefined && processes.length === 0) return text === '' || /no ping/i.test(text);
+  if (job.heartbeat !== undefined && processes.length === 0)
+    return text === '' || /no ping|no server could receive/i.test(text);
   if (
     execution !== undefined &&
     job.heartbeat === undefined &&
@@ -139,7 +140,8 @@ function* checkRecoveries(reader: Reader): Generator<Finding> {
     const team = scenario.jobs.filter((one) => addressOf(one, reader.channel) === addressOf(job, reader.channel));
     if (isPerson && team.some(({ name }) => views.at(-1)?.jobs.get(name)?.problems.length !== 0)) continue;
     const dueMs = isPerson || atMs === views.at(-1)?.atMs ? Number.POSITIVE_INFINITY : atMs;
-    const last = reader.afterFaults(success.untilMs) <= dueMs ? lastAt(dueMs) : undefined;
+    const lateMs = reader.runs.filter((run) => run.mayBeLate && run.fromMs <= atMs).map(({ untilMs }) => untilMs);
+    const last = reader.afterFaults(Math.max(success.untilMs, ...lateMs)) <= dueMs ? lastAt(dueMs) : undefined;
     // A call that starts after the last view can still time out.
     const isAboutLaterRun = reader.runs.some(
       (run) => run.fromMs > atMs && run.fromMs < (last?.atMs ?? 0) && !must(run, 'success', 'idle'),
@@ -239,6 +241,7 @@ function* checkMisses(reader: Reader): Generator<Finding> {
       reader.wants('not_run') &&
       !mayBeOtherOutage &&
       !hasRun &&
+      !books.timeline.has(job, ['breakReceivers'], 0, atMs) &&
       reader.doubles('missed') === 0 &&
       !mayFailUnseen(books, job, atMs)
     )

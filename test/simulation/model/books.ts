@@ -32,7 +32,7 @@ export const describe = ({ job, work }: Purpose): string => `${job.name} for ${w
 
 /** Notes about runs that have started, or about cycles, which the list of work that wasn't done accounts for. */
 const isRemark = ({ reason }: Note): boolean =>
-  /not started on \d+ more|blocked by|its parents ended more than|had no due time within|nothing to do|before it had ended|were replaced|(was|were) away/.test(
+  /not started on \d+ more|blocked by|its parents ended more than|had no due time within|nothing to do|before it had ended|were replaced|done this work in the meantime|(was|were) away/.test(
     reason,
   );
 

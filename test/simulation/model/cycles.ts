@@ -186,7 +186,9 @@ function findCycleByTime(books: Books, job: Job): CycleFinder | undefined {
     )
     .map((run) => run.inputs.map(numberOf))
     .find((numbers) => !numbers.includes(undefined));
-  if (shown === undefined) return undefined;
+  // The result of a poll may have moved on from an earlier cycle.
+  const hasEmptyPoll = line.slice(1).some((one) => books.of(one).some((run) => may(run, 'idle')));
+  if (shown === undefined || hasEmptyPoll) return undefined;
   return (run) => {
     const at = timeline.parentsOf(job).indexOf(run.job);
     const number = (numberOf(run) ?? Number.NaN) - (shown[at] ?? 0);
@@ -330,7 +332,7 @@ function cyclesOfJoin(books: Books, job: Job): readonly Request[] {
     const mayMove = !isBound && emptyPolls.some((run) => run.untilMs >= fromMs);
     const isClear =
       !strays.some((run) => mayInterfere(books, job, run, fromMs, untilMs)) &&
-      !timeline.has(job, ['delete'], fromMs, untilMs) &&
+      !timeline.has(job, ['delete', 'dismiss'], fromMs, untilMs) &&
       !(mayMove && !runs.every((run) => must(run, 'success')));
     return joinedCycles(books, job, entries, isClear);
   });

@@ -17,7 +17,7 @@ import {
   RACE_MS,
   type Run,
 } from './runs.ts';
-import { isOnAllNodes, type Job } from './scenario.ts';
+import type { Job } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
 /* Which work wasn't done? */
@@ -217,7 +217,6 @@ function* checkList(books: Books, job: Job, items: readonly Listed[], atMs: numb
     books.timeline.lineOf(job).some((one) => awaitsAll(one) || one.schedule?.endsWith('after the last run')) ||
     books.timeline.has(job, ['backfill'], 0, atMs) ||
     books.timeline.lineOf(job).some((one) => books.of(one).some(isUnidentified)) ||
-    (isOnAllNodes(job) && books.timeline.has(job, ['runOn'], 0, atMs)) ||
     mayFailUnseen(books, job, atMs);
   const mayBeOpen = [...withAnswer(true), ...withAnswer(null)];
   for (const item of items) {
@@ -225,7 +224,6 @@ function* checkList(books: Books, job: Job, items: readonly Listed[], atMs: numb
     if (item.state === 'blocked' && followsUnknownDueTime(books, job, item)) continue;
     const isKnown =
       job.after === undefined &&
-      !books.timeline.has(job, ['runOn'], item.scheduledMs, item.scheduledMs) &&
       !books.of(job).some(isUnidentified) &&
       !job.schedule?.endsWith('after the last run') &&
       withAnswer(false).some((entry) => standsFor(item, entry));
@@ -276,7 +274,8 @@ function* checkDeliveries(books: Books, job: Job): Generator<Contradiction> {
       yield { rule: 'a delivery runs twice', details: describe(run) };
   for (const { request, run } of entries) {
     const original = deliveries.findLast((one) => one.run.work === run.work && one.request.fromMs < request.fromMs);
-    const isRepeated = original !== undefined && run.processes.length > 0 && !books.timeline.has(job, ['delete']);
+    const isRepeated =
+      original?.run.forMs === run.forMs && run.processes.length > 0 && !books.timeline.has(job, ['delete']);
     if (isRepeated && job.latest_only !== false && isOvertaken(books, original.run, request.fromMs))
       yield { rule: 'an old delivery is repeated after a later one has succeeded', details: describe(run) };
     if (

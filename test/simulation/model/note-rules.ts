@@ -30,14 +30,21 @@ const mayHaveBlocked = (timeline: Timeline, { job, mayBeLate, processes }: Run):
 const isUndated = (books: Books, run: Run): boolean =>
   run.isRequested || books.timeline.dueTimes(run.job).length === 1 || lacksDueTime(books, run);
 
-/** A result without a regular due time moves on to the next cycle, which is then blocked instead. */
+/** A result without a regular due time moves on to the next cycle, which then runs or is blocked instead. */
 function hasMovedOn(books: Books, { job: name, fromMs, seenMs }: Note, atMs: number): boolean {
   const { timeline, history, started } = books;
   const job = timeline.job(name);
   const hasLaterNote = history.notes.some(
     (later) => later.job === name && later.fromMs > fromMs && later.seenMs <= atMs,
   );
-  if (!hasLaterNote || timeline.rootsOf(job).length === 1) return false;
+  const hasLaterRun = started.some(
+    (run) =>
+      timeline.lineOf(job).includes(run.job) &&
+      awaitsAll(run.job) &&
+      fromMs < run.first.scheduledMs &&
+      run.first.scheduledMs <= atMs,
+  );
+  if (!(hasLaterNote || hasLaterRun) || timeline.rootsOf(job).length === 1) return false;
   return started.some((run) => timeline.lineOf(job).includes(run.job) && isUndated(books, run) && run.fromMs <= seenMs);
 }
 
@@ -59,7 +66,7 @@ function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
   for (const note of notes.filter((one) => one.job === job.name && one.state === 'missed' && !one.isManual)) {
     const { fromMs, reason, seenMs } = note;
     // This note has the time of the rerun, but the list shows the cycle with its original due time.
-    if (reason.endsWith('(latest_only)')) continue;
+    if (reason.endsWith('(latest_only)') || (!reason.startsWith('blocked') && mayLackItem(books, note))) continue;
     // The note is about one attempt or node of a run that has started.
     if (
       books.started.some((run) => run.job === job && run.first.scheduledMs === fromMs && run.first.cause === 'parent')
@@ -118,7 +125,9 @@ function maySettleUnseen(books: Books, note: Note, run: Run): boolean {
   const hasSucceeded = (one: Process): boolean =>
     runsElsewhere(run.job) ? one.startMs < note.seenMs : hasWorked(one) && one.endMs < note.seenMs + RACE_MS;
   if (!timeline.lineOf(job).includes(run.job) || !run.processes.some(hasSucceeded)) return false;
-  if (run.job === job && isLatestOnly(job) && run.untilMs >= note.fromMs) return true;
+  // A call that was accepted supersedes earlier work, even if the application then reports a failure.
+  const isLater = run.untilMs >= note.fromMs || (runsElsewhere(job) && note.reason.endsWith('(latest_only)'));
+  if (run.job === job && isLatestOnly(job) && isLater) return true;
   const hasOwnCycle = isDelivered(run) && timeline.rootsOf(job).length === 1;
   const isIrregular = (followsUser(run) && !hasOwnCycle) || mayHaveBlocked(timeline, run) || may(run, 'idle');
   const isSameTime = Math.abs(run.forMs - note.fromMs) < SAME_TIME_MS || run.processes[0]?.scheduledMs === note.fromMs;

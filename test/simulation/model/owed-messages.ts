@@ -52,9 +52,9 @@ function delayedFailures({ books, runs, repeatMs, afterFailures }: Reader): read
   );
 }
 
-/** Returns the actions that end a trouble without a recovery. */
+/** Returns the actions that end a trouble without a recovery. An alarm can be part of a problem about missed runs. */
 const silentEndsOf = (event: Event): readonly Action['type'][] =>
-  event === 'missed' ? ['disable', 'delete', 'dismiss'] : ['disable', 'delete'];
+  event === 'failure' ? ['disable', 'delete'] : ['disable', 'delete', 'dismiss'];
 
 /** These actions change a problem without an event. Afterwards, the model doesn't know when people get which news. */
 const interventions = ['acknowledge', 'delete', 'disable', 'dismiss', 'resume'] as const;
@@ -137,7 +137,7 @@ function misses(reader: Reader): readonly Owed[] {
 function replacements(reader: Reader): readonly Owed[] {
   const { books, job } = reader;
   if (job.concurrency !== 'replace' || books.timeline.has(job, ['stop', 'delete', 'restore', 'disable'])) return [];
-  const runs = books.started.filter((run) => run.job === job);
+  const runs = books.started.filter((run) => run.job === job).sort((a, b) => a.fromMs - b.fromMs);
   const isReplaced = (run: StartedRun): boolean =>
     run.first.cause === 'schedule' && must(run, 'none') && !run.mayBeLate;
   const thirds = runs.filter((_, at) => at >= 2 && runs.slice(at - 2, at + 1).every(isReplaced));
@@ -167,7 +167,8 @@ function reminders(reader: Reader): readonly Owed[] {
     const mayBeOver =
       reader.maySucceed(atMs, untilMs) ||
       books.timeline.has(job, ['disable', 'delete', 'pause', 'edit'], atMs, untilMs);
-    return mayBeOver || (job.expires_at ?? job.ephemeral) !== undefined
+    // An alarm that a new leader has delivered may be much older than its message.
+    return mayBeOver || !reader.isReachable(atMs, atMs) || (job.expires_at ?? job.ephemeral) !== undefined
       ? []
       : { event, fromMs: atMs + repeatMs - ALARM_MS, untilMs };
   });
@@ -469,25 +470,22 @@ function sharedSince({ books, job }: Reader): number {
   const sinceMs = team
     .flatMap((one) => troublesOf(books, one))
     .flatMap((other) =>
-      own
-        // The runs that find no node move into the problem of the node that is down.
-        .filter(
-          ({ problem, text }) =>
-            problem === other.problem || [text, other.text].every((one) => one.includes('no target nodes')),
-        )
-        .map(({ atMs }) => Math.max(atMs, other.atMs)),
+      own.filter(({ problem }) => problem === other.problem).map(({ atMs }) => Math.max(atMs, other.atMs)),
     );
   // With `repeat`, a webhook may not hear of the problem of a node. Its end waits for all jobs of the recipient.
   const ends = messagesOf(books.history.received, job, 'chat').filter(({ event }) => event === 'recovery');
   const mayBeShared = ({ atMs }: Message): boolean =>
     books.timeline.isDisturbed(0, atMs, agentFaults) && team.some((one) => troublesOf(books, one).length > 0);
+  // Jobs move into the problem of a node without an event.
+  const emails = team.flatMap((one) => messagesOf(books.history.received, one, 'email'));
+  const movedMs = emails.filter(({ text }) => /Node a\d (is|went) down/.test(text)).map(({ atMs }) => atMs);
   // The failures of a disabled job only join a problem when it is enabled.
   const hasFailedBy = (one: Job, atMs: number): boolean =>
     books.of(one).some((run) => may(run, 'failure') && run.fromMs < atMs);
   const disabledMs = [job, ...team]
     .flatMap((one) => books.timeline.deeds(one, ['disable']).filter(({ untilMs }) => hasFailedBy(one, untilMs)))
     .flatMap(({ untilMs }) => (team.length === 0 ? [] : untilMs));
-  return Math.min(...sinceMs, ...disabledMs, ...ends.filter(mayBeShared).map(({ atMs }) => atMs));
+  return Math.min(...sinceMs, ...movedMs, ...disabledMs, ...ends.filter(mayBeShared).map(({ atMs }) => atMs));
 }
 
 /** Emails and chats follow the same rules, so they get the same messages about the problems that a job has alone. */
@@ -528,7 +526,10 @@ function* checkLastNews(reader: Reader): Generator<Finding> {
     told.event !== 'recovery' &&
     !told.isOver &&
     !timeline.has(job, silentEndsOf(told.event), told.atMs);
-  if (isOpen && !hasNewsSince(success.fromMs)) yield ['the last trouble of a job gets no all-clear', success.fromMs];
+  // A second all-clear can wait for five minutes.
+  const mayBeHeld = history.scenario.waits !== true && messages.some(({ event }) => event === 'recovery');
+  if (isOpen && !mayBeHeld && !hasNewsSince(success.fromMs))
+    yield ['the last trouble of a job gets no all-clear', success.fromMs];
 }
 
 /** If a chat was told that a run didn't start, a webhook for `not_run` has got this event before. */

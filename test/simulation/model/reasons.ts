@@ -65,6 +65,10 @@ export const isEphemeral = (timeline: Timeline, job: Job): boolean =>
     (one) => !timeline.parentsOf(one).includes(job) || isEphemeral(timeline, one) || timeline.has(one, ['delete']),
   );
 
+/** The notes that no view has seen are lost when an ephemeral job is deleted. */
+const nextViewMs = ({ history }: Books, afterMs: number): number =>
+  history.views.find(({ atMs }) => atMs > afterMs)?.atMs ?? history.endMs;
+
 export const hasOwnInput = ({ origin }: Request): boolean => origin === 'cycle' || origin === 'delivery';
 
 /** Returns the other requests that may have been waiting at this time. */
@@ -183,7 +187,9 @@ export const reasons: readonly Reason[] = [
     wasTrue: ({ books, job, timeline, fromMs, untilMs }) =>
       timeline.has(job, ['delete'], fromMs, untilMs) ||
       (isEphemeral(timeline, job) &&
-        books.started.some((run) => run.job === job && may(run, 'success') && run.fromMs <= untilMs)),
+        books.started.some(
+          (run) => run.job === job && may(run, 'success') && run.fromMs <= nextViewMs(books, untilMs),
+        )),
   },
   {
     name: 'outside its period',

@@ -114,12 +114,15 @@ export const isKnownDelivery = (outcome = ''): boolean => ['duplicate', 'failed'
 
 function deliveries({ timeline }: Books, job: Job): readonly Request[] {
   const all = timeline.deeds(job, ['deliver', 'deliverAgain']);
+  // A delivery that was skipped is forgotten, so it is new when it arrives again.
+  const acceptedMsOf = (order: string): number =>
+    all.find((one) => one.order === order && one.outcome !== 'skipped')?.atMs ?? Number.POSITIVE_INFINITY;
   return all
     .filter(({ type, outcome }) => type === 'deliver' || !isKnownDelivery(outcome))
     .map((deed) => ({
       origin: 'delivery',
       isTurnedAway: deed.outcome === 'not_done',
-      purpose: purposeOfRequest(job, all.find(({ order }) => order === deed.order)?.atMs ?? deed.atMs, deed.order),
+      purpose: purposeOfRequest(job, Math.min(acceptedMsOf(deed.order), deed.atMs), deed.order),
       fromMs: deed.atMs,
       untilMs: deed.untilMs,
       isCertain: true,

@@ -109,6 +109,10 @@ export const mayBeRetried = (job: Job, { end, attempt }: Process): boolean =>
   (end === 'vanished' ||
     ((end === 'failure' || end === 'timeout') && job.executor_config?.no_retry_codes === undefined));
 
+/** Whether a retry, or `on_lost`, can follow this attempt. */
+export const mayBeRepeated = (job: Job, process: Process): boolean =>
+  mayBeRetried(job, process) || (job.on_lost !== undefined && process.end === 'vanished');
+
 /** Returns when Carillon stops waiting for an application to report the result of an attempt. */
 export function givenUpAt(job: Job, { startMs }: Process): number {
   const within = job.executor_config?.result_within;
@@ -154,12 +158,12 @@ class RunReader {
     const earlier = this.runs.filter((run) => run.job === job && run.work !== '');
     const latest = earlier.findLast((run) => !run.isPart);
     const request = this.#timeline.history.deeds.find(({ run }) => run === first.run);
-    // If the latest run has only had this node, a run on it is the whole work.
-    const isOnlyNode = latest?.processes.every(
-      ({ node, scheduledMs }) => node === first.node && scheduledMs !== first.scheduledMs,
-    );
-    const isPart = request?.type === 'runOn' && isOnAllNodes(job) && isOnlyNode !== true;
-    const continued = (isPart && latest?.order === first.order) || request?.type === 'runFailed' ? latest : undefined;
+    // A run on one node continues the latest run, and has its time. If that has only had this node, it is new work instead.
+    const isOnOneNode = request?.type === 'runOn' && isOnAllNodes(job);
+    const sameTime = earlier.findLast((run) => run.first.scheduledMs === first.scheduledMs);
+    const isOnlyNode = latest?.processes.every(({ node }) => node === first.node) === true;
+    const isPart = isOnOneNode && (sameTime !== undefined || !isOnlyNode || latest?.order !== first.order);
+    const continued = request?.type === 'runFailed' ? latest : isOnOneNode ? sameTime : undefined;
     const { work, forMs, order, inputs, isRequested } = continued ?? this.#purposeOf(job, first, earlier);
     const purpose = { job, work: first.isTrial ? '' : work, forMs, order, inputs, isRequested };
     const isOnSomeNodes = first.cause === 'manual' && !this.#timeline.isDisturbed(first.startMs, first.startMs);
@@ -178,10 +182,10 @@ class RunReader {
     const repeated = earlier.find((run) => run.first.scheduledMs === scheduledMs && run.first.order === order);
     if (repeated !== undefined && first.cause === 'manual') return repeated;
     const request = this.#timeline
-      .deeds(job, ['run', 'runOn', 'deliver'])
+      .deeds(job, ['run', 'runOn', 'deliver', 'deliverAgain'])
       .find((deed) =>
-        deed.type === 'deliver'
-          ? deed.order === order
+        deed.type === 'deliver' || deed.type === 'deliverAgain'
+          ? deed.order === order && deed.outcome !== 'skipped'
           : deed.atMs - 1 <= scheduledMs && scheduledMs <= deed.untilMs + 1,
       );
     if (request !== undefined && first.inputs.length === 0) return purposeOfRequest(job, request.atMs, order);
@@ -229,7 +233,8 @@ class RunReader {
       job.concurrency === 'replace' || timeline.has(job, ['stop'], first.startMs, Math.max(overMs, calmMs));
     if (isStoppable && (isDisturbed || lacksNode || endsNearStop(timeline, job, last))) outcomes.add('none');
     // A deleted job has no results, and a disabled heartbeat ignores pings.
-    if (timeline.has(job, job.heartbeat ? ['delete', 'disable'] : ['delete'], beganMs, overMs)) outcomes.add('none');
+    if (timeline.has(job, job.heartbeat ? ['delete', 'disable'] : ['delete'], beganMs, Math.max(overMs, calmMs)))
+      outcomes.add('none');
     // The URL of a deleted heartbeat refuses the last ping, so its run is lost.
     if (job.heartbeat && timeline.has(job, ['delete'], endMs, endMs)) outcomes.add('failure');
     // An attempt may have been lost before it started, and nodes stop limited jobs if they lose contact.

@@ -11,7 +11,7 @@ import {
   isUnidentified,
   lastAttempts,
   may,
-  mayBeRetried,
+  mayBeRepeated,
   presumedResultOf,
   type Run,
   type StartedRun,
@@ -179,7 +179,7 @@ function isCompletedOtherwise(part: Part): boolean {
 function isAbandoned(part: Part): boolean {
   const { timeline, job, debt } = part;
   const mayLackPing = job.heartbeat !== undefined && timeline.isDisturbed(debt.sinceMs, debt.sinceMs, serverFaults);
-  const mayBeUnfinished = mayLackPing || lastAttempts(job, begun(part)).some((one) => mayBeRetried(job, one));
+  const mayBeUnfinished = mayLackPing || lastAttempts(job, begun(part)).some((one) => mayBeRepeated(job, one));
   return mayBeUnfinished && isLatestOnly(job) && laterSuccesses(part).length > 0;
 }
 

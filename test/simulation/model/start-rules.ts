@@ -77,7 +77,7 @@ function* checkPermission(books: Books, job: Job, start: Start): Generator<strin
   if (
     job.ephemeral === true &&
     !hasChildren &&
-    books.of(job).some((one) => must(one, 'success') && !one.isPart && one.untilMs < dueMs)
+    books.of(job).some((one) => must(one, 'success') && !(isOnAllNodes(job) && followsUser(one)) && one.untilMs < dueMs)
   )
     yield 'an ephemeral job runs after its success';
 }
@@ -194,7 +194,10 @@ function* checkAttempts(books: Books, job: Job, { run }: Start): Generator<strin
     const own = run.processes.filter(({ node }) => !isOnAllNodes(job) || node === attempt.node);
     const next = own.find((one) => one.attempt === attempt.attempt + 1);
     const limitMs = (own[0]?.startMs ?? 0) + msOf(job.run_timeout ?? '1h');
-    if (Math.min(attempt.endMs, books.history.endMs) > limitMs + SLACK_MS) yield 'a run exceeds its time limit';
+    // The time that is left for a retry is rounded up to whole seconds.
+    const roundingMs = attempt.attempt > 1 ? 1_000 : 0;
+    if (Math.min(attempt.endMs, books.history.endMs) > limitMs + roundingMs + SLACK_MS)
+      yield 'a run exceeds its time limit';
     const isCancellable = job.concurrency === 'replace' || timeline.has(job, ['stop'], attempt.startMs, attempt.endMs);
     if (attempt.end === 'stopped' && !isCancellable) yield 'a run is stopped without a reason';
     const retryMs = attempt.endMs + intervalMs + 1_000;
@@ -311,6 +314,9 @@ function* checkPauses(books: Books, job: Job): Generator<Contradiction> {
     const mayBeSkipped =
       (job.expires_at ?? job.ephemeral ?? job.pause_after_failures) !== undefined ||
       timeline.has(job, ['disable', 'delete', 'skip'], pause.atMs - 20_000, pause.untilMs + 60_000) ||
+      books
+        .entriesOf(job)
+        .some(({ request }) => request.origin === 'cycle' && Math.abs(request.fromMs - pause.untilMs) < SLACK_MS) ||
       timeline.dueTimes(job).some((dueMs) => Math.abs(dueMs - pause.untilMs) < 1_000);
     const last = ticks.at(-1);
     const isOwed =

@@ -39,14 +39,16 @@ function* checkRepetitions({ timeline }: Books, job: Job, debts: readonly Debt[]
   // The guarantee P2 has an exception for lost attempts that are deleted.
   const mayBeForgotten = (one: Process): boolean =>
     (job.retention !== undefined || timeline.has(job, ['delete'], one.startMs)) &&
-    (givenUpAt(job, one) < one.endMs || timeline.isDisturbed(one.startMs, one.endMs));
+    (givenUpAt(job, one) < one.endMs ||
+      presumedResultOf(timeline.history.scenario, one) === 'failure' ||
+      timeline.isDisturbed(one.startMs, one.endMs));
   for (const { purpose, processes, entries } of debts)
     for (const again of processes) {
       const isWanted = line.some((one) => timeline.has(one, ['backfill', 'runOn', 'runFailed'], 0, again.startMs));
-      // An attempt that gets a stop as it ends counts as stopped, whatever its exit code is.
+      // An attempt that gets a stop before its result has arrived counts as stopped, whatever its exit code is.
       const mayBeStopped = (one: Process): boolean =>
         entries.some(({ run }) => run.processes.includes(one) && may(run, 'none')) &&
-        endsNearStop(timeline, job, [one]);
+        (endsNearStop(timeline, job, [one]) || timeline.isDisturbed(one.startMs, one.endMs));
       const isRepeated = (one: Process): boolean =>
         hasWorked(one) &&
         !mayBeForgotten(one) &&
