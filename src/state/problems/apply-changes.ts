@@ -192,20 +192,22 @@ function runEnded(ledger: Ledger, run: Run, nowMs: WallMs): readonly Recovery[] 
   const isOfRun = ({ execution }: { readonly execution: string }): boolean =>
     runs.executionsOf(run).some(({ stamp, node }) => execution === executionId(stamp, node));
   const wasPunctual = (): boolean => run.cause === 'schedule' && findLateStart(runs, run) === undefined;
+  const hasNewRules = ledger.hasRules(release010Level);
+  // If the job is still failing after a success, no recovery can be sent, so all of its trouble lasts.
+  const works = hasSucceeded && !(hasNewRules && job?.failure != null);
   const recoveries: Recovery[] = [];
   let order: number | undefined;
   for (const { problem, affected } of problems.ofJob(run.job)) {
     const stillLacksNode =
       kindOf(problem.cause) === 'node' && (run.absentNodes !== undefined || run.reason?.code === 'nodes_long_away');
-    const hasRecovered = hasSucceeded && !stillLacksNode && isCaughtUp(job, affected, run, nowMs);
+    const isBlocked = hasNewRules && isStillBlocked(job, affected, nowMs);
+    const hasRecovered = works && !stillLacksNode && !isBlocked && isCaughtUp(job, affected, run, nowMs);
     const isOver = affected.awaits === 'success' ? hasRecovered : wasPunctual();
     const awaits = isOver ? null : affected.awaits;
     const alarms = endAlarms(affected, (alarm) =>
       alarm.event === 'slow'
         ? isOfRun(alarm)
-        : hasSucceeded &&
-          (alarm.event !== 'deadline' || run.absentNodes === undefined) &&
-          endsAlarm(job, alarm, run, nowMs),
+        : works && (alarm.event !== 'deadline' || run.absentNodes === undefined) && endsAlarm(job, alarm, run, nowMs),
     );
     const condition = affected.condition !== null && isOfRun(affected.condition) ? null : affected.condition;
     if (awaits === affected.awaits && alarms === affected.alarms && condition === affected.condition) continue;
@@ -219,27 +221,26 @@ function runEnded(ledger: Ledger, run: Run, nowMs: WallMs): readonly Recovery[] 
   return recoveries;
 }
 
-/** The job has to work again, and to succeed for the last missed time or a later one. */
-function isCaughtUp(job: JobRecord | undefined, { runs }: AffectedJob, success: Run, nowMs: WallMs): boolean {
-  const missedMs = runs.map(({ state, atMs, dueMs }) => (state === 'missed' ? atMs : state === 'late' ? dueMs : 0));
+const missedTimesOf = ({ runs }: AffectedJob): readonly number[] =>
+  runs.map(({ state, atMs, dueMs }) => (state === 'missed' ? atMs : state === 'late' ? dueMs : 0));
+
+/** After a slow parent, a child can succeed for one cycle when it is already blocked for the next. */
+const isStillBlocked = (job: JobRecord | undefined, affected: AffectedJob, nowMs: WallMs): boolean =>
+  missedTimesOf(affected).some((atMs) => atMs === job?.blocked?.forMs && atMs <= nowMs);
+
+/** After failures, the job has to work again. After other trouble, it has to succeed for the last missed time or a later one. */
+function isCaughtUp(job: JobRecord | undefined, affected: AffectedJob, success: Run, nowMs: WallMs): boolean {
   const doneMs = Math.max(isPart(success.purpose) ? 0 : success.scheduledAtMs, job?.lastDone?.forMs ?? 0);
   // The part of a child is missed when its parent ends, which is later than the time that its work is for.
   const hasDoneLastPart = success.completesWork === true && job?.unrepeated === null;
-  const hasDoneMissed = hasDoneLastPart || missedMs.every((atMs) => reaches(doneMs, atMs, nowMs));
-  // After a slow parent, a child can succeed for one cycle when it is already blocked for the next.
-  const isStillBlocked = missedMs.some((atMs) => atMs === job?.blocked?.forMs && atMs <= nowMs);
-  return job?.failure == null && hasDoneMissed && !isStillBlocked;
+  const hasDoneMissed = hasDoneLastPart || missedTimesOf(affected).every((atMs) => reaches(doneMs, atMs, nowMs));
+  return (affected.failures === 0 || job?.failure == null) && hasDoneMissed;
 }
 
-/**
- * Only a success for the latest time ends an alarm. After a deadline, a rerun of the night before doesn't. Neither does a
- * success after which the job is still failing, because no recovery could be sent.
- */
+/** Only a success for the latest time ends an alarm. After a deadline, a rerun of the night before doesn't. */
 const endsAlarm = (job: JobRecord | undefined, { forMs = wallMs(0) }: JobAlarm, success: Run, nowMs: WallMs): boolean =>
   job === undefined ||
-  (job.failure === null &&
-    job.lastDone?.atMs === nowMs &&
-    reaches(job.lastDone.forMs, Math.max(forMs, purposeOf(success)?.forMs ?? 0), nowMs));
+  (job.lastDone?.atMs === nowMs && reaches(job.lastDone.forMs, Math.max(forMs, purposeOf(success)?.forMs ?? 0), nowMs));
 
 function jobChanged(ledger: Ledger, { schedule, how }: Extract<Change, { type: 'jobSet' }>, nowMs: WallMs): void {
   const job = ledger.job(schedule.name);
