@@ -233,11 +233,18 @@ function resultsForEndOfPause(reads: RetentionReads, child: JobRecord): readonly
 }
 
 /** A repair, or a run with absent or failed nodes, has only done some parts. The other runs for the same work show a child the rest. */
-function otherPartsOf(reads: RetentionReads, { name }: JobRecord, stamps: ReadonlySet<Stamp>): readonly Run[] {
+function otherPartsOf(
+  reads: RetentionReads,
+  { name, unrepeated }: JobRecord,
+  stamps: ReadonlySet<Stamp>,
+): readonly Run[] {
   if ((reads.single('ruleLevel') ?? 0) < release010Level) return [];
   const needed = [...stamps].flatMap((runStamp) => reads.get('runs', keyOfRun(name, runStamp)) ?? []);
   const divided = needed.filter((run) => isBelated(run.purpose) || (run.absentNodes ?? run.failedNodes) !== undefined);
   const dividedMs = new Set(divided.flatMap((run) => purposeOf(run)?.forMs ?? []));
+  // Work that was stopped on some nodes doesn't block the child, but its repair starts it.
+  for (const { nodes, purpose, wasDone } of unrepeated === null ? [] : unrepeatedRuns(reads, name))
+    if (nodes !== undefined && wasDone !== true) dividedMs.add(purpose.forMs);
   const runs: Run[] = [];
   const collect = (_: string, run: Run): boolean => {
     const purpose = purposeOf(run);
