@@ -135,7 +135,7 @@ function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
       return null;
     case 'stopped':
       if (isCutShort(ledger, run) || isStoppedButOwed(ledger, ended)) listWork(ledger, ended);
-      else if (run.succeeded > 0 && isRepair(purpose) && ledger.hasRules(release010Level))
+      else if (run.succeeded > 0 && ended.listed?.nodes === undefined && ledger.hasRules(release010Level))
         updateListed(ledger, ended, {});
       return 'stopped';
     case 'part_stopped':
