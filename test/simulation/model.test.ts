@@ -30,8 +30,8 @@ it(`Carillon agrees with the model about drawn jobs, actions and faults (seeds $
   }
 });
 
-/** Waiting for the last messages takes ten times as long as the rest of a scenario. */
-const saved = [...savedScenarios()].filter(([, { waits }]) => !(isSample && waits));
+/** A sample has every third scenario, unless it waits for the last messages, which takes ten times as long. */
+const saved = [...savedScenarios()].filter(([, { waits }], at) => !isSample || (!waits && (at + runSeed) % 3 === 0));
 
 it.each(isCampaign ? [] : saved)('Carillon agrees with the model about %s', async (_, scenario) => {
   expect(await findContradictions(scenario)).toEqual([]);
