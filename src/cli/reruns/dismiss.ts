@@ -24,7 +24,7 @@ export function addDismissCommand(jobs: Command, host: CliHost): void {
   const dismiss = jobs
     .command('dismiss')
     .description(
-      'Remove runs whose work is not done from the list, because nobody needs them. Reruns then leave them out, but a parent that succeeds still starts its children',
+      'Remove runs whose work is not done from the list, because nobody needs them. Reruns then leave them out, but a parent that succeeds can still start its children',
     )
     .summary('Dismiss work that is not done')
     .option('--job <name>', 'Only the runs of this job')
