@@ -48,6 +48,10 @@ function hasMovedOn(books: Books, { job: name, fromMs, seenMs }: Note, atMs: num
   return started.some((run) => timeline.lineOf(job).includes(run.job) && isUndated(books, run) && run.fromMs <= seenMs);
 }
 
+/** Such a note has the time of the parent's result. If the cycle is still listed, it has its original due time there. */
+const isAboutOvertakenCycle = ({ timeline }: Books, { job, reason }: Note): boolean =>
+  reason.endsWith('(latest_only)') && timeline.parentsOf(timeline.job(job)).length > 0;
+
 /** Returns the last time at which the note certainly didn't exist. */
 const unseenUntil = ({ history }: Books, { fromMs, seenMs }: Note): number =>
   Math.max(fromMs, history.views.findLast(({ atMs }) => atMs < seenMs)?.atMs ?? 0);
@@ -65,8 +69,7 @@ function* checkNotedCycles(books: Books, job: Job): Generator<Contradiction> {
   if (!line.some(awaitsAll) || line.some(({ schedule }) => schedule?.endsWith('after the last run'))) return;
   for (const note of notes.filter((one) => one.job === job.name && one.state === 'missed' && !one.isManual)) {
     const { fromMs, reason, seenMs } = note;
-    // This note has the time of the rerun, but the list shows the cycle with its original due time.
-    if (reason.endsWith('(latest_only)') || (!reason.startsWith('blocked') && mayLackItem(books, note))) continue;
+    if (isAboutOvertakenCycle(books, note) || (!reason.startsWith('blocked') && mayLackItem(books, note))) continue;
     // The note is about one attempt or node of a run that has started.
     if (
       books.started.some((run) => run.job === job && run.first.scheduledMs === fromMs && run.first.cause === 'parent')
@@ -125,9 +128,7 @@ function maySettleUnseen(books: Books, note: Note, run: Run): boolean {
   const hasSucceeded = (one: Process): boolean =>
     runsElsewhere(run.job) ? one.startMs < note.seenMs : hasWorked(one) && one.endMs < note.seenMs + RACE_MS;
   if (!timeline.lineOf(job).includes(run.job) || !run.processes.some(hasSucceeded)) return false;
-  // A call that was accepted supersedes earlier work, even if the application then reports a failure.
-  const isLater = run.untilMs >= note.fromMs || (runsElsewhere(job) && note.reason.endsWith('(latest_only)'));
-  if (run.job === job && isLatestOnly(job) && isLater) return true;
+  if (run.job === job && isLatestOnly(job) && run.untilMs >= note.fromMs) return true;
   const hasOwnCycle = isDelivered(run) && timeline.rootsOf(job).length === 1;
   const isIrregular = (followsUser(run) && !hasOwnCycle) || mayHaveBlocked(timeline, run) || may(run, 'idle');
   const isSameTime = Math.abs(run.forMs - note.fromMs) < SAME_TIME_MS || run.processes[0]?.scheduledMs === note.fromMs;
@@ -156,6 +157,7 @@ function* checkNewNotes(books: Books, job: Job): Generator<Contradiction> {
     const { fromMs, seenMs, reason } = note;
     const view = views.find(({ atMs }) => atMs === seenMs)?.jobs.get(job.name);
     if (view === undefined || view.notDone.some(({ scheduledMs }) => scheduledMs === fromMs)) continue;
+    if (isAboutOvertakenCycle(books, note)) continue;
     // The note about one attempt can precede the end of its run.
     if (view.underWayMs.includes(fromMs) && !reason.endsWith('was away')) continue;
     const mayBeOver =
