@@ -81,7 +81,7 @@ it('everything is back after the disk is lost and the page about backups is foll
       const withoutKey = await run(node, work, ['restore', 'carillon.backup']);
       expect(withoutKey).toMatchObject({ code: 0, error: expect.stringContaining(`need the key ${key}, which`) });
       const [restored] = await reader.run([restoreBackup!]);
-      expect(restored?.actual).not.toContain('Warning');
+      expect(restored?.actual.match(/Warning: .*/g)).toEqual([expect.stringContaining('run when their pause ends')]);
       // The server announces its new key to the cluster a moment later.
       await expect.poll(() => Promise.all(lists.map(get)), { timeout: 30_000 }).toEqual(before);
       expect(await get('summaries')).toMatchObject([{ name: 'night' }]);
