@@ -10,7 +10,7 @@ import { type Effect, FRESH_MS, type Letter } from './effects.ts';
 import { belongsToIncident, isNews, knownNameOf, wantsOnlyFirstMiss } from './news.ts';
 import { writeEvent } from './problem-texts.ts';
 import type { Audience } from './told-jobs.ts';
-import { isOutdated, type NewsSources, untoldEvents } from './untold-events.ts';
+import { type NewsSources, untoldEvents, withholdIfOutdated } from './untold-events.ts';
 
 /**
  * Maximum number of messages to one program that are in the outbox. The others wait here, where each problem takes its turn.
@@ -150,7 +150,7 @@ export class EventMessages {
       // A program that gets a failure, its recovery and the next failure within a moment still ends with the truth.
       const isFresh = Math.abs(nowMs - seenMs) <= FRESH_MS;
       if (isFresh && (event.type !== 'recovery' || event.failures.count > 0)) return notification;
-      if (isOutdated(sources, event, nowMs)) return null;
+      if (withholdIfOutdated(sources, event, nowMs)) return null;
       if (!this.#hasSucceededSince(event)) return notification;
       // A ping can't say that. Unless it has kept its place in the outbox, the ping for the success has overtaken it.
       return listener.recipient.type === 'ping' && sentMs - seenMs > FRESH_MS

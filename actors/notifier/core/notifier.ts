@@ -53,6 +53,7 @@ import { ToldJobs } from './told-jobs.ts';
 import { ToldRecipients } from './told-recipients.ts';
 import type { NewsSources } from './untold-events.ts';
 import { WeeklySummary } from './weekly-summary.ts';
+import { WithheldRecoveries } from './withheld-recoveries.ts';
 
 /** The part of the state that the notifier reads. */
 interface NotifierReads {
@@ -105,6 +106,7 @@ export class NotifierCore {
   readonly #problems: ProblemMessages;
   readonly #notices: NoticeMessages;
   readonly #events: EventMessages;
+  readonly #withheld: WithheldRecoveries;
   readonly #listeners: Listeners;
   readonly #options: NotifierOptions;
   /** The latest runs whose start was reported. It is only reported once, even if the job runs on many nodes. */
@@ -135,6 +137,7 @@ export class NotifierCore {
     this.#combined = new CombinedMessages({ labelOf, compareTitles });
     this.told = new ToldJobs(reads.tables);
     this.recipients = new ToldRecipients(reads.tables);
+    this.#withheld = new WithheldRecoveries(reads.tables);
     this.#listeners = new Listeners({
       isChat: (one) => this.#isChat(one),
       // Without any mail server, the email fails, which the default recipients then learn.
@@ -146,6 +149,7 @@ export class NotifierCore {
       state: reads.tables,
       told: this.told,
       recipients: this.recipients,
+      withheld: this.#withheld,
       labelOf,
       compareTitles,
       job: (name) => reads.job(name),
@@ -328,8 +332,10 @@ export class NotifierCore {
   #occurred(step: Step, event: JobEvent): void {
     const { nowMs, out } = step;
     const audiences = this.#audiencesOf(event.job);
-    if (event.type === 'recovery')
+    if (event.type === 'recovery') {
       this.#recovered = { event, told: new Map(audiences.map((one) => [one.listener.hash, this.told.expected(one)])) };
+      this.#releaseWithheld(event.job, nowMs);
+    }
     for (const audience of audiences) {
       const { isPerson, recipient } = audience.listener;
       if (!isPerson) out.push(...this.#events.occurred(audience, event, nowMs));
@@ -338,6 +344,12 @@ export class NotifierCore {
         if (letter !== null) this.#post(step, recipient, letter);
       }
     }
+  }
+
+  #releaseWithheld(job: JobName, nowMs: WallMs): void {
+    const problem = this.#withheld.release(job);
+    if (problem === undefined) return;
+    for (const { due } of [this.#problems, this.#events]) due.examineAt(problem, nowMs + GATHER_MS);
   }
 
   /** Reports something that happens to a single run, and is no trouble of its job. */

@@ -12,17 +12,19 @@ import { awaitsEnd, isNews, type Knowledge, withTold } from './news.ts';
 import type { TextSources } from './problem-texts.ts';
 import type { Audience, ToldJobs } from './told-jobs.ts';
 import type { ToldRecipients } from './told-recipients.ts';
+import type { WithheldRecoveries } from './withheld-recoveries.ts';
 
 export interface NewsSources extends TextSources {
   readonly state: TableReader;
   readonly told: ToldJobs;
   readonly recipients: ToldRecipients;
+  readonly withheld: WithheldRecoveries;
   /** Also returns the listeners of a deleted job. */
   audiencesOf(job: JobName): readonly Audience[];
 }
 
 /** Whether a message about the event would now be untrue. Other trouble stays worth knowing after its end. */
-export function isOutdated(sources: NewsSources, event: JobEvent, nowMs: WallMs): boolean {
+function isOutdated(sources: NewsSources, event: JobEvent, nowMs: WallMs): boolean {
   const name = currentName(sources.state, event.job);
   switch (event.type) {
     case 'recovery':
@@ -38,6 +40,13 @@ export function isOutdated(sources: NewsSources, event: JobEvent, nowMs: WallMs)
     default:
       return false;
   }
+}
+
+/** Returns whether the event must not be sent now. A recovery gets another chance when its job works again. */
+export function withholdIfOutdated(sources: NewsSources, event: JobEvent, nowMs: WallMs): boolean {
+  if (!isOutdated(sources, event, nowMs)) return false;
+  if (event.type === 'recovery') sources.withheld.add(event);
+  return true;
 }
 
 /** A channel can be down for days. Trouble from that time remains worth telling while its work is not done. */
@@ -87,7 +96,7 @@ export function untoldEvents(
   let told = before;
   return eventsIn(problem, affected).filter((event) => {
     const isUntold = isNews(event, listener, told) || hidesNews(sources, event, affected, listener, told);
-    if ((isLongOver && !isAwaited(event)) || !isUntold || isOutdated(sources, event, nowMs)) return false;
+    if ((isLongOver && !isAwaited(event)) || !isUntold || withholdIfOutdated(sources, event, nowMs)) return false;
     told = withTold(told, event, listener);
     return true;
   });
