@@ -70,6 +70,9 @@ function recoveries(reader: Reader): readonly Owed[] {
     const needsEnd = events.includes(event) || (event === 'missed' && problem !== undefined);
     const isLater = ({ fromMs, untilMs, mayBeLate, processes }: Run): boolean =>
       fromMs > atMs || (mayBeLate && untilMs > atMs && processes.some(({ endMs }) => endMs > atMs));
+    // The message may have been on its way when the job succeeded.
+    const hasCrossed = runs.some((run) => must(run, 'success') && run.fromMs <= atMs && atMs < run.fromMs + SLACK_MS);
+    if (hasCrossed && reader.about('recovery', atMs, atMs + SLACK_MS).length > 0) continue;
     const success = runs.find((run) => isLater(run) && needsEnd && reader.isCurrentSuccess(run));
     if (success !== undefined && !books.timeline.has(job, silentEndsOf(event), atMs, success.untilMs))
       owed.set(success, { event: 'recovery', fromMs: atMs, untilMs: success.untilMs });
