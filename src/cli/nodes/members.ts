@@ -20,7 +20,7 @@ import { CliError, type CliHost } from '../program/types.ts';
 import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
 import { quantity } from '../show/words.ts';
-import { readStrandedText, showNode } from './node-work.ts';
+import { readInterruptedText, readStrandedText, showNode } from './node-work.ts';
 import { addOutboundCommands, revoke } from './outbound-agents.ts';
 
 const columns: readonly Column[] = ['NAME', 'ADDRESS', 'STATUS', 'ROLE', 'VERSION', 'LAST CONTACT', 'TAGS'];
@@ -65,7 +65,7 @@ export function addMembersCommand(program: Command, host: CliHost): void {
     .description('Show what runs on a node, what is due next, what can run nowhere else, and what it owes')
     .action((node: string, _, command: Command) => showNode(node, command.optsWithGlobals(), host));
   addApiOptions(members.command('remove <node>'))
-    .description('Revoke an outbound agent, or remove an offline node that will not return')
+    .description('Revoke an outbound agent and stop its runs, or remove an offline node that will not return')
     .action((node: string, _, command: Command) => removeNodeOrToken(node, command.optsWithGlobals(), host));
   addApiOptions(members.command('prune <duration>'))
     .description('Remove all outbound agents that have been away for this long, such as 7d')
@@ -220,12 +220,13 @@ async function adoptNode(client: ApiClient, node: string, host: CliHost): Promis
 async function removeNode(client: ApiClient, node: string, host: CliHost): Promise<void> {
   const path = `v1/members/${encodeURIComponent(node)}` as const;
   const stranded = await readStrandedText(client, node);
+  const interrupted = await readInterruptedText(client, node);
   const answer = await client.ask({ method: 'DELETE', path, about: `the node ${node}` });
   const { outbound, registration_token: token } = objectIn(answer);
   const sequel = outbound
     ? ', and its key was revoked'
     : ' from the list. If it is started again, it rejoins the cluster';
-  host.output.error(`${visible(node)} was removed${sequel}\n${stranded}`);
+  host.output.error(`${visible(node)} was removed${sequel}\n${interrupted}${stranded}`);
   host.output.error(
     `Long outputs that ${visible(node)} has kept can no longer be fetched in full; only their ends are stored\n`,
   );

@@ -1,7 +1,7 @@
 import { visible } from '../../encoding/visible-text.ts';
 import { runWord } from '../../state/runs/explanations/run-words.ts';
 import { formatDuration } from '../../state/schedules/local-time.ts';
-import { type ApiClient, objectIn } from '../client/api-client.ts';
+import { type ApiClient, objectIn, objectsIn } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { type ApiOptions, showAnswer } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
@@ -52,6 +52,15 @@ export async function showNode(node: string, options: ApiOptions, host: CliHost)
     const owedRows = owed.rows.map((run) => [run.job, time(run.scheduled_at), runWord(run.state, run)]);
     print(['NOT DONE', 'DUE', 'STATE'], owed.total, owedRows, '\nIt owes no work.\n');
   });
+}
+
+/** Names the jobs whose runs end if the node is removed. Empty if there are none, or if the server doesn't say. */
+export async function readInterruptedText(client: ApiClient, node: string): Promise<string> {
+  const answer = await client.send({ method: 'GET', path: 'v1/busy', about: 'the running jobs' });
+  const running = (answer.status === 200 ? objectsIn(answer) : []).filter((one) => one.node_name === node);
+  if (running.length === 0) return '';
+  const jobs = [...new Set(running.map((one) => one.job_name))].join(', ');
+  return `Warning: it had ${quantity(running.length, 'active run')}, which will be recorded as lost: ${visible(jobs)}. To repeat lost work: carillon jobs rerun --not-done\n`;
 }
 
 /** Names the jobs that lose their only node. Empty if there are none, or if the server doesn't know the node. */
