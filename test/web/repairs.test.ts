@@ -73,6 +73,16 @@ describe('a job whose latest due run is not done', needsBrowser, () => {
     });
   });
 
+  it('asks before a manual run if that run waits for the end of a pause', async () => {
+    await call(node(), 'POST', '/v1/schedule-pauses', { selector: { names: ['held'] }, until: '1h' });
+    await create({ name: 'held', schedule: '@every 1s' });
+    await expect.poll(() => read('held')).toMatchObject({ runs_after_pause: true });
+    await visit('/ui/jobs/held', async (page) => {
+      await button(page, 'Run now').click();
+      await page.getByRole('dialog').getByText('runs again when the pause ends').waitFor();
+    });
+  });
+
   it('says what it owes before it is deleted', async () => {
     await createFailed('dunning');
     await visit('/ui/jobs/dunning', async (page) => {

@@ -75,6 +75,10 @@ export const listedJobSchema = named('ListedJob', {
     }),
     is_lost: optional({ ...flag, description: 'With `health`: set if the status is `failed` because a run was lost.' }),
     undone_due_time: optional({ ...time, description: 'With `health`: the latest due time, if its work is not done.' }),
+    runs_after_pause: optional({
+      ...flag,
+      description: 'With `health`, but not in lists: set if a run waits for the end of a pause.',
+    }),
     not_repeated: optional({
       ...count,
       description: 'Number of runs whose work was not done. Omitted if there are none.',

@@ -41,6 +41,7 @@ import { mayRunOn } from '../../../src/state/nodes/job-places.ts';
 import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';
 import { type Caller, mayAccessJob } from '../access/authentication.ts';
+import { runsAfterPause } from '../pauses/paused-jobs.ts';
 import { latestRunsJson } from '../runs/execution-texts.ts';
 import { warnOfInvalidPlans, warnOfOrphanedPlans } from '../runs/plan-warnings.ts';
 import { changeId, jobWriteCodes, jsonOf, location, writeCodes } from '../server/documentation.ts';
@@ -228,7 +229,11 @@ class JobTexts {
 
   /** Returns the JSON and the ID of a job, or undefined if the job doesn't exist. */
   one(name: JobName): JobText | undefined {
-    return this.#textOf(name, (text) => this.#services.jobJsonCache.set(name, text));
+    const { jobJsonCache, state } = this.#services;
+    const text = this.#textOf(name, (read) => jobJsonCache.set(name, read));
+    // Lists leave this out, because they would need a lookup for each job and pause.
+    if (text === undefined || !this.#wantsHealth || !runsAfterPause(state, name)) return text;
+    return { ...text, json: withProperties(text.json, { runs_after_pause: true }) };
   }
 
   /** Returns the JSON of each of these jobs. Jobs that were deleted in the meantime are left out. */

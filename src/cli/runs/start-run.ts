@@ -2,7 +2,11 @@ import type { Command } from 'commander';
 import { stamp } from '../../common/units.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import { describeRunWithoutParents, describeUndoneDueRun } from '../../state/runs/explanations/manual-runs.ts';
+import {
+  describeRunWithoutParents,
+  describeUndoneDueRun,
+  RUNS_AGAIN_AFTER_PAUSE,
+} from '../../state/runs/explanations/manual-runs.ts';
 import { endWords } from '../../state/runs/explanations/repetition.ts';
 import type { RunResult } from '../../state/runs/records.ts';
 import { runId } from '../../state/runs/runs.ts';
@@ -98,6 +102,7 @@ async function warnOfAdditionalRun(client: ApiClient, name: string, options: Run
   });
   if (answer.status !== 200) return;
   const job = objectIn(answer);
+  if (job.runs_after_pause === true) host.output.error(`Warning: ${RUNS_AGAIN_AFTER_PAUSE}\n`);
   warnOfParents(job, host);
   const settlesDueRun = options.failedNodes === true || job.latest_only === true;
   if (job.undone_due_time === undefined || settlesDueRun) return;

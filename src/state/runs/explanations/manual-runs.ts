@@ -7,3 +7,6 @@ export function describeRunWithoutParents(parents: readonly string[], children: 
 /** Says that a manual run doesn't settle the latest due time. */
 export const describeUndoneDueRun = (dueTime: string): string =>
   `the run that was due at ${dueTime} is not done, and stays listed`;
+
+export const RUNS_AGAIN_AFTER_PAUSE =
+  'the job was due during its pause, and runs again when the pause ends. To do that work only once, end the pause instead';

@@ -1,12 +1,16 @@
 import type { Job, ListedJob } from '../../../../dist/api-types.d.ts';
-import { describeRunWithoutParents, describeUndoneDueRun } from '../../../state/runs/explanations/manual-runs.ts';
+import {
+  describeRunWithoutParents,
+  describeUndoneDueRun,
+  RUNS_AGAIN_AFTER_PAUSE,
+} from '../../../state/runs/explanations/manual-runs.ts';
 import { Confirm } from '../../components/confirm.tsx';
 import { createQuestion } from '../../components/question.ts';
 import { type Follower, parentsOf } from '../../format/after.ts';
 import { capital } from '../../format/formats.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
 
-type ChainedJob = Follower & Pick<Job, 'name' | 'dependent_jobs'>;
+type ChainedJob = Follower & Pick<Job, 'name' | 'dependent_jobs'> & Pick<ListedJob, 'runs_after_pause'>;
 
 interface Asked {
   readonly job: ChainedJob;
@@ -26,8 +30,8 @@ export function runOrAskIfChild<Result>(job: ChainedJob, run: () => Result): Res
 
 /** A new run doesn't settle a due time. Whoever uses it as a repair would later be offered the same work again. */
 export function runOrAsk<Result>(job: ListedJob, run: () => Result): Result | undefined {
-  const { undone_due_time: dueTime, latest_only: isLatestOnly } = job;
-  if (dueTime === undefined || isLatestOnly === true) return runOrAskIfChild(job, run);
+  const dueTime = job.latest_only === true ? undefined : job.undone_due_time;
+  if (dueTime === undefined && job.runs_after_pause !== true) return runOrAskIfChild(job, run);
   question.ask({ job, dueTime, run });
   return undefined;
 }
@@ -50,6 +54,7 @@ export function RunNowQuestion() {
           {capital(describeUndoneDueRun(timeOfDay(dueTime)))}. To do its work, cancel and use Rerun on the job's page.
         </p>
       )}
+      {job.runs_after_pause === true && <p>{capital(RUNS_AGAIN_AFTER_PAUSE)}.</p>}
       {parents.length > 0 && <p>{capital(describeRunWithoutParents(parents, job.dependent_jobs))}.</p>}
     </Confirm>
   );

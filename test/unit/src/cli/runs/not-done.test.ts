@@ -396,3 +396,21 @@ it('status shows the deliveries that wait at a paused child', async () => {
   expect((await cli('status')).out).toContain(': book (audit). Waiting deliveries: 2\n');
   expect((await cli('status', 'book')).out).toContain('Not started yet: deliveries wait while the job is paused\n');
 });
+
+it.each([
+  ['run-once', true],
+  ['skip', false],
+])('a manual run during a pause with %s warns that the job runs again: %s', async (onResume, warns) => {
+  const world = new FateWorld();
+  world.save('b', { parent_job: 'a' });
+  const cli = await commandLineOf(world);
+  const warning = 'runs again when the pause ends';
+  world.ask('POST', '/v1/schedule-pauses', { selector: { names: ['b'] }, until: '12h', on_resume: onResume });
+  const isNoted = () =>
+    JSON.stringify(world.ask('POST', '/v1/reruns/plan', { runs: [], new_runs: ['b'] }).notes).includes(warning);
+  expect(isNoted()).toBe(false);
+  await cli('run', 'a', '--detach');
+  world.drain();
+  expect(isNoted()).toBe(warns);
+  expect((await cli('run', 'b', '--detach')).error.includes(warning)).toBe(warns);
+});
