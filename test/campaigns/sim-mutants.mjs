@@ -257,7 +257,11 @@ async function missedBySimulation(patches) {
 await ensure();
 const chosen = chosenPatches().map((patch) => ({ patch, tests: options.tests ?? testsFor(patch) }));
 let missed = await missedBySimulation(chosen.filter(({ tests }) => tests === undefined).map(({ patch }) => patch));
-if (options.tests !== undefined) missed += await missedByTests(chosenPatches(), options.tests);
-else for (const { patch, tests } of chosen) if (tests !== undefined) missed += await missedByTests([patch], tests);
+const testLists = new Map(chosen.flatMap(({ tests }) => (tests === undefined ? [] : [[String(tests), tests]])));
+await inParallel([...testLists], availableParallelism(), async ([key, paths]) => {
+  const patches = chosen.filter(({ tests }) => String(tests) === key).map(({ patch }) => patch);
+  const count = await missedByTests(patches, paths);
+  missed += count;
+});
 console.log(missed === 0 ? 'all found' : `${missed} not found`);
 process.exitCode = missed === 0 ? 0 : 1;
