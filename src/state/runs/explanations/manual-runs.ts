@@ -9,4 +9,4 @@ export const describeUndoneDueRun = (dueTime: string): string =>
   `the run that was due at ${dueTime} is not done, and stays listed`;
 
 export const RUNS_AGAIN_AFTER_PAUSE =
-  'the job was due during its pause, and runs again when the pause ends. To do that work only once, end the pause instead';
+  'the job was due during its pause, and runs again when the pause ends. To prevent that, disable the job until the pause has ended';

@@ -414,3 +414,16 @@ it.each([
   expect(isNoted()).toBe(warns);
   expect((await cli('run', 'b', '--detach')).error.includes(warning)).toBe(warns);
 });
+
+it.each([true, false])('a job runs after its pause, unless it is disabled until then: %s', async (disabled) => {
+  const world = new FateWorld();
+  world.save('b', { parent_job: 'a' });
+  const cli = await commandLineOf(world);
+  const resume = world.pause();
+  await cli('run', 'a', '--detach');
+  world.drain();
+  world.save('b', { disabled });
+  resume();
+  world.save('b', { disabled: false });
+  expect(world.running('b')).toHaveLength(disabled ? 0 : 1);
+});
