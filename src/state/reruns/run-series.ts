@@ -1,4 +1,5 @@
 import type { JobRecord } from '../jobs/records.ts';
+import { isPart } from '../runs/purposes.ts';
 import type { ExecutionRecord, Run, RunRef } from '../runs/records.ts';
 import type { RunLedger } from '../runs/run-ledger.ts';
 
@@ -8,6 +9,10 @@ const hasSeries = ({ rollout }: JobRecord, { input }: Pick<Run, 'input'>): boole
 /** Called when an execution begins. A rollout begins a new series, unless it continues one. */
 export const withSeries = (job: JobRecord, run: Run): Run =>
   hasSeries(job, run) && run.series === undefined ? { ...run, series: { first: run.runStamp, succeeded: [] } } : run;
+
+/** The run that begins a series is the whole work. Later ones only repeat some nodes. */
+export const isWholeRollout = ({ series, runStamp, purpose }: Run): boolean =>
+  series?.first === runStamp && !isPart(purpose);
 
 /** Called when an execution has succeeded, or when a lost one is reported as succeeded. */
 export function addSuccess(runs: RunLedger, job: JobRecord, execution: ExecutionRecord): void {

@@ -5,6 +5,7 @@ import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { isWholeRollout } from '../reruns/run-series.ts';
 import { withDebt } from './absences.ts';
 import { awaitsAll } from './chains/after.ts';
 import type { ChildStart, WorkEnd } from './chains/apply-after.ts';
@@ -12,7 +13,7 @@ import { dropBlockedCycle, passOn } from './chains/apply-after.ts';
 import { passOnParts, withParentParts } from './chains/parent-parts.ts';
 import type { DueTimes } from './history/outcome-ranges.ts';
 import { afterFailure, afterSuccess, isForPast, withLongestRow, withoutLoss } from './job-health.ts';
-import { belated, forDueTime, isPart, isRepair, purposeOf, sourceOf, wholeOf } from './purposes.ts';
+import { belated, currentGapMs, forDueTime, isPart, isRepair, purposeOf, sourceOf, wholeOf } from './purposes.ts';
 import { isNotDone } from './reason-rows.ts';
 import type { Reason } from './reasons.ts';
 import { because, reasonOfAbsence } from './reasons.ts';
@@ -73,9 +74,8 @@ type Conclusion =
 
 function classify(ledger: Ledger, { job, run, purpose, listed, lost }: Ended): Conclusion {
   const { result } = run;
-  // A rollout begins a series, but is the whole work.
-  const beginsSeries = run.series?.first === run.runStamp && ledger.hasRules(release010Level);
-  const isForSomeNodes = isPart(purpose) || (run.series !== undefined && !beginsSeries);
+  const isWhole = isWholeRollout(run) && ledger.hasRules(release010Level);
+  const isForSomeNodes = isPart(purpose) || (run.series !== undefined && !isWhole);
   if (result === 'skipped') return isForSomeNodes ? 'part_stopped' : 'skipped';
   if (isStoppedResult(result)) return isForSomeNodes ? 'part_stopped' : 'stopped';
   if (result === 'succeeded')
@@ -119,8 +119,11 @@ function tellChildren(
   outcome: WorkEnd['outcome'] | null,
   out: Change[],
 ): readonly ChildStart[] {
-  const { job, run, purpose, lost, nowMs } = ended;
+  const { job, run, lost, nowMs } = ended;
   if (outcome === null || job.dependentJobs === null || isRedundant(ended)) return [];
+  // If the job had no children when the run began, the length of its cycle wasn't stored.
+  const lacksGap = run.purpose === undefined && ledger.hasRules(release010Level);
+  const purpose = lacksGap ? { ...ended.purpose, gapMs: currentGapMs(job) } : ended.purpose;
   const end = { purpose, outcome, runStamp: run.runStamp, endedAtMs: nowMs, isCorrection: lost !== undefined };
   return passOn(ledger, job, end, out);
 }

@@ -26,8 +26,12 @@ export function findParentNodes(
 ): readonly NodeName[] {
   const parentRun = findParentRun(reads, child, run);
   if (parentRun === undefined) return [];
-  const own = lastAttempts(attemptsOf(reads, parentRun)).map(({ node }) => node);
-  const nodes = new Set([...own, ...nodesBeforeRepair(reads, parentRun)]);
+  return nodesOfRun(reads, parentRun, nodesBeforeRepair(reads, parentRun));
+}
+
+export function nodesOfRun(reads: Reads, run: Run, further: readonly NodeName[] = []): readonly NodeName[] {
+  const own = lastAttempts(attemptsOf(reads, run)).map(({ node }) => node);
+  const nodes = new Set([...own, ...further]);
   nodes.delete(noNode);
   return [...nodes].sort();
 }

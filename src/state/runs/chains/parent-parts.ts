@@ -3,6 +3,7 @@ import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import { release010Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import { isWholeRollout } from '../../reruns/run-series.ts';
 import { openParts } from '../absent-parts.ts';
 import { startedByParents } from '../entrance/requests.ts';
 import { isPart, isSameWork, partOf, purposeOf, repairing, wholeOf } from '../purposes.ts';
@@ -12,7 +13,7 @@ import type { UnrepeatedRun } from '../unrepeated/records.ts';
 import { findUnrepeated, unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 import { childrenOf, parentsOf } from './after.ts';
 import type { ChildStart } from './apply-after.ts';
-import { findParentNodes, findParentRun, followsParentNodes, runsFor } from './parent-nodes.ts';
+import { findParentNodes, findParentRun, followsParentNodes, nodesOfRun, runsFor } from './parent-nodes.ts';
 
 /*
  * A parent doesn't wait for its absent nodes for long. A child with `placement: parent` then owes the parts of the same
@@ -42,10 +43,12 @@ export function findParentParts(ledger: Ledger, child: JobRecord, of: ChildWork)
 /** Returns the nodes on which a run of a child starts, and those on which it has to wait for its parent. */
 export function nodesOfChild(ledger: Ledger, child: JobRecord, run: Run) {
   const { purpose, startedBy } = run;
-  const nodes = findParentNodes(ledger.reads, child, run);
-  if (purpose === undefined || !ledger.hasRules(release010Level)) return { nodes, absent: [] };
+  const found = findParentNodes(ledger.reads, child, run);
+  if (purpose === undefined || !ledger.hasRules(release010Level)) return { nodes: found, absent: [] };
   if (isPart(purpose)) return { nodes: purpose.nodes, absent: [] };
   const parentRun = findParentRun(ledger.reads, child, run);
+  // The backfill of a rollout may have chosen other nodes than the original run.
+  const nodes = parentRun !== undefined && isWholeRollout(parentRun) ? nodesOfRun(ledger.reads, parentRun) : found;
   const isDivided = parentRun !== undefined && (parentRun.absentNodes !== undefined || isPart(parentRun.purpose));
   const work = isDivided ? purposeOf(parentRun) : null;
   if (parentRun === undefined || work === null) return { nodes, absent: [] };
