@@ -554,7 +554,13 @@ function troublesOfChat(reader: Reader): readonly Owed[] {
   const troubles = told.filter(
     (one) => one.event !== 'recovery' && one.event !== 'missed' && !reader.mayArriveAgain(one),
   );
-  return troubles.map(({ event, atMs }) => ({ event, fromMs: 0, untilMs: atMs }));
+  // If a job loses runs on two nodes at once, people hear of both problems, while a program may only get the first failure.
+  const isLoss = (one: Message | undefined): one is Message => one?.text.includes('was lost') === true;
+  const separate = troubles.filter((one, at) => {
+    const before = troubles[at - 1];
+    return !(isLoss(one) && isLoss(before) && one.atMs - before.atMs < 1_000);
+  });
+  return separate.map(({ event, atMs }) => ({ event, fromMs: 0, untilMs: atMs }));
 }
 
 function messagesOfPeer(reader: Reader): readonly Owed[] {
