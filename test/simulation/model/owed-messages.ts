@@ -510,8 +510,15 @@ function* checkLastNews(reader: Reader): Generator<Finding> {
   const last = troubles.at(-1);
   if (last === undefined || last.atMs > history.endMs || timeline.has(job, silentEndsOf(last.event), last.atMs)) return;
   const hasNewsSince = (sinceMs: number): boolean => messages.some(({ atMs }) => atMs > sinceMs);
+  // While a host is away, people only hear once a day that its parts are missed.
+  const isKnownAbsence =
+    job.notify?.repeat === undefined &&
+    !reader.wants('missed') &&
+    last.text.endsWith('was away') &&
+    messages.at(-1)?.text.includes('on some of its nodes') === true;
   // If the webhook was unreachable, people may have heard of the event before it.
   const mayLackNews =
+    isKnownAbsence ||
     last.event === 'overdue' ||
     timeline.has(job, ['acknowledge']) ||
     timeline.has(job, ['resume'], last.atMs) ||
