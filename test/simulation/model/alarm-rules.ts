@@ -57,15 +57,12 @@ function* checkFailures(reader: Reader): Generator<Finding> {
   const messages = reader.about('failure');
   if (mayFailUnseen(books, job, books.history.endMs)) return;
   const error = errorOf(books.history.scenario, job.name);
+  const isDeletedDuring = ({ processes }: Run): boolean =>
+    processes.some(({ startMs, endMs }) => books.timeline.has(job, ['delete'], startMs, endMs));
   for (const message of messages) {
     const earlier = possibleFailures.filter(({ fromMs }) => fromMs <= message.atMs);
     // If a job is deleted during a run, only the end of one attempt is reported, and regardless of earlier failures.
-    if (
-      earlier.some((run) =>
-        run.processes.some(({ startMs, endMs }) => books.timeline.has(job, ['delete'], startMs, endMs)),
-      )
-    )
-      continue;
+    if (earlier.some(isDeletedDuring)) continue;
     if (earlier.length < (job.pause_after_failures === undefined ? reader.afterFailures : 1))
       yield ['a failure is reported too early', message.atMs];
     else if (!earlier.some((run) => describes(message, run, error))) yield ['a failure is misreported', message.atMs];
@@ -84,11 +81,12 @@ function* checkFailures(reader: Reader): Generator<Finding> {
   const lateErrors = possibleFailures.flatMap(({ mayBeLate, processes }) =>
     mayBeLate ? processes.filter(hasFailed) : [],
   );
+  const endsAfterDeletion = possibleFailures.filter(isDeletedDuring).length;
   const pauses =
     job.pause_after_failures === undefined ? 0 : 1 + rows.length + books.timeline.deeds(job, ['resume']).length;
   const allowed = Math.min(
     possibleFailures.length + lateErrors.length,
-    rows.length + reminders + pauses + books.timeline.deeds(job, ['delete', 'restore']).length,
+    rows.length + reminders + pauses + endsAfterDeletion + books.timeline.deeds(job, ['delete', 'restore']).length,
   );
   // An error that contains the job's name is another one after a rename.
   const renames = reader.isPerson ? books.timeline.deeds(job, ['rename']).length : 0;

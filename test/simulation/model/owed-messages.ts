@@ -167,6 +167,7 @@ function reminders(reader: Reader): readonly Owed[] {
   if (repeatMs === 0 || !Number.isFinite(repeatMs)) return [];
   return [...reader.about('overdue'), ...reader.about('deadline')].flatMap(({ event, atMs }) => {
     const untilMs = atMs + repeatMs + ALARM_MS;
+    if (untilMs > books.history.endMs) return [];
     const mayBeOver =
       reader.maySucceed(atMs, untilMs) ||
       books.timeline.has(job, ['disable', 'delete', 'pause', 'edit'], atMs, untilMs);
