@@ -23,18 +23,19 @@ export const withRealProcesses = [
 
 /** The tests of the guarantees with real processes that `npm test` leaves out. `.ci/run` always runs them. */
 export const guarantees = filesIn('test/cluster', [
-  'year',
+  // The longest come first, so that none of them runs alone at the end.
+  'windows',
   'kills',
   'keeper',
-  'linearizability',
-  'failover',
-  'damage',
-  'crash',
-  'launches',
-  'policies',
-  'recover',
   'released-data',
-  'windows',
+  'recover',
+  'linearizability',
+  'crash',
+  'year',
+  'damage',
+  'policies',
+  'failover',
+  'launches',
 ]);
 
 /** The files that compare what real nodes have done with the guarantees. They are only run again after a timeout. */
