@@ -30,7 +30,7 @@ it(`Carillon agrees with the model about drawn jobs, actions and faults (seeds $
   }
 });
 
-/** A sample has every third scenario, unless it waits for the last messages, which takes ten times as long. */
+/** `npm test` plays every third scenario. It leaves out those that wait for delayed messages, which take ten times as long. */
 const saved = [...savedScenarios()].filter(([, { waits }], at) => !isSample || (!waits && (at + runSeed) % 3 === 0));
 
 it.each(isCampaign ? [] : saved)('Carillon agrees with the model about %s', async (_, scenario) => {

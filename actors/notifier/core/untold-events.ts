@@ -23,7 +23,7 @@ export interface NewsSources extends TextSources {
   audiencesOf(job: JobName): readonly Audience[];
 }
 
-/** Whether a message about the event would now be untrue. Other trouble stays worth knowing after its end. */
+/** Whether a message about the event would now be untrue. A failure is still reported after it has ended. */
 function isOutdated(sources: NewsSources, event: JobEvent, nowMs: WallMs): boolean {
   const name = currentName(sources.state, event.job);
   switch (event.type) {
@@ -49,7 +49,7 @@ export function withholdIfOutdated(sources: NewsSources, event: JobEvent, nowMs:
   return true;
 }
 
-/** A channel can be down for days. Trouble from that time remains worth telling while its work is not done. */
+/** A channel can be down for days. When it is back, it still gets the old problems whose work is not done. */
 function isUnheardAndOwed(
   { state, recipients }: NewsSources,
   id: string,
@@ -61,8 +61,8 @@ function isUnheardAndOwed(
 }
 
 /**
- * Only the latest failure is stored. It stands for the one that has paused the job or has reached `after_failures`, if a
- * person hasn't heard of that yet.
+ * A problem only stores the latest failure of a job. If an earlier failure has paused the job or has reached
+ * `after_failures`, and a person wasn't notified of it, the latest failure is reported in its place.
  */
 function hidesNews(
   sources: NewsSources,

@@ -4,8 +4,9 @@ import type { TableReader } from '../../../src/state/machine/overlay.ts';
 import type { Recovery } from '../../../src/state/problems/job-events.ts';
 
 /**
- * Remembers the recoveries that weren't sent because their job had failed again. If that failure stays below
- * `after_failures`, its end is no news, so the recipient still needs the end of the earlier trouble.
+ * Remembers the recovery messages that weren't sent because their job had already failed again. If the job then succeeds
+ * before it reaches `after_failures`, neither the new failure nor its end is reported. Without the withheld message, the
+ * recipient would never learn that the job works again.
  */
 export class WithheldRecoveries {
   readonly #state: TableReader;
@@ -20,7 +21,7 @@ export class WithheldRecoveries {
     if (problem !== undefined) this.#problems.set(currentName(this.#state, job), problem);
   }
 
-  /** Returns the problem that has to be examined again, once the job has no other trouble. */
+  /** Returns the ID of the problem whose recovery can be sent now. Undefined while the job has an open problem. */
   release(job: JobName): string | undefined {
     const problem = this.#problems.get(job);
     if (problem === undefined || (this.#state.get('jobProblems', job) ?? []).length > 0) return undefined;

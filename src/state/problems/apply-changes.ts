@@ -75,7 +75,8 @@ function recordAbsence(ledger: Ledger, note: RunNote, nowMs: WallMs): void {
   const row = reasonRows[note.reason.code];
   const isUnneeded = row.givesWay === true && needsOnlyLatest(job);
   const isMissed = note.result === 'missed' && !isUnneeded;
-  // The problem of a blocked job is that of its parent, unless its team wouldn't learn of that one.
+  // A blocked job is reported with the problem of its parent. If the parent belongs to another team, the child's team
+  // wouldn't get that message, so the child needs a separate problem.
   const isBlockedByOthers = row.subject === 'parent' && hasParentOfOtherTeam(ledger, job);
   const opensProblem = isMissed && (row.problem !== null || isBlockedByOthers || isOwnBlock(ledger, note.reason));
   if (!opensProblem && (row.notification === null || note.startedBy?.how === 'ping')) return;
@@ -89,7 +90,7 @@ function recordAbsence(ledger: Ledger, note: RunNote, nowMs: WallMs): void {
   }
 }
 
-/** A block without a failed parent belongs to the child, because nobody would hear of it otherwise. */
+/** If a job is blocked although no parent owes work, no parent has a problem, so the job needs its own. */
 function isOwnBlock(ledger: Ledger, { code, values: parents }: Reason): boolean {
   if (!ledger.hasRules(release010Level)) return false;
   return (
@@ -138,7 +139,7 @@ function recordEnd(
   return recoveries[0]?.problem;
 }
 
-/** A pause can't stop a job that runs elsewhere. Its failures are recorded, and only told if it fails again after the pause. */
+/** A pause can't stop a job that runs elsewhere. Its failures are recorded, and only reported if it fails again after the pause. */
 function isPausedHeartbeat(ledger: Ledger, job: JobRecord, atMs: WallMs): boolean {
   const pauses = job.heartbeat !== null && ledger.hasRules(release010Level) ? activePauses(ledger, job, atMs) : [];
   return pauses.length > 0;
@@ -175,7 +176,7 @@ function recordLateStart(ledger: Ledger, run: Run | undefined, nowMs: WallMs): v
 
 const burstWaits: ReadonlySet<LateStartCause | undefined> = new Set(['pool', 'node', 'connection', 'burst'] as const);
 
-/** Limits exist so that runs wait for them. That only concerns those who have asked to hear of late starts. */
+/** Waiting for a concurrency limit is normal, so it is only a problem if the job has a notification for late starts. */
 const isWorkedOff = ({ notify }: JobRecord, { waitedFor }: Run): boolean =>
   burstWaits.has(waitedFor) && !hasNotificationFor(notify, 'late');
 
@@ -193,7 +194,7 @@ function runEnded(ledger: Ledger, run: Run, nowMs: WallMs): readonly Recovery[] 
     runs.executionsOf(run).some(({ stamp, node }) => execution === executionId(stamp, node));
   const wasPunctual = (): boolean => run.cause === 'schedule' && findLateStart(runs, run) === undefined;
   const hasNewRules = ledger.hasRules(release010Level);
-  // If the job is still failing after a success, no recovery can be sent, so all of its trouble lasts.
+  // A success for an earlier time can leave the job failing. No recovery is sent then, so its problems stay open.
   const works = hasSucceeded && !(hasNewRules && job?.failure != null);
   const recoveries: Recovery[] = [];
   let order: number | undefined;

@@ -10,7 +10,7 @@ const hasSeries = ({ rollout }: JobRecord, { input }: Pick<Run, 'input'>): boole
 export const withSeries = (job: JobRecord, run: Run): Run =>
   hasSeries(job, run) && run.series === undefined ? { ...run, series: { first: run.runStamp, succeeded: [] } } : run;
 
-/** The run that begins a series is the whole work. Later ones only repeat some nodes. */
+/** The first run of a rollout is for all nodes. Later runs of its series only repeat the work on some of them. */
 export const isWholeRollout = ({ series, runStamp, purpose }: Run): boolean =>
   series?.first === runStamp && !isPart(purpose);
 

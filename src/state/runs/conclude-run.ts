@@ -58,7 +58,7 @@ type Conclusion =
   | 'skipped'
   /** A user or a newer run has ended it. */
   | 'stopped'
-  /** The same, for a run that was to complete the work on some nodes. */
+  /** A run that should complete the work on some nodes was stopped or skipped. */
   | 'part_stopped'
   | 'done'
   /** It has succeeded, but the work is still missing on other nodes. */
@@ -85,7 +85,7 @@ function classify(ledger: Ledger, { job, run, purpose, listed, lost }: Ended): C
   return isFailedResult(result) ? 'failed' : 'missed';
 }
 
-/** Returns the children that have to start. `lost`: see `Ended`. */
+/** Returns the children that have to start. If a late report corrects the result, `lost` is the run before that. */
 export function concludeRun(
   ledger: Ledger,
   run: EndedRun,
@@ -168,7 +168,7 @@ function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
       listWork(ledger, ended);
       return isPart(purpose) && !repeatsStoppedWork(ledger, ended) ? null : statusOfResult(run.result);
     case 'missed':
-      // If the work has failed before, its record says more than that it was missed this time.
+      // If the work has failed before, it stays listed as failed, because its error is more useful than this miss.
       if (ended.listed === undefined || ended.listed.state === 'blocked') listWork(ledger, ended);
       return isPart(purpose) ? null : 'absent';
     default:
@@ -189,7 +189,7 @@ export const isCutShort = (ledger: Ledger, run: Run): boolean =>
 const isStoppedButOwed = (ledger: Ledger, { job, run, purpose }: Ended): boolean =>
   run.result === 'stopped' && eachCounts(job, purpose) && ledger.hasRules(release010Level);
 
-/** The children of stopped work aren't blocked, so its first failure is news to them. */
+/** Stopping a run doesn't block its children. If its rerun fails, they must be blocked then. */
 const repeatsStoppedWork = (ledger: Ledger, { listed }: Ended): boolean =>
   (listed?.reason?.code === 'stopped_unfinished' || listed?.reason?.code === 'cut_short') &&
   listed.wasDone !== true &&

@@ -186,7 +186,7 @@ function findCycleByTime(books: Books, job: Job): CycleFinder | undefined {
     )
     .map((run) => run.inputs.map(numberOf))
     .find((numbers) => !numbers.includes(undefined));
-  // The result of a poll may have moved on from an earlier cycle.
+  // If a parent had nothing to do, a result may belong to a later cycle than its time suggests.
   const hasEmptyPoll = line.slice(1).some((one) => books.of(one).some((run) => may(run, 'idle')));
   if (shown === undefined || hasEmptyPoll) return undefined;
   return (run) => {

@@ -48,7 +48,10 @@ function hasMovedOn(books: Books, { job: name, fromMs, seenMs }: Note, atMs: num
   return started.some((run) => timeline.lineOf(job).includes(run.job) && isUndated(books, run) && run.fromMs <= seenMs);
 }
 
-/** Such a note has the time of the parent's result. If the cycle is still listed, it has its original due time there. */
+/**
+ * Whether a later cycle of a child has replaced this one. The note has the time at which the parent ended, while the list
+ * of work that wasn't done has the due time, so the two can't be matched.
+ */
 const isAboutOvertakenCycle = ({ timeline }: Books, { job, reason }: Note): boolean =>
   reason.endsWith('(latest_only)') && timeline.parentsOf(timeline.job(job)).length > 0;
 

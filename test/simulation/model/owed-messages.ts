@@ -480,7 +480,7 @@ function sharedSince({ books, job }: Reader): number {
   const ends = messagesOf(books.history.received, job, 'chat').filter(({ event }) => event === 'recovery');
   const mayBeShared = ({ atMs }: Message): boolean =>
     books.timeline.isDisturbed(0, atMs, agentFaults) && team.some((one) => troublesOf(books, one).length > 0);
-  // Jobs move into the problem of a node without an event.
+  // When a node goes down, jobs can join its problem without a webhook event, so only emails show that.
   const emails = team.flatMap((one) => messagesOf(books.history.received, one, 'email'));
   const movedMs = emails.filter(({ text }) => /Node a\d (is|went) down/.test(text)).map(({ atMs }) => atMs);
   // The failures of a disabled job only join a problem when it is enabled.

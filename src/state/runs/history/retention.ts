@@ -232,7 +232,10 @@ function resultsForEndOfPause(reads: RetentionReads, child: JobRecord): readonly
   return results;
 }
 
-/** A repair, or a run with absent or failed nodes, has only done some parts. The other runs for the same work show a child the rest. */
+/**
+ * Several runs can share the work of one due time, for example if a rerun repeats it on the failed nodes. A child with
+ * `placement: parent` needs all of these runs to find its nodes.
+ */
 function otherPartsOf(
   reads: RetentionReads,
   { name, unrepeated }: JobRecord,
@@ -242,7 +245,7 @@ function otherPartsOf(
   const needed = [...stamps].flatMap((runStamp) => reads.get('runs', keyOfRun(name, runStamp)) ?? []);
   const divided = needed.filter((run) => isBelated(run.purpose) || (run.absentNodes ?? run.failedNodes) !== undefined);
   const dividedMs = new Set(divided.flatMap((run) => purposeOf(run)?.forMs ?? []));
-  // Work that was stopped on some nodes doesn't block the child, but its repair starts it.
+  // If a user has stopped the parent on some nodes, the child isn't listed as blocked, but a rerun will still start it.
   for (const { nodes, purpose, wasDone } of unrepeated === null ? [] : unrepeatedRuns(reads, name))
     if (nodes !== undefined && wasDone !== true) dividedMs.add(purpose.forMs);
   const runs: Run[] = [];
