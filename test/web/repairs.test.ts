@@ -73,12 +73,17 @@ describe('a job whose latest due run is not done', needsBrowser, () => {
     });
   });
 
-  it('asks before a manual run if that run waits for the end of a pause', async () => {
+  it('asks before a manual run, on its page and in the list, if it runs again after a pause', async () => {
     await call(node(), 'POST', '/v1/schedule-pauses', { selector: { names: ['held'] }, until: '1h' });
     await create({ name: 'held', schedule: '@every 1s' });
     await expect.poll(() => read('held')).toMatchObject({ runs_after_pause: true });
     await visit('/ui/jobs/held', async (page) => {
       await button(page, 'Run now').click();
+      await page.getByRole('dialog').getByText('runs again when the pause ends').waitFor();
+    });
+    await visit('/ui/jobs?q=held', async (page) => {
+      await page.getByRole('link', { name: 'held', exact: true }).first().hover();
+      await button(page, 'Run held now').click();
       await page.getByRole('dialog').getByText('runs again when the pause ends').waitFor();
     });
   });

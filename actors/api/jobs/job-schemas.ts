@@ -77,7 +77,7 @@ export const listedJobSchema = named('ListedJob', {
     undone_due_time: optional({ ...time, description: 'With `health`: the latest due time, if its work is not done.' }),
     runs_after_pause: optional({
       ...flag,
-      description: 'With `health`, but not in lists: set if a run waits for the end of a pause.',
+      description: 'With `health`: set if a run waits for the end of a pause.',
     }),
     not_repeated: optional({
       ...count,

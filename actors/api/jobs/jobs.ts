@@ -38,6 +38,7 @@ import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts
 import { type JobQuery, type JobSortField, jobSortFields } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { mayRunOn } from '../../../src/state/nodes/job-places.ts';
+import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';
 import { type Caller, mayAccessJob } from '../access/authentication.ts';
@@ -213,6 +214,7 @@ class JobTexts {
   readonly #wantsSecrets: boolean;
   readonly #runs: number;
   readonly #wantsHealth: boolean;
+  readonly #pauses: readonly SchedulePause[];
   #hideSecrets = false;
 
   constructor(services: Listed, { runs = '', secrets, health }: QueryValues<typeof shownData>) {
@@ -220,6 +222,7 @@ class JobTexts {
     this.#wantsSecrets = secrets === 'shown';
     this.#runs = Math.min(parseLenientInteger(runs), limits.runsPerListedJob);
     this.#wantsHealth = this.#runs > 0 || String(health) === 'true';
+    this.#pauses = this.#wantsHealth ? services.state.list('schedulePauses') : [];
   }
 
   /** Whether a secret was hidden in one of the jobs that were written so far. */
@@ -229,11 +232,7 @@ class JobTexts {
 
   /** Returns the JSON and the ID of a job, or undefined if the job doesn't exist. */
   one(name: JobName): JobText | undefined {
-    const { jobJsonCache, state } = this.#services;
-    const text = this.#textOf(name, (read) => jobJsonCache.set(name, read));
-    // Lists leave this out, because they would need a lookup for each job and pause.
-    if (text === undefined || !this.#wantsHealth || !runsAfterPause(state, name)) return text;
-    return { ...text, json: withProperties(text.json, { runs_after_pause: true }) };
+    return this.#textOf(name, (read) => this.#services.jobJsonCache.set(name, read));
   }
 
   /** Returns the JSON of each of these jobs. Jobs that were deleted in the meantime are left out. */
@@ -259,10 +258,9 @@ class JobTexts {
     this.#hideSecrets ||= !wantsSecrets && text.json.includes(HIDDEN) && this.#hasSecrets(name);
     if (!this.#wantsHealth) return text;
     const runs = this.#runs > 0 ? latestRunsJson(state, name, this.#runs) : {};
-    return {
-      ...text,
-      json: withProperties(text.json, { ...healthJson(this.#services, name, text.json, job), ...runs }),
-    };
+    const health = healthJson(this.#services, name, text.json, job);
+    const pause = { runs_after_pause: runsAfterPause(state, this.#pauses, name) || undefined };
+    return { ...text, json: withProperties(text.json, { ...health, ...pause, ...runs }) };
   }
 
   /** Whether the job has secrets. Its JSON can also contain `***` for other reasons, so that isn't sufficient. */

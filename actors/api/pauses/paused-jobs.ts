@@ -25,8 +25,12 @@ export function* readPausedJobs(
   return names;
 }
 
-export const runsAfterPause = (state: Pick<StateReads, 'list' | 'get'>, job: JobName): boolean =>
-  state.list('schedulePauses').some((pause) => state.get('pausedJobs', pausedJobKey(pause, job))?.isOwed === true);
+/** Whether the job was due during one of these pauses, and runs once when it ends. */
+export const runsAfterPause = (
+  state: Pick<StateReads, 'get'>,
+  pauses: readonly SchedulePause[],
+  job: JobName,
+): boolean => pauses.some((pause) => state.get('pausedJobs', pausedJobKey(pause, job))?.isOwed === true);
 
 /** Counts the deliveries that wait for the end of a pause, at the jobs that have received them or at their children. */
 export function* countHeldDeliveries(

@@ -155,7 +155,7 @@ function notesOnNewRun(state: Services['state'], name: JobName) {
     messages.push(
       'this starts an additional run. The latest due run is not done, and stays listed: to do its work, use Rerun',
     );
-  if (runsAfterPause(state, name)) messages.push(RUNS_AGAIN_AFTER_PAUSE);
+  if (runsAfterPause(state, state.list('schedulePauses'), name)) messages.push(RUNS_AGAIN_AFTER_PAUSE);
   if (job.parentJob !== '') messages.push(describeRunWithoutParents(parentsOf(job), job.dependentJobs));
   return messages.map((message) => ({ job: name, message }));
 }
