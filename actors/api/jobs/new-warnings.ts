@@ -14,15 +14,15 @@ const namedJobs = 5;
 export class NewWarnings {
   readonly #context: WarningContext;
   readonly #jobsByText = new Map<string, string[]>();
-  #checked = 0;
+  #changed = 0;
 
   constructor(context: WarningContext) {
     this.#context = context;
   }
 
   add(before: JobRecord, after: SubmittedJob): void {
-    if (this.#checked === limits.checkedChangedJobs) return;
-    this.#checked += 1;
+    this.#changed += 1;
+    if (this.#changed > limits.checkedChangedJobs) return;
     const former = jobWarnings(before, this.#context);
     const added = jobWarnings(after, this.#context).filter((text) => !former.includes(text));
     for (const text of added) {
@@ -33,9 +33,15 @@ export class NewWarnings {
   }
 
   notes(): readonly string[] {
-    return [...this.#jobsByText].slice(0, limits.listedNewWarnings).map(([text, jobs]) => {
+    const { checkedChangedJobs, listedNewWarnings } = limits;
+    const notes = [...this.#jobsByText].slice(0, listedNewWarnings).map(([text, jobs]) => {
       const more = jobs.length > namedJobs ? ' and others' : '';
       return `${jobs.length === 1 ? 'Job' : 'Jobs'} ${jobs.slice(0, namedJobs).join(', ')}${more}: ${text}`;
     });
+    if (this.#jobsByText.size > listedNewWarnings)
+      notes.push(`Only ${listedNewWarnings} of ${this.#jobsByText.size} warnings are shown`);
+    if (this.#changed > checkedChangedJobs)
+      notes.push(`Only the first ${checkedChangedJobs} of ${this.#changed} jobs were checked for warnings`);
+    return notes;
   }
 }

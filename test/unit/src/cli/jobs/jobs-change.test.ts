@@ -151,3 +151,11 @@ it.each([
   expect(await change(setting)).toMatchObject({ exitCode: 0, error: expect.stringMatching(note) });
   expect((await api.cli(['jobs', 'change', 'a', '--set', 'retries=5', '--dry-run'])).error).toBe('');
 });
+
+it('says so if it has checked only some of the jobs for warnings', async () => {
+  const plan = () => api.cli(['jobs', 'change', '--jobs', 'many-', '--set', 'retries=5', '--dry-run']);
+  for (let at = 0; at < 500; at += 1) api.create({ name: `many-${at}`, schedule: '@daily' });
+  expect((await plan()).error).toBe('');
+  api.create({ name: 'many-more', schedule: '@daily' });
+  expect((await plan()).error).toBe('Note: Only the first 500 of 501 jobs were checked for warnings\n');
+});
