@@ -16,6 +16,7 @@ import {
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
 import { isPaused } from '../schedules/next.ts';
+import { someNames } from '../show/groups.ts';
 import { type Column, shownTime } from '../show/table.ts';
 import { quantity } from '../show/words.ts';
 
@@ -109,6 +110,7 @@ async function end(target: string | undefined, options: SelectedOptions, host: C
     for (const each of ids) {
       const path = `v1/schedule-pauses/${encodeURIComponent(each)}` as const;
       const about = `the pause ${visible(each)}`;
+      const starting = await describeStartingJobs(each, client);
       const ended = await client.send({ method: 'DELETE', path, about });
       if (codeOf(ended) === 'pause_not_found')
         throw new CliError(
@@ -119,9 +121,19 @@ async function end(target: string | undefined, options: SelectedOptions, host: C
       const jobs = describe(objectIn(ended));
       if (json) host.output.out(`${ended.text}\n`);
       else if (!resumed.has(jobs)) host.output.out(`Resumed ${jobs}\n`);
+      host.output.error(starting);
       resumed.add(jobs);
     }
   });
+}
+
+/** Names the jobs that start when a pause ends. Empty if there are none, or if the pause doesn't exist. */
+async function describeStartingJobs(id: string, client: ApiClient): Promise<string> {
+  const path = `v1/schedule-pauses/${encodeURIComponent(id)}/jobs` as const;
+  const answer = await client.send({ method: 'GET', path, about: `the pause ${visible(id)}` });
+  if (answer.status !== 200 || answer.total === 0) return '';
+  const names = someNames(JSON.parse(answer.text), answer.total);
+  return `Jobs that were due during the pause now run once: ${visible(names)}\n`;
 }
 
 /** Undoes `jobs skip`, and continues a schedule that is paused because of failed runs. Returns false if neither applies. */

@@ -28,7 +28,7 @@ export const someJobs = (items: readonly { readonly job: string }[]): string =>
   someNames([...new Set(items.map(({ job }) => job))]);
 
 /** For example `a, b, c and 17 more`. */
-export function someNames(names: readonly string[]): string {
-  const more = names.length - listedNames;
+export function someNames(names: readonly string[], total = names.length): string {
+  const more = total - listedNames;
   return `${names.slice(0, listedNames).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }

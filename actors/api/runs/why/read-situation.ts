@@ -43,6 +43,7 @@ import { unrepeatedRuns } from '../../../../src/state/runs/unrepeated/unrepeated
 import { LocalTimes, type Zone, zoneOfJob } from '../../../../src/state/schedules/local-time.ts';
 import type { ShownChange } from '../../jobs/job-changes.ts';
 import type { ClusterMember } from '../../nodes/cluster-view.ts';
+import { runsAfterPause } from '../../pauses/paused-jobs.ts';
 import { zoneOfTexts } from '../../schedules/time-zone.ts';
 import type { Services } from '../../server/services.ts';
 import { startOf, usualMs } from '../execution-texts.ts';
@@ -222,6 +223,7 @@ export class JobTimes {
     const unrepeated = this.#unrepeated.find((run) => run.atMs === atMs) ?? null;
     const times = new LocalTimes(this.zone, atMs);
     const outcome = this.#outcomes.of(atMs) ?? this.#noteAt(atMs);
+    const pauses = definition === null ? [] : this.#pausesAt(atMs, definition.job);
     const findParent = (parent: string): ParentSituation =>
       isBlocked(outcome?.reason) ? this.#parentInCycle(parent, atMs, unrepeated) : findLastRun(state, parent, atMs);
     const waiting = state
@@ -250,7 +252,8 @@ export class JobTimes {
       waiting,
       others: this.#activeAt(atMs).filter((run) => run.runStamp !== record?.runStamp),
       usualMs: usualMs(this.#executions.toReversed()),
-      pauses: definition === null ? [] : this.#pausesAt(atMs, definition.job),
+      pauses,
+      runsAfterPause: job?.disabled === false && runsAfterPause(state, pauses, this.#name),
       pausedAfterFailures: job !== undefined && isPausedByFailures(job) ? job.failuresInRow : null,
       isSkipped: skippedDueMs(this.#sources.rules, job, this.#nowMs) === atMs,
       parents: definition === null ? [] : parentsOf(definition.job).map(findParent),

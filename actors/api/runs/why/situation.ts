@@ -85,6 +85,8 @@ export interface Situation {
   readonly usualMs: number | null;
   /** Pauses that apply to the job at the requested time. Pauses that have ended are not stored. */
   readonly pauses: readonly SchedulePause[];
+  /** Whether the job runs once when these pauses end. */
+  readonly runsAfterPause: boolean;
   /** Number of failures because of which the schedule is paused now (`pause_after_failures`). Null if it isn't. */
   readonly pausedAfterFailures: number | null;
   /** Whether the requested time is the next due time, and a user has skipped it. */

@@ -155,10 +155,11 @@ function verdictOnNote(situation: Situation): Verdict | null {
   if (runs[0]?.cause === 'schedule') return null;
   const { text, kind } = describeSkip(outcome.reason, situation);
   const result = outcome.kind;
+  const sequel = kind === 'pause' && situation.runsAfterPause ? '. The job runs once when the pause ends' : '';
   if (!isBlocked(outcome.reason))
     return {
       outcome: result,
-      answer: `${result === 'missed' ? 'Missed' : 'Skipped'}: ${situation.outage ?? text}`,
+      answer: `${result === 'missed' ? 'Missed' : 'Skipped'}: ${situation.outage ?? text}${sequel}`,
       decidedBy: kind,
     };
   return { outcome: result, answer: `Didn't run: ${situation.blockage || text}`, decidedBy: kind };

@@ -401,7 +401,7 @@ it.each([
   ['run-once', true],
   ['skip', false],
 ])('a manual run during a pause with %s warns that the job runs again: %s', async (onResume, warns) => {
-  const world = new FateWorld();
+  const world = new FateWorld({ schedule: '@every 1m' });
   world.save('b', { parent_job: 'a' });
   const cli = await commandLineOf(world);
   const warning = 'runs again when the pause ends';
@@ -409,21 +409,36 @@ it.each([
   const isNoted = () =>
     JSON.stringify(world.ask('POST', '/v1/reruns/plan', { runs: [], new_runs: ['b'] }).notes).includes(warning);
   expect(isNoted()).toBe(false);
-  await cli('run', 'a', '--detach');
+  world.tick();
   world.drain();
   expect(isNoted()).toBe(warns);
   expect((await cli('run', 'b', '--detach')).error.includes(warning)).toBe(warns);
 });
 
-it.each([true, false])('a job runs after its pause, unless it is disabled until then: %s', async (disabled) => {
-  const world = new FateWorld();
+it.each([true, false])('a job runs after its pause, unless it is disabled until then: %s', (disabled) => {
+  const world = new FateWorld({ schedule: '@every 1m' });
   world.save('b', { parent_job: 'a' });
-  const cli = await commandLineOf(world);
+  world.tick();
   const resume = world.pause();
-  await cli('run', 'a', '--detach');
   world.drain();
   world.save('b', { disabled });
   resume();
   world.save('b', { disabled: false });
   expect(world.running('b')).toHaveLength(disabled ? 0 : 1);
+});
+
+it.each([
+  { onResume: 'run-once', disabled: false, runs: true },
+  { onResume: 'run-once', disabled: true, runs: false },
+  { onResume: 'skip', disabled: false, runs: false },
+])('why and resume say whether a job runs after its pause: %o', async ({ onResume, disabled, runs }) => {
+  const world = new FateWorld({ schedule: '@every 1m' });
+  world.save('b', { parent_job: 'a' });
+  const cli = await commandLineOf(world);
+  await cli('pause', 'b', '--until', '12h', '--on-resume', onResume);
+  world.tick();
+  world.drain();
+  world.save('b', { disabled });
+  expect((await cli('why', 'b')).out.includes('The job runs once when the pause ends')).toBe(runs);
+  expect((await cli('resume', 'b')).error).toBe(runs ? 'Jobs that were due during the pause now run once: b\n' : '');
 });
