@@ -33,9 +33,9 @@ const files = testFiles()
 
 /**
  * The files of a project share a process and its loaded modules, because starting a process and loading the modules
- * takes 1.5 s of processor time. Files with mocked modules need a separate process, and so do simulations, which use
- * much memory. Tests that start many processes have separate projects, because starting a process takes longer the
- * more memory its parent uses.
+ * takes 1.5 s of processor time. Files with mocked modules need a separate process. So do simulations, which use much
+ * memory, except for the short ones in the sample. Tests that start many processes have separate projects, because
+ * starting a process takes longer the more memory its parent uses.
  */
 const projectOf = (file: string): string => {
   if (file.startsWith('simulation/')) return 'simulations';
@@ -48,7 +48,7 @@ const projectOf = (file: string): string => {
 };
 /** In the order in which they start. */
 const projects: Readonly<Record<string, TestProjectInlineConfiguration['test']>> = {
-  simulations: {},
+  simulations: { isolate: !isSample },
   // On a busy machine, a single step in a browser may take seconds.
   web: { isolate: false, testTimeout: 300_000, hookTimeout: 120_000 },
   nodes: { isolate: false },

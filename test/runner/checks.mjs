@@ -9,6 +9,9 @@ const tool = (...path) => join(root, 'node_modules', ...path);
 /** The checks must not inherit `TEST_PROCESS_MARK`, because processes that have it are killed when the tests end. */
 const env = { ...process.env };
 
+/** Parallel checkers repeat much of each other's work, and the tests already use all cores. */
+const typeOptions = ['--noEmit', '--checkers', '2'];
+
 /** The type checker stores its results in this folder, so that it only has to check changed files again. */
 const typeResults = (name) => ['--incremental', '--tsBuildInfoFile', tool('.cache', 'carillon', `${name}.tsbuildinfo`)];
 
@@ -17,8 +20,8 @@ export async function runChecks() {
   const tsc = tool('typescript', 'bin', 'tsc');
   const biome = tool('@biomejs', 'biome', 'bin', 'biome');
   return [
-    ...(await check('types (tsc)', tsc, '--noEmit', '-p', '.', ...typeResults('types'))),
-    ...(await check('types of the web interface (tsc)', tsc, '--noEmit', '-p', 'src/web', ...typeResults('web'))),
+    ...(await check('types (tsc)', tsc, ...typeOptions, '-p', '.', ...typeResults('types'))),
+    ...(await check('types of the web interface (tsc)', tsc, ...typeOptions, '-p', 'src/web', ...typeResults('web'))),
     ...(await check('format and lint (biome)', biome, 'check', '--error-on-warnings')),
   ];
 }
