@@ -381,7 +381,9 @@ describe('the etcd client', needs('etcd'), () => {
     const known = { ...server.config, endpoints, caFile, certFile: pair, keyFile: pair };
     expect(await writeWith(known)()).toMatchObject({ type: 'done' });
     vi.stubEnv('SSL_CERT_FILE', caFile);
-    expect(await writeWith({ ...known, caFile: '' })(), 'the system trusts the CA').toMatchObject({
+    // Each connection loads all certificates of the system. On a busy host, that may leave no time for a second member.
+    const withoutCa = { ...known, endpoints: [server.endpoint], caFile: '' };
+    expect(await writeWith(withoutCa)(), 'the system trusts the CA').toMatchObject({
       type: 'done',
     });
     vi.unstubAllEnvs();
