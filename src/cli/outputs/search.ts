@@ -99,7 +99,7 @@ function summaryOf(found: number, since: string, result: Answer<'GET /v1/executi
   const outputs = quantity(numberOf(result, 'searched'), 'output');
   const reached = textOf(result, 'reached');
   const what = `${found === 0 ? 'No matches' : found === 1 ? '1 match' : `${found} matches`} in ${outputs}`;
-  const limit = '(of long outputs, only the stored end is searched)';
+  const limit = '(of long outputs, only the stored end is searched; logs --full shows the rest)';
   if (reached !== '') return `${what} ${limit}. To search earlier runs, add --before ${visible(reached)}`;
   return listOf(result, 'incomplete_jobs').length > 0
     ? `${what} from ${periodName(since)} ${limit}. ${widerPeriodText(since)}`

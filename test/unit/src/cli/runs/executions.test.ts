@@ -68,10 +68,10 @@ describe('carillon executions search', () => {
     const { out, error } = await api.cli(['executions', 'search', 'ONE', '--since', '1h']);
     expect(out).toMatch(/^JOB +ID +STARTED +STATUS +LINE +TEXT\na +\d+-n0 +2026-\S+ +succeeded +1 +one\n$/);
     expect(error).toBe(
-      '1 match in 2 outputs (of long outputs, only the stored end is searched). This covers the last 1h. To look further back, change --since\n',
+      '1 match in 2 outputs (of long outputs, only the stored end is searched; logs --full shows the rest). This covers the last 1h. To look further back, change --since\n',
     );
     expect((await api.cli(['executions', 'search', 'ONE', '--match-case'])).error).toBe(
-      'No matches in 2 outputs (of long outputs, only the stored end is searched). This covers the last 24h. To look further back, add --since 30d\n',
+      'No matches in 2 outputs (of long outputs, only the stored end is searched; logs --full shows the rest). This covers the last 24h. To look further back, add --since 30d\n',
     );
   });
 
