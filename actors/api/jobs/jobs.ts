@@ -39,10 +39,10 @@ import { type JobQuery, type JobSortField, jobSortFields } from '../../../src/st
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { mayRunOn } from '../../../src/state/nodes/job-places.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
+import { runsAfterPause } from '../../../src/state/pauses/run-after-pause.ts';
 import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';
 import { type Caller, mayAccessJob } from '../access/authentication.ts';
-import { runsAfterPause } from '../pauses/paused-jobs.ts';
 import { latestRunsJson } from '../runs/execution-texts.ts';
 import { warnOfInvalidPlans, warnOfOrphanedPlans } from '../runs/plan-warnings.ts';
 import { changeId, jobWriteCodes, jsonOf, location, writeCodes } from '../server/documentation.ts';

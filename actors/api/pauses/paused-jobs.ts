@@ -2,7 +2,6 @@ import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import type { JobName } from '../../../src/common/units.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
-import { pausedJobKey } from '../../../src/state/pauses/schedule-pauses.ts';
 
 /** Reading this many records takes a few milliseconds. */
 const RECORDS_PER_SLICE = 500;
@@ -24,13 +23,6 @@ export function* readPausedJobs(
   }
   return names;
 }
-
-/** Whether the job was due during one of these pauses, and runs once when it ends. */
-export const runsAfterPause = (
-  state: Pick<StateReads, 'get'>,
-  pauses: readonly SchedulePause[],
-  job: JobName,
-): boolean => pauses.some((pause) => state.get('pausedJobs', pausedJobKey(pause, job))?.isOwed === true);
 
 /** Counts the deliveries that wait for the end of a pause, at the jobs that have received them or at their children. */
 export function* countHeldDeliveries(

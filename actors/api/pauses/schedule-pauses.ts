@@ -5,6 +5,7 @@ import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
 import { everyJob, givenSelector, selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
+import { findRunAfterPause, workAfterPause } from '../../../src/state/pauses/run-after-pause.ts';
 import { nextDueMs } from '../../../src/state/pauses/skipped-run.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { mayAccessJob } from '../access/authentication.ts';
@@ -202,10 +203,32 @@ const unskipNextRun = route('DELETE /v1/jobs/:job/skip', {
   },
 });
 
+const skipRunAfterPause = route('DELETE /v1/jobs/:job/run-after-pause', {
+  id: 'skipRunAfterPause',
+  summary: 'Skip the run that waits for the end of a pause.',
+  access: 'operator of the job',
+  answers: {
+    200: [
+      'When the run was due, and the jobs that it would have started.',
+      objectOf({ name: text, at: time, dependent_jobs: listOf(text) }),
+    ],
+  },
+  errors: ['job_not_found', 'no_run_after_pause', 'servers_too_old', ...writeCodes],
+  handle({ path }, services: Pick<Services, 'state' | 'writes'>) {
+    const { state, writes } = services;
+    const { name, dependentJobs } = findJob(services, path.job);
+    const paused = findRunAfterPause(state, state.list('schedulePauses'), name) ?? refuse('no_run_after_pause');
+    const { forMs, id } = workAfterPause(paused);
+    const skipped = { name, at: timeOf(paused.dueMs), dependent_jobs: dependentJobs ?? [] };
+    return propose(writes, { type: 'skipRunAfterPause', name, forMs, id }, () => skipped);
+  },
+});
+
 export const schedulePauseRoutes = [
   resumeJob,
   skipNextRun,
   unskipNextRun,
+  skipRunAfterPause,
   listSchedulePauses,
   listPausedJobs,
   pauseSchedules,

@@ -16,6 +16,7 @@ import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { everyJob, givenSelector } from '../../../src/state/jobs/job-selector.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import { runsAfterPause } from '../../../src/state/pauses/run-after-pause.ts';
 import { rerunLimits } from '../../../src/state/reruns/limits.ts';
 import {
   type Planner,
@@ -29,13 +30,12 @@ import { isRerunActive } from '../../../src/state/reruns/reruns.ts';
 import { commandsToStart } from '../../../src/state/reruns/start-commands.ts';
 import { rerunKey } from '../../../src/state/reruns/step-keys.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
-import { describeRunWithoutParents, RUNS_AGAIN_AFTER_PAUSE } from '../../../src/state/runs/explanations/manual-runs.ts';
+import { describeRunAfterPause, describeRunWithoutParents } from '../../../src/state/runs/explanations/manual-runs.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { type Caller, local, mayAccessJob } from '../access/authentication.ts';
 import { limits as bulkLimits } from '../jobs/bulk-changes.ts';
 import { findUndoneDueRun } from '../jobs/health-json.ts';
-import { runsAfterPause } from '../pauses/paused-jobs.ts';
 import { refuseOverrides } from '../runs/runs.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
@@ -155,7 +155,7 @@ function notesOnNewRun(state: Services['state'], name: JobName) {
     messages.push(
       'this starts an additional run. The latest due run is not done, and stays listed: to do its work, use Rerun',
     );
-  if (runsAfterPause(state, state.list('schedulePauses'), name)) messages.push(RUNS_AGAIN_AFTER_PAUSE);
+  if (runsAfterPause(state, state.list('schedulePauses'), name)) messages.push(describeRunAfterPause(name));
   if (job.parentJob !== '') messages.push(describeRunWithoutParents(parentsOf(job), job.dependentJobs));
   return messages.map((message) => ({ job: name, message }));
 }

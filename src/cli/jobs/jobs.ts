@@ -10,6 +10,7 @@ import { type ApiClient, codeOf, listOf, objectIn, objectsIn, objectsOf, withApi
 import { timeFormatFor } from '../client/time-zones.ts';
 import { addUrlCommand } from '../inbound/url.ts';
 import { type PauseEnds, readPauseEnds } from '../pauses/paused-jobs.ts';
+import { addSkipCommand } from '../pauses/skip.ts';
 import {
   type ApiOptions,
   addApiOptions,
@@ -25,7 +26,7 @@ import { addBackfillCommand } from '../reruns/backfill.ts';
 import { addDismissCommand } from '../reruns/dismiss.ts';
 import { addRerunCommand } from '../reruns/rerun.ts';
 import { idOf, jobPath } from '../runs/execution-requests.ts';
-import { addPlannedCommand, addSkipCommand, plannedRunWarnings } from '../runs/planned-runs.ts';
+import { addPlannedCommand, plannedRunWarnings } from '../runs/planned-runs.ts';
 import { addRunCommand } from '../runs/start-run.ts';
 import { healthText, owedWorkWarnings } from '../runs/unrepeated.ts';
 import { addMoveCommand } from '../schedules/move.ts';

@@ -2,10 +2,10 @@ import type { Command } from 'commander';
 import { type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import type { Listed } from '../client/answer-types.ts';
-import { type ApiClient, codeOf, objectIn, objectsIn, refusalOf, withApi } from '../client/api-client.ts';
+import { type ApiClient, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
-import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import { CliError, type CliHost } from '../program/types.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
 import { quantity } from '../show/words.ts';
@@ -96,32 +96,6 @@ async function listOrCancel(name: string | undefined, options: PlannedOptions, h
     const about = `planned run ${visible(cancel)}`;
     const answer = await client.ask({ method: 'DELETE', path: `${path}/${encodeURIComponent(cancel)}`, about });
     host.output.out(json ? `${answer.text}\n` : `Cancelled the planned run of ${visible(name ?? '')}\n`);
-  });
-}
-
-export function addSkipCommand(jobs: Command, host: CliHost): void {
-  const skip = jobs
-    .command('skip <name>')
-    .description("Skip the next scheduled run. 'carillon resume' undoes this")
-    .usage('<name> [options]');
-  addApiOptions(skip).action((name: string, options: ApiOptions) => skipNext(name, options, host));
-}
-
-async function skipNext(name: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
-  const shown = visible(name);
-  await withApi(api, host, async (client) => {
-    const about = `job ${shown}`;
-    const answer = await client.send({ method: 'POST', path: jobPath(name, '/skip'), about });
-    if (codeOf(answer) === 'no_next_run')
-      throw new CliError(`${shown} has no next run: carillon jobs next ${shown}`, exitCodes.refused);
-    if (answer.status !== 200) throw refusalOf(answer, about);
-    const at = textOf(objectIn(answer), 'at');
-    // Scripts read these keys of a pause, and pass its ID to `carillon resume`.
-    const until = new Date(Date.parse(at) + 1).toISOString();
-    const skipped = { name, at, id: name, selector: { names: [name] }, until, on_resume: 'skip' };
-    const time = await timeFormatFor(client, name);
-    const told = `${shown} will not run at ${time(at)}. To undo: carillon resume ${shown}`;
-    host.output.out(`${json ? JSON.stringify(skipped) : told}\n`);
   });
 }
 

@@ -3,9 +3,9 @@ import { stamp } from '../../common/units.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import {
+  describeRunAfterPause,
   describeRunWithoutParents,
   describeUndoneDueRun,
-  RUNS_AGAIN_AFTER_PAUSE,
 } from '../../state/runs/explanations/manual-runs.ts';
 import { endWords } from '../../state/runs/explanations/repetition.ts';
 import type { RunResult } from '../../state/runs/records.ts';
@@ -102,7 +102,7 @@ async function warnOfAdditionalRun(client: ApiClient, name: string, options: Run
   });
   if (answer.status !== 200) return;
   const job = objectIn(answer);
-  if (job.runs_after_pause === true) host.output.error(`Warning: ${RUNS_AGAIN_AFTER_PAUSE}\n`);
+  if (job.runs_after_pause === true) host.output.error(`Warning: ${describeRunAfterPause(visible(job.name))}\n`);
   warnOfParents(job, host);
   const settlesDueRun = options.failedNodes === true || job.latest_only === true;
   if (job.undone_due_time === undefined || settlesDueRun) return;
@@ -117,7 +117,10 @@ function warnOfParents(job: Answer<'GET /v1/jobs/{job}'>, host: CliHost): void {
   const parent = textOf(job, 'parent_job');
   if (parent === '') return;
   const warning = describeRunWithoutParents(job.after?.jobs ?? [parent], listOf(job, 'dependent_jobs'));
-  const advice = `To repeat a failed run with these values: carillon jobs rerun --not-done --job ${job.name}`;
+  const advice =
+    job.runs_after_pause === true
+      ? `To start the waiting run with these values: carillon jobs rerun --job ${job.name} --state skipped --from TIME`
+      : `To repeat a failed run with these values: carillon jobs rerun --not-done --job ${job.name}`;
   host.output.error(`Warning: ${visible(warning)}. ${visible(advice)}\n`);
 }
 

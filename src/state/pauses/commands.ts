@@ -1,15 +1,17 @@
-import type { WallNs } from '../../common/units.ts';
-import { count, flag, long, record, text } from '../../encoding/shapes.ts';
+import type { WallMs, WallNs } from '../../common/units.ts';
+import { amount, count, flag, long, record, text } from '../../encoding/shapes.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import { describeSelector } from '../jobs/job-selector.ts';
 import { type AuditedJobs, auditedJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
+import { release010Level } from '../machine/command-levels.ts';
 import { DONE, refused } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { withNewRow } from '../runs/job-health.ts';
 import { applyPauseSchedules, applyResumeSchedules } from './apply-pause.ts';
 import { schedulePause } from './records.ts';
+import { cancelRunAfterPause } from './run-after-pause.ts';
 
 export function jobsOfPause(ledger: Ledger, id: string): AuditedJobs {
   const pause = ledger.pauses.get(id);
@@ -58,6 +60,22 @@ export const pauseCommands = {
       const stored = ledger.job(name);
       if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
       putAndNotify(ledger, { ...stored, skipsNext: isSkipped }, 'updated', out);
+      return DONE;
+    },
+  }),
+  /** Names the work, because the job may be due again before the command is applied. That run must not be skipped. */
+  skipRunAfterPause: command({
+    code: 195,
+    fields: record({ name: job, forMs: amount<WallMs>(), id: text() }),
+    level: release010Level,
+    purpose: 'change',
+    audit: ({ name }) => ({ action: 'next_run_skipped', about: name }),
+    apply(ledger, { name, forMs, id }, out) {
+      const stored = ledger.job(name);
+      if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
+      if (!cancelRunAfterPause(ledger, name, { forMs, id }))
+        return refused('no_run_after_pause', `the pause has just ended, or ${name} was due again: check its runs`);
+      putAndNotify(ledger, stored, 'updated', out);
       return DONE;
     },
   }),

@@ -1,7 +1,9 @@
 import { type JobName, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
+import { release010Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { cancelRunAfterPause } from '../pauses/run-after-pause.ts';
 import { recordSkippedRun } from '../runs/absences.ts';
 import { checkRun, refusalOf } from '../runs/check-run.ts';
 import { dropIfWaiting, dropWaiting } from '../runs/drop-work.ts';
@@ -42,12 +44,24 @@ export function applyStartRerun(ledger: Ledger, command: StartRerun): CommandRes
   if (ledger.reruns.all('rerun').filter(({ endedAtMs }) => endedAtMs === null).length >= limits.activeReruns)
     return refused('limit_reached', `there are already ${limits.activeReruns} unfinished reruns: stop one of them`);
   const given = { kind: 'rerun', plan, who, request, atOnce } as const;
-  if (draft === undefined) ledger.reruns.begin(given, steps, nowNs);
-  else {
-    ledger.reruns.large.addSteps(draft, steps);
-    ledger.reruns.beginDraft({ ...given, id: draft.id }, jobs, nowNs);
-  }
+  if (draft !== undefined) ledger.reruns.large.addSteps(draft, steps);
+  const rerun =
+    draft === undefined
+      ? ledger.reruns.begin(given, steps, nowNs)
+      : ledger.reruns.beginDraft({ ...given, id: draft.id }, jobs, nowNs);
+  takeOverFromPauses(ledger, rerun);
   return DONE;
+}
+
+/**
+ * If a rerun includes a run that waits for the end of a pause, the pause must not start it too. This can't be left until
+ * the step starts, because the pause may end before that.
+ */
+function takeOverFromPauses(ledger: Ledger, rerun: Rerun): void {
+  if (ledger.pauses.all.length === 0 || !ledger.hasRules(release010Level)) return;
+  for (const [, { planned }] of ledger.reruns.waitingSteps(rerun))
+    if (planned.cause === 'skipped' && planned.purpose !== undefined)
+      cancelRunAfterPause(ledger, planned.job, planned.purpose);
 }
 
 const draftReplaced = refused('rerun_overlaps', 'another large rerun was started at the same time: try again');

@@ -3,6 +3,7 @@ import { hasFixedDueTimes } from '../../schedule/kinds.ts';
 import type { JobRules } from '../jobs/definition/job-rules.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/state-reader.ts';
+import { findRunAfterPause } from '../pauses/run-after-pause.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { type OutcomeReads, StoredOutcomes } from '../runs/history/stored-outcomes.ts';
@@ -76,7 +77,19 @@ export function findPastRuns(sources: PastRunSources, job: PastJob, request: Rer
   const runs = listed
     .map((run) => pastRunOf(sources, job, run, request))
     .filter(({ cause }) => request.causes.includes(cause));
-  return [...runs, ...findInHistory(sources, job, request, listed)].sort((a, b) => a.scheduledAtMs - b.scheduledAtMs);
+  const unlisted = [...findInHistory(sources, job, request, listed), ...findPausedCycle(sources, job, request)];
+  return [...runs, ...unlisted].sort((a, b) => a.scheduledAtMs - b.scheduledAtMs);
+}
+
+/** Returns the run of a child that waits for the end of a pause. Unlike the history, the pause knows its cycle. */
+function findPausedCycle({ state }: PastRunSources, job: PastJob, request: RerunRequest): readonly PastRun[] {
+  if (job.parentJob === '' || !request.causes.includes('skipped')) return [];
+  const paused = findRunAfterPause(state, state.list('schedulePauses'), job.name);
+  if (paused?.purpose === undefined || paused.follows === undefined) return [];
+  const { dueMs, purpose, follows } = paused;
+  if (dueMs < request.fromMs || dueMs > request.toMs) return [];
+  const settled = describeRecovery(job, dueMs, request.skipsRecovered);
+  return [{ job: job.name, scheduledAtMs: dueMs, cause: 'skipped', purpose, follows, isInputLost: false, settled }];
 }
 
 /** Returns how work that is listed as not repeated is repeated. */

@@ -157,10 +157,10 @@ export class RerunLedger {
   }
 
   /** Like `begin`, if all steps are already stored under the number `given.id`. `jobs`: the job of each. */
-  beginDraft(given: NewRerun & Pick<Rerun, 'id' | 'plan' | 'request'>, jobs: readonly JobName[], nowNs: WallNs): void {
+  beginDraft(given: NewRerun & Pick<Rerun, 'id' | 'plan' | 'request'>, jobs: readonly JobName[], nowNs: WallNs): Rerun {
     const progress = { ...notStarted, startedAtMs: wallMsOf(nowNs), total: jobs.length, next: 0, running: 0 };
     this.large.endDraft();
-    this.#add({ ...progress, ...given, jobsPrefix: commonPrefix(jobs) }, jobs, nowNs);
+    return this.#add({ ...progress, ...given, jobsPrefix: commonPrefix(jobs) }, jobs, nowNs);
   }
 
   #add(rerun: Rerun, jobs: readonly JobName[], nowNs: WallNs): Rerun {

@@ -43,9 +43,9 @@ export class FateWorld extends InboundWorld {
     this.state.launch(name, 0, nodes);
   }
 
-  /** Pauses all jobs, and returns the function that ends the pause. */
-  pause(onResume = 'run-once'): () => void {
-    const { id } = this.ask('POST', '/v1/schedule-pauses', { until: '12h', on_resume: onResume });
+  /** Pauses some or all jobs, and returns the function that ends the pause. */
+  pause(onResume = 'run-once', selector = {}): () => void {
+    const { id } = this.ask('POST', '/v1/schedule-pauses', { selector, until: '12h', on_resume: onResume });
     return () => {
       this.pass(1_000);
       this.state.apply({ type: 'resumeSchedules', id, nowNs: wallNsOf(this.state.nowMs), jobs: 100 });

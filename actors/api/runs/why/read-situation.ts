@@ -24,6 +24,7 @@ import {
   parseTags,
   tagsWithName,
 } from '../../../../src/state/nodes/targets.ts';
+import { runsAfterPause } from '../../../../src/state/pauses/run-after-pause.ts';
 import { skippedDueMs } from '../../../../src/state/pauses/skipped-run.ts';
 import { awaitedParents, parentsOf } from '../../../../src/state/runs/chains/after.ts';
 import {
@@ -43,7 +44,6 @@ import { unrepeatedRuns } from '../../../../src/state/runs/unrepeated/unrepeated
 import { LocalTimes, type Zone, zoneOfJob } from '../../../../src/state/schedules/local-time.ts';
 import type { ShownChange } from '../../jobs/job-changes.ts';
 import type { ClusterMember } from '../../nodes/cluster-view.ts';
-import { runsAfterPause } from '../../pauses/paused-jobs.ts';
 import { zoneOfTexts } from '../../schedules/time-zone.ts';
 import type { Services } from '../../server/services.ts';
 import { startOf, usualMs } from '../execution-texts.ts';

@@ -8,5 +8,6 @@ export function describeRunWithoutParents(parents: readonly string[], children: 
 export const describeUndoneDueRun = (dueTime: string): string =>
   `the run that was due at ${dueTime} is not done, and stays listed`;
 
-export const RUNS_AGAIN_AFTER_PAUSE =
-  'the job was due during its pause, and runs again when the pause ends. To prevent that, disable the job until the pause has ended';
+/** Says that a manual run doesn't replace the run that waits for the end of a pause. */
+export const describeRunAfterPause = (job: string): string =>
+  `the job was due during its pause, and runs again when the pause ends. To prevent that: carillon jobs skip ${job} --after-pause`;

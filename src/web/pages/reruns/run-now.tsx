@@ -1,8 +1,8 @@
 import type { Job, ListedJob } from '../../../../dist/api-types.d.ts';
 import {
+  describeRunAfterPause,
   describeRunWithoutParents,
   describeUndoneDueRun,
-  RUNS_AGAIN_AFTER_PAUSE,
 } from '../../../state/runs/explanations/manual-runs.ts';
 import { Confirm } from '../../components/confirm.tsx';
 import { createQuestion } from '../../components/question.ts';
@@ -54,7 +54,7 @@ export function RunNowQuestion() {
           {capital(describeUndoneDueRun(timeOfDay(dueTime)))}. To do its work, cancel and use Rerun on the job's page.
         </p>
       )}
-      {job.runs_after_pause === true && <p>{capital(RUNS_AGAIN_AFTER_PAUSE)}.</p>}
+      {job.runs_after_pause === true && <p>{capital(describeRunAfterPause(job.name))}</p>}
       {parents.length > 0 && <p>{capital(describeRunWithoutParents(parents, job.dependent_jobs))}.</p>}
     </Confirm>
   );

@@ -189,6 +189,11 @@ const withSchedule =
   ({ state }: ApiHarness): void =>
     void state.setJob('ended', { schedule });
 
+function withRunAfterPause(api: ApiHarness): void {
+  api.send('POST', '/v1/schedule-pauses', { body: '{"until":"1h"}' });
+  api.state.launch('ended', 1_000);
+}
+
 const withGiven =
   (first: (api: ApiHarness) => void) =>
   ({ given, changesNothing: _, ...one }: Case): Case => ({
@@ -421,6 +426,10 @@ const nodeCases: Case[] = [
     ...failing(`${method} /v1/jobs/ended/skip`, ['servers_too_old', ...writes]).map(withGiven(withSchedule('@daily'))),
   ]),
   { ask: 'POST /v1/jobs/ended/skip', given: withSchedule('@manually'), code: 'no_next_run' },
+  { ask: 'DELETE /v1/jobs/ended/run-after-pause', given: withRunAfterPause },
+  { ask: 'DELETE /v1/jobs/ended/run-after-pause', code: 'no_run_after_pause' },
+  { ask: 'DELETE /v1/jobs/none/run-after-pause', code: 'job_not_found' },
+  ...failing('DELETE /v1/jobs/ended/run-after-pause', ['servers_too_old', ...writes]).map(withGiven(withRunAfterPause)),
   { ask: 'POST /v1/jobs/ended/resume' },
   { ask: 'POST /v1/jobs/none/resume', code: 'job_not_found' },
   ...failing('POST /v1/jobs/ended/resume', ['servers_too_old', ...writes]),

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { jobName, wallMs } from '../../../../../src/common/units.ts';
 import { FateWorld } from '../../../../support/api/fate-world.ts';
 import { Fleet } from '../../../../support/api/fleet-of-parts.ts';
 import { commandLineOf } from '../../../../support/cli/command-line.ts';
@@ -320,7 +321,7 @@ describe('a chain whose second job has failed for two payments', () => {
 
   it('suggests commands that only dismiss the blocked runs of the dismissed payment', async () => {
     const { world, cli, dismiss } = await failTwice();
-    const commands = (await dismiss()).error.match(/(?<=carillon ).*/g) ?? [];
+    const commands = (await dismiss()).error.match(/(?<=^ {2}carillon ).*/gm) ?? [];
     expect(commands).toHaveLength(2);
     for (const command of commands) {
       const words = command.match(/'.*'|\S+/g)?.map((word) => word.replaceAll("'", '')) ?? [];
@@ -441,4 +442,78 @@ it.each([
   world.save('b', { disabled });
   expect((await cli('why', 'b')).out.includes('The job runs once when the pause ends')).toBe(runs);
   expect((await cli('resume', 'b')).error).toBe(runs ? 'Jobs that were due during the pause now run once: b\n' : '');
+});
+
+describe('a paused step in the middle of a chain', () => {
+  async function pausedChain() {
+    const world = new FateWorld({ schedule: '@every 1m' });
+    world.save('b', { parent_job: 'a' });
+    world.save('c', { parent_job: 'b' });
+    const cli = await commandLineOf(world);
+    const resume = world.pause('run-once', { names: ['b'] });
+    const runParent = (): number => {
+      world.tick();
+      const dueMs = world.state.nowMs;
+      world.drain();
+      return dueMs;
+    };
+    /** Lets the steps run, and returns the due times that each of them has run for so far. */
+    const finish = () =>
+      ['b', 'c'].map((name) => {
+        world.drain(name);
+        return world.state.reader.runs(jobName(name)).map(({ purpose }) => purpose?.forMs);
+      });
+    return { world, cli, resume, runParent, finish, dueMs: runParent() };
+  }
+
+  it('runs only once, with the result of its parent, if a rerun starts it during the pause', async () => {
+    const { world, cli, resume, finish, dueMs } = await pausedChain();
+    await cli('jobs', 'rerun', '--job', 'b', '--state', 'skipped', '--from', new Date(dueMs).toISOString(), '--run');
+    expect(finish()).toEqual([[dueMs], [dueMs]]);
+    expect(world.state.reader.runs(jobName('b'))).toMatchObject([{ startedBy: { parents: [{ job: 'a' }] } }]);
+    resume();
+    expect(finish()).toEqual([[dueMs], [dueMs]]);
+  });
+
+  it('can be skipped, with a warning about the next step', async () => {
+    const { cli, resume, finish } = await pausedChain();
+    expect((await cli('jobs', 'skip', 'b')).error).toContain('carillon jobs skip b --after-pause');
+    expect((await cli('jobs', 'skip', 'b', '--after-pause')).error).toContain('carillon run c\n');
+    expect((await cli('jobs', 'skip', 'b', '--after-pause')).exitCode).not.toBe(0);
+    resume();
+    expect(finish()).toEqual([[], []]);
+  });
+
+  it('still runs for a later cycle after a skip, even if the skip is applied late', async () => {
+    const { world, cli, resume, runParent, finish, dueMs } = await pausedChain();
+    await cli('jobs', 'skip', 'b', '--after-pause');
+    const laterMs = runParent();
+    const late = world.state.apply({ type: 'skipRunAfterPause', name: jobName('b'), forMs: wallMs(dueMs), id: '' });
+    expect(late).toMatchObject({ type: 'refused' });
+    resume();
+    expect(finish()).toEqual([[laterMs], [laterMs]]);
+  });
+});
+
+it('skipped runs start only once if their pause ends during their rerun', async () => {
+  const world = new FateWorld({ schedule: '@every 1h' });
+  world.save('b', { schedule: '@every 1h' });
+  const cli = await commandLineOf(world);
+  const from = new Date(world.state.nowMs).toISOString();
+  const resume = world.pause();
+  for (const name of ['a', 'b']) world.tick(name);
+  await cli('jobs', 'rerun', '--state', 'skipped', '--from', from, '--at-once', '1', '--run');
+  expect([world.running('a').length, world.running('b').length]).toEqual([1, 0]);
+  resume();
+  expect([world.drain('a').length, world.drain('b').length]).toEqual([1, 1]);
+});
+
+it('a skipped run starts only once if a user chooses it for a rerun during its pause', () => {
+  const world = new FateWorld({ schedule: '@every 1h' });
+  const resume = world.pause();
+  world.tick();
+  world.ask('POST', '/v1/reruns', { runs: [{ job: 'a', scheduled_at: new Date(world.state.nowMs).toISOString() }] });
+  expect(world.drain()).toHaveLength(1);
+  resume();
+  expect(world.drain()).toEqual([]);
 });

@@ -338,6 +338,7 @@ describe('log entries', () => {
       adoptScheduleDefaults: 192,
       setWeeklySummary: 193,
       holdHost: 194,
+      skipRunAfterPause: 195,
       setJobUrl: 130,
       ping: 131,
       reportResult: 132,

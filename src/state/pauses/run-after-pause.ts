@@ -1,0 +1,43 @@
+import type { JobName } from '../../common/units.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import type { StateReads } from '../machine/state-reader.ts';
+import { forDueTime, isSameWork } from '../runs/purposes.ts';
+import type { WorkRef } from '../runs/records.ts';
+import type { PausedJob, SchedulePause } from './records.ts';
+import { pausedJobKey } from './schedule-pauses.ts';
+
+/* A job that was due during a pause runs once when the pause ends, unless a user skips this run or starts it earlier. */
+
+/** Returns the run that waits for the end of one of these pauses. */
+export function findRunAfterPause(
+  state: Pick<StateReads, 'get'>,
+  pauses: readonly SchedulePause[],
+  job: JobName,
+): PausedJob | undefined {
+  const records = pauses.map((pause) => state.get('pausedJobs', pausedJobKey(pause, job)));
+  return records.find((paused) => paused?.isOwed === true);
+}
+
+export const runsAfterPause = (
+  state: Pick<StateReads, 'get'>,
+  pauses: readonly SchedulePause[],
+  job: JobName,
+): boolean => findRunAfterPause(state, pauses, job) !== undefined;
+
+/** Returns the work that the run after the pause is for. */
+export const workAfterPause = ({ purpose, dueMs }: PausedJob): WorkRef => purpose ?? forDueTime(dueMs);
+
+/**
+ * Cancels the run after a pause if it is for this work. If the job is due again during the pause, it gets a new run. The
+ * record stays, because deliveries may also wait for the end of the pause. Returns false if there is no such run.
+ */
+export function cancelRunAfterPause({ pauses }: Ledger, job: JobName, work: WorkRef): boolean {
+  let hasCancelled = false;
+  for (const pause of pauses.all) {
+    const paused = pauses.pausedJob(pause, job);
+    if (paused?.isOwed !== true || !isSameWork(workAfterPause(paused), work)) continue;
+    pauses.putPausedJob(pause, job, { ...paused, isOwed: false });
+    hasCancelled = true;
+  }
+  return hasCancelled;
+}
