@@ -1,10 +1,11 @@
 import type { Command } from 'commander';
 import { numberOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import { objectIn, withApi } from '../client/api-client.ts';
+import { type ApiClient, objectIn, withApi } from '../client/api-client.ts';
 import { wordOf } from '../crontabs/switch-steps.ts';
 import { type ApiOptions, addApiOptions, answersYes } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
+import { jobPath } from '../runs/execution-requests.ts';
 import { listedUnrepeated, type Unrepeated, unrepeatedTable } from '../runs/unrepeated.ts';
 import { shownTime } from '../show/table.ts';
 import { quantity } from '../show/words.ts';
@@ -83,6 +84,15 @@ async function dismissRuns(
   const result = objectIn(answer);
   host.output.out(json ? `${answer.text}\n` : `Dismissed ${quantity(numberOf(result, 'runs'), 'run')}\n`);
   if (!withBlocked && result.blocked !== undefined) host.output.error(blockedText(result.blocked));
+  if (job !== undefined) host.output.error(await withApi(api, host, (client) => readFailingText(client, job)));
+}
+
+/** A dismissal settles the work, but doesn't show that the job works again. Empty if the job isn't failing. */
+async function readFailingText(client: ApiClient, name: string): Promise<string> {
+  const answer = await client.send({ method: 'GET', path: jobPath(name), about: `job ${visible(name)}` });
+  const status = answer.status === 200 ? objectIn(answer).status : '';
+  if (status !== 'failed' && status !== 'partially_failed') return '';
+  return `${visible(name)} counts as failing until its next success, because its next run may fail too. To stop the messages, find its problem with 'carillon problems', and acknowledge it\n`;
 }
 
 interface SomeRuns {
@@ -105,5 +115,5 @@ function blockedText({ runs, total }: SomeRuns): string {
     total === 1 ? '1 blocked run stays listed. To dismiss it' : `${total} blocked runs stay listed. To dismiss them`;
   const more =
     total > runs.length ? `and ${total - runs.length} more. To list them: carillon jobs rerun --not-done\n` : '';
-  return `${title}:\n${commands.join('')}${more}`;
+  return `${title}:\n${commands.join('')}${more}To start a blocked run instead, replace dismiss with rerun\n`;
 }
