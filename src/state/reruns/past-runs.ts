@@ -3,7 +3,6 @@ import { hasFixedDueTimes } from '../../schedule/kinds.ts';
 import type { JobRules } from '../jobs/definition/job-rules.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/state-reader.ts';
-import { findRunAfterPause } from '../pauses/run-after-pause.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { type OutcomeReads, StoredOutcomes } from '../runs/history/stored-outcomes.ts';
@@ -15,10 +14,12 @@ import { isRepetition, isRequestedRun, isTrialRun, type StoredRun } from '../run
 import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
 import { mayBeCounted, unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
 import { rerunLimits } from './limits.ts';
+import { readCyclesByTime } from './past-cycles.ts';
 import type { PlannedStep, RerunCause, RerunRequest } from './records.ts';
+import { workKey } from './triggered-work.ts';
 
 export interface PastRunSources {
-  readonly state: OutcomeReads & Pick<StateReads, 'runs' | 'openRuns'>;
+  readonly state: OutcomeReads & Pick<StateReads, 'runs' | 'openRuns' | 'job'>;
   readonly rules: Pick<JobRules, 'preview' | 'dueTimes'>;
   /** Called if the due times in a period can't be determined, because the schedule has changed since then. */
   readonly onUnknownTimes: (job: JobName, period: MissedPeriod) => void;
@@ -33,7 +34,7 @@ export interface MissedPeriod {
 
 /** A stored job, or a deleted one. */
 export type PastJob = Pick<JobRecord, 'lastDone' | 'unrepeated' | 'openRuns' | 'anchorMs'> &
-  Pick<JobRecord, 'name' | 'parentJob' | 'schedule' | 'timezone' | 'startsAt' | 'clockChange' | 'calendars'>;
+  Pick<JobRecord, 'name' | 'parentJob' | 'after' | 'schedule' | 'timezone' | 'startsAt' | 'clockChange' | 'calendars'>;
 
 /** A run that didn't succeed. */
 export interface PastRun extends Omit<PlannedStep, 'after' | 'cause' | 'purpose'> {
@@ -77,19 +78,35 @@ export function findPastRuns(sources: PastRunSources, job: PastJob, request: Rer
   const runs = listed
     .map((run) => pastRunOf(sources, job, run, request))
     .filter(({ cause }) => request.causes.includes(cause));
-  const unlisted = [...findInHistory(sources, job, request, listed), ...findPausedCycle(sources, job, request)];
+  const unlisted = [...findInHistory(sources, job, request, listed), ...findPausedCycles(sources, job, request)];
   return [...runs, ...unlisted].sort((a, b) => a.scheduledAtMs - b.scheduledAtMs);
 }
 
-/** Returns the run of a child that waits for the end of a pause. Unlike the history, the pause knows its cycle. */
-function findPausedCycle({ state }: PastRunSources, job: PastJob, request: RerunRequest): readonly PastRun[] {
+/** Returns the runs of a child that pauses have skipped. */
+function findPausedCycles(sources: PastRunSources, job: PastJob, request: RerunRequest): readonly PastRun[] {
   if (job.parentJob === '' || !request.causes.includes('skipped')) return [];
-  const paused = findRunAfterPause(state, state.list('schedulePauses'), job.name);
-  if (paused?.purpose === undefined || paused.follows === undefined) return [];
-  const { dueMs, purpose, follows } = paused;
-  if (dueMs < request.fromMs || dueMs > request.toMs) return [];
-  const settled = describeRecovery(job, dueMs, request.skipsRecovered);
-  return [{ job: job.name, scheduledAtMs: dueMs, cause: 'skipped', purpose, follows, isInputLost: false, settled }];
+  const outcomes = new StoredOutcomes(sources.state, job.name, sources.rules);
+  const times = outcomes
+    .between(request.fromMs, wallMs(request.toMs + 1))
+    .filter(({ kind, reason, isRequest }) => kind === 'skipped' && isRequest === true && reason?.code === 'paused')
+    .flatMap((range) => timesOfRange(sources, job, range, request));
+  if (times.length === 0) return [];
+  const cycles = readCyclesByTime(sources.state, job);
+  const runs = sources.state.runs(job.name);
+  const started = new Set(runs.flatMap(({ purpose }) => (purpose ? workKey(job.name, purpose) : [])));
+  return times.map((atMs) => {
+    const cycle = cycles.get(atMs);
+    const { purpose = forDueTime(atMs) } = cycle ?? {};
+    // The history still knows a run after retention has deleted it.
+    const hasStarted = started.has(workKey(job.name, purpose)) || outcomes.hasRunFor(atMs);
+    const settled =
+      (hasStarted ? 'has run since' : null) ??
+      (cycle === undefined
+        ? "can't be repeated: the results of its parents aren't known; backfill them instead"
+        : null) ??
+      describeRecovery(job, atMs, request.skipsRecovered);
+    return { ...cycle, job: job.name, scheduledAtMs: atMs, cause: 'skipped', purpose, isInputLost: false, settled };
+  });
 }
 
 /** Returns how work that is listed as not repeated is repeated. */

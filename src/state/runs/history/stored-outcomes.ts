@@ -13,7 +13,7 @@ import {
   startedRuns,
 } from '../records.ts';
 import { decodeRun, peekScheduledResult } from '../run-codec.ts';
-import { hasSucceeded } from '../run-results.ts';
+import { hasSucceeded, isRunResult } from '../run-results.ts';
 import { isRequestedRun } from '../runs.ts';
 import type { OutcomeRange } from './history-records.ts';
 import { addRun, addScheduledResult, findRange, includesTime, isDueOutcome } from './outcome-ranges.ts';
@@ -87,6 +87,13 @@ export class StoredOutcomes {
     return this.#ranges.some(
       (range) => range.kind === 'repeated' && includesTime(range, dueMs) && (range.runStamp ?? runStamp) === runStamp,
     );
+  }
+
+  /** Whether a run for this time has ended, even if the time was skipped at first. */
+  hasRunFor(atMs: WallMs): boolean {
+    const isOfRun = (kind: OutcomeRange['kind']): boolean =>
+      kind === 'repeated' || (isDueOutcome(kind) && isRunResult(kind));
+    return findRange(this.#ranges, atMs, isOfRun) !== null;
   }
 
   /** Returns why the work of a time is no longer needed, if it was settled or dismissed. */

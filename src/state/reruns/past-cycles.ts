@@ -1,0 +1,42 @@
+import { jobName, type WallMs } from '../../common/units.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import type { StateReads } from '../machine/state-reader.ts';
+import { findRunAfterPause } from '../pauses/run-after-pause.ts';
+import { parentsOf } from '../runs/chains/after.ts';
+import { purposeOf, repeating, wholeOf } from '../runs/purposes.ts';
+import type { ParentEnd, RunPurpose } from '../runs/records.ts';
+
+type Reads = Pick<StateReads, 'get' | 'list' | 'runs' | 'job'>;
+
+/** What a child was due for, and the runs whose values it gets. */
+interface PastCycle {
+  readonly purpose: RunPurpose;
+  readonly follows: readonly ParentEnd[];
+}
+
+/**
+ * Returns the known cycles of a child by the time at which it was due, which is all that the history stores about a
+ * skipped run. A pause stores the latest cycle. If the child has only one parent, its stored runs show the earlier ones.
+ */
+export function readCyclesByTime(
+  state: Reads,
+  child: Pick<JobRecord, 'name' | 'parentJob' | 'after'>,
+): ReadonlyMap<WallMs, PastCycle> {
+  const parent = parentsOf(child).length === 1 ? state.job(jobName(child.parentJob)) : undefined;
+  const cycles = new Map(parent === undefined ? [] : cyclesAfter(state, parent));
+  const paused = findRunAfterPause(state, state.list('schedulePauses'), child.name);
+  if (paused?.purpose !== undefined && paused.follows !== undefined)
+    cycles.set(paused.dueMs, { purpose: paused.purpose, follows: paused.follows });
+  return cycles;
+}
+
+function* cyclesAfter(state: Reads, { name, latestOnly }: JobRecord): Generator<readonly [WallMs, PastCycle]> {
+  for (const run of state.runs(name)) {
+    const work = purposeOf(run);
+    if (work === null || run.result !== 'succeeded') continue;
+    const { runStamp, endedAtMs } = run;
+    const counts = latestOnly === false && { eachCounts: true as const };
+    const purpose = repeating({ ...wholeOf(work), origin: work.origin ?? name, ...counts });
+    yield [endedAtMs, { purpose, follows: [{ job: name, runStamp, status: 'success', endedAtMs, origins: [] }] }];
+  }
+}
