@@ -103,7 +103,7 @@ async function warnOfAdditionalRun(client: ApiClient, name: string, options: Run
   if (answer.status !== 200) return;
   const job = objectIn(answer);
   if (job.runs_after_pause === true) host.output.error(`Warning: ${describeRunAfterPause(visible(job.name))}\n`);
-  warnOfParents(job, host);
+  warnOfParents(job, options, host);
   const settlesDueRun = options.failedNodes === true || job.latest_only === true;
   if (job.undone_due_time === undefined || settlesDueRun) return;
   const time = await timeFormatFor(client, name);
@@ -113,10 +113,14 @@ async function warnOfAdditionalRun(client: ApiClient, name: string, options: Run
   host.output.error(`Warning: ${warning}. ${visible(advice)}\n`);
 }
 
-function warnOfParents(job: Answer<'GET /v1/jobs/{job}'>, host: CliHost): void {
+function warnOfParents(job: Answer<'GET /v1/jobs/{job}'>, { command, env }: RunOptions, host: CliHost): void {
   const parent = textOf(job, 'parent_job');
   if (parent === '') return;
-  const warning = describeRunWithoutParents(job.after?.jobs ?? [parent], listOf(job, 'dependent_jobs'));
+  const children = listOf(job, 'dependent_jobs');
+  const isTrial = (command ?? env) !== undefined;
+  if (isTrial && children.length > 0)
+    host.output.error(`Warning: a run with --command or --env doesn't start ${visible(children.join(' and '))}\n`);
+  const warning = describeRunWithoutParents(job.after?.jobs ?? [parent], isTrial ? null : children);
   const advice =
     job.runs_after_pause === true
       ? `To start the waiting run with these values: carillon jobs rerun --job ${job.name} --state skipped --from TIME`

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import type { AnyJob } from '../client/answer-types.ts';
+import type { Answer, AnyJob } from '../client/answer-types.ts';
 import { type ApiClient, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { readUndeliveredText, readUnheardText } from '../notifications/recipient-texts.ts';
@@ -93,11 +93,13 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
 
 async function readNextLine(
   client: ApiClient,
-  job: AnyJob,
+  job: Answer<'GET /v1/jobs/{job}'>,
   afterPause: string | undefined,
   time: TimeFormat,
 ): Promise<string> {
-  return afterPause === undefined ? nextText(client, job, time) : `Next run: ${time(afterPause)}, when the pause ends`;
+  if (afterPause === undefined) return nextText(client, job, time);
+  const forecast = job.runs_after_pause === true ? '' : ', because the job will be due during the pause';
+  return `Next run: ${time(afterPause)}, when the pause ends${forecast}`;
 }
 
 async function readWaitLines(client: ApiClient, job: AnyJob, time: TimeFormat): Promise<readonly string[]> {

@@ -33,7 +33,7 @@ import {
   findParentDelay,
 } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { findRepetition } from '../../../../src/state/runs/explanations/repetition.ts';
-import { replacesResult } from '../../../../src/state/runs/history/outcome-ranges.ts';
+import { firstTimeSince, replacesResult } from '../../../../src/state/runs/history/outcome-ranges.ts';
 import { type DueRange, StoredOutcomes } from '../../../../src/state/runs/history/stored-outcomes.ts';
 import { isBlocked } from '../../../../src/state/runs/reasons.ts';
 import { absentRuns, type ExecutionRecord, noteOf, type RunNote } from '../../../../src/state/runs/records.ts';
@@ -138,6 +138,11 @@ export class JobTimes {
     const parents = job === undefined ? [] : parentsOf(job).map((parent) => findLastRun(state, parent, this.#nowMs));
     if (job !== undefined && this.#wasDueWhileDisabled(job, Math.max(0, ...past))) return this.#nowMs;
     if (job?.blocked != null && job.waitsFor === null) return job.blocked.forMs;
+    // A user may have started a blocked run without its parent. The failure of that parent then no longer explains anything.
+    const repair = findRepetition(this.#runs, wallMs(Math.max(0, ...past)), null);
+    const [firstAttempt] = repair?.cause === 'manual' ? repair.executions : [];
+    if (firstAttempt !== undefined && parents.every(({ atMs }) => (atMs ?? 0) <= startOf(firstAttempt)))
+      return firstAttempt.scheduledAtMs;
     // If a parent has run after that time without starting this job, users want to know why the job isn't running now.
     if (parents.some(({ atMs }) => atMs !== null && atMs > Math.max(0, ...past))) return this.#nowMs;
     // The same applies if one of their own parents prevented them from running.
@@ -410,12 +415,17 @@ export class JobTimes {
       ...this.#executions.map(({ scheduledAtMs }) => scheduledAtMs),
       // The due times of a schedule are known exactly, so they don't belong to any other time.
       ...this.#notes.map(({ toMs }) => toMs).filter((atMs) => this.#outcomes.of(atMs) === null),
+      ...this.#outcomes
+        .between(askedMs, wallMs(endMs))
+        .flatMap((range) => (range.isRequest ? firstTimeSince(range, askedMs) : [])),
     ];
     const found = times.filter((atMs) => atMs >= askedMs && atMs < endMs);
     if (found.length > 0) return wallMs(Math.min(...found));
     // Pages show when a late run started, so users also ask about this time.
     const started = this.#executions.find((one) => startOf(one) >= askedMs && startOf(one) < endMs);
-    return started?.scheduledAtMs ?? askedMs;
+    // A child starts later than its chain was due, but users know the cycle by that due time.
+    const ofCycle = this.#runs.find(({ purpose }) => purpose?.origin !== undefined && purpose.forMs === askedMs);
+    return (started ?? ofCycle)?.scheduledAtMs ?? askedMs;
   }
 
   /** Returns the scheduled run at the given time. If there was none, returns one that a user or another job started then. */

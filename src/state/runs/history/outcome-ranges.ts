@@ -232,3 +232,11 @@ export function findRange(
   const found = recordedLast.filter((range) => isWanted(range.kind) && includesTime(range, atMs));
   return found.find(({ isEven }) => isEven) ?? found[0] ?? null;
 }
+
+/** Returns the first known time of a range that isn't before `sinceMs`. The range must not end before that. */
+export function firstTimeSince({ firstMs, lastMs, count, isEven }: OutcomeRange, sinceMs: WallMs): WallMs {
+  if (firstMs >= sinceMs) return firstMs;
+  if (!isEven) return lastMs;
+  const stepMs = (lastMs - firstMs) / (count - 1);
+  return wallMs(firstMs + stepMs * Math.ceil((sinceMs - firstMs) / stepMs));
+}

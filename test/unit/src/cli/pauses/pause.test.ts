@@ -61,7 +61,9 @@ it('carillon status says that the next run does not take place because of a paus
 it('carillon status names the run at the end of a pause as the next one', async () => {
   api.create({ name: 'sync', schedule: '0 0 12 * * *' });
   await api.cli(['pause', 'sync', '--until', '13:00']);
-  expect((await api.cli(['status', 'sync'])).out).toContain('Next run: 2026-11-21T13:00:00Z, when the pause ends\n');
+  expect((await api.cli(['status', 'sync'])).out).toContain(
+    'Next run: 2026-11-21T13:00:00Z, when the pause ends, because the job will be due during the pause\n',
+  );
 });
 
 it('carillon jobs skip skips exactly the next run, even if the schedule changes', async () => {

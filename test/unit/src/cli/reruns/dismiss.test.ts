@@ -16,3 +16,17 @@ it.each([
   expect(out).toContain('Dismissed');
   expect(error.includes('a counts as failing until its next success')).toBe(fails);
 });
+
+it('status shows the rerun of a child whose failed parent was dismissed', async () => {
+  const world = new FateWorld({ schedule: '@every 1h' });
+  world.save('b', { parent_job: 'a' });
+  const cli = await commandLineOf(world);
+  world.tick();
+  const due = new Date(world.state.nowMs).toISOString();
+  world.end('failed');
+  world.pass(60_000);
+  await cli('jobs', 'dismiss', '--job', 'a', '--yes');
+  await cli('jobs', 'rerun', '--job', 'b', '--only', due, '--run');
+  expect(world.drain('b')).toHaveLength(1);
+  expect((await cli('status', 'b')).out).toMatch(/Latest run: .*Rerun .*succeeded/);
+});
