@@ -9,6 +9,7 @@ import { DONE, refused } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { withNewRow } from '../runs/job-health.ts';
+import { because } from '../runs/reasons.ts';
 import { applyPauseSchedules, applyResumeSchedules } from './apply-pause.ts';
 import { schedulePause } from './records.ts';
 import { cancelRunAfterPause } from './run-after-pause.ts';
@@ -73,9 +74,13 @@ export const pauseCommands = {
     apply(ledger, { name, forMs, id }, out) {
       const stored = ledger.job(name);
       if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
-      if (!cancelRunAfterPause(ledger, name, { forMs, id }))
+      const skipped = cancelRunAfterPause(ledger, name, { forMs, id });
+      if (skipped === undefined)
         return refused('no_run_after_pause', `the pause has just ended, or ${name} was due again: check its runs`);
-      putAndNotify(ledger, stored, 'updated', out);
+      // The user may have done the work in another way, so a rerun of the skipped runs must leave it out.
+      const range = { firstMs: skipped.dueMs, lastMs: skipped.dueMs, count: 1 };
+      ledger.runs.history.markSettled(name, range, because('skipped_by_user'));
+      putAndNotify(ledger, ledger.job(name) ?? stored, 'updated', out);
       return DONE;
     },
   }),

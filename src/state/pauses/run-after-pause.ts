@@ -29,15 +29,15 @@ export const workAfterPause = ({ purpose, dueMs }: PausedJob): WorkRef => purpos
 
 /**
  * Cancels the run after a pause if it is for this work. If the job is due again during the pause, it gets a new run. The
- * record stays, because deliveries may also wait for the end of the pause. Returns false if there is no such run.
+ * record stays, because deliveries may also wait for the end of the pause. Returns the run, if there is one.
  */
-export function cancelRunAfterPause({ pauses }: Ledger, job: JobName, work: WorkRef): boolean {
-  let hasCancelled = false;
+export function cancelRunAfterPause({ pauses }: Ledger, job: JobName, work: WorkRef): PausedJob | undefined {
+  let cancelled: PausedJob | undefined;
   for (const pause of pauses.all) {
     const paused = pauses.pausedJob(pause, job);
     if (paused?.isOwed !== true || !isSameWork(workAfterPause(paused), work)) continue;
     pauses.putPausedJob(pause, job, { ...paused, isOwed: false });
-    hasCancelled = true;
+    cancelled = paused;
   }
-  return hasCancelled;
+  return cancelled;
 }

@@ -101,6 +101,7 @@ function findPausedCycles(sources: PastRunSources, job: PastJob, request: RerunR
     const hasStarted = started.has(workKey(job.name, purpose)) || outcomes.hasRunFor(atMs);
     const settled =
       (hasStarted ? 'has run since' : null) ??
+      describeSettlement(outcomes, request, atMs, 'skipped') ??
       (cycle === undefined
         ? "can't be repeated: the results of its parents aren't known; backfill them instead"
         : null) ??
@@ -226,8 +227,9 @@ function describeSettlement(
   result: DueOutcome,
 ): string | null {
   const wasListed = isFailedResult(result) || result === 'missed';
-  const reason = wasListed && request.fromMs < request.toMs ? outcomes.settlementOf(atMs) : undefined;
-  return reason === undefined ? null : `is no longer needed: ${reasonText(reason)}`;
+  const reason = request.fromMs < request.toMs ? outcomes.settlementOf(atMs) : undefined;
+  const applies = reason !== undefined && (wasListed || reason.code === 'skipped_by_user');
+  return applies ? `is no longer needed: ${reasonText(reason)}` : null;
 }
 
 /** Whether a run is the requested run with this stamp, or repeats it. Without a stamp, the same for a due time. */

@@ -229,6 +229,8 @@ export class JobTimes {
     const times = new LocalTimes(this.zone, atMs);
     const outcome = this.#outcomes.of(atMs) ?? this.#noteAt(atMs);
     const pauses = definition === null ? [] : this.#pausesAt(atMs, definition.job);
+    // Users copy times from lists, which don't show milliseconds.
+    const endOfSecondMs = wallMs(Math.min(this.#nowMs, atMs % 1_000 === 0 ? atMs + 999 : atMs));
     const findParent = (parent: string): ParentSituation =>
       isBlocked(outcome?.reason) ? this.#parentInCycle(parent, atMs, unrepeated) : findLastRun(state, parent, atMs);
     const waiting = state
@@ -260,9 +262,11 @@ export class JobTimes {
       pauses,
       runsAfterPause: job?.disabled === false && runsAfterPause(state, pauses, this.#name),
       pausedAfterFailures: job !== undefined && isPausedByFailures(job) ? job.failuresInRow : null,
-      isSkipped: skippedDueMs(this.#sources.rules, job, this.#nowMs) === atMs,
+      isSkipped:
+        skippedDueMs(this.#sources.rules, job, this.#nowMs) === atMs ||
+        this.#outcomes.settlementOf(atMs)?.code === 'skipped_by_user',
       parents: definition === null ? [] : parentsOf(definition.job).map(findParent),
-      parentDelay: definition === null || atMs > this.#nowMs ? '' : this.#parentDelay(definition.job, atMs),
+      parentDelay: definition === null || atMs > this.#nowMs ? '' : this.#parentDelay(definition.job, endOfSecondMs),
       holdsDelivery: oldestDeliveries(state, this.#name, 'held', 1).some(({ work }) => work.forMs <= atMs),
       awaitedParents: job === undefined ? [] : (awaitedParents(job)?.jobs ?? []),
       nodeProblem: placed === null ? null : noNodeReason(placed, live),

@@ -89,7 +89,7 @@ export interface Situation {
   readonly runsAfterPause: boolean;
   /** Number of failures because of which the schedule is paused now (`pause_after_failures`). Null if it isn't. */
   readonly pausedAfterFailures: number | null;
-  /** Whether the requested time is the next due time, and a user has skipped it. */
+  /** Whether a user has skipped the run for this time: the next due time, or the run after a pause. */
   readonly isSkipped: boolean;
   /** The latest run of each parent job before the requested time. */
   readonly parents: readonly ParentSituation[];

@@ -155,7 +155,7 @@ function verdictOnNote(situation: Situation): Verdict | null {
   if (runs[0]?.cause === 'schedule') return null;
   const { text, kind } = describeSkip(outcome.reason, situation);
   const result = outcome.kind;
-  const sequel = kind === 'pause' && situation.runsAfterPause ? '. The job runs once when the pause ends' : '';
+  const sequel = kind === 'pause' ? afterPauseText(situation) : '';
   if (!isBlocked(outcome.reason))
     return {
       outcome: result,
@@ -163,6 +163,12 @@ function verdictOnNote(situation: Situation): Verdict | null {
       decidedBy: kind,
     };
   return { outcome: result, answer: `Didn't run: ${situation.blockage || text}`, decidedBy: kind };
+}
+
+/** Says what becomes of a run that a pause has skipped, to be appended to the answer. */
+function afterPauseText({ isSkipped, runsAfterPause }: Situation): string {
+  if (isSkipped) return '. A user has also skipped the run after the pause';
+  return runsAfterPause ? '. The job runs once when the pause ends' : '';
 }
 
 const notDue = (answer: string, decidedBy: FactKind): Verdict => ({ outcome: 'not_due', answer, decidedBy });

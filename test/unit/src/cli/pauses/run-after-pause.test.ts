@@ -130,6 +130,15 @@ describe('a paused step in the middle of a chain', () => {
     expect(error).not.toContain('can still start');
   });
 
+  it('is left out of a rerun for the cycle that a user has skipped', async () => {
+    const { cli, runParent, finish, dueMs } = await pausedChain();
+    await cli('jobs', 'skip', 'b', '--after-pause');
+    expect((await cli('why', 'b')).out).toContain('A user has also skipped the run after the pause');
+    const laterMs = runParent();
+    await cli('jobs', 'rerun', '--job', 'b', '--state', 'skipped', '--from', new Date(dueMs).toISOString(), '--run');
+    expect(finish()).toEqual([[laterMs], [laterMs]]);
+  });
+
   it('can be skipped, with a warning about the next step', async () => {
     const { cli, resume, finish } = await pausedChain();
     expect((await cli('jobs', 'skip', 'b')).error).toContain('carillon jobs skip b --after-pause');
@@ -148,6 +157,32 @@ describe('a paused step in the middle of a chain', () => {
     resume();
     expect(finish()).toEqual([[laterMs], [laterMs]]);
   });
+});
+
+it('a rerun leaves out a scheduled run that a user has skipped during its pause', async () => {
+  const world = new FateWorld({ schedule: '@every 1h' });
+  const cli = await commandLineOf(world);
+  const from = new Date(world.state.nowMs).toISOString();
+  world.pause();
+  world.tick();
+  await cli('jobs', 'skip', 'a', '--after-pause');
+  const { out } = await cli('jobs', 'rerun', '--state', 'skipped', '--from', from, '--run');
+  expect(out).toContain('is no longer needed');
+  expect(world.drain()).toEqual([]);
+});
+
+it('why names the pause of the step before, even if that step was due later in the requested second', async () => {
+  const world = new FateWorld({ schedule: '@every 1h' });
+  world.save('b', { parent_job: 'a' });
+  world.save('c', { parent_job: 'b' });
+  const cli = await commandLineOf(world);
+  world.pause('run-once', { names: ['b'] });
+  world.tick();
+  world.pass(250);
+  world.end();
+  const second = new Date(world.state.nowMs - 250).toISOString();
+  world.pass(60_000);
+  expect((await cli('why', 'c', second)).out).toContain("Didn't run: b was skipped");
 });
 
 it('skipped runs start only once if their pause ends during their rerun', async () => {
