@@ -240,7 +240,7 @@ const parentFacts = ({ parents, times }: Situation): readonly Fact[] =>
   parents.map(({ job, result, atMs, run, absentMs }) => {
     if (absentMs !== undefined)
       return fact('parent', `${job} didn't run at ${times.at(absentMs)}`, absentMs, { outcome: 'missed' });
-    if (atMs === null) return fact('parent', `No run of ${job} is stored`, null);
+    if (atMs === null) return fact('parent', `No earlier run of ${job} is stored`, null);
     const text = result === null ? `${job} started at ${times.at(atMs)}` : describeEnd(job, result, times.at(atMs));
     return fact('parent', text, atMs, { run, outcome: result });
   });
