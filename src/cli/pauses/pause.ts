@@ -22,6 +22,9 @@ import { quantity } from '../show/words.ts';
 
 const columns: readonly Column[] = ['ID', 'JOBS', 'UNTIL', 'ON RESUME', 'BY', 'REASON'];
 
+const EARLIER_RUNS =
+  "If a job is due several times during a pause, the earlier runs stay skipped, and aren't listed as not done. To start them: carillon jobs rerun --job JOB --state skipped --from TIME";
+
 type SelectedOptions = ApiOptions & SelectorOptions;
 
 interface PauseOptions extends SelectedOptions {
@@ -83,6 +86,7 @@ async function begin(job: string | undefined, options: PauseOptions, host: CliHo
             handedOver +
             `To end the pause earlier: carillon resume ${visible(textOf(pause, 'id'))}\n`,
     );
+    if (!json && pause.on_resume !== 'skip') host.output.error(`${EARLIER_RUNS}\n`);
   });
 }
 
@@ -133,7 +137,7 @@ async function describeStartingJobs(id: string, client: ApiClient): Promise<stri
   const answer = await client.send({ method: 'GET', path, about: `the pause ${visible(id)}` });
   if (answer.status !== 200 || answer.total === 0) return '';
   const names = someNames(JSON.parse(answer.text), answer.total);
-  return `Jobs that were due during the pause now run once: ${visible(names)}\n`;
+  return `Jobs that were due during the pause now run once: ${visible(names)}\n${EARLIER_RUNS}\n`;
 }
 
 /** Undoes `jobs skip`, and continues a schedule that is paused because of failed runs. Returns false if neither applies. */

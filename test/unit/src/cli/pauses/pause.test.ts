@@ -149,7 +149,7 @@ it.each([
     Object.assign(request.headers, headers);
     return false;
   };
-  expect((await api.cli(['pause', ...options, '--until', '06:00'])).error).toBe('');
+  expect((await api.cli(['pause', ...options, '--until', '06:00'])).exitCode).toBe(0);
   expect((await api.cli(['resume', ...options])).error).toBe('');
   expect(harness.state.reader.get('schedulePauses', '1de66b1e')).toMatchObject({ isEnded: true });
 });

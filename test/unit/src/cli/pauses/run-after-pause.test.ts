@@ -41,12 +41,13 @@ it.each([
   const world = new FateWorld({ schedule: '@every 1m' });
   world.save('b', { parent_job: 'a' });
   const cli = await commandLineOf(world);
-  await cli('pause', 'b', '--until', '12h', '--on-resume', onResume);
+  const { error } = await cli('pause', 'b', '--until', '12h', '--on-resume', onResume);
+  expect(error.includes('the earlier runs stay skipped')).toBe(onResume === 'run-once');
   world.tick();
   world.drain();
   world.save('b', { disabled });
   expect((await cli('why', 'b')).out.includes('The job runs once when the pause ends')).toBe(runs);
-  expect((await cli('resume', 'b')).error).toBe(runs ? 'Jobs that were due during the pause now run once: b\n' : '');
+  expect((await cli('resume', 'b')).error).toMatch(runs ? /now run once: b\n.*the earlier runs stay skipped/ : /^$/);
 });
 
 describe('a paused step in the middle of a chain', () => {
