@@ -64,7 +64,10 @@ export const pauseCommands = {
       return DONE;
     },
   }),
-  /** Names the work, because the job may be due again before the command is applied. That run must not be skipped. */
+  /**
+   * Skips the run that waits for the end of a pause. `forMs` and `id` identify it, so that a newer run isn't skipped if
+   * the job is due again before the command is applied.
+   */
   skipRunAfterPause: command({
     code: 195,
     fields: record({ name: job, forMs: amount<WallMs>(), id: text() }),

@@ -24,12 +24,12 @@ export const runsAfterPause = (
   job: JobName,
 ): boolean => findRunAfterPause(state, pauses, job) !== undefined;
 
-/** Returns the work that the run after the pause is for. */
+/** Returns the due time or request for which the job runs when its pause ends. */
 export const workAfterPause = ({ purpose, dueMs }: PausedJob): WorkRef => purpose ?? forDueTime(dueMs);
 
 /**
  * Cancels the run after a pause if it is for this work. If the job is due again during the pause, it gets a new run. The
- * record stays, because deliveries may also wait for the end of the pause. Returns the run, if there is one.
+ * record stays, because deliveries may also wait for the end of the pause. Returns the cancelled run.
  */
 export function cancelRunAfterPause({ pauses }: Ledger, job: JobName, work: WorkRef): PausedJob | undefined {
   let cancelled: PausedJob | undefined;

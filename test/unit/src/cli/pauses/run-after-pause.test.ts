@@ -106,7 +106,7 @@ describe('a paused step in the middle of a chain', () => {
     },
   );
 
-  it('is explained for the times that lists show, which have no milliseconds', async () => {
+  it('is found by carillon why, even if the requested time has no milliseconds', async () => {
     const { world, cli, runParent } = await pausedChain();
     world.pass(250);
     for (let cycles = 0; cycles < 4; cycles += 1) runParent();
@@ -116,7 +116,7 @@ describe('a paused step in the middle of a chain', () => {
       expect((await cli('why', 'b', end.replace(/\.\d+/, ''))).out).toContain('\nSkipped: schedules are paused');
   });
 
-  it('has a next step that is found by the due time of the chain', async () => {
+  it('has a child whose run carillon why finds by the due time of the first job', async () => {
     const { world, cli, resume, finish, dueMs } = await pausedChain();
     world.pass(3_600_000);
     resume();
@@ -172,7 +172,7 @@ it('a rerun leaves out a scheduled run that a user has skipped during its pause'
   expect(world.drain()).toEqual([]);
 });
 
-it('why names the pause of the step before, even if that step was due later in the requested second', async () => {
+it('carillon why reports a skipped parent, even if the requested time has no milliseconds', async () => {
   const world = new FateWorld({ schedule: '@every 1h' });
   world.save('b', { parent_job: 'a' });
   world.save('c', { parent_job: 'b' });
