@@ -26,7 +26,7 @@ import {
 } from '../../../../src/state/nodes/targets.ts';
 import { runsAfterPause } from '../../../../src/state/pauses/run-after-pause.ts';
 import { skippedDueMs } from '../../../../src/state/pauses/skipped-run.ts';
-import { awaitedParents, parentsOf } from '../../../../src/state/runs/chains/after.ts';
+import { awaitedParents, lineOf, parentsOf } from '../../../../src/state/runs/chains/after.ts';
 import {
   describeBlockage,
   findLastRun,
@@ -414,7 +414,7 @@ export class JobTimes {
    * at any moment.
    */
   #nearbyRun(askedMs: WallMs): WallMs {
-    const endMs = askedMs + (askedMs % 60_000 === 0 ? 60_000 : 1_000);
+    const endMs = askedMs % 60_000 === 0 ? Math.min(askedMs + 60_000, this.#nextCycleMs(askedMs)) : askedMs + 1_000;
     const times = [
       ...this.#executions.map(({ scheduledAtMs }) => scheduledAtMs),
       // The due times of a schedule are known exactly, so they don't belong to any other time.
@@ -424,12 +424,25 @@ export class JobTimes {
         .flatMap((range) => (range.isRequest ? firstTimeSince(range, askedMs) : [])),
     ];
     const found = times.filter((atMs) => atMs >= askedMs && atMs < endMs);
+    // A child starts later than its chain was due, but users know the cycle by that due time.
+    const ofCycle = this.#runs.find(({ purpose }) => purpose?.origin !== undefined && purpose.forMs === askedMs);
+    if (ofCycle !== undefined && found.every((atMs) => atMs >= askedMs + 1_000)) return ofCycle.scheduledAtMs;
     if (found.length > 0) return wallMs(Math.min(...found));
     // Pages show when a late run started, so users also ask about this time.
     const started = this.#executions.find((one) => startOf(one) >= askedMs && startOf(one) < endMs);
-    // A child starts later than its chain was due, but users know the cycle by that due time.
-    const ofCycle = this.#runs.find(({ purpose }) => purpose?.origin !== undefined && purpose.forMs === askedMs);
-    return (started ?? ofCycle)?.scheduledAtMs ?? askedMs;
+    return started?.scheduledAtMs ?? askedMs;
+  }
+
+  /** If the job's chain was due at this time, returns when it was due again. Later runs don't answer a question about this cycle. */
+  #nextCycleMs(cycleMs: WallMs): number {
+    const { state, rules } = this.#sources;
+    const ancestors = lineOf(state, this.#name).slice(1);
+    const firstJobs = ancestors.filter(({ parentJob, schedule }) => parentJob === '' && hasDueTimes(schedule));
+    const times = firstJobs.flatMap((job) => {
+      const [dueMs, nextMs] = rules.dueTimes(job, job.anchorMs, wallMs(cycleMs - 1));
+      return dueMs === cycleMs ? (nextMs ?? []) : [];
+    });
+    return Math.min(...times);
   }
 
   /** Returns the scheduled run at the given time. If there was none, returns one that a user or another job started then. */
