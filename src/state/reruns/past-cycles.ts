@@ -1,9 +1,10 @@
-import { jobName, type WallMs } from '../../common/units.ts';
+import { type JobName, jobName, type WallMs } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/state-reader.ts';
 import { findRunAfterPause } from '../pauses/run-after-pause.ts';
-import { parentsOf } from '../runs/chains/after.ts';
-import { purposeOf, repeating, wholeOf } from '../runs/purposes.ts';
+import { childrenOf, parentsOf } from '../runs/chains/after.ts';
+import { inherited } from '../runs/chains/apply-after.ts';
+import { purposeOf, repeating } from '../runs/purposes.ts';
 import type { ParentEnd, RunPurpose } from '../runs/records.ts';
 
 type Reads = Pick<StateReads, 'get' | 'list' | 'runs' | 'job'>;
@@ -30,13 +31,15 @@ export function readCyclesByTime(
   return cycles;
 }
 
-function* cyclesAfter(state: Reads, { name, latestOnly }: JobRecord): Generator<readonly [WallMs, PastCycle]> {
+function* cyclesAfter(state: Reads, parent: JobRecord): Generator<readonly [WallMs, PastCycle]> {
+  const { name } = parent;
+  const rules = { hasRules: () => true, idOf: (job: JobName) => state.get('jobIds', job) ?? '' };
+  const hasSeveralChildren = childrenOf(state, parent).length > 1;
   for (const run of state.runs(name)) {
     const work = purposeOf(run);
     if (work === null || run.result !== 'succeeded') continue;
     const { runStamp, endedAtMs } = run;
-    const counts = latestOnly === false && { eachCounts: true as const };
-    const purpose = repeating({ ...wholeOf(work), origin: work.origin ?? name, ...counts });
+    const purpose = repeating(inherited(rules, parent, work, hasSeveralChildren));
     yield [endedAtMs, { purpose, follows: [{ job: name, runStamp, status: 'success', endedAtMs, origins: [] }] }];
   }
 }

@@ -68,7 +68,7 @@ export function passOn(ledger: Ledger, first: JobRecord, firstEnd: WorkEnd, out:
 
 /** Returns what the children of a job get as their purpose. */
 export function inherited(
-  ledger: Ledger,
+  ledger: Pick<Ledger, 'hasRules' | 'idOf'>,
   { name, latestOnly }: JobRecord,
   given: RunPurpose,
   hasSeveralChildren: boolean,
