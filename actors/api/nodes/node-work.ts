@@ -13,11 +13,10 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { placeTest, runsOnlyOn } from '../../../src/state/nodes/job-places.ts';
-import { isStop } from '../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { unrepeatedByJob } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
-import { explained } from '../runs/launch-schemas.ts';
+import { listedMarks, listedMarksJson } from '../runs/launch-schemas.ts';
 import type { AgendaServices } from '../schedules/agenda-routes.ts';
 import { timeOf } from '../server/answers.ts';
 import { route } from '../server/route.ts';
@@ -59,7 +58,7 @@ const workSchema = objectOf({
   ),
   owed: section(
     'The runs that wait for this node, or whose work on it was not done.',
-    objectOf({ job: text, scheduled_at: time, state: text, stopped: explained.stopped }),
+    objectOf({ job: text, scheduled_at: time, state: text, ...listedMarks }),
   ),
 });
 type Work = ValueOf<typeof workSchema>;
@@ -102,7 +101,7 @@ function* readOwed({ state, cluster }: AgendaServices, { member, prefix, waiting
     job: run.job,
     scheduled_at: timeOf(run.atMs),
     state: run.state,
-    stopped: isStop(run.reason) || undefined,
+    ...listedMarksJson(run.reason),
   }));
 }
 

@@ -26,7 +26,6 @@ import { unrepeatedInProblem } from '../../../src/state/problems/unrepeated-work
 import { actionsOfListed, runActions } from '../../../src/state/runs/actions.ts';
 import { explainSkip } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
-import { isStop } from '../../../src/state/runs/reasons.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { expiryOf } from '../../../src/state/runs/unrepeated/expiry.ts';
 import { latestForEachNode } from '../../../src/state/runs/unrepeated/later-work.ts';
@@ -41,7 +40,7 @@ import {
   unrepeatedRuns,
 } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { local } from '../access/authentication.ts';
-import { explained } from '../runs/launch-schemas.ts';
+import { listedMarks, listedMarksJson } from '../runs/launch-schemas.ts';
 import { timeOf } from '../server/answers.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
@@ -163,7 +162,7 @@ export const unrepeatedSchema = named(
     job: text,
     id: { ...text, description: 'Distinguishes runs of a job with the same scheduled time. Empty for due times.' },
     state: { ...oneOf(unrepeatedStates), description: '`blocked`: the job did not start because of its parents.' },
-    stopped: explained.stopped,
+    ...listedMarks,
     scheduled_at: time,
     expires_at: { ...time, description: 'When the run is no longer listed. In the year 9999 if it does not expire.' },
     run: optional({ ...text, description: 'Id of the latest run that has failed. It may no longer be stored.' }),
@@ -186,7 +185,7 @@ export function unrepeatedJson(sources: DateSources, run: UnrepeatedRun): ValueO
     job: run.job,
     id: run.purpose.id,
     state: run.state,
-    stopped: isStop(run.reason) || undefined,
+    ...listedMarksJson(run.reason),
     scheduled_at: timeOf(run.atMs),
     expires_at: timeOf(expiryOf(job, run)),
     run: run.runStamp === undefined || run.state === 'missed' ? undefined : runId(run.runStamp),

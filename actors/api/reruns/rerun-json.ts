@@ -30,11 +30,11 @@ import { isRerunActive } from '../../../src/state/reruns/reruns.ts';
 import { stepKey, stepsPrefix } from '../../../src/state/reruns/step-keys.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { runWord } from '../../../src/state/runs/explanations/run-words.ts';
-import { because, isStop } from '../../../src/state/runs/reasons.ts';
+import { because } from '../../../src/state/runs/reasons.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { withVisibleNames } from '../jobs/job-selection.ts';
-import { explainedJson, perhapsExplained } from '../runs/launch-schemas.ts';
+import { explainedJson, listedMarksJson, perhapsExplained } from '../runs/launch-schemas.ts';
 import { timeOf, timeOrNull } from '../server/answers.ts';
 import type { Clock } from '../server/clock.ts';
 import { parentInputOf } from './parent-input.ts';
@@ -245,7 +245,7 @@ const leftOutFields = ({ job, fromMs, toMs, count, reason }: LeftOutRuns) => ({
 });
 
 function listedFields({ cause }: PlannedStep, listed: UnrepeatedRun | undefined) {
-  const word = listed && runWord(listed.state, { stopped: isStop(listed.reason) });
+  const word = listed && runWord(listed.state, listedMarksJson(listed.reason));
   return { listed_as: word === cause ? undefined : word, missing_nodes: listed?.nodes };
 }
 

@@ -11,7 +11,7 @@ import {
   time,
 } from '../../../src/encoding/json-schema.ts';
 import { explainSkip } from '../../../src/state/runs/explanations/reason-texts.ts';
-import { isBlocked, isStop, type Reason } from '../../../src/state/runs/reasons.ts';
+import { isBlocked, isLeftByPause, isStop, type Reason } from '../../../src/state/runs/reasons.ts';
 import { runIdSchema } from './run-schemas.ts';
 
 /** Due times at which a job did not run. */
@@ -36,6 +36,17 @@ export const explainedJson = (reason: Reason) => ({
   blocked: isBlocked(reason) || undefined,
   stopped: isStop(reason) || undefined,
   manual: reason.request !== undefined || undefined,
+});
+
+/** What the state of a run that is not done leaves open. */
+export const listedMarks = {
+  stopped: explained.stopped,
+  skipped: optional({ ...flag, description: 'True if a pause has skipped the run.' }),
+};
+
+export const listedMarksJson = (reason: Reason | undefined) => ({
+  stopped: isStop(reason) || undefined,
+  skipped: isLeftByPause(reason) || undefined,
 });
 
 /** For objects that don't always have a reason. */

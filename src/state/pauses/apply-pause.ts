@@ -10,7 +10,9 @@ import { resumeParts } from '../runs/absent-parts.ts';
 import { settleRun } from '../runs/entrance/enter-run.ts';
 import { forDueTime } from '../runs/purposes.ts';
 import { scheduleLimits } from '../schedules/limits.ts';
+import { forgetEndedPauses, listEarlierRun } from './earlier-runs.ts';
 import { NO_NOTE, type PausedJob, type SchedulePause } from './records.ts';
+import { workAfterPause } from './run-after-pause.ts';
 import { skipWaitingRuns } from './waiting-runs.ts';
 
 export const limits = {
@@ -81,11 +83,12 @@ function resumeJob(
     const before = ledger.pauses.pausedJob(other, name);
     // The job waits until the other pause ends, too. It then runs once, for the latest due time that it has skipped
     // during one of the pauses.
-    const latest = before !== undefined && before.dueMs > paused.dueMs ? before : paused;
+    const [earlier, latest] = before !== undefined && before.dueMs > paused.dueMs ? [paused, before] : [before, paused];
+    listEarlierRun(ledger, job, earlier, workAfterPause(latest));
     ledger.pauses.putPausedJob(other, name, { ...latest, note: before?.note ?? NO_NOTE, isOwed: true });
     return null;
   }
-  ledger.pauses.forget(name, nowMs);
+  forgetEndedPauses(ledger, job, nowMs, workAfterPause(paused));
   const { dueMs: scheduledAtMs, follows, input, purpose = forDueTime(scheduledAtMs) } = paused;
   const step = { job: name, scheduledAtMs, cause: 'skipped', after: [], purpose, ...(input && { input }) } as const;
   return follows === undefined ? step : { ...step, follows };

@@ -9,14 +9,18 @@ import { startedByParents, startedByWebhook } from '../runs/entrance/requests.ts
 import type { DueTimes } from '../runs/history/outcome-ranges.ts';
 import { because } from '../runs/reasons.ts';
 import type { Run, RunInput, RunParent, RunPurpose } from '../runs/records.ts';
+import { listEarlierDueTimes, listEarlierRun } from './earlier-runs.ts';
 import type { SchedulePause } from './records.ts';
 import { NO_NOTE } from './records.ts';
+import { workAfterPause } from './run-after-pause.ts';
 
 interface PausedTimes extends DueTimes {
   /** The parent runs that have triggered the job. Undefined if it is due by its own schedule. */
   readonly follows?: readonly RunParent[];
   /** What the run for the last of these times would have been for. */
   readonly purpose: RunPurpose;
+  /** The due time after them, if there are several. */
+  readonly nextMs?: number;
   /** The stamp of the run, if it had already begun. */
   readonly runStamp?: Stamp;
   /** Only if a webhook would have started the job. */
@@ -37,7 +41,7 @@ export const activePauses = ({ pauses }: Ledger, job: JobRecord, nowMs: WallMs):
 export function recordPaused(
   ledger: Ledger,
   job: JobRecord,
-  { follows, purpose, input, ...due }: PausedTimes,
+  { follows, purpose, input, nextMs = 0, ...due }: PausedTimes,
   pauses: readonly SchedulePause[],
   out: Change[],
 ): boolean {
@@ -59,18 +63,14 @@ export function recordPaused(
     reason,
     isDue: true,
   } as const;
-  // A run that was already waiting when the pause began may be recorded after later due times.
-  const latest =
-    before !== undefined && before.dueMs > due.toMs
-      ? before
-      : {
-          dueMs: due.toMs,
-          purpose,
-          input,
-          follows: follows?.map((parent) => ({ endedAtMs: due.toMs, origins: [], ...parent })),
-        };
   const runsOnce = job.heartbeat === null && pauses.some(({ onResume }) => onResume === 'run-once');
   const isOwed = before?.isOwed === true || runsOnce;
+  const ends = follows?.map((parent) => ({ endedAtMs: due.toMs, origins: [], ...parent }));
+  const added = { dueMs: due.toMs, isOwed, purpose, ...(input && { input }), ...(ends && { follows: ends }) };
+  // A run that was already waiting when the pause began may be recorded after later due times.
+  const [earlier, latest] = before !== undefined && before.dueMs > due.toMs ? [added, before] : [before, added];
+  listEarlierRun(ledger, job, earlier, workAfterPause(latest));
+  if (isOwed) listEarlierDueTimes(ledger, job, due, nextMs);
   ledger.pauses.putPausedJob(pause, job.name, {
     note: recordAbsence(ledger, absence, out, before?.note),
     dueMs: latest.dueMs,

@@ -25,7 +25,8 @@ export const runsAfterPause = (
 ): boolean => findRunAfterPause(state, pauses, job) !== undefined;
 
 /** Returns the due time or request for which the job runs when its pause ends. */
-export const workAfterPause = ({ purpose, dueMs }: PausedJob): WorkRef => purpose ?? forDueTime(dueMs);
+export const workAfterPause = ({ purpose, dueMs }: Pick<PausedJob, 'purpose' | 'dueMs'>): WorkRef =>
+  purpose ?? forDueTime(dueMs);
 
 /**
  * Cancels the run after a pause if it is for this work. If the job is due again during the pause, it gets a new run. The

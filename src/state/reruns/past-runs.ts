@@ -7,7 +7,7 @@ import { reasonText } from '../runs/explanations/reason-texts.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { type OutcomeReads, StoredOutcomes } from '../runs/history/stored-outcomes.ts';
 import { forDueTime, forRequest, isSameWork, repairing, repeating } from '../runs/purposes.ts';
-import { isBlocked } from '../runs/reasons.ts';
+import { isBlocked, isLeftByPause } from '../runs/reasons.ts';
 import type { DueOutcome, Run, RunPurpose } from '../runs/records.ts';
 import { isFailedResult } from '../runs/run-results.ts';
 import { isRepetition, isRequestedRun, isTrialRun, type StoredRun } from '../runs/runs.ts';
@@ -75,10 +75,13 @@ interface Found {
 export function findPastRuns(sources: PastRunSources, job: PastJob, request: RerunRequest): readonly PastRun[] {
   const isInPeriod = ({ atMs }: UnrepeatedRun): boolean => request.fromMs <= atMs && atMs <= request.toMs;
   const listed = job.unrepeated === null ? [] : unrepeatedRuns(sources.state, job.name).filter(isInPeriod);
+  const wantsSkipped = request.causes.includes('skipped');
   const runs = listed
     .map((run) => pastRunOf(sources, job, run, request))
-    .filter(({ cause }) => request.causes.includes(cause));
-  const unlisted = [...findInHistory(sources, job, request, listed), ...findPausedCycles(sources, job, request)];
+    .filter((run) => request.causes.includes(run.cause) || (wantsSkipped && isLeftByPause(run.listed?.reason)));
+  const listedTimes = new Set(listed.map(({ atMs }) => atMs));
+  const cycles = findPausedCycles(sources, job, request).filter(({ scheduledAtMs }) => !listedTimes.has(scheduledAtMs));
+  const unlisted = [...findInHistory(sources, job, request, listed), ...cycles];
   return [...runs, ...unlisted].sort((a, b) => a.scheduledAtMs - b.scheduledAtMs);
 }
 

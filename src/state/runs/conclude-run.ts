@@ -1,10 +1,11 @@
 import { assert, assertNever } from '../../common/assert.ts';
 import type { NodeName, WallMs } from '../../common/units.ts';
-import { stamp, wallMs } from '../../common/units.ts';
+import { stamp } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { cancelRunAfterPause } from '../pauses/run-after-pause.ts';
 import { isWholeRollout } from '../reruns/run-series.ts';
 import { withDebt } from './absences.ts';
 import { awaitsAll } from './chains/after.ts';
@@ -13,7 +14,7 @@ import { dropBlockedCycle, passOn } from './chains/apply-after.ts';
 import { passOnParts, withParentParts } from './chains/parent-parts.ts';
 import type { DueTimes } from './history/outcome-ranges.ts';
 import { afterFailure, afterSuccess, isForPast, withLongestRow, withoutLoss } from './job-health.ts';
-import { belated, currentGapMs, forDueTime, isPart, isRepair, purposeOf, sourceOf, wholeOf } from './purposes.ts';
+import { belated, currentGapMs, isPart, isRepair, purposeOf, sourceOf, wholeOf } from './purposes.ts';
 import { isNotDone } from './reason-rows.ts';
 import type { Reason } from './reasons.ts';
 import { because, reasonOfAbsence } from './reasons.ts';
@@ -27,13 +28,14 @@ import {
   statusOfResult,
 } from './run-results.ts';
 import { isRepetition, isTrialRun } from './runs.ts';
+import { recordOfDueTimes } from './unrepeated/due-times.ts';
 import { needsEachNode } from './unrepeated/each-node.ts';
 import { laterWorkIn } from './unrepeated/later-work.ts';
 import { eachCounts, isBeforeSuccess, needsOnlyLatest } from './unrepeated/latest-only.ts';
 import { unrepeatedOf } from './unrepeated/record-of-run.ts';
 import type { UnrepeatedRun } from './unrepeated/records.ts';
 import { settleOtherWork } from './unrepeated/settle-work.ts';
-import { addUnrepeated, countUnlisted, limits, takeUnrepeated } from './unrepeated/unrepeated-ledger.ts';
+import { addUnrepeated, countUnlisted, takeUnrepeated } from './unrepeated/unrepeated-ledger.ts';
 import { findUnrepeated, mayBeCounted, unrepeatedRuns } from './unrepeated/unrepeated-reads.ts';
 
 /*
@@ -149,6 +151,8 @@ function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
       markDone(ledger, ended);
       if (isPart(purpose)) ledger.runs.put({ ...run, completesWork: true });
       listAbsentParts(ledger, ended);
+      // A backfill can do the work of a run that waits for the end of a pause.
+      if (!isPart(purpose) && ledger.hasRules(release010Level)) cancelRunAfterPause(ledger, run.job, purpose);
       return hadNothingToDo(run) ? 'idle' : 'success';
     case 'part_done':
       noteSuccess(ledger, ended, purpose);
@@ -346,19 +350,5 @@ export function concludeMissed(
   nextMs: number,
   out: Change[],
 ): void {
-  const [firstMs = due.toMs, ...laterMs] = latestDueTimes(due, nextMs);
-  const unlisted = due.count - 1 - laterMs.length;
-  if (unlisted > 0) countUnlisted(ledger, { ...of, purpose: forDueTime(firstMs) }, unlisted, wallMs(firstMs - 1));
-  const purpose = forDueTime(firstMs, nextMs > 0 ? (laterMs[0] ?? nextMs) : 0);
-  concludeAbsence(ledger, { ...of, purpose, atMs: firstMs, ...(laterMs.length > 0 && { laterMs }) }, out);
-}
-
-/** After a long outage, only the first and the last due time are recorded. If they aren't evenly spaced, only the last is known. */
-function latestDueTimes({ fromMs, toMs, count, gapsMs }: DueTimes, nextMs: number): readonly WallMs[] {
-  const times = [fromMs];
-  for (const gapMs of gapsMs ?? []) times.push(wallMs((times.at(-1) ?? 0) + gapMs));
-  if (times.length === count) return times;
-  const stepMs = (toMs - fromMs) / (count - 1);
-  const length = count === 2 || stepMs === nextMs - toMs ? Math.min(count, limits.unrepeatedDueTimes) : 1;
-  return Array.from({ length }, (_, at) => wallMs(toMs - (length - 1 - at) * stepMs));
+  concludeAbsence(ledger, recordOfDueTimes(ledger, of, due, nextMs), out);
 }

@@ -507,6 +507,13 @@ export const reasonRows: Readonly<Record<ReasonCode, ReasonRow>> = {
     subject: 'run',
     text: 'it was stopped before it had ended',
   },
+  left_by_pause: {
+    class: 'remark',
+    problem: null,
+    notification: null,
+    subject: 'pause',
+    text: 'the job was paused, and each of its runs counts (latest_only: false)',
+  },
   nodes_long_away: {
     class: 'remark',
     problem: null,

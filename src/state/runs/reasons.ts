@@ -102,6 +102,8 @@ export const reasonCodes = [
   /** The job's `after.within`, and the parents that weren't due in this time. */
   'parents_apart',
   'host_refusing',
+  /** Each run of the job counts, but only a later one ran after its pause. */
+  'left_by_pause',
 ] as const;
 export type ReasonCode = (typeof reasonCodes)[number];
 
@@ -135,6 +137,9 @@ export const isSameReason = (a: Reason | undefined, b: Reason | undefined): bool
 
 export const isPause = (reason: Reason | undefined): boolean =>
   reason?.code === 'paused' || reason?.code === 'paused_by_failures';
+
+/** Whether work is listed as not done, while the history shows its run as skipped. */
+export const isLeftByPause = (reason: Reason | undefined): boolean => reason?.code === 'left_by_pause';
 
 /** Whether a run has started, but not on all of its nodes. */
 export const leavesOutNodes = (reason: Reason | undefined): boolean =>

@@ -124,6 +124,25 @@ export const isCutShort = ({ timeline }: Books, { request, run }: Entry): boolea
   !(request.origin === 'cycle' && run.isRequested && followsUser(run) && run.work.includes('manual')) &&
   !timeline.has(run.job, ['stop', 'delete'], request.fromMs, run.untilMs);
 
+/** If each run counts, the one run after a pause doesn't take the place of the earlier ones. */
+const mayBeLeftByPause = ({ timeline }: Books, { run, reasons }: Entry): boolean =>
+  eachCounts(run) &&
+  reasons.some(({ name }) => name === 'paused') &&
+  timeline.deeds(run.job, ['pause']).some(({ onResume, atMs }) => onResume === 'run-once' && atMs <= run.untilMs);
+
+/** Whether a later due time in the same pause has certainly taken the place of this one. */
+function isLeftByPause(books: Books, entry: Entry, atMs: number): boolean {
+  const { timeline } = books;
+  const { job, forMs } = entry.run;
+  const isPaused = ({ request, reasons }: Entry): boolean =>
+    request.origin === 'due' && reasons.length === 1 && reasons[0]?.name === 'paused';
+  if (!eachCounts(entry.run) || !isPaused(entry) || job.heartbeat !== undefined) return false;
+  if (timeline.has(job, ['delete', 'restore', 'dismiss'], 0, atMs)) return false;
+  const [pause, ...others] = timeline.deeds(job, ['pause']);
+  const isLater = (other: Entry): boolean => isPaused(other) && other.run.forMs > forMs && other.run.untilMs <= atMs;
+  return pause?.onResume === 'run-once' && others.length === 0 && books.entriesOf(job).some(isLater);
+}
+
 /** Whether the list must have an item for this request. */
 function isListed(books: Books, entry: Entry, atMs: number): Answer {
   const { run, request } = entry;
@@ -142,11 +161,19 @@ function isListed(books: Books, entry: Entry, atMs: number): Answer {
     may(run, 'none') &&
     run.processes.length > 0 &&
     books.timeline.has(run.job, ['stop'], request.fromMs, run.untilMs);
-  if (!may(run, 'failure', 'absent') && !mayCountAsLost && !isReplaced && !isStoppedButOwed) return false;
+  if (
+    !may(run, 'failure', 'absent') &&
+    !mayBeLeftByPause(books, entry) &&
+    !mayCountAsLost &&
+    !isReplaced &&
+    !isStoppedButOwed
+  )
+    return false;
   if (isOver && isClosed(books, run, atMs)) return false;
   return isOver &&
     (must(run, 'failure', 'absent') ||
       isCutShort(books, entry) ||
+      isLeftByPause(books, entry, atMs) ||
       (isStoppedButOwed && must(run, 'none') && run.job.concurrency !== 'replace')) &&
     !run.isPart &&
     !mayBeClosed(books, run, atMs)

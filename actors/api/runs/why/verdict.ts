@@ -166,9 +166,10 @@ function verdictOnNote(situation: Situation): Verdict | null {
 }
 
 /** Says what becomes of a run that a pause has skipped, to be appended to the answer. */
-function afterPauseText({ isSkipped, runsAfterPause }: Situation): string {
+function afterPauseText({ isSkipped, runsAfterPause, unrepeated }: Situation): string {
+  if (unrepeated !== null) return '';
   if (isSkipped) return '. A user has also skipped the run after the pause';
-  return runsAfterPause ? '. The job runs once when the pause ends' : '';
+  return runsAfterPause ? '. The job runs once when the pause ends, for the last time at which it was due' : '';
 }
 
 const notDue = (answer: string, decidedBy: FactKind): Verdict => ({ outcome: 'not_due', answer, decidedBy });

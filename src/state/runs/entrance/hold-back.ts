@@ -27,7 +27,10 @@ export function holdBack(
   }
   const [pause] = pauses;
   assert(pause !== undefined, 'only a pause holds back other work than deliveries');
-  const due = origin.type === 'past_due_times' ? origin.due : { fromMs: scheduledAtMs, toMs: scheduledAtMs, count: 1 };
+  const due =
+    origin.type === 'past_due_times'
+      ? { ...origin.due, nextMs: origin.nextMs }
+      : { fromMs: scheduledAtMs, toMs: scheduledAtMs, count: 1 };
   const paused = { ...due, purpose, ...(follows && { follows }), ...(input && { input }) };
   const runsAfterwards = recordPaused(ledger, job, paused, pauses, out);
   return runsAfterwards

@@ -4,11 +4,12 @@ import { stopExecution } from '../../jobs/apply-job.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import { forgetEndedPauses } from '../../pauses/earlier-runs.ts';
 import { skipWaitingRuns } from '../../pauses/waiting-runs.ts';
 import { findIdleRuns, giveUpPart } from '../absent-parts.ts';
 import { dropWork, markRetryCancelled, repeatedBy, waitingWorkOf, withMissed } from '../drop-work.ts';
 import { isExclusive, isFirstAttempt } from '../launch-rules.ts';
-import { isBelated } from '../purposes.ts';
+import { forDueTime, isBelated } from '../purposes.ts';
 import { because } from '../reasons.ts';
 import type { Run, RunRef, UnplacedWork } from '../records.ts';
 import { isEarlier } from '../run-ledger.ts';
@@ -23,7 +24,7 @@ export function* makeRoom(ledger: Ledger, job: JobRecord, request: StartRequest,
     // The job runs now, so it doesn't have to run again because of a pause that has just ended.
     for (const pause of ledger.pauses.endedFor(job.name, run.scheduledAtMs))
       yield* skipWaitingRuns(ledger, job, pause, run.nowNs, out);
-    ledger.pauses.forget(job.name, run.scheduledAtMs);
+    forgetEndedPauses(ledger, job, run.scheduledAtMs, forDueTime(run.scheduledAtMs));
   }
   if (job.openRuns > 0 && isExclusive(job) && appliesTo(startRules.forbid, origin.type))
     yield* endIdleRuns(ledger, job, run.nowNs, out);

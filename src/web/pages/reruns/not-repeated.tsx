@@ -195,7 +195,7 @@ function Row({ run, hasJob, isAlone }: RowProps) {
   const [when, details] = [whenWords(Date.parse(at)), detailsOf(run)];
   return (
     <li>
-      <State state={run.stopped ? 'stopped' : shownRunStates[state]} />
+      <State state={run.stopped ? 'stopped' : run.skipped ? 'skipped' : shownRunStates[state]} />
       <span>{when}</span>
       <span className="one-line" title={details}>
         {hasJob && <Link href={jobPath(job)}>{job}</Link>} <span className="quiet">{details}</span>

@@ -208,3 +208,34 @@ it('a skipped run starts only once if a user chooses it for a rerun during its p
   resume();
   expect(world.drain()).toEqual([]);
 });
+
+it('a run starts only once if a backfill has done its work during the pause', () => {
+  const world = new FateWorld({ schedule: '@every 1m' });
+  const resume = world.pause();
+  world.tick();
+  const due = new Date(world.state.nowMs).toISOString();
+  world.pass(1_000);
+  world.ask('POST', '/v1/jobs/a/backfill', { due_times: [due] });
+  expect(world.drain()).toHaveLength(1);
+  resume();
+  expect(world.drain()).toEqual([]);
+});
+
+it("carillon why doesn't answer with a later cycle of the same minute", async () => {
+  const world = new FateWorld({ schedule: '0/20 * * * * *' });
+  world.save('b', { parent_job: 'a' });
+  world.save('c', { parent_job: 'b' });
+  const cli = await commandLineOf(world);
+  const minuteMs = (Math.floor(world.state.nowMs / 60_000) + 1) * 60_000;
+  const runChain = (dueMs: number): void => {
+    world.pass(dueMs - world.state.nowMs);
+    world.state.launch('a', 0, ['n0']);
+    for (const name of ['a', 'b', 'c']) world.drain(name);
+  };
+  const resume = world.pause('skip', { names: ['b'] });
+  runChain(minuteMs);
+  resume();
+  runChain(minuteMs + 20_000);
+  expect((await cli('why', 'c', new Date(minuteMs).toISOString())).out).toContain("\nDidn't run");
+  expect((await cli('why', 'c', new Date(minuteMs + 20_000).toISOString())).out).toContain('\nSucceeded');
+});
