@@ -231,7 +231,8 @@ function describeSettlement(
 ): string | null {
   const wasListed = isFailedResult(result) || result === 'missed';
   const reason = request.fromMs < request.toMs ? outcomes.settlementOf(atMs) : undefined;
-  const applies = reason !== undefined && (wasListed || reason.code === 'skipped_by_user');
+  const applies =
+    reason !== undefined && (wasListed || reason.code === 'skipped_by_user' || reason.code === 'dismissed');
   return applies ? `is no longer needed: ${reasonText(reason)}` : null;
 }
 
