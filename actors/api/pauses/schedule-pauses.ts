@@ -210,17 +210,22 @@ const skipRunAfterPause = route('DELETE /v1/jobs/:job/run-after-pause', {
   answers: {
     200: [
       'When the run was due, and the jobs that it would have started.',
-      objectOf({ name: text, at: time, dependent_jobs: listOf(text) }),
+      objectOf({
+        name: text,
+        at: time,
+        cycle_at: { ...time, description: 'When the first job of its chain was due.' },
+        dependent_jobs: listOf(text),
+      }),
     ],
   },
   errors: ['job_not_found', 'no_run_after_pause', 'servers_too_old', ...writeCodes],
-  handle({ path }, services: Pick<Services, 'state' | 'writes'>) {
-    const { state, writes } = services;
+  handle({ path }, services: Pick<Services, 'state' | 'writes' | 'nowMs'>) {
+    const { state, writes, nowMs } = services;
     const { name, dependentJobs } = findJob(services, path.job);
     const paused = findRunAfterPause(state, state.list('schedulePauses'), name) ?? refuse('no_run_after_pause');
     const { forMs, id } = workAfterPause(paused);
-    const skipped = { name, at: timeOf(paused.dueMs), dependent_jobs: dependentJobs ?? [] };
-    return propose(writes, { type: 'skipRunAfterPause', name, forMs, id }, () => skipped);
+    const skipped = { name, at: timeOf(paused.dueMs), cycle_at: timeOf(forMs), dependent_jobs: dependentJobs ?? [] };
+    return propose(writes, { type: 'skipRunAfterPause', name, forMs, id, nowMs: nowMs() }, () => skipped);
   },
 });
 

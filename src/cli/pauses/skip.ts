@@ -48,13 +48,13 @@ async function skipAfterPause(name: string, { api, json }: ApiOptions, host: Cli
       path: jobPath(name, '/run-after-pause'),
       about: `job ${shown}`,
     });
-    const { at, dependent_jobs: children } = objectIn(answer);
+    const { at, cycle_at: cycle, dependent_jobs: children } = objectIn(answer);
     const time = await timeFormatFor(client, name);
     const told = `Skipped the run of ${shown} that was due at ${time(at)}. If the job is due again during the pause, it runs when the pause ends`;
     host.output.out(`${json ? answer.text : told}\n`);
     for (const child of children.map(visible))
       host.output.error(
-        `Warning: the skipped run doesn't start ${child}. Unless a manual run of ${shown} has started it, use: carillon run ${child}\n`,
+        `Warning: the skipped run doesn't start ${child}. If that run is now listed as blocked, this starts it for the same cycle: carillon jobs rerun --job ${child} --only ${visible(cycle)}\n`,
       );
   });
 }

@@ -84,6 +84,8 @@ async function dismissRuns(
   const result = objectIn(answer);
   host.output.out(json ? `${answer.text}\n` : `Dismissed ${quantity(numberOf(result, 'runs'), 'run')}\n`);
   if (!withBlocked && result.blocked !== undefined) host.output.error(blockedText(result.blocked));
+  if (runs.some(({ stopped }) => stopped))
+    host.output.error("If other jobs run after a stopped run, they haven't started for it, and aren't listed\n");
   if (job !== undefined) host.output.error(await withApi(api, host, (client) => readFailingText(client, job)));
 }
 

@@ -49,7 +49,7 @@ export function applyResumeSchedules(
       for (const run of skipWaitingRuns(ledger, job, pause, nowNs, out)) settleRun(ledger, run, nowNs, out);
     // The record is read again, because skipping the waiting runs may have changed it.
     const paused = ledger.pauses.pausedJob(pause, name);
-    const step = paused === undefined ? null : resumeJob(ledger, pause, name, paused, nowNs);
+    const step = paused === undefined ? null : resumeJob(ledger, pause, name, paused, nowNs, out);
     if (step !== null) steps.push(step);
     ledger.reruns.jobChanged(name, nowNs);
   }
@@ -72,6 +72,7 @@ function resumeJob(
   name: JobName,
   paused: PausedJob,
   nowNs: WallNs,
+  out: Change[],
 ): PlannedStep | null {
   const job = ledger.job(name);
   const nowMs = wallMsOf(nowNs);
@@ -84,11 +85,11 @@ function resumeJob(
     // The job waits until the other pause ends, too. It then runs once, for the latest due time that it has skipped
     // during one of the pauses.
     const [earlier, latest] = before !== undefined && before.dueMs > paused.dueMs ? [paused, before] : [before, paused];
-    listEarlierRun(ledger, job, earlier, workAfterPause(latest));
+    listEarlierRun(ledger, job, earlier, workAfterPause(latest), out);
     ledger.pauses.putPausedJob(other, name, { ...latest, note: before?.note ?? NO_NOTE, isOwed: true });
     return null;
   }
-  forgetEndedPauses(ledger, job, nowMs, workAfterPause(paused));
+  forgetEndedPauses(ledger, job, nowMs, workAfterPause(paused), out);
   const { dueMs: scheduledAtMs, follows, input, purpose = forDueTime(scheduledAtMs) } = paused;
   const step = { job: name, scheduledAtMs, cause: 'skipped', after: [], purpose, ...(input && { input }) } as const;
   return follows === undefined ? step : { ...step, follows };

@@ -1,4 +1,5 @@
 import type { WallMs, WallNs } from '../../common/units.ts';
+import { stamp } from '../../common/units.ts';
 import { amount, count, flag, long, record, text } from '../../encoding/shapes.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import { describeSelector } from '../jobs/job-selector.ts';
@@ -8,7 +9,9 @@ import { release010Level } from '../machine/command-levels.ts';
 import { DONE, refused } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { passOn } from '../runs/chains/apply-after.ts';
 import { withNewRow } from '../runs/job-health.ts';
+import { forDueTime } from '../runs/purposes.ts';
 import { because } from '../runs/reasons.ts';
 import { applyPauseSchedules, applyResumeSchedules } from './apply-pause.ts';
 import { schedulePause } from './records.ts';
@@ -70,11 +73,11 @@ export const pauseCommands = {
    */
   skipRunAfterPause: command({
     code: 195,
-    fields: record({ name: job, forMs: amount<WallMs>(), id: text() }),
+    fields: record({ name: job, forMs: amount<WallMs>(), id: text(), nowMs: amount<WallMs>() }),
     level: release010Level,
     purpose: 'change',
     audit: ({ name }) => ({ action: 'next_run_skipped', about: name }),
-    apply(ledger, { name, forMs, id }, out) {
+    apply(ledger, { name, forMs, id, nowMs }, out) {
       const stored = ledger.job(name);
       if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
       const skipped = cancelRunAfterPause(ledger, name, { forMs, id });
@@ -83,6 +86,9 @@ export const pauseCommands = {
       // The user may have done the work in another way, so a rerun of the skipped runs must leave it out.
       const range = { firstMs: skipped.dueMs, lastMs: skipped.dueMs, count: 1 };
       ledger.runs.history.markSettled(name, range, because('skipped_by_user'));
+      // As after a dismissal, the children are listed, so that the user can start them for this cycle.
+      const purpose = skipped.purpose ?? forDueTime(skipped.dueMs);
+      passOn(ledger, stored, { purpose, outcome: 'absent', runStamp: stamp(0n), endedAtMs: nowMs }, out);
       putAndNotify(ledger, ledger.job(name) ?? stored, 'updated', out);
       return DONE;
     },

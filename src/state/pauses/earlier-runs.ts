@@ -1,19 +1,20 @@
 import { type WallMs, wallMs, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
+import type { Change } from '../machine/changes.ts';
 import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { concludeAbsence } from '../runs/conclude-run.ts';
 import type { DueTimes } from '../runs/history/outcome-ranges.ts';
 import { forDueTime, isPart, isSameWork, withoutRepair } from '../runs/purposes.ts';
 import { because } from '../runs/reasons.ts';
 import type { Work, WorkRef } from '../runs/records.ts';
 import { recordOfDueTimes } from '../runs/unrepeated/due-times.ts';
 import { eachCounts } from '../runs/unrepeated/latest-only.ts';
-import { addUnrepeated, takeUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
 import type { PausedJob } from './records.ts';
 
 /*
  * A job only runs once after a pause. If each of its runs counts, that run can't take the place of the earlier ones, so
- * they are listed as not done. As after a stop, nobody gets an alarm, and the children only hear of them in a rerun.
+ * they are listed as not done, and their children are blocked. A person has chosen the pause, so it opens no problem.
  */
 
 const isListed = (ledger: Ledger, job: JobRecord, work: Pick<Work, 'eachCounts'>): boolean =>
@@ -22,7 +23,6 @@ const isListed = (ledger: Ledger, job: JobRecord, work: Pick<Work, 'eachCounts'>
 const leftByPause = ({ lastStampNs }: Ledger, { name }: JobRecord, dueMs: WallMs) =>
   ({
     job: name,
-    state: 'missed',
     reason: because('left_by_pause'),
     recordedMs: wallMs(Math.max(dueMs, wallMsOf(lastStampNs))),
   }) as const;
@@ -33,30 +33,46 @@ export function listEarlierRun(
   job: JobRecord,
   earlier: Omit<PausedJob, 'note'> | undefined,
   successor: WorkRef,
+  out: Change[],
 ): void {
   if (earlier?.isOwed !== true) return;
   const { dueMs, input, purpose = forDueTime(dueMs) } = earlier;
   if (!isListed(ledger, job, purpose) || isPart(purpose) || isSameWork(purpose, successor)) return;
   const follows = earlier.follows?.map(({ job, runStamp, status }) => ({ job, runStamp, status }));
-  addUnrepeated(ledger, {
+  const run = {
     ...leftByPause(ledger, job, dueMs),
     purpose: withoutRepair(purpose),
     atMs: dueMs,
     ...(follows && { follows }),
     ...(input && { input }),
-  });
+  };
+  concludeAbsence(ledger, run, out);
 }
 
 /** Lists all but the last of several due times that are recorded together. `nextMs`: the due time after them. */
-export function listEarlierDueTimes(ledger: Ledger, job: JobRecord, due: DueTimes, nextMs: number): void {
+export function listEarlierDueTimes(
+  ledger: Ledger,
+  job: JobRecord,
+  due: DueTimes,
+  nextMs: number,
+  out: Change[],
+): void {
   if (due.count === 1 || !isListed(ledger, job, {})) return;
-  addUnrepeated(ledger, recordOfDueTimes(ledger, leftByPause(ledger, job, due.toMs), due, nextMs));
-  takeUnrepeated(ledger, job.name, forDueTime(due.toMs));
+  const { laterMs = [], ...first } = recordOfDueTimes(ledger, leftByPause(ledger, job, due.toMs), due, nextMs);
+  // If only the last time is known, the others have just been counted.
+  if (laterMs.length === 0) return;
+  concludeAbsence(ledger, laterMs.length === 1 ? first : { ...first, laterMs: laterMs.slice(0, -1) }, out);
 }
 
 /** Called when a job starts. It then doesn't run again because of the pauses that have ended until this time. */
-export function forgetEndedPauses(ledger: Ledger, job: JobRecord, untilMs: WallMs, started: WorkRef): void {
+export function forgetEndedPauses(
+  ledger: Ledger,
+  job: JobRecord,
+  untilMs: WallMs,
+  started: WorkRef,
+  out: Change[],
+): void {
   for (const pause of ledger.pauses.endedFor(job.name, untilMs))
-    listEarlierRun(ledger, job, ledger.pauses.pausedJob(pause, job.name), started);
+    listEarlierRun(ledger, job, ledger.pauses.pausedJob(pause, job.name), started, out);
   ledger.pauses.forget(job.name, untilMs);
 }

@@ -69,8 +69,8 @@ export function recordPaused(
   const added = { dueMs: due.toMs, isOwed, purpose, ...(input && { input }), ...(ends && { follows: ends }) };
   // A run that was already waiting when the pause began may be recorded after later due times.
   const [earlier, latest] = before !== undefined && before.dueMs > due.toMs ? [added, before] : [before, added];
-  listEarlierRun(ledger, job, earlier, workAfterPause(latest));
-  if (isOwed) listEarlierDueTimes(ledger, job, due, nextMs);
+  listEarlierRun(ledger, job, earlier, workAfterPause(latest), out);
+  if (isOwed) listEarlierDueTimes(ledger, job, due, nextMs, out);
   ledger.pauses.putPausedJob(pause, job.name, {
     note: recordAbsence(ledger, absence, out, before?.note),
     dueMs: latest.dueMs,

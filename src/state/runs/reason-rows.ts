@@ -508,7 +508,7 @@ export const reasonRows: Readonly<Record<ReasonCode, ReasonRow>> = {
     text: 'it was stopped before it had ended',
   },
   left_by_pause: {
-    class: 'remark',
+    class: 'obstacle',
     problem: null,
     notification: null,
     subject: 'pause',

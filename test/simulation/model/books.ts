@@ -5,6 +5,7 @@ import { SAME_TIME_MS } from './list-rules.ts';
 import { type Case, type Reason, type Rival, reasons } from './reasons.ts';
 import { canBeHeld, isAlwaysOwed, type Request, requestsFor } from './requests.ts';
 import {
+  eachCounts,
   followsUser,
   hasLimit,
   isUnidentified,
@@ -208,6 +209,11 @@ export class Books {
         keepsOwedWork && isAlwaysOwed(request) ? 'absent' : (fates[origin] ?? []),
       ),
     );
+    // If each run counts, the one run after a pause doesn't take the place of the earlier ones.
+    const runsAfterPause = this.timeline
+      .deeds(job, ['pause'], 0, untilMs)
+      .some(({ onResume }) => onResume === 'run-once');
+    if (eachCounts(purpose) && runsAfterPause && found.some(({ name }) => name === 'paused')) outcomes.add('absent');
     if (request.isTurnedAway === true && outcomes.has('absent')) outcomes.delete('none');
     const isDisturbed = this.timeline.isDisturbed(request.fromMs, untilMs);
     if (!isCertain || (outcomes.has('failure') && job.concurrency === 'replace')) outcomes.add('none');

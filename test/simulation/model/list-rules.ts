@@ -124,12 +124,6 @@ export const isCutShort = ({ timeline }: Books, { request, run }: Entry): boolea
   !(request.origin === 'cycle' && run.isRequested && followsUser(run) && run.work.includes('manual')) &&
   !timeline.has(run.job, ['stop', 'delete'], request.fromMs, run.untilMs);
 
-/** If each run counts, the one run after a pause doesn't take the place of the earlier ones. */
-const mayBeLeftByPause = ({ timeline }: Books, { run, reasons }: Entry): boolean =>
-  eachCounts(run) &&
-  reasons.some(({ name }) => name === 'paused') &&
-  timeline.deeds(run.job, ['pause']).some(({ onResume, atMs }) => onResume === 'run-once' && atMs <= run.untilMs);
-
 /** Whether a later due time in the same pause has certainly taken the place of this one. */
 function isLeftByPause(books: Books, entry: Entry, atMs: number): boolean {
   const { timeline } = books;
@@ -161,14 +155,7 @@ function isListed(books: Books, entry: Entry, atMs: number): Answer {
     may(run, 'none') &&
     run.processes.length > 0 &&
     books.timeline.has(run.job, ['stop'], request.fromMs, run.untilMs);
-  if (
-    !may(run, 'failure', 'absent') &&
-    !mayBeLeftByPause(books, entry) &&
-    !mayCountAsLost &&
-    !isReplaced &&
-    !isStoppedButOwed
-  )
-    return false;
+  if (!may(run, 'failure', 'absent') && !mayCountAsLost && !isReplaced && !isStoppedButOwed) return false;
   if (isOver && isClosed(books, run, atMs)) return false;
   return isOver &&
     (must(run, 'failure', 'absent') ||

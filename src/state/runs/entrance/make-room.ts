@@ -24,7 +24,7 @@ export function* makeRoom(ledger: Ledger, job: JobRecord, request: StartRequest,
     // The job runs now, so it doesn't have to run again because of a pause that has just ended.
     for (const pause of ledger.pauses.endedFor(job.name, run.scheduledAtMs))
       yield* skipWaitingRuns(ledger, job, pause, run.nowNs, out);
-    forgetEndedPauses(ledger, job, run.scheduledAtMs, forDueTime(run.scheduledAtMs));
+    forgetEndedPauses(ledger, job, run.scheduledAtMs, forDueTime(run.scheduledAtMs), out);
   }
   if (job.openRuns > 0 && isExclusive(job) && appliesTo(startRules.forbid, origin.type))
     yield* endIdleRuns(ledger, job, run.nowNs, out);

@@ -5,7 +5,7 @@ import type { StateReads } from '../../machine/state-reader.ts';
 import type { LocalTimes } from '../../schedules/local-time.ts';
 import { parentsOf } from '../chains/after.ts';
 import { runLimits } from '../limits.ts';
-import { isPause } from '../reasons.ts';
+import { isLeftByPause, isPause } from '../reasons.ts';
 import type { ExecutionRecord, RunNote, RunResult, UnplacedWork } from '../records.ts';
 import { hadNothingToDo, isFailedResult } from '../run-results.ts';
 import type { StoredRun } from '../runs.ts';
@@ -167,5 +167,6 @@ export function describeBlockage(
   if (run === undefined || run.state === 'blocked') return '';
   if (run.state !== 'missed') return describeEnd(run.job, run.state, times.at(run.recordedMs));
   const reason = run.reason && describeSkip(run.reason, { times, nowMs, pauses: [] }).text;
-  return `${run.job} was missed at ${times.at(run.atMs)}${reason ? `: ${reason}` : ''}`;
+  const word = isLeftByPause(run.reason) ? 'skipped' : 'missed';
+  return `${run.job} was ${word} at ${times.at(run.atMs)}${reason ? `: ${reason}` : ''}`;
 }

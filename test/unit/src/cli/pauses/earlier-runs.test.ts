@@ -66,6 +66,29 @@ it.each([
   expect(names.flatMap((name) => world.notDone(name))).toEqual([]);
 });
 
+it.each(['a', 'b'])('if a user has done a skipped run of %s by hand, only the next step is left', async (paused) => {
+  const world = new FateWorld(counting);
+  const names = ['a', 'b', 'c'];
+  world.save('b', { parent_job: 'a' });
+  world.save('c', { parent_job: paused });
+  const cli = await commandLineOf(world);
+  const resume = world.pause('run-once', { names: [paused] });
+  const dueTimes = runCycles(world, names);
+  const [first, firstListed] = [0, paused === 'a' ? 0 : 1_000].map((delayMs) =>
+    new Date((dueTimes[0] ?? 0) + delayMs).toISOString(),
+  ) as [string, string];
+  expect((await cli('why', 'c', first)).out).toContain(`Didn't run: ${paused} was skipped`);
+  expect((await cli('jobs', 'dismiss', '--job', paused, '--only', firstListed, '--yes')).error).toContain('--job c');
+  resume();
+  finish(world, names);
+  await cli('jobs', 'rerun', '--job', paused, '--state', 'skipped', '--from', first, '--run');
+  finish(world, names);
+  expect(world.notDone('c')).toEqual(['blocked']);
+  await cli('jobs', 'rerun', '--job', 'c', '--only', first, '--run');
+  finish(world, names);
+  expect([doneFor(world, paused), doneFor(world, 'c')]).toEqual([dueTimes.slice(1), dueTimes]);
+});
+
 it('lists the earlier due time if two pauses overlap', () => {
   const world = new FateWorld(counting);
   const endFirst = world.pause();

@@ -140,20 +140,29 @@ describe('a paused step in the middle of a chain', () => {
     expect(finish()).toEqual([[laterMs], [laterMs]]);
   });
 
-  it('can be skipped, with a warning about the next step', async () => {
-    const { cli, resume, finish } = await pausedChain();
+  it('can be skipped, and the next step can still run for that cycle', async () => {
+    const { cli, resume, finish, dueMs } = await pausedChain();
     expect((await cli('jobs', 'skip', 'b')).error).toContain('carillon jobs skip b --after-pause');
-    expect((await cli('jobs', 'skip', 'b', '--after-pause')).error).toContain('carillon run c\n');
+    const { error } = await cli('jobs', 'skip', 'b', '--after-pause');
+    const [, suggestion = ''] = error.trim().split('carillon ');
     expect((await cli('jobs', 'skip', 'b', '--after-pause')).exitCode).not.toBe(0);
     resume();
     expect(finish()).toEqual([[], []]);
+    await cli(...suggestion.split(' '), '--run');
+    expect(finish()).toEqual([[], [dueMs]]);
   });
 
   it('still runs for a later cycle after a skip, even if the skip is applied late', async () => {
     const { world, cli, resume, runParent, finish, dueMs } = await pausedChain();
     await cli('jobs', 'skip', 'b', '--after-pause');
     const laterMs = runParent();
-    const late = world.state.apply({ type: 'skipRunAfterPause', name: jobName('b'), forMs: wallMs(dueMs), id: '' });
+    const late = world.state.apply({
+      type: 'skipRunAfterPause',
+      name: jobName('b'),
+      forMs: wallMs(dueMs),
+      id: '',
+      nowMs: world.state.nowMs,
+    });
     expect(late).toMatchObject({ type: 'refused' });
     resume();
     expect(finish()).toEqual([[laterMs], [laterMs]]);
