@@ -16,7 +16,11 @@ const STEPS_PER_SLICE = 20;
 
 type Sources = Pick<Services, 'state' | 'rules' | 'cluster' | 'nowMs'>;
 
-export type NextStart = ExpectedStart & { readonly job: JobName };
+export interface NextStart extends ExpectedStart {
+  readonly job: JobName;
+  /** The second start within 24 hours. */
+  readonly againMs: WallMs | undefined;
+}
 
 interface Search {
   readonly node: NodeName;
@@ -58,8 +62,9 @@ export function* readNextStarts(
   return yield* earliestStarts(candidates, limit, (name) => {
     const job = state.listedJob(name);
     const mayRunHere = job !== undefined && hasNode(job);
-    const upcoming = expected.of(name).starts.filter(({ cause, atMs }) => cause !== 'running' && atMs < period.toMs);
-    return upcoming.find((start) => (start.node == null ? mayRunHere : start.node === node));
+    const upcoming = expected.of(name, 2).starts.filter(({ cause, atMs }) => cause !== 'running' && atMs < period.toMs);
+    const [first, second] = upcoming.filter((start) => (start.node == null ? mayRunHere : start.node === node));
+    return first && { ...first, job: name, againMs: second?.atMs };
   });
 }
 
@@ -81,7 +86,7 @@ function* byFirstDueTime(
 function* earliestStarts(
   candidates: readonly Candidates[],
   limit: number,
-  firstStartOf: (job: JobName) => ExpectedStart | undefined,
+  firstStartOf: (job: JobName) => NextStart | undefined,
 ): TimeSliced<readonly NextStart[]> {
   const found: NextStart[] = [];
   const seen = new Set<JobName>();
@@ -94,7 +99,7 @@ function* earliestStarts(
       if (seen.size % STEPS_PER_SLICE === 0) yield;
       const start = firstStartOf(job);
       if (start === undefined) continue;
-      found.push({ ...start, job });
+      found.push(start);
       found.sort((a, b) => a.atMs - b.atMs || (a.job < b.job ? -1 : 1));
       found.splice(limit);
     }

@@ -47,10 +47,19 @@ const workSchema = objectOf({
   due: {
     ...objectOf({
       has_more: flag,
-      rows: listOf(objectOf({ job: text, at: time, only_here: flag, usual_ms: optional(count), note: optional(text) })),
+      rows: listOf(
+        objectOf({
+          job: text,
+          at: time,
+          again_at: optional(time),
+          only_here: flag,
+          usual_ms: optional(count),
+          note: optional(text),
+        }),
+      ),
     }),
     description:
-      'The next jobs that may start here within 24 hours, each with its first start. Paused and skipped times are left out. `note` names a cause other than the schedule, and a cordon.',
+      'The next jobs that may start here within 24 hours, each with its first two starts. Paused and skipped times are left out. `note` names a cause other than the schedule, and a cordon.',
   },
   only_here: section(
     'The enabled jobs that no other node can run now, unless their schedules have ended.',
@@ -156,9 +165,10 @@ function* workJson(services: AgendaServices, found: Found): TimeSliced<Work> {
     })),
     due: {
       has_more: due.length > limits.listedRows,
-      rows: due.slice(0, limits.listedRows).map(({ job, atMs, cause }) => ({
+      rows: due.slice(0, limits.listedRows).map(({ job, atMs, againMs, cause }) => ({
         job,
         at: timeOf(atMs),
+        again_at: againMs === undefined ? undefined : timeOf(againMs),
         only_here: bound.has(job),
         note: noteOnStart(cause, member),
         usual_ms: usualMs(job) ?? undefined,

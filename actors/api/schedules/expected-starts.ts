@@ -74,9 +74,9 @@ export class ExpectedStarts {
     this.#pauses = sources.state.list('schedulePauses');
   }
 
-  /** Returns the expected runs of a job. Of the starts by its own schedule, only the first one is included. */
-  of(name: JobName): ExpectedRuns {
-    return this.#predict(name, 'first');
+  /** Returns the expected runs of a job. Of the starts by its own schedule, only the first `dueTimes` are included. */
+  of(name: JobName, dueTimes = 1): ExpectedRuns {
+    return this.#predict(name, dueTimes);
   }
 
   #ofParent(name: string): ExpectedRuns {
@@ -89,7 +89,7 @@ export class ExpectedStarts {
     return runs;
   }
 
-  #predict(name: JobName, dueTimes: 'first' | 'all'): ExpectedRuns {
+  #predict(name: JobName, dueTimes: number | 'all'): ExpectedRuns {
     const job = this.#sources.state.job(name);
     if (job === undefined || job.disabled) return none;
     const pauses = this.#pauses.filter(({ selector }) => selectsJob(selector, job));
@@ -106,7 +106,7 @@ export class ExpectedStarts {
     return { starts, prevented: regular.prevented, isHidden: regular.isHidden };
   }
 
-  #scheduled(job: JobRecord, pauseEndMs: WallMs, dueTimes: 'first' | 'all'): RegularRuns {
+  #scheduled(job: JobRecord, pauseEndMs: WallMs, dueTimes: number | 'all'): RegularRuns {
     const { nowMs, toMs, hasFrequent } = this.#period;
     const { rules } = this.#sources;
     const due = new DueMinutes(rules, timingText(job), job.name);
@@ -118,7 +118,7 @@ export class ExpectedStarts {
     const starts: ExpectedStart[] = [];
     for (const atMs of due.between(wallMs(Math.max(fromMs, pauseEndMs)), toMs)) {
       starts.push({ atMs, cause: 'schedule' });
-      if (dueTimes === 'first') break;
+      if (starts.length === dueTimes) break;
     }
     return { ...none, starts, firstPausedMs };
   }

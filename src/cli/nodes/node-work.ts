@@ -33,7 +33,7 @@ export async function showNode(node: string, options: ApiOptions, host: CliHost)
       time(run.at),
       usualText(run.usual_ms),
       run.only_here ? 'yes' : '',
-      run.note ?? '',
+      [run.note, run.again_at && `repeats from ${time(run.again_at)}`].filter((note) => note).join('; '),
     ]);
     print(
       ['DUE WITHIN 24 HOURS', 'NEXT', 'USUALLY', 'ONLY HERE', 'NOTE'],

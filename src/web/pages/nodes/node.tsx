@@ -72,7 +72,7 @@ export default function NodePage() {
               </Section>
               <Section title="Due within 24 hours" list={work.due}>
                 {(run) =>
-                  `${timeOfDay(run.at)}${usually(run.usual_ms)}${run.only_here ? ', only here' : ''}${remark(run.note)}`
+                  `${timeOfDay(run.at)}${usually(run.usual_ms)}${run.only_here ? ', only here' : ''}${remark(run.note)}${remark(run.again_at && `repeats from ${timeOfDay(run.again_at)}`)}`
                 }
               </Section>
             </div>

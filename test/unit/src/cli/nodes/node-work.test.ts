@@ -90,3 +90,10 @@ it('a one-time job only needs its node until it has run, unlike a manual job', a
   state.finishAll('once');
   expect(await onlyHere()).toEqual(['manual']);
 });
+
+it('members show says which jobs are due more than once', async () => {
+  api.create({ name: 'nightly', schedule: '0 30 2 * * *' });
+  const { out } = await run('members show n0');
+  expect(out).toMatch(/^by-name .*repeats from \S+:00:00/m);
+  expect(out).toMatch(/^nightly (?!.*repeats)/m);
+});
