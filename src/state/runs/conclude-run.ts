@@ -10,7 +10,7 @@ import { isWholeRollout } from '../reruns/run-series.ts';
 import { withDebt } from './absences.ts';
 import { awaitsAll } from './chains/after.ts';
 import type { ChildStart, WorkEnd } from './chains/apply-after.ts';
-import { dropBlockedCycle, passOn } from './chains/apply-after.ts';
+import { dropBlockedCycle, dropManualResults, passOn } from './chains/apply-after.ts';
 import { passOnParts, withParentParts } from './chains/parent-parts.ts';
 import type { DueTimes } from './history/outcome-ranges.ts';
 import { afterFailure, afterSuccess, isForPast, withLongestRow, withoutLoss } from './job-health.ts';
@@ -325,7 +325,9 @@ function markDone(ledger: Ledger, { job, run, purpose, nowMs }: Ended): void {
     countUnlisted(ledger, { job: job.name, purpose, recordedMs: nowMs }, -1, purpose.forMs);
   if (taken === undefined || taken.runStamp === run.runStamp) return;
   if (!isRepetition(run) || isPart(purpose)) ledger.runs.history.markRepeated(job.name, taken.atMs);
-  if (run.cause === 'manual' && awaitsAll(job)) dropBlockedCycle(ledger, job, purpose, nowMs);
+  if (run.cause !== 'manual' || !awaitsAll(job)) return;
+  dropBlockedCycle(ledger, job, purpose, nowMs);
+  if (ledger.hasRules(release010Level)) dropManualResults(ledger, job, taken, run);
 }
 
 /** Lists runs that should have begun and didn't. The children of their job are then blocked. */

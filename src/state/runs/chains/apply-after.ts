@@ -1,5 +1,5 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
-import { jobName, stamp } from '../../../common/units.ts';
+import { jobName, stamp, wallNsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import { release010Level } from '../../machine/command-levels.ts';
@@ -17,9 +17,10 @@ import {
   withoutRepair,
 } from '../purposes.ts';
 import { because } from '../reasons.ts';
-import type { RunParent, RunPurpose, WorkRef } from '../records.ts';
+import type { EndedRun, RunParent, RunPurpose, WorkRef } from '../records.ts';
 import { runId } from '../runs.ts';
 import { eachCounts, isCountingDelivery } from '../unrepeated/latest-only.ts';
+import type { UnrepeatedRun } from '../unrepeated/records.ts';
 import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { awaitsAll, blocksChild, childrenOf, isPoll, parentsOf, startsChild } from './after.ts';
 import { block, unblock } from './blocked-runs.ts';
@@ -249,6 +250,26 @@ export function expireCycles(ledger: Ledger, name: JobName, atMs: WallMs, out: C
   }
   cycles.save(atMs);
   for (const purpose of blocked) passOn(ledger, child, absent(purpose, { endedAtMs: atMs }), out);
+}
+
+/**
+ * Called when a user has started a blocked cycle without some parents. Manual runs of these parents may have come too late
+ * to complete it. Their results must not start the child a second time.
+ */
+export function dropManualResults(
+  ledger: Ledger,
+  child: JobRecord,
+  { blockedBy = [] }: UnrepeatedRun,
+  run: EndedRun,
+): void {
+  const isReplacement = ({ parent, purpose, endedAtMs }: ParentResult): boolean =>
+    blockedBy.some(({ job }) => job === parentsOf(child)[parent]) &&
+    sourceOf(purpose) === 'request' &&
+    purpose.key === undefined &&
+    wallNsOf(endedAtMs) <= run.runStamp;
+  const cycles = new WaitingCycles(ledger, child);
+  cycles.drop(({ blocked, results }) => blocked === undefined && results.every(isReplacement));
+  cycles.save(run.endedAtMs);
 }
 
 /** Called when a child has done the work of a blocked cycle, or when that work is dismissed. */
