@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { numberOf } from '../../encoding/json-object.ts';
+import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { type ApiClient, objectIn, withApi } from '../client/api-client.ts';
 import { wordOf } from '../crontabs/switch-steps.ts';
@@ -74,6 +74,7 @@ async function dismissRuns(
   const blocked = withBlocked ? objectIn(await dismiss({ dry_run: true })).blocked : undefined;
   const all = total + (blocked?.total ?? 0);
   if (!json) host.output.out(listText({ runs, total }, host) + (blocked ? `\n${listText(blocked, host)}` : ''));
+  if (blocked !== undefined) host.output.error(await withApi(api, host, (client) => readUndoneText(client, blocked)));
   if (!yes && host.terminal.ask === null)
     throw new CliError("can't ask for confirmation without a terminal: use --yes to dismiss these runs");
   if (!yes && !(await answersYes(`Dismiss ${quantity(all, 'run')}?`, host))) {
@@ -83,7 +84,9 @@ async function dismissRuns(
   const answer = await dismiss({});
   const result = objectIn(answer);
   host.output.out(json ? `${answer.text}\n` : `Dismissed ${quantity(numberOf(result, 'runs'), 'run')}\n`);
-  if (!withBlocked && result.blocked !== undefined) host.output.error(blockedText(result.blocked));
+  const left = withBlocked ? undefined : result.blocked;
+  if (left !== undefined)
+    host.output.error(blockedText(left) + (await withApi(api, host, (client) => readUndoneText(client, left))));
   if (runs.some(({ stopped }) => stopped))
     host.output.error("If other jobs run after a stopped run, they haven't started for it, and aren't listed\n");
   if (job !== undefined) host.output.error(await withApi(api, host, (client) => readFailingText(client, job)));
@@ -95,6 +98,19 @@ async function readFailingText(client: ApiClient, name: string): Promise<string>
   const status = answer.status === 200 ? objectIn(answer).status : '';
   if (status !== 'failed' && status !== 'partially_failed') return '';
   return `${visible(name)} counts as failing until its next success, because its next run may fail too. To stop the messages, find its problem with 'carillon problems', and acknowledge it\n`;
+}
+
+/** A manual run of a parent doesn't always start its children, for example if the results of other parents have expired. */
+async function readUndoneText(client: ApiClient, { runs }: SomeRuns): Promise<string> {
+  const undone = new Set<string>();
+  for (const { job, scheduled_at: due } of runs) {
+    const answer = await client.send({ method: 'GET', path: jobPath(job), about: `job ${visible(job)}` });
+    if (answer.status !== 200) continue;
+    const hasSucceeded = Date.parse(textOf(objectIn(answer), 'last_success')) >= Date.parse(due);
+    if (!hasSucceeded) undone.add(job);
+  }
+  if (undone.size === 0) return '';
+  return `Warning: no run has done the blocked work of ${visible([...undone].join(', '))}. Only dismiss it if nobody needs it\n`;
 }
 
 interface SomeRuns {

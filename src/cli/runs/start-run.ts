@@ -108,8 +108,8 @@ async function warnOfAdditionalRun(client: ApiClient, name: string, options: Run
   if (job.undone_due_time === undefined || settlesDueRun) return;
   const time = await timeFormatFor(client, name);
   const warning = describeUndoneDueRun(time(job.undone_due_time));
-  const children = listOf(job, 'dependent_jobs').length > 0 ? ' --with-blocked' : '';
-  const advice = `If this additional run does its work, remove it from the list: carillon jobs dismiss --job ${job.name} --only ${time(job.undone_due_time)}${children}`;
+  const selection = `--job ${job.name} --only ${time(job.undone_due_time)}`;
+  const advice = `Only 'carillon jobs rerun ${selection}' repeats it. If this additional run does its work, remove it from the list: carillon jobs dismiss ${selection}`;
   host.output.error(`Warning: ${warning}. ${visible(advice)}\n`);
 }
 

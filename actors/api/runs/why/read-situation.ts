@@ -262,6 +262,7 @@ export class JobTimes {
       pauses,
       runsAfterPause: job?.disabled === false && runsAfterPause(state, pauses, this.#name),
       pausedAfterFailures: job !== undefined && isPausedByFailures(job) ? job.failuresInRow : null,
+      isDismissed: unrepeated === null && this.#outcomes.settlementOf(atMs)?.code === 'dismissed',
       isSkipped:
         skippedDueMs(this.#sources.rules, job, this.#nowMs) === atMs ||
         this.#outcomes.settlementOf(atMs)?.code === 'skipped_by_user',

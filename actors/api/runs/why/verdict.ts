@@ -28,8 +28,12 @@ export function reachVerdict(situation: Situation): Verdict {
     verdictOnRun(situation) ??
     verdictOnAbsence(situation) ??
     (situation.atMs > situation.nowMs ? verdictOnFuture(situation) : verdictOnUnknown(situation));
+  const dismissal = situation.isDismissed ? '. A user has dismissed this run' : '';
   const late = situation.lateResult === '' ? '' : `. ${situation.lateResult}`;
-  return { ...verdict, answer: `${verdict.answer}${late}${trialText(situation)}${repetitionText(situation)}` };
+  return {
+    ...verdict,
+    answer: `${verdict.answer}${late}${trialText(situation)}${dismissal}${repetitionText(situation)}`,
+  };
 }
 
 /** Says that the run had a different command or environment than the job, to be appended to the answer. */
