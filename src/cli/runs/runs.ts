@@ -142,7 +142,9 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
       return;
     }
     if (days !== null && (gapEnd !== null || runs.length > 0) && owner === undefined)
-      host.output.out(`${daysText(objectIn(days), host)}\n${gapEnd === null ? '' : 'Still stored: '}`);
+      host.output.out(
+        `${daysText(objectIn(days), host)}\n${gapEnd === null ? 'In the exact period, instead of whole days: ' : 'Still stored: '}`,
+      );
     const counts = isJsonObject(summary.statuses) ? summaryOf(summary.statuses) : '';
     host.output.out(
       `${counts || `No runs have ended in ${before === undefined ? periodName(since) : 'this period'}`}\n`,

@@ -44,7 +44,7 @@ function reportQuery(
   const fromMs = from === undefined ? wallMs(toMs - DAY_MS) : readPastTime(services, 'from', from);
   if (fromMs >= toMs) reject('from', '`from` must be before `to`');
   if (toMs - fromMs > limits.reportDays * DAY_MS)
-    reject('from', `\`from\` must be at most ${limits.reportDays} days before \`to\``);
+    reject('from', `the period must be at most ${limits.reportDays} days long`);
   if (job === undefined) return { fromMs, toMs, owner, prefix: caller?.jobs ?? '' };
   const { name } = findJob(services, job);
   if (!mayAccessJob(caller, name)) refuse('job_not_found');

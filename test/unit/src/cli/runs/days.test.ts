@@ -141,7 +141,9 @@ it('runs of a job for a month shows durations, even if all runs are stored', asy
   world.set('sync', { schedule: '0 0 2 * * *' });
   world.run('sync', '2027-05-02T02:00:00Z');
   const cli = await commandLineOf(world.api);
-  expect((await cli('runs', 'sync', '--since', '30d')).out).toMatch(/USUAL.* 1 min\n\n1 succeeded\n\nJOB /s);
+  expect((await cli('runs', 'sync', '--since', '30d')).out).toMatch(
+    /USUAL.* 1 min\n\nIn the exact .*: 1 succeeded\n\nJOB /s,
+  );
   expect((await cli('load', '--help')).out).toMatch(/suddenly.*--since/s);
 });
 
