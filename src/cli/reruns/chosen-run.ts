@@ -33,7 +33,10 @@ function findRun(runs: readonly Unrepeated[], given: string): Unrepeated {
   const named = runs.filter(({ id, run }) => given === id || given === run);
   const found = named.length > 0 ? named : runs.filter(hasTime);
   const [first] = found;
-  if (first === undefined) throw new CliError(`--only: no run that is not done has the ID or time ${visible(given)}`);
+  if (first === undefined)
+    throw new CliError(
+      `--only: no run that is not done has the ID or time ${visible(given)}. 'carillon status JOB' lists these runs. To drop a run that waits for the end of a pause: carillon jobs skip JOB --after-pause`,
+    );
   if (found.length === 1) return first;
   const choices = found.map(({ id, run, scheduled_at: at, params }) =>
     visible(`  --only ${wordOf(run || id || at)}  ${shownParams(params)}`.trimEnd()),
