@@ -4,7 +4,7 @@ import { stormOfPauses } from './support/pause-storm.ts';
 
 vi.setConfig({ testTimeout: 600_000 });
 
-/** With these seeds, the simulation detects all mutants whose names start with `pause-`. */
+/** With these seeds, the simulation detects all mutants whose names start with `pause-`, unless they name other tests. */
 const seeds = sampleOf([1, 3, 4, 5, 16]);
 
 describe('schedule pauses while leaders crash', () => {

@@ -248,3 +248,14 @@ it("carillon why doesn't answer with a later cycle of the same minute", async ()
   expect((await cli('why', 'c', new Date(minuteMs).toISOString())).out).toContain("\nDidn't run");
   expect((await cli('why', 'c', new Date(minuteMs + 20_000).toISOString())).out).toContain('\nSucceeded');
 });
+
+it('a job only runs once after its pause, even if this run fails and the leader repeats its command', () => {
+  const world = new FateWorld({ schedule: '@every 1h' });
+  const resume = world.pause();
+  world.tick();
+  resume();
+  expect(world.end('failed')).toHaveLength(1);
+  resume();
+  expect(world.drain()).toEqual([]);
+  expect(world.state.reader.list('schedulePauses')).toEqual([]);
+});
