@@ -8,7 +8,8 @@ import { isFirstAttempt } from '../runs/launch-rules.ts';
 import { forDueTime, isPart } from '../runs/purposes.ts';
 import { because } from '../runs/reasons.ts';
 import type { ParentEnd, Run, UnplacedWork } from '../runs/records.ts';
-import { activePauses, ignoresPauses, recordPaused } from './pause-rules.ts';
+import { activePauses, ignoresPauses } from './pause-rules.ts';
+import { recordPaused } from './paused-times.ts';
 import type { SchedulePause } from './records.ts';
 
 /* What a pause means for the runs that were already waiting when it began. */

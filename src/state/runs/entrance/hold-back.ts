@@ -3,7 +3,7 @@ import { awaitEndOfHold, holdCycle, holdDelivery } from '../../inbound/held-deli
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { recordPaused } from '../../pauses/pause-rules.ts';
+import { recordPaused } from '../../pauses/paused-times.ts';
 import { because } from '../reasons.ts';
 import type { Fate, StartRequest } from './requests.ts';
 import { canBeHeld, type Obstacle } from './rules.ts';

@@ -1,0 +1,74 @@
+import { assert } from '../../common/assert.ts';
+import type { Stamp } from '../../common/units.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import type { Change } from '../machine/changes.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import { recordAbsence } from '../runs/absences.ts';
+import { startedByParents, startedByWebhook } from '../runs/entrance/requests.ts';
+import type { DueTimes } from '../runs/history/outcome-ranges.ts';
+import { because } from '../runs/reasons.ts';
+import type { RunInput, RunParent, RunPurpose } from '../runs/records.ts';
+import { listEarlierDueTimes, listEarlierRun } from './earlier-runs.ts';
+import type { SchedulePause } from './records.ts';
+import { workAfterPause } from './run-after-pause.ts';
+
+interface PausedTimes extends DueTimes {
+  /** The parent runs that have triggered the job. Undefined if it is due by its own schedule. */
+  readonly follows?: readonly RunParent[];
+  /** What the run for the last of these times would have been for. */
+  readonly purpose: RunPurpose;
+  /** The due time after them, if there are several. */
+  readonly nextMs?: number;
+  /** The stamp of the run, if it had already begun. */
+  readonly runStamp?: Stamp;
+  /** Only if a webhook would have started the job. */
+  readonly input?: RunInput;
+}
+
+/**
+ * Records that the job has skipped due times because of these pauses. A single note contains all due times of a job
+ * during a pause. If several pauses apply, the oldest one's note is used. Returns whether the job runs afterwards.
+ */
+export function recordPaused(
+  ledger: Ledger,
+  job: JobRecord,
+  { follows, purpose, input, nextMs = 0, ...due }: PausedTimes,
+  pauses: readonly SchedulePause[],
+  out: Change[],
+): boolean {
+  const [pause] = pauses;
+  assert(pause !== undefined, 'a paused job must have a pause');
+  const before = ledger.pauses.pausedJob(pause, job.name);
+  const trigger =
+    input !== undefined
+      ? ({ cause: 'manual', startedBy: startedByWebhook } as const)
+      : follows === undefined
+        ? ({ cause: 'schedule' } as const)
+        : ({ cause: 'parent', startedBy: startedByParents(follows) } as const);
+  const reason = because('paused', pause.reason);
+  const absence = {
+    ...due,
+    ...trigger,
+    job: job.name,
+    kind: 'skipped',
+    reason,
+    isDue: true,
+  } as const;
+  const runsOnce = job.heartbeat === null && pauses.some(({ onResume }) => onResume === 'run-once');
+  const isOwed = before?.isOwed === true || runsOnce;
+  const ends = follows?.map((parent) => ({ endedAtMs: due.toMs, origins: [], ...parent }));
+  const added = { dueMs: due.toMs, isOwed, purpose, ...(input && { input }), ...(ends && { follows: ends }) };
+  // A run that was already waiting when the pause began may be recorded after later due times.
+  const [earlier, latest] = before !== undefined && before.dueMs > due.toMs ? [added, before] : [before, added];
+  listEarlierRun(ledger, job, earlier, workAfterPause(latest), out);
+  if (isOwed) listEarlierDueTimes(ledger, job, due, nextMs, out);
+  ledger.pauses.putPausedJob(pause, job.name, {
+    note: recordAbsence(ledger, absence, out, before?.note),
+    dueMs: latest.dueMs,
+    isOwed,
+    ...(latest.follows && { follows: latest.follows }),
+    ...(latest.purpose && { purpose: latest.purpose }),
+    ...(latest.input && { input: latest.input }),
+  });
+  return isOwed;
+}
