@@ -38,7 +38,7 @@ export const explainedJson = (reason: Reason) => ({
   manual: reason.request !== undefined || undefined,
 });
 
-/** What the state of a run that is not done leaves open. */
+/** Stopped and skipped runs are listed with the states `failed` and `missed`. These flags tell them apart. */
 export const listedMarks = {
   stopped: explained.stopped,
   skipped: optional({ ...flag, description: 'True if a pause has skipped the run.' }),

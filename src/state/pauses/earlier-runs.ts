@@ -14,7 +14,7 @@ import type { PausedJob } from './records.ts';
 
 /*
  * A job only runs once after a pause. If each of its runs counts, that run can't take the place of the earlier ones, so
- * they are listed as not done, and their children are blocked. A person has chosen the pause, so it opens no problem.
+ * they are listed as not done, and their children are blocked. The pause was intended, so no problem is opened.
  */
 
 const isListed = (ledger: Ledger, job: JobRecord, work: Pick<Work, 'eachCounts'>): boolean =>
@@ -64,7 +64,7 @@ export function listEarlierDueTimes(
   concludeAbsence(ledger, laterMs.length === 1 ? first : { ...first, laterMs: laterMs.slice(0, -1) }, out);
 }
 
-/** Called when a job starts. It then doesn't run again because of the pauses that have ended until this time. */
+/** Called when a job starts. Cancels its waiting runs from pauses that ended at or before `untilMs`. */
 export function forgetEndedPauses(
   ledger: Ledger,
   job: JobRecord,

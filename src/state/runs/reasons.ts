@@ -138,7 +138,7 @@ export const isSameReason = (a: Reason | undefined, b: Reason | undefined): bool
 export const isPause = (reason: Reason | undefined): boolean =>
   reason?.code === 'paused' || reason?.code === 'paused_by_failures';
 
-/** Whether work is listed as not done, while the history shows its run as skipped. */
+/** Whether a pause has skipped a run whose work is still needed. */
 export const isLeftByPause = (reason: Reason | undefined): boolean => reason?.code === 'left_by_pause';
 
 /** Whether a run has started, but not on all of its nodes. */

@@ -5,7 +5,10 @@ import { forDueTime } from '../purposes.ts';
 import type { UnrepeatedRun } from './records.ts';
 import { countUnlisted, limits } from './unrepeated-ledger.ts';
 
-/** Returns one record for due times that weren't done, and counts those that it can't name. `nextMs`: the due time after them. */
+/**
+ * Returns one record for due times that weren't done. Times that are unknown or exceed the limit are only counted.
+ * `nextMs` is the first due time after them.
+ */
 export function recordOfDueTimes<Common extends Pick<UnrepeatedRun, 'job' | 'recordedMs'>>(
   ledger: Ledger,
   of: Common,
