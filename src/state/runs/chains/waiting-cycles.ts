@@ -178,14 +178,9 @@ export class WaitingCycles {
   /** Stores the cycles, and for which parents the job waits now. */
   save(nowMs: WallMs): void {
     const { name, after } = this.#job;
-    const sinceMs = nowMs - runLimits.outcomeDays * 86_400_000;
-    const isOld = ({ endedAtMs }: ParentResult): boolean => endedAtMs < Math.min(sinceMs, nowMs - this.#withinMs);
+    this.#dropOld(nowMs);
     // Nobody repairs a cycle in which a job should have failed.
-    this.drop(
-      (cycle) =>
-        (cycle.results.every(isOld) && !this.#isOwed(cycle)) ||
-        (after?.on === 'failure' && !this.#isCurrent(cycle) && this.isComplete(cycle)),
-    );
+    this.drop((cycle) => after?.on === 'failure' && !this.#isCurrent(cycle) && this.isComplete(cycle));
     const surplus = this.#cycles.length - limits.cyclesPerJob;
     const byValue =
       surplus > 0
@@ -200,6 +195,27 @@ export class WaitingCycles {
     const job = this.#ledger.job(name) ?? this.#job;
     const waitsFor = this.#withExpiry(this.#waitsFor(), job.waitsFor?.expiresMs, nowMs);
     if (JSON.stringify(waitsFor) !== JSON.stringify(job.waitsFor)) this.#ledger.changeProgress(job, { waitsFor });
+  }
+
+  #dropOld(nowMs: WallMs): void {
+    const keptMs = Math.max(runLimits.outcomeDays * 86_400_000, this.#withinMs);
+    const isOldAt = ({ results }: Cycle, atMs: number): boolean =>
+      results.every((one) => one.endedAtMs < atMs - keptMs);
+    if (!this.#cycles.some((cycle) => isOldAt(cycle, nowMs))) return;
+    const awaitedMs = this.#ledger.hasRules(release010Level) ? this.#earliestAwaitedMs(nowMs) : nowMs;
+    const isUndecided = (cycle: Cycle): boolean => cycle.blocked === undefined && !this.isComplete(cycle);
+    this.drop((cycle) => isOldAt(cycle, isUndecided(cycle) ? awaitedMs : nowMs) && !this.#isOwed(cycle));
+  }
+
+  /**
+   * Returns the earliest time for which a parent may still report a result. Its run may hang, or wait in a pause until
+   * it is due again. If the other results were gone by then, the job would neither run nor be listed as blocked.
+   */
+  #earliestAwaitedMs(nowMs: WallMs): number {
+    const ancestors = this.#lines.flat();
+    const longestGapMs = Math.max(0, ...ancestors.map(currentGapMs));
+    const open = ancestors.flatMap((job) => this.#ledger.runs.openRunsOf(job));
+    return open.reduce((earliestMs, run) => Math.min(earliestMs, purposeOf(run)?.forMs ?? nowMs), nowMs - longestGapMs);
   }
 
   /** The results of the parents stay while the cycle is listed, or while a delivery is still on its way to the others. */
