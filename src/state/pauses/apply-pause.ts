@@ -10,7 +10,7 @@ import { resumeParts } from '../runs/absent-parts.ts';
 import { settleRun } from '../runs/entrance/enter-run.ts';
 import { forDueTime } from '../runs/purposes.ts';
 import { scheduleLimits } from '../schedules/limits.ts';
-import { forgetEndedPauses, listEarlierRun } from './earlier-runs.ts';
+import { forgetEndedPauses, keepLaterRun } from './earlier-runs.ts';
 import { NO_NOTE, type PausedJob, type SchedulePause } from './records.ts';
 import { workAfterPause } from './run-after-pause.ts';
 import { skipWaitingRuns } from './waiting-runs.ts';
@@ -84,8 +84,7 @@ function resumeJob(
     const before = ledger.pauses.pausedJob(other, name);
     // The job waits until the other pause ends, too. It then runs once, for the latest due time that it has skipped
     // during one of the pauses.
-    const [earlier, latest] = before !== undefined && before.dueMs > paused.dueMs ? [paused, before] : [before, paused];
-    listEarlierRun(ledger, job, earlier, workAfterPause(latest), out);
+    const latest = keepLaterRun(ledger, job, before, paused, out);
     ledger.pauses.putPausedJob(other, name, { ...latest, note: before?.note ?? NO_NOTE, isOwed: true });
     return null;
   }

@@ -11,11 +11,14 @@ import type { Work, WorkRef } from '../runs/records.ts';
 import { recordOfDueTimes } from '../runs/unrepeated/due-times.ts';
 import { eachCounts } from '../runs/unrepeated/latest-only.ts';
 import type { PausedJob } from './records.ts';
+import { workAfterPause } from './run-after-pause.ts';
 
 /*
  * A job only runs once after a pause. If each of its runs counts, that run can't take the place of the earlier ones, so
  * they are listed as not done, and their children are blocked. The pause was intended, so no problem is opened.
  */
+
+type PausedRun = Omit<PausedJob, 'note'>;
 
 const isListed = (ledger: Ledger, job: JobRecord, work: Pick<Work, 'eachCounts'>): boolean =>
   eachCounts(job, work) && ledger.hasRules(release010Level);
@@ -28,10 +31,10 @@ const leftByPause = ({ lastStampNs }: Ledger, { name }: JobRecord, dueMs: WallMs
   }) as const;
 
 /** Called when other work takes the place of the run that has waited for the end of a pause. */
-export function listEarlierRun(
+function listEarlierRun(
   ledger: Ledger,
   job: JobRecord,
-  earlier: Omit<PausedJob, 'note'> | undefined,
+  earlier: PausedRun | undefined,
   successor: WorkRef,
   out: Change[],
 ): void {
@@ -47,6 +50,20 @@ export function listEarlierRun(
     ...(input && { input }),
   };
   concludeAbsence(ledger, run, out);
+}
+
+/** Returns the run that is due later, and lists the other one. */
+export function keepLaterRun(
+  ledger: Ledger,
+  job: JobRecord,
+  stored: PausedRun | undefined,
+  added: PausedRun,
+  out: Change[],
+): PausedRun {
+  // A run that was already waiting when the pause began may be recorded after later due times.
+  const [earlier, later] = stored !== undefined && stored.dueMs > added.dueMs ? [added, stored] : [stored, added];
+  listEarlierRun(ledger, job, earlier, workAfterPause(later), out);
+  return later;
 }
 
 /** Lists all but the last of several due times that are recorded together. `nextMs`: the due time after them. */

@@ -8,9 +8,8 @@ import { startedByParents, startedByWebhook } from '../runs/entrance/requests.ts
 import type { DueTimes } from '../runs/history/outcome-ranges.ts';
 import { because } from '../runs/reasons.ts';
 import type { RunInput, RunParent, RunPurpose } from '../runs/records.ts';
-import { listEarlierDueTimes, listEarlierRun } from './earlier-runs.ts';
+import { keepLaterRun, listEarlierDueTimes } from './earlier-runs.ts';
 import type { SchedulePause } from './records.ts';
-import { workAfterPause } from './run-after-pause.ts';
 
 interface PausedTimes extends DueTimes {
   /** The parent runs that have triggered the job. Undefined if it is due by its own schedule. */
@@ -58,9 +57,7 @@ export function recordPaused(
   const isOwed = before?.isOwed === true || runsOnce;
   const ends = follows?.map((parent) => ({ endedAtMs: due.toMs, origins: [], ...parent }));
   const added = { dueMs: due.toMs, isOwed, purpose, ...(input && { input }), ...(ends && { follows: ends }) };
-  // A run that was already waiting when the pause began may be recorded after later due times.
-  const [earlier, latest] = before !== undefined && before.dueMs > due.toMs ? [added, before] : [before, added];
-  listEarlierRun(ledger, job, earlier, workAfterPause(latest), out);
+  const latest = keepLaterRun(ledger, job, before, added, out);
   if (isOwed) listEarlierDueTimes(ledger, job, due, nextMs, out);
   ledger.pauses.putPausedJob(pause, job.name, {
     note: recordAbsence(ledger, absence, out, before?.note),
