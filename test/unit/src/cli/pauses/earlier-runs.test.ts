@@ -89,6 +89,33 @@ it.each(['a', 'b'])('if a user has done a skipped run of %s by hand, only the ne
   expect([doneFor(world, paused), doneFor(world, 'c')]).toEqual([dueTimes.slice(1), dueTimes]);
 });
 
+it.each(['allow', 'queue'])('does each due time once if a run hangs beyond the pause: %s', (concurrency) => {
+  const world = new FateWorld({ ...counting, concurrency });
+  world.tick();
+  const hangingMs = world.state.nowMs;
+  expect(world.running()).toHaveLength(1);
+  const resume = world.pause();
+  const dueTimes = runCycles(world, []);
+  resume();
+  world.pass(10 * 86_400_000);
+  world.drain();
+  world.rerun();
+  world.drain();
+  expect(doneFor(world, 'a')).toEqual([hangingMs, ...dueTimes]);
+});
+
+it('with forbid, the last due time of a pause stays skipped if an earlier run still hangs', async () => {
+  const world = new FateWorld({ ...counting, concurrency: 'forbid' });
+  const cli = await commandLineOf(world);
+  world.tick();
+  expect(world.running()).toHaveLength(1);
+  const resume = world.pause();
+  world.tick();
+  resume();
+  expect((await cli('runs', 'a')).out).toMatch(/^1 skipped$/m);
+  expect(world.drain()).toHaveLength(1);
+});
+
 it('lists the earlier due time if two pauses overlap', () => {
   const world = new FateWorld(counting);
   const endFirst = world.pause();
