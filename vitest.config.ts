@@ -42,19 +42,23 @@ const projectOf = (file: string): string => {
   if (readFileSync(path.join(folder, file), 'utf8').includes('vi.mock(')) return 'mocked';
   // This test measures the heap, so it also needs a process without the objects of other tests.
   if (file === 'unit/src/runtime/heap.test.ts') return 'mocked';
+  // This test needs the memory limits of threads, which V8's flags would override.
+  if (file === 'unit/src/runtime/threads.test.ts') return 'programs';
   if (file.startsWith('web/')) return 'web';
   if (/^(?:cluster|api|conformance)\//.test(file)) return 'nodes';
   return /^unit\/(?:actors\/executor|src\/executors|src\/http|test\/runner)\//.test(file) ? 'programs' : 'functions';
 };
+/** Simulations and unit tests create many short-lived objects. With more space for these, V8 collects garbage less often. */
+const largeYoungGeneration = ['--max-semi-space-size=64'];
 /** In the order in which they start. */
 const projects: Readonly<Record<string, TestProjectInlineConfiguration['test']>> = {
-  simulations: { isolate: !isSample },
+  simulations: { isolate: !isSample, execArgv: largeYoungGeneration },
   // On a busy machine, a single step in a browser may take seconds.
   web: { isolate: false, testTimeout: 300_000, hookTimeout: 120_000 },
   nodes: { isolate: false },
   programs: { isolate: false },
   mocked: {},
-  functions: { isolate: false },
+  functions: { isolate: false, execArgv: largeYoungGeneration },
 };
 
 /** Runs the files of each project in one block, so that they can share processes, and the longest ones first. */
