@@ -15,6 +15,7 @@ import { because } from '../../../../../src/state/runs/reasons.ts';
 import { noteOf } from '../../../../../src/state/runs/records.ts';
 import { converted } from '../../../../simulation/support/decisions.ts';
 import { readRecordings } from '../../../../simulation/support/previous-release.ts';
+import { isSample } from '../../../../support/sample.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
 import { NODE, StateHarness } from '../../../../support/state/state-harness.ts';
 
@@ -60,15 +61,17 @@ function countWrites(work: () => void): number {
   return writes;
 }
 
-it('an outage of 10,000 jobs is one problem, costs each failure at most three writes, and other launches none', {
+const manyJobs = isSample ? 2_000 : 10_000;
+
+it(`an outage of ${manyJobs} jobs is one problem, costs each failure at most three writes, and other launches none`, {
   timeout: 180_000,
 }, () => {
   const healthy = create(100, 'healthy');
-  const names = create(10_000);
+  const names = create(manyJobs);
   runAll(healthy, 'success');
   const usual = countWrites(() => runAll(healthy, 'success'));
   const failing = countWrites(() => runAll(names, 'failed'));
-  expect(openProblems(state.reader)).toMatchObject([{ jobs: 10_000, openJobs: 10_000 }]);
+  expect(openProblems(state.reader)).toMatchObject([{ jobs: manyJobs, openJobs: manyJobs }]);
   expect(failing / names.length).toBeLessThanOrEqual(usual / healthy.length + 3);
   expect(countWrites(() => runAll(healthy, 'success'))).toBe(usual);
   runAll(names, 'success');
