@@ -52,7 +52,7 @@ function listEarlierRun(
   concludeAbsence(ledger, run, out);
 }
 
-/** Returns the run that is due later, and lists the other one. */
+/** Returns the later of two paused runs. If each run of the job counts, the earlier one is listed as not done. */
 export function keepLaterRun(
   ledger: Ledger,
   job: JobRecord,

@@ -14,7 +14,7 @@ import type { SchedulePause } from './records.ts';
 interface PausedTimes extends DueTimes {
   /** The parent runs that have triggered the job. Undefined if it is due by its own schedule. */
   readonly follows?: readonly RunParent[];
-  /** What the run for the last of these times would have been for. */
+  /** The purpose of the run that was skipped at the last of these due times. */
   readonly purpose: RunPurpose;
   /** The due time after them, if there are several. */
   readonly nextMs?: number;

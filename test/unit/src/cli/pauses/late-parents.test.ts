@@ -58,7 +58,7 @@ class JoinWorld extends FateWorld {
 }
 
 describe.each(['late', 'next-step'])('a job that waits for %s for longer than the history is kept', (lastStep) => {
-  // Jobs that are due together start in the order of the keys.
+  // The two cases differ in which parent starts first: the one that is named first.
   it.each([
     { late: 30, punctual: 30 },
     { punctual: 30, late: 30 },
@@ -94,7 +94,7 @@ it('blocks a monthly job whose daily parent is paused for two weeks, also if onl
   expect(world.notDone('report')).toEqual(['blocked']);
 });
 
-it('drops the results for which no run of the other parent can follow', () => {
+it('deletes old results of one parent if the other parent has skipped these days', () => {
   const world = new JoinWorld({ late: 1, punctual: 1 }, 'late');
   world.runUntil(1);
   world.ask('POST', '/v1/schedule-pauses', { selector: { names: ['late'] }, until: '4000h', on_resume: 'skip' });
