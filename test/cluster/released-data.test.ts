@@ -114,6 +114,7 @@ it.each([
   { release: '567da8ef', job: 'secret' },
   { release: '99884471', job: 'secret' },
   { release: 'c1f810b07', job: 'secret' },
+  { release: 'a773620d0', job: 'secret' },
 ])('a data directory of release $release opens completely', { timeout: 120_000 }, async ({ release, job }) => {
   const recording = path.join(recordings, release);
   const recorded: Readonly<Record<string, unknown>> = JSON.parse(
@@ -149,6 +150,7 @@ it.each([
   ['09219287', [23, 24, 25]],
   ['567da8ef', [23, 24, 25]],
   ['c1f810b07', [27, 28, 29]],
+  ['a773620d0', [29, 30, 31]],
 ])(
   'a backfill and a planned run continue after an upgrade from release %s',
   {

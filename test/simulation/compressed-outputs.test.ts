@@ -1,16 +1,14 @@
 import { expect, it } from 'vitest';
 import { jobName } from '../../src/common/units.ts';
-import { commandLevel, oldestLevel } from '../../src/state/machine/command-levels.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { hasSucceeded } from '../../src/state/runs/run-results.ts';
 import { Fleet } from './support/fleet.ts';
 import { storeOf } from './support/upgraded-fleet.ts';
 
 it.each([false, true])(
-  'outputs are only compressed when all servers can read them (with etcd: %s)',
+  'each server stores a long output compressed, and reads it unchanged (with etcd: %s)',
   (isInEtcd) => {
-    let level = oldestLevel;
-    const fleet = new Fleet(1, { servers: 3, agents: 1, isInEtcd, levelOf: () => level });
+    const fleet = new Fleet(1, { servers: 3, agents: 1, isInEtcd });
     const output = 'one more line\n'.repeat(1_000);
     const job = {
       name: 'a',
@@ -31,14 +29,7 @@ it.each([false, true])(
       });
       return new Set(stored.map(({ compressedBytes }) => compressedBytes !== undefined));
     };
-    expect(compressionAfter(5_000)).toEqual(new Set([false]));
-    level = commandLevel;
-    for (const server of fleet.servers) {
-      server.crash();
-      server.node.start();
-      fleet.simulation.runFor(5_000);
-    }
-    expect(compressionAfter(10_000)).toEqual(new Set([false, true]));
+    expect(compressionAfter(5_000)).toEqual(new Set([true]));
   },
   120_000,
 );

@@ -28,7 +28,6 @@ import type { CalendarRecord } from '../../../src/state/calendars/records.ts';
 import { draftOfStored } from '../../../src/state/jobs/definition/job-json.ts';
 import { validateJob } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
-import { release010Level } from '../../../src/state/machine/command-levels.ts';
 import type { ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import { stateMachineLimits } from '../../../src/state/machine/limits.ts';
 import { compressOutput } from '../../../src/state/outputs/compressed-outputs.ts';
@@ -369,8 +368,7 @@ export class BackupRestore {
   }
 
   #compressed(item: Extract<ImportItem, { readonly type: 'execution' }>): ImportItem {
-    const isSupported = (this.#services.state.single('ruleLevel') ?? 0) >= release010Level;
-    const compressed = isSupported ? compressOutput(item.output) : null;
+    const compressed = compressOutput(item.output);
     if (compressed === null) return item;
     return {
       ...item,

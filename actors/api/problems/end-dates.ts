@@ -1,7 +1,6 @@
 import type { WallMs } from '../../../src/common/units.ts';
 import { jobName } from '../../../src/common/units.ts';
 import { endDateOf, isNearEnd, isShortLived } from '../../../src/security/lifetimes.ts';
-import { release010Level } from '../../../src/state/machine/command-levels.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { endDateTags } from '../../../src/state/nodes/targets.ts';
 import { causeOf } from '../../../src/state/problems/causes.ts';
@@ -25,8 +24,7 @@ export class EndDates {
 
   /** Returns what differs from the open problems. */
   findChanges(open: readonly Problem[], members: readonly ClusterMember[], nowMs: WallMs): readonly ReportFinding[] {
-    if (Math.abs(nowMs - this.#searchedMs) < SEARCH_MS || (this.#state.single('ruleLevel') ?? 0) < release010Level)
-      return [];
+    if (Math.abs(nowMs - this.#searchedMs) < SEARCH_MS) return [];
     this.#searchedMs = nowMs;
     const known = new Map(open.filter(({ cause }) => cause.code === 'end_date').map(({ cause }) => [cause.key, cause]));
     const found = [

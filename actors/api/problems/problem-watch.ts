@@ -9,7 +9,6 @@ import {
   wallMsOf,
 } from '../../../src/common/units.ts';
 import type { MetricsSource } from '../../../src/runtime/counters.ts';
-import { release010Level } from '../../../src/state/machine/command-levels.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { outboundTag, tagsWithName, uploadErrorTag } from '../../../src/state/nodes/targets.ts';
 import { findExpiredJobs, waitsForNode } from '../../../src/state/problems/apply-findings.ts';
@@ -172,8 +171,7 @@ export class ProblemWatch {
   #checkHosts(stored: readonly ProblemWithJobs[], done: (findings: readonly ReportFinding[]) => void): void {
     const { state, activeWork, nowMs } = this.#sources;
     const open = stored.map(({ problem }) => problem);
-    if ((state.single('ruleLevel') ?? 0) < release010Level) done([]);
-    else activeWork.waiting(null, (waiting) => done(findRefusingHosts(state, open, waiting, nowMs())));
+    activeWork.waiting(null, (waiting) => done(findRefusingHosts(state, open, waiting, nowMs())));
   }
 
   /** All servers store the same data, so the leader only looks at its own disk. */

@@ -22,10 +22,10 @@ import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
-import { oldestLevel, release010Level } from '../../../src/state/machine/command-levels.ts';
+import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import { type Chooser, kubernetesTag, neededTags, outboundTag, type Worker } from '../../../src/state/nodes/targets.ts';
-import { compressOutput, inflated } from '../../../src/state/outputs/compressed-outputs.ts';
+import { compressOutput } from '../../../src/state/outputs/compressed-outputs.ts';
 import { calledHost } from '../../../src/state/runs/called-hosts.ts';
 import type { FinishItem, MissedItem, ProgressItem, ReassignItem } from '../../../src/state/runs/command-fields.ts';
 import { readableBy } from '../../../src/state/runs/execution-result.ts';
@@ -484,8 +484,7 @@ export class DispatcherCore {
     const { begunAtNs, host } = execution;
     const durationMs = Math.max(0, Number(finished.finishedAtNs - finished.startedAtNs) / 1e6);
     if (host !== undefined) this.#nodes.of(execution.start.node).load.callEnded(host, durationMs, now.monoMs);
-    if (host !== undefined && this.#level >= release010Level)
-      this.#holds.callEnded(now, host, execution.start, finished, out);
+    if (host !== undefined) this.#holds.callEnded(now, host, execution.start, finished, out);
     this.#executions.advance(execution, 'ending');
     const ended = begunAtNs === null ? finished : { ...finished, startedAtNs: begunAtNs };
     execution.ended = ended;
@@ -553,7 +552,7 @@ export class DispatcherCore {
       isNodeWaiting: isStopping || worker?.maxExecutions !== undefined,
       isFollowed: this.#isFollowed(id),
     });
-    const compressed = this.#level >= release010Level ? compressOutput(item.output) : null;
+    const compressed = compressOutput(item.output);
     const proposed = compressed === null ? item : withFields(item, compressed);
     this.#ends.add(now.monoMs, readableBy(this.#level, proposed), isUrgent || execution.isRecordedLost);
     execution.ended = null;
@@ -592,8 +591,7 @@ export class DispatcherCore {
       // The log refuses these items if an offline server runs an older release that can't decode all of their fields.
       // They are then proposed again without the newer fields.
       const { items } = command;
-      const readable =
-        refusal === 'servers_too_old' ? items.map((item) => readableBy(oldestLevel, inflated(item))) : items;
+      const readable = refusal === 'servers_too_old' ? items.map((item) => readableBy(oldestLevel, item)) : items;
       if (isRefused) this.#ends.requeue(now.monoMs, readable);
       else this.#lateResultsRecorded(items, out);
     } else if (command.type === 'reassign' && isRefused) this.#reassignments.requeue(now.monoMs, command.items);
@@ -713,7 +711,7 @@ export class DispatcherCore {
 
   /** Whether the node may return a call. A user who has requested the run may be following this very attempt. */
   #takesBack({ host, start }: OpenExecution): boolean {
-    if (host === undefined || this.#level < release010Level) return false;
+    if (host === undefined) return false;
     return (
       start.cause !== 'manual' ||
       (this.#stored.get('runs', keyOfRun(start.job, start.runStamp))?.startedBy?.how ?? 'request') !== 'request'

@@ -2,7 +2,6 @@ import { type JobName, jobName, type WallMs, wallMs } from '../../../src/common/
 import type { DeliveryEnd } from '../../../src/notifications/outbox.ts';
 import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
 import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
-import { release010Level } from '../../../src/state/machine/command-levels.ts';
 import { scanInSlices } from '../../../src/state/machine/table-slices.ts';
 import { WEEKLY_SUMMARY } from '../../../src/state/problems/apply-told.ts';
 import { jobOfCause, withoutJobNames } from '../../../src/state/problems/causes.ts';
@@ -73,7 +72,7 @@ export class WeeklySummary {
     const { state, labelOf, recipients } = this.#sources;
     const people = this.#sources.defaultListeners().filter(({ isPerson }) => isPerson);
     if (people.length === 0 || nowMs < this.#notBeforeMs) return null;
-    const isOn = (state.single('ruleLevel') ?? 0) >= release010Level && state.single('hasWeeklySummary') !== false;
+    const isOn = state.single('hasWeeklySummary') !== false;
     const { times } = labelOf(jobName(''));
     if (!isOn || times === null) return null;
     const dueMs = nowMs - ((nowMs + times.zone.offsetMs(nowMs) - FIRST_DUE_MS) % WEEK_MS);

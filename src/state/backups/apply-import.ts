@@ -7,7 +7,6 @@ import { applySetJobUrl } from '../inbound/job-urls.ts';
 import { applySetJob, jobSchedule, putAndNotify } from '../jobs/apply-job.ts';
 import type { FormerName } from '../jobs/history-records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import type { CommandResult, ImportRefusal } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { OverlayTable } from '../machine/overlay.ts';
@@ -91,7 +90,7 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
     }
   }
   for (const name of new Set(command.items.flatMap(jobOfHistory))) {
-    deriveFromPastRuns(ledger, name, command.nowMs, command.hasLists === true && ledger.hasRules(release010Level));
+    deriveFromPastRuns(ledger, name, command.nowMs, command.hasLists === true);
     const job = ledger.job(name);
     if (job !== undefined) recordPastTroubles(ledger, job, command.nowMs, []);
   }
@@ -293,7 +292,6 @@ function importClockChange(ledger: Ledger, index: LogIndex, rule: ClockChangeRul
   if (clockChange !== rule && !isClockChangeChosen) setClockChange(ledger, index, rule, true, out);
 }
 
-/** Servers of the previous release ignore these settings. */
 function importLaterSettings(
   ledger: Ledger,
   index: LogIndex,
@@ -301,7 +299,6 @@ function importLaterSettings(
   out: Change[],
 ): void {
   const { overlay, timezone } = ledger;
-  if (!ledger.hasRules(release010Level)) return;
   const rule = catchupWindow ?? 'minute';
   if (catchupWindowOf(timezone) !== rule && timezone?.catchupWindow?.isChosen !== true)
     setCatchupWindow(ledger, index, rule, true, out);

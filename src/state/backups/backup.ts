@@ -20,7 +20,6 @@ import type { JobRecord } from '../jobs/records.ts';
 import type { Backup, BackupOrigin } from '../machine/reads.ts';
 import { StoredTables } from '../machine/stored-tables.ts';
 import { type OutboundRecord, outboundRecord } from '../nodes/records.ts';
-import { defaultRecipientsIn } from '../notifications/default-recipients.ts';
 import { plainOutput } from '../outputs/compressed-outputs.ts';
 import type { SchedulePause } from '../pauses/records.ts';
 import { pausedJobKey } from '../pauses/schedule-pauses.ts';
@@ -39,7 +38,7 @@ import { type BackedUpWork, backedUpWork } from '../runs/unrepeated/saved-record
 import { catchupWindowOf } from '../schedules/catchup.ts';
 import { type SecretRecord, secretRecord } from '../secrets/records.ts';
 import { deliveriesOf, workOf } from './export-work.ts';
-import { jobForPreviousRelease, runForPreviousRelease, workForPreviousRelease } from './previous-format.ts';
+import { runForPreviousRelease, workForPreviousRelease } from './previous-format.ts';
 import {
   type BackedUpDelivery,
   type BackedUpPool,
@@ -416,9 +415,8 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
       yield null;
       continue;
     }
-    const written = isPrevious ? jobForPreviousRelease(stored, defaultRecipientsIn(snapshot)) : stored;
-    const days = isPrevious ? {} : { days: snapshot.list('jobDays', `${stored.name}\0`).flat() };
-    yield writer.frame(frameKinds.job, jobFields(encodeJob(written), { ...attachmentsOf(stored.name), ...days }));
+    const days = snapshot.list('jobDays', `${stored.name}\0`).flat();
+    yield writer.frame(frameKinds.job, jobFields(encodeJob(stored), { ...attachmentsOf(stored.name), days }));
     yield* historyFrames(snapshot, writer, stored, isPrevious);
     for (const run of plansOf(snapshot, stored.name))
       yield runFrame(writer, isPrevious ? runForPreviousRelease(run) : run);

@@ -18,7 +18,7 @@ import { type PreviousExecution, previousNote } from '../conversion/previous-rec
 import { jobLevel } from '../jobs/command-fields.ts';
 import { submittedJob } from '../jobs/job-codec.ts';
 import { wallMs } from '../machine/command-fields.ts';
-import { oldestLevel, release010Level } from '../machine/command-levels.ts';
+import { oldestLevel } from '../machine/command-levels.ts';
 import type { RecordCodec } from '../machine/table-row.ts';
 import { tables } from '../machine/tables.ts';
 import { outboundRecord } from '../nodes/records.ts';
@@ -81,11 +81,7 @@ export const importFields = record({
 });
 export type Import = Static<typeof importFields>;
 
-export function importLevel(item: ImportItem): number {
-  if (item.type === 'job') return jobLevel(item.job);
-  if (item.type === 'execution') return item.record.compressedBytes === undefined ? oldestLevel : release010Level;
-  return item.type === 'pool' && item.rate !== undefined ? release010Level : oldestLevel;
-}
+export const importLevel = (item: ImportItem): number => (item.type === 'job' ? jobLevel(item.job) : oldestLevel);
 
 /** What all batches of a restore have in common. */
 export type ImportSource = Pick<Import, 'lastStamp' | 'hasLists'>;

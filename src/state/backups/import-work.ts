@@ -1,7 +1,6 @@
 import { stamp, type WallMs, wallNsOf } from '../../common/units.ts';
 import { addDelivery, deliveryOf, stateOfWork } from '../inbound/deliveries.ts';
 import type { Change } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import { type Ledger, raiseHighWater } from '../machine/ledger.ts';
 import { recordPastTroubles } from '../problems/past-troubles.ts';
 import { passOn } from '../runs/chains/apply-after.ts';
@@ -18,7 +17,7 @@ import type { BackedUpDelivery, RestoreGap } from './records.ts';
 export function importWork(ledger: Ledger, work: BackedUpWork, nowMs: WallMs): void {
   restoreWork(ledger, work, nowMs);
   const job = ledger.job(work.job);
-  if (job === undefined || !work.isFirst || work.health === undefined || !ledger.hasRules(release010Level)) return;
+  if (job === undefined || !work.isFirst || work.health === undefined) return;
   const restored = ledger.changeProgress(job, work.health);
   if (restored.status !== job.status) recordPastTroubles(ledger, restored, nowMs, []);
 }

@@ -1,6 +1,3 @@
-import { jobLimits } from '../jobs/limits.ts';
-import type { JobRecord } from '../jobs/records.ts';
-import { namesDefault, recipientsOfJob } from '../notifications/job-recipients.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
 import { isNotDone } from '../runs/reason-rows.ts';
 import { because, type Reason, reasonCodes } from '../runs/reasons.ts';
@@ -9,7 +6,7 @@ import type { BackedUpWork } from '../runs/unrepeated/saved-records.ts';
 
 /* The previous release ignores fields that it doesn't know, but rejects unknown values. */
 
-const newerReasons: ReadonlySet<string> = new Set(reasonCodes.slice(reasonCodes.indexOf('retry_may_be_ignored') + 1));
+const newerReasons: ReadonlySet<string> = new Set(reasonCodes.slice(reasonCodes.indexOf('left_by_pause') + 1));
 
 export const runForPreviousRelease = <Some extends Pick<Run, 'reason'>>(run: Some): Some =>
   run.reason === undefined ? run : { ...run, reason: reasonForPreviousRelease(run.reason) };
@@ -23,10 +20,3 @@ const reasonForPreviousRelease = (reason: Reason): Reason =>
   newerReasons.has(reason.code)
     ? { ...because('refused', reasonText(reason)), ...(isNotDone(reason) && { isOwed: true }) }
     : reason;
-
-/** The previous release doesn't know the recipient `default`, so the job gets the current default recipients instead. */
-export function jobForPreviousRelease(job: JobRecord, defaults: readonly string[]): JobRecord {
-  if (job.notify === null || !namesDefault(job)) return job;
-  const to = recipientsOfJob(job, defaults).slice(0, jobLimits.recipientsPerJob);
-  return { ...job, notify: { ...job.notify, to } };
-}

@@ -19,20 +19,23 @@ import { withPurpose } from './convert-runs.ts';
 import { waitsForOfEnds } from './previous-parent-ends.ts';
 
 const RELEASE_08_FORMAT = 4;
+const RELEASE_010_FORMAT = 6;
 
 /** Adds to the next jobs what earlier releases don't store. After the last one, marks the state as converted. */
 export function completeJobs(store: Store, origin: number, zones?: ZoneSource): ConversionStep {
   const reader = new StateReader(store);
   const ledger = new Ledger(reader, zones);
   const nowMs = wallMsOf(ledger.lastStampNs);
-  const hasPurposes = (reader.meta().format ?? 0) >= RELEASE_08_FORMAT;
+  const format = reader.meta().format ?? 0;
+  const hasPurposes = format >= RELEASE_08_FORMAT;
+  const hasDays = format >= RELEASE_010_FORMAT;
   const names = reader.jobNamesAfter(reader.single('convertedJob') ?? '', limits.jobsPerStep);
   let [jobs, records] = [0, 0];
   for (const name of names) {
     if (records >= limits.recordsPerStep) break;
     records += hasPurposes ? 1 : completeJob(ledger, name, nowMs);
     const job = ledger.job(name);
-    if (job !== undefined) records += beginDays(ledger, job, nowMs);
+    if (job !== undefined && !hasDays) records += beginDays(ledger, job, nowMs);
     if (job !== undefined && reader.single('lacksProblems'))
       recordPastTroubles(
         ledger,

@@ -9,7 +9,6 @@ import { goDurationMs } from '../../encoding/go-text.ts';
 import { hasDueTimes } from '../../schedule/kinds.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { recordSkippedRun } from '../runs/absences.ts';
 import type { NewRun } from '../runs/entrance/requests.ts';
@@ -127,8 +126,7 @@ export function takeDueTime(
   if (purpose !== undefined) return { cause: 'schedule', scheduledAtMs: purpose.forMs, purpose };
   // A job that was late, or was started again after a failure, has now done the work of its last due time.
   const lastMs = wallMs(Math.max(job.highWaterMs, earlyDueMs));
-  const isIgnored = job.disabled && ledger.hasRules(release010Level);
-  const isForLast = nowMs - offsetMs === lastMs && !isIgnored;
+  const isForLast = nowMs - offsetMs === lastMs && !job.disabled;
   const missed = isForLast ? findUnrepeated(ledger.runs.reads, job, forDueTime(lastMs)) : undefined;
   const startedBy = { how: missed === undefined ? 'ping' : 'late_ping', who: '' } as const;
   const repair = missed && repeating(missed.purpose);

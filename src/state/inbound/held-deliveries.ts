@@ -2,7 +2,6 @@ import { assert } from '../../common/assert.ts';
 import { type JobName, stamp, type WallNs } from '../../common/units.ts';
 import { adoptDeliveries } from '../conversion/previous-deliveries.ts';
 import type { Change } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { awaitEndOfPause } from '../pauses/pause-rules.ts';
 import type { SchedulePause } from '../pauses/records.ts';
@@ -35,14 +34,11 @@ export function holdDelivery(
 type ChildRun = Pick<NewRun, 'job' | 'cause' | 'purpose' | 'ignoresPauses'>;
 
 /** A cycle is owed like the delivery that has begun it. */
-export const isDeliveredCycle = (ledger: Ledger, { cause, purpose }: ChildRun): boolean =>
-  cause === 'parent' && purpose !== undefined && sourceOf(purpose) === 'delivery' && ledger.hasRules(release010Level);
+export const isDeliveredCycle = ({ cause, purpose }: ChildRun): boolean =>
+  cause === 'parent' && purpose !== undefined && sourceOf(purpose) === 'delivery';
 
 export const canHoldCycle = (ledger: Ledger, run: ChildRun): boolean =>
-  isDeliveredCycle(ledger, run) &&
-  !isPart(run.purpose) &&
-  run.ignoresPauses !== true &&
-  hasRoomForDelivery(ledger, run.job, 0);
+  isDeliveredCycle(run) && !isPart(run.purpose) && run.ignoresPauses !== true && hasRoomForDelivery(ledger, run.job, 0);
 
 /** Lets such a cycle wait among the job's own deliveries. */
 export function holdCycle(ledger: Ledger, job: JobName, cycle: NonNullable<Delivery['cycle']>, nowNs: WallNs): void {

@@ -2,7 +2,6 @@ import { assert } from '../../common/assert.ts';
 import type { JobName, WallNs } from '../../common/units.ts';
 import { wallMsOf } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { childrenOf } from '../runs/chains/after.ts';
 import { enterRun } from '../runs/entrance/enter-run.ts';
@@ -29,7 +28,7 @@ export function continueDeliveries(ledger: Ledger, out: Change[], first: number,
 /** As for a job's own deliveries, each arrival moves the line up if runs may overlap. */
 function moveChildrenUp(ledger: Ledger, name: JobName, nowNs: WallNs, out: Change[]): void {
   const parent = ledger.job(name);
-  if (parent?.dependentJobs == null || !ledger.hasRules(release010Level)) return;
+  if (parent?.dependentJobs == null) return;
   for (const child of childrenOf(ledger, parent))
     if (child.heldDeliveries > 0 && !isExclusive(child)) releaseOldest(ledger, child.name, nowNs, out);
 }

@@ -22,7 +22,6 @@ import { recountDeliveries } from '../inbound/deliveries.ts';
 import { catchupOf } from '../inbound/grace.ts';
 import { forgetInbound, restoreUrl } from '../inbound/job-records.ts';
 import type { Change, JobChange, JobSchedule } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, type Refused, refused } from '../machine/command-results.ts';
 import { type Ledger, recountJob } from '../machine/ledger.ts';
 import { neededTags } from '../nodes/targets.ts';
@@ -112,7 +111,7 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
     lastDisabled: disabledPeriod(stored, submitted.disabled, command.nowMs),
     quarantine: null,
   });
-  if (stored === undefined && command.jobId !== undefined) Object.assign(computed, withoutGrace(ledger, command));
+  if (stored === undefined && command.jobId !== undefined) Object.assign(computed, withoutGrace(command));
   const job = jobRecordOf(submitted, computed, computed);
   // If a deleted job had the same name, its executions may still be running. They are then counted again.
   const isRepaired = stored === undefined ? ledger.runs.openRuns(job.name, 1).length > 0 : stored.quarantine !== null;
@@ -245,10 +244,10 @@ function timingFields(command: SetJob, index: LogIndex, stored: JobRecord | unde
 }
 
 /** The grace period of `@after` is for new jobs. A job whose deletion is undone would otherwise run a second time. */
-function withoutGrace(ledger: Ledger, { job, next, nowMs }: SetJob): Partial<JobRecord> {
+function withoutGrace({ job, next, nowMs }: SetJob): Partial<JobRecord> {
   const isInGrace =
     kindOfSchedule(job.schedule) === scheduleKinds.at && next != null && wallMsOfInstant(next) <= nowMs + 1;
-  return isInGrace && ledger.hasRules(release010Level) ? { anchorMs: wallMs(0), next: ZERO_INSTANT } : {};
+  return isInGrace ? { anchorMs: wallMs(0), next: ZERO_INSTANT } : {};
 }
 
 const hasExpired = ({ expiresAt }: JobDefinition, nowMs: WallMs): boolean =>
@@ -376,10 +375,7 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
     else {
       // If the deletion is undone, the run must not succeed without the nodes on which it hasn't started.
       const dropped = work.flatMap(({ runStamp, node }) => (runStamp === run.runStamp && node !== null ? node : []));
-      const absent =
-        dropped.length > 0 && ledger.hasRules(release010Level)
-          ? { absentNodes: [...(run.absentNodes ?? []), ...dropped] }
-          : {};
+      const absent = dropped.length > 0 ? { absentNodes: [...(run.absentNodes ?? []), ...dropped] } : {};
       ledger.runs.put({ ...run, pending, ...absent });
     }
   }

@@ -2,17 +2,17 @@
  * Each release that adds commands or fields to the log gets a higher command level. Servers announce their level. New
  * commands and fields are only used once all servers of the cluster support them.
  */
-export const commandLevel = 12;
+export const commandLevel = 13;
 
 /**
- * The command level of the previous release, 0.9. All servers of a running cluster support it, because older ones are
+ * The command level of the previous release, 0.10. All servers of a running cluster support it, because older ones are
  * refused (`oldestClusterRelease` in `src/common/version.ts`).
  */
-export const oldestLevel = 11;
+export const oldestLevel = 12;
 
 export const release08Level = 10;
 
-export const release010Level = 12;
+export const release011Level = 13;
 
 /**
  * Whether the state was converted from a release before the previous one, and no leader has adopted newer rules since.

@@ -2,7 +2,6 @@ import type { StringMap } from '../../common/string-map.ts';
 import type { NodeName, WallMs } from '../../common/units.ts';
 import { amount, listOf, nullable, record, type Static, tagged, text } from '../../encoding/shapes.ts';
 import type { Change } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { applySetCordon } from './apply-cordon.ts';
@@ -84,9 +83,8 @@ export function applySessionChanges(
     const session = sessions.get(name);
     if ((session?.id ?? null) !== change.after) continue;
     if (change.type === 'open') {
-      const isNew = ledger.overlay.table('outboundAgents').get(name) === undefined;
       if (!admit(ledger, change, nowMs, out)) continue;
-      if (isNew || (change.session.commandLevel ?? 0) >= release010Level) requireReceipts(ledger, name);
+      requireReceipts(ledger, name);
       sessions.put(name, change.session);
     } else if (session === undefined) continue;
     else if (change.type === 'copy') sessions.put(name, { ...session, copy: { address: change.address, atMs: nowMs } });
@@ -97,11 +95,11 @@ export function applySessionChanges(
   return DONE;
 }
 
-/** This is never undone, because a compromised agent could claim to have an older release. */
+/** Agents of releases before 0.10 had no receipts. Their records keep saying so until they connect again. */
 function requireReceipts(ledger: Ledger, name: NodeName): void {
   const agents = ledger.overlay.table('outboundAgents');
   const agent = agents.get(name);
-  if (agent === undefined || agent.needsReceipts === true || !ledger.hasRules(release010Level)) return;
+  if (agent === undefined || agent.needsReceipts === true) return;
   agents.put(name, { ...agent, needsReceipts: true });
 }
 

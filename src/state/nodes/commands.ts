@@ -1,7 +1,6 @@
 import type { NodeName } from '../../common/units.ts';
 import { type WallMs, wallNsOf } from '../../common/units.ts';
 import { amount, flag, later, nullable, record, sortedStringMap, text } from '../../encoding/shapes.ts';
-import { oldestLevel, release010Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { releaseNode } from '../runs/removed-nodes.ts';
@@ -40,7 +39,6 @@ export const nodeCommands = {
   addRegistrationToken: command({
     code: 121,
     fields: record({ token: registrationToken }),
-    level: ({ token }) => (token.isShortLived ? release010Level : oldestLevel),
     purpose: 'change',
     audit: ({ token }) => ({ action: 'registration_token_created', about: token.name }),
     apply: (ledger, { token }) => applyAddToken(ledger, token),
@@ -66,8 +64,7 @@ export const nodeCommands = {
     audit: ({ name }) => ({ action: 'node_removed', about: name }),
     apply(ledger, { name, nowMs }, out) {
       const result = applyRemoveAgent(ledger, name, out);
-      if (result.type !== 'refused' && nowMs !== undefined && ledger.hasRules(release010Level))
-        releaseNode(ledger, name, wallNsOf(nowMs), out);
+      if (result.type !== 'refused' && nowMs !== undefined) releaseNode(ledger, name, wallNsOf(nowMs), out);
       return result;
     },
   }),
@@ -83,7 +80,6 @@ export const nodeCommands = {
   releaseNode: command({
     code: 190,
     fields: record({ node: text<NodeName>(), nowMs: amount<WallMs>() }),
-    level: release010Level,
     purpose: 'deletion',
     apply(ledger, { node, nowMs }, out) {
       releaseNode(ledger, node, wallNsOf(nowMs), out);
@@ -93,7 +89,6 @@ export const nodeCommands = {
   recordHandover: command({
     code: 180,
     fields: handover,
-    level: release010Level,
     purpose: 'end',
     isRequested: false,
     apply: applyHandover,
@@ -101,7 +96,6 @@ export const nodeCommands = {
   recordEndlessLease: command({
     code: 230,
     fields: record({ node: text<NodeName>(), isHeld: flag }),
-    level: release010Level,
     purpose: 'end',
     isRequested: false,
     apply: ({ overlay }, { node, isHeld }) => {

@@ -1,7 +1,6 @@
 import { type JobName, type WallMs, type WallNs, wallMs, wallMsOf, wallMsOfInstant } from '../../common/units.ts';
 import { releaseDeliveries } from '../inbound/release-deliveries.ts';
 import type { Change } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { beginRerun } from '../reruns/apply-rerun.ts';
@@ -60,7 +59,7 @@ export function applyResumeSchedules(
   }
   // The run that makes up for the due times comes first, because deliveries can wait for it.
   for (const { job } of resumed) releaseDeliveries(ledger, job, nowNs, out);
-  if (ledger.hasRules(release010Level)) for (const { job } of resumed) resumeParts(ledger, job, out);
+  for (const { job } of resumed) resumeParts(ledger, job, out);
   if (ledger.pauses.pausedJobs(pause, 1).length === 0) ledger.pauses.delete(pause);
   return DONE;
 }

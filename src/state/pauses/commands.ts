@@ -5,7 +5,6 @@ import { putAndNotify } from '../jobs/apply-job.ts';
 import { describeSelector } from '../jobs/job-selector.ts';
 import { type AuditedJobs, auditedJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import { DONE, refused } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import type { Ledger } from '../machine/ledger.ts';
@@ -74,7 +73,6 @@ export const pauseCommands = {
   skipRunAfterPause: command({
     code: 195,
     fields: record({ name: job, forMs: amount<WallMs>(), id: text(), nowMs: amount<WallMs>() }),
-    level: release010Level,
     purpose: 'change',
     audit: ({ name }) => ({ action: 'next_run_skipped', about: name }),
     apply(ledger, { name, forMs, id, nowMs }, out) {

@@ -1,13 +1,12 @@
 import { type WallMs, wallMs, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { concludeAbsence } from '../runs/conclude-run.ts';
 import type { DueTimes } from '../runs/history/outcome-ranges.ts';
 import { forDueTime, isPart, isSameWork, withoutRepair } from '../runs/purposes.ts';
 import { because } from '../runs/reasons.ts';
-import type { Work, WorkRef } from '../runs/records.ts';
+import type { WorkRef } from '../runs/records.ts';
 import { recordOfDueTimes } from '../runs/unrepeated/due-times.ts';
 import { eachCounts } from '../runs/unrepeated/latest-only.ts';
 import type { PausedJob } from './records.ts';
@@ -19,9 +18,6 @@ import { workAfterPause } from './run-after-pause.ts';
  */
 
 type PausedRun = Omit<PausedJob, 'note'>;
-
-const isListed = (ledger: Ledger, job: JobRecord, work: Pick<Work, 'eachCounts'>): boolean =>
-  eachCounts(job, work) && ledger.hasRules(release010Level);
 
 const leftByPause = ({ lastStampNs }: Ledger, { name }: JobRecord, dueMs: WallMs) =>
   ({
@@ -40,7 +36,7 @@ function listEarlierRun(
 ): void {
   if (earlier?.isOwed !== true) return;
   const { dueMs, input, purpose = forDueTime(dueMs) } = earlier;
-  if (!isListed(ledger, job, purpose) || isPart(purpose) || isSameWork(purpose, successor)) return;
+  if (!eachCounts(job, purpose) || isPart(purpose) || isSameWork(purpose, successor)) return;
   const follows = earlier.follows?.map(({ job, runStamp, status }) => ({ job, runStamp, status }));
   const run = {
     ...leftByPause(ledger, job, dueMs),
@@ -74,7 +70,7 @@ export function listEarlierDueTimes(
   nextMs: number,
   out: Change[],
 ): void {
-  if (due.count === 1 || !isListed(ledger, job, {})) return;
+  if (due.count === 1 || !eachCounts(job, {})) return;
   const { laterMs = [], ...first } = recordOfDueTimes(ledger, leftByPause(ledger, job, due.toMs), due, nextMs);
   // If only the last time is known, the others have just been counted.
   if (laterMs.length === 0) return;

@@ -78,7 +78,7 @@ function skipWaiting(
     awaitEndOfHold(ledger, job.name, pauses, out);
     return true;
   }
-  if (isDeliveredCycle(ledger, run)) {
+  if (isDeliveredCycle(run)) {
     holdCycle(ledger, job.name, { purpose, follows: run.startedBy?.parents ?? [] }, ledger.lastStampNs);
     awaitEndOfHold(ledger, job.name, pauses, out);
     return true;

@@ -1,5 +1,4 @@
 import { count, later, nullable, record, text } from '../../encoding/shapes.ts';
-import { oldestLevel, release010Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 
@@ -8,7 +7,6 @@ export const poolCommands = {
     code: 16,
     /** `size`: null removes the limits. `rate`: see `setLimits`. */
     fields: record({ name: text(), size: nullable(count()), rate: later(text()) }),
-    level: ({ rate }) => (rate ? release010Level : oldestLevel),
     purpose: 'change',
     audit: ({ name }) => ({ action: 'pool_set', about: name }),
     apply(ledger, { name, size, rate }) {

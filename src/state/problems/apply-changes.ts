@@ -1,7 +1,6 @@
 import { executionId, type JobName, type WallMs, wallMs, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { type Change, isLateStart } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { hasDefaultRecipientFor } from '../notifications/default-recipients.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
@@ -92,7 +91,6 @@ function recordAbsence(ledger: Ledger, note: RunNote, nowMs: WallMs): void {
 
 /** If a job is blocked although no parent owes work, no parent has a problem, so the job needs its own. */
 function isOwnBlock(ledger: Ledger, { code, values: parents }: Reason): boolean {
-  if (!ledger.hasRules(release010Level)) return false;
   return (
     code === 'results_expired' || (code === 'blocked' && parents.every((name) => ledger.job(name)?.unrepeated === null))
   );
@@ -141,7 +139,7 @@ function recordEnd(
 
 /** A pause can't stop a job that runs elsewhere. Its failures are recorded, and only reported if it fails again after the pause. */
 function isPausedHeartbeat(ledger: Ledger, job: JobRecord, atMs: WallMs): boolean {
-  const pauses = job.heartbeat !== null && ledger.hasRules(release010Level) ? activePauses(ledger, job, atMs) : [];
+  const pauses = job.heartbeat !== null ? activePauses(ledger, job, atMs) : [];
   return pauses.length > 0;
 }
 
@@ -193,15 +191,14 @@ function runEnded(ledger: Ledger, run: Run, nowMs: WallMs): readonly Recovery[] 
   const isOfRun = ({ execution }: { readonly execution: string }): boolean =>
     runs.executionsOf(run).some(({ stamp, node }) => execution === executionId(stamp, node));
   const wasPunctual = (): boolean => run.cause === 'schedule' && findLateStart(runs, run) === undefined;
-  const hasNewRules = ledger.hasRules(release010Level);
   // A success for an earlier time can leave the job failing. No recovery is sent then, so its problems stay open.
-  const works = hasSucceeded && !(hasNewRules && job?.failure != null);
+  const works = hasSucceeded && job?.failure == null;
   const recoveries: Recovery[] = [];
   let order: number | undefined;
   for (const { problem, affected } of problems.ofJob(run.job)) {
     const stillLacksNode =
       kindOf(problem.cause) === 'node' && (run.absentNodes !== undefined || run.reason?.code === 'nodes_long_away');
-    const isBlocked = hasNewRules && isStillBlocked(job, affected, nowMs);
+    const isBlocked = isStillBlocked(job, affected, nowMs);
     const hasRecovered = works && !stillLacksNode && !isBlocked && isCaughtUp(job, affected, run, nowMs);
     const isOver = affected.awaits === 'success' ? hasRecovered : wasPunctual();
     const awaits = isOver ? null : affected.awaits;

@@ -1,6 +1,5 @@
 import { type JobName, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { cancelRunAfterPause } from '../pauses/run-after-pause.ts';
@@ -58,7 +57,7 @@ export function applyStartRerun(ledger: Ledger, command: StartRerun): CommandRes
  * the step starts, because the pause may end before that.
  */
 function takeOverFromPauses(ledger: Ledger, rerun: Rerun): void {
-  if (ledger.pauses.all.length === 0 || !ledger.hasRules(release010Level)) return;
+  if (ledger.pauses.all.length === 0) return;
   for (const [, { planned }] of ledger.reruns.waitingSteps(rerun))
     if (planned.cause === 'skipped' && planned.purpose !== undefined)
       cancelRunAfterPause(ledger, planned.job, planned.purpose);

@@ -33,7 +33,7 @@ export function readCyclesByTime(
 
 function* cyclesAfter(state: Reads, parent: JobRecord): Generator<readonly [WallMs, PastCycle]> {
   const { name } = parent;
-  const rules = { hasRules: () => true, idOf: (job: JobName) => state.get('jobIds', job) ?? '' };
+  const rules = { idOf: (job: JobName) => state.get('jobIds', job) ?? '' };
   const hasSeveralChildren = childrenOf(state, parent).length > 1;
   for (const run of state.runs(name)) {
     const work = purposeOf(run);

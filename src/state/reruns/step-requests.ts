@@ -1,5 +1,4 @@
 import type { WallNs } from '../../common/units.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { type StartRequest, startedByParents } from '../runs/entrance/requests.ts';
 import { forDueTime, forRequest, repeating } from '../runs/purposes.ts';
@@ -24,8 +23,7 @@ export function requestOfStep(
   const input = inputOfStep(rerun, step) ?? { params: {} };
   const work =
     step.purpose ?? repeating(repeats === undefined ? forDueTime(scheduledAtMs) : forRequest(scheduledAtMs, repeats));
-  const purpose =
-    kind === 'backfill' && ledger.hasRules(release010Level) ? { ...work, isBackfill: true as const } : work;
+  const purpose = kind === 'backfill' ? { ...work, isBackfill: true as const } : work;
   const parents = follows?.map(({ job, runStamp, status }) => ({ job: ledger.currentName(job), runStamp, status }));
   const startedBy = { how: kind, who, ...(parents && { parents }), ...(repeats && { repeats }) };
   const run = { job, cause: 'manual', scheduledAtMs, nowNs, input, rerun: ref, startedBy, purpose } as const;

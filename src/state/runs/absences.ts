@@ -1,7 +1,6 @@
 import { type JobName, type Stamp, type WallMs, type WallNs, wallMs, wallMsOf, wallNsOf } from '../../common/units.ts';
 import { changedJob } from '../jobs/job-fields.ts';
 import type { Change } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { NewRun } from './entrance/requests.ts';
 import type { OutcomeRange } from './history/history-records.ts';
@@ -116,8 +115,7 @@ export function withDebt(
   const reasonClass = classOf(reason);
   const isDelivery = input?.delivery !== undefined;
   const job = ledger.job(name);
-  const counts =
-    job !== undefined && purpose !== undefined && isCountingDelivery(job, purpose) && ledger.hasRules(release010Level);
+  const counts = job !== undefined && purpose !== undefined && isCountingDelivery(job, purpose);
   const isOwed =
     reasonClass === 'overlap'
       ? isDelivery || cause === 'parent' || plan !== undefined

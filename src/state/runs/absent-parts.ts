@@ -1,7 +1,6 @@
 import { type JobName, type NodeName, type WallMs, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { ignoresPauses } from '../pauses/pause-rules.ts';
 import { recordAbsence, skippedAt } from './absences.ts';
@@ -138,7 +137,7 @@ export function resumeParts(ledger: Ledger, name: JobName, out: Change[]): void 
 
 /** A run that leaves out dead nodes says so. Otherwise, it would seem to have succeeded everywhere. */
 export function noteDeadNodes(ledger: Ledger, run: RunRef, { deadNodes }: Pick<AssignItem, 'deadNodes'>): void {
-  if (deadNodes === undefined || !ledger.hasRules(release010Level)) return;
+  if (deadNodes === undefined) return;
   ledger.runs.change(run, (open) => ({
     ...open,
     reason: because('nodes_long_away', deadNodes.count, deadNodes.first),

@@ -2,7 +2,6 @@ import { type NodeName, type WallNs, wallMsOf } from '../../common/units.ts';
 import { withFields } from '../../common/with-fields.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { giveUpPart, noteDeadNodes, openParts, postponePart } from './absent-parts.ts';
@@ -55,7 +54,7 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
       openUnplacedWork(ledger, { ...work, waits: null }, job, out);
       continue;
     }
-    const isUnmatched = item.isUnmatched === true && ledger.hasRules(release010Level);
+    const isUnmatched = item.isUnmatched === true;
     const absent = item.absentNodes ?? [];
     if (!stops && (item.targets.length + absent.length > 0 || isUnmatched)) {
       place(ledger, work, job, item, command.nowNs, out);
@@ -66,7 +65,7 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
       missParentNode(ledger, work, work.node, item, command.nowNs, out);
       continue;
     }
-    const giveUp = item.catchesUp === true && ledger.hasRules(release010Level) ? postponePart : giveUpPart;
+    const giveUp = item.catchesUp === true ? postponePart : giveUpPart;
     if (!stops && giveUp(ledger, job, work)) {
       settleRun(ledger, work, command.nowNs, out);
       continue;
@@ -127,8 +126,7 @@ function missForHost(ledger: Ledger, work: UnplacedWork, host: string, nowNs: Wa
 
 /** A run on several nodes must not succeed without this one. Without the reason, messages would blame a node that has succeeded. */
 function noteMissedNode(ledger: Ledger, work: UnplacedWork, node: NodeName, reason: Reason): void {
-  const why = ledger.hasRules(release010Level) ? { reason } : {};
-  ledger.runs.change(work, (run) => ({ ...run, ...why, missedNodes: [...(run.missedNodes ?? []), node] }));
+  ledger.runs.change(work, (run) => ({ ...run, reason, missedNodes: [...(run.missedNodes ?? []), node] }));
 }
 
 function missParentNode(

@@ -1,7 +1,6 @@
 import { assert } from '../../common/assert.ts';
 import { type WallNs, wallMsOf } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import { type CommandResult, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { refusalOf } from './check-run.ts';
@@ -31,7 +30,7 @@ function launchManually(ledger: Ledger, command: RunRequest, out: Change[]): Com
   const { name: job, nowNs, input, series, key } = command;
   const isRerun = series !== undefined;
   const startedBy = { how: isRerun ? 'failed_nodes' : 'request', who: ledger.requester } as const;
-  const absentNodes = ledger.hasRules(release010Level) && !isTrialRun({ input }) ? command.absentNodes : undefined;
+  const absentNodes = !isTrialRun({ input }) ? command.absentNodes : undefined;
   const run = {
     job,
     cause: 'manual',

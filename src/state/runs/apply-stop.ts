@@ -61,7 +61,7 @@ export function applyStopRun(ledger: Ledger, { job, runStamp, nowNs }: StopRun, 
   if (first !== undefined) {
     if (dropIfWaiting(ledger, run, waiting))
       recordDroppedWork(ledger, first, because('run_stopped', ledger.requester), nowNs, out);
-    else dropWaiting(ledger, withMissed(ledger, withStop(run, 'request'), waiting), waiting);
+    else dropWaiting(ledger, withMissed(withStop(run, 'request'), waiting), waiting);
     settleRun(ledger, run, nowNs, out);
   }
   // Those that have ended and are not retried are refused, which has no effect.

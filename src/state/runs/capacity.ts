@@ -7,7 +7,7 @@ import { runLimits } from './limits.ts';
 import { because, type Reason } from './reasons.ts';
 import type { Target, UnplacedWork, WorkWait } from './records.ts';
 
-type Capacity = Pick<Ledger, 'pools' | 'visitWork' | 'hasRules'>;
+type Capacity = Pick<Ledger, 'pools' | 'visitWork'>;
 
 /**
  * Returns what an execution has to wait for, or null if it can start. The job's own limit is checked first, then the

@@ -1,7 +1,6 @@
 import { type JobName, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { activePauses, awaitEndOfPause, ignoresPauses } from '../pauses/pause-rules.ts';
 import { skipWaitingIfPaused } from '../pauses/waiting-runs.ts';
@@ -35,8 +34,6 @@ export function checkWaiting(
   out: Change[],
 ): readonly Target[] | null {
   const { job, run, work, nowNs } = waiting;
-  if (!ledger.hasRules(release010Level))
-    return skipWaitingIfPaused(ledger, job, run, work, nowNs, out) ? null : item.targets;
   const targets = keepNeeded(ledger, waiting, item.targets, out);
   if (targets === null) return null;
   if (item.isUnmatched === true) {
@@ -115,7 +112,7 @@ function awaitsEndOfPause(ledger: Ledger, { job, run, work, nowNs }: Waiting): b
 
 /** If a node returns to several waiting runs of a job with `latest_only: true`, the latest one gets it first. */
 export function withLatestWorkFirst(ledger: Ledger, items: readonly AssignItem[]): readonly AssignItem[] {
-  if (items.length < 2 || !ledger.hasRules(release010Level)) return items;
+  if (items.length < 2) return items;
   const hasWaitedForNode = ({ job, stamp, targets }: AssignItem): boolean =>
     targets.length > 0 && ledger.job(job)?.latestOnly === true && ledger.work(job, stamp)?.waits === null;
   const moved = new Set(items.filter(hasWaitedForNode));

@@ -4,7 +4,6 @@ import { deliveryRunEnded } from '../inbound/deliveries.ts';
 import { applyDeleteJob } from '../jobs/apply-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
 import { pauseRuleAfter } from '../pauses/pause-rules.ts';
@@ -71,7 +70,7 @@ export function announceResult(
   const before = ledger.job(run.job);
   assert(before !== undefined, 'only the run of an existing job has consequences');
   const result = isRunResult(run.result) ? run.result : null;
-  const ended = { ...endOfRun(before, run, result), ...(lost && correctionOf(ledger, lost, run)) };
+  const ended = { ...endOfRun(before, run, result), ...(lost && correctionOf(lost, run)) };
   const position = out.length;
   out.push(ended);
   const starts = concludeRun(ledger, run, wallMsOf(atNs), out, lost);
@@ -91,11 +90,11 @@ export function announceResult(
   }));
 }
 
-const correctionOf = (ledger: Ledger, before: Run, { result, succeeded }: EndedRun) =>
+const correctionOf = (before: Run, { result, succeeded }: EndedRun) =>
   ({
     isCorrection: true,
     ...(before.result === 'succeeded' && result !== 'succeeded' && { isOverturned: true as const }),
-    ...(succeeded <= before.succeeded && ledger.hasRules(release010Level) && { hasNewError: true as const }),
+    ...(succeeded <= before.succeeded && { hasNewError: true as const }),
   }) as const;
 
 /** If the run of a blocked child doesn't take place now either, a rerun can start it without its parents. */

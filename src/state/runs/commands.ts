@@ -3,7 +3,7 @@ import { amount, constant, later, listOf, long, record, text } from '../../encod
 import { applyDeleteExecutions } from '../jobs/apply-job.ts';
 import { nameJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel, release010Level } from '../machine/command-levels.ts';
+import { oldestLevel } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyAssign, applyReassign } from './apply-assign.ts';
@@ -70,8 +70,6 @@ export const runCommands = {
   assign: command({
     code: 8,
     fields: assignFields,
-    level: ({ items }) =>
-      items.some(({ refusingHost }) => refusingHost !== undefined) ? release010Level : oldestLevel,
     purpose: 'launch',
     isRequested: false,
     apply: applyAssign,
@@ -93,7 +91,6 @@ export const runCommands = {
   holdHost: command({
     code: 194,
     fields: record({ nowMs: amount<WallMs>(), hold: hostHold }),
-    level: () => release010Level,
     purpose: 'end',
     isRequested: false,
     apply({ overlay }, { nowMs, hold }) {

@@ -3,7 +3,6 @@ import type { NodeName, WallMs } from '../../common/units.ts';
 import { stamp } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { cancelRunAfterPause } from '../pauses/run-after-pause.ts';
 import { isWholeRollout } from '../reruns/run-series.ts';
@@ -74,10 +73,9 @@ type Conclusion =
   | 'failed'
   | 'missed';
 
-function classify(ledger: Ledger, { job, run, purpose, listed, lost }: Ended): Conclusion {
+function classify({ job, run, purpose, listed, lost }: Ended): Conclusion {
   const { result } = run;
-  const isWhole = isWholeRollout(run) && ledger.hasRules(release010Level);
-  const isForSomeNodes = isPart(purpose) || (run.series !== undefined && !isWhole);
+  const isForSomeNodes = isPart(purpose) || (run.series !== undefined && !isWholeRollout(run));
   if (result === 'skipped') return isForSomeNodes ? 'part_stopped' : 'skipped';
   if (isStoppedResult(result)) return isForSomeNodes ? 'part_stopped' : 'stopped';
   if (result === 'succeeded')
@@ -124,7 +122,7 @@ function tellChildren(
   const { job, run, lost, nowMs } = ended;
   if (outcome === null || job.dependentJobs === null || isRedundant(ended)) return [];
   // If the job had no children when the run began, the length of its cycle wasn't stored.
-  const lacksGap = run.purpose === undefined && ledger.hasRules(release010Level);
+  const lacksGap = run.purpose === undefined;
   const purpose = lacksGap ? { ...ended.purpose, gapMs: currentGapMs(job) } : ended.purpose;
   const end = { purpose, outcome, runStamp: run.runStamp, endedAtMs: nowMs, isCorrection: lost !== undefined };
   return passOn(ledger, job, end, out);
@@ -133,15 +131,14 @@ function tellChildren(
 /** Updates the health of the job and the list. Returns what the children are told, or null if they are told nothing. */
 function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
   const { run, purpose } = ended;
-  const conclusion = classify(ledger, ended);
+  const conclusion = classify(ended);
   switch (conclusion) {
     case 'skipped':
     case 'abandoned':
       return null;
     case 'stopped':
-      if (isCutShort(ledger, run) || isStoppedButOwed(ledger, ended)) listWork(ledger, ended);
-      else if (run.succeeded > 0 && ended.listed?.nodes === undefined && ledger.hasRules(release010Level))
-        updateListed(ledger, ended, {});
+      if (isCutShort(ledger, run) || isStoppedButOwed(ended)) listWork(ledger, ended);
+      else if (run.succeeded > 0 && ended.listed?.nodes === undefined) updateListed(ledger, ended, {});
       return 'stopped';
     case 'part_stopped':
       keepRemainingNodes(ledger, ended);
@@ -152,7 +149,7 @@ function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
       if (isPart(purpose)) ledger.runs.put({ ...run, completesWork: true });
       listAbsentParts(ledger, ended);
       // A backfill can do the work of a run that waits for the end of a pause.
-      if (!isPart(purpose) && ledger.hasRules(release010Level)) cancelRunAfterPause(ledger, run.job, purpose);
+      if (!isPart(purpose)) cancelRunAfterPause(ledger, run.job, purpose);
       return hadNothingToDo(run) ? 'idle' : 'success';
     case 'part_done':
       noteSuccess(ledger, ended, purpose);
@@ -170,7 +167,7 @@ function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
       assert(isFailedResult(run.result), 'a failure must have such a result');
       noteFailure(ledger, ended, run.result);
       listWork(ledger, ended);
-      return isPart(purpose) && !repeatsStoppedWork(ledger, ended) ? null : statusOfResult(run.result);
+      return isPart(purpose) && !repeatsStoppedWork(ended) ? null : statusOfResult(run.result);
     case 'missed':
       // If the work has failed before, it stays listed as failed, because its error is more useful than this miss.
       if (ended.listed === undefined || ended.listed.state === 'blocked') listWork(ledger, ended);
@@ -190,18 +187,15 @@ function isRedundant({ job, purpose, listed, lost }: Ended): boolean {
 export const isCutShort = (ledger: Ledger, run: Run): boolean =>
   run.result === 'replaced' && !isTrialRun(run) && isNotDone(withDebt(ledger, run, because('cut_short'), true));
 
-const isStoppedButOwed = (ledger: Ledger, { job, run, purpose }: Ended): boolean =>
-  run.result === 'stopped' && eachCounts(job, purpose) && ledger.hasRules(release010Level);
+const isStoppedButOwed = ({ job, run, purpose }: Ended): boolean =>
+  run.result === 'stopped' && eachCounts(job, purpose);
 
 /** Stopping a run doesn't block its children. If its rerun fails, they must be blocked then. */
-const repeatsStoppedWork = (ledger: Ledger, { listed }: Ended): boolean =>
-  (listed?.reason?.code === 'stopped_unfinished' || listed?.reason?.code === 'cut_short') &&
-  listed.wasDone !== true &&
-  ledger.hasRules(release010Level);
+const repeatsStoppedWork = ({ listed }: Ended): boolean =>
+  (listed?.reason?.code === 'stopped_unfinished' || listed?.reason?.code === 'cut_short') && listed.wasDone !== true;
 
 function noteSuccess(ledger: Ledger, { job, run, lost, nowMs }: Ended, purpose: RunPurpose): void {
-  const before =
-    lost !== undefined && ledger.hasRules(release010Level) ? { ...job, failure: withLongestRow(job) } : job;
+  const before = lost !== undefined ? { ...job, failure: withLongestRow(job) } : job;
   const health = lost === undefined ? job : withoutLoss(before, lost, countLaterFailures(ledger, job, purpose));
   ledger.changeProgress(job, afterSuccess(health, purpose, hadNothingToDo(run), nowMs));
 }
@@ -270,7 +264,7 @@ function listWork(ledger: Ledger, ended: Ended): void {
   if (isRedundant(ended) || (isOvertaken && nodes?.length === 0)) return;
   const wasDone = listed === undefined ? isPart(purpose) : listed.wasDone;
   // If a user has limited this run to one node, a rerun must still reach the others.
-  const keepsInput = listed !== undefined && isPart(purpose) && ledger.hasRules(release010Level);
+  const keepsInput = listed !== undefined && isPart(purpose);
   const { input: own, ...unrepeated } = unrepeatedOf(run, purpose, nowMs);
   const input = keepsInput ? listed.input : own;
   addUnrepeated(ledger, {
@@ -286,7 +280,7 @@ function listWork(ledger: Ledger, ended: Ended): void {
 
 /** The later run may have left out a node, for example because it was cordoned. That node still owes its part. */
 function nodesWithoutLaterSuccess(ledger: Ledger, { job, run, purpose, nowMs }: Ended): readonly NodeName[] {
-  if (!ledger.hasRules(release010Level) || !needsEachNode(ledger, job)) return [];
+  if (!needsEachNode(ledger, job)) return [];
   const later = laterWorkIn(ledger, job, purpose, nowMs);
   return (missingNodes(run, purpose, undefined) ?? []).filter((node) => !later.hasSucceededOn(node));
 }
@@ -327,7 +321,7 @@ function markDone(ledger: Ledger, { job, run, purpose, nowMs }: Ended): void {
   if (!isRepetition(run) || isPart(purpose)) ledger.runs.history.markRepeated(job.name, taken.atMs);
   if (run.cause !== 'manual' || !awaitsAll(job)) return;
   dropBlockedCycle(ledger, job, purpose, nowMs);
-  if (ledger.hasRules(release010Level)) dropManualResults(ledger, job, taken, run);
+  dropManualResults(ledger, job, taken, run);
 }
 
 /** Lists runs that should have begun and didn't. The children of their job are then blocked. */

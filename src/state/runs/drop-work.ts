@@ -1,7 +1,6 @@
 import { executionId, type JobName, nodeOf, type Stamp, stampOf, type WallNs } from '../../common/units.ts';
 import { stopRequester } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { recordAbsence, recordDroppedWork, skippedAt } from './absences.ts';
 import { plainStates } from './attempt-state.ts';
@@ -132,7 +131,7 @@ export function waitingWorkOf(ledger: Ledger, job: JobName, runStamp?: Stamp): r
 }
 
 /** The nodes that a stop leaves out still owe their parts, unlike those that have succeeded. */
-export function withMissed(ledger: Ledger, run: Run, waiting: readonly UnplacedWork[]): Run {
+export function withMissed(run: Run, waiting: readonly UnplacedWork[]): Run {
   const missedNodes = [...(run.missedNodes ?? []), ...waiting.flatMap(({ node }) => node ?? [])];
-  return missedNodes.length > 0 && ledger.hasRules(release010Level) ? { ...run, missedNodes } : run;
+  return missedNodes.length > 0 ? { ...run, missedNodes } : run;
 }

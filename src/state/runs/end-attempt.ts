@@ -3,7 +3,6 @@ import { executionId, type WallNs, wallMs, wallMsOf } from '../../common/units.t
 import { withFields } from '../../common/with-fields.ts';
 import { awaitResult, dropDeadline, withMoreOutput } from '../inbound/deadlines.ts';
 import type { Change } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { hasNotificationFor, hasRunAlarm } from '../notifications/notify-policy.ts';
@@ -66,10 +65,7 @@ function endAttempt(ledger: Ledger, given: AttemptReport, nowNs: WallNs, out: Ch
   const found = findAttempt(ledger, given);
   if (found === undefined) return;
   const { record, item, isDeleted } = found;
-  const kind = kindOf(item);
-  // In the previous release, the response to a call can overrule the report that has overtaken it.
-  const isOverruling = record.state.type === 'reported' && kind === 'result' && !ledger.hasRules(release010Level);
-  const transition = isOverruling ? 'review' : transitions[record.state.type][kind];
+  const transition = transitions[record.state.type][kindOf(item)];
   switch (transition) {
     case 'detach':
       detach(ledger, record, inflated(item), out);
@@ -121,7 +117,7 @@ const stateAfter = ({ outcome, isByApplication }: AttemptReport): AttemptState =
 
 /** The result stays, but only the report has the application's output and error. */
 function confirm(ledger: Ledger, record: ExecutionRecord, item: AttemptReport): void {
-  const reported = ledger.hasRules(release010Level) ? withLateResult(ledger, record, item) : record;
+  const reported = withLateResult(ledger, record, item);
   ledger.runs.putExecution({ ...reported, state: stateAfter(item) });
 }
 

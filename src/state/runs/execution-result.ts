@@ -10,7 +10,7 @@ import {
   sortedStringMap,
   text,
 } from '../../encoding/shapes.ts';
-import { oldestLevel, release010Level } from '../machine/command-levels.ts';
+import { oldestLevel } from '../machine/command-levels.ts';
 import { ending } from './endings.ts';
 
 /** What a node has measured during an execution. Undefined if it wasn't measured, for example by an older release. */
@@ -79,8 +79,8 @@ const levels: { readonly [Name in keyof ResultDetails]-?: number } = {
   ending: oldestLevel,
   resultWithinMs: oldestLevel,
   retryDelayMs: oldestLevel,
-  isReturned: release010Level,
-  compressedBytes: release010Level,
+  isReturned: oldestLevel,
+  compressedBytes: oldestLevel,
 };
 const names = Object.keys(levels) as readonly (keyof ResultDetails)[];
 

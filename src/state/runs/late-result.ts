@@ -3,7 +3,6 @@ import { executionId, type WallNs, wallMs } from '../../common/units.ts';
 import { deliveryRunEnded } from '../inbound/deliveries.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { plainLengthOf } from '../outputs/compressed-outputs.ts';
@@ -47,7 +46,7 @@ export function recordLateResult(
   if (outcome === 'success') addSuccess(ledger.runs, job, reported);
   const counts = correctPart(ledger, before, reported, nowNs, out);
   const isLateFailure = before.state.type === 'lost' && outcome === 'failed';
-  if (counts && isLateFailure && ledger.hasRules(release010Level)) retryLateFailure(ledger, reported, item, nowNs, out);
+  if (counts && isLateFailure) retryLateFailure(ledger, reported, item, nowNs, out);
 }
 
 /** The failure of a lost attempt gets its retry, unless the work was settled, or a later run has started. */

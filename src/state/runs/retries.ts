@@ -1,10 +1,9 @@
 import { executionId, type WallMs, type WallNs, wallMs, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { FinishItem } from './command-fields.ts';
 import { hadNoResult } from './ending-rows.ts';
-import { boundToNode, isWorkDisabled, keepsItsNodes, noRetry, retryPauses } from './launch-rules.ts';
+import { boundToNode, isWorkDisabled, noRetry, retryPauses } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
 import type { ExecutionRecord, UnplacedWork } from './records.ts';
 import { retryAt, retryPauseMs } from './retry-pauses.ts';
@@ -50,7 +49,6 @@ export function nextAttempt(
 
 /** Whether only the node that has lost an attempt can repeat it. */
 function needsLostNode(ledger: Ledger, job: JobRecord, lost: ExecutionRecord): boolean {
-  if (!ledger.hasRules(release010Level)) return keepsItsNodes(job);
   return boundToNode(job, { node: lost.node, reason: 'rerun' }, ledger.runs.open(lost)).needsItsNode === true;
 }
 

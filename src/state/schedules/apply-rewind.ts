@@ -2,7 +2,6 @@ import { type LogIndex, type WallMs, wallMs, wallMsOfInstant, ZERO_INSTANT } fro
 import { putAndNotify } from '../jobs/apply-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { childrenOf } from '../runs/chains/after.ts';
@@ -32,7 +31,7 @@ export function applyRewind(
     const stored = ledger.job(name);
     if (stored === undefined) continue;
     const found = aheadOf(ledger, stored, nowMs);
-    const isLong = isLongRewind(ledger, stored, nowMs);
+    const isLong = isLongRewind(stored, nowMs);
     const keepsMisses =
       isLong &&
       stored.highWaterMs - nowMs > DAY_MS &&
@@ -149,8 +148,7 @@ function aheadOf(ledger: Ledger, job: JobRecord, nowMs: WallMs): Ahead {
     return true;
   });
   // Retention keeps some older attempts, such as failed ones, while it deletes those after them.
-  if (ledger.hasRules(release010Level) && attemptsAhead >= runLimits.executionsPerJob && job.retention === null)
-    reachesBack = false;
+  if (attemptsAhead >= runLimits.executionsPerJob && job.retention === null) reachesBack = false;
   const dropsSome =
     job.executionsKept >= (job.retention?.count ?? runLimits.executionsPerJob) || job.retention?.age != null;
   return { missed, firstMs, isCut: !reachesBack && dropsSome };

@@ -2,7 +2,6 @@ import { type LogIndex, type WallMs, wallMs } from '../../common/units.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import { type Ledger, raiseHighWater } from '../machine/ledger.ts';
 import type { MissedItem } from '../runs/command-fields.ts';
 
@@ -14,8 +13,8 @@ import type { MissedItem } from '../runs/command-fields.ts';
 
 const LONG_REWIND_MS = 3_600_000;
 
-export const isLongRewind = (ledger: Ledger, { effectiveFromMs, highWaterMs }: JobRecord, nowMs: WallMs): boolean =>
-  Math.max(effectiveFromMs, highWaterMs) - nowMs > LONG_REWIND_MS && ledger.hasRules(release010Level);
+export const isLongRewind = ({ effectiveFromMs, highWaterMs }: JobRecord, nowMs: WallMs): boolean =>
+  Math.max(effectiveFromMs, highWaterMs) - nowMs > LONG_REWIND_MS;
 
 /** `hasDroppedMisses`: whether some due times no longer have a record, and must be recorded again. */
 export function rememberRewind(ledger: Ledger, job: JobRecord, hasDroppedMisses: boolean): void {

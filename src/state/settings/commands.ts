@@ -1,7 +1,6 @@
 import type { WallMs } from '../../common/units.ts';
 import { amount, flag, nullable, oneOf, record, text } from '../../encoding/shapes.ts';
 import { clockChangeRules } from '../../schedule/zone-table.ts';
-import { release010Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { adoptTimezone, changeTimezone, setCatchupWindow, setClockChange, setUntagged } from './apply-settings.ts';
@@ -37,7 +36,6 @@ export const settingCommands = {
     code: 191,
     /** `timezone` only applies if the cluster has no default time zone yet. */
     fields: record({ rule: oneOf(...catchupWindows), timezone: text() }),
-    level: release010Level,
     purpose: 'change',
     audit: () => ({ action: 'settings_changed', about: 'catchup_window' }),
     apply(ledger, { rule, timezone }, out, index) {
@@ -54,7 +52,6 @@ export const settingCommands = {
       clockChange: oneOf(...clockChangeRules),
       catchupWindow: oneOf(...catchupWindows),
     }),
-    level: release010Level,
     purpose: 'change',
     isRequested: false,
     apply(ledger, { timezone, clockChange, catchupWindow }, out, index) {
@@ -67,7 +64,6 @@ export const settingCommands = {
   setWeeklySummary: command({
     code: 193,
     fields: record({ isSent: flag }),
-    level: release010Level,
     purpose: 'change',
     audit: () => ({ action: 'settings_changed', about: 'weekly_summary' }),
     apply(ledger, { isSent }) {

@@ -2,7 +2,6 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { jobName, stamp, wallNsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release010Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { findPeriodReason } from '../launch-rules.ts';
 import {
@@ -69,13 +68,13 @@ export function passOn(ledger: Ledger, first: JobRecord, firstEnd: WorkEnd, out:
 
 /** Returns what the children of a job get as their purpose. */
 export function inherited(
-  ledger: Pick<Ledger, 'hasRules' | 'idOf'>,
+  ledger: Pick<Ledger, 'idOf'>,
   { name, latestOnly }: JobRecord,
   given: RunPurpose,
   hasSeveralChildren: boolean,
 ): RunPurpose {
   const { forMs, id, forks = [] } = given;
-  const counts = latestOnly === false && ledger.hasRules(release010Level);
+  const counts = latestOnly === false;
   const purpose = { ...wholeOf(given), origin: given.origin ?? name, ...(counts && { eachCounts: true as const }) };
   return hasSeveralChildren ? { ...purpose, forks: [...forks, { jobId: ledger.idOf(name), forMs, id }] } : purpose;
 }
@@ -89,7 +88,7 @@ function followParent(ledger: Ledger, child: JobRecord, parent: JobName, end: Wo
   const isOnlyParent = parentsOf(child).length === 1;
   if (startsChild(child, outcome)) {
     // With `when: any`, the child runs for each result, even if two are for the same time.
-    const isDelivered = sourceOf(purpose) === 'delivery' && ledger.hasRules(release010Level);
+    const isDelivered = sourceOf(purpose) === 'delivery';
     const own = isOnlyParent
       ? purpose
       : { ...purpose, id: isDelivered ? forDelivery(purpose.forMs, runStamp).id : runId(runStamp) };
@@ -148,7 +147,7 @@ function decide(
   if (missing.length === 0 && !cycles.hasExpired(cycle, arrived)) {
     cycles.drop((one) => one === cycle);
     // Another run of a parent may have taken the place of the one that blocked the cycle.
-    const forks = ledger.hasRules(release010Level) ? combined.forks : undefined;
+    const { forks } = combined;
     return [{ job: child.name, purpose: { ...purpose, ...(forks && { forks }) }, follows }];
   }
   const isBlocked = child.after?.on !== 'failure' && missing.every(({ outcome }) => blocksChild(child, outcome));
@@ -179,10 +178,10 @@ function isExpectedToRun(
   child: JobRecord,
   { endedAtMs, purpose }: Pick<WorkEnd, 'endedAtMs'> & Partial<WorkEnd>,
 ): boolean {
-  if (purpose !== undefined && isCountingDelivery(child, purpose) && ledger.hasRules(release010Level)) return true;
+  if (purpose !== undefined && isCountingDelivery(child, purpose)) return true;
   if (child.disabled || findPeriodReason(child, endedAtMs) !== null) return false;
   const pauses = ledger.pauses.covering(child, endedAtMs);
-  const counts = eachCounts(child, purpose ?? {}) && ledger.hasRules(release010Level);
+  const counts = eachCounts(child, purpose ?? {});
   return pauses.length === 0 || (counts && pauses.some(({ onResume }) => onResume === 'run-once'));
 }
 

@@ -1,7 +1,6 @@
 import { jobName, type NodeName, type WallMs, type WallNs, wallNsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release010Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { isWholeRollout } from '../../reruns/run-series.ts';
 import { openParts } from '../absent-parts.ts';
@@ -33,7 +32,7 @@ function parentWorkOf(ledger: Ledger, child: JobRecord, { purpose, follows = [] 
 
 /** Returns the record of the parts that the parent still owes, although its children have started. */
 export function findParentParts(ledger: Ledger, child: JobRecord, of: ChildWork): UnrepeatedRun | undefined {
-  if (!followsParentNodes(child) || !ledger.hasRules(release010Level)) return undefined;
+  if (!followsParentNodes(child)) return undefined;
   const found = parentWorkOf(ledger, child, of);
   const parent = found && ledger.job(found.job);
   const listed = found && parent && findUnrepeated(ledger.runs.reads, parent, found.work);
@@ -44,7 +43,7 @@ export function findParentParts(ledger: Ledger, child: JobRecord, of: ChildWork)
 export function nodesOfChild(ledger: Ledger, child: JobRecord, run: Run) {
   const { purpose, startedBy } = run;
   const found = findParentNodes(ledger.reads, child, run);
-  if (purpose === undefined || !ledger.hasRules(release010Level)) return { nodes: found, absent: [] };
+  if (purpose === undefined) return { nodes: found, absent: [] };
   if (isPart(purpose)) return { nodes: purpose.nodes, absent: [] };
   const parentRun = findParentRun(ledger.reads, child, run);
   // The backfill of a rollout may have chosen other nodes than the original run.
@@ -76,7 +75,6 @@ export function passOnParts(
   nowMs: WallMs,
   out: Change[],
 ): readonly ChildStart[] {
-  if (!ledger.hasRules(release010Level)) return [];
   const successes = ledger.runs.executionsOf(run).filter(hasSucceeded);
   const isDone = (node: NodeName): boolean =>
     listed.nodes?.includes(node) === true && successes.some((one) => one.node === node);

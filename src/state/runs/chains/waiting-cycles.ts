@@ -2,7 +2,6 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { jobName, wallMs, wallNsOf } from '../../../common/units.ts';
 import { awaitParents, dropJoinDeadline } from '../../inbound/deadlines.ts';
 import type { JobRecord, Progress } from '../../jobs/records.ts';
-import { release010Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { runLimits } from '../limits.ts';
@@ -106,8 +105,7 @@ export class WaitingCycles {
    * parents are due more often, or if the same gap has already blocked the previous cycle.
    */
   distantParents(cycle: Cycle): readonly JobName[] {
-    if (!this.#ledger.hasRules(release010Level) || !cycle.results.every((one) => hasDueTime(one) && this.isWanted(one)))
-      return [];
+    if (!cycle.results.every((one) => hasDueTime(one) && this.isWanted(one))) return [];
     const missing = [...this.#lines.keys()]
       .filter((parent) => resultOf(cycle, parent) === undefined)
       .map((parent) => this.#latestDue(parent));
@@ -202,7 +200,7 @@ export class WaitingCycles {
     const isOldAt = ({ results }: Cycle, atMs: number): boolean =>
       results.every((one) => one.endedAtMs < atMs - keptMs);
     if (!this.#cycles.some((cycle) => isOldAt(cycle, nowMs))) return;
-    const awaitedMs = this.#ledger.hasRules(release010Level) ? this.#earliestAwaitedMs(nowMs) : nowMs;
+    const awaitedMs = this.#earliestAwaitedMs(nowMs);
     const isUndecided = (cycle: Cycle): boolean => cycle.blocked === undefined && !this.isComplete(cycle);
     this.drop((cycle) => isOldAt(cycle, isUndecided(cycle) ? awaitedMs : nowMs) && !this.#isOwed(cycle));
   }
@@ -220,7 +218,6 @@ export class WaitingCycles {
 
   /** The results of the parents stay while the cycle is listed, or while a delivery is still on its way to the others. */
   #isOwed({ blocked, results }: Cycle): boolean {
-    if (!this.#ledger.hasRules(release010Level)) return false;
     const job = this.#ledger.job(this.#job.name) ?? this.#job;
     if (blocked !== undefined) return isOutstanding(this.#ledger.runs.reads, job, blocked);
     return results.some(
@@ -273,7 +270,7 @@ export class WaitingCycles {
 
   #belongTogether(one: ParentResult, other: ParentResult): boolean | null {
     const isOutdated = predatesCycle(this.#parents, one, other) || predatesCycle(this.#parents, other, one);
-    return isOutdated && this.#ledger.hasRules(release010Level) ? false : belongTogether(this.#parents, one, other);
+    return isOutdated ? false : belongTogether(this.#parents, one, other);
   }
 
   #find(result: ParentResult): Cycle | undefined {
@@ -319,7 +316,7 @@ export class WaitingCycles {
     // A manual run may have replaced the scheduled result, or preceded it. So the order says nothing, and the distance decides.
     const { forMs, gapMs } = result.purpose;
     const isDistant = ({ purpose }: ParentResult): boolean => Math.abs(purpose.forMs - forMs) > gapMs / 2;
-    return this.#ledger.hasRules(release010Level) && guesses.some(isDistant);
+    return guesses.some(isDistant);
   }
 
   /** Whether a result takes the place of another one of its parent in a cycle. A failure doesn't erase a success. */
@@ -341,7 +338,7 @@ export class WaitingCycles {
   #takePartners(cycle: Cycle, result: ParentResult): readonly ParentResult[] {
     const others = cycle.results.filter(({ parent }) => parent !== result.parent);
     const kept = others.filter((one) => haveSameAncestry(this.#parents, one, result) !== false);
-    if (kept.length === others.length || !this.#ledger.hasRules(release010Level)) return others;
+    if (kept.length === others.length) return others;
     for (const other of this.#cycles.flatMap(({ results }) => results)) {
       const isMissing = [result, ...kept].every(({ parent }) => parent !== other.parent);
       if (!isMissing || haveSameAncestry(this.#parents, other, result) !== true) continue;
@@ -406,7 +403,7 @@ export class WaitingCycles {
   /** Whether another parent is still working on the cycle of this result. Its own result would then find no partner. */
   #awaitsRunningParent(result: ParentResult): boolean {
     const cycle = this.#cycles.find(({ results }) => results.includes(result));
-    if (cycle === undefined || !this.#ledger.hasRules(release010Level)) return false;
+    if (cycle === undefined) return false;
     return this.#lines.some((line, parent) => {
       const open =
         resultOf(cycle, parent) === undefined ? line.flatMap((job) => this.#ledger.runs.openRunsOf(job)) : [];

@@ -53,7 +53,7 @@ function* replaceOpenRuns(ledger: Ledger, job: JobRecord, nowNs: WallNs, out: Ch
     const before = repeatedBy(ledger, work);
     if (before !== undefined) markRetryCancelled(ledger, before, 'replaced');
     const leftOut = isFirstAttempt(work.reason) ? [work] : [];
-    ledger.runs.change(work, (run) => withMissed(ledger, withStop(run, 'replaced'), leftOut));
+    ledger.runs.change(work, (run) => withMissed(withStop(run, 'replaced'), leftOut));
     dropWork(ledger, work, isFirstAttempt(work.reason) ? because('replaced') : null, nowNs, out);
     yield work;
   }

@@ -1,6 +1,5 @@
 import type { NodeName } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release010Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { nodesUnderWay } from '../absent-parts.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
@@ -18,11 +17,10 @@ export function nodesToRepeat(
   job: JobRecord,
   { purpose, input }: NewRun,
 ): readonly NodeName[] | undefined {
-  const isBound = followsParentNodes(job) ? ledger.hasRules(release010Level) : needsEachNode(ledger, job);
+  const isBound = followsParentNodes(job) || needsEachNode(ledger, job);
   if (purpose === undefined || input?.node !== undefined || !isBound) return undefined;
   const listed = findUnrepeated(ledger.runs.reads, job, purpose);
   if (listed?.nodes === undefined || listed.nodes.length === 0) return undefined;
-  if (!ledger.hasRules(release010Level)) return listed.nodes;
   const underWay = nodesUnderWay(ledger, job, purpose);
   const excluded = new Set([...underWay, ...(findParentParts(ledger, job, listed)?.nodes ?? [])]);
   return listed.nodes.filter((node) => !excluded.has(node));

@@ -178,7 +178,7 @@ function checkPause(ledger: Ledger, job: JobRecord, request: StartRequest): Obst
   const runsAfterwards = pauses.some(({ onResume }) => onResume === 'run-once');
   const { origin, run } = request;
   const isOwed =
-    origin.type === 'delivery' || (origin.type === 'parents' && (isDeliveredCycle(ledger, run) || isPart(run.purpose)));
+    origin.type === 'delivery' || (origin.type === 'parents' && (isDeliveredCycle(run) || isPart(run.purpose)));
   const isTurnedAway = isOwed && !(runsAfterwards && canBeHeld(ledger, request));
   return isTurnedAway ? stoppedBy({ ...because('paused', first.reason), isOwed: true }) : heldBy('pause', pauses);
 }
@@ -190,7 +190,7 @@ function pausesFor(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest
     case 'past_due_times':
       return ledger.pauses.covering(job, origin.due.fromMs);
     case 'parents':
-      if (job.disabled && isDeliveredCycle(ledger, run)) return [];
+      if (job.disabled && isDeliveredCycle(run)) return [];
       return run.ignoresPauses === true ? [] : ledger.pauses.covering(job, nowMs);
     case 'delivery':
       return job.disabled ? [] : ledger.pauses.covering(job, nowMs);

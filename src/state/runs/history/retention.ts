@@ -4,7 +4,6 @@ import { crc32c } from '../../../encoding/crc32c.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import { heldDeliveriesOf } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release010Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
@@ -71,8 +70,8 @@ export function isTurnToDrop({ name, retention, successCount, errorCount }: JobR
  * A paused child can need thousands of its parent's runs, and each search for surplus executions reads them all. So the more
  * of them there are, the more rarely it takes place. Otherwise, the time would grow with the square of their number.
  */
-export function isTurnToSearch(ledger: Ledger, job: JobRecord): boolean {
-  if (job.dependentJobs === null || !ledger.hasRules(release010Level)) return true;
+export function isTurnToSearch(job: JobRecord): boolean {
+  if (job.dependentJobs === null) return true;
   const rarity = 2 ** (32 - Math.clz32(Math.floor(countSurplusExecutions(job) / runLimits.executionsPerJob)));
   return job.executionsKept % rarity === 0;
 }
@@ -141,7 +140,7 @@ export function findExpired(
   if (surplus === 0 && endedBefore === null) return { expired, nextEndNs };
   const needed = runsNeededByChildren(reads, job);
   const failures: typeof expired = [];
-  const room = roomForFailures(reads, job);
+  const room = roomForFailures(job);
   const isUnexamined = (run: Run | undefined): boolean =>
     run !== undefined && (run.result === null || (isFailedResult(run.result) && run.endedAtMs >= keptSinceMs));
   const isCurrent = ({ runStamp }: ExecutionRecord, run: Run | undefined): boolean =>
@@ -169,8 +168,8 @@ export function findExpired(
 }
 
 /** The failures of the current row are among the latest attempts, which are kept anyway. */
-function roomForFailures(reads: RetentionReads, { retention, errorCount, failuresInRow }: JobRecord): number {
-  const keepsFailures = retention === null && errorCount > 0 && (reads.single('ruleLevel') ?? 0) >= release010Level;
+function roomForFailures({ retention, errorCount, failuresInRow }: JobRecord): number {
+  const keepsFailures = retention === null && errorCount > 0;
   return keepsFailures ? limits.keptFailures - failuresInRow : 0;
 }
 
@@ -228,7 +227,7 @@ function resultsForEndOfPause(reads: RetentionReads, child: JobRecord): readonly
     if (paused?.isOwed === true) results.push(...(paused.follows ?? []));
     return true;
   };
-  if ((reads.single('ruleLevel') ?? 0) >= release010Level) reads.scan('schedulePauses', '', collect);
+  reads.scan('schedulePauses', '', collect);
   return results;
 }
 
@@ -241,7 +240,6 @@ function otherPartsOf(
   { name, unrepeated }: JobRecord,
   stamps: ReadonlySet<Stamp>,
 ): readonly Run[] {
-  if ((reads.single('ruleLevel') ?? 0) < release010Level) return [];
   const needed = [...stamps].flatMap((runStamp) => reads.get('runs', keyOfRun(name, runStamp)) ?? []);
   const divided = needed.filter((run) => isBelated(run.purpose) || (run.absentNodes ?? run.failedNodes) !== undefined);
   const dividedMs = new Set(divided.flatMap((run) => purposeOf(run)?.forMs ?? []));

@@ -2,7 +2,6 @@ import { type JobName, jobName, type NodeName, type WallMs, wallMsOf } from '../
 import { adoptDeliveries } from '../../conversion/previous-deliveries.ts';
 import { endHold, forgetDeliveries, heldDeliveriesOf, reviewDeliveries } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release010Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { parentsOf } from '../chains/after.ts';
 import { timeKey } from '../plan-ledger.ts';
@@ -29,10 +28,6 @@ export function keepWorkOfDeleted(ledger: Ledger, job: JobRecord): void {
   const { overlay, runs } = ledger;
   const jobId = ledger.idOf(job.name);
   adoptDeliveries(ledger, job.name);
-  if (!ledger.hasRules(release010Level)) {
-    forgetDeliveries(ledger, jobId);
-    return;
-  }
   const pieces = [...saveWork(runs.reads, job, wallMsOf(ledger.lastStampNs), interrupted)];
   // The pieces also show that the deliveries with this ID belong to no job.
   if (pieces.length === 0 && overlay.table('deliveryTotals').get(jobId) !== undefined)
@@ -57,7 +52,7 @@ export function noteSuccessOfDeleted(ledger: Ledger, run: Run, node: NodeName): 
     return nodes.length === 0 ? [] : [{ ...listed, nodes }];
   };
   // A lost attempt can return when the deletion was already undone.
-  const restored = ledger.hasRules(release010Level) ? takeUnrepeated(ledger, run.job, purpose) : undefined;
+  const restored = takeUnrepeated(ledger, run.job, purpose);
   for (const rest of restored === undefined ? [] : without(restored)) addUnrepeated(ledger, rest);
   table.visit(`${run.job}\0`, (key, piece) => {
     const runs = piece.runs.flatMap(eachRunOf);

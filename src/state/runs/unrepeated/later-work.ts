@@ -1,6 +1,5 @@
 import type { NodeName, WallMs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release010Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { scheduleLimits } from '../../schedules/limits.ts';
@@ -45,9 +44,7 @@ export function findLaterWork(
 }
 
 export const laterWorkIn = (ledger: Ledger, job: JobRecord, work: Work | null, nowMs: WallMs): LaterWork =>
-  job.latestOnly === true && ledger.hasRules(release010Level)
-    ? findLaterWork(ledger.runs.reads, job, needsEachNode(ledger, job), work, nowMs)
-    : nothing;
+  job.latestOnly === true ? findLaterWork(ledger.runs.reads, job, needsEachNode(ledger, job), work, nowMs) : nothing;
 
 /** Returns the pieces of a job's work whose place no later one among them takes. `nodesOf` returns undefined for all nodes. */
 export function latestForEachNode<Some extends { readonly purpose: Work }>(

@@ -1,7 +1,6 @@
 import type { JobName, Stamp, WallMs } from '../../../common/units.ts';
 import { jobName, wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release010Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { RecordOf, Table } from '../../machine/tables.ts';
 import { parentsOf } from '../chains/after.ts';
@@ -129,7 +128,7 @@ function deriveHealth(
   const known = successMs === null ? null : { forMs: successMs, atMs: successMs, realForMs: successMs };
   // Retention can delete the run that has failed, and keep an earlier success for a child.
   const isDeleted = (runStamp = 0n): boolean => runStamp !== 0n && stored.every((run) => run.runStamp !== runStamp);
-  const keptFailure = ledger.hasRules(release010Level) && isDeleted(job.failure?.runStamp) ? job.failure : null;
+  const keptFailure = isDeleted(job.failure?.runStamp) ? job.failure : null;
   let health: JobRecord =
     counting.length === 0
       ? { ...job, failure: failureOfStatus(job) }

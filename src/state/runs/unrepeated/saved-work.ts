@@ -2,7 +2,6 @@ import type { JobName, NodeName, WallMs } from '../../../common/units.ts';
 import { heldDeliveriesOf } from '../../inbound/deliveries.ts';
 import type { Delivery } from '../../inbound/records.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release010Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { awaitsAll } from '../chains/after.ts';
@@ -109,11 +108,9 @@ export function restoreWork(
   if (job === undefined) return;
   if (isFirst) forgetUnrepeated(ledger, name);
   for (const run of runs) addUnrepeated(ledger, { ...run, job: name });
-  for (const { purpose, blockedBy } of ledger.hasRules(release010Level)
-    ? runs.filter(({ state }) => state === 'blocked')
-    : [])
+  for (const { purpose, blockedBy } of runs.filter(({ state }) => state === 'blocked'))
     markBlocked(ledger, ledger.job(name) ?? job, purpose.forMs, blockedBy);
-  if (summary !== undefined && ledger.hasRules(release010Level)) restoreCounted(ledger, name, summary);
+  if (summary !== undefined) restoreCounted(ledger, name, summary);
   if (cycles.length === 0 || !awaitsAll(job)) return;
   const waiting = new WaitingCycles(ledger, job);
   for (const cycle of cycles) waiting.put(cycle);

@@ -1,6 +1,5 @@
 import { type JobName, type NodeName, type WallMs, wallMs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release010Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { childrenOf } from '../chains/after.ts';
 import { isEarlierWork, isPart, isSameWork, sourceOf } from '../purposes.ts';
@@ -50,14 +49,11 @@ export function settleOtherWork(
     return;
   }
   if (run.result !== 'succeeded') return;
-  if (job.latestOnly === null && ledger.hasRules(release010Level))
-    startExpiry(ledger, job, purpose.forMs, (one) => remainingOf(one)?.length === 0, nowMs);
+  if (job.latestOnly === null) startExpiry(ledger, job, purpose.forMs, (one) => remainingOf(one)?.length === 0, nowMs);
   if (run.startedBy?.how !== 'request' || (job.unrepeated?.requestRecords ?? 0) === 0) return;
   // People repeat a failed manual run by requesting it again. The new run also starts the children that the old one has blocked.
   const same = earlier().filter((one) => isSameRequest(one, run));
-  const settled = ledger.hasRules(release010Level)
-    ? narrow(ledger, same, (one) => (one.nodes === undefined ? [] : remainingOf(one)))
-    : same;
+  const settled = narrow(ledger, same, (one) => (one.nodes === undefined ? [] : remainingOf(one)));
   settleWithBlockedChildren(ledger, job, settled, because('repeated_meanwhile'));
 }
 
@@ -69,7 +65,7 @@ function remainingAfter(ledger: Ledger, job: JobRecord, run: EndedRun, purpose: 
   const isWholeSuccess = run.result === 'succeeded' && !isPart(purpose);
   const successes = ledger.runs.executionsOf(run).filter(hasSucceeded);
   const done = new Set([...successes.map(({ node }) => node), ...(run.series?.succeeded ?? [])]);
-  const isForEachNode = needsEachNode(ledger, ledger.hasRules(release010Level) ? job : { ...job, placement: null });
+  const isForEachNode = needsEachNode(ledger, job);
   return ({ nodes }) => {
     if (isWholeSuccess && (nodes === undefined || !isForEachNode)) return [];
     return (nodes ?? (isPart(purpose) ? undefined : run.failedNodes))?.filter((node) => !done.has(node));

@@ -3,11 +3,10 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { wallMs } from '../../../common/units.ts';
 import { limits as deliveryLimits, reviewDelivery } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release010Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { forDueTime, isSameWork, sourceOf } from '../purposes.ts';
 import type { WorkRef } from '../records.ts';
-import { type Expiring, expiryAfter, expiryOf, mayExpire, NEVER_MS } from './expiry.ts';
+import { type Expiring, expiryOf, mayExpire, NEVER_MS } from './expiry.ts';
 import type { UnrepeatedRun, UnrepeatedSummary } from './records.ts';
 import { eachRunOf, findRecord, listOfWork, listsBySource, storedRecords, unrepeatedKey } from './unrepeated-reads.ts';
 
@@ -45,9 +44,8 @@ const nothing: UnrepeatedSummary = {
  * same work succeeds, or until it is settled or dismissed. Only this file changes the list, and the summary in the job's record.
  */
 
-/** In the previous release, all work expires a week after it was listed. */
 const expiryIn = (ledger: Ledger, run: Expiring & Pick<UnrepeatedRun, 'job'>): WallMs =>
-  ledger.hasRules(release010Level) ? expiryOf(ledger.job(run.job), run) : expiryAfter(run.recordedMs);
+  expiryOf(ledger.job(run.job), run);
 
 function changeSummary(ledger: Ledger, name: JobName, change: (before: UnrepeatedSummary) => UnrepeatedSummary): void {
   const job = ledger.job(name);

@@ -2,7 +2,8 @@ import { expect, it } from 'vitest';
 import { Receipts } from '../../../../actors/dispatcher/receipts.ts';
 import { executionId, nodeName, stamp, term } from '../../../../src/common/units.ts';
 import { SecretKeys } from '../../../../src/security/secret-keys.ts';
-import { commandLevel, oldestLevel } from '../../../../src/state/machine/command-levels.ts';
+import { tableKey } from '../../../../src/state/machine/keys.ts';
+import { tables } from '../../../../src/state/machine/tables.ts';
 import { identitySecretName } from '../../../../src/state/nodes/records.ts';
 import { outboundTag } from '../../../../src/state/nodes/targets.ts';
 import type { Receipt } from '../../../../src/state/runs/node-messages.ts';
@@ -13,8 +14,8 @@ const [node, other] = [nodeName('web1'), nodeName('web2')];
 const keys = new SecretKeys({ file: '', keys: Buffer.alloc(16, 1).toString('base64') });
 
 /** A leader with the agent web1, and an identity for each private key. */
-function leaderWith(privateKeys: readonly string[], level = commandLevel) {
-  const state = new StateHarness(undefined, level);
+function leaderWith(privateKeys: readonly string[]) {
+  const state = new StateHarness();
   for (const command of registering(state.nowMs)) state.apply(command);
   for (const key of privateKeys) {
     const fingerprint = key.repeat(64);
@@ -49,18 +50,14 @@ it('ignores receipts of another agent, for another term, or with a cut signature
   expect(check({ receipt: { kind: 'stamp', value: 'x', signatures: [new Uint8Array(3)] } })).toMatchObject(nothing);
 });
 
-it('believes an agent of the previous release until it has been upgraded once', () => {
-  const { state, check } = leaderWith(['a'], oldestLevel);
-  const connectWith = (level: number): void => {
-    const known = state.reader.get('agentSessions', node) ?? expect.fail();
-    const session = { ...known, commandLevel: level };
-    const open = { type: 'open', name: node, after: known.id, key: 'k', token: null, session } as const;
-    state.apply({ type: 'changeAgentSessions', nowMs: state.nowMs, changes: [open] });
-  };
-  state.adoptRules();
-  connectWith(oldestLevel);
+it('believes an agent that was registered without receipts only until it connects again', () => {
+  const { state, check } = leaderWith(['a']);
+  const { needsReceipts: _, ...agent } = state.reader.get('outboundAgents', node) ?? expect.fail();
+  state.store.publish([{ key: tableKey('outboundAgents', node), value: tables.outboundAgents.encode(agent) }]);
+  const converted = new StateHarness(state.store);
   expect(check().seen?.lastStamp).toBe(99n);
-  connectWith(commandLevel);
-  connectWith(oldestLevel);
+  const session = converted.reader.get('agentSessions', node) ?? expect.fail();
+  const open = { type: 'open', name: node, after: session.id, key: 'k', token: null, session } as const;
+  converted.apply({ type: 'changeAgentSessions', nowMs: state.nowMs, changes: [open] });
   expect(check()).toMatchObject(nothing);
 });

@@ -2,7 +2,6 @@ import { randomBytes } from 'node:crypto';
 import { beforeEach, expect, it } from 'vitest';
 import { executionId, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { gzip } from '../../../../../src/encoding/gzip.ts';
-import { commandLevel, oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
 import { compressOutput } from '../../../../../src/state/outputs/compressed-outputs.ts';
 import { outputLimits } from '../../../../../src/state/outputs/limits.ts';
 import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
@@ -50,16 +49,16 @@ it('the API, a search and a child get the original bytes', () => {
   expect(parents).toMatchObject([{ output: expect.stringContaining('invoice 1999 was booked\nall done') }]);
 });
 
-it.each([
-  [commandLevel, compressed?.compressedBytes],
-  [oldestLevel, undefined],
-])('a backup has the original bytes, and servers of level %i restore them', (level, compressedBytes) => {
+it('a backup has the original bytes, and a restore compresses them again', () => {
   run();
   const backup = backupBytes(api.state);
   expect(Buffer.from(backup).includes(log)).toBe(true);
-  const restored = new StateHarness(undefined, level);
+  const restored = new StateHarness();
   restoreBytes(restored, backup, (command) => restored.apply(command));
-  expect([outputsIn(restored), restored.executions('a')[0]?.compressedBytes]).toEqual([[log], compressedBytes]);
+  expect([outputsIn(restored), restored.executions('a')[0]?.compressedBytes]).toEqual([
+    [log],
+    compressed?.compressedBytes,
+  ]);
 });
 
 it('a late result can be compressed too', () => {

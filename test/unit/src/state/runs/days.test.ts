@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { jobName, type WallMs, wallMs, wallNs } from '../../../../../src/common/units.ts';
+import type { ImportItem } from '../../../../../src/state/backups/command-fields.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
 import { singleKey, tableRange } from '../../../../../src/state/machine/keys.ts';
 import { PREVIOUS_STATE_FORMAT } from '../../../../../src/state/machine/state-meta.ts';
@@ -113,16 +114,31 @@ describe("the lines of a job's days", () => {
     play(state, 8);
     const restored = new OwedWork();
     restored.nowMs = state.nowMs;
-    restoreBytes(restored, backupBytes(state, true), (command) => restored.apply(command));
+    const withoutDays = (item: ImportItem): ImportItem => (item.type === 'job' ? { ...item, days: undefined } : item);
+    restoreBytes(restored, backupBytes(state), (command) =>
+      restored.apply(command.type === 'import' ? { ...command, items: command.items.map(withoutDays) } : command),
+    );
     const { today, completeSinceDay, days } = daysOf(restored);
     expect([today - completeSinceDay, days.length]).toEqual([1, 3]);
+  });
+
+  it('stay as they are if the previous release has stored them', () => {
+    const state = withJob();
+    play(state, 400, 3_600_000);
+    const before = daysOf(state);
+    const counters = singles.counters.encode({ ...state.reader.meta(), format: PREVIOUS_STATE_FORMAT });
+    state.store.publish([{ key: singleKey('counters'), value: counters }]);
+    const upgraded = new OwedWork(state.store);
+    upgraded.nowMs = state.nowMs;
+    const { days, completeSinceDay } = daysOf(upgraded);
+    expect([days, completeSinceDay]).toEqual([before.days, before.completeSinceDay]);
   });
 
   it('begin with the history that an earlier release has stored', () => {
     const state = withJob();
     play(state, 96, 3_600_000);
     const before = daysOf(state).days.map(({ runs }) => runs);
-    const counters = singles.counters.encode({ ...state.reader.meta(), format: PREVIOUS_STATE_FORMAT });
+    const counters = singles.counters.encode({ ...state.reader.meta(), format: 5 });
     const writes: StoreWrite[] = [{ key: singleKey('counters'), value: counters }];
     state.store.range(tableRange('jobDays'), (key) => writes.push({ key, value: null }) > 0);
     state.store.publish(writes);
