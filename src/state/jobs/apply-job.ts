@@ -28,6 +28,7 @@ import { neededTags } from '../nodes/targets.ts';
 import { firstResultOf } from '../runs/attempt-state.ts';
 import { findParentCycle, hasSameParents, parentsOf } from '../runs/chains/after.ts';
 import { forgetCycles } from '../runs/chains/waiting-cycles.ts';
+import { hasSameTiming, rememberJobOfRuns } from '../runs/ephemeral-jobs.ts';
 import { endWithJob, keepLost } from '../runs/history/deleted-runs.ts';
 import { dropSurplus, hasSurplusExecutions, retentionAgeMs } from '../runs/history/retention.ts';
 import { failureOfStatus, withNewRow } from '../runs/job-health.ts';
@@ -96,6 +97,7 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   if (isNew) ledger.runs.history.forget(submitted.name);
   const hasRunElsewhere = stored === undefined && submitted.successCount + submitted.errorCount > 0;
   if (hasRunElsewhere && !ledger.runs.days.has(submitted.name)) ledger.runs.days.markGap(submitted.name, command.nowMs);
+  if (stored !== undefined && !hasSameTiming(stored, submitted)) rememberJobOfRuns(ledger, stored);
   const merged = mergedFields(submitted, stored);
   const keepsParents = stored !== undefined && hasSameParents(submitted, stored);
   if (stored !== undefined && !keepsParents) forgetCycles(ledger, stored.name);
@@ -349,6 +351,7 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   if (job.dependentJobs?.some((child) => isChildOf(ledger.job(child), name)) === true) {
     return refused('has_dependents', 'store: could not delete job with dependent jobs, delete children first');
   }
+  rememberJobOfRuns(ledger, job);
   keepWorkOfDeleted(ledger, job);
   const kept = new Map<Stamp, number>();
   const executions = ledger.runs.executions(name);

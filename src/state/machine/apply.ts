@@ -6,6 +6,7 @@ import { jobSchedule } from '../jobs/apply-job.ts';
 import { updateProblems } from '../problems/apply-changes.ts';
 import { continueReruns } from '../reruns/apply-rerun.ts';
 import { startWaitingPlans } from '../runs/apply-planned-run.ts';
+import { dropFormerRetries } from '../runs/former-retries.ts';
 import { forgetFinalDeletions } from '../runs/unrepeated/deleted-work.ts';
 import type { Change } from './changes.ts';
 import type { CommandResult, Origin } from './command-results.ts';
@@ -47,9 +48,10 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
   const first = out.length;
   ledger.problems.beginCommand(index);
   const result = apply(ledger, command, out, index);
+  const commandMs = timeOf(command);
+  if (commandMs !== undefined) dropFormerRetries(ledger, out, first, wallNsOf(commandMs));
   continueReruns(ledger, out);
   startWaitingPlans(ledger, out);
-  const commandMs = timeOf(command);
   continueDeliveries(ledger, out, first, commandMs === undefined ? ledger.lastStampNs : wallNsOf(commandMs));
   if (ledger.hasUnknownRules) abandonRuns(ledger, out, first);
   if (command.by !== undefined && result.type !== 'refused') {

@@ -13,6 +13,7 @@ import type { ChildStart } from './chains/apply-after.ts';
 import { concludeRun } from './conclude-run.ts';
 import { endRun } from './end-run.ts';
 import { type StartRequest, startedByParents } from './entrance/requests.ts';
+import { isForFormerJob } from './ephemeral-jobs.ts';
 import { statsOfRun } from './history/minute-stats.ts';
 import { longestRowOf } from './job-health.ts';
 import { isPart } from './purposes.ts';
@@ -49,7 +50,7 @@ export function closeRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[]
   deliveryRunEnded(ledger, run);
   const isDone = run.result === 'succeeded' && !hadNothingToDo(run) && !isTrialRun(run) && !isPart(run.purpose);
   // As in Dkron, an ephemeral job with children is not deleted: `applyDeleteJob` refuses this.
-  if (isDone && job.ephemeral) applyDeleteJob(ledger, job.name, 'kept', out);
+  if (isDone && job.ephemeral && !isForFormerJob(ledger, job, run)) applyDeleteJob(ledger, job.name, 'kept', out);
   return before === undefined ? [...children, ...catchUpOf(ledger, job, run, atNs)] : children;
 }
 

@@ -425,6 +425,8 @@ export const rareRunFields = {
   catchUpNodes: later(listOf(text<NodeName>())),
   /** Set if the run was opened again, to retry a failure that was reported after its end: how and when it had ended. */
   reopened: later(record({ result: oneOf(...dueOutcomes), endedAtMs: amount<WallMs>(), succeeded: count() })),
+  /** Set if the job was moved or deleted during the run: the job for which the run began. */
+  beganFor: later(record({ jobId: text(), schedule: text(), timezone: text() })),
 };
 
 /** The record of a run, from the moment it is planned or launched until retention deletes it. */

@@ -3,6 +3,7 @@ import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { FinishItem } from './command-fields.ts';
 import { hadNoResult } from './ending-rows.ts';
+import { isForFormerJob } from './ephemeral-jobs.ts';
 import { boundToNode, isWorkDisabled, noRetry, retryPauses } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
 import type { ExecutionRecord, UnplacedWork } from './records.ts';
@@ -30,6 +31,7 @@ export function nextAttempt(
   const wanted =
     reason === 'rerun' ? repeatsLoss(job, ended) : ended.state.result === 'failed' && ended.attempt <= job.retries;
   if (!wanted || isWorkDisabled(job, reason) || ended.attempt >= runLimits.attemptsPerRun) return null;
+  if (job.ephemeral && isForFormerJob(ledger, job, ledger.runs.get(ended))) return null;
   const dueAtMs = reason === 'retry' ? item.retryAtMs : wallMsOf(nowNs);
   if (dueAtMs >= deadlineOf(ledger.runs, job, ended)) return null;
   return {

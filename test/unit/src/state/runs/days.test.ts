@@ -114,7 +114,11 @@ describe("the lines of a job's days", () => {
     play(state, 8);
     const restored = new OwedWork();
     restored.nowMs = state.nowMs;
-    const withoutDays = (item: ImportItem): ImportItem => (item.type === 'job' ? { ...item, days: undefined } : item);
+    const withoutDays = (item: ImportItem): ImportItem => {
+      if (item.type !== 'job') return item;
+      const { days: _, ...rest } = item;
+      return rest;
+    };
     restoreBytes(restored, backupBytes(state), (command) =>
       restored.apply(command.type === 'import' ? { ...command, items: command.items.map(withoutDays) } : command),
     );
