@@ -31,6 +31,7 @@ import { commandLevel } from '../../src/state/machine/command-levels.ts';
 import type { Origin } from '../../src/state/machine/command-results.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { outputLimits } from '../../src/state/outputs/limits.ts';
+import { ParentRuns } from '../../src/state/runs/chains/parent-runs.ts';
 import { deletedJob, executionStart } from '../../src/state/runs/execution-start.ts';
 import { dateOfRun, fillRunDates } from '../../src/state/runs/fill-run-dates.ts';
 import { placementOf } from '../../src/state/runs/launch-rules.ts';
@@ -40,6 +41,7 @@ import { keyOfRun } from '../../src/state/runs/records.ts';
 import { hasRunDates } from '../../src/state/runs/run-dates.ts';
 import { resolvePlaceholders } from '../../src/state/runs/run-placeholders.ts';
 import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
+import { withVariables } from '../../src/state/variables/variables.ts';
 import { type Store, type StorePort, withRecoverAdvice } from '../../src/store/port.ts';
 import type { ExecutorCommand } from '../executor/protocol.ts';
 import { Proposer } from '../log/client.ts';
@@ -169,6 +171,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
   readonly #quorum: QuorumCheck;
   readonly #secrets: SecretDelivery;
   readonly #receipts: Receipts;
+  readonly #parentRuns: ParentRuns;
   readonly #inbound: InboundStarts;
   readonly #rules: JobRules | null;
   /** The latest `dueWanted` message to the scheduler. Null if none was sent since the scheduler started. */
@@ -194,6 +197,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     this.#proposer = new Proposer(context, config.nodeName);
     const secretKeys = ports.secretKeys ?? new SecretKeys(null);
     this.#receipts = new Receipts(this.#reader, secretKeys);
+    this.#parentRuns = new ParentRuns(this.#reader);
     this.#secrets = new SecretDelivery(config, secretKeys, (name) => this.#reader.get('secrets', name));
     this.#inbound = new InboundStarts(config.resultsUrl ?? '', (id) => this.#reader.get('deliveryBodies', id));
     this.#rules = ports.rules?.(new StoredCalendars(this.#reader), () => this.#reader.timezone()) ?? null;
@@ -572,14 +576,20 @@ class DispatcherActor implements Actor<DispatcherCommand> {
   }
 
   #withParents(start: ExecutionStart): ExecutionStart {
-    const parents = start.cause !== 'schedule' ? this.#reader.parentRuns(start.job, start.runStamp) : [];
+    const parents = start.cause !== 'schedule' ? this.#parentRuns.of(start) : [];
     return parents.length === 0 ? start : { ...start, parents };
   }
 
   /** Adds the values for all placeholders. If one of them is missing, the node fails the execution with the reason. */
   #withValues(given: ExecutionStart): ExecutionStart {
+    const lookUp = (name: string) => (isJobName(name) ? this.#reader.get('variables', name) : undefined);
     const { start, problem } = resolvePlaceholders(given, {
-      variable: (name) => (isJobName(name) ? this.#reader.get('variables', name)?.value : undefined),
+      variable: (name) => lookUp(name)?.value,
+      defaults: () => {
+        const job = this.#reader.job(given.job);
+        const params = job === undefined ? null : withVariables(job, lookUp).params;
+        return Object.fromEntries((params ?? []).map((param) => [param.name, param.default ?? '']));
+      },
       fillDates: (texts) => {
         if (this.#rules === null || !hasRunDates(texts)) return texts;
         return fillRunDates(texts, this.#rules, dateOfRun(this.#reader, given, this.#reader.job(given.job)));

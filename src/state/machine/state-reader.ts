@@ -23,7 +23,6 @@ import type { ListedJob } from '../jobs/listed-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { plainOutput } from '../outputs/compressed-outputs.ts';
 import type { PausedJob } from '../pauses/records.ts';
-import { extractLastLines, type ParentRun } from '../runs/chains/after.ts';
 import { minuteKey, statsOfExecution, statsOfRun, withMinute } from '../runs/history/minute-stats.ts';
 import type { MinuteStats } from '../runs/history/stats-records.ts';
 import { latestEntries } from '../runs/history/timeline.ts';
@@ -42,7 +41,7 @@ import {
   type UnplacedWork,
 } from '../runs/records.ts';
 import { attemptsOf, findAttempt, isEarlier, visitExecutions } from '../runs/run-ledger.ts';
-import { endStateOf, hasSucceeded, isRunResult, lastAttempts } from '../runs/run-results.ts';
+import { endStateOf, isRunResult } from '../runs/run-results.ts';
 import type { StoredRun } from '../runs/runs.ts';
 import type { DefaultTimezone, UntaggedRule } from '../settings/records.ts';
 import { hasUnknownRules } from './command-levels.ts';
@@ -74,11 +73,6 @@ import { StoredTables } from './stored-tables.ts';
 import type { RecordOf, Table } from './tables.ts';
 
 const limits = {
-  /**
-   * How many bytes of each parent's output are passed to a job in its environment, whose size is limited by the
-   * system.
-   */
-  parentOutputBytes: 4_000,
   /** Number of jobs whose next run is read in one slice, which takes a few milliseconds. */
   jobsPerSlice: 2_000,
   /** The next runs of all jobs are only read again after this time for each job, so that this takes 1 % of a core. */
@@ -408,25 +402,6 @@ export class StateReader extends StoredTables {
 
   backup(origin: BackupOrigin): Backup {
     return exportState(this.store.snapshot(), origin);
-  }
-
-  /** Returns the parent runs that triggered a run, if they are still stored. */
-  parentRuns(job: JobName, runStamp: Stamp): readonly ParentRun[] {
-    return (this.get('runs', keyOfRun(job, runStamp))?.startedBy?.parents ?? []).map((parent) => {
-      const executions = lastAttempts(this.executionsOfRun(parent));
-      const told = executions.find((one) => !hasSucceeded(one)) ?? executions.at(-1);
-      return {
-        job: parent.job,
-        status: parent.status,
-        executions: executions.map(({ stamp, node }) => executionId(stamp, node)),
-        output: told === undefined ? '' : extractLastLines(this.#endOfOutput(told)),
-        values: Object.assign({}, ...executions.map(({ values }) => values)),
-      };
-    });
-  }
-
-  #endOfOutput(execution: ExecutionRecord): Uint8Array {
-    return this.outputPart(execution, Math.max(0, execution.outputBytes - limits.parentOutputBytes));
   }
 
   /** Returns the stored executions of a run, including hidden ones. */

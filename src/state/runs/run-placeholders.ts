@@ -49,6 +49,8 @@ export const runPlaceholderError = ({ name, text }: Placeholder): string | null 
 /** What only the servers know. */
 export interface ClusterValues {
   readonly variable: (name: string) => string | undefined;
+  /** Returns the default values of the job's parameters. */
+  readonly defaults: () => StringMap;
   /** Replaces the dates of the run in these texts. */
   readonly fillDates: (texts: StringMap) => StringMap;
 }
@@ -59,15 +61,17 @@ export interface ClusterValues {
  */
 export function resolvePlaceholders(
   given: ExecutionStart,
-  { variable, fillDates }: ClusterValues,
+  { variable, defaults, fillDates }: ClusterValues,
 ): { readonly start: ExecutionStart; readonly problem: string | null } {
   const { params, executor, executorConfig } = given;
   // The values of a webhook come from outside, so they stay as they are.
-  const own = given.delivery === undefined ? params : undefined;
+  const own = given.delivery === undefined ? params : params && withDefaultValue(params, defaults());
   const isStrict = hasStrictPlaceholders(executorConfig);
   const withFacts = ([name, value]: [string, string]) => [name, isStrict ? fillRunFacts(value, factsOf(given)) : value];
   const dated =
-    own === undefined ? given : { ...given, params: fillDates(Object.fromEntries(Object.entries(own).map(withFacts))) };
+    own === undefined
+      ? given
+      : { ...given, params: { ...params, ...fillDates(Object.fromEntries(Object.entries(own).map(withFacts))) } };
   const inParams = isStrict ? Object.values(own ?? {}).flatMap((value) => dateFormatError(value) ?? []) : [];
   const used = findPlaceholders(executorConfig ?? {}).filter(
     (one) => hasPlaceholders(executor, one.key) && (isStrict || isBasicPlaceholder(one, Object.keys(params ?? {}))),
@@ -90,6 +94,10 @@ export function resolvePlaceholders(
   });
   return { start, problem: inParams[0] ?? inSettings[0] ?? null };
 }
+
+/** Returns the parameters that have their default value, which the job's owner has written. */
+const withDefaultValue = (params: StringMap, defaults: StringMap): StringMap =>
+  Object.fromEntries(Object.entries(params).filter(([name, value]) => ownValue(defaults, name) === value));
 
 const factsOf = ({ job, runStamp, attempt }: ExecutionStart): RunFacts => ({
   'run.id': idOfStamp(runStamp),

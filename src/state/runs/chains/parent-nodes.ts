@@ -66,6 +66,14 @@ function nodesBeforeRepair(reads: Reads, repair: Run): readonly NodeName[] {
   return [...(series?.succeeded ?? []), ...successes.map(({ node }) => node)];
 }
 
+/** Returns the other runs that have done parts of the work of this one, oldest first. */
+export function otherRunsOfWork(reads: Reads, run: Run): readonly Run[] {
+  const work = purposeOf(run);
+  const isDivided = (run.series ?? run.absentNodes) !== undefined || isPart(run.purpose);
+  if (work === null || !isDivided) return [];
+  return runsFor(reads, { name: run.job }, work).filter(({ runStamp }) => runStamp !== run.runStamp);
+}
+
 /** Returns the ended runs of a job that were for this work, oldest first. */
 export function runsFor(reads: Reads, { name }: Pick<JobRecord, 'name'>, work: WorkRef): readonly Run[] {
   const runs: Run[] = [];

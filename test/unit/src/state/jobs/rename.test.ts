@@ -4,6 +4,7 @@ import { currentName } from '../../../../../src/state/jobs/former-names.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import type { CommandResult } from '../../../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../../../src/state/machine/commands.ts';
+import { ParentRuns } from '../../../../../src/state/runs/chains/parent-runs.ts';
 import { readOutcomes } from '../../../../../src/state/runs/history/stored-outcomes.ts';
 import { upcomingPlans } from '../../../../../src/state/runs/planned-runs.ts';
 import { StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
@@ -84,7 +85,10 @@ describe('a renamed job', () => {
     state.finish(state.running('other')[0] as never, 'success');
     expect(state.reader.waitingWork(jobName('y'))).toHaveLength(1);
     expect(
-      state.reader.parentRuns(jobName('y'), state.reader.waitingWork(jobName('y'))[0]?.runStamp as never),
+      new ParentRuns(state.reader).of({
+        job: jobName('y'),
+        runStamp: state.reader.waitingWork(jobName('y'))[0]?.runStamp as never,
+      }),
     ).toMatchObject([{ job: 'b', status: 'success' }, { job: 'other' }]);
     rename('x', 'w');
     expect(state.job('b').dependentJobs).toEqual(['w', 'y']);

@@ -4,6 +4,7 @@ import { executionId, wallMs, wallNsOf } from '../../../../../src/common/units.t
 import { gzip } from '../../../../../src/encoding/gzip.ts';
 import { compressOutput } from '../../../../../src/state/outputs/compressed-outputs.ts';
 import { outputLimits } from '../../../../../src/state/outputs/limits.ts';
+import { ParentRuns } from '../../../../../src/state/runs/chains/parent-runs.ts';
 import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
 import { ApiHarness, textOf } from '../../../../support/api/api-harness.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
@@ -45,7 +46,9 @@ it('the API, a search and a child get the original bytes', () => {
   expect(state.reader.list('outputs')[0]?.length).toBeLessThan(log.length / 5);
   state.nowMs = wallMs(state.nowMs + 1_000);
   expect(textOf(api.send('GET', '/v1/executions/matches?text=1234'))).toContain('invoice 1234 was booked');
-  const parents = state.reader.list('work').flatMap(({ job, runStamp }) => state.reader.parentRuns(job, runStamp));
+  const parents = state.reader
+    .list('work')
+    .flatMap(({ job, runStamp }) => new ParentRuns(state.reader).of({ job, runStamp }));
   expect(parents).toMatchObject([{ output: expect.stringContaining('invoice 1999 was booked\nall done') }]);
 });
 

@@ -7,6 +7,7 @@ import type { PlannedStep } from '../../../../../src/state/reruns/records.ts';
 import { limits } from '../../../../../src/state/reruns/reruns.ts';
 import { rerunKey } from '../../../../../src/state/reruns/step-keys.ts';
 import { awaitedParents } from '../../../../../src/state/runs/chains/after.ts';
+import { ParentRuns } from '../../../../../src/state/runs/chains/parent-runs.ts';
 import { reasonText } from '../../../../../src/state/runs/explanations/reason-texts.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
@@ -96,8 +97,8 @@ describe('a rerun of several nights', () => {
       const hourOf = (id: string | undefined): number =>
         ((runs.find(({ stamp, node }) => `${stamp}-${node}` === id)?.scheduledAtMs ?? 0) - T0) / HOUR;
       return this.executions('report').map(({ runStamp }) =>
-        this.reader
-          .parentRuns(jobName('report'), runStamp)
+        new ParentRuns(this.reader)
+          .of({ job: jobName('report'), runStamp })
           .map(({ job, executions }) => `${job} ${hourOf(executions[0])}`)
           .join(', '),
       );

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { jobName } from '../../../../../src/common/units.ts';
 import { extractLastLines, readValues } from '../../../../../src/state/runs/chains/after.ts';
+import { ParentRuns } from '../../../../../src/state/runs/chains/parent-runs.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
 const name = fc.stringMatching(/^[a-z][a-z0-9_]{0,9}$/);
@@ -41,15 +42,17 @@ it('a child launch receives the executions, output and values of the last attemp
   if (again === undefined) throw new Error('the execution should be retried');
   harness.finish(again, 'success', 'yes\0\n', { file: 'a' });
   const [work] = harness.reader.waitingWork(jobName('child'));
-  expect(harness.reader.parentRuns(jobName('child'), work?.runStamp ?? first.stamp)).toEqual([
-    {
-      job: 'parent',
-      status: 'success',
-      executions: [`${second.stamp}-n1`, `${again.stamp}-n0`],
-      output: 'yes',
-      values: { rows: '12', file: 'a' },
-    },
-  ]);
+  expect(new ParentRuns(harness.reader).of({ job: jobName('child'), runStamp: work?.runStamp ?? first.stamp })).toEqual(
+    [
+      {
+        job: 'parent',
+        status: 'success',
+        executions: [`${second.stamp}-n1`, `${again.stamp}-n0`],
+        output: 'yes',
+        values: { rows: '12', file: 'a' },
+      },
+    ],
+  );
   expect(extractLastLines(Buffer.from('lines\n'.repeat(50))).split('\n')).toHaveLength(20);
   harness.assignAll();
   for (const record of harness.running('child')) harness.finish(record, 'success');
@@ -68,7 +71,7 @@ it('a child launch receives the output of the attempt that has succeeded on anot
   for (const record of harness.running('parent')) harness.finish(record, 'success', 'copied');
   const [work] = harness.reader.waitingWork(jobName('child'));
   if (work === undefined) throw new Error('the child should be waiting');
-  expect(harness.reader.parentRuns(jobName('child'), work.runStamp)).toMatchObject([
+  expect(new ParentRuns(harness.reader).of({ job: jobName('child'), runStamp: work.runStamp })).toMatchObject([
     { status: 'success', output: 'copied', executions: [expect.stringMatching(/-n1$/)] },
   ]);
 });

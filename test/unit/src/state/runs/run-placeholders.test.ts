@@ -17,6 +17,7 @@ const resolved = (executor: string, config: StringMap, fields: Partial<Execution
     executionStart(1n, { executor, executorConfig: { placeholders: 'strict', ...config }, scheduledAtMs, ...fields }),
     {
       variable: (name) => variables[name],
+      defaults: () => ({ day: '${run.date}', run: '${run.attempt}', branch: 'main' }),
       fillDates: (texts) => fillRunDates(texts, testRules, { job: undefined, dueMs: scheduledAtMs }),
     },
   );
@@ -90,4 +91,10 @@ it('a missing variable is the reason why a run is refused, before and after the 
   expect(state.run('a')).toMatchObject({ message: 'the variable tenant does not exist' });
   state.adoptRules();
   expect(state.run('a')).toMatchObject({ message: 'the variable tenant does not exist' });
+});
+
+it('a delivery expands the defaults of parameters, but not the values of its sender', () => {
+  const params = { day: '${run.date}', run: '${run.attempt}', branch: '${run.date}' };
+  const { start, problem } = resolved('shell', { command: 'true' }, { params, delivery: '1' });
+  expect([problem, start.params]).toEqual([null, { day: '2026-03-01', run: '1', branch: '${run.date}' }]);
 });
