@@ -280,8 +280,9 @@ export class BackupRestore {
   }
 
   #import(header: BackupHeader): void {
-    // Backups contain the lists of their jobs since release 0.9.
-    const source = { lastStamp: header.lastStamp, hasLists: !/^0\.[0-8]\./.test(header.version) };
+    // Backups contain the lists of their jobs since release 0.9, and their health since 0.11.
+    const minor = Number(/^0\.(\d+)\./.exec(header.version)?.[1] ?? Number.POSITIVE_INFINITY);
+    const source = { lastStamp: header.lastStamp, hasLists: minor >= 9, hasHealth: minor >= 11 };
     importBatches(this.#services, source, this.#batches(header), {
       isStopped: () => this.#isStopped,
       imported: (items, refusals) => this.#count(items, refusals),

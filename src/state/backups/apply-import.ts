@@ -7,6 +7,7 @@ import { applySetJobUrl } from '../inbound/job-urls.ts';
 import { applySetJob, jobSchedule, putAndNotify } from '../jobs/apply-job.ts';
 import type { FormerName } from '../jobs/history-records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release011Level } from '../machine/command-levels.ts';
 import type { CommandResult, ImportRefusal } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { OverlayTable } from '../machine/overlay.ts';
@@ -22,13 +23,14 @@ import { findPlan, type PlanLedger, type PlannedRecord, recordOfPlan, withoutSta
 import { because } from '../runs/reasons.ts';
 import type { Run } from '../runs/records.ts';
 import { isTrialRun } from '../runs/runs.ts';
-import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
+import { deriveFromPastRuns, findLatestRun } from '../runs/unrepeated/past-runs.ts';
 import { catchupWindowOf } from '../schedules/catchup.ts';
 import { restartInterval } from '../schedules/interval-after-end.ts';
 import { changeTimezone, setCatchupWindow, setClockChange, setUntagged } from '../settings/apply-settings.ts';
 import type { Import, ImportItem } from './command-fields.ts';
 import { importDelivery, importGap, importWork } from './import-work.ts';
 import type { BackedUpSettings } from './records.ts';
+import { restoreHealth } from './saved-health.ts';
 
 type Item<Type extends ImportItem['type']> = Extract<ImportItem, { type: Type }>;
 
@@ -90,7 +92,8 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
     }
   }
   for (const name of new Set(command.items.flatMap(jobOfHistory))) {
-    deriveFromPastRuns(ledger, name, command.nowMs, command.hasLists === true);
+    if (command.hasHealth === true && ledger.hasRules(release011Level)) findLatestRun(ledger, name);
+    else deriveFromPastRuns(ledger, name, command.nowMs, command.hasLists === true);
     const job = ledger.job(name);
     if (job !== undefined) recordPastTroubles(ledger, job, command.nowMs, []);
   }
@@ -127,8 +130,8 @@ function importJob(
   item: Item<'job'>,
   out: Change[],
 ): ImportRefusal | null {
-  const { job, anchorMs, highWaterMs, quarantine, failuresInRow = 0 } = item;
-  const existed = ledger.job(job.name) !== undefined;
+  const { job, anchorMs, highWaterMs, quarantine } = item;
+  const before = ledger.job(job.name);
   const changes: Change[] = [];
   const { id, firstName } = item;
   const identity = id === undefined ? {} : { jobId: id };
@@ -136,15 +139,19 @@ function importJob(
   if (result.type === 'refused') return { job: job.name, code: result.code, message: result.message };
   // A job that already has a URL keeps it.
   if (item.urlSecret !== undefined) applySetJobUrl(ledger, { job: job.name, secret: item.urlSecret, replaces: false });
+  const set = ledger.job(job.name);
+  if (set !== undefined && item.health !== undefined && ledger.hasRules(release011Level))
+    restoreHealth(ledger, set, before, item.health);
   const stored = ledger.job(job.name);
   // The lines belong to the stored runs, so a job that has runs of its own keeps its lines.
   if (item.days !== undefined && stored?.executionsKept === 0) ledger.runs.days.set(job.name, item.days);
-  if (existed || stored === undefined) {
+  if (before !== undefined || stored === undefined) {
     out.push(...changes);
     return null;
   }
   if (firstName !== undefined) ledger.overlay.table('firstNames').put(job.name, firstName);
   const effectiveFromMs = wallMs(Math.max(item.effectiveFromMs, nowMs));
+  const failuresInRow = Math.max(stored.failuresInRow, item.failuresInRow ?? 0);
   const restored = { ...stored, next: job.next, effectiveFromMs, anchorMs, highWaterMs, quarantine, failuresInRow };
   // `changes` contains the new job without its restored times, so it is discarded, and the restored job is reported.
   const skipsNext = item.skipsNext === true && wallMsOfInstant(job.next) > nowMs;

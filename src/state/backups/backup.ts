@@ -48,6 +48,7 @@ import {
   backedUpSettings,
   jobAttachments,
 } from './records.ts';
+import { healthOf } from './saved-health.ts';
 
 const limits = {
   /** Maximum size of one frame in a backup file, in bytes. A frame that claims to be longer is corrupt. */
@@ -416,7 +417,14 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
       continue;
     }
     const days = snapshot.list('jobDays', `${stored.name}\0`).flat();
-    yield writer.frame(frameKinds.job, jobFields(encodeJob(stored), { ...attachmentsOf(stored.name), days }));
+    yield writer.frame(
+      frameKinds.job,
+      jobFields(encodeJob(stored), {
+        ...attachmentsOf(stored.name),
+        days,
+        health: healthOf(snapshot, stored, origin.createdAtMs),
+      }),
+    );
     yield* historyFrames(snapshot, writer, stored, isPrevious);
     for (const run of plansOf(snapshot, stored.name))
       yield runFrame(writer, isPrevious ? runForPreviousRelease(run) : run);

@@ -31,7 +31,7 @@ const stored = <Value>({ encode, decode }: RecordCodec<Value>): Shape<Value> => 
   read: (plain, here) => decode(bytes.read(plain, here)),
 });
 
-const { urlSecret, days, ...earlierAttachments } = jobAttachments;
+const { urlSecret, days, health, ...earlierAttachments } = jobAttachments;
 
 /** A record from a backup. Executions in a backup are always finished. Codes must never be changed or reused. */
 export const importItem = tagged({
@@ -49,6 +49,7 @@ export const importItem = tagged({
       skipsNext: later(flag),
       urlSecret,
       days,
+      health,
     }),
   ],
   execution: [2, record({ record: stored<PreviousExecution>(tables.attempts), output: bytes })],
@@ -78,10 +79,12 @@ export const importFields = record({
   items: listOf(importItem),
   /** Whether the backup contains the lists of work that is not done, so that they aren't derived from its runs. */
   hasLists: later(flag),
+  /** Whether the jobs of the backup say if they work, so that this isn't derived from their runs either. */
+  hasHealth: later(flag),
 });
 export type Import = Static<typeof importFields>;
 
 export const importLevel = (item: ImportItem): number => (item.type === 'job' ? jobLevel(item.job) : oldestLevel);
 
 /** What all batches of a restore have in common. */
-export type ImportSource = Pick<Import, 'lastStamp' | 'hasLists'>;
+export type ImportSource = Pick<Import, 'lastStamp' | 'hasLists' | 'hasHealth'>;

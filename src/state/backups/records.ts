@@ -14,6 +14,7 @@ import {
 import { accessToken, loginGroup, tokenRules } from '../access/records.ts';
 import { delivery } from '../inbound/records.ts';
 import { formerName } from '../jobs/history-records.ts';
+import { progressFields } from '../jobs/records.ts';
 import { cordon } from '../nodes/records.ts';
 import { namedWebhook, runSummary } from '../notifications/records.ts';
 import { pausedJob, schedulePause } from '../pauses/records.ts';
@@ -68,6 +69,15 @@ export const jobAttachments = {
   urlSecret: later(text()),
   /** The lines of the runs that retention has deleted. An empty list means that it has deleted none. */
   days: later(dayLines),
+  /** Retention may have deleted the runs that show whether the job works. */
+  health: later(
+    record({
+      status: text(),
+      failuresInRow: count(),
+      failure: progressFields.failure,
+      lastDone: progressFields.lastDone,
+    }),
+  ),
 };
 
 export const backedUpPool = record({ name: text(), size: count(), rate: later(text()) });

@@ -22,8 +22,8 @@ import { addUnrepeated, limits, takeUnrepeated } from './unrepeated-ledger.ts';
 import { findRecord, unrepeatedRuns } from './unrepeated-reads.ts';
 
 /**
- * Derives from the stored runs and the history of a job whether it works, and which work wasn't done. Called after a
- * restore and by the conversion. Can be called again when more runs have been restored. `hasList`: whether the list was
+ * Derives from the stored runs and the history of a job whether it works, and which work wasn't done. Called after the
+ * restore of a backup from before 0.11, after an undone deletion, and by the conversion. Can be called again when more runs have been restored. `hasList`: whether the list was
  * saved, which earlier releases didn't do.
  */
 export function deriveFromPastRuns(ledger: Ledger, name: JobName, nowMs: WallMs, hasList = false): void {
@@ -148,14 +148,26 @@ function deriveHealth(
   const { status, failure, lastDone } = health;
   // The counter of a job with `pause_after_failures` was stored before, and also counts runs that were deleted.
   const failuresInRow = job.pauseAfterFailures === null ? health.failuresInRow : job.failuresInRow;
-  const latest = stored.findLast(
-    (run) => !isTrialRun(run) && !isPart(run.purpose) && (run.attempts.length > 0 || run.more !== undefined),
-  );
   ledger.changeProgress(job, {
     status,
     failure,
     failuresInRow,
     lastDone: lastDone ?? known,
-    latestRun: latest?.runStamp ?? job.latestRun,
+    latestRun: stored.findLast(isWholeRun)?.runStamp ?? job.latestRun,
   });
+}
+
+const isWholeRun = (run: Run): boolean =>
+  !isTrialRun(run) && !isPart(run.purpose) && (run.attempts.length > 0 || run.more !== undefined);
+
+/** A restored attempt doesn't show whether its run was for all nodes, so this is called when the runs are restored too. */
+export function findLatestRun(ledger: Ledger, name: JobName): void {
+  const job = ledger.job(name);
+  if (job === undefined) return;
+  let { latestRun } = job;
+  ledger.runs.visit(name, (run) => {
+    if (isWholeRun(run)) latestRun = run.runStamp;
+    return true;
+  });
+  ledger.changeProgress(job, { latestRun });
 }

@@ -12,7 +12,7 @@ export const backedUpWork = record({
   cycles: listOf(waitingCycle),
   /** Only in the first piece, and if some runs are only counted. */
   summary: later(unrepeatedSummary),
-  /** Only in the first piece of a backup. Retention may have deleted the run that shows whether the job works. */
+  /** Only in the first piece of a backup, for the previous release. Later ones read the health in the job's frame. */
   health: later(record({ status: text(), failuresInRow: count(), failure: progressFields.failure })),
 });
 export type BackedUpWork = Static<typeof backedUpWork>;

@@ -150,3 +150,24 @@ it.each([
   expect(blocked).toEqual(original.job('child').blocked);
   expect(unrepeated).not.toBeNull();
 });
+
+it('a restore keeps the last success of a parent of which retention has only left older runs', () => {
+  const original = new StateHarness();
+  original.setJob(job, { retention: { count: 1, age: null } });
+  original.setJob('child', { schedule: '', parentJob: job, latestOnly: false });
+  for (const [outcome, ofChild] of [
+    ['success', 'failed'],
+    ['success', 'success'],
+    ['failed', null],
+  ] as const) {
+    original.nowMs = wallMs(original.nowMs + 3_600_000);
+    original.launch(job, 0);
+    for (const record of original.running(job)) original.finish(record, outcome);
+    original.assignAll();
+    for (const record of original.running('child')) original.finish(record, ofChild ?? expect.fail('it is blocked'));
+  }
+  original.apply({ type: 'prune', items: [{ job, endedBeforeMs: null }] });
+  expect(runsOf(original).map(({ result }) => result)).toEqual(['succeeded', 'failed']);
+  const { status, lastDone, failure, failuresInRow } = original.job(job);
+  expect(restored(original, false).job(job)).toMatchObject({ status, lastDone, failure, failuresInRow });
+});

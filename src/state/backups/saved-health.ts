@@ -1,0 +1,35 @@
+import type { WallMs } from '../../common/units.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import type { StoredTables } from '../machine/stored-tables.ts';
+import { afterFailure } from '../runs/job-health.ts';
+import { purposeOf } from '../runs/purposes.ts';
+import { startedRuns } from '../runs/records.ts';
+import { attemptsOf } from '../runs/run-ledger.ts';
+import type { ImportItem } from './command-fields.ts';
+
+type SavedHealth = NonNullable<Extract<ImportItem, { readonly type: 'job' }>['health']>;
+
+/** Running attempts are restored as lost, so their runs count as failures. */
+export function healthOf(snapshot: StoredTables, job: JobRecord, nowMs: WallMs): SavedHealth {
+  let health = job;
+  const runs = job.executionsRunning === 0 ? [] : snapshot.list('runs', startedRuns(job.name));
+  for (const run of runs) {
+    const purpose = run.result === null ? purposeOf(run) : null;
+    if (purpose === null || !attemptsOf(snapshot, run).some(({ state }) => state.result === 'running')) continue;
+    const result = run.succeeded > 0 ? 'partially_failed' : 'lost';
+    health = { ...health, ...afterFailure(health, purpose, { result, runStamp: run.runStamp }, nowMs) };
+  }
+  const { status, failure, lastDone } = health;
+  // A restore must not pause a job.
+  const { failuresInRow } = job.pauseAfterFailures === null ? health : job;
+  return { status, failuresInRow, failure, lastDone };
+}
+
+/** `before`: the job that the restore has replaced. If it has run since the backup, it knows more. */
+export function restoreHealth(ledger: Ledger, job: JobRecord, before: JobRecord | undefined, saved: SavedHealth): void {
+  if (before === undefined || latestNewsMs(before) < latestNewsMs(saved)) ledger.changeProgress(job, saved);
+}
+
+const latestNewsMs = ({ lastDone, failure }: SavedHealth): number =>
+  Math.max(lastDone?.atMs ?? 0, failure?.sinceMs ?? 0, Number((failure?.runStamp ?? 0n) / 1_000_000n));
