@@ -1,26 +1,62 @@
 // Builds the web interface from src/web, and compresses its files in advance.
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { isAbsolute, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { brotliCompress, gzip } from 'node:zlib';
 
-const source = join(fileURLToPath(new URL('../../..', import.meta.url)), 'src', 'web');
+const root = fileURLToPath(new URL('../../..', import.meta.url));
+const source = join(root, 'src', 'web');
 
-/** Returns false if Node.js is older than 20.19, which vite requires. The folder then remains empty. */
+/**
+ * Returns the source files that the bundler has read, relative to the repository. Returns null if Node.js is older than
+ * 20.19, which vite requires. The folder then remains empty.
+ *
+ * @param {string} target
+ */
 export async function buildWeb(target) {
   mkdirSync(target, { recursive: true });
   const vite = await loadVite();
-  if (vite === null) return false;
+  if (vite === null) return null;
+  /** @type {Set<string>} */
+  const inputs = new Set();
   await vite.build({
     root: source,
     configFile: join(source, 'vite.config.mjs'),
     logLevel: 'error',
+    plugins: [collectInputs(inputs)],
     build: { outDir: target, emptyOutDir: true },
   });
   const files = readdirSync(target, { recursive: true }).filter((path) => /\.(?:js|css|svg)$/.test(path));
   await Promise.all(files.map((path) => compress(join(target, path))));
-  return true;
+  return [...inputs].sort();
+}
+
+/**
+ * Adds the files of all modules and of the configuration to `inputs`. This includes modules of which nothing remains in
+ * the output, because their constants may have been inlined. The lock file stands for the installed packages.
+ *
+ * @param {Set<string>} inputs
+ * @returns {import('vite').Plugin}
+ */
+function collectInputs(inputs) {
+  /** @param {string} id */
+  const add = (id) => {
+    const [file = ''] = id.split('?');
+    // Plugins generate modules that have no file.
+    if (!isAbsolute(file)) return;
+    const parts = relative(root, file).split(sep);
+    if (!parts.includes('node_modules')) inputs.add(parts.join('/'));
+  };
+  return {
+    name: 'carillon-inputs',
+    configResolved({ configFileDependencies }) {
+      configFileDependencies.forEach(add);
+    },
+    buildEnd() {
+      for (const id of this.getModuleIds()) add(id);
+    },
+  };
 }
 
 async function loadVite() {

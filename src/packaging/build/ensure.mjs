@@ -19,15 +19,11 @@ const lockFile = at('.ensure.lock');
 const runtimeFile = at('node_modules', '.carillon-runtime');
 const runtime = `${process.platform} ${process.arch} ${major}`;
 const web = at('dist', 'web');
-/** What the built web interface depends on. */
-const webInputs = [
-  'src/packaging/build/build-web.mjs',
-  'src/web',
-  'src/common',
-  'src/schedule',
-  'docs',
-  'package-lock.json',
-];
+/**
+ * The bundler names the modules of the web interface. These inputs are not modules, or are folders in which a new file
+ * also changes the result.
+ */
+const otherWebInputs = ['src/packaging/build/build-web.mjs', 'src/web', 'docs', 'tsconfig.json', 'package-lock.json'];
 /** Inputs of the compiled code. `src/web` is excluded from `src`, because it is built separately. */
 const inputs = ['src', 'actors', 'bench', 'tsconfig.json', 'tsconfig.build.json', 'package.json', 'package-lock.json'];
 /** If an installation takes longer, it has hung, and its lock is taken over. */
@@ -80,7 +76,7 @@ async function prepareHere() {
       if (!isInstalled()) await install();
       if (isBuilt()) return;
       if (!isCurrent(at('dist'), inputs)) await build();
-      if (!isCurrent(web, webInputs)) await buildInterface();
+      if (!isCurrent(web, otherWebInputs)) await buildInterface();
     });
   } catch (error) {
     process.exitCode = 1;
@@ -121,18 +117,25 @@ function lockedPackages(file) {
 /** A container image or package may contain the compiled code without its sources. */
 function isBuilt() {
   if (!fs.existsSync(at('actors'))) return fs.existsSync(at('dist', 'bundle', 'actors', 'main.js'));
-  return isCurrent(at('dist'), inputs) && isCurrent(web, webInputs);
+  return isCurrent(at('dist'), inputs) && isCurrent(web, otherWebInputs);
 }
 
-/** The code cache only works with the version of V8 that has created it. */
-const forThisV8 = `\n${process.versions.v8}`;
+/**
+ * Records in a folder what it was built from. `hash` is the fingerprint of its inputs, `named` are those of them that
+ * the bundler has named, and `v8` is set if the build only works with this version of V8.
+ *
+ * @param {string} folder
+ * @param {{ hash: string, named: readonly string[], v8: string | null }} origin
+ */
+function recordOrigin(folder, origin) {
+  fs.writeFileSync(join(folder, '.fingerprint'), JSON.stringify(origin));
+}
 
-/** Whether the folder was built from the current state of these inputs, for every version of V8 or for this one. */
+/** Whether the folder was built from the current state of these inputs, and of those that the bundler has named. */
 function isCurrent(folder, paths) {
   try {
-    const stored = fs.readFileSync(join(folder, '.fingerprint'), 'utf8');
-    const current = fingerprint(paths);
-    return stored === current || stored === current + forThisV8;
+    const { hash, named, v8 } = JSON.parse(fs.readFileSync(join(folder, '.fingerprint'), 'utf8'));
+    return (v8 === null || v8 === process.versions.v8) && hash === fingerprint([...paths, ...named]);
   } catch {
     return false;
   }
@@ -195,7 +198,8 @@ async function build() {
   else say('this version of Node.js is too old to bundle the code, so nodes start more slowly');
   const { writeApiTypes } = await import('./api-types.mjs');
   await writeApiTypes(fresh);
-  fs.writeFileSync(join(fresh, '.fingerprint'), before + forThisV8);
+  // The code cache only works with the version of V8 that has created it.
+  recordOrigin(fresh, { hash: before, named: [], v8: process.versions.v8 });
   if (fs.existsSync(web)) fs.renameSync(web, join(fresh, 'web'));
   fs.rmSync(at('dist'), { recursive: true, force: true });
   fs.renameSync(fresh, at('dist'));
@@ -205,13 +209,18 @@ async function build() {
 async function buildInterface() {
   say('building the web interface (vite)');
   const fresh = at('dist', 'web.new');
-  const before = fingerprint(webInputs);
+  // The modules are only known afterwards, so a change of any source during the build makes the result outdated.
+  const allSources = [...inputs, ...otherWebInputs];
+  const before = fingerprint(allSources);
   fs.rmSync(fresh, { recursive: true, force: true });
   const { buildWeb } = await import('./build-web.mjs');
-  const isComplete = await buildWeb(fresh);
-  if (!isComplete) say('the web interface is not built, because it requires Node.js 20.19 or newer');
+  const modules = await buildWeb(fresh);
+  if (modules === null) say('the web interface is not built, because it requires Node.js 20.19 or newer');
+  const named = modules ?? [];
+  const hash = fingerprint([...otherWebInputs, ...named]);
   // A complete build is kept when the version of Node.js changes.
-  fs.writeFileSync(join(fresh, '.fingerprint'), isComplete ? before : before + forThisV8);
+  const v8 = modules === null ? process.versions.v8 : null;
+  if (fingerprint(allSources) === before) recordOrigin(fresh, { hash, named, v8 });
   fs.rmSync(web, { recursive: true, force: true });
   fs.renameSync(fresh, web);
 }
