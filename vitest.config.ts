@@ -5,7 +5,8 @@ import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { moduleCacheFolder } from './test/runner/module-cache.mjs';
 import { chooseSeed } from './test/runner/seed.mjs';
-import { notInSample, testFiles } from './test/runner/test-files.mjs';
+import { testFiles } from './test/runner/test-files.mjs';
+import { stemOf } from './test/runner/tiers.mjs';
 import { isSample } from './test/support/sample.ts';
 
 /**
@@ -27,9 +28,7 @@ if (process.env.TEST_SEED === undefined) {
 }
 
 const folder = path.join(import.meta.dirname, 'test');
-const files = testFiles()
-  .filter((file) => !(isSample && notInSample.includes(file)))
-  .map((file) => path.posix.relative('test', file));
+const files = testFiles().map((file) => path.posix.relative('test', file));
 
 /**
  * The files of a project share a process and its loaded modules, because starting a process and loading the modules
@@ -41,9 +40,9 @@ const projectOf = (file: string): string => {
   if (file.startsWith('simulation/')) return 'simulations';
   if (readFileSync(path.join(folder, file), 'utf8').includes('vi.mock(')) return 'mocked';
   // This test measures the heap, so it also needs a process without the objects of other tests.
-  if (file === 'unit/src/runtime/heap.test.ts') return 'mocked';
+  if (stemOf(file) === 'unit/src/runtime/heap') return 'mocked';
   // This test needs the memory limits of threads, which V8's flags would override.
-  if (file === 'unit/src/runtime/threads.test.ts') return 'programs';
+  if (stemOf(file) === 'unit/src/runtime/threads') return 'programs';
   if (file.startsWith('web/')) return 'web';
   if (/^(?:cluster|api|conformance)\//.test(file)) return 'nodes';
   return /^unit\/(?:actors\/executor|src\/executors|src\/http|test\/runner)\//.test(file) ? 'programs' : 'functions';
@@ -66,7 +65,7 @@ class LongestFirst extends BaseSequencer {
   override async sort(specifications: TestSpecification[]): Promise<TestSpecification[]> {
     const names = Object.keys(projects);
     const rank = ({ moduleId, project }: TestSpecification): number => {
-      const position = longest.findIndex((name) => moduleId.endsWith(`test/${name}.test.ts`));
+      const position = longest.findIndex((name) => stemOf(moduleId).endsWith(`test/${name}`));
       return names.indexOf(project.name) * 1_000 + (position >= 0 ? position : longest.length);
     };
     return (await super.sort(specifications)).sort((a, b) => rank(a) - rank(b));

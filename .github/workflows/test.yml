@@ -12,7 +12,7 @@ jobs:
     container:
       image: node:20-bookworm
       options: --privileged --init
-    timeout-minutes: 40
+    timeout-minutes: 55
     steps:
       - uses: actions/checkout@v4
         with:
@@ -40,7 +40,7 @@ jobs:
         run: node test/campaigns/quick-start.mjs
       - name: Tests
         if: ${{ !cancelled() }}
-        run: npm test
+        run: npm test -- --tier ci
 
   windows:
     runs-on: windows-latest

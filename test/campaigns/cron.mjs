@@ -34,7 +34,11 @@ const now = new Date(Date.now() + offsetSeconds * 1_000);
 /** Moves the crontabs of three hosts to Carillon and back. During the switch, the server fails. Returns the exit code. */
 function moveFleet() {
   const root = fileURLToPath(new URL('../..', import.meta.url));
-  const args = [join(root, 'node_modules', 'vitest', 'vitest.mjs'), 'run', 'test/cluster/fleet-switch.test.ts'];
+  const args = [
+    join(root, 'node_modules', 'vitest', 'vitest.mjs'),
+    'run',
+    'test/cluster/fleet-switch.rotation.test.ts',
+  ];
   const env = { ...process.env, FLEET_HOSTS: '3' };
   return spawnSync(process.execPath, args, { cwd: root, stdio: 'inherit', env }).status ?? 1;
 }

@@ -15,7 +15,7 @@ const options = readOptions('npm run damage -- [options]', {
     about: 'only damage parts whose names contain WORDS, such as state/data.mdb',
   },
 });
-await runTests('test/cluster/damage.test.ts', {
+await runTests('test/cluster/damage.guarantee.test.ts', {
   DAMAGE_POSITIONS: options.positions,
   TEST_SEED: options.seed,
   ...(options.only === undefined ? {} : { DAMAGE_ONLY: options.only }),

@@ -14,4 +14,4 @@ const ENDURANCE = JSON.stringify({
   launchesPerSecond: Number(options.rate),
   starvedSeconds: Number(options.starve),
 });
-await runTests('test/cluster/endurance.test.ts', { ENDURANCE });
+await runTests('test/cluster/endurance.rotation.test.ts', { ENDURANCE });

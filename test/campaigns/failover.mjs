@@ -18,7 +18,7 @@ const options = readOptions('npm run failover -- [options]', {
   },
   frozen: { default: '5000', pattern: oneOrMore, about: 'with SIGSTOP: how long the leader is frozen, in ms' },
 });
-await runTests('test/cluster/failover.test.ts', {
+await runTests('test/cluster/failover.guarantee.smoke.test.ts', {
   FAILOVER_TIMES: options.times,
   FAILOVER_PER_SECOND: options['per-second'],
   FAILOVER_STORED: options.stored,

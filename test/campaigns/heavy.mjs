@@ -18,4 +18,4 @@ const HEAVY = JSON.stringify({
   dueAtOnce: Number(options.due),
   beats: Number(options.beats),
 });
-await runTests('test/cluster/heavy.test.ts', { HEAVY });
+await runTests('test/cluster/heavy.load.test.ts', { HEAVY });

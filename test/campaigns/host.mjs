@@ -32,4 +32,4 @@ if (!reuse || !existsSync(join(folder, 'base.img'))) {
   if (spawnSync('sh', [script, folder], { stdio: ['ignore', 2, 2] }).status !== 0) process.exit(1);
 }
 const selection = only === undefined ? [] : ['--testNamePattern', only];
-process.exit(await runTestsOnce(['test/cluster/host.test.ts', ...selection], { HOST_IMAGE: folder }));
+process.exit(await runTestsOnce(['test/cluster/host.rotation.test.ts', ...selection], { HOST_IMAGE: folder }));

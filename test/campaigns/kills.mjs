@@ -12,7 +12,7 @@ const options = readOptions('npm run kills -- [options]', {
   seed: { default: '1', pattern: anyNumber, about: 'seed for the random times' },
   'per-second': { default: '200', pattern: oneOrMore, about: 'number of jobs that are due each second' },
 });
-await runTests('test/cluster/kills.test.ts', {
+await runTests('test/cluster/kills.guarantee.test.ts', {
   KILLS_TIMES: options.times,
   ...(options.victim === undefined ? {} : { KILLS_VICTIM: options.victim }),
   TEST_SEED: options.seed,

@@ -18,7 +18,7 @@ const options = readOptions('npm run linearizability -- [options]', {
   },
   porcupine: { about: 'also verify the same histories with Porcupine, which requires Go' },
 });
-await runTests('test/cluster/linearizability.test.ts', {
+await runTests('test/cluster/linearizability.guarantee.test.ts', {
   LINEARIZABILITY_ROUNDS: options.rounds,
   TEST_SEED: options.seed,
   LINEARIZABILITY_LOG: options.log,

@@ -28,4 +28,4 @@ const OVERLOAD = JSON.stringify({
   seconds: Number(options.seconds),
   duePerSecond: Number(options.due),
 });
-await runTests('test/cluster/overload.test.ts', { OVERLOAD });
+await runTests('test/cluster/overload.load.test.ts', { OVERLOAD });

@@ -30,7 +30,7 @@ const looks = {
   tour: themes.length === 2 ? widths : widths.map((width) => `${width}-${themes[0]}`),
   views: widths.map((width, index) => `${width}-${themes[(index + 1) % themes.length]}`),
 };
-const speed = 'test/web/many-jobs.test.ts';
+const speed = 'test/web/many-jobs.rotation.test.ts';
 const tour = 'test/web/tour.test.ts';
 const files = { tour: [tour], views: ['test/web', `--exclude=${speed}`, `--exclude=${tour}`] };
 

@@ -29,9 +29,9 @@ const options = readOptions('npm run sim -- [options]', {
   },
 });
 const isFleet = options.fleet || options.etcd || options.outbound || options.keepers;
-const ofOneNode = options.boundaries ? 'boundaries.test.ts' : 'one-node.test.ts';
-const ofFaults = isFleet ? 'fleet-storm.test.ts' : ofOneNode;
-const file = options.model ? 'model.test.ts' : options.handovers ? 'handovers.test.ts' : ofFaults;
+const ofOneNode = options.boundaries ? 'boundaries.rotation.test.ts' : 'one-node.rotation.test.ts';
+const ofFaults = isFleet ? 'fleet-storm.rotation.test.ts' : ofOneNode;
+const file = options.model ? 'model.test.ts' : options.handovers ? 'handovers.rotation.test.ts' : ofFaults;
 await runSimulation(`test/simulation/${file}`, ['test/simulation/seeds.txt'], {
   SIM_SEED: options.seed,
   SIM_SEEDS: options.seeds,

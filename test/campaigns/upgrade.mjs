@@ -33,7 +33,7 @@ for (const commit of from.split(',')) {
   const tests = [
     'test/simulation/previous-release.test.ts',
     'test/cluster/upgrade.test.ts',
-    'test/cluster/absent-hosts.test.ts',
+    'test/cluster/absent-hosts.rotation.test.ts',
   ];
   const status = await runTestsOnce(tests, { UPGRADE_FROM: program });
   if (status !== 0) process.exit(status);

@@ -13,7 +13,7 @@ const folder = clone === undefined ? '' : resolve(clone);
 if (folder !== '' && !existsSync(resolve(folder, 'dist/bundle')))
   refuse(`${folder} has no build: run npm run build there`);
 if (upgrade && folder === '') refuse('--upgrade needs --clone with the previous release');
-await runTests(`test/cluster/${upgrade ? 'year-upgrade' : 'year'}.test.ts`, {
+await runTests(`test/cluster/${upgrade ? 'year-upgrade' : 'year.guarantee'}.test.ts`, {
   YEAR_DAYS: short ? '31' : '365',
   YEAR_CLONE: folder,
 });

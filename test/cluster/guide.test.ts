@@ -2,14 +2,14 @@ import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import { fixesTimes, isAsShown } from '../support/cli/shown-output.ts';
-import { freePorts } from '../support/processes/free-ports.ts';
-import { fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
+import { fewThreads, withNode } from '../support/processes/node-process.ts';
 import { needs } from '../support/processes/programs.ts';
 import { examplesIn } from '../support/repository/document-examples.ts';
 import { onlyInFull, sampleOf } from '../support/sample.ts';
 import { Podman, podmanPrograms } from '../support/services/podman.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
-import { DocumentRunner, type Ran } from './support/document-runner.ts';
+import { DocumentRunner } from './support/document-runner.ts';
+import { tryExamples } from './support/try-examples.ts';
 
 const repository = path.resolve(import.meta.dirname, '../..');
 // The tests can run concurrently, because the examples mostly wait for their jobs.
@@ -29,36 +29,12 @@ const read = (document: string): string => readFileSync(path.join(repository, do
 
 /** If Podman isn't available, this is a string with the reason. */
 const podman = await Podman.start();
-/** Readers start their node with `npm start`, which sets the rule for clock changes. */
-const flags = [
-  fewThreads,
-  '--clock-change=once',
-  '--catchup-window=half_interval',
-  ...(typeof podman === 'string' ? [] : [`--container-socket=${podman.socket}`]),
-];
+const flags = typeof podman === 'string' ? [] : [`--container-socket=${podman.socket}`];
 const needsContainers = (document: string): boolean => read(document).includes('\nimage: ');
 
 afterAll(async () => {
   if (typeof podman !== 'string') await podman.dispose();
 });
-
-/** Each document gets a new node, because its examples show numbers that a used one has given away, such as `Rerun 1`. */
-async function tryExamples(document: string): Promise<readonly Ran[]> {
-  const inbound = document.includes('inbound-addr') ? [`--inbound-addr=127.0.0.1:${await freePorts(1)}`] : [];
-  const node = await NodeProcess.start({ name: 'node1', flags: [...flags, ...inbound] });
-  const folder = new TemporaryFolder();
-  const runner = new DocumentRunner(node, folder);
-  try {
-    return await runner.run(examplesIn(document));
-  } catch (error) {
-    console.error(`--- log of the node\n${node.log}--- end of log`);
-    throw error;
-  } finally {
-    runner.end();
-    await node.dispose();
-    folder.remove();
-  }
-}
 
 /**
  * Returns variants of the text, with a different word changed in each. Leaves out words that the comparison ignores,
@@ -149,6 +125,7 @@ describe('the documentation examples', () => {
         .filter((page) => tried.includes(page))
         .map(read)
         .join('\n'),
+      flags,
     );
   });
 
@@ -156,7 +133,7 @@ describe('the documentation examples', () => {
     'the documentation examples of %s work as described',
     { ...needs('curl', 'python3', 'openssl'), timeout: 300_000 },
     async (document) => {
-      const ran = await tryExamples(read(document));
+      const ran = await tryExamples(read(document), flags);
       for (const { example, actual } of ran) {
         for (const wrong of damaged(example.shown ?? '')) {
           const comparison = { exactTimes: fixesTimes(example.text) };

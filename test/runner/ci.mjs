@@ -7,11 +7,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ensure } from '../../src/packaging/build/ensure.mjs';
+import { filesInRotation, guarantees, inStandIn, runsAlone } from './ci-items.mjs';
 import { inParallel } from './in-parallel.mjs';
 import { failure, isGreen, row, summaryLines } from './results.mjs';
 import { rotation } from './rotation.mjs';
 import { chooseSeed } from './seed.mjs';
-import { filesInRotation, guarantees, inStandIn, mutantNames, root, runAlone } from './test-files.mjs';
+import { mutantNames, root } from './test-files.mjs';
 
 const options = {
   // How long the earlier parts have taken.
@@ -22,7 +23,7 @@ const options = {
 const { values: given, positionals: earlierReports } = parseArgs({ options, allowPositionals: true });
 
 /** The minutes of `.ci/run` after which no more items of the rotation start, and after which everything is stopped. */
-const lastMinute = { others: 20, due: 23, running: 29 };
+const lastMinute = { others: 30, due: 35, running: 44 };
 const minutesSpent = () => (Number(given['spent-seconds']) + process.uptime()) / 60;
 
 /** Tests spend more than a third of their time waiting, so three of them keep two cores busy. */
@@ -73,7 +74,7 @@ async function runProgram(program, ...args) {
 async function runFile(file) {
   const folder = mkdtempSync(join(tmpdir(), 'carillon-report-'));
   const report = join(folder, 'report.json');
-  const { output } = await runScript('test/runner/main.mjs', '--no-checks', '--report', report, file);
+  const { output } = await runScript('test/runner/main.mjs', '--report', report, file);
   const rows = readReport(report, file);
   rmSync(folder, { recursive: true });
   return { rows, output };
@@ -116,13 +117,13 @@ async function runAll() {
   const today = new Date();
   const tests = [...filesInRotation(), ...Object.keys(inStandIn.inRotation)];
   const { due, others } = rotation({ tests, mutants: mutantNames() }, today);
-  const always = [...guarantees, ...Object.keys(inStandIn.always)];
-  console.log(`guarantees: ${guarantees.join(', ')}`);
+  const always = [...guarantees(), ...Object.keys(inStandIn.always)];
+  console.log(`guarantees: ${guarantees().join(', ')}`);
   console.log(`due on ${today.toISOString().slice(0, 10)}: ${due.join(', ')}`);
   await ensure();
-  const notStarted = others.filter((name) => runAlone.includes(name));
-  for (const name of due.filter((one) => runAlone.includes(one))) await runItem(name);
-  const shared = [...always, ...due, ...others].filter((name) => !runAlone.includes(name));
+  const notStarted = others.filter(runsAlone);
+  for (const name of due.filter(runsAlone)) await runItem(name);
+  const shared = [...always, ...due, ...others].filter((name) => !runsAlone(name));
   await inParallel(shared, concurrentItems, async (name) => {
     const limit = always.includes(name) ? Infinity : lastMinute[due.includes(name) ? 'due' : 'others'];
     if (minutesSpent() < limit) await runItem(name);

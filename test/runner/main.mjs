@@ -1,4 +1,4 @@
-// `npm test`, `npm run test:quick` and `npm run test:full`, which docs/internals/testing.md describes. A failed check and an
+// `npm test` and the scripts of the other tiers, which docs/internals/testing.md describes. A failed check and an
 // unhandled error count as failed tests, so "0 failed" means that everything is correct.
 import { writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -8,42 +8,30 @@ import { runChecks } from './checks.mjs';
 import { failure, isGreen, slowestLines, summaryLines } from './results.mjs';
 import { runTests } from './run-vitest.mjs';
 import { chooseSeed } from './seed.mjs';
-import { portable, testFiles } from './test-files.mjs';
+import { selectTests } from './selection.mjs';
 
 const options = {
-  full: { type: 'boolean', default: false },
-  quick: { type: 'boolean', default: false },
-  portable: { type: 'boolean', default: false },
+  tier: { type: 'string' },
   'no-checks': { type: 'boolean', default: false },
   seed: { type: 'string' },
   // A file for the results, from which `ci.mjs` computes the total of several runs.
   report: { type: 'string' },
 };
-const { values: given, positionals: named } = parseArgs({ options, allowPositionals: true });
-const positionals = given.portable ? portable : named;
-
-/** The projects in `vitest.config.ts` whose tests start no nodes and browsers, and simulate no whole clusters. */
-const quickProjects = ['programs', 'mocked', 'functions'];
-
-/** Returns the folders of unit tests with this name, in all layers. Anything else is a part of a path. */
-function testsOf(name) {
-  const inFolder = new RegExp(`^test/unit/(?:.*?/)?${name}/`);
-  const folders = /^[\w-]+$/.test(name) ? testFiles().flatMap((file) => inFolder.exec(file) ?? []) : [];
-  return folders.length > 0 ? [...new Set(folders)] : [name];
-}
+const { values: given, positionals: names } = parseArgs({ options, allowPositionals: true });
 
 async function runAll() {
+  const { tierName, files, isSample, hasChecks } = selectTests(given.tier, names);
   await ensure();
   process.env.TESTS_USE_DIST = '1';
+  process.env.TESTS = isSample ? 'sample' : 'all';
   // The tests often wait for something, so the checks run at the same time.
-  const failedChecks = given['no-checks'] ? [] : runChecks();
-  if (!given.full && positionals.length === 0) process.env.TESTS = 'sample';
-  // These tests rarely wait, and each worker loads all modules again.
-  if (given.quick) process.env.VITEST_MAX_WORKERS ??= String(Math.min(4, availableParallelism()));
-  const files = await runTests(positionals.flatMap(testsOf), given.quick ? quickProjects : []);
-  if (files.length === 0) throw new Error('no test file was found');
-  if (files.length > 1) console.log(slowestLines(files).join('\n'));
-  return [...files, ...(await failedChecks)];
+  const failedChecks = hasChecks && !given['no-checks'] ? runChecks() : [];
+  // Fast tests rarely wait, and each worker loads all modules again.
+  if (tierName === 'fast') process.env.VITEST_MAX_WORKERS ??= String(Math.min(4, availableParallelism()));
+  const results = await runTests(files);
+  if (results.length === 0) throw new Error('no test file was found');
+  if (results.length > 1) console.log(slowestLines(results).join('\n'));
+  return [...results, ...(await failedChecks)];
 }
 
 let seed;

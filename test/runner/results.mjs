@@ -1,5 +1,5 @@
 // The results of a test run are rows: one for each test file, check or mutant.
-import { judgesOfGuarantees, withRealProcesses } from './test-files.mjs';
+import { hasMark, stemOf, usesRealProcesses } from './tiers.mjs';
 
 /**
  * `error` is the first error of the row. `firstError` is that of the first attempt, if the file was run again. `needed`
@@ -29,15 +29,32 @@ const maxRetriedFiles = 8;
 export const isTimeout = (message) =>
   /^(?:Waited \d+ ms in vain|(?:Test|Hook) timed out|The operation was aborted due to timeout)/.test(message);
 
+/** Like the files with the mark `guarantee`, these compare what real nodes have done with the guarantees. */
+export const otherJudges = [
+  'disasters',
+  'endurance',
+  'etcd',
+  'faults',
+  'kubernetes-faults',
+  'leased-jobs',
+  'payment-chain',
+  'payments',
+  'thread-deaths',
+  'upgrade',
+].map((name) => `test/cluster/${name}`);
+
+const isJudge = (file) => hasMark(file, 'guarantee') || otherJudges.includes(stemOf(file));
+
 /** A guarantee must hold on a busy machine too, and the race that has violated it may not happen again. */
-const mayBeViolation = ({ name, hasOnlyTimeouts }) => judgesOfGuarantees.includes(name) && !hasOnlyTimeouts;
+const mayBeViolation = ({ name, hasOnlyTimeouts }) => isJudge(name) && !hasOnlyTimeouts;
 
 /** Returns the names of the failed files that get a second attempt. */
 export function filesToRetry(rows) {
   const failed = rows.filter(({ failed }) => failed > 0);
   if (failed.length > maxRetriedFiles) return [];
+  // An unhandled error has its own row, whose name only ends with the path of its file.
   const names = failed.filter((one) => !mayBeViolation(one)).map(({ name }) => name);
-  return names.filter((name) => withRealProcesses.some((path) => name.startsWith(path)));
+  return names.filter((name) => name.startsWith('test/') && usesRealProcesses(name));
 }
 
 /**

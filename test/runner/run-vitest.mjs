@@ -4,24 +4,24 @@ import { chooseMark, endLeftProcesses } from './left-processes.mjs';
 import { afterRetry, failure, filesToRetry, isTimeout, row } from './results.mjs';
 import { root } from './test-files.mjs';
 
-/** Runs the tests below these paths, and then those failed files that may be run again, without other tests. */
-export async function runTests(paths, projects) {
+/** Runs these test files, and then those failed files that may be run again, without other tests. */
+export async function runTests(paths) {
   console.log('tests (vitest)');
-  const first = await runVitest(paths, projects);
+  const first = await runVitest(paths);
   const retried = filesToRetry(first);
   if (retried.length === 0) return first;
   console.log(`running again: ${retried.join(', ')}`);
   // `--maxWorkers` doesn't apply to the projects in the configuration.
   process.env.VITEST_MAX_WORKERS = '1';
-  return afterRetry(first, await runVitest(retried, projects));
+  return afterRetry(first, await runVitest(retried));
 }
 
 /** Returns one row for each file, and one for each error outside of the tests. */
-async function runVitest(paths, project) {
+async function runVitest(paths) {
   // `ensure` may have installed Vitest only after this process started.
   const { startVitest } = await import('vitest/node');
   const mark = chooseMark();
-  const vitest = await startVitest('test', paths, { root, run: true, watch: false, project });
+  const vitest = await startVitest('test', paths, { root, run: true, watch: false });
   const files = vitest.state.getTestModules().map(rowOf);
   await vitest.close();
   for (const [name, processes] of await endLeftProcesses(mark)) {

@@ -13,6 +13,11 @@ describe('running files again', () => {
     ['test/interaction/a.test.ts', false],
     ['test/simulation/a.test.ts', false],
     ['test/conformance/store.test.ts', false],
+    ['test/conformance/a.cluster.test.ts', true],
+    ['test/cluster/a.rotation.test.ts', true],
+    ['test/cluster/a.guarantee.smoke.test.ts', false],
+    ['test/cluster/payments.rotation.test.ts', false],
+    ['unhandled error in test/conformance/a.cluster.test.ts', false],
     [`unhandled error in ${cluster}`, false],
   ])('%s is run again: %s', (name, isRetried) => {
     expect(filesToRetry([failure(name, 'no'), passed('test/web/b.test.ts')])).toEqual(isRetried ? [name] : []);

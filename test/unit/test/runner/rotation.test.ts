@@ -1,14 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { filesInRotation } from '../../../runner/ci-items.mjs';
 import { cycleDays, rotation } from '../../../runner/rotation.mjs';
-import {
-  filesInRotation,
-  guarantees,
-  judgesOfGuarantees,
-  mutantNames,
-  notInSample,
-  testFiles,
-  withRealProcesses,
-} from '../../../runner/test-files.mjs';
+import { mutantNames } from '../../../runner/test-files.mjs';
 
 const [tests, mutants] = [filesInRotation(), mutantNames()];
 const names = [...tests, ...mutants];
@@ -46,18 +39,5 @@ describe('the rotation', () => {
       if (days === cycleDays) expect(tests.filter((name) => waiting.has(name))).toEqual([]);
     }
     expect([...waiting]).toEqual([]);
-  });
-});
-
-describe('the lists of test files', () => {
-  it('only contain paths that exist', () => {
-    const files = testFiles();
-    const paths = [...notInSample, ...withRealProcesses, ...judgesOfGuarantees];
-    expect(paths.filter((path) => !files.some((file) => file.startsWith(path)))).toEqual([]);
-  });
-
-  it('give continuous integration everything that the sample leaves out', () => {
-    expect([...guarantees, ...filesInRotation()]).toEqual(expect.arrayContaining(notInSample));
-    expect(filesInRotation()).toContainEqual(expect.stringMatching(/\/one-node\.test\.ts$/));
   });
 });

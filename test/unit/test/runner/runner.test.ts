@@ -1,4 +1,5 @@
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, unlinkSync } from 'node:fs';
 import path from 'node:path';
 import fc from 'fast-check';
@@ -6,10 +7,11 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { moduleCacheFolder } from '../../../runner/module-cache.mjs';
 import { listProcesses } from '../../../runner/processes.mjs';
 import { row } from '../../../runner/results.mjs';
-import { guarantees, mutantFolder } from '../../../runner/test-files.mjs';
+import { mutantFolder } from '../../../runner/test-files.mjs';
 import { repository } from '../../../support/repository/source-tree.ts';
 import { runSeed } from '../../../support/seed.ts';
 import { TemporaryFolder } from '../../../support/temporary-folder.ts';
+import { waitUntil } from '../../../support/wait-until.ts';
 
 /** A small project with a copy of the runner. It has nothing to install or compile. */
 let project: TemporaryFolder;
@@ -31,7 +33,7 @@ function run(script: string, ...args: readonly string[]) {
   });
   return { status, stdout, total: stdout.trimEnd().split('\n').at(-1) };
 }
-const npmTest = (...args: readonly string[]) => run('main', '--no-checks', ...args);
+const npmTest = (...args: readonly string[]) => run('main', '--no-checks', '--tier', 'full', ...args);
 
 /** Writes a test that fails in its first attempts. Returns a function that lists the seed of each attempt. */
 function writeTest(file: string, failures: number, error = 'attempt '): () => string[] {
@@ -119,6 +121,17 @@ describe('npm test', { timeout: 120_000 }, () => {
     expect(run('main')).toMatchObject({ status: 0, total: '1 passed, 0 failed' });
   });
 
+  it('only runs the checks if no path is given, and then runs a sample of the fast tests', () => {
+    installOnlyVitest();
+    project.write('node_modules/typescript/bin/tsc', '');
+    project.write('node_modules/@biomejs/biome/bin/biome', 'process.exit(1)');
+    project.write('test/unit/a.test.ts', "it('is a sample', () => expect(process.env.TESTS).toBe('sample'));");
+    project.write('test/unit/b.slow.test.ts', "it('is complete', () => expect(process.env.TESTS).toBe('all'));");
+    const { total, stdout } = run('main');
+    expect([total, stdout]).toEqual(['1 passed, 1 failed', expect.stringContaining('failed: format and lint')]);
+    expect(run('main', 'test/unit/b.slow.test.ts')).toMatchObject({ status: 0, total: '1 passed, 0 failed' });
+  });
+
   it('rejects a seed that is not a number', () => {
     expect(npmTest('--seed', 'x')).toMatchObject({ status: 1, stdout: expect.stringContaining("digits, not 'x'") });
   });
@@ -141,9 +154,9 @@ describe('npm test', { timeout: 120_000 }, () => {
   });
 
   it('only runs the test of a guarantee again after a timeout', () => {
-    const violated = writeTest(guarantees[0]!, 1, 'started twice');
-    const late = writeTest(guarantees[1]!, 1, 'Waited 20 ms in vain');
-    expect(npmTest('--full')).toMatchObject({ status: 1, total: '1 passed, 1 failed' });
+    const violated = writeTest('test/cluster/a.guarantee.test.ts', 1, 'started twice');
+    const late = writeTest('test/cluster/b.guarantee.test.ts', 1, 'Waited 20 ms in vain');
+    expect(npmTest()).toMatchObject({ status: 1, total: '1 passed, 1 failed' });
     expect([violated().length, late().length]).toEqual([1, 2]);
   });
 
@@ -152,23 +165,50 @@ describe('npm test', { timeout: 120_000 }, () => {
   });
 });
 
+describe('npm run test:watch', { timeout: 120_000 }, () => {
+  it('runs a test again when a file that it imports changes', async () => {
+    project.write('src/word.ts', "export const word = 'first';");
+    project.write(
+      'test/unit/a.test.ts',
+      "import { word } from '../../src/word.ts'; it('works', () => assert.fail(word));",
+    );
+    const env = { PATH: process.env.PATH, NO_COLOR: '1' };
+    const watcher = spawn(process.execPath, ['test/runner/watch.mjs'], { cwd: project.path, env });
+    const ended = once(watcher, 'exit');
+    let output = '';
+    for (const stream of [watcher.stdout, watcher.stderr]) stream.on('data', (chunk) => (output += chunk));
+    const printed = (text: string) =>
+      waitUntil(() => output.includes(text), { what: text, deadlineMs: 50_000, seen: () => output });
+    try {
+      await printed('Watching for file changes');
+      expect(output).toContain('AssertionError: first');
+      project.write('src/word.ts', "export const word = 'second';");
+      await printed('AssertionError: second');
+    } finally {
+      watcher.kill();
+      await ended;
+    }
+  });
+});
+
 describe('the last part of .ci/run', { timeout: 240_000 }, () => {
   beforeEach(() => {
-    // Only one guarantee remains, because each starts Vitest.
-    const lists = readFileSync(path.join(repository, 'test/runner/test-files.mjs'), 'utf8');
-    project.write(
-      'test/runner/test-files.mjs',
-      `${lists}\nguarantees.length = 1; inStandIn.always = inStandIn.inRotation = {};`,
+    appendFileSync(
+      path.join(project.path, 'test/runner/ci-items.mjs'),
+      'inStandIn.always = inStandIn.inRotation = {};',
     );
-    writeTest(guarantees[0]!, 0);
+    writeTest('test/cluster/a.guarantee.test.ts', 0);
     project.write(`${mutantFolder}/undetected.patch`, '');
     project.write('test/campaigns/sim-mutants.mjs', 'process.exitCode = 1;');
     project.write('earlier', [row('test/unit/a.test.ts', { passed: 10 })]);
   });
 
   it('adds the guarantees and the rotation to the earlier results', () => {
+    writeTest('test/web/b.rotation.test.ts', 0);
+    // The first part has already run this file.
+    writeTest('test/web/c.test.ts', 1);
     const { status, stdout, total } = run('ci', 'earlier');
-    expect([status, total]).toEqual([1, '11 passed, 1 failed']);
+    expect([status, total]).toEqual([1, '12 passed, 1 failed']);
     expect(stdout).toContain('failed: mutant undetected\n');
   });
 
@@ -176,20 +216,20 @@ describe('the last part of .ci/run', { timeout: 240_000 }, () => {
     ['fails', 1, '11 passed, 1 failed, 1 skipped', 'failed: macOS\n    the reason'],
     ['cannot be created', 77, '11 passed, 0 failed, 2 skipped', 'skipped: macOS, because the reason'],
   ])('reports that the stand-in for macOS %s, even if it is late', (_, code, total, line) => {
-    appendFileSync(path.join(project.path, 'test/runner/test-files.mjs'), 'inStandIn.always = { macOS: [] };');
+    appendFileSync(path.join(project.path, 'test/runner/ci-items.mjs'), 'inStandIn.always = { macOS: [] };');
     project.write('test/macos/run', `echo the reason >&2; exit ${code}`);
-    const result = run('ci', '--spent-seconds', String(24 * 60), 'earlier');
+    const result = run('ci', '--spent-seconds', String(36 * 60), 'earlier');
     expect(result).toMatchObject({ total, stdout: expect.stringContaining(line) });
   });
 
   it('only runs the guarantees if it is late, and names what it leaves out', () => {
-    const { status, stdout, total } = run('ci', '--spent-seconds', String(24 * 60), 'earlier');
+    const { status, stdout, total } = run('ci', '--spent-seconds', String(36 * 60), 'earlier');
     expect([status, total]).toEqual([0, '11 passed, 0 failed, 1 skipped']);
     expect(stdout).toMatch(/^no time for 1 of 1 items .*: undetected$/m);
   });
 
   it('counts a stopped guarantee, a missing report and a wrong version of Node.js as failures', () => {
-    const result = run('ci', '--spent-seconds', String(29 * 60), '--node', '1', 'earlier', 'missing');
+    const result = run('ci', '--spent-seconds', String(44 * 60), '--node', '1', 'earlier', 'missing');
     expect(result).toMatchObject({ status: 1, total: '10 passed, 3 failed, 1 skipped' });
   });
 });

@@ -1,0 +1,42 @@
+// What the last part of `.ci/run` runs.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { root, testFiles } from './test-files.mjs';
+import { hasMark, tiers } from './tiers.mjs';
+
+/** The tests of the guarantees with real processes, which always run. */
+export const guarantees = () => testFiles().filter((file) => hasMark(file, 'guarantee'));
+
+/** @param {string} file */
+const skipsCases = (file) => /^import .*\/sample\.ts';$/m.test(readFileSync(join(root, file), 'utf8'));
+
+/** The files that the first part leaves out completely or in part, except for the `guarantees`. */
+export const filesInRotation = () =>
+  testFiles().filter((file) => !hasMark(file, 'guarantee') && (!tiers.ci.includes(file) || skipsCases(file)));
+
+/**
+ * These tests load all cores on purpose, so nothing runs beside them, and they only run when they are due.
+ *
+ * @param {string} name
+ */
+export const runsAlone = (name) => hasMark(name, 'load');
+
+const npmTest = ['npm', 'test', '--'];
+
+/** The commands that run in the stand-in for macOS: always, or as items of the rotation. */
+export const inStandIn = {
+  always: {
+    'macOS: the quick start': ['node', 'test/campaigns/quick-start.mjs'],
+    'macOS: processes and files': [
+      ...npmTest,
+      'test/unit/src/executors/shell/',
+      'test/unit/src/platform/processes/',
+      'test/unit/src/store/data-directory',
+      'test/unit/src/store/lmdb-',
+      'test/unit/src/schedule/server-zone',
+    ],
+  },
+  inRotation: {
+    'macOS: the guide': [...npmTest, 'test/cluster/guide.test.ts'],
+  },
+};
