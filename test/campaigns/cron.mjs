@@ -1,7 +1,8 @@
-// With --fleet, moves the crontabs of three hosts. Otherwise:
-// Runs a crontab of forty lines with Debian's cron and, after an import, on a node. It compares what each line did over
-// some minutes. Both use a clock on which daylight saving time starts in the third minute. Requires root and the
-// packages `cron` and `faketime`. The daemon has its own mount namespace, so nothing from this machine's crontabs runs.
+// `npm run campaign cron`: runs a crontab of forty lines with Debian's cron and, after an import, on a node, and
+// compares what each line did.
+//
+// Both use a clock on which daylight saving time starts in the third minute. Requires root and the packages `cron` and
+// `faketime`. The daemon has its own mount namespace, so nothing from this machine's crontabs runs.
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -9,14 +10,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { parseArgs } from 'node:util';
 import { ensure } from '../../src/packaging/build/ensure.mjs';
+import { oneOrMore, readOptions, runTests } from './campaign.mjs';
 
-const { values } = parseArgs({
-  options: { minutes: { type: 'string', default: '7' }, fleet: { type: 'boolean', default: false } },
+const options = readOptions('npm run campaign cron -- [options]', {
+  minutes: { default: '7', pattern: oneOrMore, about: 'duration of the comparison' },
+  fleet: { about: 'instead: move the crontabs of three hosts to Carillon and back, while the server fails' },
 });
-if (values.fleet) process.exit(moveFleet());
-const minutes = Number(values.minutes);
+if (options.fleet) await runTests('test/cluster/fleet-switch.rotation.test.ts', { FLEET_HOSTS: '3' });
+const minutes = Number(options.minutes);
 const program = join(fileURLToPath(new URL('../..', import.meta.url)), 'dist', 'bundle', 'actors', 'main.js');
 const minuteMs = 60_000;
 const LINES = 40;
@@ -30,18 +32,6 @@ process.env.TZ = zone;
 const offsetSeconds = Math.round((changeMs - 3 * minuteMs - Date.now()) / minuteMs) * 60;
 const clock = { TZ: zone, LD_PRELOAD: fakeClock(), FAKETIME: `${offsetSeconds}s`, FAKETIME_DONT_FAKE_MONOTONIC: '1' };
 const now = new Date(Date.now() + offsetSeconds * 1_000);
-
-/** Moves the crontabs of three hosts to Carillon and back. During the switch, the server fails. Returns the exit code. */
-function moveFleet() {
-  const root = fileURLToPath(new URL('../..', import.meta.url));
-  const args = [
-    join(root, 'node_modules', 'vitest', 'vitest.mjs'),
-    'run',
-    'test/cluster/fleet-switch.rotation.test.ts',
-  ];
-  const env = { ...process.env, FLEET_HOSTS: '3' };
-  return spawnSync(process.execPath, args, { cwd: root, stdio: 'inherit', env }).status ?? 1;
-}
 
 function fakeClock() {
   const { stdout } = spawnSync('dpkg', ['-L', 'libfaketime'], { encoding: 'utf8' });

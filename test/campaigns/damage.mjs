@@ -1,8 +1,8 @@
-// `npm run damage`: damages each part of a small data directory in turn, and checks that the advice of the node repairs
-// it.
+// `npm run campaign damage`: damages each part of a small data directory in turn, and checks that the advice of the
+// node repairs it.
 import { anyNumber, anyWord, oneOrMore, readOptions, runTests } from './campaign.mjs';
 
-const options = readOptions('npm run damage -- [options]', {
+const options = readOptions('npm run campaign damage -- [options]', {
   positions: {
     default: '200',
     pattern: oneOrMore,

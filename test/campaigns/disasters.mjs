@@ -1,5 +1,5 @@
-// `npm run disasters`: a cluster of real nodes loses disks, gets old copies back and meets other clusters. It must soon
-// run its jobs again.
+// `npm run campaign disasters`: a cluster of real nodes loses disks, gets old copies back and meets other clusters. It
+// must soon run its jobs again.
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { anyWord, oneOrMore, readOptions, runTests } from './campaign.mjs';
 
-const options = readOptions('npm run disasters -- [options]', {
+const options = readOptions('npm run campaign disasters -- [options]', {
   agents: { default: '10', pattern: oneOrMore, about: 'number of agents, in addition to three servers' },
   only: { placeholder: 'WORDS', pattern: anyWord, about: 'only test disasters whose names contain WORDS' },
   logs: { placeholder: 'FOLDER', pattern: anyWord, about: 'write the output of each node to a file in this folder' },

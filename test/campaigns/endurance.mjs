@@ -1,8 +1,8 @@
-// `npm run endurance`: lets three servers launch jobs for a long time, and checks that their memory and disk usage level
-// off, and that the memory stays within the limit of the Helm chart.
+// `npm run campaign endurance`: lets three servers launch jobs for a long time, and checks that their memory and disk
+// usage level off, and that the memory stays within the limit of the Helm chart.
 import { anyNumber, oneOrMore, readOptions, runTests } from './campaign.mjs';
 
-const options = readOptions('npm run endurance -- [options]', {
+const options = readOptions('npm run campaign endurance -- [options]', {
   launches: { default: '1000000', pattern: oneOrMore, about: 'number of launches' },
   jobs: { default: '1000', pattern: oneOrMore, about: 'number of jobs' },
   rate: { default: '250', pattern: oneOrMore, about: 'launches per second' },

@@ -1,8 +1,8 @@
-// `npm run failover`: repeatedly ends the leader of three servers while jobs start every second, and observes the
-// starts from outside.
+// `npm run campaign failover`: repeatedly ends the leader of three servers while jobs start every second, and observes
+// the starts from outside.
 import { anyNumber, anyWord, oneOrMore, readOptions, runTests } from './campaign.mjs';
 
-const options = readOptions('npm run failover -- [options]', {
+const options = readOptions('npm run campaign failover -- [options]', {
   times: { default: '20', pattern: oneOrMore, about: 'number of times that the leader is ended' },
   'per-second': { default: '50', pattern: oneOrMore, about: 'number of jobs that are due each second' },
   stored: { default: '10000', pattern: anyNumber, about: 'number of other stored jobs' },

@@ -1,8 +1,8 @@
-// `npm run faults`: suspends and kills real nodes on a private network, disconnects them, and fills their disks, while
-// jobs are starting.
+// `npm run campaign faults`: suspends and kills real nodes on a private network, disconnects them, and fills their
+// disks, while jobs are starting.
 import { anyNumber, anyWord, oneOrMore, readOptions, runTests } from './campaign.mjs';
 
-const options = readOptions('npm run faults -- [options]', {
+const options = readOptions('npm run campaign faults -- [options]', {
   plan: {
     default: 'storm',
     pattern: /^(storm|leader|upgrade)$/,

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Builds the disk of the guest of `npm run host` in the folder $1: Debian 12 as the host web1, with the package of the last
-# commit. /opt has this package as an RPM, and a newer Debian package.
+# Builds the disk of the guest of `npm run campaign host` in the folder $1: Debian 12 as the host web1, with the package
+# of the last commit. /opt has this package as an RPM, and a newer Debian package.
 set -eu
 repository=$(cd "$(dirname "$0")/../.." && pwd)
 mkdir -p "$1"

@@ -1,4 +1,4 @@
-// `npm run host`: tests the packages with a real kernel and systemd, in QEMU.
+// `npm run campaign host`: tests the packages with a real kernel and systemd, in QEMU.
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -11,7 +11,7 @@ const debianPackages = 'debootstrap qemu-system-x86 qemu-utils socat openssh-cli
 const programs = ['debootstrap', 'qemu-system-x86_64', 'qemu-img', 'socat', 'ssh', 'mke2fs', 'rpmbuild'];
 
 const { only, reuse } = readOptions(
-  `npm run host -- [OPTIONS]
+  `npm run campaign host -- [OPTIONS]
   Tests the packages of the last commit in a Debian guest, whose disk stays in ${folder}.
   Needs Debian on x64, root, and the packages ${debianPackages}.`,
   {

@@ -1,8 +1,8 @@
-// `npm run kills`: kills a node or its keeper with kill -9 at random times while jobs start every second, and lists all
-// violations of the guarantees.
+// `npm run campaign kills`: kills a node or its keeper with kill -9 at random times while jobs start every second, and
+// lists all violations of the guarantees.
 import { anyNumber, oneOrMore, readOptions, runTests } from './campaign.mjs';
 
-const options = readOptions('npm run kills -- [options]', {
+const options = readOptions('npm run campaign kills -- [options]', {
   times: { default: '100', pattern: oneOrMore, about: 'number of times that each victim is killed' },
   victim: {
     placeholder: 'NAME',

@@ -1,4 +1,4 @@
-// `npm run kubernetes`: renders the Helm chart, checks its manifests, and starts the nodes that they define.
+// `npm run campaign kubernetes`: renders the Helm chart, checks its manifests, and starts the nodes that they define.
 import { spawnSync } from 'node:child_process';
 import { existsSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -6,7 +6,7 @@ import { delimiter, join } from 'node:path';
 import { readOptions, runTests } from './campaign.mjs';
 
 readOptions(
-  `npm run kubernetes
+  `npm run campaign kubernetes
   Uses Helm from PATH, or compiles it once with Go. Installs kubernetes-validate once with pip, in a separate folder.`,
   {},
 );

@@ -1,8 +1,8 @@
-// `npm run linearizability`: clients change and read the same jobs on three real servers while these fail. A checker
-// then verifies the history.
+// `npm run campaign linearizability`: clients change and read the same jobs on three real servers while these fail. A
+// checker then verifies the history.
 import { anyNumber, oneOrMore, readOptions, runTests } from './campaign.mjs';
 
-const options = readOptions('npm run linearizability -- [options]', {
+const options = readOptions('npm run campaign linearizability -- [options]', {
   rounds: {
     default: '10',
     pattern: oneOrMore,

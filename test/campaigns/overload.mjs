@@ -1,8 +1,8 @@
-// `npm run overload`: measures from outside how late jobs start while the API receives far more requests than it can
-// handle.
+// `npm run campaign overload`: measures from outside how late jobs start while the API receives far more requests than
+// it can handle.
 import { numbers, oneOrMore, readOptions, runTests } from './campaign.mjs';
 
-const options = readOptions('npm run overload -- [options]', {
+const options = readOptions('npm run campaign overload -- [options]', {
   times: {
     default: '10,20,40',
     pattern: numbers,

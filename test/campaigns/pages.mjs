@@ -1,9 +1,9 @@
-// `npm run pages`: opens the web interface in a real browser, at each width and in both themes, and with many jobs
-// during high load.
+// `npm run campaign pages`: opens the web interface in a real browser, at each width and in both themes, and with many
+// jobs during high load.
 import { numbers, oneOrMore, readOptions, runTestsOnce } from './campaign.mjs';
 
 const some = (...words) => new RegExp(`^(?:${words.join('|')})(?:,(?:${words.join('|')}))*$`);
-const options = readOptions('npm run pages -- [options]', {
+const options = readOptions('npm run campaign pages -- [options]', {
   only: {
     default: 'tour,views,speed',
     pattern: some('tour', 'views', 'speed'),

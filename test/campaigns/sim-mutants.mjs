@@ -1,5 +1,5 @@
-// `npm run sim:mutants`: changes one decision in the sources at a time, and checks whether the simulation or other tests
-// detect it.
+// `npm run campaign sim-mutants`: changes one decision in the sources at a time, and checks whether the simulation or
+// other tests detect it.
 import { spawn, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
@@ -25,7 +25,7 @@ const included = copied.flatMap((name) => [`--include=${name}`, `--include=${nam
 /** Problems between nodes are rare, and a seed with several nodes takes longer. */
 const defaultCpuSeconds = { fleet: '240', other: '60' };
 
-const options = readOptions('npm run sim:mutants -- [options]', {
+const options = readOptions('npm run campaign sim-mutants -- [options]', {
   only: {
     placeholder: 'NAME',
     multiple: true,

@@ -1,7 +1,7 @@
-// `npm run sim`: runs seeds of the simulation, or one run with a crash at every possible point.
+// `npm run campaign sim`: runs seeds of the simulation, or one run with a crash at every possible point.
 import { anyNumber, anyWord, oneOrMore, readOptions, runSimulation } from './campaign.mjs';
 
-const options = readOptions('npm run sim -- [options]', {
+const options = readOptions('npm run campaign sim -- [options]', {
   seed: { default: '1', pattern: anyNumber, about: 'first seed' },
   seeds: { default: '1', pattern: oneOrMore, about: 'number of seeds' },
   fleet: { about: 'simulate three or five servers with agents instead of a single node' },

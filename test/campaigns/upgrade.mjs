@@ -1,5 +1,5 @@
-// `npm run upgrade`: upgrades three servers from an earlier release to this one, one after the other, while jobs start
-// every second. Also checks that both releases make the same decisions for the same commands.
+// `npm run campaign upgrade`: upgrades three servers from an earlier release to this one, one after the other, while
+// jobs start every second. Also checks that both releases make the same decisions for the same commands.
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { readOptions, runTestsOnce } from './campaign.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const { from } = readOptions('npm run upgrade -- [options]', {
+const { from } = readOptions('npm run campaign upgrade -- [options]', {
   from: {
     default: 'a773620d0',
     pattern: /^[^,]+(,[^,]+)*$/,

@@ -1,10 +1,10 @@
-// `npm run year`: real nodes run the jobs of a small company for a year, with skipped idle time. Its people only act on
-// messages. Prints these messages, and compares them with what the jobs have done.
+// `npm run campaign year`: real nodes run the jobs of a small company for a year, with skipped idle time. Its people
+// only act on messages. Prints these messages, and compares them with what the jobs have done.
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { anyWord, readOptions, refuse, runTests } from './campaign.mjs';
 
-const { short, clone, upgrade } = readOptions('npm run year -- [options]', {
+const { short, clone, upgrade } = readOptions('npm run campaign year -- [options]', {
   short: { about: 'only play January' },
   upgrade: { about: 'let trouble accumulate for a month with --clone, upgrade, and count the messages of a day' },
   clone: { placeholder: 'FOLDER', pattern: anyWord, about: 'test the release that is built in this clone' },

@@ -13,7 +13,7 @@ import { PrivateNetwork } from './support/fleet/private-network.ts';
 import { call, createToken, startOutbound, untilStatus } from './support/outbound.ts';
 
 const current = path.resolve(import.meta.dirname, '../../dist/bundle/actors/main.js');
-/** With `npm run upgrade`, the servers begin with the previous release, and one host keeps it. */
+/** With `npm run campaign upgrade`, the servers begin with the previous release, and one host keeps it. */
 const earlier = process.env.UPGRADE_FROM ?? current;
 const hosts = ['steady', 'slow', 'restarting', 'away'] as const;
 type Host = (typeof hosts)[number];

@@ -9,7 +9,8 @@ import { DamageJudge, runCarillon } from './support/damage/judge.ts';
 import { DkronClient } from './support/dkron-client.ts';
 
 /**
- * `npm run damage` damages each part of a data directory once. By default, this test only uses a sample of these parts.
+ * `npm run campaign damage` damages each part of a data directory once. By default, this test only uses a sample of
+ * these parts.
  */
 const positions = Number(process.env.DAMAGE_POSITIONS ?? '200');
 const sampled = Number(process.env.DAMAGE_SAMPLE ?? '3');
@@ -61,6 +62,6 @@ it('a node detects corruption anywhere in its data before it runs a wrong job', 
       if (outcome.wrong !== null) wrong.push(`${name}, ${damage}: ${steps}: ${outcome.wrong}`);
     }
     if (isCampaign) console.log(Object.fromEntries(counts));
-    expect(wrong, `npm run damage -- --seed ${seed}`).toEqual([]);
+    expect(wrong, `npm run campaign damage -- --seed ${seed}`).toEqual([]);
   });
 });

@@ -5,7 +5,7 @@ import { StrickenCluster } from './support/disasters/cluster.ts';
 import { disasters } from './support/disasters/disasters.ts';
 import { idleNodes, startedTwice, waysOutIn } from './support/disasters/judge.ts';
 
-/** Set by `npm run disasters`. */
+/** Set by `npm run campaign disasters`. */
 const { DISASTERS_AGENTS: agents, DISASTERS_ONLY: only = '' } = process.env;
 const minuteMs = 60_000;
 

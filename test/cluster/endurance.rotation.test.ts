@@ -8,7 +8,7 @@ import { needsProc } from '../support/processes/programs.ts';
 import { repository } from '../support/repository/source-tree.ts';
 import { EnduranceCampaign, type EnduranceOptions, type Sample, starvedAt } from './support/load/endurance.ts';
 
-/** A small version of the test, in which nothing levels off yet. `npm run endurance` runs the full version. */
+/** A small version of the test, in which nothing levels off yet. `npm run campaign endurance` runs the full version. */
 const small: EnduranceOptions = { launches: 400, jobs: 50, launchesPerSecond: 50, starvedSeconds: 0 };
 const asked = process.env.ENDURANCE;
 const options: EnduranceOptions = asked === undefined ? small : JSON.parse(asked);

@@ -13,7 +13,10 @@ import { createTicks, endTicks, ticksBetween } from './support/fleet/jobs.ts';
 import { type Hit, judge } from './support/fleet/judge.ts';
 import { leaderOf } from './support/fleet/leader.ts';
 
-/** Number of leaders that are killed. `npm run failover` kills more of them, and prints how late jobs have started. */
+/**
+ * Number of leaders that are killed. `npm run campaign failover` kills more of them, and prints how late jobs have
+ * started.
+ */
 const times = Number(process.env.FAILOVER_TIMES ?? '1');
 const perSecond = Number(process.env.FAILOVER_PER_SECOND ?? '10');
 const storedJobs = Number(process.env.FAILOVER_STORED ?? '0');

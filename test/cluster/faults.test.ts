@@ -10,7 +10,7 @@ import { type DueTime, judge } from './support/fleet/judge.ts';
 import { silenceBy } from './support/fleet/silence.ts';
 import { storm } from './support/fleet/storm.ts';
 
-/** Set by `npm run faults`. */
+/** Set by `npm run campaign faults`. */
 const given = process.env;
 const plan = given.FAULTS_PLAN ?? 'short';
 const seed = runSeed;
@@ -19,7 +19,7 @@ const times = Number(given.FAULTS_TIMES ?? '5');
 const perSecond = Number(given.FAULTS_PER_SECOND ?? '5');
 const servers = Number(given.FAULTS_SERVERS ?? '3');
 const agents = Number(given.FAULTS_AGENTS ?? '1');
-/** Longer election timeouts by default, because other tests run at the same time in `npm test`. */
+/** Longer election timeouts by default, because other tests run at the same time. */
 const flags = [`--raft-multiplier=${given.FAULTS_MULTIPLIER ?? '5'}`];
 
 const dataArchive = path.resolve(import.meta.dirname, '../fixtures/format-1/data.tar.gz');

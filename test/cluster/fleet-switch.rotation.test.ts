@@ -5,7 +5,10 @@ import { waitUntil } from '../support/wait-until.ts';
 import { CronHost, type HostCommand } from './support/cron-host.ts';
 import { Fleet } from './support/fleet/fleet.ts';
 
-/** Number of hosts besides the server. `npm run cron -- --fleet` uses three, and kills the server during the switch. */
+/**
+ * Number of hosts besides the server. `npm run campaign cron -- --fleet` uses three, and kills the server during the
+ * switch.
+ */
 const HOSTS = Number(process.env.FLEET_HOSTS ?? 1);
 const names = Array.from({ length: HOSTS }, (_, index) => `web${index + 1}`);
 

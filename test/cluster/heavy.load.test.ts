@@ -4,7 +4,7 @@ import { needsProc } from '../support/processes/programs.ts';
 import { HeavyCampaign, type HeavyCase, type HeavyOptions } from './support/load/heavy.ts';
 import { areOnTime, type Beats, judgeBeats, onTimeWithinMs } from './support/load/heavy-beats.ts';
 
-/** A small version of the test. `npm run heavy` runs the full version, and prints the measurements. */
+/** A small version of the test. `npm run campaign heavy` runs the full version, and prints the measurements. */
 const small: HeavyOptions = { outputBytes: 300_000_000, runsInARow: 30, dueAtOnce: 50, beats: 3 };
 const asked = process.env.HEAVY;
 const options: HeavyOptions = asked === undefined ? small : JSON.parse(asked);
@@ -15,7 +15,7 @@ const options: HeavyOptions = asked === undefined ? small : JSON.parse(asked);
 const maxGrowthMiB = 200;
 const maxStoredBytes = 256_000;
 
-/** Only `npm run heavy` fails if jobs start late. On a busy machine, any test of delays could fail. */
+/** Only `npm run campaign heavy` fails if jobs start late. On a busy machine, any test of delays could fail. */
 const verdictOn = (beats: Beats): string =>
   `other jobs: ${beats.due} due times, ${beats.missed} missed, ${beats.doubled} started twice, ` +
   `delay p50 ${beats.p50Ms} ms, maximum ${beats.mostMs} ms; ` +

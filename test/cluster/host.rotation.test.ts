@@ -5,7 +5,10 @@ import { needsFeature } from '../support/processes/programs.ts';
 import { run } from './support/cli-process.ts';
 import { asRoot, latestLog, PackagedNode, quoted, settingsFile } from './support/host/packaged-node.ts';
 
-const inGuest = { ...needsFeature('the guest of npm run host', 'HOST_IMAGE' in process.env), timeout: 3_600_000 };
+const inGuest = {
+  ...needsFeature('the guest of npm run campaign host', 'HOST_IMAGE' in process.env),
+  timeout: 3_600_000,
+};
 
 /** A command that prints numbered lines, also to the file `NAME.lines`, until the file `NAME.end` exists. */
 const counting = (name: string): string =>

@@ -9,8 +9,8 @@ import { wrongRuns } from './support/kills/hand-runs.ts';
 import { endProcesses } from './support/marked-processes.ts';
 
 /**
- * Number of times that the node is killed with `kill -9`, at random moments while jobs run. `npm run kills` uses more
- * kills, and 200 starts per second.
+ * Number of times that the node is killed with `kill -9`, at random moments while jobs run. `npm run campaign kills`
+ * uses more kills, and 200 starts per second.
  */
 const times = Number(process.env.KILLS_TIMES ?? '3');
 const perSecond = Number(process.env.KILLS_PER_SECOND ?? '25');
@@ -49,9 +49,10 @@ describe.each(chosen)('repeated kills (victim: %s)', needsProc, (victim, options
       left -= counts.kills ?? left;
       for (const [what, count] of Object.entries(counts)) total.set(what, (total.get(what) ?? 0) + count);
       if (isCampaign) console.log(`${victim}, seed ${seed}: ${JSON.stringify(counts)}`);
-      expect(wrong.slice(0, 50), `npm run kills -- --victim ${victim} --seed ${seed} --times ${counts.kills}`).toEqual(
-        [],
-      );
+      expect(
+        wrong.slice(0, 50),
+        `npm run campaign kills -- --victim ${victim} --seed ${seed} --times ${counts.kills}`,
+      ).toEqual([]);
       // Only attempts that were on their way to the keeper may be lost.
       if (victim === 'node-with-keeper') expect(counts.lost ?? 0).toBe(counts['lost without an observed start']);
     }

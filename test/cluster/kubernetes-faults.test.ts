@@ -11,7 +11,7 @@ import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient, isRunning } from './support/dkron-client.ts';
 import { leaderOf } from './support/fleet/leader.ts';
 
-/** Set by `npm run kubernetes:faults`. Otherwise the test is skipped, because it takes several minutes. */
+/** Set by `npm run campaign kubernetes-faults`. Otherwise the test is skipped, because it takes several minutes. */
 const faults = Number(process.env.KUBERNETES_FAULTS ?? '0');
 const jobs = ['a', 'b', 'c', 'd'];
 const random = new Prng(runSeed);

@@ -135,7 +135,7 @@ class Pods {
   }
 }
 
-/** Set by `npm run kubernetes`. Otherwise the test is skipped, because it takes half a minute. */
+/** Set by `npm run campaign kubernetes`. Otherwise the test is skipped, because it takes half a minute. */
 const isAsked = process.env.KUBERNETES === '1';
 
 it.runIf(isAsked)(

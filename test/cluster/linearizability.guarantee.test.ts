@@ -13,7 +13,7 @@ import { cut, freeze, kill } from './support/fleet/faults.ts';
 import { Fleet } from './support/fleet/fleet.ts';
 import { leaderOf } from './support/fleet/leader.ts';
 
-/** Set by `npm run linearizability`. */
+/** Set by `npm run campaign linearizability`. */
 const given = process.env;
 const log = given.LINEARIZABILITY_LOG ?? 'own';
 const seed = runSeed;

@@ -5,8 +5,8 @@ import { compareLateness, measureOverload, type OverloadOptions, type Phase } fr
 import { missingClients } from './support/load/overload-clients.ts';
 
 /**
- * A small version of the test, which doesn't check how late jobs start. `npm run overload` runs the full version: it
- * prints the start delays, and fails if they are too long.
+ * A small version of the test, which doesn't check how late jobs start. `npm run campaign overload` runs the full
+ * version: it prints the start delays, and fails if they are too long.
  */
 const small: OverloadOptions = {
   // This load is too high for any machine.

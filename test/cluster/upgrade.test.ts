@@ -12,7 +12,7 @@ import { createTicks, endTicks, ticksBetween } from './support/fleet/jobs.ts';
 import { type Hit, judge } from './support/fleet/judge.ts';
 import { leaderOf } from './support/fleet/leader.ts';
 
-/** The program of an earlier release, which was built by `npm run upgrade`. */
+/** The program of an earlier release, which was built by `npm run campaign upgrade`. */
 const earlier = process.env.UPGRADE_FROM ?? '';
 const current = path.resolve(import.meta.dirname, '../../dist/bundle/actors/main.js');
 const perSecond = 2;

@@ -7,7 +7,7 @@ import { DAY_MS, HOUR_MS, timeOf } from './support/year/jobs.ts';
 import { Player } from './support/year/play.ts';
 import { neglectedFebruary, setUp } from './support/year/story.ts';
 
-/** `npm run year -- --upgrade` sets this to a built clone of the previous release. */
+/** `npm run campaign year -- --upgrade` sets this to a built clone of the previous release. */
 const { YEAR_CLONE: previous = '' } = process.env;
 
 it.runIf(previous !== '')(

@@ -7,7 +7,10 @@ import { type History, judge, mentions } from './support/year/judge.ts';
 import { Player } from './support/year/play.ts';
 import { brokenWeekend, setUp, wholeYear } from './support/year/story.ts';
 
-/** `npm run year` sets these variables. Without them, the story ends before the five-minute job, which takes long. */
+/**
+ * `npm run campaign year` sets these variables. Without them, the story ends before the five-minute job, which takes
+ * long.
+ */
 const isCampaign = process.env.YEAR_DAYS !== undefined;
 const days = Number(process.env.YEAR_DAYS ?? 11);
 const clone = process.env.YEAR_CLONE || path.resolve(import.meta.dirname, '../..');

@@ -3,7 +3,7 @@ import { Boundary, type Victim } from './support/boundary.ts';
 
 /**
  * Simulates a crash at every boundary between two side effects, while jobs start, end, are retried and start their
- * children. `npm run sim -- --boundaries` tests every boundary, and this test a sample of them.
+ * children. `npm run campaign sim -- --boundaries` tests every boundary, and this test a sample of them.
  */
 const { SIM_BOUNDARIES: which, SIM_VICTIM: onlyVictim, SIM_EVENT: onlyEvent } = process.env;
 const isThorough = which === 'all';
@@ -37,7 +37,7 @@ describe('a crash between two side effects', () => {
       try {
         new Boundary().crashAfter(events, victim);
       } catch (error) {
-        console.error(`replay: npm run sim -- --boundaries --victim ${victim} --event ${events}`);
+        console.error(`replay: npm run campaign sim -- --boundaries --victim ${victim} --event ${events}`);
         throw error;
       }
     }

@@ -10,10 +10,10 @@ import { endProcesses, processesWith } from '../cluster/support/marked-processes
 import { needsProc } from '../support/processes/programs.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
-const fileOf = (script: string) => fileURLToPath(new URL(`../campaigns/${script}.mjs`, import.meta.url));
+const main = fileURLToPath(new URL('../campaigns/main.mjs', import.meta.url));
 const repository = fileURLToPath(new URL('../..', import.meta.url));
 const run = (script: string, ...args: readonly string[]) =>
-  spawnSync(process.execPath, [fileOf(script), ...args], { encoding: 'utf8' });
+  spawnSync(process.execPath, [main, script, ...args], { encoding: 'utf8' });
 
 describe('the test campaign scripts', () => {
   it.each([
@@ -65,7 +65,7 @@ describe('the test campaign scripts', () => {
     const mark = randomUUID();
     const env = { ...process.env, CAMPAIGN: mark };
     // npm forwards a signal only to its direct child.
-    const campaign = spawn('npm', ['run', 'sim', '--', '--seeds', '1000'], { env, cwd: repository });
+    const campaign = spawn('npm', ['run', 'campaign', 'sim', '--', '--seeds', '1000'], { env, cwd: repository });
     let output = '';
     campaign.stdout.on('data', (chunk) => {
       output += chunk;
@@ -83,7 +83,7 @@ describe('the test campaign scripts', () => {
   it('list their options', () => {
     const { status, stdout, stderr } = run('sim', '--help');
     expect([status, stderr]).toEqual([0, '']);
-    expect(stdout).toMatch(/^npm run sim -- \[options\]\n {2}--seed 1 /);
+    expect(stdout).toMatch(/^npm run campaign sim -- \[options\]\n {2}--seed 1 /);
   });
 
   it('align the descriptions of their options', () => {

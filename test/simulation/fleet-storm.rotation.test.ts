@@ -10,7 +10,7 @@ const count = Number(process.env.SIM_SEEDS ?? 1);
 
 const isInEtcd = process.env.SIM_ETCD !== undefined;
 const hasKeepers = process.env.SIM_KEEPERS !== undefined;
-/** `npm run sim` selects one kind of cluster. By default, both are simulated. */
+/** `npm run campaign sim` selects one kind of cluster. By default, both are simulated. */
 const kinds = process.env.SIM_SEED === undefined ? [false, true] : [process.env.SIM_OUTBOUND !== undefined];
 
 describe.each(kinds)('a cluster with failing nodes, clocks and links (outbound agents: %s)', (hasOutbound) => {

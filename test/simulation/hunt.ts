@@ -21,7 +21,7 @@ import { Storm } from './support/storm.ts';
 
 /**
  * The result of this test, which runs chaos tests until a checker detects a problem or the CPU time is used up.
- * `npm run sim:mutants` runs it on a copy of the sources in which one decision was changed.
+ * `npm run campaign sim-mutants` runs it on a copy of the sources in which one decision was changed.
  */
 interface Hunt {
   /** The problem that a checker has detected. Null if there is none. */

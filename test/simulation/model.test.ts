@@ -12,17 +12,20 @@ import { play } from './model/world.ts';
 
 vi.setConfig({ testTimeout: 24 * 3_600_000 });
 
-/** Test runs choose among these seeds. Before you add some, play them with `npm run sim -- --model`. */
+/** Test runs choose among these seeds. Before you add some, play them with `npm run campaign sim -- --model`. */
 const AGREED_SEEDS = { first: 1001, count: 400 };
 
-/** `npm run sim -- --model` sets these. Otherwise, they follow from the seed of the test run, and so in CI from the commit. */
+/**
+ * `npm run campaign sim -- --model` sets these. Otherwise, they follow from the seed of the test run, and so in CI from
+ * the commit.
+ */
 const count = Number(process.env.SIM_SEEDS ?? (isSample ? 2 : 4));
 const first = Number(process.env.SIM_SEED ?? AGREED_SEEDS.first + (runSeed % (AGREED_SEEDS.count - count + 1)));
 const isCampaign = process.env.SIM_SEED !== undefined;
 
 it(`Carillon agrees with the model about drawn jobs, actions and faults (seeds ${first} to ${first + count - 1})`, async () => {
   for (let seed = first; seed < first + count; seed += 1) {
-    const repeat = `seed ${seed}; to repeat it: npm run sim -- --model --seed ${seed}`;
+    const repeat = `seed ${seed}; to repeat it: npm run campaign sim -- --model --seed ${seed}`;
     const history = await play(drawScenario(seed)).catch((cause) => Promise.reject(new Error(repeat, { cause })));
     const [found] = contradictionsIn(history);
     if (found !== undefined)
@@ -30,7 +33,7 @@ it(`Carillon agrees with the model about drawn jobs, actions and faults (seeds $
   }
 });
 
-/** `npm test` plays every third scenario. It leaves out those that wait for delayed messages, which take ten times as long. */
+/** A sample plays every third scenario. It leaves out those that wait for delayed messages, which take ten times as long. */
 const saved = [...savedScenarios()].filter(([, { waits }], at) => !isSample || (!waits && (at + runSeed) % 3 === 0));
 
 it.each(isCampaign ? [] : saved)('Carillon agrees with the model about %s', async (_, scenario) => {

@@ -10,7 +10,7 @@ const patches = readdirSync(folder).filter((name) => name.endsWith('.patch'));
 
 /**
  * Each patch changes one decision without causing an error message, and the simulation must detect this.
- * `npm run sim:mutants` tests all patches. This test only uses one that is detected quickly.
+ * `npm run campaign sim-mutants` tests all patches. This test only uses one that is detected quickly.
  */
 const quick = 'catch-up-off-by-one';
 

@@ -8,8 +8,8 @@ import { Tally } from './support/tally.ts';
 /**
  * Tests a whole node with virtual time. Jobs run on their schedules and manually while the process is killed, actors
  * crash, clocks jump, the disk fills up, and clients change jobs through the API. All of this depends on the seed.
- * `npm run sim -- --seeds 500` tests more seeds. If a seed fails, the command to repeat it is printed. `seeds.txt`
- * contains seeds that have failed before.
+ * `npm run campaign sim -- --seeds 500` tests more seeds. If a seed fails, the command to repeat it is printed.
+ * `seeds.txt` contains seeds that have failed before.
  */
 /**
  * Seeds that don't take long, and together cover everything that is counted. The first one is started twice, to compare
@@ -50,7 +50,7 @@ describe('a single node in a chaos test', () => {
     try {
       storm.run({ crashesInFlush: seed === seedWithCrashInFlush });
     } catch (error) {
-      console.error(`replay: npm run sim -- --seed ${seed}`);
+      console.error(`replay: npm run campaign sim -- --seed ${seed}`);
       throw error;
     } finally {
       total.add(storm.tally);

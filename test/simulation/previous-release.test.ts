@@ -22,7 +22,7 @@ vi.mock('../../src/state/machine/command-levels.ts', async (load) => {
 });
 vi.setConfig({ testTimeout: 3_600_000 });
 
-/** The program of the previous release, which `npm run upgrade` has built. */
+/** The program of the previous release, which `npm run campaign upgrade` has built. */
 const program = process.env.UPGRADE_FROM ?? '';
 const first = Number(process.env.SIM_SEED ?? 1);
 const count = Number(process.env.SIM_SEEDS ?? 3);

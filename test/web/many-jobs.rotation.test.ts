@@ -5,8 +5,8 @@ import { needsBrowser, openBrowser, openPage } from './support/browser.ts';
 import { type Interaction, memoryOf, type PageMemory, watchInteractions, workOnce } from './support/interactions.ts';
 
 /**
- * Size of the test, which uses the web UI while many jobs run. `npm run pages` runs it at full size, prints response
- * times and memory use, and fails if they exceed their limits. `npm test` runs a small version that checks neither.
+ * Size of the test, which uses the web UI while many jobs run. `npm run campaign pages` runs it at full size, prints
+ * response times and memory use, and fails if they exceed their limits. By default, it is small and checks neither.
  */
 interface Plan {
   readonly jobs: number;

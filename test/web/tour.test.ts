@@ -67,7 +67,7 @@ const job = 'catalogue-embeddings';
 const themes = (['light', 'dark'] as const).filter((theme) => !/-/.test(askedLook ?? '') || askedLook?.endsWith(theme));
 const secretsKey = Buffer.alloc(16, 7).toString('base64');
 
-/** `npm run pages` runs this test for each width and theme. */
+/** `npm run campaign pages` runs this test for each width and theme. */
 describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', needsBrowser, () => {
   const hook = createServer((request, response) => request.resume().on('end', () => response.writeHead(204).end()));
   beforeAll(async () => {

@@ -8,7 +8,7 @@ import { needs } from '../../../support/processes/programs.ts';
 import { allValues, kubernetesFolder, renderChart } from '../../../support/services/helm-chart.ts';
 import { TemporaryFolder } from '../../../support/temporary-folder.ts';
 
-/** `npm run kubernetes` installs Helm and the validator. */
+/** `npm run campaign kubernetes` installs Helm and the validator. */
 const validator = path.join(homedir(), '.cache/carillon/kubernetes-validate/bin/kubernetes-validate');
 
 const files = new TemporaryFolder();
