@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { FleetStorm } from './support/fleet-storm.ts';
 
 /**
- * By default, only seed 12, which simulates five servers with short logs. `fleet.test.ts` tests three servers, which
- * takes less time.
+ * By default, only seed 12, which simulates five servers with short logs. `fleet.smoke.test.ts` tests three servers,
+ * which takes less time.
  */
 const first = Number(process.env.SIM_SEED ?? 12);
 const count = Number(process.env.SIM_SEEDS ?? 1);

@@ -99,5 +99,5 @@ export const testsOfKeys: Readonly<Record<string, readonly [file: string, text: 
     'test/unit/src/executors/shell/scripts.test.ts',
     'variables whose values contain commas',
   ],
-  'executor_config.redirects': ['test/unit/src/executors/http/http.test.ts', 'if redirects are off'],
+  'executor_config.redirects': ['test/unit/src/executors/http/http.slow.test.ts', 'if redirects are off'],
 };
