@@ -53,18 +53,26 @@ const daysOf = (ageMs: number): number => Math.floor((ageMs + DAY_SLACK_MS) / 86
 const stageOf = (ageMs: number): number =>
   REMINDING_AGES_MS.filter((stageMs) => ageMs >= stageMs).length + daysOf(ageMs);
 
-const errorOf = ({ evidence: { cause } }: RunEvent): string => (cause === undefined ? '' : shortHash(groupOf(cause)));
+function errorOf({ evidence }: RunEvent): string {
+  const cause = evidence.spread?.cause ?? evidence.cause;
+  return cause === undefined ? '' : shortHash(groupOf(cause));
+}
+
+/** Whether the failures of a job have spread to many more nodes since the listener's last message. */
+export const hasGotWorse = (event: JobEvent, told: Knowledge): boolean =>
+  event.type === 'failure' && (event.evidence.spread?.worseMs ?? 0) > (told.worseMs ?? 0);
 
 /** With a duration in `notify.repeat`, people are reminded of known trouble even if the job isn't due again. */
 const needsReminder = ({ type }: RunEvent, { isPerson, repeatMs }: Listener, told: Knowledge): boolean =>
   isPerson && repeatMs > 0 && Number.isFinite(repeatMs) && type !== 'late' && awaitsEnd(told, type);
 
 /** Whether the event would be news to this listener if it knew nothing. */
-export function concerns(event: TroubleEvent, { topics, afterFailures }: Listener): boolean {
+export function concerns(event: TroubleEvent, { topics, afterFailures, isPerson }: Listener): boolean {
   switch (event.type) {
     case 'failure':
       return (
         topics.has('failure') &&
+        (isPerson || event.evidence.spread?.isInterim !== true) &&
         hasFailedEnough(event.evidence.row ?? { count: afterFailures, hasPaused: false }, afterFailures)
       );
     case 'missed': {
@@ -97,7 +105,7 @@ function isKnownRow({ evidence: { row } }: RunEvent, { afterFailures }: Listener
 
 function isRepeatedFailure(event: RunEvent, listener: Listener, told: Knowledge): boolean {
   const { row, run } = event.evidence;
-  if (row?.hasPaused === true || !isKnownRow(event, listener, told)) return false;
+  if (row?.hasPaused === true || hasGotWorse(event, told) || !isKnownRow(event, listener, told)) return false;
   if (listener.followsAge) {
     const sinceMs = row?.sinceMs ?? told.failingSinceMs;
     const isSameError = (told.error ?? errorOf(event)) === errorOf(event);
@@ -200,9 +208,13 @@ export function withTold(told: Knowledge, event: JobEvent, listener: Listener): 
       : { ...told, orders, knownAs, notRunSinceMs, notRunMs: Math.max(run.atMs, lastEndMs) };
   }
   if (event.type !== 'failure') return { ...told, orders, knownAs };
-  const { run, row } = event.evidence;
+  const { run, row, spread } = event.evidence;
+  const { counting: _, ...known } = told;
   return {
-    ...told,
+    ...known,
+    ...(spread && { worseMs: spread.worseMs }),
+    // A program may get each failure, so the trouble would never double between two of its messages.
+    ...(spread && listener.isPerson && { counting: spread.counting }),
     // A failure that arrives after its recovery opens an incident again, so the recovery has to follow once more.
     orders: event.order < orders.recovery ? { ...orders, recovery: event.order - 1 } : orders,
     failedMs: event.remindedMs ?? run.atMs,

@@ -10,7 +10,7 @@ import {
 import { validAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob, Problem, ToldRecipient } from '../../../src/state/problems/records.ts';
 import { LONGEST_PAUSE_MS, pauseAfter } from './job-lists.ts';
-import { awaitsEnd, concerns, isNews, type Knowledge } from './news.ts';
+import { awaitsEnd, concerns, hasGotWorse, isNews, type Knowledge } from './news.ts';
 import type { NewsItem, Sequel } from './problem-texts.ts';
 import type { Audience } from './told-jobs.ts';
 
@@ -23,6 +23,9 @@ export const ALL_CLEAR_HOLD_MS = 5 * 60_000;
  * recipient knows goes first, and makes that of the other one unnecessary.
  */
 const UNKNOWN_PROBLEM_HOLD_MS = 5_000;
+
+/** Trouble that has spread to many more nodes is reported within a minute, including the time to gather and send it. */
+const WORSE_PAUSE_MS = 50_000;
 
 /** A job of a problem, with what one of its listeners knows about it, and the events that are news. */
 export interface Subscription extends Audience {
@@ -103,7 +106,10 @@ export function decide(
     return event === undefined ? [] : [{ ...one, event }];
   });
   const afterPause = (items: readonly Item[], isOver: boolean): Decision => {
-    const waitUntilMs = sentMs + pauseAfter(messages);
+    const isWorse = items.some((one) =>
+      one.untold.some((event) => hasGotWorse(event, one.told) && awaitsEnd(one.told, 'failure')),
+    );
+    const waitUntilMs = sentMs + Math.min(pauseAfter(messages), isWorse ? WORSE_PAUSE_MS : Number.POSITIVE_INFINITY);
     const isUrgent =
       items.some((one) => refutesAllClear(one, nowMs)) || hasSilentNewTeam(problem, items, subscriptions);
     if (!ignoresPauses && waitUntilMs > nowMs && sentMs <= nowMs && !isUrgent) return { type: 'wait', waitUntilMs };

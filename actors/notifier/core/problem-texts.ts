@@ -9,6 +9,7 @@ import {
   wallNs,
   wallNsOf,
 } from '../../../src/common/units.ts';
+import { describeNames } from '../../../src/encoding/name-ranges.ts';
 import { headlineOf, type JobLabel } from '../../../src/notifications/message-texts.ts';
 import type { Notification, NotifiedExecution } from '../../../src/notifications/notification.ts';
 import {
@@ -28,9 +29,12 @@ import type { JobEvent, TroubleEvent } from '../../../src/state/problems/job-eve
 import type { JobInProblem } from '../../../src/state/problems/problem-reads.ts';
 import { openDurationMs, openSince } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob, JobAlarm, Problem, ProblemCause, RunEvidence } from '../../../src/state/problems/records.ts';
+import { NAMED_NODES } from '../../../src/state/problems/run-troubles.ts';
 import { childrenOf } from '../../../src/state/runs/chains/after.ts';
 import { plainEnding } from '../../../src/state/runs/endings.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
+import { groupByError } from '../../../src/state/runs/node-rows/error-groups.ts';
+import type { NodeRow } from '../../../src/state/runs/node-rows/records.ts';
 import type { ExecutionRecord, LateStartCause } from '../../../src/state/runs/records.ts';
 import { countUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { missedReason } from '../../../src/state/schedules/catchup.ts';
@@ -45,6 +49,8 @@ export interface TextSources {
   runningExecution(job: JobName, id: string): ExecutionRecord | undefined;
   /** Returns the parameters and the idempotency key of a run, such as `day=2026-03-01`. */
   inputOf(job: JobName, runStamp: Stamp): readonly string[];
+  /** Returns the rows of the nodes on which a job is failing. */
+  failingNodes(job: JobName): readonly NodeRow[];
   labelOf(job: JobName): JobLabel;
   compareTitles(a: string, b: string): number;
 }
@@ -191,11 +197,13 @@ export function writeNews(
   const runbooks = new Set(
     items.slice(0, LISTED_JOBS).flatMap(({ affected }) => sources.job(affected.job)?.metadata?.runbook || []),
   );
+  const nodeHints = isOver ? [] : describeNodes(sources, items);
   const hints = [
     ...(times === null ? [] : describeTimes(problem, items, sequel, times)),
     ...(isOver
       ? []
       : [
+          ...nodeHints,
           ...describeCount(items, times),
           ...describeRecovered(items),
           ...describeBlocked(sources, items),
@@ -204,7 +212,7 @@ export function writeNews(
         ]),
     ...[...runbooks].slice(0, LISTED_RUNBOOKS).map((runbook) => `Runbook: ${runbook}`),
   ];
-  const chatHints = isOver ? [] : [...describeCount(items, times), ...describeWindow(items)];
+  const chatHints = isOver ? [] : [...nodeHints, ...describeCount(items, times), ...describeWindow(items)];
   const whole = {
     ...message,
     problems: [problem.id],
@@ -247,6 +255,24 @@ function describeTimes(
     problem.relapse === undefined ? `The problem began at ${first} (${times.zone.name}).` : cameBack,
     ...(sequel === 'relapse' && again !== since ? [`These jobs have been affected again since ${again}.`] : []),
   ];
+}
+
+const LISTED_ERRORS = 5;
+
+/** The headline of a run on a few nodes already names each of them with its error. */
+function describeNodes(sources: TextSources, [first, ...others]: readonly NewsItem[]): readonly string[] {
+  const evidence = first?.event.type === 'failure' && others.length === 0 ? first.event.evidence : undefined;
+  if (first === undefined || evidence?.spread === undefined) return [];
+  const { nodes, failing } = evidence.spread;
+  if (nodes <= NAMED_NODES && failing === 1 + (evidence.others?.count ?? 0)) return [];
+  const rows = sources.failingNodes(first.affected.job);
+  const groups = groupByError(rows);
+  if (groups.length === 0) return [];
+  const lines = groups
+    .slice(0, LISTED_ERRORS)
+    .map((group) => `${describeNames(group.rows.map(({ node }) => node))}: ${titleOfCause(group.cause)}`);
+  const further = groups.length > LISTED_ERRORS ? [`and ${groups.length - LISTED_ERRORS} more`] : [];
+  return [`It is failing on ${rows.length} of ${Math.max(nodes, rows.length)} nodes:`, ...lines, ...further];
 }
 
 /** People don't hear of each failure, so they get the number. */

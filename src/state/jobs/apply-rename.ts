@@ -100,6 +100,8 @@ class Renaming {
     this.#move(overlay.table('jobDays'));
     this.#move(overlay.table('unrepeated'), (run) => ({ ...run, job: to }));
     this.#move(overlay.table('cycles'));
+    this.#move(overlay.table('nodeRows'));
+    this.#moveOne(overlay.table('nodeTotals'));
     this.#move(overlay.table('jobChanges'));
     moveRunKeys(overlay, from, to);
     this.#moveOne(overlay.table('jobIds'));

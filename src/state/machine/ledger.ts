@@ -24,6 +24,8 @@ import { ProblemLedger } from '../problems/problem-ledger.ts';
 import { RerunLedger } from '../reruns/reruns.ts';
 import { StatsLedger } from '../runs/history/minute-stats.ts';
 import { updateTimeline } from '../runs/history/timeline.ts';
+import { isFirstAttempt } from '../runs/launch-rules.ts';
+import { RowLedger } from '../runs/node-rows/row-ledger.ts';
 import { type Rollback, type UnplacedWork, type WaitCause, type WorkWait, workKey } from '../runs/records.ts';
 import { RunLedger } from '../runs/run-ledger.ts';
 import { ownZoneOf, utcZone, type Zone } from '../schedules/local-time.ts';
@@ -137,6 +139,7 @@ export class Ledger {
   formerNamesAtMost = Number.POSITIVE_INFINITY;
   readonly stats: StatsLedger;
   readonly runs: RunLedger;
+  readonly nodeRows: RowLedger;
   readonly problems: ProblemLedger;
   readonly pools: PoolLedger;
   readonly calendars: CalendarLedger;
@@ -162,6 +165,8 @@ export class Ledger {
   readonly #jobs = new Map<string, JobRecord>();
   readonly #work: OverlayTable<UnplacedWork>;
   readonly #remembered: OverlayTable<RememberedResult>;
+  /** See `countPendingRetries`. It isn't stored. */
+  readonly #pendingRetries = new Map<JobName, number>();
   readonly #quarantined = new Set<JobName>();
   #lastStamp: Stamp;
 
@@ -171,6 +176,7 @@ export class Ledger {
     this.overlay = overlay;
     this.stats = new StatsLedger(overlay);
     this.runs = new RunLedger(overlay, this.stats, (name) => this.#zoneOf(name, zones));
+    this.nodeRows = new RowLedger(overlay);
     this.problems = new ProblemLedger(overlay);
     this.pools = new PoolLedger(overlay);
     this.calendars = new CalendarLedger(overlay);
@@ -349,6 +355,9 @@ export class Ledger {
     this.#settings.delete(name, before);
     this.#progress.delete(name, before);
     this.#jobs.delete(name);
+    this.#pendingRetries.delete(name);
+    this.runs.forgetCached();
+    this.nodeRows.deleteAll(name);
     this.stats.forget(name);
     this.pauses.forget(name);
     this.reruns.jobDeleted(name, this.lastStampNs);
@@ -381,18 +390,31 @@ export class Ledger {
    * call.
    */
   putWork(work: UnplacedWork): void {
-    this.#countWaiting(work.job, this.work(work.job, work.stamp)?.waits ?? null, work.waits);
+    this.#countWork(work.job, this.work(work.job, work.stamp), work);
     this.#work.put(workKey(work.job, work.stamp), work);
   }
 
   /** Deletes waiting work and updates the counters of its job. */
   deleteWork(work: UnplacedWork): void {
-    this.#countWaiting(work.job, this.work(work.job, work.stamp)?.waits ?? null, null);
+    this.#countWork(work.job, this.work(work.job, work.stamp), undefined);
     this.#work.delete(workKey(work.job, work.stamp));
   }
 
   visitWork(job: JobName, visit: (work: UnplacedWork) => boolean): void {
     this.#work.visit(keyPrefixOf(job), (_, work) => visit(work));
+  }
+
+  /** Returns the number of attempts that wait for the time of their retry. A rollout asks before each start. */
+  countPendingRetries(job: JobName): number {
+    const known = this.#pendingRetries.get(job);
+    if (known !== undefined) return known;
+    let count = 0;
+    this.visitWork(job, (work) => {
+      count += pendingRetriesIn(work);
+      return true;
+    });
+    this.#pendingRetries.set(job, count);
+    return count;
   }
 
   remembered(origin: string, epoch: number, sequence: number): CommandResult | undefined {
@@ -424,6 +446,8 @@ export class Ledger {
   /** Frees cached records. */
   forgetKept(): void {
     this.#jobs.clear();
+    this.#pendingRetries.clear();
+    this.runs.forgetCached();
     this.overlay.forgetKept();
   }
 
@@ -432,6 +456,13 @@ export class Ledger {
     const name = isDefaultZone(own) ? (this.timezone?.name ?? '') : own;
     const found = zones?.find(name);
     return found?.ok ? { name, offsetMs: (atMs) => found.zone.offsetAt(Math.floor(atMs / 1_000)) * 1_000 } : utcZone;
+  }
+
+  #countWork(name: JobName, before: UnplacedWork | undefined, after: UnplacedWork | undefined): void {
+    const retries = this.#pendingRetries.get(name);
+    if (retries !== undefined)
+      this.#pendingRetries.set(name, retries + pendingRetriesIn(after) - pendingRetriesIn(before));
+    this.#countWaiting(name, before?.waits ?? null, after?.waits ?? null);
   }
 
   #countWaiting(name: JobName, before: WorkWait | null, after: WorkWait | null): void {
@@ -447,6 +478,9 @@ export class Ledger {
     });
   }
 }
+
+const pendingRetriesIn = (work: UnplacedWork | undefined): number =>
+  Number(work?.waits === null && !isFirstAttempt(work.reason));
 
 const listCounters = ['listed', 'dueRecords', 'requestRecords', 'deliveryRecords', 'expiringRecords'] as const;
 

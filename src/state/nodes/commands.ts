@@ -1,8 +1,10 @@
 import type { NodeName } from '../../common/units.ts';
-import { type WallMs, wallNsOf } from '../../common/units.ts';
-import { amount, flag, later, nullable, record, sortedStringMap, text } from '../../encoding/shapes.ts';
+import { type JobName, type WallMs, wallNsOf } from '../../common/units.ts';
+import { amount, flag, later, listOf, nullable, record, sortedStringMap, text } from '../../encoding/shapes.ts';
+import { release011Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
+import { dropRows } from '../problems/spreading-failures.ts';
 import { releaseNode } from '../runs/removed-nodes.ts';
 import { applySetCordon } from './apply-cordon.ts';
 import {
@@ -83,6 +85,21 @@ export const nodeCommands = {
     purpose: 'deletion',
     apply(ledger, { node, nowMs }, out) {
       releaseNode(ledger, node, wallNsOf(nowMs), out);
+      return DONE;
+    },
+  }),
+  /** The leader has found rows of nodes that no longer match their jobs. */
+  dropNodeRows: command({
+    code: 210,
+    fields: record({
+      nowMs: amount<WallMs>(),
+      jobs: listOf(record({ job: text<JobName>(), nodes: listOf(text<NodeName>()) })),
+    }),
+    level: release011Level,
+    purpose: 'deletion',
+    isRequested: false,
+    apply(ledger, { nowMs, jobs }) {
+      for (const { job, nodes } of jobs) dropRows(ledger, job, nodes, nowMs);
       return DONE;
     },
   }),

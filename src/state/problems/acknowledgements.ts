@@ -72,6 +72,8 @@ export function applyAcknowledge(
   // The problem is written with each of its runs, so it shouldn't contain long lists of names.
   const acknowledgements = replaceIn(problem.acknowledgements, value && { ...value, names: [] });
   ledger.problems.put(withEvent({ ...problem, acknowledgements }, { ...event, atMs, prefix }), atMs);
+  for (const { job } of isRemoved ? [] : jobsOf(ledger.problems.reads, problem.id))
+    if (job.startsWith(prefix)) ledger.nodeRows.setBaseline(job, ledger.nodeRows.counting(job));
 }
 
 /** The jobs of an acknowledged problem. If `value` is null, the acknowledgement is removed. */

@@ -14,6 +14,7 @@ import type { LateStartCause, RunNote } from '../runs/records.ts';
 import { newRun, type Run } from '../runs/records.ts';
 import { isFailedResult } from '../runs/run-results.ts';
 import { isTrialRun } from '../runs/runs.ts';
+import { needsEachNode } from '../runs/unrepeated/each-node.ts';
 import { needsOnlyLatest } from '../runs/unrepeated/latest-only.ts';
 import { hasParentOfOtherTeam } from './blocked-jobs.ts';
 import { kindOf } from './causes.ts';
@@ -23,7 +24,8 @@ import { recordPastTroubles } from './past-troubles.ts';
 import { clearedAt, type JobEnd } from './problem-ledger.ts';
 import { asEvent, hasLateStart, recordTrouble } from './record-trouble.ts';
 import type { AffectedJob, JobAlarm } from './records.ts';
-import { findLateStart, troubleOfFailure, troubleOfLateStart, troubleOfMiss } from './run-troubles.ts';
+import { findLateStart, troubleOfLateStart, troubleOfMiss } from './run-troubles.ts';
+import { dropRows, hasFailingNode, reviewChangedRows, troubleOnNodes } from './spreading-failures.ts';
 
 export const limits = {
   /** With `concurrency: replace`, a job has a problem if this many of its runs in a row were replaced. */
@@ -37,6 +39,7 @@ export const limits = {
 export function updateProblems(ledger: Ledger, out: Change[], first: number, commandMs: WallMs | undefined): void {
   const { problems } = ledger;
   const nowMs = commandMs ?? wallMsOf(ledger.lastStampNs);
+  reviewChangedRows(ledger, nowMs);
   for (let at = first; at <= out.length; at += 1) {
     const change = out[at];
     if (change?.type === 'launchEnded') {
@@ -114,7 +117,8 @@ function recordEnd(
     const count = failures.count === 0 ? 0 : Math.max(failures.count, endedFailures ?? 0);
     problems.report({ ...recovery, failures: { ...failures, count } });
   }
-  if (endedFailures !== undefined && !recoveries.some(({ failures }) => failures.count > 0)) {
+  const isUntold = endedFailures !== undefined && !recoveries.some(({ failures }) => failures.count > 0);
+  if (isUntold && !hasFailingNode(ledger, name)) {
     const failures = { count: endedFailures, hasPaused: false };
     const order = recoveries[0]?.order ?? problems.nextOrder();
     problems.report({
@@ -132,7 +136,7 @@ function recordEnd(
   const isNewFailure = isFailedResult(result) && (!isCorrection || isOverturned === true || hasNewError === true);
   const job = isNewFailure && !isTrialRun(run) ? ledger.job(name) : undefined;
   if (job !== undefined && !isAbandoned(job, run) && !isPausedHeartbeat(ledger, job, run.scheduledAtMs))
-    recordTrouble(problems, job, troubleOfFailure(runs, { ...run, result }), nowMs);
+    recordTrouble(problems, job, troubleOnNodes(ledger, name, { ...run, result }), nowMs);
   if (result === 'replaced') recordReplacement(ledger, run, nowMs);
   return recoveries[0]?.problem;
 }
@@ -193,13 +197,15 @@ function runEnded(ledger: Ledger, run: Run, nowMs: WallMs): readonly Recovery[] 
   const wasPunctual = (): boolean => run.cause === 'schedule' && findLateStart(runs, run) === undefined;
   // A success for an earlier time can leave the job failing. No recovery is sent then, so its problems stay open.
   const works = hasSucceeded && job?.failure == null;
+  const parts = problems.ofJob(run.job);
+  const worksEverywhere = works && parts.length > 0 && !hasFailingNode(ledger, run.job);
   const recoveries: Recovery[] = [];
   let order: number | undefined;
-  for (const { problem, affected } of problems.ofJob(run.job)) {
+  for (const { problem, affected } of parts) {
     const stillLacksNode =
       kindOf(problem.cause) === 'node' && (run.absentNodes !== undefined || run.reason?.code === 'nodes_long_away');
     const isBlocked = isStillBlocked(job, affected, nowMs);
-    const hasRecovered = works && !stillLacksNode && !isBlocked && isCaughtUp(job, affected, run, nowMs);
+    const hasRecovered = worksEverywhere && !stillLacksNode && !isBlocked && isCaughtUp(job, affected, run, nowMs);
     const isOver = affected.awaits === 'success' ? hasRecovered : wasPunctual();
     const awaits = isOver ? null : affected.awaits;
     const alarms = endAlarms(affected, (alarm) =>
@@ -243,6 +249,13 @@ const endsAlarm = (job: JobRecord | undefined, { forMs = wallMs(0) }: JobAlarm, 
 function jobChanged(ledger: Ledger, { schedule, how }: Extract<Change, { type: 'jobSet' }>, nowMs: WallMs): void {
   const job = ledger.job(schedule.name);
   if (job === undefined) return;
+  if (how === 'updated' && ledger.nodeRows.totals(job.name) !== undefined && !needsEachNode(ledger, job))
+    dropRows(
+      ledger,
+      job.name,
+      ledger.nodeRows.rows(job.name).map(({ node }) => node),
+      nowMs,
+    );
   // Saving a job can enable it too.
   const wasEnabled = how === 'enabled' || (!job.disabled && job.lastDisabled?.untilMs === nowMs);
   if (how === 'created' || wasEnabled) {

@@ -28,6 +28,9 @@ export function applyToldJob(ledger: Ledger, told: ToldJob): void {
   const [table, key] = [ledger.overlay.table('toldJobs'), toldKey(told)];
   const stored = table.get(key);
   if (latestOrderOf(told) >= latestOrderOf(stored) || told.sentMs > (stored?.sentMs ?? 0)) table.put(key, told);
+  const isNewFailure = told.orders.failure > (stored?.orders.failure ?? 0) || told.failedMs > (stored?.failedMs ?? 0);
+  if (told.counting !== undefined && isNewFailure)
+    ledger.nodeRows.setBaseline(ledger.currentName(told.job), told.counting);
   const others: ToldJob[] = [];
   const add = (other: string, one: ToldJob): boolean => other === key || others.push(one) < CHECKED_PER_RECORD;
   table.visit('', add, key);

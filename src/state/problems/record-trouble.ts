@@ -8,7 +8,7 @@ import { chooseProblem, leaveOtherError, takeOverInterrupted } from './choose-pr
 import { runEventOf } from './job-events.ts';
 import type { Occurrence } from './problem-ledger.ts';
 import { limits, type ProblemLedger } from './problem-ledger.ts';
-import { partKey } from './problem-reads.ts';
+import { lastFailureOf, partKey } from './problem-reads.ts';
 import type { AffectedJob, Problem, RunEvidence } from './records.ts';
 import type { Trouble } from './run-troubles.ts';
 
@@ -46,8 +46,20 @@ export function asEvent(problems: ProblemLedger, job: JobRecord, evidence: RunEv
     order,
     ...((failure?.mostInRow ?? 0) >= longRow && { followsLongRow: true }),
     // The failure of a backfill doesn't extend the row.
-    row: { count: Math.max(1, count), sinceMs: failure?.sinceMs ?? atMs, hasPaused: count === pauseAfterFailures },
+    row: {
+      count: Math.max(1, count),
+      sinceMs: (evidence.spread && knownSinceMs(problems, job)) ?? failure?.sinceMs ?? atMs,
+      hasPaused: count === pauseAfterFailures,
+    },
   });
+}
+
+/** A job can succeed while its failing node is away. When that node fails again, the row of failures is still the same. */
+function knownSinceMs(problems: ProblemLedger, { name }: JobRecord): WallMs | undefined {
+  const known = problems
+    .ofJob(name)
+    .find(({ affected }) => affected.awaits !== null && lastFailureOf(affected)?.spread);
+  return known && lastFailureOf(known.affected)?.row?.sinceMs;
 }
 
 /** Adds a run from a backup or an earlier release, or from before its job was disabled. Recipients already know it. */

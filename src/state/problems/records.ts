@@ -53,7 +53,7 @@ export type ProblemCause = Static<typeof problemCause>;
 /** Something that has happened to a problem as a whole. */
 export const problemEvent = record({
   atMs: amount<WallMs>(),
-  /** `reopened`: a user has removed the acknowledgement. `worsened`: it has ended, because another job is affected, or the error has changed. */
+  /** `reopened`: a user has removed the acknowledgement. `worsened`: it has ended, because another job or many more nodes are affected, or the error has changed. */
   type: oneOf('acknowledged', 'reopened', 'worsened', 'resolved', 'relapsed'),
   who: text(),
   note: text(),
@@ -121,6 +121,18 @@ const eventOrder = count();
 /** `named`: the first of these nodes. */
 const failedNodes = record({ count: count(), named: listOf(record({ node: text<NodeName>(), cause: problemCause })) });
 
+/** How far the failures of a job have spread over its nodes. See `NodeTotals`. */
+const spread = record({
+  nodes: count(),
+  failing: count(),
+  counting: count(),
+  worseMs: amount<WallMs>(),
+  /** The error under which the problem is filed. */
+  cause: problemCause,
+  /** Set if the run is still open, for example because it hangs on one node. Only people hear of it then. */
+  isInterim: later(flag),
+});
+
 /** What went wrong in a run. The problem has its own copy, because retention may delete the run at any time. */
 export const runEvidence = record({
   run: affectedRun,
@@ -147,6 +159,7 @@ export const runEvidence = record({
   order: later(eventOrder),
   /** Set if the job had failed often enough to be reported before a user began a new row, for example by resuming it. */
   followsLongRow: later(flag),
+  spread: later(spread),
 });
 export type RunEvidence = Static<typeof runEvidence>;
 
@@ -284,6 +297,9 @@ export const toldJob = record({
   error: later(text()),
   /** Since when the job hasn't run, as far as the recipient knows. */
   notRunSinceMs: later(amount()),
+  /** From the `spread` of the latest failure. `counting` is only stored for people. */
+  worseMs: later(amount()),
+  counting: later(count()),
 });
 export type ToldJob = Static<typeof toldJob>;
 

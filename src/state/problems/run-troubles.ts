@@ -1,5 +1,5 @@
 import { assertNever } from '../../common/assert.ts';
-import { executionId, nodeName, stamp, type WallMs, wallMsOf, wallNs } from '../../common/units.ts';
+import { executionId, type JobName, nodeName, stamp, type WallMs, wallMsOf, wallNs } from '../../common/units.ts';
 import { noNode } from '../inbound/records.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { limits as changeLimits } from '../machine/changes.ts';
@@ -13,7 +13,15 @@ import type { Reason } from '../runs/reasons.ts';
 import type { ExecutionRecord, Run, RunNote } from '../runs/records.ts';
 import type { RunLedger } from '../runs/run-ledger.ts';
 import { hasSucceeded, lastAttempts } from '../runs/run-results.ts';
-import { causeOf, causeOfFailure, causeOfMissingNode, causeOfObstacle, causeOfReason, shorten } from './causes.ts';
+import {
+  causeOf,
+  causeOfFailure,
+  causeOfMissingNode,
+  causeOfObstacle,
+  causeOfReason,
+  groupOf,
+  shorten,
+} from './causes.ts';
 import type { ProblemLedger } from './problem-ledger.ts';
 import type { AffectedRun, ProblemCause, RunEvidence } from './records.ts';
 import { readFailure } from './stored-failure.ts';
@@ -48,26 +56,37 @@ export const noEvidence = {
 const noEnding = plainEnding({ code: 'error', value: '' });
 
 /** Number of further nodes whose errors are stored with a failed run. */
-const NAMED_NODES = 10;
+export const NAMED_NODES = 10;
 
-export function troubleOfFailure(runs: RunLedger, run: Run): Trouble {
-  const { job, runStamp, scheduledAtMs: dueMs, result, reason } = run;
+function endingOf(runs: RunLedger, attempt: ExecutionRecord): Ending | null {
+  const outputPart = (one: ExecutionRecord, start: number, end?: number) => runs.output(one).subarray(start, end);
+  return readFailure({ outputPart }, attempt);
+}
+
+/** `job`: the job whose problem this is. For an instance, it isn't the job of the attempt. */
+export function failureOfAttempt(runs: RunLedger, job: JobName, attempt: ExecutionRecord) {
+  const ending = endingOf(runs, attempt) ?? noEnding;
+  return { cause: causeOfFailure(job, attempt.node, ending), line: ending.line };
+}
+
+/** `filed`: the error of the job's problem. An attempt with this error explains the run best. */
+export function troubleOfFailure(runs: RunLedger, run: Run, filed?: ProblemCause, job = run.job): Trouble {
+  const { runStamp, scheduledAtMs: dueMs, result, reason } = run;
   const executions = runs.executionsOf(run);
   const attempts = lastAttempts(executions);
-  const unsuccessful = attempts.filter((one) => !hasSucceeded(one));
+  const unsuccessful = attempts.filter((one) => !hasSucceeded(one) && one.state.result !== 'running');
+  const causeOfAttempt = (one: ExecutionRecord): ProblemCause => failureOfAttempt(runs, job, one).cause;
+  const own = unsuccessful.filter(({ stop }) => stop === null);
+  const typical = filed && own.findLast((one) => groupOf(causeOfAttempt(one)) === groupOf(filed));
   // A stop says nothing about the cause. If the run has only failed because it didn't start on all nodes,
   // it has no failed execution.
-  const last = unsuccessful.findLast(({ stop }) => stop === null) ?? unsuccessful.at(-1) ?? attempts.at(-1);
+  const last = typical ?? own.at(-1) ?? unsuccessful.at(-1) ?? attempts.at(-1);
   // If a rerun on the failed nodes fails everywhere, the job has still succeeded on the other nodes before.
   const isPartial = result === 'partially_failed' || (run.series?.succeeded.length ?? 0) > 0;
   const state = isPartial ? 'partially_failed' : result === 'lost' ? result : 'failed';
   const atMs = last === undefined ? run.endedAtMs : wallMsOf(last.finishedAtNs);
   const sinceMs = executions[0] === undefined ? atMs : wallMsOf(executions[0].startedAtNs);
-  const reads = {
-    outputPart: (one: ExecutionRecord, start: number, end?: number) => runs.output(one).subarray(start, end),
-  };
-  const failure = last && readFailure(reads, last);
-  const endingOf = (one: ExecutionRecord): Ending => readFailure(reads, one) ?? noEnding;
+  const failure = last && endingOf(runs, last);
   const ending = failure ?? noEnding;
   const { code, value, error, line, context } = ending;
   const { node = nodeName(''), attempt = 0 } = last ?? {};
@@ -76,9 +95,7 @@ export function troubleOfFailure(runs: RunLedger, run: Run): Trouble {
       ? causeOfReason('incomplete', reason, reason.code)
       : causeOfFailure(job, node, ending);
   const others = unsuccessful.filter((one) => one !== last);
-  const named = others
-    .slice(0, NAMED_NODES)
-    .map((one) => ({ node: one.node, cause: causeOfFailure(job, one.node, endingOf(one)) }));
+  const named = others.slice(0, NAMED_NODES).map((one) => ({ node: one.node, cause: causeOfAttempt(one) }));
   const execution = last === undefined ? '' : executionId(last.stamp, node);
   const evidence: RunEvidence = {
     run: { state, runStamp, dueMs, atMs, count: 1, execution },

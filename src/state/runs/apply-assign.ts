@@ -2,6 +2,7 @@ import { type NodeName, type WallNs, wallMsOf } from '../../common/units.ts';
 import { withFields } from '../../common/with-fields.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release011Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { giveUpPart, noteDeadNodes, openParts, postponePart } from './absent-parts.ts';
@@ -14,7 +15,14 @@ import { dropWork, hasStarted, leaveOutNodes } from './drop-work.ts';
 import { settleRun } from './entrance/enter-run.ts';
 import { executionStart } from './execution-start.ts';
 import { forgetExecution } from './history/deleted-runs.ts';
-import { isCapacityWait, isFirstAttempt, isStartedLate, isWorkDisabled, missingNodeReason } from './launch-rules.ts';
+import {
+  isCapacityWait,
+  isFirstAttempt,
+  isStartedLate,
+  isWorkDisabled,
+  keepsItsNodes,
+  missingNodeReason,
+} from './launch-rules.ts';
 import { openExecution, openOrQueue, openUnplacedWork } from './open-attempt.ts';
 import { because, type Reason } from './reasons.ts';
 import type { ExecutionRecord, Target, UnplacedWork, WorkWait } from './records.ts';
@@ -180,7 +188,8 @@ function place(
     return;
   }
   // A run that has begun on other nodes isn't limited by the queue, so its remaining parts always find space.
-  const hasBegun = (job.rollout !== null && work.node !== null) || work.isPart === true;
+  const hasOwnNodes = ledger.hasRules(release011Level) ? keepsItsNodes(job) : job.rollout !== null;
+  const hasBegun = (hasOwnNodes && work.node !== null) || work.isPart === true;
   const full = hasBegun || isCapacityWait(waits?.for) ? null : queueFull(ledger, job, targets);
   if (full !== null) {
     dropUnplaced(ledger, work, full, nowNs, out);

@@ -1,5 +1,6 @@
 import type { WallNs } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
+import { release011Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { getFreeCapacity } from '../pools/pools.ts';
 import { isCapacityWait, isFirstAttempt, isNodeWait } from './launch-rules.ts';
@@ -7,7 +8,7 @@ import { runLimits } from './limits.ts';
 import { because, type Reason } from './reasons.ts';
 import type { Target, UnplacedWork, WorkWait } from './records.ts';
 
-type Capacity = Pick<Ledger, 'pools' | 'visitWork'>;
+type Capacity = Pick<Ledger, 'pools' | 'countPendingRetries' | 'hasRules'>;
 
 /**
  * Returns what an execution has to wait for, or null if it can start. The job's own limit is checked first, then the
@@ -37,20 +38,10 @@ function freeOfJob(ledger: Capacity, job: JobRecord, isNew: boolean): number {
   if (isNew && job.executionsWaiting > 0) return 0;
   const taken = job.executionsRunning + job.executionsWaitingForNode + job.executionsWaitingForPool;
   const free = Math.max(0, most - taken);
-  return free === 0 || job.rollout === null ? free : Math.max(0, free - countPendingRetries(ledger, job));
-}
-
-/**
- * Returns the number of nodes that wait for their next attempt. During a rollout, they keep their place. Otherwise, a
- * faulty upgrade would fail on all nodes before the last attempt on any of them ends and `stopAfter` applies.
- */
-function countPendingRetries(ledger: Capacity, { name }: JobRecord): number {
-  let count = 0;
-  ledger.visitWork(name, ({ reason, waits }) => {
-    if (waits === null && !isFirstAttempt(reason)) count += 1;
-    return true;
-  });
-  return count;
+  if (free === 0 || job.rollout === null) return free;
+  // During a rollout, nodes that wait for their next attempt keep their place. Otherwise, a faulty upgrade would fail on
+  // all nodes before the last attempt on any of them ends and `stopAfter` applies.
+  return Math.max(0, free - ledger.countPendingRetries(job.name));
 }
 
 function freeInPool({ pools }: Capacity, job: JobRecord, isNew: boolean): number {
@@ -60,8 +51,8 @@ function freeInPool({ pools }: Capacity, job: JobRecord, isNew: boolean): number
 }
 
 /**
- * Returns a reason if too many executions of the job are waiting. Null if there is space in the queue. A rollout can
- * include any number of nodes, so only the executions of earlier launches count for it.
+ * Returns a reason if too many executions of the job are waiting. Null if there is space in the queue. A run can
+ * include any number of nodes, so its own executions only count as one.
  */
 export function queueFull(ledger: Capacity, job: JobRecord, targets: readonly Target[]): Reason | null {
   const free = Math.min(freeOfJob(ledger, job, true), freeInPool(ledger, job, true));
@@ -70,7 +61,8 @@ export function queueFull(ledger: Capacity, job: JobRecord, targets: readonly Ta
   const queued = job.executionsWaiting + job.executionsWaitingForNode + job.executionsWaitingForPool;
   // During a burst, a job for thousands of nodes may have to wait briefly on each of them.
   const isAlone = queued === 0 && free >= targets.length;
-  const counted = job.rollout === null ? queued + waiting : queued;
+  const own = ledger.hasRules(release011Level) ? Math.min(waiting, 1) : waiting;
+  const counted = job.rollout === null ? queued + own : queued;
   return waiting > 0 && counted > most && !isAlone ? overloadOf(ledger, job, targets) : null;
 }
 

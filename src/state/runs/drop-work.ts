@@ -5,6 +5,7 @@ import type { Ledger } from '../machine/ledger.ts';
 import { recordAbsence, recordDroppedWork, skippedAt } from './absences.ts';
 import { plainStates } from './attempt-state.ts';
 import { isFirstAttempt } from './launch-rules.ts';
+import { noteNodeResult } from './node-rows/node-results.ts';
 import { because, type Reason } from './reasons.ts';
 import type { ExecutionRecord, Run, StopReason, UnplacedWork } from './records.ts';
 import { countNode } from './run-results.ts';
@@ -32,8 +33,9 @@ export function dropWork(
     return;
   }
   const state = work.reason === 'rerun' ? plainStates.lost : plainStates.failed;
-  const last = repeatedBy(ledger, work) ?? { state, stop: null, attempt: 1 };
-  nodeEnded(ledger, run, last, out);
+  const last = repeatedBy(ledger, work);
+  if (last !== undefined) noteNodeResult(ledger, run, last);
+  nodeEnded(ledger, run, last ?? { state, stop: null, attempt: 1 }, out);
 }
 
 /** The attempt itself has failed without a stop. */

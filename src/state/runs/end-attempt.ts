@@ -20,6 +20,7 @@ import { hasSurplusExecutions } from './history/retention.ts';
 import { countResult } from './job-counters.ts';
 import { countingAttemptOf, recordLateResult, withLateResult } from './late-result.ts';
 import { isStartedLate } from './launch-rules.ts';
+import { noteNodeResult } from './node-rows/node-results.ts';
 import { openUnplacedWork } from './open-attempt.ts';
 import { because } from './reasons.ts';
 import type { ExecutionRecord } from './records.ts';
@@ -223,6 +224,8 @@ const endOf = (record: ExecutionRecord, item: AttemptReport): ExecutionRecord =>
 function endOfNode(ledger: Ledger, ended: ExecutionRecord, nowNs: WallNs, out: Change[]): void {
   const run = ledger.runs.open(ended);
   if (run === undefined) return;
-  nodeEnded(ledger, run, countingAttemptOf(ledger, ended), out);
+  const counting = countingAttemptOf(ledger, ended);
+  noteNodeResult(ledger, run, counting);
+  nodeEnded(ledger, run, counting, out);
   settleRun(ledger, ended, nowNs, out);
 }

@@ -1,14 +1,13 @@
 import type { WallMs } from '../../common/units.ts';
+import { release011Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { isPlanned } from './plan-ledger.ts';
 import { reasonOfAbsence } from './reasons.ts';
 import type { EndedRun, Run } from './records.ts';
 import { hasSucceeded, lastAttempts, withResult } from './run-results.ts';
 
-const limits = {
-  /** Maximum number of failed nodes that a run stores. If there are more, only the whole run can be repeated. */
-  failedNodesPerRun: 1_000,
-} as const;
+/** With more failed nodes, the previous release stores none of them. */
+const PREVIOUS_FAILED_NODES = 1_000;
 
 /** Stores the result of a run, or corrects it after a late report. */
 export function endRun(ledger: Ledger, open: Run, atMs: WallMs): EndedRun {
@@ -37,13 +36,13 @@ function withAbsentNodes(run: Run): Run {
 }
 
 /** While a run is open, `failedNodes` only has the nodes that it has left out. */
-function withFailedNodes({ runs }: Ledger, run: Run): Run {
+function withFailedNodes(ledger: Ledger, run: Run): Run {
   if (run.failed === 0 && run.failedNodes === undefined) return run;
   const { failedNodes: known = [], ...rest } = run;
-  if (run.failed === 0 || run.failed > limits.failedNodesPerRun) return rest;
+  if (run.failed === 0 || (run.failed > PREVIOUS_FAILED_NODES && !ledger.hasRules(release011Level))) return rest;
   const { absentNodes = [] } = run;
   if (run.succeeded + run.failed + absentNodes.length === 1 && run.series === undefined) return rest;
-  const last = lastAttempts(runs.executionsOf(run));
+  const last = lastAttempts(ledger.runs.executionsOf(run));
   const nodes = new Set([...known, ...absentNodes, ...last.map(({ node }) => node)]);
   for (const attempt of last) if (hasSucceeded(attempt)) nodes.delete(attempt.node);
   return { ...rest, failedNodes: [...nodes].sort() };

@@ -15,6 +15,7 @@ import { endRun } from './end-run.ts';
 import { enterRun, settleRun } from './entrance/enter-run.ts';
 import { detailsOf } from './execution-result.ts';
 import { countResult } from './job-counters.ts';
+import { noteNodeResult } from './node-rows/node-results.ts';
 import { openUnplacedWork } from './open-attempt.ts';
 import { purposeOf } from './purposes.ts';
 import type { ExecutionRecord, Run, UnplacedWork } from './records.ts';
@@ -46,6 +47,8 @@ export function recordLateResult(
   if (outcome === 'success') addSuccess(ledger.runs, job, reported);
   const counts = correctPart(ledger, before, reported, nowNs, out);
   const isLateFailure = before.state.type === 'lost' && outcome === 'failed';
+  const run = counts ? ledger.runs.get(reported) : undefined;
+  if (run !== undefined) noteNodeResult(ledger, run, reported);
   if (counts && isLateFailure) retryLateFailure(ledger, reported, item, nowNs, out);
 }
 
@@ -166,7 +169,8 @@ function correctRun(ledger: Ledger, before: Run, counted: Run, nowNs: WallNs, ou
 
 /** Returns the attempts that have repeated this one, in their order. */
 function laterAttemptsOf(ledger: Ledger, first: ExecutionRecord): readonly ExecutionRecord[] {
-  const byRepeated = new Map(ledger.runs.executionsOf(first).map((attempt) => [attempt.repeats, attempt]));
+  const repetitions = ledger.runs.executionsOf(first).filter(({ repeats }) => repeats !== undefined);
+  const byRepeated = new Map(repetitions.map((attempt) => [attempt.repeats, attempt]));
   const nextOf = ({ stamp, node }: ExecutionRecord): ExecutionRecord | undefined =>
     byRepeated.get(executionId(stamp, node));
   const later: ExecutionRecord[] = [];

@@ -99,7 +99,7 @@ export function openExecution(ledger: Ledger, opening: Opening, target: Target, 
     [latest]: laterStamp(run.runStamp, job[latest]),
   };
   const drops = hasSurplusExecutions({ executionsKept, executionsRunning, retention }) || isTurnToDrop(job);
-  const dropped = drops && isTurnToSearch(job) ? dropSurplus(ledger, changedJob(job, counted)) : 0;
+  const dropped = drops && isTurnToSearch(ledger, job, run) ? dropSurplus(ledger, changedJob(job, counted)) : 0;
   ledger.changeProgress(job, { ...counted, executionsKept: executionsKept - dropped });
   const start = executionStart(job, record, pool, ledger.runs);
   const change = { type: 'executionOpened', start } as const;

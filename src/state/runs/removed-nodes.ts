@@ -2,6 +2,7 @@ import { type NodeName, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { applyNodeFinding, endMissesOf } from '../problems/apply-findings.ts';
+import { dropRows } from '../problems/spreading-failures.ts';
 import { withdrawPart } from './absent-parts.ts';
 import { settleRun } from './entrance/enter-run.ts';
 import { because } from './reasons.ts';
@@ -17,6 +18,7 @@ export function releaseNode(ledger: Ledger, node: NodeName, nowNs: WallNs, out: 
   });
   for (const part of parts) withdrawPart(ledger, part, because('node_removed', node), nowNs, out);
   for (const part of parts) settleRun(ledger, part, nowNs, out);
+  for (const job of ledger.nodeRows.jobsOn(node)) dropRows(ledger, job, [node], wallMsOf(nowNs));
   applyNodeFinding(ledger, { node, tags: null, end: 'removed' }, wallMsOf(nowNs));
   for (const job of settlePartsOfNode(ledger, node))
     if (ledger.job(job)?.unrepeated === null) endMissesOf(ledger, job, wallMsOf(nowNs));

@@ -97,6 +97,8 @@ export const findAttempt = (
   reads.get('runs', keyOfRun(job, at))?.attempts.find((attempt) => attempt.node === node) ??
   reads.get('attempts', executionKey(job, at, node));
 
+const isSameRun = (a: RunRef, b: RunRef): boolean => a.runStamp === b.runStamp && a.job === b.job;
+
 const never = (): boolean => false;
 
 /** Stores runs with their attempts and outputs. When a record is deleted, the history and the statistics count it. */
@@ -109,6 +111,8 @@ export class RunLedger {
   readonly #attempts: OverlayTable<ExecutionRecord>;
   readonly #outputs: OverlayTable<Uint8Array>;
   readonly #stats: StatsLedger;
+  /** The attempts of the last run on many nodes that was read. Each late result of a thousand nodes needs all of them. */
+  #cached: { readonly run: RunRef; attempts: readonly ExecutionRecord[] } | null = null;
 
   constructor(overlay: Overlay, stats: StatsLedger, zoneOf: (job: JobName) => Zone = () => utcZone) {
     // The end of an execution needs the same records as its start, so these are cached.
@@ -201,7 +205,23 @@ export class RunLedger {
 
   executionsOf(ref: RunRef): readonly ExecutionRecord[] {
     const run = this.get(ref);
-    return run === undefined ? [] : attemptsOf(this.reads, run);
+    if (run === undefined) return [];
+    if ((run.more?.count ?? 0) < ATTEMPTS_PER_READ) return attemptsOf(this.reads, run);
+    if (this.#cached === null || !isSameRun(this.#cached.run, run))
+      this.#cached = { run: { job: run.job, runStamp: run.runStamp }, attempts: attemptsOf(this.reads, run) };
+    return this.#cached.attempts;
+  }
+
+  forgetCached(): void {
+    this.#cached = null;
+  }
+
+  #changeCached(record: ExecutionRecord): void {
+    const cached = this.#cached;
+    if (cached === null || !isSameRun(cached.run, record)) return;
+    const at = cached.attempts.findIndex(({ stamp, node }) => node === record.node && stamp === record.stamp);
+    if (at < 0) this.forgetCached();
+    else cached.attempts = cached.attempts.with(at, record);
   }
 
   visitExecutions(job: JobName, visit: VisitExecution): void {
@@ -216,6 +236,7 @@ export class RunLedger {
 
   /** Adds an attempt to its run, and stores both. */
   addExecution(run: Run, record: ExecutionRecord): void {
+    this.#changeCached(record);
     const { attempts, more } = run;
     if (record.stamp === run.runStamp && record.attempt === 1 && attempts.length < limits.attemptsInRun) {
       this.put({ ...run, attempts: [...attempts, record].sort((a, b) => (isEarlier(a, b) ? -1 : 1)) });
@@ -228,6 +249,7 @@ export class RunLedger {
 
   /** Replaces an attempt. */
   putExecution(record: ExecutionRecord): void {
+    this.#changeCached(record);
     const run = record.stamp === record.runStamp ? this.get(record) : undefined;
     const at = run?.attempts.findIndex(({ node }) => node === record.node) ?? -1;
     if (run !== undefined && at >= 0) {
@@ -255,6 +277,7 @@ export class RunLedger {
    * `visitExecutions` has passed with it, which saves reading it again.
    */
   deleteExecution(record: ExecutionRecord, visited?: Run): void {
+    this.forgetCached();
     if (record.outputBytes > 0 && record.shortOutput === undefined) this.#outputs.delete(outputKey(record));
     if (record.state.result !== 'running') this.#stats.keep(record.job, statsOfExecution(record));
     this.days.addAttempt(record);

@@ -20,6 +20,7 @@ import { waitingCycle } from './chains/records.ts';
 import { dayLines } from './days/records.ts';
 import { historyCleanup, historyRecord } from './history/history-records.ts';
 import { minuteStats } from './history/stats-records.ts';
+import { nodeRow, nodeTotals } from './node-rows/records.ts';
 import { parentCycle, runKeyEntry, runKeyRange, runKeyRecord, runRef, unplacedWork } from './records.ts';
 import { hostHold } from './refusing-hosts.ts';
 import { decodeRun, encodeRun, executionCodec } from './run-codec.ts';
@@ -71,6 +72,10 @@ export const runTables = {
   ),
   /** Keys: see `unrepeatedKey`. */
   unrepeated: table(115, fields(unrepeatedRun), inBackups),
+  /** Keys: the job and the node. */
+  nodeRows: table(200, fields(nodeRow), inBackups),
+  /** Keys: the job. */
+  nodeTotals: table(201, fields(nodeTotals), derivedData),
   /** Keys: the job that runs after several parents, and the number of the cycle. */
   cycles: table(116, fields(waitingCycle), inBackups),
   /** See `Parents.firstDueMs`. Keys: the job that runs after several parents. */

@@ -4,6 +4,7 @@ import { crc32c } from '../../../encoding/crc32c.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import { heldDeliveriesOf } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
+import { release011Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
@@ -15,6 +16,7 @@ import { followsParentNodes } from '../chains/parent-nodes.ts';
 import { readCycles } from '../chains/waiting-cycles.ts';
 import type { Prune } from '../command-fields.ts';
 import { runLimits } from '../limits.ts';
+import { rowKey } from '../node-rows/records.ts';
 import { isBelated, purposeOf } from '../purposes.ts';
 import type { ExecutionRecord, ParentEnd, Run } from '../records.ts';
 import { keyOfRun, startedRuns } from '../records.ts';
@@ -70,11 +72,15 @@ export function isTurnToDrop({ name, retention, successCount, errorCount }: JobR
  * A paused child can need thousands of its parent's runs, and each search for surplus executions reads them all. So the more
  * of them there are, the more rarely it takes place. Otherwise, the time would grow with the square of their number.
  */
-export function isTurnToSearch(job: JobRecord): boolean {
+export function isTurnToSearch(ledger: Ledger, job: JobRecord, run: Run): boolean {
+  // The attempts of an open run can't be deleted, so a search for each of its thousand nodes would only read them again.
+  if (run.more !== undefined && !isPowerOfTwo(run.more.count) && ledger.hasRules(release011Level)) return false;
   if (job.dependentJobs === null) return true;
   const rarity = 2 ** (32 - Math.clz32(Math.floor(countSurplusExecutions(job) / runLimits.executionsPerJob)));
   return job.executionsKept % rarity === 0;
 }
+
+const isPowerOfTwo = (count: number): boolean => (count & (count - 1)) === 0;
 
 /**
  * Deletes surplus executions and their outputs, oldest first, and returns their number. One command deletes a limited
@@ -141,6 +147,7 @@ export function findExpired(
   const needed = runsNeededByChildren(reads, job);
   const failures: typeof expired = [];
   const room = roomForFailures(job);
+  const keepsRows = job.retention === null && reads.get('nodeTotals', job.name) !== undefined;
   const isUnexamined = (run: Run | undefined): boolean =>
     run !== undefined && (run.result === null || (isFailedResult(run.result) && run.endedAtMs >= keptSinceMs));
   const isCurrent = ({ runStamp }: ExecutionRecord, run: Run | undefined): boolean =>
@@ -152,7 +159,8 @@ export function findExpired(
     const isSurplus = surplus > 0;
     // Runs that a child needs don't count towards the limit, so that they don't displace newer ones.
     surplus -= 1;
-    if (needed.has(record.runStamp)) return surplus > 0 || endedBefore !== null;
+    if (needed.has(record.runStamp) || (keepsRows && isInRow(reads, record)))
+      return surplus > 0 || endedBefore !== null;
     if (room > 0 && isFailureOfInterest(reads, job, record)) {
       failures.push([record, run]);
       expired.push(...failures.splice(0, failures.length - room));
@@ -165,6 +173,15 @@ export function findExpired(
     return expired.length < most && (surplus > 0 || (isSurplus ? endedBefore !== null : !isLast));
   });
   return { expired, nextEndNs };
+}
+
+/** Whether it is the latest attempt or the latest failure on its node. The table of nodes links to their outputs. */
+function isInRow(reads: RetentionReads, { job, node, stamp }: ExecutionRecord): boolean {
+  const row = reads.get('nodeRows', rowKey(job, node));
+  return (
+    row !== undefined &&
+    (stamp === row.lastFailure?.stamp || (row.failuresInRow === 0 && stamp === row.lastSuccess?.stamp))
+  );
 }
 
 /** The failures of the current row are among the latest attempts, which are kept anyway. */

@@ -10,7 +10,7 @@ import { because } from '../reasons.ts';
 import type { Run } from '../records.ts';
 import type { UnrepeatedRun } from './records.ts';
 import type { BackedUpWork } from './saved-records.ts';
-import { restoreWork, saveWork } from './saved-work.ts';
+import { restoreWork, saveRows, saveWork } from './saved-work.ts';
 import { addUnrepeated, takeUnrepeated } from './unrepeated-ledger.ts';
 import { eachRunOf } from './unrepeated-reads.ts';
 
@@ -32,6 +32,7 @@ export function keepWorkOfDeleted(ledger: Ledger, job: JobRecord): void {
   // The pieces also show that the deliveries with this ID belong to no job.
   if (pieces.length === 0 && overlay.table('deliveryTotals').get(jobId) !== undefined)
     pieces.push({ job: job.name, isFirst: true, runs: [], cycles: [] });
+  pieces.push(...saveRows(runs.reads, job.name));
   for (const [at, piece] of pieces.entries())
     overlay.table('deletedWork').put(prefixOf(job.name, jobId) + timeKey(at), piece);
   const results = pieces.flatMap((piece) => piece.runs).flatMap(({ follows = [] }) => follows);
@@ -66,7 +67,7 @@ export function restoreWorkOfDeleted(ledger: Ledger, name: JobName, nowMs: WallM
   const pieces = takePieces(ledger, name, ledger.idOf(name));
   for (const piece of pieces) restoreWork(ledger, piece, nowMs);
   reviewDeliveries(ledger, name);
-  return pieces.length > 0;
+  return pieces.some(({ isFirst }) => isFirst);
 }
 
 /** Called after each command. Deletes what was kept for the deletions that can no longer be undone. */

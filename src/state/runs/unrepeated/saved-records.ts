@@ -2,6 +2,7 @@ import type { JobName } from '../../../common/units.ts';
 import { count, flag, later, listOf, record, type Static, text } from '../../../encoding/shapes.ts';
 import { progressFields } from '../../jobs/records.ts';
 import { waitingCycle } from '../chains/records.ts';
+import { nodeRow } from '../node-rows/records.ts';
 import { unrepeatedRun, unrepeatedSummary } from './records.ts';
 
 /** The work of a job that is not done. `isFirst`: these records replace the list that its restored runs have implied. */
@@ -14,5 +15,7 @@ export const backedUpWork = record({
   summary: later(unrepeatedSummary),
   /** Only in the first piece of a backup, for the previous release. Later ones read the health in the job's frame. */
   health: later(record({ status: text(), failuresInRow: count(), failure: progressFields.failure })),
+  /** Rows of the job's nodes. They have pieces of their own. */
+  nodes: later(listOf(nodeRow)),
 });
 export type BackedUpWork = Static<typeof backedUpWork>;

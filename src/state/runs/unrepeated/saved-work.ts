@@ -2,11 +2,13 @@ import type { JobName, NodeName, WallMs } from '../../../common/units.ts';
 import { heldDeliveriesOf } from '../../inbound/deliveries.ts';
 import type { Delivery } from '../../inbound/records.ts';
 import type { JobRecord } from '../../jobs/records.ts';
+import { release011Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { awaitsAll } from '../chains/after.ts';
 import { markBlocked } from '../chains/blocked-runs.ts';
 import { readCycles, WaitingCycles } from '../chains/waiting-cycles.ts';
+import { rowsOf } from '../node-rows/error-groups.ts';
 import { isPart, purposeOf } from '../purposes.ts';
 import { type ExecutionRecord, type Run, startedRuns, type UnplacedWork } from '../records.ts';
 import { attemptsOf } from '../run-ledger.ts';
@@ -21,6 +23,7 @@ import { storedRecords } from './unrepeated-reads.ts';
 
 /** Number of listed runs in one piece. Each can have some kilobytes of parameters. */
 const RUNS_PER_PIECE = 20;
+const ROWS_PER_PIECE = 100;
 
 type Reads = Pick<TableReader, 'get' | 'scan'>;
 
@@ -46,6 +49,13 @@ export function* saveWork(
   yield { job: name, isFirst: true, runs: runs.slice(0, RUNS_PER_PIECE), cycles, ...counted };
   for (let at = RUNS_PER_PIECE; at < runs.length; at += RUNS_PER_PIECE)
     yield { job: name, isFirst: false, runs: runs.slice(at, at + RUNS_PER_PIECE), cycles: [] };
+}
+
+/** Yields the rows of a job's nodes. */
+export function* saveRows(reads: Reads, job: JobName): Generator<BackedUpWork> {
+  const rows = reads.get('nodeTotals', job) === undefined ? [] : rowsOf(reads, job);
+  for (let at = 0; at < rows.length; at += ROWS_PER_PIECE)
+    yield { job, isFirst: false, runs: [], cycles: [], nodes: rows.slice(at, at + ROWS_PER_PIECE) };
 }
 
 function openWork(reads: Reads, job: JobRecord, nowMs: WallMs, interrupted: Interruption): readonly UnrepeatedRun[] {
@@ -101,11 +111,13 @@ function workOfHeld(
 /** Lists saved work again. None of it starts by itself. */
 export function restoreWork(
   ledger: Ledger,
-  { job: name, isFirst, runs, cycles, summary }: BackedUpWork,
+  { job: name, isFirst, runs, cycles, summary, nodes = [] }: BackedUpWork,
   nowMs: WallMs,
 ): void {
   const job = ledger.job(name);
   if (job === undefined) return;
+  // Alarms are raised again if they still apply.
+  for (const row of ledger.hasRules(release011Level) ? nodes : []) ledger.nodeRows.put(name, { ...row, alarms: [] });
   if (isFirst) forgetUnrepeated(ledger, name);
   for (const run of runs) addUnrepeated(ledger, { ...run, job: name });
   for (const { purpose, blockedBy } of runs.filter(({ state }) => state === 'blocked'))

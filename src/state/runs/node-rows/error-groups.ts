@@ -1,0 +1,35 @@
+import type { JobName } from '../../../common/units.ts';
+import type { TableReader } from '../../machine/overlay.ts';
+import { groupOf } from '../../problems/causes.ts';
+import type { ProblemCause } from '../../problems/records.ts';
+import { type NodeRow, rowKey } from './records.ts';
+
+/** Returns the rows of a job, sorted by node. */
+export function rowsOf(reads: Pick<TableReader, 'scan'>, job: JobName): readonly NodeRow[] {
+  const rows: NodeRow[] = [];
+  reads.scan('nodeRows', rowKey(job), (_, row) => rows.push(row) > 0);
+  return rows;
+}
+
+/** Nodes whose last failures have the same error. `cause` is that of the latest one. */
+export interface ErrorGroup {
+  readonly cause: ProblemCause;
+  readonly latestMs: number;
+  readonly rows: readonly NodeRow[];
+}
+
+/** Returns the largest group first. Of equal ones, that with the latest failure comes first. */
+export function groupByError(rows: readonly NodeRow[]): readonly ErrorGroup[] {
+  const groups = new Map<string, { cause: ProblemCause; latestMs: number; readonly rows: NodeRow[] }>();
+  for (const row of rows) {
+    if (row.lastFailure === null) continue;
+    const { cause, atMs } = row.lastFailure;
+    const group = groups.get(groupOf(cause)) ?? { cause, latestMs: atMs, rows: [] };
+    groups.set(groupOf(cause), group);
+    group.rows.push(row);
+    if (atMs < group.latestMs) continue;
+    group.cause = cause;
+    group.latestMs = atMs;
+  }
+  return [...groups.values()].sort((a, b) => b.rows.length - a.rows.length || b.latestMs - a.latestMs);
+}

@@ -1,0 +1,147 @@
+import type { JobName, NodeName, WallMs } from '../../../common/units.ts';
+import { wallMs } from '../../../common/units.ts';
+import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
+import { groupOf } from '../../problems/causes.ts';
+import type { RunRef } from '../records.ts';
+import { groupByError, rowsOf } from './error-groups.ts';
+import { emptyTotals, type NodeRow, type NodeTotals, rowKey } from './records.ts';
+import { countingNodes, hasDoubled, isCounting, isFailing, isWide } from './spread.ts';
+
+/** The run whose result has changed a row. During a job's first run, most of its nodes have no row yet. */
+export interface ChangingRun extends RunRef {
+  readonly nodes: number;
+}
+
+/** Stores the rows of nodes, and keeps their totals. No other code writes these tables, apart from renames. */
+export class RowLedger {
+  readonly #overlay: Overlay;
+  readonly #rows: OverlayTable<NodeRow>;
+  readonly #totals: OverlayTable<NodeTotals>;
+  /** The jobs whose rows have changed since their last review. */
+  readonly #changed = new Map<JobName, ChangingRun | undefined>();
+
+  constructor(overlay: Overlay) {
+    this.#overlay = overlay;
+    this.#rows = overlay.table('nodeRows', () => false);
+    this.#totals = overlay.table('nodeTotals');
+  }
+
+  row(job: JobName, node: NodeName): NodeRow | undefined {
+    return this.#rows.get(rowKey(job, node));
+  }
+
+  rows(job: JobName): readonly NodeRow[] {
+    return rowsOf({ scan: (table, prefix, visit) => this.#overlay.table(table).visit(prefix, visit) }, job);
+  }
+
+  /** Undefined if the job has no rows. */
+  totals(job: JobName): NodeTotals | undefined {
+    return this.#totals.get(job);
+  }
+
+  /** Returns the number of nodes whose failures are a problem of the job. */
+  counting(job: JobName): number {
+    return countingNodes(this.totals(job) ?? emptyTotals);
+  }
+
+  /** Returns the jobs that have a row for this node. */
+  jobsOn(node: NodeName): readonly JobName[] {
+    const jobs: JobName[] = [];
+    this.#totals.visit('', (job) => jobs.push(job as JobName) > 0);
+    return jobs.filter((job) => this.row(job, node) !== undefined);
+  }
+
+  put(job: JobName, row: NodeRow, run?: ChangingRun): void {
+    const before = this.row(job, row.node);
+    this.#rows.put(rowKey(job, row.node), row, before);
+    this.#count(job, before, row, run);
+  }
+
+  /** Returns whether the row existed. */
+  delete(job: JobName, node: NodeName): boolean {
+    const before = this.row(job, node);
+    if (before === undefined) return false;
+    this.#rows.delete(rowKey(job, node), before);
+    this.#count(job, before, undefined, undefined);
+    return true;
+  }
+
+  deleteAll(job: JobName): void {
+    if (this.totals(job) !== undefined) for (const { node } of this.rows(job)) this.delete(job, node);
+  }
+
+  #count(job: JobName, before: NodeRow | undefined, after: NodeRow | undefined, run: ChangingRun | undefined): void {
+    const stored = this.totals(job) ?? emptyTotals;
+    const totals = withRow(withRow(stored, before, -1), after, 1);
+    // Nearly all results are a success on a node on which the job already works.
+    if (hasSameCounts(stored, totals)) return;
+    if (totals.nodes === 0) this.#totals.delete(job);
+    else this.#totals.put(job, totals);
+    this.#changed.set(job, run ?? this.#changed.get(job));
+  }
+
+  /** Returns the jobs that need a review, each with the last run that has changed its rows. */
+  changed(): readonly (readonly [JobName, ChangingRun | undefined])[] {
+    return this.#changed.size === 0 ? [] : [...this.#changed];
+  }
+
+  /** Decides whether the trouble is wide, and under which error it is filed. Returns whether it has got worse. */
+  review(job: JobName, nowMs: WallMs): boolean {
+    const run = this.#changed.get(job);
+    const stored = this.#changed.delete(job) ? this.totals(job) : undefined;
+    if (stored === undefined) return false;
+    const totals = { ...stored, isWide: isWide(stored, Math.max(stored.nodes, run?.nodes ?? 0)) };
+    const counting = countingNodes(totals);
+    const isWorse = (totals.isWide && !stored.isWide) || hasDoubled(counting, stored.baseline);
+    const filed = this.#file(job, totals, { isWorse, isRecounted: totals.isWide !== stored.isWide });
+    const worse = isWorse && { baseline: counting, worseMs: wallMs(Math.max(nowMs, stored.worseMs + 1)) };
+    this.#totals.put(job, { ...totals, filed, ...worse });
+    return isWorse;
+  }
+
+  /** A problem that changes its error with each result could never be acknowledged. */
+  #file(
+    job: JobName,
+    totals: NodeTotals,
+    { isWorse, isRecounted }: { readonly isWorse: boolean; readonly isRecounted: boolean },
+  ): NodeTotals['filed'] {
+    const { filed } = totals;
+    if (countingNodes(totals) === 0) return null;
+    if (filed !== null && filed.nodes > 0 && !isWorse && !isRecounted) return filed;
+    const groups = groupByError(this.rows(job).filter((row) => isCounting(row, totals)));
+    const same =
+      filed === null || isWorse ? undefined : groups.find(({ cause }) => groupOf(cause) === groupOf(filed.cause));
+    const chosen = same ?? groups[0];
+    return chosen === undefined ? null : { cause: chosen.cause, nodes: chosen.rows.length };
+  }
+
+  /** Called when people have learned how many nodes count, from a message or because they have acknowledged the problem. */
+  setBaseline(job: JobName, nodes: number): void {
+    const totals = this.totals(job);
+    if (totals !== undefined && totals.baseline !== nodes) this.#totals.put(job, { ...totals, baseline: nodes });
+  }
+}
+
+/** Adds a row to the totals, or subtracts it. */
+function withRow(totals: NodeTotals, row: NodeRow | undefined, by: 1 | -1): NodeTotals {
+  if (row === undefined) return totals;
+  const { filed } = totals;
+  const countIf = (isTrue: boolean): number => (isTrue ? by : 0);
+  const error = isCounting(row, totals) ? row.lastFailure?.cause : undefined;
+  const hasFiledError = filed !== null && error !== undefined && groupOf(error) === groupOf(filed.cause);
+  return {
+    ...totals,
+    nodes: totals.nodes + by,
+    failing: totals.failing + countIf(isFailing(row)),
+    counted: totals.counted + countIf(isFailing(row) && row.counts),
+    alarmed: totals.alarmed + countIf(row.alarms.length > 0),
+    filed: hasFiledError ? { cause: by > 0 ? error : filed.cause, nodes: filed.nodes + by } : filed,
+  };
+}
+
+const hasSameCounts = (a: NodeTotals, b: NodeTotals): boolean =>
+  a.nodes === b.nodes &&
+  a.failing === b.failing &&
+  a.counted === b.counted &&
+  a.alarmed === b.alarmed &&
+  a.filed === b.filed;
