@@ -47,6 +47,7 @@ import { AgentSockets } from './nodes/agent-sockets.ts';
 import { ActorRequests } from './nodes/cluster-requests.ts';
 import { KnownCluster, LeaderClient, SecretKeyWatch } from './nodes/cluster-view.ts';
 import { InboundWatch } from './nodes/inbound-watch.ts';
+import { NodeMatching } from './nodes/node-matching.ts';
 import { OutputSubscription } from './outputs/followers.ts';
 import { OpenOutputs } from './outputs/open-outputs.ts';
 import type { StoredOutput, StoredOutputQuery } from './outputs/output-finder.ts';
@@ -287,6 +288,7 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #proposer: Proposer;
   readonly #listing: JobListing;
   readonly #problemWatch: ProblemWatch;
+  readonly #nodeMatching: NodeMatching;
   readonly #inboundWatch: InboundWatch;
   readonly #jobLoads: JobLoads;
   readonly #jobTexts = new JobJsonCache();
@@ -399,6 +401,7 @@ class ApiActor implements Actor<ApiCommand> {
     });
     const services = this.#services(ports);
     this.#problemWatch = new ProblemWatch(services);
+    this.#nodeMatching = new NodeMatching(services);
     this.#inboundWatch = new InboundWatch(services, context.log);
     this.#crontabs = services.crontabs;
     this.#refusedDeliveries = services.refusedDeliveries;
@@ -560,7 +563,10 @@ class ApiActor implements Actor<ApiCommand> {
     this.#context.gauge('event_bytes_kept', others);
     this.#context.gauge('event_output_bytes_kept', output);
     this.#context.gauge('event_bytes_buffered', this.#events.bufferedBytes);
-    if (this.#whenStopped === null) this.#problemWatch.check();
+    if (this.#whenStopped === null) {
+      this.#nodeMatching.check();
+      this.#problemWatch.check();
+    }
     this.#context.gauge('api_writes_waiting', this.#writes.waiting);
     this.#context.gauge('leader_lost_timestamp_seconds', Math.floor((this.#cluster.leaderlessSince() ?? 0) / 1_000));
     this.#context.arm(GAUGES_TIMER, monoMs(this.#context.monoNow() + GAUGES_MS));

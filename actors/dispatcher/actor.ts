@@ -2,6 +2,7 @@ import { assertNever } from '../../src/common/assert.ts';
 import {
   executionId,
   type JobName,
+  jobName,
   type LogIndex,
   logIndex,
   type MonoMs,
@@ -25,6 +26,7 @@ import type { CalendarSource } from '../../src/schedule/calendars.ts';
 import type { ReadZoneDefaults } from '../../src/schedule/zone-table.ts';
 import { SecretKeys } from '../../src/security/secret-keys.ts';
 import { isJobName, type JobRules } from '../../src/state/jobs/definition/job-rules.ts';
+import { isInstanceName, jobOfInstance } from '../../src/state/jobs/instances/names.ts';
 import type { ExecutionStart } from '../../src/state/machine/changes.ts';
 import { isJobIntact } from '../../src/state/machine/checksums.ts';
 import { commandLevel } from '../../src/state/machine/command-levels.ts';
@@ -80,7 +82,7 @@ const createProcessCommand = (
 ): ProcessorCommand => ({
   type: 'process',
   id: start.id,
-  job: start.job,
+  job: jobOfInstance(start.job),
   node: start.node,
   success: finished.success,
   runStamp: start.runStamp,
@@ -149,6 +151,8 @@ const ACKNOWLEDGE_ENDS_MS = 250;
  * run of a renamed job keeps the earlier name.
  */
 function withFirstName(start: ExecutionStart): ExecutionStart {
+  // Nodes don't know instances. For them, the job runs there like any other.
+  if (isInstanceName(start.job)) return { ...start, job: jobOfInstance(start.job) };
   if (start.startedAs === undefined) return start;
   const { startedAs: job, ...others } = start;
   return { ...others, job };
@@ -577,7 +581,9 @@ class DispatcherActor implements Actor<DispatcherCommand> {
 
   #withParents(start: ExecutionStart): ExecutionStart {
     const parents = start.cause !== 'schedule' ? this.#parentRuns.of(start) : [];
-    return parents.length === 0 ? start : { ...start, parents };
+    return parents.length === 0
+      ? start
+      : { ...start, parents: parents.map((one) => ({ ...one, job: jobOfInstance(jobName(one.job)) })) };
   }
 
   /** Adds the values for all placeholders. If one of them is missing, the node fails the execution with the reason. */

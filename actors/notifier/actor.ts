@@ -188,7 +188,7 @@ class NotifierActor implements Actor<NotifierCommand> {
       rules,
       state: this.#reader,
       job: reads.job,
-      jobsAfter: (name, limit) => this.#reader.jobsAfter(name, limit),
+      jobsAfter: (name, limit) => this.#reader.allJobsAfter(name, limit),
       raisedAlarms: (name) => raisedAlarms(this.#reader, name),
       pauses: () => this.#reader.list('schedulePauses'),
       notes: (name) => this.#reader.notes(name),

@@ -290,7 +290,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
 
   #continueScan(): void {
     if (this.#scannedUpTo === null) return;
-    const jobs = this.#reader.jobsAfter(this.#scannedUpTo, schedulerLimits.jobsPerSchedulerTurn);
+    const jobs = this.#reader.allJobsAfter(this.#scannedUpTo, schedulerLimits.jobsPerSchedulerTurn);
     this.#addJobs(jobs);
     const last = jobs.at(-1);
     this.#scannedUpTo = jobs.length < schedulerLimits.jobsPerSchedulerTurn || last === undefined ? null : last.name;

@@ -105,3 +105,9 @@ export function earliestOf(deadlines: readonly (MonoMs | null)[]): MonoMs | null
 export const msUntil = (atMs: WallMs, nowNs: WallNs): number => Number(wallNsOf(atMs) - nowNs) / 1e6;
 
 export const laterStamp = (a: Stamp, b: Stamp): Stamp => stamp(a + (b > a ? b - a : 0n));
+
+/** Returns the later of two times, either of which may be missing. */
+export function laterInstant(a: Instant | null, b: Instant | null): Instant | null {
+  if (a === null || b === null) return a ?? b;
+  return compareInstants(a, b) >= 0 ? a : b;
+}

@@ -254,6 +254,7 @@ type RerunJson = ValueOf<typeof rerunSummary>;
 function titleOf({ kind, first_job: first, total }: RerunJson): string {
   const jobs = total === 1 ? first : `${first} and ${(total - 1).toLocaleString('en')} more`;
   if (kind === 'backfill') return `Backfill of ${first}`;
+  if (kind === 'nodes') return `Run of ${jobs}`;
   if (kind === 'plan') return `Planned run of ${first}`;
   if (kind === 'failed_nodes') return `Rerun of ${first} on failed nodes`;
   return kind === 'pause' ? `After a pause: ${jobs}` : `Rerun of ${jobs}`;

@@ -1,6 +1,6 @@
 import { jobName } from '../../../src/common/units.ts';
 import type { AuditRecord } from '../../../src/state/access/records.ts';
-import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
+import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 
 /** Whether a text contains all words of a search. `bulkChange`: the ID of the bulk change that the text is about. */
@@ -13,7 +13,7 @@ export type Matcher = (text: string, bulkChange?: string) => boolean;
 export function matcherOf(state: StateReads, search: string, isVisible: (job: string) => boolean): Matcher {
   const stored = state.list('bulkChanges');
   const bulkChangesOf = (word: string): readonly string[] => {
-    if (!isJobName(word) || !isVisible(word)) return [];
+    if (!isJobOrInstanceName(word) || !isVisible(word)) return [];
     const job = jobName(word);
     const changes = [...state.jobChanges(job), state.deletedJob(job)].map((change) => change?.bulkChange ?? '');
     return [...changes, ...stored.filter(({ names }) => names.includes(job)).map(({ id }) => id)];

@@ -6,6 +6,7 @@ import {
   type Instant,
   instantOfMs,
   type JobName,
+  jobName,
   wallNsOf,
   ZERO_INSTANT,
 } from '../../../src/common/units.ts';
@@ -26,7 +27,8 @@ import { backupLimits } from '../../../src/state/backups/limits.ts';
 import type { BackedUpSettings } from '../../../src/state/backups/records.ts';
 import type { CalendarRecord } from '../../../src/state/calendars/records.ts';
 import { draftOfStored } from '../../../src/state/jobs/definition/job-json.ts';
-import { validateJob } from '../../../src/state/jobs/definition/job-rules.ts';
+import { isJobOrInstanceName, validateJob } from '../../../src/state/jobs/definition/job-rules.ts';
+import { isInstanceName, jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import { stateMachineLimits } from '../../../src/state/machine/limits.ts';
@@ -397,13 +399,17 @@ export class BackupRestore {
     { job, ...attachments }: Extract<BackupRecord, { readonly type: 'job' }>,
     header: BackupHeader,
   ): ImportItem | null {
-    const message = validateJob(draftOfStored(job), this.#services.rules, 'plain');
+    const message = validateJob(draftOfStored(asWritten(job)), this.#services.rules, 'plain');
     if (message !== null) {
       this.#failed.push({ job: job.name, code: 'job_invalid', message });
       return null;
     }
     const { state, rules, nowMs } = this.#services;
-    if (state.job(job.name) !== undefined) this.#gaps.keepJob(job.name);
+    // The leader may have created an instance since its job was restored.
+    const isNew = isInstanceName(job.name)
+      ? this.#gaps.isNew(jobOfInstance(job.name))
+      : state.job(job.name) === undefined;
+    if (!isNew && state.job(job.name) !== undefined) this.#gaps.keepJob(job.name);
     else this.#gaps.addJob(rules, job, header.settings?.pauses ?? [], nowMs());
     // The pauses that haven't ended were restored before the first job.
     for (const { pause, paused } of attachments.dueInPauses ?? [])
@@ -528,4 +534,11 @@ function plain(sent: Uint8Array): Uint8Array | string {
     if (error instanceof InputError) return error.message;
     throw error;
   }
+}
+
+/** An instance is checked under the name of its job. */
+function asWritten(job: JobRecord): JobRecord {
+  if (!isInstanceName(job.name) || !isJobOrInstanceName(job.name)) return job;
+  const parentJob = jobOfInstance(jobName(job.parentJob));
+  return { ...job, name: jobOfInstance(job.name), parentJob, after: job.after && { ...job.after, jobs: [parentJob] } };
 }

@@ -49,6 +49,10 @@ export class RestoreGaps {
   }
 
   /** Returns the item that restores work, or null if its job keeps its own list. */
+  isNew(job: JobName): boolean {
+    return this.#gaps.has(job) && !this.#kept.has(job);
+  }
+
   addWork(work: BackedUpWork): ImportItem | null {
     const { job, runs, isFirst } = work;
     if (this.#kept.has(job)) return null;
@@ -77,7 +81,7 @@ function skippedUntil(job: JobRecord, pauses: readonly SchedulePause[], nowMs: W
 }
 
 function dueTimesSince(rules: Rules, job: JobRecord, skippedMs: number, nowMs: WallMs): RestoreGap['due'] {
-  if (job.disabled || job.parentJob !== '' || job.schedule === '') return null;
+  if (job.disabled || job.perNode === true || job.parentJob !== '' || job.schedule === '') return null;
   const { startsAt, expiresAt } = job;
   const startsMs = startsAt === null ? 0 : wallMsOfInstant(startsAt) - 1;
   const afterMs = wallMs(Math.max(job.highWaterMs, job.effectiveFromMs, job.movedUntilMs, skippedMs, startsMs));

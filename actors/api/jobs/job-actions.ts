@@ -10,7 +10,7 @@ import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { zoneOfTexts } from '../schedules/time-zone.ts';
 import { timeOf } from '../server/answers.ts';
 import { route } from '../server/route.ts';
-import { findJob, type Services } from '../server/services.ts';
+import { findJobOrInstance, type Services } from '../server/services.ts';
 import { changedKeys, changesOf } from './job-changes.ts';
 
 const limits = {
@@ -44,7 +44,7 @@ const listActions = route('GET /v1/jobs/:job/actions', {
   answers: { 200: ['The latest actions, latest first.', listOf(actionSchema)] },
   errors: ['query_invalid', 'job_not_found'],
   handle({ path, query: { since, timezone } }, services: Reads) {
-    const job = findJob(services, path.job);
+    const job = findJobOrInstance(services, path.job);
     const sinceMs = since === undefined ? 0 : Date.parse(since);
     const times = new LocalTimes(zoneOfTexts(services.rules, timezone, job), services.nowMs(), 'minute');
     return actionsOnJob(services.state, job, times)

@@ -21,7 +21,7 @@ import {
   jobJson,
   submittedJob,
 } from '../../../src/state/jobs/definition/job-json.ts';
-import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
+import { isJobName, isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
 import {
   findMailRecipients,
   type JobWarning,
@@ -302,7 +302,7 @@ const getJob = route('GET /v1/jobs/:job', {
     checkSecretsWanted(caller, query.secrets === 'shown');
     const name = jobName(path.job);
     // Keys of the state have a limited length, so the state must not be searched for an invalid name.
-    const text = (isJobName(name) ? new JobTexts(services, query).one(name) : undefined) ?? refuseJob(name);
+    const text = (isJobOrInstanceName(name) ? new JobTexts(services, query).one(name) : undefined) ?? refuseJob(name);
     return () => call.json(200, text.json, text.id === undefined ? [] : [['Carillon-Job-Id', text.id]]);
   },
 });

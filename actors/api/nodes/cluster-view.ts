@@ -12,7 +12,7 @@ import type { LeadershipEvent } from '../../log/protocol.ts';
 import type { Member, MemberStatus, MembersEvent, MembershipCommand } from '../../membership/protocol.ts';
 
 export interface ClusterMember
-  extends Pick<Member, 'name' | 'address' | 'port' | 'tags' | 'status' | 'hasLeft' | 'hasDied'> {
+  extends Pick<Member, 'name' | 'address' | 'port' | 'tags' | 'status' | 'hasLeft' | 'isLongAway' | 'hasDied'> {
   /** Set if the node may not start new executions. */
   readonly cordon?: Cordon;
 }

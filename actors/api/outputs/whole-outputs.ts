@@ -1,6 +1,6 @@
 import { type ExecutionId, executionId } from '../../../src/common/units.ts';
 import { count, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
-import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
+import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
@@ -88,7 +88,9 @@ const nextPieceBytes = (bytes: number, tookMs: number): number =>
 /** Returns the files of a node that no request can reach any more. The state must be up to date. */
 export function findUnneededOutputs(state: StateReads, { node, outputs }: OutputsKept): readonly ExecutionId[] {
   const isNeeded = ({ id: execution, job }: KeptOutput): boolean => {
-    const record = isJobName(job) ? storedExecution(state, { job: currentName(state, job), execution }) : undefined;
+    const record = isJobOrInstanceName(job)
+      ? storedExecution(state, { job: currentName(state, job), execution })
+      : undefined;
     if (record?.node !== node) return false;
     // The result may still be on its way. If a processor has replaced the output with a note, no bytes count as dropped.
     return record.state.result === 'running' || record.state.result === 'lost' || record.droppedBytes > 0;

@@ -16,7 +16,7 @@ import { writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
-import { findJob, type Services } from '../server/services.ts';
+import { findJobOrInstance, type Services } from '../server/services.ts';
 import { pauseJson, pauseReason, pauseSchema, resumeRule } from './pause-json.ts';
 import { countHeldDeliveries } from './paused-jobs.ts';
 
@@ -170,7 +170,7 @@ const resumeJob = route('POST /v1/jobs/:job/resume', {
   answers: { 200: ['The schedule continues.', objectOf({ name: text })] },
   errors: ['job_not_found', 'servers_too_old', ...writeCodes],
   handle({ path }, services: Pick<Services, 'state' | 'writes'>) {
-    const { name } = findJob(services, path.job);
+    const { name } = findJobOrInstance(services, path.job);
     return propose(services.writes, { type: 'resumeJob', name }, () => ({ name }));
   },
 });
@@ -182,7 +182,7 @@ const skipNextRun = route('POST /v1/jobs/:job/skip', {
   answers: { 200: ['The run that is skipped, according to the current schedule.', objectOf({ name: text, at: time })] },
   errors: ['job_not_found', noNextRun, 'servers_too_old', ...writeCodes],
   handle({ path }, services: Pick<Services, 'state' | 'writes' | 'rules' | 'nowMs'>) {
-    const job = findJob(services, path.job);
+    const job = findJobOrInstance(services, path.job);
     const { name } = job;
     const dueMs = nextDueMs(services.rules, job, services.nowMs());
     if (dueMs === null) return refuse(noNextRun);
@@ -198,7 +198,7 @@ const unskipNextRun = route('DELETE /v1/jobs/:job/skip', {
   answers: { 200: ['The next run is not skipped.', objectOf({ name: text })] },
   errors: ['job_not_found', 'servers_too_old', ...writeCodes],
   handle({ path }, services: Pick<Services, 'state' | 'writes'>) {
-    const { name } = findJob(services, path.job);
+    const { name } = findJobOrInstance(services, path.job);
     return propose(services.writes, { type: 'skipNextRun', name, isSkipped: false }, () => ({ name }));
   },
 });
@@ -221,7 +221,7 @@ const skipRunAfterPause = route('DELETE /v1/jobs/:job/run-after-pause', {
   errors: ['job_not_found', 'no_run_after_pause', 'servers_too_old', ...writeCodes],
   handle({ path }, services: Pick<Services, 'state' | 'writes' | 'nowMs'>) {
     const { state, writes, nowMs } = services;
-    const { name, dependentJobs } = findJob(services, path.job);
+    const { name, dependentJobs } = findJobOrInstance(services, path.job);
     const paused = findRunAfterPause(state, state.list('schedulePauses'), name) ?? refuse('no_run_after_pause');
     const { forMs, id } = workAfterPause(paused);
     const skipped = { name, at: timeOf(paused.dueMs), cycle_at: timeOf(forMs), dependent_jobs: dependentJobs ?? [] };

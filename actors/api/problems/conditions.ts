@@ -11,6 +11,7 @@ import {
   wallNs,
 } from '../../../src/common/units.ts';
 import type { KnownLine } from '../../../src/importers/crontab/reported-lines.ts';
+import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import { tagsOf } from '../../../src/state/jobs/listed-job.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { limits as changeLimits } from '../../../src/state/machine/changes.ts';
@@ -227,10 +228,10 @@ class ConditionSearch {
       const { job: name, stamp, node } = attempt;
       const sinceMs = workingSinceMs(attempt, nowMs());
       const ranMs = nowMs() - sinceMs;
-      if (ranMs < SLOW_MS || failing.has(name)) continue;
+      if (ranMs < SLOW_MS || failing.has(jobOfInstance(name))) continue;
       const [usual, job] = [usualMs(name), state.job(name)];
       if (job === undefined || usual === null || ranMs < Math.max(SLOW_FACTOR * usual, usual + SLOW_MS)) continue;
-      this.#add(job, causeOf('slow', { job: name }), {
+      this.#add(job, causeOf('slow', { job: jobOfInstance(name) }), {
         state: 'slow',
         sinceMs,
         node,
@@ -275,10 +276,13 @@ class ConditionSearch {
   }
 
   #add(
-    { name, owner }: Pick<JobRecord, 'name' | 'owner'>,
+    job: Pick<JobRecord, 'name' | 'owner'>,
     cause: ProblemCause,
     given: Pick<JobCondition, 'state'> & Partial<JobCondition>,
   ): void {
+    const { owner } = job;
+    // An instance has no problems of its own.
+    const name = jobOfInstance(job.name);
     if (this.found.has(name)) return;
     const unset = { sinceMs: this.#services.nowMs(), explanation: '', node: nodeName(''), execution: '' };
     this.found.set(name, { cause, condition: { ...unset, owner, ...given } });

@@ -78,7 +78,7 @@ function* measure(state: StateReads): TimeSliced<Outputs> {
   let growthBytes = 0;
   let jobs = 0;
   let largest: readonly JobSize[] = [];
-  for (let slice = state.jobsAfter('', JOBS_PER_SLICE); slice.length > 0; ) {
+  for (let slice = state.allJobsAfter('', JOBS_PER_SLICE); slice.length > 0; ) {
     for (const { name: job, executionsKept, retention } of slice) {
       const sample = executionsKept === 0 ? [] : state.latestExecutions(job, SAMPLED_EXECUTIONS);
       const ended = sample.filter(({ state }) => state.result !== 'running');
@@ -92,7 +92,7 @@ function* measure(state: StateReads): TimeSliced<Outputs> {
         .slice(0, NAMED_JOBS);
     }
     yield;
-    slice = state.jobsAfter(slice.at(-1)?.name ?? '', JOBS_PER_SLICE);
+    slice = state.allJobsAfter(slice.at(-1)?.name ?? '', JOBS_PER_SLICE);
   }
   return { bytes, growthBytes, jobs, largest };
 }

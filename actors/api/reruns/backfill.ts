@@ -39,7 +39,7 @@ import { writeCodes } from '../server/documentation.ts';
 import { localTime } from '../server/query.ts';
 import { reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
-import { findJob, type Services } from '../server/services.ts';
+import { findJobOrInstance, type Services } from '../server/services.ts';
 import { repeatedBy, repetitionsOf } from './repetitions.ts';
 
 export const limits = {
@@ -98,7 +98,7 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
   },
   errors: ['query_invalid', 'job_not_found'],
   handle({ path, query }, services: Reads) {
-    const job = findJob(services, path.job);
+    const job = findJobOrInstance(services, path.job);
     const dueTimes = dueTimesOf(services, job, rangeIn(query, services, job));
     const results = statesOf(services, job, dueTimes);
     const backfill = readBackfill(services.state, job.name);
@@ -259,7 +259,7 @@ const beginBackfill = route('POST /v1/jobs/:job/backfill', {
     ...writeCodes,
   ],
   handle({ path, body: { due_times: times, at_once: atOnce, params } }, services: Reads & Pick<Services, 'writes'>) {
-    const job = findJob(services, path.job);
+    const job = findJobOrInstance(services, path.job);
     if (times.length === 0) reject('due_times', 'due_times must contain at least one due time');
     if (times.length > limits.backfillDueTimes)
       reject('due_times', `due_times can contain at most ${limits.backfillDueTimes} due times`);
@@ -296,7 +296,7 @@ const stopBackfill = route('DELETE /v1/jobs/:job/backfill', {
   answers: { 200: ['Nothing.', objectOf({})] },
   errors: ['job_not_found', 'backfill_not_found', ...writeCodes],
   handle: ({ path }, services: Pick<Services, 'state' | 'writes'>) =>
-    propose(services.writes, { type: 'stopBackfill', name: findJob(services, path.job).name }, () => ({})),
+    propose(services.writes, { type: 'stopBackfill', name: findJobOrInstance(services, path.job).name }, () => ({})),
 });
 
 export const backfillRoutes = [getBackfill, beginBackfill, stopBackfill];

@@ -16,7 +16,9 @@ import {
   time,
 } from '../../../src/encoding/json-schema.ts';
 import { prefixesFor } from '../../../src/state/access/sessions.ts';
-import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
+import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
+import { withInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
+import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { JobSelector } from '../../../src/state/jobs/job-selector.ts';
 import { everyJob, selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
@@ -129,6 +131,9 @@ export const earlierFlag = {
     '`true`: only runs of jobs without `latest_only` that have succeeded since. `false`: only the other runs.',
 };
 
+const namesToRead = (state: Reads, names: readonly JobName[]): ReadonlySet<JobName> =>
+  new Set(names.filter(isJobOrInstanceName).flatMap((name) => withInstances(state, name)));
+
 /** Returns the selected runs, job by job. They are only read while the result is iterated. */
 export function selectUnrepeated(
   state: Reads,
@@ -140,11 +145,11 @@ export function selectUnrepeated(
     if (name === undefined || !prefixes.some((prefix) => name.startsWith(prefix))) return [];
     if (!isSelected(state, selector, name)) return [];
     if (problem === undefined) return all;
-    const affected = state.get('affectedJobs', partKey(problem.id, name));
+    const affected = state.get('affectedJobs', partKey(problem.id, jobOfInstance(name)));
     return affected === undefined ? [] : unrepeatedInProblem(state, problem, affected, all);
   };
   function* ofNamedJobs(): Generator<readonly UnrepeatedRun[]> {
-    for (const name of selector.names.filter(isJobName)) yield unrepeatedRuns(state, name);
+    for (const name of namesToRead(state, selector.names)) yield unrepeatedRuns(state, name);
   }
   function* read(): Generator<readonly UnrepeatedRun[]> {
     for (const all of selector.names.length > 0 ? ofNamedJobs() : unrepeatedByJob(state)) {

@@ -23,7 +23,7 @@ import { zoneOfTexts } from '../schedules/time-zone.ts';
 import { timeOf } from '../server/answers.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
-import { findJob, type Services } from '../server/services.ts';
+import { findJobOrInstance, type Services } from '../server/services.ts';
 import { readNeighbours } from './chain-neighbours.ts';
 import { runListLimits } from './limits.ts';
 import { shownAttempt } from './next-attempts.ts';
@@ -119,7 +119,7 @@ const listChains = route('GET /v1/jobs/:job/chains', {
   handle({ path, query: { run, timezone }, caller }, services: Pick<Services, 'state' | 'rules' | 'nowMs' | 'after'>) {
     const isVisible = (name: string): boolean => mayAccessJob(caller, name);
     const selected = run === undefined ? null : findRun(services, run, caller);
-    const reading = readNeighbours(services.state, findJob(services, path.job).name, selected, isVisible);
+    const reading = readNeighbours(services.state, findJobOrInstance(services, path.job).name, selected, isVisible);
     return ({ reply }) =>
       runInSlices(reading, services.after, (found) =>
         reply(() => {

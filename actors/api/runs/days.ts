@@ -8,7 +8,7 @@ import { timeOf } from '../server/answers.ts';
 import { localTime, readPastTime } from '../server/query.ts';
 import { reject } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
-import { findJob, type Services } from '../server/services.ts';
+import { findJobOrInstance, type Services } from '../server/services.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -80,7 +80,7 @@ const listDays = route('GET /v1/jobs/:job/days', {
   answers: { 200: ['The days.', daysSchema] },
   errors: ['query_invalid', 'job_not_found'],
   handle({ path, query: { from, to } }, services: Pick<Services, 'state' | 'rules' | 'nowMs'>) {
-    const job = findJob(services, path.job);
+    const job = findJobOrInstance(services, path.job);
     const { zone, today, completeSinceDay, days } = readDays(services.state, services.rules, job, services.nowMs());
     const readTime = (field: string, given: string): number => {
       const day = dayOfDate(given);

@@ -9,7 +9,7 @@ import {
   unchecked,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
-import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
+import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { RecentPage } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
@@ -25,7 +25,7 @@ import { mapLazily } from '../server/long-answers.ts';
 import { localTime, order, pageWithin, parseLenientInteger, readPastTime } from '../server/query.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, type QueryValues, type Reply, type Responder, route } from '../server/route.ts';
-import { findJob, type Services, shownJob } from '../server/services.ts';
+import { findJobOrInstance, type Services, shownJob } from '../server/services.ts';
 import { findEndedLast } from './ended-last.ts';
 import {
   datesFrom,
@@ -102,8 +102,9 @@ const listExecutions = route('GET /v1/jobs/:job/executions', {
     const { state, rules } = services;
     const name = jobName(path.job);
     // The running executions of a deleted job are still listed.
-    const hasRunning = isJobName(name) && state.job(name) === undefined && state.openExecutions(name).length > 0;
-    const job = hasRunning ? { name, timezone: '' } : findJob(services, name);
+    const hasRunning =
+      isJobOrInstanceName(name) && state.job(name) === undefined && state.openExecutions(name).length > 0;
+    const job = hasRunning ? { name, timezone: '' } : findJobOrInstance(services, name);
     const order = orders.get(query._sort ?? '');
     // The sort is stable, so executions with the same value remain in the order in which they are stored. The whole list
     // is then reversed, as in Dkron.
@@ -159,7 +160,7 @@ interface ExecutionPath {
  * run has several last attempts, because it ran on several nodes, it's unclear which of them is meant.
  */
 export function storedExecution(state: StateReads, path: ExecutionPath): ExecutionRecord | undefined {
-  if (!isJobName(path.job)) return undefined;
+  if (!isJobOrInstanceName(path.job)) return undefined;
   const job = jobName(path.job);
   if (possibleId.test(path.execution)) return state.execution(job, path.execution as ExecutionId);
   const runStamp = stampOfRunId(path.execution);
@@ -172,7 +173,7 @@ export function storedExecution(state: StateReads, path: ExecutionPath): Executi
 export function findExecution(services: Pick<Services, 'state'>, path: ExecutionPath): ExecutionRecord {
   const execution = storedExecution(services.state, path);
   // The running executions of a deleted job can still be found. So the job is only needed for the error.
-  if (execution === undefined) findJob(services, path.job);
+  if (execution === undefined) findJobOrInstance(services, path.job);
   return execution ?? refuseExecution(path);
 }
 
@@ -187,7 +188,7 @@ const stoppedSchema = either(executionSchema, waitingExecutionSchema);
  */
 function findWaitingRun(state: StateReads, path: ExecutionPath): UnplacedWork | undefined {
   const runStamp = possibleId.test(path.execution) ? null : stampOfRunId(path.execution);
-  if (runStamp === null || !isJobName(path.job)) return undefined;
+  if (runStamp === null || !isJobOrInstanceName(path.job)) return undefined;
   const waiting = state.waitingWork(jobName(path.job)).filter((work) => work.runStamp === runStamp);
   return (
     waiting.find(({ reason }) => isFirstAttempt(reason)) ??
@@ -264,7 +265,7 @@ const deleteExecutions = route('DELETE /v1/jobs/:job/executions', {
   answers: { 200: ['The job.', jobSchema] },
   emptyErrors: ['job_not_found', ...writeCodes],
   handle({ path, call }, services: Pick<Services, 'state' | 'writes' | 'secrets'>) {
-    const { name } = findJob(services, path.job);
+    const { name } = findJobOrInstance(services, path.job);
     return ({ whenDone }) =>
       services.writes.deleteExecutions(
         name,
@@ -326,7 +327,7 @@ const listAllExecutions = route('GET /v1/executions', {
   handle({ query, caller }, services: Reads) {
     const asked = executionsQuery(services, query, caller);
     const { state, job } = asked;
-    if (job !== null) findJob(services, job);
+    if (job !== null) findJobOrInstance(services, job);
     return ({ answerEach }) => {
       const answer = ({ total, records }: RecentPage<ExecutionRecord>): void =>
         answerEach(mapLazily(records, recentExecutions(services, job)), total);

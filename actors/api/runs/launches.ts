@@ -11,7 +11,7 @@ import { runId } from '../../../src/state/runs/runs.ts';
 import { timeOf, timeOfNs } from '../server/answers.ts';
 import { page } from '../server/query.ts';
 import { route } from '../server/route.ts';
-import { findJob, type Services } from '../server/services.ts';
+import { findJobOrInstance, type Services } from '../server/services.ts';
 import { latenessMs } from './execution-texts.ts';
 import {
   explainedJson,
@@ -56,7 +56,7 @@ const listLaunches = route('GET /v1/launches', {
   handle({ query }, services: Pick<Services, 'state' | 'activeWork' | 'nowMs'>) {
     const { state: reads, activeWork, nowMs } = services;
     const { state, _start: start = 0, _end } = query;
-    const job = query.job === undefined ? null : findJob(services, query.job).name;
+    const job = query.job === undefined ? null : findJobOrInstance(services, query.job).name;
     const asked = { job, start, end: _end ?? null };
     const pageOf = <One>(all: readonly One[]): RecentPage<One> => ({
       total: all.length,

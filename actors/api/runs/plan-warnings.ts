@@ -1,5 +1,5 @@
 import type { JobName } from '../../../src/common/units.ts';
-import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
+import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { resolveParams } from '../../../src/state/jobs/params.ts';
 import type { SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
@@ -28,7 +28,7 @@ export function warnOfInvalidPlans(
   { name, params }: Pick<SubmittedJob, 'name' | 'params'>,
 ): readonly string[] {
   // Most jobs have no planned runs, and saving them must not have to read the stored job.
-  if (!isJobName(name) || upcomingPlans(state, { job: name, limit: 1 }).length === 0) return [];
+  if (!isJobOrInstanceName(name) || upcomingPlans(state, { job: name, limit: 1 }).length === 0) return [];
   if (JSON.stringify(state.job(name)?.params) === JSON.stringify(params)) return [];
   let reason = '';
   const runs = countPlans(state, name, ({ input }) => {

@@ -13,7 +13,7 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
-import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
+import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { isDotSegment } from '../../../src/state/jobs/params.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { isSamePlan, otherTimeMessage } from '../../../src/state/runs/apply-planned-run.ts';
@@ -42,7 +42,7 @@ import { page } from '../server/query.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import type { QueryValues, Reply } from '../server/route.ts';
 import { propose, route } from '../server/route.ts';
-import { findJob, type Services } from '../server/services.ts';
+import { findJobOrInstance, type Services } from '../server/services.ts';
 import { explainedJson, perhapsExplained } from './launch-schemas.ts';
 import { givenParams, inputOf, readRunKey } from './run-input.ts';
 
@@ -124,7 +124,7 @@ const planRun = route('POST /v1/jobs/:job/planned-runs', {
   answers: { 201: ['The planned run.', plannedRun] },
   errors: ['job_not_found', 'job_disabled', 'job_is_heartbeat', 'limit_reached', 'servers_too_old', ...writeCodes],
   handle({ path, body: { at, params }, caller, call }, services: Reads & Pick<Services, 'nowMs' | 'uuid' | 'writes'>) {
-    const job = findJob(services, path.job);
+    const job = findJobOrInstance(services, path.job);
     const key = readRunKey(call);
     if (key.includes('/') || isDotSegment(key))
       refuse(
@@ -165,7 +165,7 @@ const setPlannedRun = route('PUT /v1/jobs/:job/planned-runs/:run', {
     ...writeCodes,
   ],
   handle({ path, body: { at, params }, caller }, services: Reads & Pick<Services, 'nowMs' | 'writes'>) {
-    const job = findJob(services, path.job);
+    const job = findJobOrInstance(services, path.job);
     const known = planIn(services, path);
     const input = params === undefined ? (known.input ?? null) : (inputOf(params) ?? null);
     const atMs = futureTime(services, job, at);
@@ -195,7 +195,7 @@ const listPlannedRunsOfJob = route('GET /v1/jobs/:job/planned-runs', {
   answers: listAnswers,
   errors: ['job_not_found', 'query_invalid'],
   handle({ path, query }, services: Listing) {
-    const { name } = findJob(services, path.job);
+    const { name } = findJobOrInstance(services, path.job);
     return listRuns(services, name, query, ({ job }) => job === name);
   },
 });
@@ -245,7 +245,7 @@ function listRuns(
 
 /** Also finds the runs of a deleted job, so that their callers learn why they don't start. */
 function planIn({ state }: Reads, path: { readonly job: string; readonly run: string }): PlannedRecord {
-  if (!isJobName(path.job) || !isRunKey(path.run)) refuse('planned_run_not_found');
+  if (!isJobOrInstanceName(path.job) || !isRunKey(path.run)) refuse('planned_run_not_found');
   const job = jobName(path.job);
   const ofDeleted = (): PlannedRecord | undefined => {
     const jobId = state.deletedJob(job)?.id;

@@ -20,7 +20,7 @@ import type { Header } from '../server/http.ts';
 import type { Failure } from '../server/outcomes.ts';
 import { Refusal, refuse, reject } from '../server/refusals.ts';
 import { type Input, type QueryValues, type Reply, type Responder, route } from '../server/route.ts';
-import { findJob, type Services, shownJob } from '../server/services.ts';
+import { findJobOrInstance, type Services, shownJob } from '../server/services.ts';
 import type { ManualRunRequest } from '../server/writes.ts';
 import {
   type RunReads,
@@ -89,7 +89,7 @@ const runJob = {
   ...givenInput,
   summary: 'Run a job now.',
   handle(input: RunningInput, services: Running) {
-    const job = findJob(services, input.path.job);
+    const job = findJobOrInstance(services, input.path.job);
     const { wish, unknownKeys } = readWish(input.call, services, job);
     return showJob(input, services, job, wish, unknownKeys);
   },
@@ -148,7 +148,7 @@ const runToEnd = route('POST /v1/jobs/:job/runs', {
   answers: { 200: ['The run.', runWithOutput] },
   errors: [...startCodes, runNotFound, ...writeCodes],
   handle({ path, call }, services: Running & RunReads) {
-    const job = findJob(services, path.job);
+    const job = findJobOrInstance(services, path.job);
     const { wish } = readWish(call, services, job);
     const waitMs = readWaitMs(call.query);
     return startRun<ValueOf<typeof runWithOutput>>(call, services, job, wish, waitMs === null, (runStamp) =>
@@ -165,7 +165,7 @@ const runOnFailedNodes = route('POST /v1/jobs/:job/run-failed', {
   id: 'runOnFailedNodes',
   summary: 'Run a job again on the nodes where its latest run has not succeeded.',
   handle(input, services: Running) {
-    const job = findJob(services, input.path.job);
+    const job = findJobOrInstance(services, input.path.job);
     const found = findFailedNodes(services, job);
     if (typeof found === 'string') return refuse('run_invalid', `job ${job.name} ${found}`);
     const { runStamp: _, hasSeveral: __, ...rerun } = found;

@@ -26,7 +26,7 @@ import { runLimits } from '../../../src/state/runs/limits.ts';
 import { timeOf } from '../server/answers.ts';
 import { reject } from '../server/refusals.ts';
 import { type QueryValues, route } from '../server/route.ts';
-import { findJob, type Services } from '../server/services.ts';
+import { findJobOrInstance, type Services } from '../server/services.ts';
 
 /** Maximum number of jobs whose statistics are added up for a caller who may only see some jobs. */
 const JOBS_OF_PREFIX = 1_000;
@@ -114,7 +114,7 @@ const getStats = route('GET /v1/stats', {
   handle({ query, caller }, services: Pick<Services, 'state' | 'nowMs'>) {
     const asked = statsQuery(query, services.nowMs());
     const { from, to, step } = asked;
-    const job = query.job === undefined ? null : findJob(services, query.job).name;
+    const job = query.job === undefined ? null : findJobOrInstance(services, query.job).name;
     const steps = new Map<number, MinuteStats>();
     for (const stats of minutesOf(services.state, job, caller?.jobs ?? '', asked)) {
       const start = floorTo(stats.minute, step);

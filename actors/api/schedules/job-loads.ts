@@ -54,7 +54,7 @@ const JOBS_PER_SLICE = 50;
 /** Number of names to read at a time when all jobs are read. */
 const NAMES_PER_READ = 1_000;
 
-type Reads = Pick<StateReads, 'job' | 'jobNamesAfter' | 'latestExecutions' | 'untagged'>;
+type Reads = Pick<StateReads, 'job' | 'allNamesAfter' | 'latestExecutions' | 'untagged'>;
 
 /**
  * The usual duration and the requirements of all jobs. Nothing is stored until the first request. After that, only changed
@@ -106,10 +106,10 @@ export class JobLoads {
       // From now on, `changed` records the changes that are made while the jobs are read.
       this.#isComplete = true;
       let after = '';
-      for (let names = this.#state.jobNamesAfter(after, NAMES_PER_READ); names.length > 0; ) {
+      for (let names = this.#state.allNamesAfter(after, NAMES_PER_READ); names.length > 0; ) {
         for (const name of names) this.#changed.add(name);
         after = names.at(-1) ?? '';
-        names = this.#state.jobNamesAfter(after, NAMES_PER_READ);
+        names = this.#state.allNamesAfter(after, NAMES_PER_READ);
         yield;
       }
     }

@@ -3,7 +3,8 @@ import type { CalendarReader } from '../../../src/importers/calendars/calendar-r
 import type { MetricsSource } from '../../../src/runtime/counters.ts';
 import type { SecretKeys } from '../../../src/security/secret-keys.ts';
 import { jobJson } from '../../../src/state/jobs/definition/job-json.ts';
-import { isJobName, type JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
+import { isJobOrInstanceName, type JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
+import { isInstanceName, jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { EventId } from '../../../src/state/machine/change-messages.ts';
 import type { JobPage, JobQuery } from '../../../src/state/machine/reads.ts';
@@ -157,8 +158,18 @@ export const untaggedRule = ({ state, cluster }: Pick<Services, 'state' | 'clust
   state.untagged() ?? cluster.defaultUntagged();
 
 /** Returns the job that a request names. If it doesn't exist, the request is refused. */
-export const findJob = ({ state }: Pick<Services, 'state'>, name: string): JobRecord =>
-  (isJobName(name) ? state.job(jobName(name)) : undefined) ?? refuseJob(name);
+export function findJob(services: Pick<Services, 'state'>, name: string): JobRecord {
+  const job = findJobOrInstance(services, name);
+  if (!isInstanceName(job.name)) return job;
+  throw new Refusal({
+    code: 'job_not_found',
+    message: `${name} is an instance: use its job, ${jobOfInstance(job.name)}`,
+  });
+}
+
+/** Like `findJob`, for routes that read or start runs. These accept the name of an instance too. */
+export const findJobOrInstance = ({ state }: Pick<Services, 'state'>, name: string): JobRecord =>
+  (isJobOrInstanceName(name) ? state.job(jobName(name)) : undefined) ?? refuseJob(name);
 
 export const jobNotFound = (name: string): Failure => ({
   code: 'job_not_found',

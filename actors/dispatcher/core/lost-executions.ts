@@ -9,8 +9,8 @@ import type { StoredRuns } from './types.ts';
  * then handle it like an open one: stop it, and pass its result to the processors.
  */
 export function startOfLost(stored: StoredRuns, name: JobName, id: ExecutionId): ExecutionStart | undefined {
-  const job = stored.job(currentName(stored, name));
-  const record = job && stored.execution(job.name, id);
+  const record = stored.execution(currentName(stored, name), id);
+  const job = record && stored.job(record.job);
   if (job === undefined || record?.state.type !== 'lost') return undefined;
   const attempts = {
     execution: (of: JobName, ...key: Parameters<typeof executionId>) => stored.execution(of, executionId(...key)),

@@ -5,7 +5,7 @@ import {
   chooseTargets,
   matchesTags,
   maxNodesOf,
-  nodeTag,
+  namesNode,
   parseTags,
   type TagQuery,
   UNLIMITED,
@@ -439,7 +439,7 @@ export class Nodes {
 
   /** Whether jobs with these tags run on a single node, because they need only one, or name it. */
   isForOneNode(tags: StringMap | null): boolean {
-    return Object.hasOwn(tags ?? {}, nodeTag) || maxNodesOf(tags, this.untagged) === 1;
+    return namesNode(tags) || maxNodesOf(tags, this.untagged) === 1;
   }
 
   /**

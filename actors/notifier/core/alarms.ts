@@ -167,7 +167,9 @@ export class Alarms {
 }
 
 /** Returns the settings of a job's alarms. Null if the job has no alarms. */
-function alarmsOf({ notify }: JobRecord) {
+function alarmsOf({ notify, perNode }: JobRecord) {
+  // Only its instances have runs.
+  if (perNode === true) return null;
   const [slowMs, overdueMs] = [notify?.slowAfter, notify?.overdueAfter].map(millisecondsOf);
   const doneBy = notify?.doneBy ?? null;
   if ((slowMs ?? overdueMs ?? doneBy) === null) return null;

@@ -7,6 +7,7 @@ import {
   stoppedNotification,
   wasStopped,
 } from '../../../src/notifications/notifications.ts';
+import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
@@ -38,6 +39,7 @@ export const withOutput = (
 ): NotifiedExecution =>
   withFields(record, {
     id: idOf(record),
+    job: jobOfInstance(record.job),
     outcome: record.state.result,
     executions: executions.map(summaryOf),
     output,
@@ -55,5 +57,5 @@ const summaryOf = ({ node, startedAtNs, finishedAtNs, state }: ExecutionRecord) 
 /** Completes an execution that isn't read from its record. It counts as the only one of its run. */
 export function soleExecution(known: Omit<NotifiedExecution, 'executions'>): NotifiedExecution {
   const { node, outcome, startedAtNs, finishedAtNs } = known;
-  return { ...known, executions: [{ node, outcome, startedAtNs, finishedAtNs }] };
+  return { ...known, job: jobOfInstance(known.job), executions: [{ node, outcome, startedAtNs, finishedAtNs }] };
 }

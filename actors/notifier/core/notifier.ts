@@ -1,5 +1,5 @@
 import { assertNever } from '../../../src/common/assert.ts';
-import { type JobName, type Stamp, type WallMs, wallNs } from '../../../src/common/units.ts';
+import { type ExecutionId, type JobName, nodeOf, type Stamp, type WallMs, wallNs } from '../../../src/common/units.ts';
 import { withFields } from '../../../src/common/with-fields.ts';
 import { ownOutputOf } from '../../../src/notifications/failure-reason.ts';
 import type { JobLabel } from '../../../src/notifications/message-texts.ts';
@@ -18,6 +18,7 @@ import {
 import type { NotificationSettings } from '../../../src/notifications/settings.ts';
 import { parseMemoryLimit } from '../../../src/state/jobs/definition/shell-config.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
+import { instanceName, isInstanceName, jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { type Change, type DroppedEnd, isFailedStatus } from '../../../src/state/machine/changes.ts';
 import type { TableReader } from '../../../src/state/machine/overlay.ts';
@@ -28,7 +29,7 @@ import type { NamedWebhook } from '../../../src/state/notifications/records.ts';
 import type { JobEvent, Recovery } from '../../../src/state/problems/job-events.ts';
 import { noEvidence } from '../../../src/state/problems/run-troubles.ts';
 import { readFailure } from '../../../src/state/problems/stored-failure.ts';
-import { rowsOf } from '../../../src/state/runs/node-rows/error-groups.ts';
+import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { isFailing } from '../../../src/state/runs/node-rows/spread.ts';
 import type { ExecutionRecord, Run, RunNote, RunResult } from '../../../src/state/runs/records.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
@@ -311,7 +312,9 @@ export class NotifierCore {
 
   /** Reads an execution with its output. Returns null if it is no longer stored. */
   run(job: JobName, runStamp: Stamp, id: string): NotifiedExecution | null {
-    const executions = this.#options.reads.executions(job, runStamp);
+    const { reads } = this.#options;
+    const isPerNode = !isInstanceName(job) && reads.tables.get('perNodeJobs', job) !== undefined;
+    const executions = reads.executions(isPerNode ? instanceName(job, nodeOf(id as ExecutionId)) : job, runStamp);
     const record = executions.find((each) => idOf(each) === id);
     return record === undefined ? null : this.#runOf(record, executions);
   }
@@ -535,7 +538,8 @@ export class NotifierCore {
   }
 
   #noted(step: Step, note: RunNote): void {
-    if (note.reason.code === 'run_stopped') this.#notify(step, { ...missedNotification(note), event: 'stopped' });
+    if (note.reason.code === 'run_stopped')
+      this.#notify(step, { ...missedNotification({ ...note, job: jobOfInstance(note.job) }), event: 'stopped' });
   }
 
   /** Returns the message about a run to a recipient that is not in the job's `notify` setting. */
@@ -550,11 +554,11 @@ export class NotifierCore {
 
   #audiencesOf(name: JobName): readonly Audience[] {
     const { reads } = this.#options;
-    const job = currentName(reads.tables, name);
+    const job = currentName(reads.tables, jobOfInstance(name));
     const stored = reads.job(job);
     const deleted = stored === undefined ? reads.deletedJob(job) : undefined;
     const addressee = stored ?? this.#ephemeral.get(job) ?? deleted;
-    const listeners = addressee === undefined ? [] : this.#listeners.of(addressee);
+    const listeners = addressee === undefined ? [] : this.#listeners.of(withoutCountedFailures(addressee, stored));
     if (listeners.length === 0) return [];
     const jobId = (deleted?.id ?? reads.tables.get('jobIds', job) ?? this.#ephemeralIds.get(job)) || job;
     if (stored?.ephemeral === true) forgetOldest(this.#ephemeralIds.set(job, jobId));
@@ -595,6 +599,12 @@ export class NotifierCore {
     return webhook !== undefined && isForPeople(webhook);
   }
 }
+
+/** With `per_node`, the row of each node has already counted its failures. */
+const withoutCountedFailures = (addressee: Addressee, job: JobRecord | undefined): Addressee =>
+  job?.perNode === true && job.notify !== null
+    ? { ...addressee, notify: { ...job.notify, afterFailures: null } }
+    : addressee;
 
 const hasChannel = (settings: NotificationSettings, channel: GeneralChannel): boolean =>
   (settings[generalChannels[channel]] || null) !== null;

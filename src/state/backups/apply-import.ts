@@ -6,6 +6,7 @@ import { addConvertedAttempt, convertNote, storeConvertedRun, withPurpose } from
 import { applySetJobUrl } from '../inbound/job-urls.ts';
 import { applySetJob, jobSchedule, putAndNotify } from '../jobs/apply-job.ts';
 import type { FormerName } from '../jobs/history-records.ts';
+import { isInstanceName, jobOfInstance } from '../jobs/instances/names.ts';
 import type { Change } from '../machine/changes.ts';
 import { release011Level } from '../machine/command-levels.ts';
 import type { CommandResult, ImportRefusal } from '../machine/command-results.ts';
@@ -132,6 +133,8 @@ function importJob(
 ): ImportRefusal | null {
   const { job, anchorMs, highWaterMs, quarantine } = item;
   const before = ledger.job(job.name);
+  if (isInstanceName(job.name) && ledger.job(jobOfInstance(job.name))?.perNode !== true)
+    return { job: job.name, code: 'job_not_found', message: 'its job was not restored' };
   const changes: Change[] = [];
   const { id, firstName } = item;
   const identity = id === undefined ? {} : { jobId: id };

@@ -15,6 +15,7 @@ import { isOwnTokenName } from '../access/access.ts';
 import type { CalendarRecord } from '../calendars/records.ts';
 import { type PreviousExecution, type PreviousNote, previousNote } from '../conversion/previous-records.ts';
 import { noNode } from '../inbound/records.ts';
+import { isInstanceName } from '../jobs/instances/names.ts';
 import { decodeJob, encodeJob } from '../jobs/job-codec.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Backup, BackupOrigin } from '../machine/reads.ts';
@@ -416,6 +417,8 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
       yield null;
       continue;
     }
+    // The previous release runs such a job on all its nodes together.
+    if (isPrevious && isInstanceName(stored.name)) continue;
     const days = snapshot.list('jobDays', `${stored.name}\0`).flat();
     yield writer.frame(
       frameKinds.job,

@@ -17,6 +17,11 @@ import type { BackedUpDelivery, RestoreGap } from './records.ts';
 export function importWork(ledger: Ledger, work: BackedUpWork, nowMs: WallMs): void {
   restoreWork(ledger, work, nowMs);
   const job = ledger.job(work.job);
+  if (job?.perNode === true && work.nodes !== undefined) {
+    // The job has no runs of its own that could show its error.
+    ledger.nodeRows.review(job.name, nowMs);
+    if (job.failure !== null) recordPastTroubles(ledger, job, nowMs, []);
+  }
   if (job === undefined || !work.isFirst || work.health === undefined) return;
   const restored = ledger.changeProgress(job, work.health);
   if (restored.status !== job.status) recordPastTroubles(ledger, restored, nowMs, []);

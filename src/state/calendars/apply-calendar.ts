@@ -1,6 +1,8 @@
 import { type LogIndex, ZERO_INSTANT } from '../../common/units.ts';
 import { listOf, nullable, record, type Static, sortedStringMap, text } from '../../encoding/shapes.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
+import { withInstances } from '../jobs/instances/instance-reads.ts';
+import { jobOfInstance } from '../jobs/instances/names.ts';
 import type { Change } from '../machine/changes.ts';
 import { wallMs } from '../machine/command-fields.ts';
 import { type CommandResult, DONE, refusedInUse } from '../machine/command-results.ts';
@@ -33,10 +35,15 @@ export function applySetCalendar(
   }
   ledger.calendars.set(name, days);
   const nextOf = new Map(next.map((item) => [item.job, item.next ?? ZERO_INSTANT]));
-  for (const user of users) {
+  for (const user of users.flatMap((one) => withInstances(ledger.reads, one))) {
     const job = ledger.job(user);
     if (job === undefined) continue;
-    const changed = { ...job, scheduleRevision: index, effectiveFromMs: nowMs, next: nextOf.get(user) ?? job.next };
+    const changed = {
+      ...job,
+      scheduleRevision: index,
+      effectiveFromMs: nowMs,
+      next: nextOf.get(jobOfInstance(user)) ?? job.next,
+    };
     putAndNotify(ledger, changed, 'updated', out);
   }
   return DONE;

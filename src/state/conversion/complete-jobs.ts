@@ -29,7 +29,7 @@ export function completeJobs(store: Store, origin: number, zones?: ZoneSource): 
   const format = reader.meta().format ?? 0;
   const hasPurposes = format >= RELEASE_08_FORMAT;
   const hasDays = format >= RELEASE_010_FORMAT;
-  const names = reader.jobNamesAfter(reader.single('convertedJob') ?? '', limits.jobsPerStep);
+  const names = reader.allNamesAfter(reader.single('convertedJob') ?? '', limits.jobsPerStep);
   let [jobs, records] = [0, 0];
   for (const name of names) {
     if (records >= limits.recordsPerStep) break;

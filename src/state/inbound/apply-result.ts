@@ -1,4 +1,5 @@
 import type { WallNs } from '../../common/units.ts';
+import { instanceName } from '../jobs/instances/names.ts';
 import type { Change } from '../machine/changes.ts';
 import type { CommandResult } from '../machine/command-results.ts';
 import { DONE, refused } from '../machine/command-results.ts';
@@ -17,7 +18,8 @@ export function applyLateResult(ledger: Ledger, command: LateResult, out: Change
   const { stamp, node, report } = command;
   const record =
     ledger.runs.execution(command.job, stamp, node) ??
-    ledger.runs.execution(ledger.currentName(command.job), stamp, node);
+    ledger.runs.execution(ledger.currentName(command.job), stamp, node) ??
+    ledger.runs.execution(instanceName(command.job, node), stamp, node);
   if (record === undefined) return refused('execution_not_found', 'this attempt is no longer stored');
   const isOpen = transitions[record.state.type].report !== 'ignore';
   if (isOpen) endElsewhere(ledger, record, { ...report, isByApplication: true }, command.nowNs, out);

@@ -9,6 +9,7 @@ import { keepRuns } from '../schedules/moves.ts';
 import { applyDeleteJob, applySetDisabled, applySetJob } from './apply-job.ts';
 import { type BulkChange, needsBulkChange } from './bulk-changes.ts';
 import type { BulkChangeItem, ContinueBulkChange } from './command-fields.ts';
+import { applyRunInstances } from './instances/run-instances.ts';
 import { definitionChecksum, readVersion, restoredFields } from './job-changes.ts';
 import { jobLimits } from './limits.ts';
 
@@ -98,6 +99,10 @@ function changeJob(
     return 'unneeded';
   if (change.action === 'run') {
     const nowNs = wallNs(BigInt(nowMs) * 1_000_000n);
+    if (job.perNode === true) {
+      const result = applyRunInstances(ledger, { name, nowNs }, out);
+      return result.type === 'refused' ? { problem: result.message } : 'changed';
+    }
     const startedBy = { how: 'request', who: ledger.requester } as const;
     const run = { job: name, cause: 'manual', scheduledAtMs: nowMs, nowNs, startedBy } as const;
     const fate = enterRun(ledger, { origin: { type: 'bulk_change' }, run }, out);

@@ -6,6 +6,7 @@ import {
   instantOfMs,
   type JobName,
   type LogIndex,
+  laterInstant,
   type Stamp,
   type WallMs,
   wallMs,
@@ -43,6 +44,8 @@ import { forgetUnrepeated, recountUnrepeated } from '../runs/unrepeated/unrepeat
 import { isFromCrontab } from '../schedules/catchup.ts';
 import type { SetDisabled, SetJob } from './command-fields.ts';
 import { formerNameInUse, releaseFormerName } from './former-names.ts';
+import { instanceNames } from './instances/instance-reads.ts';
+import { refusePerNode } from './instances/refuse-change.ts';
 import { definitionChecksum } from './job-changes.ts';
 import { jobRecordOf } from './job-fields.ts';
 import type { JobDefinition, JobRecord, Progress, SubmittedJob } from './records.ts';
@@ -88,8 +91,15 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   if (refusal !== null) return refusal;
   const stored = ledger.job(submitted.name);
   const conflict =
-    refuseChanged(command, stored) ?? (stored === undefined ? refuseFormerName(ledger, submitted) : null);
+    refuseChanged(command, stored) ??
+    refusePerNode(ledger, submitted, stored) ??
+    (stored === undefined ? refuseFormerName(ledger, submitted) : null);
   if (conflict !== null) return conflict;
+  const isSwitched = stored !== undefined && (stored.perNode === true) !== (submitted.perNode === true);
+  if (isSwitched) {
+    deleteInstances(ledger, stored, 'kept', out);
+    ledger.nodeRows.deleteAll(stored.name);
+  }
   // A deleted job that is restored keeps the outcomes of its runs, so that a backfill doesn't repeat successful ones. If
   // an earlier release has deleted it, only its counters show that it isn't new.
   const isRestored = command.jobId !== undefined || submitted.successCount + submitted.errorCount > 0;
@@ -106,7 +116,7 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   const computed = Object.assign(countersOf(stored), merged, timingFields(command, index, stored), {
     executionsKept: keptOf(ledger, submitted, stored),
     failure: stored?.failure ?? failureOfStatus(merged),
-    failuresInRow: getsLimit ? 0 : (stored?.failuresInRow ?? 0),
+    failuresInRow: getsLimit || isSwitched ? 0 : (stored?.failuresInRow ?? 0),
     parentEnds: keepsParents ? stored.parentEnds : [],
     waitsFor: keepsParents ? stored.waitsFor : null,
     blocked: keepsParents ? stored.blocked : null,
@@ -123,7 +133,7 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   if (stored === undefined && command.url !== undefined) restoreUrl(ledger, job.name, command.url);
   const isUndone = stored === undefined && isRestored;
   const hasList = isUndone && restoreWorkOfDeleted(ledger, job.name, command.nowMs);
-  if (isUndone) deriveFromPastRuns(ledger, job.name, command.nowMs, hasList);
+  if (isUndone && job.perNode !== true) deriveFromPastRuns(ledger, job.name, command.nowMs, hasList);
   const [oldParents, parents] = [stored === undefined ? [] : parentsOf(stored), parentsOf(job)];
   for (const parent of oldParents) if (!parents.includes(parent)) removeChild(ledger, parent, job.name);
   for (const parent of parents) if (!oldParents.includes(parent)) addChild(ledger, parent, job.name);
@@ -197,16 +207,11 @@ function mergedFields(submitted: SubmittedJob, stored: JobRecord | undefined) {
   return {
     successCount: Math.max(submitted.successCount, stored?.successCount ?? submitted.successCount),
     errorCount: Math.max(submitted.errorCount, stored?.errorCount ?? submitted.errorCount),
-    lastSuccess: laterOf(submitted.lastSuccess, stored?.lastSuccess ?? null),
-    lastError: laterOf(submitted.lastError, stored?.lastError ?? null),
+    lastSuccess: laterInstant(submitted.lastSuccess, stored?.lastSuccess ?? null),
+    lastError: laterInstant(submitted.lastError, stored?.lastError ?? null),
     status: stored !== undefined && stored.status !== '' ? stored.status : submitted.status,
     dependentJobs: children.length > 0 ? children : null,
   };
-}
-
-function laterOf(a: Instant | null, b: Instant | null): Instant | null {
-  if (a === null || b === null) return a ?? b;
-  return compareInstants(a, b) >= 0 ? a : b;
 }
 
 /**
@@ -228,6 +233,7 @@ function timingFields(command: SetJob, index: LogIndex, stored: JobRecord | unde
     stored === undefined ||
     timingChanged ||
     (isActive(job) && !isActive(stored)) ||
+    (job.perNode === true) !== (stored.perNode === true) ||
     (hasExpired(stored, command.nowMs) && !sameInstant(job.expiresAt, stored.expiresAt));
   const recompute = timingChanged || (starts && stored !== undefined && job.schedule !== '');
   const awaitsEnd = (stored?.openRuns ?? 0) > 0 && isDueAfterEnd(job.schedule);
@@ -241,7 +247,7 @@ function timingFields(command: SetJob, index: LogIndex, stored: JobRecord | unde
       ? ZERO_INSTANT
       : recompute
         ? (command.next ?? ZERO_INSTANT)
-        : (laterOf(job.next, stored?.next ?? EPOCH_INSTANT) ?? ZERO_INSTANT),
+        : (laterInstant(job.next, stored?.next ?? EPOCH_INSTANT) ?? ZERO_INSTANT),
   };
 }
 
@@ -297,11 +303,11 @@ export function jobSchedule(job: JobRecord): JobSchedule {
     recordedAhead: job.recordedAhead,
     retentionAgeMs: retentionAgeMs(job),
     hasSurplus: hasSurplusExecutions(job),
-    active: isActive(job) && job.quarantine === null,
+    active: isActive(job) && job.quarantine === null && job.perNode !== true,
     ...placementOf(job),
     ...(isFromCrontab(job) && { isFromCrontab: true }),
     ...(job.heartbeat !== null && { expectsPing: true }),
-    ...(hasAlarm(job) ? { hasAlarm: true } : {}),
+    ...(hasAlarm(job) && job.perNode !== true ? { hasAlarm: true } : {}),
   };
 }
 
@@ -351,6 +357,7 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   if (job.dependentJobs?.some((child) => isChildOf(ledger.job(child), name)) === true) {
     return refused('has_dependents', 'store: could not delete job with dependent jobs, delete children first');
   }
+  deleteInstances(ledger, job, running, out);
   rememberJobOfRuns(ledger, job);
   keepWorkOfDeleted(ledger, job);
   const kept = new Map<Stamp, number>();
@@ -398,6 +405,11 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   return { type: 'job', job };
 }
 
+function deleteInstances(ledger: Ledger, job: JobRecord, running: RunningRule, out: Change[]): void {
+  if (job.perNode !== true) return;
+  for (const name of instanceNames(ledger.reads, job.name)) applyDeleteJob(ledger, name, running, out);
+}
+
 const isChildOf = (job: JobRecord | undefined, name: JobName): boolean =>
   job !== undefined && parentsOf(job).includes(name);
 
@@ -429,6 +441,8 @@ export function applySetDisabled(ledger: Ledger, command: SetDisabled, out: Chan
  * them.
  */
 export function applyDeleteExecutions(ledger: Ledger, name: JobName): CommandResult {
+  if (ledger.job(name)?.perNode === true)
+    for (const instance of instanceNames(ledger.reads, name)) applyDeleteExecutions(ledger, instance);
   forgetUnrepeated(ledger, name);
   const stored = ledger.job(name);
   if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);

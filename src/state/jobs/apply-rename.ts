@@ -23,6 +23,8 @@ type RenameJob = Static<typeof renameJobFields>;
 export function applyRenameJob(ledger: Ledger, { name, to, nowMs }: RenameJob, out: Change[]): CommandResult {
   const job = ledger.job(name);
   if (job === undefined) return refused('job_not_found', `there is no job ${name}`);
+  if (job.perNode === true)
+    return refused('per_node_conflict', `${name} has per_node, so it can't be renamed: create it under the new name`);
   if (ledger.job(to) !== undefined) return refused('job_exists', `there is already a job ${to}`);
   if (ledger.runs.openRuns(to, 1).length > 0)
     return refused('job_exists', `a run of the deleted job ${to} has not ended yet: wait for it, or stop it`);

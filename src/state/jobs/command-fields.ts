@@ -1,7 +1,7 @@
 import type { PlainCursor } from '../../encoding/msgpack.ts';
 import { amount, flag, later, listOf, nullable, record, type Static, text } from '../../encoding/shapes.ts';
 import { job, next, wallMs } from '../machine/command-fields.ts';
-import { oldestLevel } from '../machine/command-levels.ts';
+import { oldestLevel, release011Level } from '../machine/command-levels.ts';
 import { moveEffects } from '../schedules/records.ts';
 import { submittedJob } from './job-codec.ts';
 import type { EncodedDefinition, SubmittedJob } from './records.ts';
@@ -63,7 +63,7 @@ export type ContinueBulkChange = Static<typeof continueBulkChangeFields>;
  * Returns the command level that servers need to read this job. If a later release adds keys to jobs, add a condition
  * for them here.
  */
-export const jobLevel = (_job: SubmittedJob): number => oldestLevel;
+export const jobLevel = ({ perNode }: SubmittedJob): number => (perNode === null ? oldestLevel : release011Level);
 
 export const bulkChangeItemLevel = ({ definition }: BulkChangeItem): number =>
   definition === undefined ? oldestLevel : jobLevel(definition);

@@ -1,6 +1,6 @@
 import { later, oneOf, record } from '../../encoding/shapes.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel } from '../machine/command-levels.ts';
+import { oldestLevel, release011Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { childrenOf } from '../runs/chains/after.ts';
@@ -16,6 +16,7 @@ import {
   setJobFields,
 } from './command-fields.ts';
 import { releaseFormerName } from './former-names.ts';
+import { applyRunInstances, runInstancesFields } from './instances/run-instances.ts';
 
 export const jobCommands = {
   /** Creates or replaces a job. */
@@ -70,6 +71,14 @@ export const jobCommands = {
     purpose: 'change',
     isRequested: false,
     apply: applyContinueBulkChange,
+  }),
+  runInstances: command({
+    code: 211,
+    fields: runInstancesFields,
+    level: release011Level,
+    purpose: 'change',
+    audit: ({ name }) => ({ action: 'job_run', about: name }),
+    apply: applyRunInstances,
   }),
   /** The jobs that run after this one are changed, too. */
   renameJob: command({

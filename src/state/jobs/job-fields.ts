@@ -609,6 +609,11 @@ export const jobFields: Fields = {
     about:
       'whether a later run makes earlier ones unnecessary: `true` for a sync or a deployment, `false` for a payment or a daily report',
   },
+  perNode: {
+    type: flag,
+    unset: 'one run includes all nodes of the job',
+    about: 'each matching node runs the job independently, as its own job `JOB@NODE`',
+  },
 };
 
 /** A job field with its property name and JSON key. */
@@ -677,6 +682,7 @@ export function jobRecordOf(definition: JobDefinition, settings: ServerSettings,
     heartbeat: definition.heartbeat,
     trigger: definition.trigger,
     latestOnly: definition.latestOnly,
+    perNode: definition.perNode,
     successCount: progress.successCount,
     errorCount: progress.errorCount,
     lastSuccess: progress.lastSuccess,

@@ -11,6 +11,7 @@ import {
   stringMap,
 } from '../../encoding/json-schema.ts';
 import { listOf, record, type Static, sortedStringMap, text } from '../../encoding/shapes.ts';
+import { jobOfInstance } from './instances/names.ts';
 import type { JobRecord } from './records.ts';
 
 export const limits = {
@@ -48,7 +49,7 @@ export const selectsJob = (selector: JobSelector, job: SelectableJob): boolean =
   (selector.owner === '' || job.owner === selector.owner) &&
   hasAll(job.metadata, selector.metadata, (value) => value) &&
   hasAll(job.tags, selector.tags, withoutCount) &&
-  (selector.names.length === 0 || isIn(selector.names, job.name));
+  (selector.names.length === 0 || isIn(selector.names, job.name) || isIn(selector.names, jobOfInstance(job.name)));
 
 /** Whether the sorted list contains the name. Uses a binary search, because each run is compared with all pauses. */
 function isIn(sorted: readonly JobName[], name: JobName): boolean {

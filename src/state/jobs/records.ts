@@ -182,6 +182,8 @@ export interface JobDefinition {
   readonly trigger: Trigger | null;
   /** Whether a later run makes earlier ones unnecessary. Null if the owner of the job hasn't decided this. */
   readonly latestOnly: boolean | null;
+  /** Whether each matching node has its own job. See `src/state/jobs/instances`. */
+  readonly perNode: boolean | null;
 }
 
 /** Whether the schedule is paused because of failed runs. It continues after a success. */

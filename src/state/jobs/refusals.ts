@@ -7,5 +7,6 @@ export const jobRefusals = {
   parent_not_found: [404, 'The parent job does not exist: create it first.'],
   same_parent: [400, 'A job can not be its own parent.'],
   parent_cycle: [400, 'The parent already runs after this job, so the jobs would form a cycle.'],
+  per_node_conflict: [409, 'This is not possible for a job with `per_node`: see the message.'],
   has_dependents: [404, 'Other jobs run after this one: delete them first.'],
 } as const;

@@ -19,6 +19,8 @@ import { jobSettings } from './job-codec.ts';
 import { progressFields } from './records.ts';
 
 export const jobTables = {
+  /** Keys: the jobs with `per_node`. */
+  perNodeJobs: table(202, keyOnly, derivedData),
   jobs: table(100, withChecksum(jobSettings), inBackups),
   progress: table(101, withChecksum(fields(largeRecord(progressFields))), inBackups),
   /** The permanent ID of each job, which will not change if the job is renamed. */

@@ -3,6 +3,7 @@ import { abandonRuns } from '../conversion/abandon-runs.ts';
 import { identityOf } from '../inbound/job-records.ts';
 import { continueDeliveries } from '../inbound/release-deliveries.ts';
 import { jobSchedule } from '../jobs/apply-job.ts';
+import { updateInstances } from '../jobs/instances/instances.ts';
 import { updateProblems } from '../problems/apply-changes.ts';
 import { continueReruns } from '../reruns/apply-rerun.ts';
 import { startWaitingPlans } from '../runs/apply-planned-run.ts';
@@ -49,7 +50,10 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
   ledger.problems.beginCommand(index);
   const result = apply(ledger, command, out, index);
   const commandMs = timeOf(command);
-  if (commandMs !== undefined) dropFormerRetries(ledger, out, first, wallNsOf(commandMs));
+  if (commandMs !== undefined) {
+    updateInstances(ledger, first, { nowMs: commandMs, index, out }, command.type === 'import');
+    dropFormerRetries(ledger, out, first, wallNsOf(commandMs));
+  }
   continueReruns(ledger, out);
   startWaitingPlans(ledger, out);
   continueDeliveries(ledger, out, first, commandMs === undefined ? ledger.lastStampNs : wallNsOf(commandMs));

@@ -52,12 +52,13 @@ export interface KeyRange {
 
 export const tableRange = (table: Table): KeyRange => codeRange(tables[table].code);
 
-/** The range of keys in a table that start with `prefix`. The prefix must be empty or end in NUL. */
+/** The range of keys in a table that start with `prefix`. */
 export function prefixRange(table: Table, prefix: string): KeyRange {
   if (prefix === '') return tableRange(table);
   const from = tableKey(table, prefix);
   const to = from.slice();
-  to[to.length - 1] = 1;
+  // No byte of UTF-8 is 0xff, so this can't overflow.
+  to[to.length - 1] = (from.at(-1) ?? 0) + 1;
   return { from, to };
 }
 

@@ -14,6 +14,8 @@ import { isDefaultZone, type ZoneSource } from '../../schedule/zone-table.ts';
 import { AccessLedger } from '../access/access.ts';
 import { CalendarLedger } from '../calendars/calendars.ts';
 import { currentName } from '../jobs/former-names.ts';
+import { isInstanceName, jobOfInstance } from '../jobs/instances/names.ts';
+import { progressOfJob } from '../jobs/instances/summed-progress.ts';
 import { JobChangeLedger } from '../jobs/job-changes.ts';
 import { changedJob, hasSameSettings, jobRecordOf, withProgress } from '../jobs/job-fields.ts';
 import { jobLimits } from '../jobs/limits.ts';
@@ -121,7 +123,8 @@ function nextMeta(
     if (count === 0) delete statusCounts[status];
     else statusCounts[status] = count;
   };
-  for (const { read, after } of jobs) {
+  for (const { key, read, after } of jobs) {
+    if (isInstanceName(key)) continue;
     if (read !== undefined) add(read, -1);
     if (after !== null) add(after, 1);
   }
@@ -256,8 +259,7 @@ export class Ledger {
     if (broken !== null) this.#quarantined.add(job.name);
     const before = this.job(job.name);
     this.pools.jobChanged(before, stored);
-    this.calendars.jobChanged(before, stored);
-    this.secrets.jobChanged(before, stored);
+    this.#indexJob(job.name, before, stored);
     this.#followers += followersIn(stored) - followersIn(before);
     if (before === undefined || !hasSameSettings(before, stored)) {
       const isEncoded = encodedDefinition !== undefined && stored === job;
@@ -281,6 +283,7 @@ export class Ledger {
     this.pools.jobChanged(job, changed);
     this.#progress.put(job.name, changed, job);
     this.#jobs.set(job.name, changed);
+    if (isInstanceName(job.name)) this.#addToJob(job, changed);
     return changed;
   }
 
@@ -349,8 +352,7 @@ export class Ledger {
     this.overlay.table('firstNames').delete(name);
     const before = this.job(name);
     this.pools.jobChanged(before, undefined);
-    this.calendars.jobChanged(before, undefined);
-    this.secrets.jobChanged(before, undefined);
+    this.#indexJob(name, before, undefined);
     this.#followers -= followersIn(before);
     this.#settings.delete(name, before);
     this.#progress.delete(name, before);
@@ -449,6 +451,21 @@ export class Ledger {
     this.#pendingRetries.clear();
     this.runs.forgetCached();
     this.overlay.forgetKept();
+  }
+
+  /** An instance uses what its job uses, so lists of users only name the job. */
+  #indexJob(name: JobName, before: JobRecord | undefined, after: JobRecord | undefined): void {
+    if (isInstanceName(name)) return;
+    this.calendars.jobChanged(before, after);
+    this.secrets.jobChanged(before, after);
+    if (after?.perNode === true && before?.perNode !== true) this.overlay.table('perNodeJobs').put(name, true);
+    else if (before?.perNode === true && after?.perNode !== true) this.overlay.table('perNodeJobs').delete(name);
+  }
+
+  #addToJob(before: JobRecord, after: JobRecord): void {
+    const job = this.job(jobOfInstance(after.name));
+    const changes = job && progressOfJob(job, before, after);
+    if (job !== undefined && changes != null) this.changeProgress(job, changes);
   }
 
   #zoneOf(job: JobName, zones: ZoneSource | undefined): Zone {

@@ -18,6 +18,7 @@ import { type AccessReads, type AuditReads, auditKey } from '../access/access.ts
 import type { AccessToken, TokenRule } from '../access/records.ts';
 import { exportState } from '../backups/backup.ts';
 import { DeletedNames } from '../jobs/deleted-names.ts';
+import { instanceName, isInstanceName, jobOfInstance, keyAfterInstances } from '../jobs/instances/names.ts';
 import { decodeListedJob, nextSecondOf } from '../jobs/job-codec.ts';
 import type { ListedJob } from '../jobs/listed-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
@@ -141,12 +142,37 @@ export class StateReader extends StoredTables {
     super.scanRange(table, { ...range, isBorrowed: true }, visit);
   }
 
-  /** Returns the names of the jobs that come after `name` in key order. Use '' to start with the first job. */
+  /** Returns the names of the jobs that come after `name` in key order, without instances. Use '' to start with the first job. */
   jobNamesAfter(name: string, limit: number): readonly JobName[] {
+    const names: JobName[] = [];
+    for (let after: string | null = name; after !== null && names.length < limit; ) {
+      const range = { ...rangeAfter('jobs', after), keysOnly: true };
+      after = null;
+      this.store.range(range, (key) => {
+        const found = jobName(keyText(key));
+        if (!isInstanceName(found)) return names.push(found) < limit;
+        after = keyAfterInstances(jobOfInstance(found));
+        return false;
+      });
+    }
+    return names;
+  }
+
+  /** Like `jobNamesAfter`, for readers of runs. A job with `per_node` has none, but its instances do. */
+  allNamesAfter(name: string, limit: number): readonly JobName[] {
     return this.#jobNames({ ...rangeAfter('jobs', name), limit });
   }
 
-  /** Returns up to `limit` names after skipping the first `skipped`. */
+  /** Like `jobsAfter`, with instances. */
+  allJobsAfter(name: string, limit: number): readonly JobRecord[] {
+    return this.allNamesAfter(name, limit).flatMap((each) => this.job(each) ?? []);
+  }
+
+  hasInstances(): boolean {
+    return this.lastKeys('perNodeJobs', '', 1).length > 0;
+  }
+
+  /** Returns up to `limit` names after skipping the first `skipped`. They include instances. */
   jobNames(skipped: number, limit: number, descending: boolean): readonly JobName[] {
     return this.#jobNames({ ...tableRange('jobs'), offset: skipped, limit, reverse: descending });
   }
@@ -215,8 +241,12 @@ export class StateReader extends StoredTables {
     return this.meta().statusCounts;
   }
 
+  /** Nodes, messages and links only know the job of an instance. The ID of the attempt shows which instance it is. */
   execution(job: JobName, id: ExecutionId): ExecutionRecord | undefined {
-    return findAttempt(this, job, stampOf(id), nodeOf(id));
+    const [at, node] = [stampOf(id), nodeOf(id)];
+    const own = findAttempt(this, job, at, node);
+    if (own !== undefined || this.get('perNodeJobs', job) === undefined) return own;
+    return findAttempt(this, instanceName(job, node), at, node);
   }
 
   /** Returns a run that has begun. Undefined if it isn't stored, or didn't start. */

@@ -1,6 +1,7 @@
 import type { NodeName } from '../../common/units.ts';
 import { type JobName, type WallMs, wallNsOf } from '../../common/units.ts';
 import { amount, flag, later, listOf, nullable, record, sortedStringMap, text } from '../../encoding/shapes.ts';
+import { matchInstances } from '../jobs/instances/instances.ts';
 import { release011Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
@@ -17,6 +18,8 @@ import {
 } from './apply-outbound.ts';
 import { applyHandover } from './handovers.ts';
 import { clusterIdentity, cordon, handover, registrationToken } from './records.ts';
+
+const nodeNames = listOf(text<NodeName>());
 
 export const nodeCommands = {
   /** `value`: null if the node may start new executions again. */
@@ -64,9 +67,9 @@ export const nodeCommands = {
     fields: record({ name: text<NodeName>(), nowMs: later(amount<WallMs>()) }),
     purpose: 'deletion',
     audit: ({ name }) => ({ action: 'node_removed', about: name }),
-    apply(ledger, { name, nowMs }, out) {
+    apply(ledger, { name, nowMs }, out, index) {
       const result = applyRemoveAgent(ledger, name, out);
-      if (result.type !== 'refused' && nowMs !== undefined) releaseNode(ledger, name, wallNsOf(nowMs), out);
+      if (result.type !== 'refused' && nowMs !== undefined) releaseNode(ledger, name, wallNsOf(nowMs), out, index);
       return result;
     },
   }),
@@ -83,23 +86,27 @@ export const nodeCommands = {
     code: 190,
     fields: record({ node: text<NodeName>(), nowMs: amount<WallMs>() }),
     purpose: 'deletion',
-    apply(ledger, { node, nowMs }, out) {
-      releaseNode(ledger, node, wallNsOf(nowMs), out);
+    apply(ledger, { node, nowMs }, out, index) {
+      releaseNode(ledger, node, wallNsOf(nowMs), out, index);
       return DONE;
     },
   }),
-  /** The leader has found rows of nodes that no longer match their jobs. */
-  dropNodeRows: command({
+  /** The leader has found nodes that have begun or ceased to match the tags of jobs. Only jobs with `per_node` need `matched`. */
+  matchNodes: command({
     code: 210,
     fields: record({
       nowMs: amount<WallMs>(),
-      jobs: listOf(record({ job: text<JobName>(), nodes: listOf(text<NodeName>()) })),
+      jobs: listOf(record({ job: text<JobName>(), matched: nodeNames, unmatched: nodeNames, removed: nodeNames })),
     }),
     level: release011Level,
-    purpose: 'deletion',
+    purpose: 'change',
     isRequested: false,
-    apply(ledger, { nowMs, jobs }) {
-      for (const { job, nodes } of jobs) dropRows(ledger, job, nodes, nowMs);
+    apply(ledger, { nowMs, jobs }, out, index) {
+      for (const { job: name, ...nodes } of jobs) {
+        const job = ledger.job(name);
+        if (job?.perNode === true) matchInstances(ledger, job, nodes, { nowMs, index, out });
+        else dropRows(ledger, name, [...nodes.unmatched, ...nodes.removed], nowMs);
+      }
       return DONE;
     },
   }),

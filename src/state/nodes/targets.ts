@@ -58,11 +58,15 @@ export const copyTag = 'carillon_copy';
 /** The tag in which a server announces the URL at which outbound agents reach it. */
 export const inboundUrlTag = 'carillon_inbound';
 
+/** Binds an instance of a job with `per_node` to its node. Unlike the tag `node`, it can't be configured, and no node announces it. */
+export const bindingTag = 'carillon_node';
+
 /**
  * Tags that only the node itself can set. Configured tags with these names are ignored, even if the node doesn't set
  * them, because other nodes would treat an agent with the tag `server` as a server.
  */
 const reservedTags = [
+  bindingTag,
   copyTag,
   crontabsTag,
   ...Object.values(endDateTags),
@@ -93,7 +97,18 @@ export const isOwnTag = (name: string): boolean => ownTags.some((tag) => tag ===
 
 /** Each node has this tag with its name as the value, unless it is configured differently. */
 export const nodeTag = 'node';
-export const tagsWithName = (node: string, tags: StringMap): StringMap => ({ [nodeTag]: node, ...tags });
+export const tagsWithName = (node: string, tags: StringMap): StringMap => ({
+  [nodeTag]: node,
+  ...tags,
+  ...bindingOf(node),
+});
+
+/** A colon in the value of a tag would begin a number of nodes. */
+export const bindingOf = (node: string): StringMap => ({ [bindingTag]: node.replaceAll(':', ' ') });
+
+/** Whether jobs with these tags can only run on a certain node. */
+export const namesNode = (tags: StringMap | null): boolean =>
+  tags !== null && (Object.hasOwn(tags, nodeTag) || Object.hasOwn(tags, bindingTag));
 
 /** Creates a worker from the tags that its node announces. */
 export function workerOf(node: NodeName, epoch: Epoch, announced: StringMap): Worker {

@@ -1,8 +1,10 @@
 import type { WallMs, WallNs } from '../../common/units.ts';
-import { stamp } from '../../common/units.ts';
+import { type JobName, stamp } from '../../common/units.ts';
 import { amount, count, flag, long, record, text } from '../../encoding/shapes.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
+import { withInstances } from '../jobs/instances/instance-reads.ts';
 import { describeSelector } from '../jobs/job-selector.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import { type AuditedJobs, auditedJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
 import { DONE, refused } from '../machine/command-results.ts';
@@ -20,6 +22,9 @@ export function jobsOfPause(ledger: Ledger, id: string): AuditedJobs {
   const pause = ledger.pauses.get(id);
   return pause === undefined ? {} : auditedJobs(describeSelector(pause.selector));
 }
+
+const jobsOf = (ledger: Ledger, name: JobName): readonly JobRecord[] =>
+  withInstances(ledger.reads, name).flatMap((one) => ledger.job(one) ?? []);
 
 export const pauseCommands = {
   pauseSchedules: command({
@@ -49,7 +54,7 @@ export const pauseCommands = {
     apply(ledger, { name }, out) {
       const stored = ledger.job(name);
       if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
-      putAndNotify(ledger, { ...stored, ...withNewRow(stored) }, 'updated', out);
+      for (const job of jobsOf(ledger, name)) putAndNotify(ledger, { ...job, ...withNewRow(job) }, 'updated', out);
       return DONE;
     },
   }),
@@ -62,7 +67,9 @@ export const pauseCommands = {
     apply(ledger, { name, isSkipped }, out) {
       const stored = ledger.job(name);
       if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
-      putAndNotify(ledger, { ...stored, skipsNext: isSkipped }, 'updated', out);
+      for (const job of jobsOf(ledger, name))
+        if (job.parentJob === '' || job === stored)
+          putAndNotify(ledger, { ...job, skipsNext: isSkipped }, 'updated', out);
       return DONE;
     },
   }),

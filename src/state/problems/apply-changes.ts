@@ -1,4 +1,5 @@
 import { executionId, type JobName, type WallMs, wallMs, wallMsOf } from '../../common/units.ts';
+import { isInstanceName, jobOfInstance } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { type Change, isLateStart } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
@@ -7,7 +8,7 @@ import { hasNotificationFor } from '../notifications/notify-policy.ts';
 import { activePauses } from '../pauses/pause-rules.ts';
 import { isAbandoned, isCutShort } from '../runs/conclude-run.ts';
 import { reaches } from '../runs/job-health.ts';
-import { isPart, purposeOf } from '../runs/purposes.ts';
+import { isPart } from '../runs/purposes.ts';
 import { reasonRows } from '../runs/reason-rows.ts';
 import { because, type Reason } from '../runs/reasons.ts';
 import type { LateStartCause, RunNote } from '../runs/records.ts';
@@ -16,8 +17,10 @@ import { isFailedResult } from '../runs/run-results.ts';
 import { isTrialRun } from '../runs/runs.ts';
 import { needsEachNode } from '../runs/unrepeated/each-node.ts';
 import { needsOnlyLatest } from '../runs/unrepeated/latest-only.ts';
+import { endsAlarm, isOutdatedAlarm } from './alarm-ends.ts';
 import { hasParentOfOtherTeam } from './blocked-jobs.ts';
 import { kindOf } from './causes.ts';
+import { asJob, recordEndOfInstance, recordTroubleOf } from './instance-problems.ts';
 import type { Recovery } from './job-events.ts';
 import { recoveryIn, runEventOf } from './job-events.ts';
 import { recordPastTroubles } from './past-troubles.ts';
@@ -85,9 +88,13 @@ function recordAbsence(ledger: Ledger, note: RunNote, nowMs: WallMs): void {
   const trouble = troubleOfMiss(job, note);
   // The grace time of a heartbeat can end long after the outage.
   const seenMs = note.reason.code === 'unheard' ? wallMs(Math.max(note.toMs, Number(note.reason.values[0]))) : nowMs;
-  if (opensProblem) recordTrouble(problems, job, trouble, seenMs);
+  if (opensProblem) recordTroubleOf(ledger, job, trouble, seenMs);
   else if (job.notify !== null || (isMissed && hasDefaultRecipientFor(ledger.overlay, 'not_run'))) {
-    const event = runEventOf(job.name, undefined, asEvent(problems, job, trouble.evidence));
+    const event = runEventOf(
+      jobOfInstance(job.name),
+      undefined,
+      asEvent(problems, asJob(ledger, job), trouble.evidence),
+    );
     problems.report(isMissed ? event : { ...event, isSkipped: true });
   }
 }
@@ -112,6 +119,13 @@ function recordEnd(
   const run = runs.get(change) ?? { ...newRun(name, runStamp, nowMs, 'manual', 0), result, endedAtMs: nowMs };
   // A node may start a run much later than the leader has assigned it.
   if (!isCorrection) recordLateStart(ledger, run, nowMs);
+  const isNewFailure = isFailedResult(result) && (!isCorrection || isOverturned === true || hasNewError === true);
+  if (isInstanceName(name)) {
+    const instance = ledger.job(name);
+    if (instance !== undefined && !isAbandoned(instance, run)) recordEndOfInstance(ledger, run, isNewFailure, nowMs);
+    if (result === 'replaced') recordReplacement(ledger, run, nowMs);
+    return undefined;
+  }
   const recoveries = runEnded(ledger, run, nowMs);
   for (const { failures, ...recovery } of recoveries) {
     const count = failures.count === 0 ? 0 : Math.max(failures.count, endedFailures ?? 0);
@@ -133,7 +147,6 @@ function recordEnd(
       ended: [],
     });
   }
-  const isNewFailure = isFailedResult(result) && (!isCorrection || isOverturned === true || hasNewError === true);
   const job = isNewFailure && !isTrialRun(run) ? ledger.job(name) : undefined;
   if (job !== undefined && !isAbandoned(job, run) && !isPausedHeartbeat(ledger, job, run.scheduledAtMs))
     recordTrouble(problems, job, troubleOnNodes(ledger, name, { ...run, result }), nowMs);
@@ -170,10 +183,10 @@ function recordLateStart(ledger: Ledger, run: Run | undefined, nowMs: WallMs): v
   const job = run && ledger.job(run.job);
   if (run === undefined || job?.disabled !== false || isWorkedOff(job, run)) return;
   const first = findLateStart(ledger.runs, run);
-  if (first === undefined || hasLateStart(ledger.problems, job.name, run)) return;
-  const trouble = troubleOfLateStart(job, run, first);
+  if (first === undefined || hasLateStart(ledger.problems, jobOfInstance(job.name), run)) return;
+  const trouble = troubleOfLateStart(asJob(ledger, job), run, first);
   // The end of the run can be much later than the end of the outage that has delayed it.
-  recordTrouble(ledger.problems, job, trouble, run.result === null ? nowMs : trouble.evidence.run.atMs);
+  recordTroubleOf(ledger, job, trouble, run.result === null ? nowMs : trouble.evidence.run.atMs);
 }
 
 const burstWaits: ReadonlySet<LateStartCause | undefined> = new Set(['pool', 'node', 'connection', 'burst'] as const);
@@ -241,15 +254,15 @@ function isCaughtUp(job: JobRecord | undefined, affected: AffectedJob, success: 
   return (affected.failures === 0 || job?.failure == null) && hasDoneMissed;
 }
 
-/** Only a success for the latest time ends an alarm. After a deadline, a rerun of the night before doesn't. */
-const endsAlarm = (job: JobRecord | undefined, { forMs = wallMs(0) }: JobAlarm, success: Run, nowMs: WallMs): boolean =>
-  job === undefined ||
-  (job.lastDone?.atMs === nowMs && reaches(job.lastDone.forMs, Math.max(forMs, purposeOf(success)?.forMs ?? 0), nowMs));
-
 function jobChanged(ledger: Ledger, { schedule, how }: Extract<Change, { type: 'jobSet' }>, nowMs: WallMs): void {
   const job = ledger.job(schedule.name);
-  if (job === undefined) return;
-  if (how === 'updated' && ledger.nodeRows.totals(job.name) !== undefined && !needsEachNode(ledger, job))
+  if (job === undefined || isInstanceName(job.name)) return;
+  if (
+    how === 'updated' &&
+    job.perNode !== true &&
+    ledger.nodeRows.totals(job.name) !== undefined &&
+    !needsEachNode(ledger, job)
+  )
     dropRows(
       ledger,
       job.name,
@@ -263,10 +276,8 @@ function jobChanged(ledger: Ledger, { schedule, how }: Extract<Change, { type: '
     if (job.failure !== null) recordPastTroubles(ledger, job, nowMs, null);
   } else if (job.disabled) relieveAll(ledger, job.name, clearedAt(nowMs, 'disabled'));
   else {
-    const { slowAfter, overdueAfter, doneBy } = job.notify ?? {};
-    const settings = { slow: slowAfter, overdue: overdueAfter, deadline: doneBy };
     for (const { problem, affected } of ledger.problems.ofJob(job.name)) {
-      const alarms = endAlarms(affected, ({ event, limit, isUnasked }) => !isUnasked && settings[event] !== limit);
+      const alarms = endAlarms(affected, (alarm) => isOutdatedAlarm(job, alarm));
       if (alarms !== affected.alarms) ledger.problems.relieve(problem.id, { ...affected, alarms }, clearedAt(nowMs));
     }
   }

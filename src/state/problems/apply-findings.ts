@@ -1,9 +1,11 @@
 import type { ExecutionId, JobName, WallMs } from '../../common/units.ts';
 import { nodeOf, stampOf } from '../../common/units.ts';
+import { isInstanceName, jobOfInstance, nodeOfInstance } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { causeOf, kindOf } from './causes.ts';
 import { findDownNode, findReturnedNode } from './choose-problem.ts';
+import { noteAlarmOfInstance } from './instance-problems.ts';
 import { problemLimits } from './limits.ts';
 import { clearedAt } from './problem-ledger.ts';
 import { jobsOf } from './problem-reads.ts';
@@ -99,15 +101,15 @@ export function expireMissedRuns(ledger: Ledger, id: string, nowMs: WallMs): voi
 
 /** Called when a user has dismissed all work that a job hasn't done. If the job is failing, that remains a problem. */
 export function endMissesOf({ problems }: Ledger, job: JobName, nowMs: WallMs): void {
-  for (const { problem, affected } of problems.ofJob(job))
-    if (affected.awaits !== null && affected.misses > 0 && affected.failures === 0)
+  const isOwn = ({ latest }: AffectedJob): boolean => !isInstanceName(job) || latest?.node === nodeOfInstance(job);
+  for (const { problem, affected } of problems.ofJob(jobOfInstance(job)))
+    if (isOwn(affected) && affected.awaits !== null && affected.misses > 0 && affected.failures === 0)
       problems.relieve(problem.id, { ...affected, awaits: null }, clearedAt(nowMs));
 }
 
-/** If a job is overdue because it has another problem, the alarm belongs to that problem. */
 export function applyAlarm(ledger: Ledger, name: JobName, alarm: JobAlarm): void {
-  const { problems, runs } = ledger;
-  const { event, sinceMs, raisedMs, limit, execution } = alarm;
+  const { runs } = ledger;
+  const { event, sinceMs, execution } = alarm;
   const job = ledger.job(name);
   if (job === undefined) return;
   // The run may have ended since the leader has raised the alarm.
@@ -117,6 +119,13 @@ export function applyAlarm(ledger: Ledger, name: JobName, alarm: JobAlarm): void
         'running'
       : job.disabled || (event === 'overdue' && (job.lastDone?.atMs ?? 0) > sinceMs);
   if (isOver) return;
+  const ofJob = isInstanceName(name) ? noteAlarmOfInstance(ledger, name, alarm) : alarm;
+  if (ofJob !== null) addAlarm(ledger, jobOfInstance(name), ofJob);
+}
+
+/** If a job is overdue because it has another problem, the alarm belongs to that problem. */
+function addAlarm({ problems }: Ledger, name: JobName, alarm: JobAlarm): void {
+  const { event, sinceMs, raisedMs, limit, execution } = alarm;
   const own = problems.ofJob(name);
   // An alarm that is raised again stays in its problem.
   const explaining =

@@ -1,7 +1,7 @@
 import type { JobName } from '../../common/units.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
 import type { PlacedJob } from '../nodes/live-tags.ts';
-import { neededTags, parseTags } from '../nodes/targets.ts';
+import { bindingTag, neededTags, nodeTag, parseTags } from '../nodes/targets.ts';
 import { endingRows } from '../runs/ending-rows.ts';
 import type { Ending } from '../runs/endings.ts';
 import type { Reason } from '../runs/reasons.ts';
@@ -80,7 +80,7 @@ export function causeOfFailure(job: JobName, node: string, ending: Ending): Prob
 
 /** `explanation`: why no node can run the job, if that is known. */
 export function causeOfMissingNode(job: PlacedJob, explanation?: string): ProblemCause {
-  const tags = parseTags(neededTags(job)).tags.map(([key, value]) => `${key}=${value}`);
+  const tags = parseTags(neededTags(job)).tags.map(([key, value]) => `${key === bindingTag ? nodeTag : key}=${value}`);
   return causeOf('no_node', { tags: tags.join(' and '), explanation });
 }
 

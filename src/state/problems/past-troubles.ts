@@ -1,4 +1,5 @@
 import { stamp, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
+import { isInstanceName } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { isBlocked } from '../runs/reasons.ts';
@@ -16,17 +17,18 @@ import { noEvidence, type Trouble, type TroubleLedgers, troubleOfFailure, troubl
  * failure is read, because the job is enabled again, which must be fast.
  */
 export function recordPastTroubles(
-  { problems, runs }: TroubleLedgers,
+  { problems, runs, nodeRows }: TroubleLedgers,
   job: JobRecord,
   nowMs: WallMs,
   history: readonly OutcomeRange[] | null,
 ): void {
+  if (isInstanceName(job.name)) return;
   const known = problems.ofJob(job.name).filter(({ affected }) => affected.awaits !== null);
   const isCurrent = known.some(({ affected }) => affected.revision > 0 || affected.condition !== null);
   if (job.disabled || isCurrent || (history === null && known.length > 0)) return;
   for (const { problem } of known) problems.discard(problem.id, job.name, nowMs);
   const successMs = job.lastSuccess === null ? 0 : wallMsOfInstant(job.lastSuccess);
-  const failures = job.failure !== null ? failuresOf({ problems, runs }, job, history === null) : [];
+  const failures = job.failure !== null ? failuresOf({ problems, runs, nodeRows }, job, history === null) : [];
   const earlier = (history ?? []).filter(
     ({ kind, firstMs, isTrial }) =>
       firstMs > successMs && isTrial !== true && ['failed', 'partially_failed', 'lost'].includes(kind),
@@ -46,7 +48,7 @@ export function recordPastTroubles(
 }
 
 /** Returns the failures since the job last worked, oldest first. */
-function failuresOf({ runs }: TroubleLedgers, job: JobRecord, isLastOnly: boolean): readonly Trouble[] {
+function failuresOf({ runs, nodeRows }: TroubleLedgers, job: JobRecord, isLastOnly: boolean): readonly Trouble[] {
   const ended: Run[] = [];
   const { sinceMs = 0, runStamp = stamp(0n) } = job.failure ?? {};
   const add = (run: Run): boolean => !isFailedResult(run.result) || isTrialRun(run) || ended.push(run) > 0;
@@ -57,7 +59,13 @@ function failuresOf({ runs }: TroubleLedgers, job: JobRecord, isLastOnly: boolea
     const atMs = job.lastError === null ? job.effectiveFromMs : wallMsOfInstant(job.lastError);
     const state = job.status === 'partially_failed' ? job.status : 'failed';
     const run = { state, runStamp: stamp(0n), dueMs: atMs, atMs, count: 1, execution: '' } as const;
-    return [{ cause: causeOf('unknown_error'), evidence: { ...noEvidence, run, startedMs: atMs }, sinceMs: atMs }];
+    return [
+      {
+        cause: nodeRows.totals(job.name)?.filed?.cause ?? causeOf('unknown_error'),
+        evidence: { ...noEvidence, run, startedMs: atMs },
+        sinceMs: atMs,
+      },
+    ];
   }
   return ended.sort((a, b) => a.endedAtMs - b.endedAtMs).map((run) => troubleOfFailure(runs, run));
 }

@@ -1,6 +1,8 @@
 import type { JobName, WallMs } from '../../common/units.ts';
+import { isInstanceName, jobOfInstance, nodeOfInstance } from '../jobs/instances/names.ts';
 import type { TableReader } from '../machine/overlay.ts';
 import { scanInSlices } from '../machine/table-slices.ts';
+import { rowKey } from '../runs/node-rows/records.ts';
 import { causeOf, groupOf, kindOf, withoutJobNames } from './causes.ts';
 import type { Acknowledgement, AffectedJob, JobAlarm, Problem, ProblemCause, RunEvidence } from './records.ts';
 
@@ -86,10 +88,12 @@ export const problemsOfJob = (reads: Pick<ProblemReads, 'get'>, job: JobName): r
   }) ?? none;
 
 /** Returns the alarms of a job that are not over. */
-export const raisedAlarms = (reads: ProblemReads, job: JobName): readonly JobAlarm[] =>
-  problemsOfJob(reads, job).flatMap(({ affected }) =>
+export function raisedAlarms(reads: ProblemReads, job: JobName): readonly JobAlarm[] {
+  if (isInstanceName(job)) return reads.get('nodeRows', rowKey(jobOfInstance(job), nodeOfInstance(job)))?.alarms ?? [];
+  return problemsOfJob(reads, job).flatMap(({ affected }) =>
     affected.alarms.flatMap(({ alarm, isOver }) => (isOver ? [] : alarm)),
   );
+}
 
 /**
  * Returns the problem as the readers of these jobs may see it. Its stored error is a line from the output of any of its

@@ -8,6 +8,7 @@ import { firstResultOf } from '../runs/attempt-state.ts';
 import type { Ending } from '../runs/endings.ts';
 import { plainEnding } from '../runs/endings.ts';
 import { hostOf } from '../runs/hosts.ts';
+import type { RowLedger } from '../runs/node-rows/row-ledger.ts';
 import { reasonRows } from '../runs/reason-rows.ts';
 import type { Reason } from '../runs/reasons.ts';
 import type { ExecutionRecord, Run, RunNote } from '../runs/records.ts';
@@ -31,6 +32,7 @@ import { readFailure } from './stored-failure.ts';
 export interface TroubleLedgers {
   readonly problems: ProblemLedger;
   readonly runs: RunLedger;
+  readonly nodeRows: RowLedger;
 }
 
 /** A run that has gone wrong, and what has caused it as far as the run itself shows. */

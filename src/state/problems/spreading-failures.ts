@@ -70,6 +70,7 @@ export function dropRows(ledger: Ledger, name: JobName, nodes: readonly NodeName
   const dropped = nodes.filter((node) => nodeRows.delete(name, node));
   reviewRows(ledger, name, nowMs);
   const known = dropped.length > 0 ? failureProblemOf(problems, name) : undefined;
-  if (known === undefined || nodeRows.counting(name) > 0 || ledger.job(name)?.failure != null) return;
+  const job = ledger.job(name);
+  if (known === undefined || nodeRows.counting(name) > 0 || (job?.failure != null && job.perNode !== true)) return;
   problems.relieve(known.problem.id, { ...known.affected, awaits: null }, clearedAt(nowMs));
 }

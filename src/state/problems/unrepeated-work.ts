@@ -1,3 +1,4 @@
+import { instanceNames } from '../jobs/instances/instance-reads.ts';
 import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
 import { unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
 import type { ProblemReads } from './problem-reads.ts';
@@ -17,7 +18,7 @@ export function unrepeatedInProblem(
   const { job, totals, failingSinceMs = openedMs, end } = affected;
   if (totals.failed + totals.missed === 0) return [];
   const fromMs = Math.min(openedMs, failingSinceMs);
-  return (ofJob ?? unrepeatedRuns(reads, job)).filter(
+  return (ofJob ?? [job, ...instanceNames(reads, job)].flatMap((name) => unrepeatedRuns(reads, name))).filter(
     ({ recordedMs, atMs }) => recordedMs >= fromMs && Math.min(recordedMs, atMs) <= (end?.atMs ?? recordedMs),
   );
 }

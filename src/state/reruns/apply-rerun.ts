@@ -113,8 +113,10 @@ export function beginRerun(
   steps: readonly PlannedStep[],
   nowNs: WallNs,
   out: Change[],
-): void {
-  continueRerun(ledger, ledger.reruns.begin(given, steps, nowNs), nowNs, out);
+): Rerun {
+  const rerun = ledger.reruns.begin(given, steps, nowNs);
+  continueRerun(ledger, rerun, nowNs, out);
+  return rerun;
 }
 
 /** Cancels the steps of a rerun that haven't started on any node. Running ones continue. */

@@ -39,7 +39,7 @@ const limits = {
 } as const;
 
 export interface PlanSources extends Omit<PastRunSources, 'onUnknownTimes'> {
-  readonly state: PastRunSources['state'] & Pick<StateReads, 'job' | 'jobNamesAfter' | 'jobChanges' | 'single'>;
+  readonly state: PastRunSources['state'] & Pick<StateReads, 'job' | 'allNamesAfter' | 'jobChanges' | 'single'>;
   readonly nowMs: WallMs;
 }
 
@@ -508,7 +508,7 @@ function* jobNames(state: PlanSources['state'], prefix: string): Generator<reado
   const own = jobName(prefix);
   if (prefix !== '' && state.job(own) !== undefined) yield [own];
   for (let last = prefix; ; ) {
-    const names = state.jobNamesAfter(last, jobLimits.jobsPerListingTurn);
+    const names = state.allNamesAfter(last, jobLimits.jobsPerListingTurn);
     const matching = names.filter((name) => name.startsWith(prefix));
     yield matching;
     if (matching.length < jobLimits.jobsPerListingTurn) return;

@@ -25,7 +25,12 @@ export function requestOfStep(
     step.purpose ?? repeating(repeats === undefined ? forDueTime(scheduledAtMs) : forRequest(scheduledAtMs, repeats));
   const purpose = kind === 'backfill' ? { ...work, isBackfill: true as const } : work;
   const parents = follows?.map(({ job, runStamp, status }) => ({ job: ledger.currentName(job), runStamp, status }));
-  const startedBy = { how: kind, who, ...(parents && { parents }), ...(repeats && { repeats }) };
+  const startedBy = {
+    how: kind === 'nodes' ? ('request' as const) : kind,
+    who,
+    ...(parents && { parents }),
+    ...(repeats && { repeats }),
+  };
   const run = { job, cause: 'manual', scheduledAtMs, nowNs, input, rerun: ref, startedBy, purpose } as const;
   return { origin: { type: 'rerun', kind }, run };
 }

@@ -27,6 +27,8 @@ export function refusalOf(job: JobName, reason: Reason): Refused {
       return refused('job_not_found', reasonText(reason));
     case 'job_is_heartbeat':
       return refused('job_is_heartbeat', reasonText(reason));
+    case 'job_is_per_node':
+      return refused('per_node_conflict', reasonText(reason));
     case 'job_disabled':
       return refused('job_disabled', `${reasonText(reason)}: enable it first`);
     case 'invalid_parameter':
@@ -53,6 +55,7 @@ export function checkRun(ledger: RunReads, name: JobName, given: RunInput | unde
   const job = ledger.job(name);
   if (job === undefined) return refuse(name, because('job_missing', name));
   if (job.heartbeat !== null) return refuse(name, because('job_is_heartbeat', name));
+  if (job.perNode === true) return refuse(name, because('job_is_per_node', name));
   if (job.disabled && job.parentJob === '') return refuseDisabled(name);
   const params = given?.params ?? {};
   // The values of a webhook come from outside, so they are never searched for placeholders.

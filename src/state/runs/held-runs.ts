@@ -104,7 +104,7 @@ export function unstartedRuns(
  */
 function firstDueTime(job: JobRecord, rules: OverdueSources['rules']): WallMs | null {
   const { parentJob, schedule, disabled, quarantine, startsAt, expiresAt, anchorMs, recordedAhead } = job;
-  if (disabled || quarantine !== null || parentJob !== '' || schedule === '') return null;
+  if (disabled || job.perNode === true || quarantine !== null || parentJob !== '' || schedule === '') return null;
   const startsAtMs = startsAt === null ? 0 : wallMsOfInstant(startsAt) - 1;
   const afterMs = wallMs(Math.max(job.highWaterMs, job.effectiveFromMs, startsAtMs));
   const due = rules.next({ ...job, startsAt: null }, anchorMs, afterMs);

@@ -6,7 +6,7 @@ import { jobLimits } from '../jobs/limits.ts';
 import { resolveParams } from '../jobs/params.ts';
 import type { JobDefinition, JobRecord, Priority, RetryPolicy } from '../jobs/records.ts';
 import type { PlacementWish, RetryPauses } from '../machine/changes.ts';
-import { neededTags, nodeTag, parseTags, UNLIMITED } from '../nodes/targets.ts';
+import { namesNode, neededTags, parseTags, UNLIMITED } from '../nodes/targets.ts';
 import type { PoolRecord } from '../pools/records.ts';
 import { scheduleLimits } from '../schedules/limits.ts';
 import { hostOf } from './hosts.ts';
@@ -51,7 +51,7 @@ export const isLimited = (job: Pick<JobRecord, 'maxExecutions'>, pool: Pick<Pool
 export function keepsSlot(job: JobRecord, pool: Pick<PoolRecord, 'size'> | null): boolean {
   const hasSlot = isExclusive(job) || job.maxExecutions !== null;
   const isInLimitedPool = pool !== null && pool.size !== null;
-  return hasSlot && !isInLimitedPool && Object.hasOwn(job.tags ?? {}, nodeTag) && !runsOutsideNodes(job);
+  return hasSlot && !isInLimitedPool && namesNode(job.tags) && !runsOutsideNodes(job);
 }
 
 export const hasTooManyRuns = (job: JobRecord): boolean => job.openRuns >= runLimits.openRunsPerJob;

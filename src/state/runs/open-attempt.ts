@@ -98,7 +98,8 @@ export function openExecution(ledger: Ledger, opening: Opening, target: Target, 
     executionsRunning,
     [latest]: laterStamp(run.runStamp, job[latest]),
   };
-  const drops = hasSurplusExecutions({ executionsKept, executionsRunning, retention }) || isTurnToDrop(job);
+  const drops =
+    hasSurplusExecutions({ name: job.name, executionsKept, executionsRunning, retention }) || isTurnToDrop(job);
   const dropped = drops && isTurnToSearch(ledger, job, run) ? dropSurplus(ledger, changedJob(job, counted)) : 0;
   ledger.changeProgress(job, { ...counted, executionsKept: executionsKept - dropped });
   const start = executionStart(job, record, pool, ledger.runs);

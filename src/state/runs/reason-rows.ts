@@ -345,6 +345,13 @@ export const reasonRows: Readonly<Record<ReasonCode, ReasonRow>> = {
     subject: 'run',
     text: (job) => `job ${job} is a heartbeat, so it can only be started where it runs`,
   },
+  job_is_per_node: {
+    class: 'refusal',
+    problem: 'obstacle',
+    notification: 'not_run',
+    subject: 'run',
+    text: (job) => `job ${job} has per_node, so it has no single run: use ${job}@NODE`,
+  },
   invalid_parameter: {
     class: 'refusal',
     problem: 'obstacle',

@@ -104,6 +104,8 @@ export const reasonCodes = [
   'host_refusing',
   /** Each run of the job counts, but only a later one ran after its pause. */
   'left_by_pause',
+  /** The job. Only its instances run. */
+  'job_is_per_node',
 ] as const;
 export type ReasonCode = (typeof reasonCodes)[number];
 

@@ -1,4 +1,5 @@
-import { type NodeName, type WallNs, wallMsOf } from '../../common/units.ts';
+import { type LogIndex, type NodeName, type WallNs, wallMsOf } from '../../common/units.ts';
+import { removeInstancesOn } from '../jobs/instances/instances.ts';
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { applyNodeFinding, endMissesOf } from '../problems/apply-findings.ts';
@@ -10,7 +11,8 @@ import type { UnplacedWork } from './records.ts';
 import { settlePartsOfNode } from './unrepeated/settle-work.ts';
 
 /** Called when a user has removed a node. Nothing waits for its parts any longer, and they are no longer owed. */
-export function releaseNode(ledger: Ledger, node: NodeName, nowNs: WallNs, out: Change[]): void {
+export function releaseNode(ledger: Ledger, node: NodeName, nowNs: WallNs, out: Change[], index: LogIndex): void {
+  removeInstancesOn(ledger, node, { nowMs: wallMsOf(nowNs), index, out });
   const parts: UnplacedWork[] = [];
   ledger.overlay.table('work').visit('', (_, work) => {
     if (work.node === node && work.isPart === true) parts.push(work);

@@ -3,6 +3,7 @@ import { idOfStamp } from '../../common/units.ts';
 import { formatInstant } from '../../encoding/json-time.ts';
 import { isEnvironmentKey } from '../jobs/definition/environment-config.ts';
 import { hasStrictPlaceholders, isBasicPlaceholder } from '../jobs/definition/placeholder-modes.ts';
+import { jobOfInstance } from '../jobs/instances/names.ts';
 import {
   findPlaceholders,
   hasPlaceholders,
@@ -102,7 +103,7 @@ const withDefaultValue = (params: StringMap, defaults: StringMap): StringMap =>
 const factsOf = ({ job, runStamp, attempt }: ExecutionStart): RunFacts => ({
   'run.id': idOfStamp(runStamp),
   'run.attempt': String(attempt),
-  'job.name': job,
+  'job.name': jobOfInstance(job),
 });
 
 function reasonOf(placeholder: Placeholder, value: string | undefined): string | null {

@@ -63,6 +63,7 @@ const ofExecutors = (keys: string): readonly string[] => keys.split(/\s+/).map((
 /** The keys that aren't drawn, by the reason. */
 export const irrelevantKeys: Readonly<Record<string, readonly string[]>> = {
   'the generator draws it as `recipients` and `breakages`': ['notify.to'],
+  'its instances are ordinary jobs, as instances.property.test.ts shows': ['per_node'],
   'the simulation sets it': ['executor_config', 'displayname', 'executor', 'executor_config.command'],
   'it only describes the job, or is the default of notify.to': ['owner', 'owner_email', 'metadata'],
   'it only changes due times or pauses': [

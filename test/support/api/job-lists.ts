@@ -28,6 +28,7 @@ export class ListingWorld {
   constructor(reader: StateReader) {
     const state: ListedState = {
       job: (name) => reader.job(name),
+      hasInstances: () => false,
       jobCount: () => reader.jobCount(),
       jobNames: (skipped, limit, descending) => {
         if (limit > 0 && skipped >= 2 ** 32) throw new Error('LMDB skips modulo 2^32');

@@ -1,4 +1,5 @@
 import type { JobName } from '../../../../src/common/units.ts';
+import { isInstanceName } from '../../../../src/state/jobs/instances/names.ts';
 import { jobLimits } from '../../../../src/state/jobs/limits.ts';
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
 import type { JobPage, JobQuery } from '../../../../src/state/machine/reads.ts';
@@ -18,7 +19,10 @@ const ANSWERS_PER_TURN = 4;
  */
 const PAUSES_MS = { awaited: 1, first: 1_000, next: 5, changes: 1_000 } as const;
 
-export type ListedState = Pick<StateReads, 'job' | 'listedJob' | 'jobCount' | 'jobNames' | 'jobNamesAfter'>;
+export type ListedState = Pick<
+  StateReads,
+  'job' | 'listedJob' | 'jobCount' | 'jobNames' | 'jobNamesAfter' | 'hasInstances'
+>;
 
 /**
  * Answers queries for lists of jobs with the help of `JobIndex`, which it keeps up to date. Jobs are read in small
@@ -45,7 +49,7 @@ export class JobListing {
 
   /** Passes a page of the job list to `done`, immediately or later. */
   page(query: JobQuery, done: (page: JobPage) => void): void {
-    if (this.#isBehind && isOfAllByName(query)) {
+    if (this.#isBehind && isOfAllByName(query) && !this.#state.hasInstances()) {
       done(this.#pageOf(this.#storedPage(query)));
       return;
     }
@@ -83,7 +87,7 @@ export class JobListing {
   /** Must be called when these jobs were changed or deleted, so that they are read again. */
   changed(names: readonly JobName[]): void {
     const wasBehind = this.#isBehind;
-    for (const name of names) this.#changed.add(name);
+    for (const name of names) if (!isInstanceName(name)) this.#changed.add(name);
     if (this.#isBehind && !wasBehind) this.#scheduleNext();
   }
 

@@ -16,7 +16,7 @@ import { timeOf, timeOrNull } from '../../server/answers.ts';
 import { pageWithin, readPastTime } from '../../server/query.ts';
 import { refuse, reject } from '../../server/refusals.ts';
 import { type QueryValues, route } from '../../server/route.ts';
-import { findJob, type Services } from '../../server/services.ts';
+import { findJobOrInstance, type Services } from '../../server/services.ts';
 import { durationMs, failureJson } from '../execution-texts.ts';
 import { explainedJson } from '../launch-schemas.ts';
 import { runListLimits } from '../limits.ts';
@@ -46,7 +46,7 @@ function reportQuery(
   if (toMs - fromMs > limits.reportDays * DAY_MS)
     reject('from', `the period must be at most ${limits.reportDays} days long`);
   if (job === undefined) return { fromMs, toMs, owner, prefix: caller?.jobs ?? '' };
-  const { name } = findJob(services, job);
+  const { name } = findJobOrInstance(services, job);
   if (!mayAccessJob(caller, name)) refuse('job_not_found');
   return { fromMs, toMs, owner, prefix: name, isWholeName: true };
 }

@@ -14,7 +14,7 @@ import {
 import { formatInstant } from '../../../../src/encoding/json-time.ts';
 import { titleOfProblem } from '../../../../src/notifications/problem-titles.ts';
 import { findProblemOfRun } from '../../../../src/notifications/reported-problems.ts';
-import { isJobName } from '../../../../src/state/jobs/definition/job-rules.ts';
+import { isJobOrInstanceName } from '../../../../src/state/jobs/definition/job-rules.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../../src/state/runs/run-results.ts';
 import { LocalTimes, readLocalTime } from '../../../../src/state/schedules/local-time.ts';
@@ -121,7 +121,7 @@ const explainRun = route('GET /v1/jobs/:job/why', {
   handle({ path, query }, services: Pick<Services, 'state' | 'rules' | 'nowMs' | 'cluster'> & RequestSources) {
     const name = jobName(path.job);
     // Nothing but the results is stored of an ephemeral job that has succeeded.
-    const hasResults = isJobName(name) && services.state.list('history', `${name}\0`).length > 0;
+    const hasResults = isJobOrInstanceName(name) && services.state.list('history', `${name}\0`).length > 0;
     const changes =
       changesOf(services.state, name) ?? (hasResults ? [] : refuse('job_not_found', `job ${name} does not exist`));
     const job = new JobTimes(services, name, changes, query.timezone);

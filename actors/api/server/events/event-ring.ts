@@ -6,7 +6,7 @@ import {
   type EventId,
 } from '../../../../src/state/machine/change-messages.ts';
 import { timeOf } from '../answers.ts';
-import { changeEvent, type EventContent, messageOf, topicBits } from './event-texts.ts';
+import { type EventContent, eventOfJob, messageOf, topicBits } from './event-texts.ts';
 
 interface RingBounds {
   readonly events: number;
@@ -231,9 +231,10 @@ export function changesBatch(changes: EncodedChanges, at: WallMs): EventBatch {
     count,
     bytes: FRAME_BYTES + sizeOf(text),
     events: () =>
-      decodeChanges(changes).map((change, offset) =>
-        serializeEvent({ index, ordinal: ordinal + offset }, changeEvent(change), at),
-      ),
+      decodeChanges(changes).flatMap((change, offset) => {
+        const event = eventOfJob(change);
+        return event === null ? [] : serializeEvent({ index, ordinal: ordinal + offset }, event, at);
+      }),
   };
 }
 

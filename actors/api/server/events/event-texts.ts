@@ -4,6 +4,7 @@ import { jsonText } from '../../../../src/encoding/json-writer.ts';
 import { isJobAction } from '../../../../src/state/access/access.ts';
 import type { AuditRecord } from '../../../../src/state/access/records.ts';
 import { isJobName } from '../../../../src/state/jobs/definition/job-rules.ts';
+import { isInstanceName, jobOfInstance, nodeOfInstance } from '../../../../src/state/jobs/instances/names.ts';
 import { type EncodedChange, type EventId, formatId, parseId } from '../../../../src/state/machine/change-messages.ts';
 import { explainSkip, reasonText } from '../../../../src/state/runs/explanations/reason-texts.ts';
 import type { RunNote } from '../../../../src/state/runs/records.ts';
@@ -102,6 +103,19 @@ export interface EventContent {
 /** The message for clients, as described in `docs/api/events.md`. */
 export const messageOf = (id: EventId, { topic, type, details }: EventContent, at: string): Uint8Array =>
   Buffer.from(jsonText({ id: formatId(id), topic, type, at, ...details }));
+
+/** Events use the name of a job with `per_node`. An edit of the job is one event, although it changes each instance. */
+export function eventOfJob(change: EncodedChange): EventContent | null {
+  const event = changeEvent(change);
+  if (event.job === null || !isInstanceName(event.job)) return event;
+  if (event.topic === 'job') return null;
+  const job = jobOfInstance(event.job);
+  return {
+    ...event,
+    job,
+    details: event.topic === 'audit' ? event.details : { ...event.details, job, node: nodeOfInstance(event.job) },
+  };
+}
 
 export function changeEvent(change: EncodedChange): EventContent {
   switch (change[0]) {

@@ -1,6 +1,8 @@
 import { assertNever } from '../../../common/assert.ts';
+import { isNodeName } from '../../../common/servers.ts';
 import type { StringMap } from '../../../common/string-map.ts';
 import type { Instant, WallMs } from '../../../common/units.ts';
+import { jobName } from '../../../common/units.ts';
 import type { ZonedInstant } from '../../../encoding/json-time.ts';
 import type { ScheduleSpec } from '../../../schedule/schedule.ts';
 import type { ClockChangeRule } from '../../../schedule/zone-table.ts';
@@ -11,6 +13,8 @@ import { readRecipient } from '../../notifications/recipients.ts';
 import type { ConfigKey } from '../executor-keys.ts';
 import { executorKeys } from '../executor-keys.ts';
 import { executorsWithEnvironment, runsOutsideNodes } from '../executors.ts';
+import { perNodeError } from '../instances/key-rules.ts';
+import { isInstanceName, jobOfInstance, nodeOfInstance } from '../instances/names.ts';
 import { type FieldType, jobFields, keyOf, leastOf, namedFields, type Part } from '../job-fields.ts';
 import { jobLimits } from '../limits.ts';
 import { declarationError, getParamVariableName, unattendedError } from '../params.ts';
@@ -149,6 +153,17 @@ function timezoneError(timezone: string, rules: JobRules, isPlain: boolean): str
 
 export const isJobName = (name: string): boolean => nameError(name) === null;
 
+/** Whatever reads or starts runs also accepts the name of an instance. */
+export function isJobOrInstanceName(name: string): boolean {
+  const given = jobName(name);
+  if (!isInstanceName(given)) return isJobName(given);
+  return (
+    isJobName(jobOfInstance(given)) &&
+    isNodeName(nodeOfInstance(given)) &&
+    Buffer.byteLength(given) <= jobLimits.jobNameBytes
+  );
+}
+
 /** Checks a job name. Returns an error message, or null if it is valid. */
 export function nameError(name: string): string | null {
   if (name === '') return 'name cannot be empty';
@@ -233,6 +248,8 @@ function ruleError(job: JobDraft, property: keyof JobDraft, rules: OwnRules): Jo
       return at('pool', poolNameError(job.pool ?? ''));
     case 'placement':
       return at('placement', placementError(job));
+    case 'perNode':
+      return at('per_node', job.perNode === true ? perNodeError(job) : null);
     case 'queueLimit':
       return at('queue_limit', job.concurrency === 'queue' ? null : 'queue_limit requires concurrency "queue"');
     case 'retry':

@@ -2,9 +2,17 @@ import { type JobName, jobName, type Stamp, type WallMs, type WallNs } from '../
 import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
 import { localDay, type Zone } from '../../schedules/local-time.ts';
 import type { OutcomeRange } from '../history/history-records.ts';
-import { runLimits } from '../limits.ts';
 import type { ExecutionRecord, Run } from '../records.ts';
-import { addLines, countIn, emptyLine, lineOfAttempt, lineOfRuns, linesOfRange, linesOfRun } from './day-lines.ts';
+import {
+  addLines,
+  countIn,
+  emptyLine,
+  lineDaysOf,
+  lineOfAttempt,
+  lineOfRuns,
+  linesOfRange,
+  linesOfRun,
+} from './day-lines.ts';
 import type { DayLine } from './records.ts';
 
 const limits = {
@@ -15,7 +23,7 @@ const limits = {
 } as const;
 
 /** The first and the last record are partly filled, and two more may stem from a wrong clock. */
-const recordsPerJob = Math.ceil(runLimits.lineDays / limits.daysPerRecord) + 3;
+const recordsOf = (job: JobName): number => Math.ceil(lineDaysOf(job) / limits.daysPerRecord) + 3;
 
 const keyOf = (job: JobName, day: number): string =>
   `${job}\0${String(Math.floor(day / limits.daysPerRecord)).padStart(5, '0')}`;
@@ -140,7 +148,7 @@ export class DayLedger {
   /** Records are limited by their number and not by their age, so that a wrong clock erases nothing. */
   #dropOldest(job: JobName, newKey: string): void {
     const earlier = this.#keysOf(job).filter((key) => key <= newKey);
-    for (const key of earlier.slice(0, -recordsPerJob)) this.#records.delete(key);
+    for (const key of earlier.slice(0, -recordsOf(job))) this.#records.delete(key);
   }
 
   #keysOf(job: JobName): readonly string[] {

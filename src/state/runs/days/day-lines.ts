@@ -1,3 +1,4 @@
+import { isInstanceName } from '../../jobs/instances/names.ts';
 import { fromLocal, localDay, type Zone } from '../../schedules/local-time.ts';
 import type { OutcomeRange } from '../history/history-records.ts';
 import { addRun, replacesResult } from '../history/outcome-ranges.ts';
@@ -5,6 +6,11 @@ import { runLimits } from '../limits.ts';
 import type { ExecutionRecord, Run } from '../records.ts';
 import { isTrialRun } from '../runs.ts';
 import { type DayLine, type DayOutcome, dayOutcomes } from './records.ts';
+
+export const lineLimits = {
+  /** Number of days for which an instance has a line with its results. */
+  instanceLineDays: 30,
+} as const;
 
 const DAY_MS = 86_400_000;
 
@@ -72,3 +78,7 @@ export function linesOfRange(zone: Zone, range: OutcomeRange, untilMs: number = 
   }
   return lines;
 }
+
+/** Returns for how many days a job has lines. */
+export const lineDaysOf = (job: string): number =>
+  isInstanceName(job) ? lineLimits.instanceLineDays : runLimits.lineDays;

@@ -5,7 +5,7 @@ import type { StateReads } from '../../machine/state-reader.ts';
 import { exactRanges } from '../../schedules/exact-ranges.ts';
 import { localDay, type Zone, zoneOfJob } from '../../schedules/local-time.ts';
 import { runLimits } from '../limits.ts';
-import { addLines, countIn, emptyLine, lineOfAttempt, linesOfRun, totalMsOf } from './day-lines.ts';
+import { addLines, countIn, emptyLine, lineDaysOf, lineOfAttempt, linesOfRun, totalMsOf } from './day-lines.ts';
 import { type DayLine, type DayOutcome, dayOutcomes } from './records.ts';
 
 export interface JobDay {
@@ -33,7 +33,7 @@ type DayRules = Pick<JobRules, 'defaultTimezone' | 'offsetSeconds' | 'dueTimes'>
 
 const DAY_MS = 86_400_000;
 
-/** Returns the last `runLimits.lineDays` days of a job. */
+/** Returns the days for which a job has lines. */
 export function readDays(
   state: Pick<StateReads, 'list' | 'scan'>,
   rules: DayRules,
@@ -42,7 +42,7 @@ export function readDays(
 ): JobDays {
   const zone = zoneOfJob(rules, job);
   const today = localDay(zone, nowMs);
-  const firstDay = today - runLimits.lineDays + 1;
+  const firstDay = today - lineDaysOf(job.name) + 1;
   const stored = byDay(linesOfStoredRuns(state, rules, job, nowMs));
   const deleted = state.list('jobDays', `${job.name}\0`).flat();
   const lines = [...byDay([...deleted, ...stored.values()]).values()].sort((a, b) => a.day - b.day);

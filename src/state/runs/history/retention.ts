@@ -3,6 +3,7 @@ import { type WallNs, wallMs, wallMsOf, wallNs, wallNsOf } from '../../../common
 import { crc32c } from '../../../encoding/crc32c.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import { heldDeliveriesOf } from '../../inbound/deliveries.ts';
+import { isInstanceName } from '../../jobs/instances/names.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import { release011Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
@@ -24,6 +25,11 @@ import { visitExecutions } from '../run-ledger.ts';
 import { isFailedResult } from '../run-results.ts';
 import { findUnrepeated, unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 
+export const retentionLimits = {
+  /** Default number of stored attempts of an instance. A job has thousands of instances, so they keep less than other jobs. */
+  attemptsPerInstance: 10,
+} as const;
+
 export const limits = {
   /**
    * Maximum number of executions that one command deletes. In measurements, this took 10 ms to apply and 30 ms to
@@ -35,7 +41,7 @@ export const limits = {
   keptFailureDays: 30,
 } as const;
 
-type Kept = Pick<JobRecord, 'executionsKept' | 'executionsRunning' | 'retention'>;
+type Kept = Pick<JobRecord, 'name' | 'executionsKept' | 'executionsRunning' | 'retention'>;
 
 /** Returns how long a job's executions are retained, in ms. Null if their age doesn't matter. */
 export function retentionAgeMs({ retention }: Pick<JobRecord, 'retention'>): number | null {
@@ -51,11 +57,11 @@ function countSurplusExecutions(kept: Kept): number {
   return Math.max(0, Math.min(executionsKept - maxExecutions(kept), executionsKept - executionsRunning));
 }
 
-const maxExecutions = ({ retention }: Pick<Kept, 'retention'>): number =>
-  retention?.count ?? runLimits.executionsPerJob;
+const maxExecutions = ({ name, retention }: Pick<Kept, 'name' | 'retention'>): number =>
+  retention?.count ?? (isInstanceName(name) ? retentionLimits.attemptsPerInstance : runLimits.executionsPerJob);
 
 /** Executions are deleted in groups, because finding the oldest one takes a tenth of the time for a launch and its end. */
-const groupSize = (kept: Pick<Kept, 'retention'>): number => Math.ceil(maxExecutions(kept) / 10);
+const groupSize = (kept: Pick<Kept, 'name' | 'retention'>): number => Math.ceil(maxExecutions(kept) / 10);
 
 export const hasSurplusExecutions = (kept: Kept): boolean => countSurplusExecutions(kept) >= groupSize(kept);
 
@@ -65,7 +71,7 @@ export const hasSurplusExecutions = (kept: Kept): boolean => countSurplusExecuti
  * by 50 ms with 100 jobs.
  */
 export function isTurnToDrop({ name, retention, successCount, errorCount }: JobRecord): boolean {
-  return (successCount + errorCount + crc32c(Buffer.from(name))) % groupSize({ retention }) === 0;
+  return (successCount + errorCount + crc32c(Buffer.from(name))) % groupSize({ name, retention }) === 0;
 }
 
 /**

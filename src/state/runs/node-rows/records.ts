@@ -44,7 +44,8 @@ export const nodeTotals = record({
   failing: count(),
   /** Number of failing rows with `counts`. */
   counted: count(),
-  /** Number of rows with an alarm. */
+  /** Number of rows with an alarm about a slow run, and with any other alarm. */
+  slow: count(),
   alarmed: count(),
   isWide: flag,
   /** Number of nodes that counted at the last message or acknowledgement, or when the trouble last got worse. */
@@ -60,6 +61,7 @@ export const emptyTotals: NodeTotals = {
   nodes: 0,
   failing: 0,
   counted: 0,
+  slow: 0,
   alarmed: 0,
   isWide: false,
   baseline: 0,

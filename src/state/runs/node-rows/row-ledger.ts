@@ -3,8 +3,8 @@ import { wallMs } from '../../../common/units.ts';
 import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
 import { groupOf } from '../../problems/causes.ts';
 import type { RunRef } from '../records.ts';
-import { groupByError, rowsOf } from './error-groups.ts';
 import { emptyTotals, type NodeRow, type NodeTotals, rowKey } from './records.ts';
+import { groupByError, rowsOf } from './row-reads.ts';
 import { countingNodes, hasDoubled, isCounting, isFailing, isWide } from './spread.ts';
 
 /** The run whose result has changed a row. During a job's first run, most of its nodes have no row yet. */
@@ -134,7 +134,8 @@ function withRow(totals: NodeTotals, row: NodeRow | undefined, by: 1 | -1): Node
     nodes: totals.nodes + by,
     failing: totals.failing + countIf(isFailing(row)),
     counted: totals.counted + countIf(isFailing(row) && row.counts),
-    alarmed: totals.alarmed + countIf(row.alarms.length > 0),
+    slow: totals.slow + countIf(row.alarms.some(({ event }) => event === 'slow')),
+    alarmed: totals.alarmed + countIf(row.alarms.some(({ event }) => event !== 'slow')),
     filed: hasFiledError ? { cause: by > 0 ? error : filed.cause, nodes: filed.nodes + by } : filed,
   };
 }
@@ -143,5 +144,6 @@ const hasSameCounts = (a: NodeTotals, b: NodeTotals): boolean =>
   a.nodes === b.nodes &&
   a.failing === b.failing &&
   a.counted === b.counted &&
+  a.slow === b.slow &&
   a.alarmed === b.alarmed &&
   a.filed === b.filed;

@@ -142,7 +142,7 @@ const MOST_STEPS = 48;
 const stepFor = ({ fromMs, toMs }: Period): number =>
   MINUTE_MS * (stepMinutes.find((minutes) => (toMs - fromMs) / (minutes * MINUTE_MS) <= MOST_STEPS) ?? 1_440);
 
-type State = OutcomeReads & Pick<StateReads, 'jobNamesAfter' | 'jobsWith'>;
+type State = OutcomeReads & Pick<StateReads, 'allNamesAfter' | 'jobsWith'>;
 
 interface Sources {
   readonly state: State;
@@ -178,7 +178,7 @@ export function* reportRuns(sources: Sources, index: JobOwners, query: ReportQue
 function* namesWith(state: State, prefix: string): Generator<JobName, void> {
   if (prefix !== '') yield jobName(prefix);
   const pages = [
-    (after: string) => state.jobNamesAfter(after, NAMES_PER_READ),
+    (after: string) => state.allNamesAfter(after, NAMES_PER_READ),
     (after: string) => state.jobsWith('history', after, NAMES_PER_READ),
   ];
   const seen = new Set<JobName>();

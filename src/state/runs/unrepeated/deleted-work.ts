@@ -1,3 +1,5 @@
+import { oncePerKey } from '../../../common/caches.ts';
+
 import { type JobName, jobName, type NodeName, type WallMs, wallMsOf } from '../../../common/units.ts';
 import { adoptDeliveries } from '../../conversion/previous-deliveries.ts';
 import { endHold, forgetDeliveries, heldDeliveriesOf, reviewDeliveries } from '../../inbound/deliveries.ts';
@@ -72,12 +74,24 @@ export function restoreWorkOfDeleted(ledger: Ledger, name: JobName, nowMs: WallM
 
 /** Called after each command. Deletes what was kept for the deletions that can no longer be undone. */
 export function forgetFinalDeletions(ledger: Ledger): void {
-  for (const [jobId, name] of ledger.changes.takePossiblyFinal()) {
-    const isKept = ledger.overlay.table('deletedWork').get(prefixOf(name, jobId) + timeKey(0)) !== undefined;
+  const deletions = ledger.changes.takePossiblyFinal();
+  if (deletions.length === 0) return;
+  const canUndo = oncePerKey((ownerId: string) => ledger.changes.canUndoDeletion(ownerId));
+  for (const [jobId, name] of deletions) {
+    // A job can own further jobs, whose names and IDs continue its own after `@`. They are deleted and restored with it.
+    const kept = new Map<string, JobName>();
+    for (const prefix of [`${name}\0`, `${name}@`])
+      ledger.overlay.table('deletedWork').visit(prefix, (key, { job }) => {
+        const [, id = ''] = key.split('\0');
+        if (id === jobId || id.startsWith(`${jobId}@`)) kept.set(id, job);
+        return true;
+      });
     // The job may have been restored since, or even deleted again.
-    if (!isKept || ledger.changes.canUndoDeletion(jobId)) continue;
-    takePieces(ledger, name, jobId);
-    forgetDeliveries(ledger, jobId);
+    if (kept.size === 0 || canUndo(jobId.split('@', 1)[0] ?? '')) continue;
+    for (const [id, job] of kept) {
+      takePieces(ledger, job, id);
+      forgetDeliveries(ledger, id);
+    }
   }
 }
 

@@ -8,7 +8,7 @@ import type { TableReader } from '../../machine/overlay.ts';
 import { awaitsAll } from '../chains/after.ts';
 import { markBlocked } from '../chains/blocked-runs.ts';
 import { readCycles, WaitingCycles } from '../chains/waiting-cycles.ts';
-import { rowsOf } from '../node-rows/error-groups.ts';
+import { rowsOf } from '../node-rows/row-reads.ts';
 import { isPart, purposeOf } from '../purposes.ts';
 import { type ExecutionRecord, type Run, startedRuns, type UnplacedWork } from '../records.ts';
 import { attemptsOf } from '../run-ledger.ts';

@@ -93,7 +93,12 @@ describe('after one host has failed for hours', () => {
     run(() => null, hosts.slice(1));
     const [node, nowMs] = [nodeName(hostName(0)), state.nowMs];
     if (how === 'removed') state.apply({ type: 'releaseNode', node, nowMs });
-    else state.apply({ type: 'dropNodeRows', nowMs, jobs: [{ job: jobName('backup'), nodes: [node] }] });
+    else
+      state.apply({
+        type: 'matchNodes',
+        nowMs,
+        jobs: [{ job: jobName('backup'), matched: [], unmatched: [node], removed: [] }],
+      });
     expect([await world.pass(900), openProblems(state.reader)]).toEqual([[], []]);
     expect(state.reader.get('nodeTotals', 'backup')).toMatchObject({ nodes: 99, failing: 0 });
   });

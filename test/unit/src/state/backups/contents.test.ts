@@ -74,6 +74,9 @@ function setUpEverything(): StateHarness {
     { type: 'planRun', run: { atMs: inHours(3), job: report, id: 'r1', input: null, by: 'ann', failure: '' } },
   );
   state.launch(report, 60_000);
+  state.setJob('fleet', { schedule: '@manually', tags: { role: 'db' } });
+  state.run('fleet', ['m0', 'm1']);
+  state.finishAll('fleet');
   state.setJob('moved', { schedule: '@manually', successCount: 3 });
   const trigger = { from: 'url', secret: null, when: null, params: null } as const;
   const after = { jobs: ['hook', 'other'], when: 'all', on: 'success', within: '24h' } as const;

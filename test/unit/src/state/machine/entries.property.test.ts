@@ -295,6 +295,8 @@ describe('log entries', () => {
   it('log entries have command codes that never change', () => {
     expect(Object.fromEntries(Object.entries(commands).map(([type, { code }]) => [type, code]))).toEqual({
       setJob: 1,
+      matchNodes: 210,
+      runInstances: 211,
       deleteJob: 2,
       setDisabled: 3,
       deleteExecutions: 4,

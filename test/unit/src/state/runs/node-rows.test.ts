@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
-import { rowsOf } from '../../../../../src/state/runs/node-rows/error-groups.ts';
+import { rowsOf } from '../../../../../src/state/runs/node-rows/row-reads.ts';
 import { isCounting, isFailing } from '../../../../../src/state/runs/node-rows/spread.ts';
 import { unrepeatedRuns } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';

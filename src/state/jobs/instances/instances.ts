@@ -1,0 +1,165 @@
+import { type JobName, type LogIndex, type NodeName, type WallMs, ZERO_INSTANT } from '../../../common/units.ts';
+import type { Change } from '../../machine/changes.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { bindingOf } from '../../nodes/targets.ts';
+import { endStaleAlarms, relieveJob } from '../../problems/instance-problems.ts';
+import { dropRows } from '../../problems/spreading-failures.ts';
+import { emptyRow } from '../../runs/node-rows/records.ts';
+import { applyDeleteJob, applySetJob } from '../apply-job.ts';
+import { definitionFields } from '../job-fields.ts';
+import type { JobRecord, SubmittedJob } from '../records.ts';
+import { chainFrom, firstOfChain, instanceNames } from './instance-reads.ts';
+import { instanceName, isInstanceName, nodeOfInstance } from './names.ts';
+
+/*
+ * A job with `per_node` never runs itself. It has an ordinary job for each node, whose definition is a copy of its own. An
+ * instance has a row in its job while its node matches.
+ */
+
+export interface Edit {
+  readonly nowMs: WallMs;
+  readonly index: LogIndex;
+  readonly out: Change[];
+}
+
+/** Returns the job that somebody would write for this node. If the node doesn't match, the job is never due. */
+export function instanceOf(job: JobRecord, first: JobRecord, node: NodeName, isMatched: boolean): SubmittedJob {
+  const parentJob = job.parentJob === '' ? '' : instanceName(job.parentJob, node);
+  const isIdle = !isMatched && job.notify !== null;
+  return {
+    ...job,
+    name: instanceName(job.name, node),
+    schedule: isMatched || parentJob !== '' ? job.schedule : '@manually',
+    tags: { ...first.tags, ...bindingOf(node) },
+    parentJob,
+    after: job.after && { ...job.after, jobs: [parentJob] },
+    notify: isIdle ? { ...job.notify, overdueAfter: null, doneBy: null } : job.notify,
+    latestOnly: job.latestOnly ?? true,
+    perNode: null,
+    ...unused,
+  };
+}
+
+const unused = {
+  id: '',
+  successCount: 0,
+  errorCount: 0,
+  lastSuccess: null,
+  lastError: null,
+  status: '',
+  next: ZERO_INSTANT,
+  dependentJobs: null,
+} as const;
+
+const isSameValue = (a: unknown, b: unknown): boolean =>
+  a === b || (typeof a === 'object' && JSON.stringify(a) === JSON.stringify(b));
+
+/** Creates an instance, or updates it if it differs from its job. */
+function saveInstance(ledger: Ledger, job: JobRecord, first: JobRecord, node: NodeName, edit: Edit): void {
+  const isMatched = ledger.nodeRows.row(job.name, node) !== undefined;
+  const wanted = instanceOf(job, first, node, isMatched);
+  const stored = ledger.job(wanted.name);
+  if (stored !== undefined && definitionFields.every(({ property }) => isSameValue(stored[property], wanted[property])))
+    return;
+  // The ID stays the same if the deletion of the job is undone, so that the instance gets its work back.
+  const jobId = instanceName(ledger.idOf(job.name), node);
+  const hasSavedWork = stored === undefined && hasDeletedWork(ledger, wanted.name, jobId);
+  if (stored === undefined) ledger.overlay.table('jobIds').put(wanted.name, jobId);
+  // With `H`, the instance is due at another time than its job. Its first launch stores that time.
+  const next = isMatched ? job.next : null;
+  applySetJob(ledger, { nowMs: edit.nowMs, job: wanted, next, ...(hasSavedWork && { jobId }) }, edit.out, edit.index);
+  const saved = ledger.job(wanted.name);
+  if (saved !== undefined && stored !== undefined && saved.movedUntilMs !== job.movedUntilMs)
+    ledger.putJob({ ...saved, movedUntilMs: job.movedUntilMs });
+  if (saved !== undefined && stored !== undefined) endStaleAlarms(ledger, saved, edit.nowMs);
+}
+
+function hasDeletedWork({ overlay }: Ledger, name: JobName, jobId: string): boolean {
+  let isFound = false;
+  overlay.table('deletedWork').visit(`${name}\0${jobId}\0`, () => {
+    isFound = true;
+    return false;
+  });
+  return isFound;
+}
+
+const nodesOf = (ledger: Ledger, job: string): readonly NodeName[] =>
+  instanceNames(ledger.reads, job as JobName).map(nodeOfInstance);
+
+/** Returns the nodes on which a new job gets an instance at once: those of its parent, and those that it had before its deletion. */
+function firstNodesOf(ledger: Ledger, job: JobRecord): readonly NodeName[] {
+  if (job.parentJob !== '') return nodesOf(ledger, job.parentJob);
+  const nodes = new Set(ledger.nodeRows.rows(job.name).map(({ node }) => node));
+  const ownId = `\0${instanceName(ledger.idOf(job.name), '')}`;
+  ledger.overlay.table('deletedWork').visit(instanceName(job.name, ''), (key, piece) => {
+    if (key.includes(ownId)) nodes.add(nodeOfInstance(piece.job));
+    return true;
+  });
+  return [...nodes];
+}
+
+/** A child runs on the nodes that its parent matches. */
+function copyRows({ nodeRows }: Ledger, child: JobRecord): void {
+  const matched = new Set(nodeRows.rows(child.parentJob as JobName).map(({ node }) => node));
+  for (const { node } of nodeRows.rows(child.name)) if (!matched.has(node)) nodeRows.delete(child.name, node);
+  for (const node of matched)
+    if (nodeRows.row(child.name, node) === undefined) nodeRows.put(child.name, emptyRow(node));
+}
+
+/**
+ * Passes the edits among the changes from position `first` on to the instances, within the same command. `isRestore`: the
+ * instances follow in the backup, with their history.
+ */
+export function updateInstances(ledger: Ledger, first: number, edit: Edit, isRestore: boolean): void {
+  const { out } = edit;
+  for (let [at, end] = [first, out.length]; at < end; at += 1) {
+    const change = out[at];
+    if (change?.type !== 'jobSet' || isInstanceName(change.schedule.name)) continue;
+    const job = ledger.job(change.schedule.name);
+    if (job?.perNode !== true) continue;
+    const root = firstOfChain(ledger, job);
+    if (!isRestore && nodesOf(ledger, job.name).length === 0) {
+      if (job !== root) copyRows(ledger, job);
+      for (const node of firstNodesOf(ledger, job)) saveInstance(ledger, job, root, node, edit);
+      continue;
+    }
+    for (const step of job === root ? chainFrom(ledger, job) : [job])
+      for (const node of nodesOf(ledger, step.name)) saveInstance(ledger, step, root, node, edit);
+  }
+}
+
+/** What the leader has found out about the nodes of a job. */
+export interface NodeChanges {
+  readonly matched: readonly NodeName[];
+  readonly unmatched: readonly NodeName[];
+  readonly removed: readonly NodeName[];
+}
+
+/** Changes the instances of a whole chain, so that none of them lacks its parent. */
+export function matchInstances(ledger: Ledger, job: JobRecord, nodes: NodeChanges, edit: Edit): void {
+  const root = firstOfChain(ledger, job);
+  const chain = chainFrom(ledger, root);
+  for (const step of chain) {
+    const { name } = step;
+    for (const node of nodes.matched) {
+      if (ledger.nodeRows.row(name, node) === undefined) ledger.nodeRows.put(name, emptyRow(node));
+      saveInstance(ledger, step, root, node, edit);
+    }
+    const gone = [...nodes.unmatched, ...nodes.removed];
+    dropRows(ledger, name, gone, edit.nowMs);
+    relieveJob(ledger, name, { goneNodes: gone }, edit.nowMs);
+    for (const node of nodes.unmatched)
+      if (ledger.job(instanceName(name, node)) !== undefined) saveInstance(ledger, step, root, node, edit);
+  }
+  for (const step of chain.toReversed())
+    for (const node of nodes.removed) applyDeleteJob(ledger, instanceName(step.name, node), 'forgotten', edit.out);
+}
+
+/** Called when a node was removed. */
+export function removeInstancesOn(ledger: Ledger, node: NodeName, edit: Edit): void {
+  const names: JobName[] = [];
+  ledger.overlay.table('perNodeJobs').visit('', (name) => names.push(name as JobName) > 0);
+  for (const job of names.flatMap((name) => ledger.job(name) ?? []))
+    if (job.parentJob === '' && ledger.job(instanceName(job.name, node)) !== undefined)
+      matchInstances(ledger, job, { matched: [], unmatched: [], removed: [node] }, edit);
+}

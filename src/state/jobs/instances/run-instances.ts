@@ -1,0 +1,53 @@
+import { type JobName, type NodeName, stamp, type WallNs, wallMsOf } from '../../../common/units.ts';
+import { later, listOf, long, record, type Static, text } from '../../../encoding/shapes.ts';
+import type { Change } from '../../machine/changes.ts';
+import { type CommandResult, refused } from '../../machine/command-results.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { beginRerun } from '../../reruns/apply-rerun.ts';
+import type { PlannedStep } from '../../reruns/records.ts';
+import { checkRequestedRun, refusalOf } from '../../runs/check-run.ts';
+import { forRequest } from '../../runs/purposes.ts';
+import { because } from '../../runs/reasons.ts';
+import { runInput } from '../../runs/records.ts';
+import { findRunOfKey, reusedKeyMessage, storeRunKey } from '../../runs/run-keys.ts';
+import { instanceName } from './names.ts';
+
+export const runInstancesFields = record({
+  nowNs: long<WallNs>(),
+  name: text<JobName>(),
+  /** Undefined for all nodes that match. */
+  nodes: later(listOf(text<NodeName>())),
+  input: later(runInput),
+  /** The client's `Idempotency-Key`. */
+  key: later(text()),
+});
+
+/** Runs a job with `per_node` now, as one rerun with a step for each instance. The stamp in the result is the ID of that rerun. */
+export function applyRunInstances(
+  ledger: Ledger,
+  command: Static<typeof runInstancesFields>,
+  out: Change[],
+): CommandResult {
+  const { name, nowNs, input, key } = command;
+  const nowMs = wallMsOf(nowNs);
+  const known = key === undefined ? null : findRunOfKey(ledger.overlay, name, key, input, nowMs);
+  if (known === 'reused') return refused('run_invalid', reusedKeyMessage);
+  if (known !== null) return { type: 'launched', runStamp: known };
+  const job = ledger.job(name);
+  if (job?.perNode !== true) return refusalOf(name, because('job_missing', name));
+  if (job.disabled) return refusalOf(name, because('job_disabled', name));
+  const chosen = command.nodes && new Set(command.nodes);
+  const nodes = ledger.nodeRows.rows(name).flatMap(({ node }) => (chosen?.has(node) === false ? [] : node));
+  const [first] = nodes;
+  if (first === undefined) return refusalOf(name, because('no_targets', name));
+  const checked = checkRequestedRun(ledger, instanceName(name, first), input);
+  if (!checked.ok) return checked.refusal;
+  const purpose = forRequest(nowMs, ledger.allotStamp(nowNs), key);
+  const steps = nodes.map(
+    (node): PlannedStep => ({ job: instanceName(name, node), scheduledAtMs: nowMs, cause: null, after: [], purpose }),
+  );
+  const given = { kind: 'nodes', who: ledger.requester, atOnce: steps.length, input: input ?? { params: {} } } as const;
+  const runStamp = stamp(BigInt(beginRerun(ledger, given, steps, nowNs, out).id));
+  if (key !== undefined) storeRunKey(ledger.overlay, name, key, { runStamp, input, nowMs });
+  return { type: 'launched', runStamp };
+}
