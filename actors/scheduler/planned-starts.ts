@@ -5,7 +5,7 @@ import { parseListKey, planLists, readPlan } from '../../src/state/runs/plan-led
 import type { PlannedRunRef } from '../../src/state/runs/records.ts';
 
 const limits = {
-  /** Number of planned runs that one command starts, so that it takes only some milliseconds. */
+  /** Number of planned runs that one command starts, and of their retries, so that it takes only some milliseconds. */
   plannedRunsPerStart: 200,
 } as const;
 
@@ -34,18 +34,22 @@ export class PlannedStarts {
     this.#reader.refresh();
     const due: PlannedRunRef[] = [];
     let nextInMs: number = READ_INTERVAL_MS;
-    this.#reader.scan('planIndex', planLists.due, (key) => {
-      const ref = parseListKey(key);
-      if (ref.atMs > reachedMs) {
-        if (ref.atMs > nowMs) nextInMs = ref.atMs - nowMs;
-        return false;
-      }
-      const run = readPlan(this.#reader, ref);
-      if (run === undefined || due.push({ atMs: ref.atMs, job: run.job, id: ref.id }) < limits.plannedRunsPerStart)
-        return true;
-      nextInMs = BATCH_INTERVAL_MS;
-      return false;
-    });
+    // Each list gets its share, so that new runs don't wait behind a million retries.
+    for (const list of [planLists.due, planLists.retries]) {
+      let left: number = limits.plannedRunsPerStart;
+      this.#reader.scan('planIndex', list, (key) => {
+        const ref = parseListKey(key);
+        if (ref.atMs > reachedMs) {
+          if (ref.atMs > nowMs) nextInMs = Math.min(nextInMs, ref.atMs - nowMs);
+          return false;
+        }
+        const run = readPlan(this.#reader, ref);
+        if (run !== undefined) due.push({ atMs: ref.atMs, job: run.job, id: ref.id });
+        left -= 1;
+        if (left === 0) nextInMs = Math.min(nextInMs, BATCH_INTERVAL_MS);
+        return left > 0;
+      });
+    }
     this.#readAtMs = monoMs(atMs + Math.min(READ_INTERVAL_MS, nextInMs));
     if (due.length === 0) return null;
     return {

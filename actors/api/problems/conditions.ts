@@ -28,7 +28,9 @@ import { problemLimits } from '../../../src/state/problems/limits.ts';
 import type { JobCondition, ProblemCause } from '../../../src/state/problems/records.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import type { HeldRun } from '../../../src/state/runs/held-runs.ts';
+import { runLimits } from '../../../src/state/runs/limits.ts';
 import { workingSinceMs } from '../../../src/state/runs/outside-progress.ts';
+import { longestWaiting } from '../../../src/state/runs/planned-runs.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { CrontabJobs, findDeletedJobs } from '../crontabs/crontab-jobs.ts';
 import type { HostCrontabs } from '../crontabs/host-crontabs.ts';
@@ -83,6 +85,7 @@ export function findConditions(
             const search = new ConditionSearch(sources);
             yield* search.addUnstarted(unstarted);
             yield* search.addCrontabLines(index);
+            search.addOverduePlans();
             search.addKeptSlots(executions);
             search.addBlocked();
             search.addSlow(executions, new Set(failing));
@@ -133,6 +136,18 @@ class ConditionSearch {
         explanation: reason,
         ...(awaitsNode && { awaitsNode }),
       });
+    }
+  }
+
+  /** Adds jobs whose planned runs wait for a place among their unfinished runs, however many these are. */
+  addOverduePlans(): void {
+    const { state, nowMs } = this.#services;
+    for (const { job: name, plan } of longestWaiting(state)) {
+      const job = nowMs() - plan.startsAtMs > changeLimits.lateNotificationThresholdMs ? state.job(name) : undefined;
+      if (job === undefined) continue;
+      const explanation = `its planned runs are overdue, because ${runLimits.queuedExecutionsPerJob} earlier runs haven't ended`;
+      const condition = { state: 'late', sinceMs: plan.startsAtMs, explanation } as const;
+      this.#add(job, causeOf('not_started', { explanation }, jobOfInstance(name)), condition);
     }
   }
 
@@ -270,8 +285,11 @@ class ConditionSearch {
       const noTime = hasExpired ? 'it expired before its first run' : 'its schedule has no future due times';
       if (reason !== null)
         this.#add(job, causeOfMissingNode(job, reason.title), { state: 'never_runs', explanation: reason.text });
-      else if (lacks === 'dueTime')
-        this.#add(job, causeOf('no_next_run', { job: name }), { state: 'never_runs', explanation: noTime });
+      else if (lacks === 'dueTime') {
+        // An application with a slow queue can save hundreds of one-time jobs too late.
+        const cause = causeOf('no_next_run', { job: name }, /^@(at|after) /.test(job.schedule) ? '@at' : name);
+        this.#add(job, cause, { state: 'never_runs', explanation: noTime });
+      }
     }
   }
 

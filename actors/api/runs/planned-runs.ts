@@ -1,8 +1,9 @@
-import { runInSlices } from '../../../src/common/time-slices.ts';
+import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { instantOfMs, type JobName, jobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { goDurationMs } from '../../../src/encoding/go-text.ts';
 import {
   constant,
+  flag,
   listOf,
   objectOf,
   oneOf,
@@ -16,9 +17,11 @@ import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { isDotSegment } from '../../../src/state/jobs/params.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { JOBS_PER_SLICE } from '../../../src/state/runs/active-runs.ts';
 import { isSamePlan, otherTimeMessage } from '../../../src/state/runs/apply-planned-run.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
+import { isKeyFree } from '../../../src/state/runs/plan-ends.ts';
 import {
   findPlan,
   hasFailedToStart,
@@ -27,7 +30,14 @@ import {
   readPlan,
   recordOfPlan,
 } from '../../../src/state/runs/plan-ledger.ts';
-import { failedPlans, upcomingRefs } from '../../../src/state/runs/planned-runs.ts';
+import {
+  countUpcoming,
+  failedPlans,
+  isPosition,
+  plansWithPrefix,
+  type UpcomingRef,
+  upcomingRefs,
+} from '../../../src/state/runs/planned-runs.ts';
 import { forPlan } from '../../../src/state/runs/purposes.ts';
 import { because } from '../../../src/state/runs/reasons.ts';
 import { dueOutcomes, type PlannedRun } from '../../../src/state/runs/records.ts';
@@ -49,6 +59,8 @@ import { givenParams, inputOf, readRunKey } from './run-input.ts';
 const limits = {
   /** Maximum number of runs that are still planned on one page. */
   listedPlans: 1_000,
+  /** A run whose date and time have passed is accepted for this long, and starts at once, in ms. */
+  latePlanMs: 3_600_000,
 } as const;
 
 type Reads = Pick<Services, 'state' | 'rules'>;
@@ -62,7 +74,7 @@ const plannedRun = objectOf({
   by: { ...text, description: 'Name of the token that planned the run.' },
   state: {
     ...oneOf(['planned', 'not_run', 'cancelled', 'started']),
-    description: 'Lists only contain runs that are `planned` or `not_run`.',
+    description: 'Without `prefix`, lists only contain runs that are `planned` or `not_run`.',
   },
   reason: { ...text, description: 'Why the run could not start when it was due. Empty if it is still planned.' },
   ...perhapsExplained,
@@ -72,6 +84,7 @@ const plannedRun = objectOf({
     description: 'How the run has ended, or `succeeded` if a rerun has done its work.',
   }),
   ended_at: optional(time),
+  cursor: optional({ ...text, description: 'Only in lists: the value of `after` for the page that follows this run.' }),
   definition: {
     ...constant('at_start'),
     description: "The run uses the job's definition at the time when it starts, not the current one.",
@@ -82,13 +95,13 @@ const wish = objectOf({
   at: {
     ...text,
     description:
-      "A time in RFC 3339, or in the job's time zone: `22:00` for the next 10 p.m., or `2026-12-24 22:00`. Also a duration, such as `90m`.",
+      "A time in RFC 3339, or in the job's time zone: `22:00` for the next 10 p.m., or `2026-12-24 22:00`. Also a duration, such as `90m`. A date and time up to an hour ago mean now.",
     example: '"22:00"',
   },
   params: optional(givenParams),
 });
 
-function futureTime(services: Reads & Pick<Services, 'nowMs'>, job: JobRecord, at: string): WallMs {
+function startTime(services: Reads & Pick<Services, 'nowMs'>, job: JobRecord, at: string): WallMs {
   const nowMs = services.nowMs();
   const atMs =
     readLocalTime(at, zoneOfJob(services.rules, job), nowMs, 'next') ??
@@ -96,7 +109,10 @@ function futureTime(services: Reads & Pick<Services, 'nowMs'>, job: JobRecord, a
       'at',
       'at must be a time such as "22:00" or "2026-12-24 22:00" in the time zone of the job, "2026-12-24T22:00:00Z", or a duration such as "90m"',
     );
-  return atMs > nowMs ? atMs : reject('at', 'at must be in the future');
+  const mayHavePassed = /^\d{4}-/.test(at) && nowMs - atMs <= limits.latePlanMs;
+  return atMs > nowMs || mayHavePassed
+    ? atMs
+    : reject('at', 'at must be in the future, or a date and time that are at most an hour ago');
 }
 
 /** Whether a repeated request means the time of the stored run. That time may have passed by now. */
@@ -107,6 +123,18 @@ function isSameTime({ rules }: Reads, job: JobRecord, { plan, scheduledAtMs }: P
   return statedMs !== null && goDurationMs(at) === null && Math.abs(statedMs - scheduledAtMs) < 1_000;
 }
 
+function checkKey(key: string, name: string): void {
+  if (key.includes('/') || isDotSegment(key))
+    refuse('run_invalid', `${name} of a planned run becomes part of a path, so it can't contain /, or be "." or ".."`);
+}
+
+/** Returns the run that holds a key. If only its result is still stored, `reuse` lets a command take the key from it. */
+function holderOf({ state, nowMs }: Reads & Pick<Services, 'nowMs'>, job: JobRecord, key: string) {
+  const stored = key === '' ? undefined : findPlan(state, job.name, key);
+  const isFree = stored?.plan.isApart === true && isKeyFree(state, job, stored, nowMs());
+  return { stored, known: isFree ? undefined : stored, reuse: isFree ? { nowMs: nowMs() } : {} };
+}
+
 const planRun = route('POST /v1/jobs/:job/planned-runs', {
   id: 'planRun',
   summary: 'Run a job once at a later time.',
@@ -115,7 +143,7 @@ const planRun = route('POST /v1/jobs/:job/planned-runs', {
     {
       name: 'Idempotency-Key',
       description:
-        'Your own id for the run. Until a day after the run has ended, a request with the same key plans no second run, and returns the first one.',
+        'Your own id for the run. Until a day after the run is settled, a request with the same key plans no second run, and returns the first one.',
       schema: text,
     },
   ],
@@ -126,23 +154,19 @@ const planRun = route('POST /v1/jobs/:job/planned-runs', {
   handle({ path, body: { at, params }, caller, call }, services: Reads & Pick<Services, 'nowMs' | 'uuid' | 'writes'>) {
     const job = findJobOrInstance(services, path.job);
     const key = readRunKey(call);
-    if (key.includes('/') || isDotSegment(key))
-      refuse(
-        'run_invalid',
-        `the Idempotency-Key of a planned run becomes part of a path, so it can't contain /, or be "." or ".."`,
-      );
+    checkKey(key, 'the Idempotency-Key');
     const input = inputOf(params) ?? null;
     // The time of a repeated request may have passed, and its job may be disabled by now.
-    const known = key === '' ? undefined : findPlan(services.state, job.name, key);
+    const { known, reuse } = holderOf(services, job, key);
     if (known !== undefined && !isSameTime(services, job, known, at)) refuse('run_invalid', otherTimeMessage);
     if (known !== undefined)
       return isSamePlan(known, input) ? plannedRunJson(services, known) : refuse('run_invalid', reusedKeyMessage);
-    const atMs = futureTime(services, job, at);
+    const atMs = startTime(services, job, at);
     const id = key || services.uuid().replaceAll('-', '').slice(-16);
     const run: PlannedRun = { id, job: job.name, atMs, input, by: caller?.name ?? '', failure: '' };
     return propose(
       services.writes,
-      { type: 'planRun', run, ...(key === '' ? {} : { hasKey: true, timeText: at }) },
+      { type: 'planRun', run, ...(key === '' ? {} : { hasKey: true, timeText: at }), ...reuse },
       () => plannedRunJson(services, findPlan(services.state, job.name, id) ?? recordOfPlan(run, '')),
     );
   },
@@ -150,8 +174,14 @@ const planRun = route('POST /v1/jobs/:job/planned-runs', {
 
 const setPlannedRun = route('PUT /v1/jobs/:job/planned-runs/:run', {
   id: 'setPlannedRun',
-  summary: "Move a run that hasn't started, or plan it again after it was cancelled or missed. It keeps its id.",
+  summary: 'Move a run, or plan it again after it was cancelled, was missed or has failed. It keeps its id.',
   access: 'runner of the job',
+  query: {
+    create: {
+      ...flag,
+      description: 'Plans the run if there is none with this id. Repeating the request changes nothing.',
+    },
+  },
   body: wish,
   invalid: 'run_invalid',
   answers: { 200: ['The planned run. Without `params`, it keeps its parameters.', plannedRun] },
@@ -164,20 +194,43 @@ const setPlannedRun = route('PUT /v1/jobs/:job/planned-runs/:run', {
     'servers_too_old',
     ...writeCodes,
   ],
-  handle({ path, body: { at, params }, caller }, services: Reads & Pick<Services, 'nowMs' | 'writes'>) {
+  handle({ path, query, body: { at, params }, caller }, services: Reads & Pick<Services, 'nowMs' | 'writes'>) {
     const job = findJobOrInstance(services, path.job);
-    const known = planIn(services, path);
-    const input = params === undefined ? (known.input ?? null) : (inputOf(params) ?? null);
-    const atMs = futureTime(services, job, at);
-    const run: PlannedRun = { id: known.plan.id, job: job.name, atMs, input, by: caller?.name ?? '', failure: '' };
-    return propose(services.writes, { type: 'setPlannedRun', run, timeText: at }, () =>
+    const creates = query.create === true;
+    if (creates && !isRunKey(path.run))
+      refuse('run_invalid', 'the id of a planned run must consist of 1 to 255 printable ASCII characters');
+    if (creates) checkKey(path.run, 'the id');
+    else planIn(services, path);
+    const { stored, known, reuse } = holderOf(services, job, path.run);
+    const input = params === undefined ? storedInput(creates ? known : stored) : (inputOf(params) ?? null);
+    const hasStarted = known !== undefined && known.runStamp !== 0n;
+    // The time of a repeated request may have passed long ago.
+    if (creates && hasStarted && isSameTime(services, job, known, at) && isSamePlan(known, input))
+      return plannedRunJson(services, known);
+    const atMs = startTime(services, job, at);
+    const run: PlannedRun = { id: path.run, job: job.name, atMs, input, by: caller?.name ?? '', failure: '' };
+    return propose(services.writes, { type: 'setPlannedRun', run, timeText: at, ...reuse }, () =>
       plannedRunJson(services, planIn(services, path)),
     );
   },
 });
 
+const storedInput = (run: PlannedRecord | undefined): PlannedRun['input'] =>
+  run?.input === undefined ? null : { params: run.input.params };
+
+const after = {
+  ...text,
+  description:
+    'The `cursor` of the last run of the previous page. Unlike `_start`, it skips nothing if runs have gone since.',
+};
+const prefix = {
+  ...text,
+  description: 'Only runs whose ids begin with this text, sorted by id, whatever their state is.',
+};
+
 const listQuery = {
   ...page,
+  after,
   from: { ...text, description: 'Only runs that are still planned, for this time in RFC 3339 or later.' },
 };
 const listAnswers = {
@@ -191,12 +244,59 @@ const listPlannedRunsOfJob = route('GET /v1/jobs/:job/planned-runs', {
   id: 'getPlannedRunsByJob',
   summary: 'List the planned runs of a job.',
   access: 'viewer of the job',
-  query: listQuery,
+  query: { ...listQuery, prefix },
   answers: listAnswers,
   errors: ['job_not_found', 'query_invalid'],
   handle({ path, query }, services: Listing) {
     const { name } = findJobOrInstance(services, path.job);
-    return listRuns(services, name, query, ({ job }) => job === name);
+    if (query.prefix === undefined) return listRuns(services, name, query, ({ job }) => job === name);
+    if (query.from !== undefined || query._start !== undefined)
+      reject('prefix', '`prefix` cannot be combined with `from` or `_start`: use `after` for the next page');
+    return withPrefix(services, name, query, query._end).map((run) => listedByKey(services, run));
+  },
+});
+
+function withPrefix(
+  { state }: Reads,
+  job: JobName,
+  { prefix = '', after = '' }: { readonly prefix: string | undefined; readonly after: string | undefined },
+  most: number = limits.listedPlans,
+): readonly PlannedRecord[] {
+  // An application that has lost the number of its customer must not cancel the runs of all others.
+  if (!isRunKey(prefix)) reject('prefix', '`prefix` must be the beginning of an id, and must not be empty');
+  if (after !== '' && !isRunKey(after)) reject('after', badCursor);
+  return plansWithPrefix(state, job, { prefix, after, limit: Math.min(most, limits.listedPlans) });
+}
+
+const badCursor = '`after` must be the `cursor` of a run from the previous page';
+
+const listedByKey = (services: Reads, run: PlannedRecord) => ({
+  ...plannedRunJson(services, run),
+  cursor: run.plan.id,
+});
+
+const cancelPlannedRuns = route('DELETE /v1/jobs/:job/planned-runs', {
+  id: 'cancelPlannedRuns',
+  summary: 'Cancel the planned runs whose ids begin with a text, such as those of one customer.',
+  access: 'runner of the job',
+  query: {
+    prefix: { ...prefix, description: 'The beginning of the ids. It is required, and must not be empty.' },
+    after,
+  },
+  answers: {
+    200: [
+      `The next ${limits.listedPlans} runs with this prefix. Those that are running or have succeeded aren't \`cancelled\`. Repeat the request with \`after\` until the list is empty.`,
+      listOf(plannedRun),
+    ],
+  },
+  errors: ['job_not_found', 'query_invalid', 'servers_too_old', ...writeCodes],
+  handle({ path, query }, services: Reads & Pick<Services, 'writes'>) {
+    const { name: job } = findJobOrInstance(services, path.job);
+    const runs = withPrefix(services, job, query);
+    if (runs.length === 0) return [];
+    return propose(services.writes, { type: 'cancelPlannedRuns', job, ids: runs.map(({ plan }) => plan.id) }, () =>
+      runs.map((run) => listedByKey(services, findPlan(services.state, job, run.plan.id) ?? run)),
+    );
   },
 });
 
@@ -216,31 +316,73 @@ const RUNS_PER_SLICE = 2_000;
 function listRuns(
   services: Listing,
   job: JobName | null,
-  { from, _start: start = 0, _end: end = Number.POSITIVE_INFINITY }: QueryValues<typeof listQuery>,
+  { from, after: cursor, _start: start = 0, _end: end = Number.POSITIVE_INFINITY }: QueryValues<typeof listQuery>,
   isWanted: (run: PlannedRecord) => boolean,
 ): Reply<readonly ValueOf<typeof plannedRun>[]> {
   const { state, after } = services;
   const fromMs = from === undefined ? 0 : Date.parse(from);
   if (!(fromMs >= 0)) reject('from', '`from` must be a time such as 2026-12-24T22:00:00Z');
-  const failed =
-    from === undefined ? failedPlans(state).filter((run) => isWanted(run) && !isSettled(services, run)) : [];
+  const position = cursor === undefined ? '' : readCursor(cursor);
+  const isFirst = from === undefined && cursor === undefined;
+  const failed = isFirst ? failedPlans(state).filter((run) => isWanted(run) && !isSettled(services, run)) : [];
+  // Only the number of all runs is stored, so those from a time on have to be counted.
+  const countsEach = from !== undefined && cursor === undefined;
   function* read() {
-    const runs = failed.slice(start, end);
-    const lastEnd = Math.min(end, Math.max(start, failed.length) + limits.listedPlans);
-    const wantedJobs = new Map<string, boolean>();
-    let [total, seen] = [failed.length, 0];
-    for (const ref of upcomingRefs(state, job, fromMs)) {
-      const isOnPage = total >= start && total < lastEnd;
-      const run = isOnPage || !wantedJobs.has(ref.jobId) ? readPlan(state, ref) : undefined;
-      if (run !== undefined) wantedJobs.set(ref.jobId, isWanted(run));
-      if (wantedJobs.get(ref.jobId) === true) total += 1;
-      if (run !== undefined && isOnPage && isWanted(run)) runs.push(run);
-      seen += 1;
-      if (seen % RUNS_PER_SLICE === 0) yield;
-    }
-    return { shown: runs.map((run) => plannedRunJson(services, run)), total };
+    const skipped = Math.max(0, start - failed.length);
+    const page = { skipped, end: Math.min(end - failed.length, skipped + limits.listedPlans), countsEach };
+    const { runs, counted } = yield* readPage(state, upcomingRefs(state, job, fromMs, position), page, isWanted);
+    const shown = [
+      ...failed.slice(start, end).map((run) => plannedRunJson(services, run)),
+      ...runs.map(([run, ref]) => ({ ...plannedRunJson(services, run), cursor: cursorOf(ref) })),
+    ];
+    return { shown, total: failed.length + (countsEach ? counted : yield* countWanted(state, job, isWanted)) };
   }
   return ({ answer }) => runInSlices(read(), after, ({ shown, total }) => answer(shown, { total }));
+}
+
+/** Only reads the records of the runs on the page, and of one run of each job. */
+function* readPage(
+  state: Reads['state'],
+  refs: Iterable<UpcomingRef>,
+  { skipped, end, countsEach }: { readonly skipped: number; readonly end: number; readonly countsEach: boolean },
+  isWanted: (run: PlannedRecord) => boolean,
+) {
+  const runs: (readonly [PlannedRecord, UpcomingRef])[] = [];
+  const wantedJobs = new Map<string, boolean>();
+  let [counted, seen] = [0, 0];
+  for (const ref of refs) {
+    if (counted >= end && !countsEach) break;
+    seen += 1;
+    if (seen % RUNS_PER_SLICE === 0) yield;
+    const isOnPage = counted >= skipped && counted < end && wantedJobs.get(ref.jobId) !== false;
+    const run = isOnPage || !wantedJobs.has(ref.jobId) ? readPlan(state, ref) : undefined;
+    if (run !== undefined) wantedJobs.set(ref.jobId, isWanted(run));
+    if (wantedJobs.get(ref.jobId) !== true || run?.plan.retry !== undefined) continue;
+    counted += 1;
+    if (run !== undefined && isOnPage) runs.push([run, ref]);
+  }
+  return { runs, counted };
+}
+
+function* countWanted(
+  state: Reads['state'],
+  job: JobName | null,
+  isWanted: (run: PlannedRecord) => boolean,
+): TimeSliced<number> {
+  let [total, jobs] = [0, 0];
+  for (const [first, count] of countUpcoming(state, job)) {
+    if (isWanted(first)) total += count;
+    jobs += 1;
+    if (jobs % JOBS_PER_SLICE === 0) yield;
+  }
+  return total;
+}
+
+const cursorOf = ({ position }: UpcomingRef): string => Buffer.from(position).toString('base64url');
+
+function readCursor(cursor: string): string {
+  const position = Buffer.from(cursor, 'base64url').toString();
+  return isPosition(position) ? position : reject('after', badCursor);
 }
 
 /** Also finds the runs of a deleted job, so that their callers learn why they don't start. */
@@ -257,7 +399,7 @@ function planIn({ state }: Reads, path: { readonly job: string; readonly run: st
 const getPlannedRun = route('GET /v1/jobs/:job/planned-runs/:run', {
   id: 'getPlannedRun',
   summary:
-    'Get a planned run with its result. It is stored until a day after the run, whatever the retention of the job is.',
+    'Get a planned run with its result. It is stored until a day after the run is settled, or for `retention.age` if that is longer.',
   access: 'viewer of the job',
   answers: { 200: ['The run.', plannedRun] },
   errors: ['planned_run_not_found'],
@@ -266,7 +408,7 @@ const getPlannedRun = route('GET /v1/jobs/:job/planned-runs/:run', {
 
 const cancelPlannedRun = route('DELETE /v1/jobs/:job/planned-runs/:run', {
   id: 'cancelPlannedRun',
-  summary: 'Cancel a planned run.',
+  summary: 'Cancel a planned run, its waiting retry, or its repetition after a failure.',
   access: 'runner of the job',
   answers: { 200: ['The cancelled run.', plannedRun] },
   errors: ['planned_run_not_found', 'planned_run_started', 'servers_too_old', ...writeCodes],
@@ -282,12 +424,15 @@ const cancelPlannedRun = route('DELETE /v1/jobs/:job/planned-runs/:run', {
 
 /** Whether a rerun has done the work of a planned run that had failed or couldn't start. */
 function isRepaired({ state, rules }: Reads, { job, result, scheduledAtMs, runStamp, plan }: PlannedRecord): boolean {
+  // The own record of a run already has the result of its rerun.
+  if (plan.isApart === true || plan.settledMs !== undefined) return false;
   const stored = isFailedResult(result) || result === 'missed' ? state.job(job) : undefined;
   if (stored === undefined || findUnrepeated(state, stored, forPlan(scheduledAtMs, plan)) !== undefined) return false;
   return new StoredOutcomes(state, job, rules).isRepeated(scheduledAtMs, runStamp || undefined);
 }
 
 function isSettled(services: Reads, run: PlannedRecord): boolean {
+  if (run.plan.settledMs !== undefined) return true;
   const { state, rules } = services;
   const stored = state.job(run.job);
   if (stored === undefined || findUnrepeated(state, stored, forPlan(run.scheduledAtMs, run.plan)) !== undefined)
@@ -332,4 +477,5 @@ export const plannedRunRoutes = [
   listPlannedRuns,
   getPlannedRun,
   cancelPlannedRun,
+  cancelPlannedRuns,
 ];

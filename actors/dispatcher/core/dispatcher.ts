@@ -263,6 +263,7 @@ export class DispatcherCore {
     for (const change of changes) {
       if (change.type === 'executionOpened') this.#opened(now, change.start, out);
       else if (change.type === 'workOpened') this.#placement.workOpened(now, change);
+      else if (change.type === 'workSetAside') this.#placement.workPlaced(now, change.stamp);
       else if (change.type === 'executionEnded') {
         const node = this.#executions.ended(change.id, change.outcome);
         if (node !== null) addTo(ended, node, change.id);

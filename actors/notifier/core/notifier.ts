@@ -289,6 +289,7 @@ export class NotifierCore {
       case 'jobRenamed':
       case 'jobSet':
       case 'workOpened':
+      case 'workSetAside':
       case 'executionStopping':
       case 'executionWaiting':
       case 'launchBegan':

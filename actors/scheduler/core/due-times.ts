@@ -16,7 +16,7 @@ import { nextDueMs } from '../../../src/schedule/schedule.ts';
 import type { ZoneTable } from '../../../src/schedule/zone-table.ts';
 import type { CatchupPolicy } from '../../../src/state/jobs/records.ts';
 import type { MissedItem } from '../../../src/state/runs/command-fields.ts';
-import { defaultWindowMs, lateLaunches } from '../../../src/state/schedules/catchup.ts';
+import { defaultWindowMs, lastWindowMs, lateLaunches } from '../../../src/state/schedules/catchup.ts';
 import type { CatchupWindow } from '../../../src/state/settings/records.ts';
 
 export const limits = {
@@ -286,8 +286,10 @@ export function planDue(
   if (fromMs < earliestMs && catchup === null && bounds.catchupWindow === 'half_interval') {
     // The windows of all other due times have ended before the latest one.
     const latestMs = lastDueMs(of, afterMs, untilMs) ?? fromMs;
-    const gapMs = (nextDueMs(of.schedule, latestMs, of.anchorMs) ?? latestMs) - latestMs;
-    if (nowMs - latestMs <= defaultWindowMs(gapMs)) earliestMs = Math.min(earliestMs, latestMs);
+    const nextMs = nextDueMs(of.schedule, latestMs, of.anchorMs);
+    const graceMs = of.schedule.type === 'at' ? of.schedule.graceMs : 0;
+    const ownWindowMs = nextMs === null ? lastWindowMs(graceMs) : defaultWindowMs(nextMs - latestMs);
+    if (nowMs - latestMs <= ownWindowMs) earliestMs = Math.min(earliestMs, latestMs);
   }
   const sinceMs = wallMs(Math.max(afterMs, earliestMs - 1, bounds.unknownUntilMs ?? 0));
   const lastMs = first.length > cap ? lastRunMs(of, bounds, sinceMs, untilMs) : untilMs;

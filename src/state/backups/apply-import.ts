@@ -20,6 +20,7 @@ import { restoreAcknowledgement } from '../problems/acknowledgements.ts';
 import { recordPastTroubles } from '../problems/past-troubles.ts';
 import { storeAbsence } from '../runs/absences.ts';
 import { dropSurplus } from '../runs/history/retention.ts';
+import { planEnded } from '../runs/plan-ends.ts';
 import { findPlan, type PlanLedger, type PlannedRecord, recordOfPlan, withoutStart } from '../runs/plan-ledger.ts';
 import { because } from '../runs/reasons.ts';
 import type { Run } from '../runs/records.ts';
@@ -272,6 +273,10 @@ function importRun(ledger: Ledger, nowMs: WallMs, given: Run): void {
     importAbsence(ledger, fields);
     return;
   }
+  if (plan?.isApart === true) {
+    importOwnRecord(ledger, nowMs, { ...fields, plan: { ...plan, jobId } });
+    return;
+  }
   const isNewPlan = plan !== undefined && findPlan(runs.plans.reads, given.job, plan.id) === undefined;
   const planned = isNewPlan ? { ...fields, plan: { ...plan, jobId } } : undefined;
   const stored = runs.get(given);
@@ -286,13 +291,24 @@ function importRun(ledger: Ledger, nowMs: WallMs, given: Run): void {
   runs.put(planned === undefined ? run : { ...run, plan: planned.plan });
   if (planned === undefined) return;
   runs.plans.begun(planned);
-  runs.plans.ended({ ...run, plan: planned.plan });
+  planEnded(ledger, { ...run, plan: planned.plan });
+}
+
+/** The record among the runs of the job may have been restored first. Only this one says whether the run is settled. */
+function importOwnRecord(ledger: Ledger, nowMs: WallMs, run: PlannedRecord): void {
+  const { plans } = ledger.runs;
+  const known = findPlan(plans.reads, run.job, run.plan.id);
+  const isOutdated = known?.runStamp === run.runStamp && known.plan.settledMs === undefined && run.plan.settledMs;
+  if (known !== undefined && !isOutdated) return;
+  ledger.raiseLastStamp(run.plan.retry?.stamp ?? run.runStamp);
+  importPlan(plans, nowMs, run);
 }
 
 /** A run whose time has passed doesn't start, because the old cluster may have started it after the backup. */
 function importPlan(plans: PlanLedger, nowMs: WallMs, run: PlannedRecord): void {
   if (run.result !== null) plans.addEnded(run);
   else if (run.runStamp === 0n && run.scheduledAtMs > nowMs) plans.add(run);
+  else if (run.plan.retry !== undefined && run.plan.startsAtMs > nowMs) plans.add(run);
   else plans.addEnded(withoutStart({ ...run, succeeded: 0, failed: 0 }, because('passed_before_restore'), nowMs));
 }
 

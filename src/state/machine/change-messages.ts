@@ -38,6 +38,7 @@ const internalChanges = [
   'rolledBack',
   'duePassed',
   'executionDetached',
+  'workSetAside',
 ] as const;
 type ObservedChange = Exclude<Change, { type: (typeof internalChanges)[number] }>;
 

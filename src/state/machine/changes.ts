@@ -180,6 +180,8 @@ export interface ExecutionStart extends Static<typeof startFields> {
   readonly startedAs?: JobName;
   /** See `RunInput.delivery`. It isn't sent either. */
   readonly delivery?: string;
+  /** See `RunInput.isData`. It isn't sent either. */
+  readonly isData?: true;
   /** Whether other jobs wait for the result. It isn't sent either. */
   readonly hasChildren?: true;
 }
@@ -321,6 +323,8 @@ export type Change =
       /** Whether it is the run of a heartbeat, which may begin before the scheduler has launched its due time. */
       readonly isPinged?: true;
     }
+  /** A waiting attempt is only stored in the record of its planned run, until it is due. */
+  | { readonly type: 'workSetAside'; readonly stamp: Stamp }
   /** A due time of a heartbeat is recorded, without a new run. */
   | { readonly type: 'duePassed'; readonly job: JobName }
   /** The node has done its part, but the attempt goes on until the application reports its result. */

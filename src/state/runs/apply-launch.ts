@@ -13,6 +13,7 @@ import { catchupOf } from '../inbound/grace.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release011Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import { type Ledger, raiseHighWater } from '../machine/ledger.ts';
 import { dropPassedRanges } from '../schedules/apply-rewind.ts';
@@ -87,7 +88,9 @@ function missOne(ledger: Ledger, item: MissedItem, nowNs: WallNs, out: Change[])
     return;
   }
   const nextMs = nextDueMsOf(job, item);
-  const catchup = catchupOf(job) ?? defaultCatchup(job, ledger.timezone, nextMs - toMs);
+  const isLast = next === null && ledger.hasRules(release011Level);
+  const catchup =
+    catchupOf(job) ?? defaultCatchup(job, ledger.timezone, isLast ? Number.POSITIVE_INFINITY : nextMs - toMs);
   const reason = item.reason === rolledBackMark ? because('rolled_back') : missedReason(catchup);
   const origin = { type: 'past_due_times', due, nextMs, reason, isSkipped: stored.skipsNext && count === 1 } as const;
   const run = { job: name, cause: 'schedule', purpose: forDueTime(toMs, nextMs), scheduledAtMs: toMs, nowNs } as const;

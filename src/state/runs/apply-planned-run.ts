@@ -1,12 +1,14 @@
-import { type WallNs, wallMs, wallMsOf } from '../../common/units.ts';
-import type { JobRecord } from '../jobs/records.ts';
+import { type WallMs, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
+import { release011Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { cancelPlan } from './cancel-plan.ts';
 import { checkRequestedRun } from './check-run.ts';
 import { enterRun } from './entrance/enter-run.ts';
-import { runLimits } from './limits.ts';
+import { isKeyFree, removeExpiredPlans } from './plan-ends.ts';
 import { findPlan, hasJob, type PlannedRecord, recordOfPlan, withoutStart } from './plan-ledger.ts';
+import { isQueueFull, reopenSleeper } from './plan-queue.ts';
 import { forPlan } from './purposes.ts';
 import { because } from './reasons.ts';
 import type { PlannedRun, PlannedRunRef, Run, RunInput } from './records.ts';
@@ -15,8 +17,11 @@ import { takeUnrepeated } from './unrepeated/unrepeated-ledger.ts';
 
 const limits = {
   /** Number of waiting planned runs of a job that one command starts or refuses. */
-  waitingPlansPerCommand: 100,
+  waitingPlansPerCommand: 500,
 } as const;
+
+/** The same number in the previous release. */
+const PREVIOUS_WAITING_PLANS = 100;
 
 /** Number of expired keys that are removed with each new one. It is more than one, so that they can't accumulate. */
 const EXPIRED_PER_PLAN = 4;
@@ -25,11 +30,14 @@ const EXPIRED_PER_PLAN = 4;
  * Plans a run for a later time. The job and the parameters are checked now, and again when the run is due. If the job
  * already has a run with this key, the request is a repetition, and has no effect.
  */
-export function applyPlanRun(ledger: Ledger, { run: given, timeText }: PlanRequest): CommandResult {
+export function applyPlanRun(ledger: Ledger, { run, timeText, nowMs }: PlanRequest): CommandResult {
+  const given = withData(ledger, run);
   const checked = checkRequestedRun(ledger, given.job, given.input ?? undefined);
   if (!checked.ok) return checked.refusal;
   const known = findPlan(ledger.runs.plans.reads, given.job, given.id);
-  if (known === undefined) return addPlan(ledger, { run: given, timeText });
+  const isFree = known !== undefined && nowMs !== undefined && isKeyFree(ledger.runs.reads, checked.job, known, nowMs);
+  if (isFree) releaseKey(ledger, known);
+  if (known === undefined || isFree) return addPlan(ledger, { run: given, timeText });
   if (!isSamePlan(known, given.input)) return refused('run_invalid', reusedKeyMessage);
   const isOtherText = known.plan.timeText !== undefined && timeText !== undefined && known.plan.timeText !== timeText;
   return isOtherText && known.scheduledAtMs !== given.atMs ? refused('run_invalid', otherTimeMessage) : DONE;
@@ -38,6 +46,21 @@ export function applyPlanRun(ledger: Ledger, { run: given, timeText }: PlanReque
 interface PlanRequest {
   readonly run: PlannedRun;
   readonly timeText?: string | undefined;
+  /** Only set if the key belongs to a run that was settled long ago. */
+  readonly nowMs?: WallMs | undefined;
+}
+
+/** An application passes on the text of its customers. */
+const withData = (ledger: Ledger, run: PlannedRun): PlannedRun =>
+  run.input === null || !ledger.hasRules(release011Level) ? run : { ...run, input: { ...run.input, isData: true } };
+
+/** Removes a run that isn't open from its key. What it still owes is left to the next run with this key. */
+function releaseKey(ledger: Ledger, known: PlannedRecord): void {
+  const { job, scheduledAtMs, plan } = known;
+  ledger.runs.plans.take(known);
+  ledger.runs.change(known, ({ plan: _, ...run }) => run);
+  if (takeUnrepeated(ledger, job, forPlan(scheduledAtMs, plan)) !== undefined)
+    ledger.runs.history.markRepeated(job, scheduledAtMs);
 }
 
 export const otherTimeMessage = 'this Idempotency-Key belongs to a run at another time: to move it, use PUT on its URL';
@@ -46,25 +69,35 @@ function addPlan(ledger: Ledger, { run: given, timeText }: PlanRequest): Command
   const { plans } = ledger.runs;
   const run = recordOfPlan(given, ledger.overlay.table('jobIds').get(given.job) ?? '');
   plans.add(timeText !== undefined ? { ...run, plan: { ...run.plan, timeText } } : run);
-  plans.removeExpired(wallMsOf(ledger.lastStampNs), EXPIRED_PER_PLAN);
+  if (ledger.hasRules(release011Level)) plans.startCounting(run.plan.jobId);
+  removeExpiredPlans(ledger, wallMsOf(ledger.lastStampNs), EXPIRED_PER_PLAN);
   return DONE;
 }
 
-/** The run keeps its key. It may also have been cancelled, or have missed its time. */
-export function applySetPlannedRun(ledger: Ledger, request: PlanRequest): CommandResult {
-  const { plans } = ledger.runs;
-  const { job, id, input } = request.run;
-  const checked = checkRequestedRun(ledger, job, input ?? undefined);
+/** Plans a run, or gives the run with this key another time. It may also have been cancelled, missed, or have failed. */
+export function applySetPlannedRun(ledger: Ledger, request: PlanRequest, out: Change[]): CommandResult {
+  const { reads } = ledger.runs;
+  const { job, id } = request.run;
+  const known = findPlan(reads, job, id);
+  // Parameters that release 0.10 has stored keep their meaning when the run is moved.
+  const keepsInput = known?.input !== undefined && !known.input.isData && isSamePlan(known, request.run.input);
+  const run = keepsInput ? request.run : withData(ledger, request.run);
+  const checked = checkRequestedRun(ledger, job, run.input ?? undefined);
   if (!checked.ok) return checked.refusal;
-  const known = findPlan(plans.reads, job, id);
-  if (known !== undefined && known.runStamp !== 0n) return refused('planned_run_started', '');
-  if (known !== undefined) {
-    plans.take(known);
-    if (takeUnrepeated(ledger, job, forPlan(known.scheduledAtMs, known.plan)) !== undefined)
-      ledger.runs.history.markRepeated(job, known.scheduledAtMs);
+  const isFree =
+    known !== undefined && request.nowMs !== undefined && isKeyFree(reads, checked.job, known, request.nowMs);
+  if (known !== undefined && known.runStamp !== 0n && !isFree) {
+    if (!ledger.hasRules(release011Level) || isSameTime(known, request)) return refused('planned_run_started', '');
+    if (!cancelPlan(ledger, known, out)) return refused('planned_run_started', '');
   }
-  return addPlan(ledger, request);
+  const former = findPlan(reads, job, id);
+  if (former !== undefined) releaseKey(ledger, former);
+  return addPlan(ledger, { ...request, run });
 }
+
+/** A client that didn't get its answer repeats the request, maybe after the run has failed. */
+const isSameTime = ({ scheduledAtMs, plan }: PlannedRecord, { run, timeText }: PlanRequest): boolean =>
+  scheduledAtMs === run.atMs || plan.timeText === timeText;
 
 /** Whether a repeated request has the same parameters. When a run begins, it gets the defaults of the others. */
 export function isSamePlan({ input, runStamp }: Run, given: RunInput | null): boolean {
@@ -75,29 +108,6 @@ export function isSamePlan({ input, runStamp }: Run, given: RunInput | null): bo
   return params.every(isSame) && (runStamp !== 0n || params.length === Object.keys(stored).length);
 }
 
-function findDue({ runs }: Ledger, ref: PlannedRunRef): PlannedRecord | undefined {
-  let found: PlannedRecord | undefined;
-  runs.plans.visitDue((run) => {
-    if (run.job === ref.job) found = run;
-    return found === undefined;
-  }, ref);
-  return found;
-}
-
-export function applyCancelPlannedRun(ledger: Ledger, ref: PlannedRunRef): CommandResult {
-  const { plans } = ledger.runs;
-  // The run may have been put off since the client read it.
-  const run = findDue(ledger, ref) ?? findPlan(plans.reads, ref.job, ref.id);
-  if (run === undefined) return refused('planned_run_not_found', '');
-  if (run.reason?.code === 'cancelled') return DONE;
-  if (run.result !== null || run.runStamp !== 0n) return refused('planned_run_started', '');
-  plans.take(run);
-  // The command has no time. The key must not expire before the run would have been due.
-  const atMs = wallMs(Math.max(run.scheduledAtMs, wallMsOf(ledger.lastStampNs)));
-  plans.addEnded(withoutStart(run, because('cancelled', ledger.requester), atMs));
-  return DONE;
-}
-
 /** Starts planned runs that are due. Each run starts exactly once, even if a new leader sends the command again. */
 export function applyStartPlannedRuns(
   ledger: Ledger,
@@ -105,42 +115,53 @@ export function applyStartPlannedRuns(
   out: Change[],
 ): CommandResult {
   for (const ref of due) {
-    const run = findDue(ledger, ref);
+    const run = ledger.runs.plans.findDue(ref);
     if (run !== undefined) startOrWait(ledger, run, nowNs, out);
+    if (ledger.hasRules(release011Level)) ledger.runs.plans.relieve(ref.job, nowNs);
   }
   return DONE;
 }
 
 function startOrWait(ledger: Ledger, run: PlannedRecord, nowNs: WallNs, out: Change[]): void {
   const { plans } = ledger.runs;
-  plans.take(run);
   // Thousands of runs can be planned for the same time. They must not be dropped because the queue of the job is full.
   const job = hasJob(plans.reads, run) ? ledger.job(run.job) : undefined;
-  if (job === undefined || !isQueueFull(job)) startPlannedRun(ledger, run, nowNs, out);
-  else plans.addWaiting(run);
+  if (job === undefined || !isQueueFull(ledger, job)) startPlannedRun(ledger, run, nowNs, out);
+  else plans.putOff(run);
 }
-
-const isQueueFull = ({ openRuns }: Pick<JobRecord, 'openRuns'>): boolean =>
-  openRuns >= runLimits.queuedExecutionsPerJob;
 
 /** Called after each command. If it has ended runs, the planned runs that have waited longest take their places. */
 export function startWaitingPlans(ledger: Ledger, out: Change[]): void {
   const { plans } = ledger.runs;
   for (const [name, nowNs] of plans.takeRelieved()) {
     const jobId = ledger.idOf(name);
-    const hasRoom = (): boolean => !isQueueFull(ledger.job(name) ?? { openRuns: 0 });
-    for (const run of plans.waiting(jobId, limits.waitingPlansPerCommand)) {
-      if (!hasRoom()) break;
-      plans.take(run);
+    const hasRoom = (): boolean => {
+      const job = ledger.job(name);
+      return job === undefined || !isQueueFull(ledger, job);
+    };
+    const isCurrent = ledger.hasRules(release011Level);
+    for (
+      let left = isCurrent ? limits.waitingPlansPerCommand : PREVIOUS_WAITING_PLANS;
+      left > 0 && hasRoom();
+      left -= 1
+    ) {
+      const [run] = plans.waiting(jobId, 1);
+      if (run === undefined) break;
       startPlannedRun(ledger, run, nowNs, out);
     }
-    // If the runs were refused, no end of a run follows. The scheduler then continues with the others.
-    if (hasRoom()) plans.wake(jobId);
+    // If the runs were refused, no end of a run follows. The scheduler then continues, which relieves the job again.
+    if (hasRoom()) plans.wake(jobId, isCurrent ? 1 : Number.POSITIVE_INFINITY);
   }
 }
 
 function startPlannedRun(ledger: Ledger, planned: PlannedRecord, nowNs: WallNs, out: Change[]): void {
   const { plans } = ledger.runs;
+  plans.take(planned);
+  const owner = hasJob(plans.reads, planned) ? ledger.job(planned.job) : undefined;
+  if (owner !== undefined && planned.plan.retry !== undefined) {
+    reopenSleeper(ledger, owner, planned, out);
+    return;
+  }
   if (!hasJob(plans.reads, planned)) {
     plans.addEnded(withoutStart(planned, because('job_deleted'), wallMsOf(nowNs)));
     return;

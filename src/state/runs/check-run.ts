@@ -1,3 +1,4 @@
+import type { StringMap } from '../../common/string-map.ts';
 import type { JobName } from '../../common/units.ts';
 import { paramsOf, resolveParams } from '../jobs/params.ts';
 import type { JobRecord } from '../jobs/records.ts';
@@ -57,9 +58,7 @@ export function checkRun(ledger: RunReads, name: JobName, given: RunInput | unde
   if (job.heartbeat !== null) return refuse(name, because('job_is_heartbeat', name));
   if (job.perNode === true) return refuse(name, because('job_is_per_node', name));
   if (job.disabled && job.parentJob === '') return refuseDisabled(name);
-  const params = given?.params ?? {};
-  // The values of a webhook come from outside, so they are never searched for placeholders.
-  const values = (given?.delivery === undefined ? ledger.fillParams?.(params) : undefined) ?? params;
+  const values = given === undefined ? {} : valuesOf(ledger, job, given);
   const resolved = resolveParams(paramsOf(ledger.withVariables?.(job) ?? job), values);
   if (!resolved.ok) {
     const defaults = (job.params ?? []).filter((param) => !Object.hasOwn(values, param.name));
@@ -78,3 +77,12 @@ export function checkRun(ledger: RunReads, name: JobName, given: RunInput | unde
  */
 export const checkRequestedRun = (ledger: RunReads, name: JobName, input: RunInput | undefined): CheckedRun =>
   ledger.job(name)?.disabled === true ? refuseDisabled(name) : checkRun(ledger, name, input);
+
+/** The values of a webhook or a planned run come from outside, so they are never searched for placeholders. */
+function valuesOf(ledger: RunReads, job: JobRecord, { params, delivery, isData }: RunInput): StringMap {
+  if (delivery !== undefined) return params;
+  if (isData !== true) return ledger.fillParams?.(params) ?? params;
+  const isDefault = (name: string, value: string): boolean =>
+    job.params?.some((param) => param.name === name && param.default === value) === true;
+  return Object.fromEntries(Object.entries(params).filter(([name, value]) => !isDefault(name, value)));
+}

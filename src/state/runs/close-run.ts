@@ -16,6 +16,7 @@ import { type StartRequest, startedByParents } from './entrance/requests.ts';
 import { isForFormerJob } from './ephemeral-jobs.ts';
 import { statsOfRun } from './history/minute-stats.ts';
 import { longestRowOf } from './job-health.ts';
+import { runLeftQueue } from './plan-queue.ts';
 import { isPart } from './purposes.ts';
 import type { EndedRun, Run, RunRef, RunResult } from './records.ts';
 import { hadNothingToDo, isRunResult, statusOfResult, withStop } from './run-results.ts';
@@ -42,7 +43,7 @@ export function closeRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[]
     oldestOpenRun: oldest?.runStamp ?? stamp(0n),
   });
   ledger.reruns.runEnded(run, job.openRuns === 0, atNs);
-  ledger.runs.plans.runEnded(job, atNs);
+  runLeftQueue(ledger, job, atNs);
   if (before === undefined) ledger.stats.add(statsOfRun(run));
   restartInterval(ledger, job, wallMsOf(atNs), out);
   const children = isAbandoned ? abandon(ledger, job, run, atNs, out) : announceResult(ledger, run, atNs, out, before);

@@ -1,17 +1,18 @@
-import type { WallMs, WallNs } from '../../common/units.ts';
+import type { JobName, WallMs, WallNs } from '../../common/units.ts';
 import { amount, constant, later, listOf, long, record, text } from '../../encoding/shapes.ts';
 import { applyDeleteExecutions } from '../jobs/apply-job.ts';
 import { nameJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel } from '../machine/command-levels.ts';
+import { oldestLevel, release011Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyAssign, applyReassign } from './apply-assign.ts';
 import { applyLaunch, applyMissed } from './apply-launch.ts';
-import { applyCancelPlannedRun, applyPlanRun, applySetPlannedRun, applyStartPlannedRuns } from './apply-planned-run.ts';
+import { applyPlanRun, applySetPlannedRun, applyStartPlannedRuns } from './apply-planned-run.ts';
 import { applyProgress } from './apply-progress.ts';
 import { applyRun } from './apply-run.ts';
 import { applyStop, applyStopRun } from './apply-stop.ts';
+import { applyCancelPlannedRun, applyCancelPlannedRuns } from './cancel-plan.ts';
 import {
   assignFields,
   dismissFields,
@@ -33,6 +34,9 @@ import { applyNoteRunning } from './late-result.ts';
 import { plannedRun, plannedRunRef, rollback } from './records.ts';
 import { hostHold, isRefusing } from './refusing-hosts.ts';
 import { applyDismiss } from './unrepeated/apply-dismiss.ts';
+
+const planLevel = ({ nowMs }: { readonly nowMs?: WallMs | undefined }): number =>
+  nowMs === undefined ? oldestLevel : release011Level;
 
 export const runCommands = {
   deleteExecutions: command({
@@ -159,15 +163,22 @@ export const runCommands = {
   planRun: command({
     code: 39,
     /** `hasKey`: whether the ID is the client's `Idempotency-Key`. */
-    fields: record({ run: plannedRun, hasKey: later(constant(true)), timeText: later(text()) }),
+    fields: record({
+      run: plannedRun,
+      hasKey: later(constant(true)),
+      timeText: later(text()),
+      nowMs: later(amount<WallMs>()),
+    }),
+    level: planLevel,
     purpose: 'change',
     audit: ({ run }) => ({ action: 'job_run_planned', about: run.job }),
     apply: applyPlanRun,
   }),
-  /** Plans a run, or changes the time and the parameters of one that hasn't started. */
+  /** Plans a run, or changes the time and the parameters of the one with this key. */
   setPlannedRun: command({
     code: 93,
-    fields: record({ run: plannedRun, timeText: text() }),
+    fields: record({ run: plannedRun, timeText: text(), nowMs: later(amount<WallMs>()) }),
+    level: planLevel,
     purpose: 'change',
     audit: ({ run }) => ({ action: 'job_run_planned', about: run.job }),
     apply: applySetPlannedRun,
@@ -178,6 +189,14 @@ export const runCommands = {
     purpose: 'deletion',
     audit: ({ job: name }) => ({ action: 'planned_run_cancelled', about: name }),
     apply: applyCancelPlannedRun,
+  }),
+  cancelPlannedRuns: command({
+    code: 212,
+    fields: record({ job: text<JobName>(), ids: listOf(text()) }),
+    level: release011Level,
+    purpose: 'deletion',
+    audit: ({ job: name }) => ({ action: 'planned_run_cancelled', about: name }),
+    apply: applyCancelPlannedRuns,
   }),
   /** Starts planned runs that are due. Runs that are no longer planned are ignored. */
   startPlannedRuns: command({

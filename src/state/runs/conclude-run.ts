@@ -13,6 +13,7 @@ import { dropBlockedCycle, dropManualResults, passOn } from './chains/apply-afte
 import { passOnParts, withParentParts } from './chains/parent-parts.ts';
 import type { DueTimes } from './history/outcome-ranges.ts';
 import { afterFailure, afterSuccess, isForPast, withLongestRow, withoutLoss } from './job-health.ts';
+import { planSettled } from './plan-ends.ts';
 import { belated, currentGapMs, isPart, isRepair, purposeOf, sourceOf, wholeOf } from './purposes.ts';
 import { isNotDone } from './reason-rows.ts';
 import type { Reason } from './reasons.ts';
@@ -188,7 +189,7 @@ export const isCutShort = (ledger: Ledger, run: Run): boolean =>
   run.result === 'replaced' && !isTrialRun(run) && isNotDone(withDebt(ledger, run, because('cut_short'), true));
 
 const isStoppedButOwed = ({ job, run, purpose }: Ended): boolean =>
-  run.result === 'stopped' && eachCounts(job, purpose);
+  run.result === 'stopped' && run.reason?.code !== 'cancelled' && eachCounts(job, purpose);
 
 /** Stopping a run doesn't block its children. If its rerun fails, they must be blocked then. */
 const repeatsStoppedWork = ({ listed }: Ended): boolean =>
@@ -318,6 +319,7 @@ function markDone(ledger: Ledger, { job, run, purpose, nowMs }: Ended): void {
   if (taken === undefined && isRepair(purpose) && mayBeCounted(job, purpose.forMs))
     countUnlisted(ledger, { job: job.name, purpose, recordedMs: nowMs }, -1, purpose.forMs);
   if (taken === undefined || taken.runStamp === run.runStamp) return;
+  planSettled(ledger, job.name, purpose, nowMs, true);
   if (!isRepetition(run) || isPart(purpose)) ledger.runs.history.markRepeated(job.name, taken.atMs);
   if (run.cause !== 'manual' || !awaitsAll(job)) return;
   dropBlockedCycle(ledger, job, purpose, nowMs);

@@ -3,6 +3,7 @@ import { executionId, type WallNs, wallMs, wallMsOf } from '../../common/units.t
 import { withFields } from '../../common/with-fields.ts';
 import { awaitResult, dropDeadline, withMoreOutput } from '../inbound/deadlines.ts';
 import type { Change } from '../machine/changes.ts';
+import { release011Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { hasNotificationFor, hasRunAlarm } from '../notifications/notify-policy.ts';
@@ -22,6 +23,8 @@ import { countingAttemptOf, recordLateResult, withLateResult } from './late-resu
 import { isStartedLate } from './launch-rules.ts';
 import { noteNodeResult } from './node-rows/node-results.ts';
 import { openUnplacedWork } from './open-attempt.ts';
+import { removeExpiredPlans } from './plan-ends.ts';
+import { retryWaits } from './plan-queue.ts';
 import { because } from './reasons.ts';
 import type { ExecutionRecord } from './records.ts';
 import { nextAttempt } from './retries.ts';
@@ -54,10 +57,13 @@ export function applyFinish(
   { items, nowNs }: { readonly items: readonly AttemptReport[]; readonly nowNs: WallNs },
   out: Change[],
 ): CommandResult {
+  const first = out.length;
   for (const item of items) endAttempt(ledger, withSharedKey(ledger.overlay, item), nowNs, out);
   const nowMs = wallMsOf(nowNs);
   ledger.runs.history.removeExpired(nowMs);
-  ledger.runs.plans.removeExpired(nowMs, items.length);
+  const deletedJobs = out.slice(first).filter(({ type }) => type === 'jobDeleted').length;
+  if (deletedJobs > 0 && ledger.hasRules(release011Level)) ledger.runs.history.keepUpWithDeletions(nowMs, deletedJobs);
+  removeExpiredPlans(ledger, nowMs, items.length);
   return DONE;
 }
 
@@ -164,8 +170,11 @@ function finish(ledger: Ledger, record: ExecutionRecord, item: AttemptReport, no
       : null,
     ...(hasNotificationFor(job.notify, 'output') || hasRunAlarm(job.notify) ? { isReported: true } : {}),
   });
-  if (again !== null) openUnplacedWork(ledger, again, counted, out);
-  else endOfNode(ledger, ended, nowNs, out);
+  if (again === null) endOfNode(ledger, ended, nowNs, out);
+  else {
+    openUnplacedWork(ledger, again, counted, out);
+    retryWaits(ledger, again, nowNs, out);
+  }
 }
 
 /** A node gets a few more calls than it has connections, so a run that was handed over on time can still start late. */

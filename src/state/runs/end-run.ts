@@ -1,7 +1,7 @@
 import type { WallMs } from '../../common/units.ts';
 import { release011Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { isPlanned } from './plan-ledger.ts';
+import { planEnded } from './plan-ends.ts';
 import { reasonOfAbsence } from './reasons.ts';
 import type { EndedRun, Run } from './records.ts';
 import { hasSucceeded, lastAttempts, withResult } from './run-results.ts';
@@ -13,7 +13,7 @@ const PREVIOUS_FAILED_NODES = 1_000;
 export function endRun(ledger: Ledger, open: Run, atMs: WallMs): EndedRun {
   const { runs } = ledger;
   const run = withResult(withFailedNodes(ledger, withAbsentNodes(withMissedNodes(open))), atMs);
-  if (open.result === null && open.reopened === undefined && isPlanned(run)) runs.plans.ended(run);
+  planEnded(ledger, run, open.result === null && open.reopened === undefined);
   runs.put(run);
   return run;
 }

@@ -76,7 +76,7 @@ export function executionStart(
   return record.input === undefined ? start : withInput(start, record.input);
 }
 
-function withInput(start: ExecutionStart, { params, command, env, delivery }: RunInput): ExecutionStart {
+function withInput(start: ExecutionStart, { params, command, env, delivery, isData }: RunInput): ExecutionStart {
   const executorConfig = { ...start.executorConfig };
   if (command !== undefined) executorConfig.command = command;
   if (command !== undefined && 'interpreter' in executorConfig)
@@ -84,5 +84,5 @@ function withInput(start: ExecutionStart, { params, command, env, delivery }: Ru
   if (env !== undefined) executorConfig.env = env;
   if (env !== undefined) delete executorConfig.env_json;
   const given = Object.keys(params).length === 0 ? {} : { params };
-  return { ...start, executorConfig, ...given, ...(delivery !== undefined && { delivery }) };
+  return { ...start, executorConfig, ...given, ...(delivery !== undefined && { delivery }), ...(isData && { isData }) };
 }

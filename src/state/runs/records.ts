@@ -60,6 +60,20 @@ export const runPlan = record({
   startsAtMs: amount<WallMs>(),
   /** The time as the client has written it. A text such as `90m` means another time when the request is repeated. */
   timeText: later(text()),
+  /** Set if the run has begun, and this is its own record, and not the one among the runs of its job. */
+  isApart: later(constant(true)),
+  /** Only while the run sleeps as its own record: its next attempt, which is due at `startsAtMs`. */
+  retry: later(
+    record({
+      stamp: long<Stamp>(),
+      attempt: count(),
+      reason: oneOf('retry', 'rerun'),
+      node: nullable(text<NodeName>()),
+      repeats: later(text<ExecutionId>()),
+    }),
+  ),
+  /** When a rerun has done the work after a failure, or somebody has dismissed or cancelled it. */
+  settledMs: later(amount<WallMs>()),
 });
 export type RunPlan = Static<typeof runPlan>;
 
@@ -186,6 +200,8 @@ export const runInput = record({
   node: absentAsNull(text<NodeName>()),
   /** The webhook delivery that has started the run: the key of its body in `deliveryBodies`. */
   delivery: later(text()),
+  /** Set if the parameters may contain other people's text, so that only those with their default value are expanded. */
+  isData: later(constant(true)),
 });
 export type RunInput = Static<typeof runInput>;
 

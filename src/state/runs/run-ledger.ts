@@ -116,7 +116,10 @@ export class RunLedger {
 
   constructor(overlay: Overlay, stats: StatsLedger, zoneOf: (job: JobName) => Zone = () => utcZone) {
     // The end of an execution needs the same records as its start, so these are cached.
-    this.#runs = overlay.table('runs', ({ result, runStamp }) => result === null && runStamp !== 0n);
+    this.#runs = overlay.table(
+      'runs',
+      ({ result, runStamp, plan }) => result === null && runStamp !== 0n && plan?.retry === undefined,
+    );
     this.#attempts = overlay.table('attempts', ({ state }) => state.result === 'running');
     this.#outputs = overlay.table('outputs', never);
     this.#stats = stats;
@@ -153,6 +156,11 @@ export class RunLedger {
   change(ref: RunRef, change: (run: Run) => Run): void {
     const run = this.get(ref);
     if (run !== undefined) this.put(change(run));
+  }
+
+  /** Removes an open run that has no attempts, and that continues as a record of its own. */
+  takeOpen(ref: RunRef): void {
+    this.#runs.delete(keyOfRun(ref.job, ref.runStamp), this.get(ref));
   }
 
   /** Deletes a run that has no attempts. If it never started, another record explains why. */

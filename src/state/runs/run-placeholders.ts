@@ -65,8 +65,9 @@ export function resolvePlaceholders(
   { variable, defaults, fillDates }: ClusterValues,
 ): { readonly start: ExecutionStart; readonly problem: string | null } {
   const { params, executor, executorConfig } = given;
-  // The values of a webhook come from outside, so they stay as they are.
-  const own = given.delivery === undefined ? params : params && withDefaultValue(params, defaults());
+  // The values of a webhook or a planned run come from outside, so they stay as they are.
+  const isData = given.delivery !== undefined || given.isData === true;
+  const own = isData ? params && withDefaultValue(params, defaults()) : params;
   const isStrict = hasStrictPlaceholders(executorConfig);
   const withFacts = ([name, value]: [string, string]) => [name, isStrict ? fillRunFacts(value, factsOf(given)) : value];
   const dated =

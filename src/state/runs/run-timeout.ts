@@ -1,6 +1,6 @@
 import type { StringMap } from '../../common/string-map.ts';
 import type { JobName, NodeName, Stamp } from '../../common/units.ts';
-import { nodeOf, stampOf, wallMsOf } from '../../common/units.ts';
+import { nodeOf, stampOf, wallMsOf, wallNs } from '../../common/units.ts';
 import { goDurationMs } from '../../encoding/go-text.ts';
 import { executorKeys } from '../jobs/executor-keys.ts';
 import type { JobRecord } from '../jobs/records.ts';
@@ -19,9 +19,10 @@ export function deadlineOf(
   if (runTimeout === null) return Number.POSITIVE_INFINITY;
   const { job, repeats, startedAtNs } = attempt;
   const before = repeats === undefined ? undefined : attempts.execution(job, stampOf(repeats), nodeOf(repeats));
-  return before === undefined
-    ? wallMsOf(startedAtNs) + (goDurationMs(runTimeout) ?? 0)
-    : deadlineOf(attempts, { runTimeout }, before);
+  if (before !== undefined) return deadlineOf(attempts, { runTimeout }, before);
+  // A planned run may have lost its earlier attempts while it slept.
+  const hasSlept = repeats !== undefined && attempt.startedBy?.how === 'plan';
+  return wallMsOf(hasSlept ? wallNs(attempt.runStamp) : startedAtNs) + (goDurationMs(runTimeout) ?? 0);
 }
 
 /** Shortens the `timeout` of an attempt, so that it ends with its run. Plugins have their own keys, and get no limit. */

@@ -34,6 +34,9 @@ export const catchupWindowOf = (defaults: DefaultTimezone | null): CatchupWindow
 export const defaultWindowMs = (gapMs: number): number =>
   Math.min(Math.max(Math.floor(gapMs / 2), scheduleLimits.catchupWindowMs), LONGEST_DEFAULT_WINDOW_MS);
 
+/** The same for the last due time of a schedule. No later run takes its place, so late is better than never. */
+export const lastWindowMs = (graceMs = 0): number => Math.max(LONGEST_DEFAULT_WINDOW_MS, graceMs);
+
 /** Cron never starts a job late, and its jobs may rely on that. */
 export const isFromCrontab = ({ metadata }: Pick<JobRecord, 'metadata'>): boolean =>
   metadata?.[crontabKey] !== undefined;

@@ -4,7 +4,8 @@ import type { JobRules } from '../jobs/definition/job-rules.ts';
 import { isPausedByFailures, type JobRecord } from '../jobs/records.ts';
 import type { Refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { applyCancelPlannedRun, applyPlanRun } from '../runs/apply-planned-run.ts';
+import { applyPlanRun } from '../runs/apply-planned-run.ts';
+import { applyCancelPlannedRun } from '../runs/cancel-plan.ts';
 import type { PlannedRun } from '../runs/records.ts';
 import type { MoveEffects } from './records.ts';
 
@@ -47,7 +48,7 @@ export function keepRuns(
     const run = { atMs, job: job.name, id, input: null, by: by.who, failure: '' };
     const result = applyPlanRun(ledger, { run });
     if (result.type === 'refused') {
-      for (const earlier of planned) applyCancelPlannedRun(ledger, earlier);
+      for (const earlier of planned) applyCancelPlannedRun(ledger, earlier, []);
       return result;
     }
     planned.push(run);

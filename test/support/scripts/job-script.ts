@@ -618,6 +618,8 @@ function changeText(change: Change): string | null {
       return `${change.node}: ${change.value === null ? 'may start executions again' : 'starts no new executions'}`;
     case 'untaggedSet':
       return `jobs without tags run on ${change.untagged}`;
+    case 'workSetAside':
+      return 'an attempt no longer waits';
     case 'poolFreed':
       return `pool ${change.pool}: room for ${change.free} that wait`;
     case 'parentEnded':

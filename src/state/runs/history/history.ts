@@ -14,6 +14,8 @@ const limits = {
   latestRanges: 32,
   /** Number of records that are checked for expired ranges every two minutes, which takes a few milliseconds. */
   recordsPerCleanup: 500,
+  /** Number of further records that are checked for each ephemeral job that is deleted. */
+  recordsPerDeletedJob: 3,
 } as const;
 
 const retentionMs = runLimits.outcomeDays * 86_400_000;
@@ -136,12 +138,24 @@ export class HistoryLedger {
     this.#cleanedMinute ??= cleanup.get(CLEANUP)?.minute ?? 0;
     const previous = this.#cleanedMinute;
     if (Math.abs(minute - previous) < CLEANUP_MINUTES) return;
-    const sinceMs = Math.min(minute, previous) * 60_000 - retentionMs;
+    this.#cleanUp(minute, previous, limits.recordsPerCleanup);
+  }
+
+  /** An application can delete thousands of ephemeral jobs a minute, and each of them leaves a record. */
+  keepUpWithDeletions(nowMs: WallMs, deletedJobs: number): void {
+    const previous = this.#cleanedMinute ?? 0;
+    this.#cleanUp(previous, Math.floor(nowMs / 60_000), deletedJobs * limits.recordsPerDeletedJob);
+  }
+
+  /** Stores `minute` as the time of this step. Only what has expired both then and at `other` is deleted. */
+  #cleanUp(minute: number, other: number, records: number): void {
+    const cleanup = this.#overlay.table('historyCleanup');
+    const sinceMs = Math.min(minute, other) * 60_000 - retentionMs;
     const expired: string[] = [];
     let checked = 0;
     let nextKey = '';
     this.#history.visitFrom(cleanup.get(CLEANUP)?.nextKey ?? '', (key, { ranges }) => {
-      if (checked === limits.recordsPerCleanup) {
+      if (checked === records) {
         nextKey = key;
         return false;
       }

@@ -57,7 +57,7 @@ function countSurplusExecutions(kept: Kept): number {
   return Math.max(0, Math.min(executionsKept - maxExecutions(kept), executionsKept - executionsRunning));
 }
 
-const maxExecutions = ({ name, retention }: Pick<Kept, 'name' | 'retention'>): number =>
+export const maxExecutions = ({ name, retention }: Pick<Kept, 'name' | 'retention'>): number =>
   retention?.count ?? (isInstanceName(name) ? retentionLimits.attemptsPerInstance : runLimits.executionsPerJob);
 
 /** Executions are deleted in groups, because finding the oldest one takes a tenth of the time for a launch and its end. */
@@ -81,10 +81,15 @@ export function isTurnToDrop({ name, retention, successCount, errorCount }: JobR
 export function isTurnToSearch(ledger: Ledger, job: JobRecord, run: Run): boolean {
   // The attempts of an open run can't be deleted, so a search for each of its thousand nodes would only read them again.
   if (run.more !== undefined && !isPowerOfTwo(run.more.count) && ledger.hasRules(release011Level)) return false;
+  // The same goes for the attempts of many open runs.
+  if (job.openRuns > MANY_OPEN_RUNS && ledger.hasRules(release011Level))
+    return job.executionsKept % MANY_OPEN_RUNS === 0;
   if (job.dependentJobs === null) return true;
   const rarity = 2 ** (32 - Math.clz32(Math.floor(countSurplusExecutions(job) / runLimits.executionsPerJob)));
   return job.executionsKept % rarity === 0;
 }
+
+const MANY_OPEN_RUNS = 64;
 
 const isPowerOfTwo = (count: number): boolean => (count & (count - 1)) === 0;
 

@@ -9,7 +9,7 @@ import { because } from '../reasons.ts';
 import type { WorkRef } from '../records.ts';
 import { settle } from './settle-work.ts';
 import { dropCounted } from './unrepeated-ledger.ts';
-import { unrepeatedRuns } from './unrepeated-reads.ts';
+import { findUnrepeated } from './unrepeated-reads.ts';
 
 const textOf = ({ forMs, id }: WorkRef): string => `${forMs} ${id}`;
 
@@ -27,8 +27,10 @@ export function applyDismiss(ledger: Ledger, { items, nowMs }: Dismiss): Command
 function dismiss(ledger: Ledger, name: JobName, works: readonly WorkRef[], nowMs: WallMs): void {
   const job = ledger.job(name);
   if (job?.unrepeated == null) return;
-  const chosen = new Set(works.map(textOf));
-  const runs = unrepeatedRuns(ledger.runs.reads, name).filter(({ purpose }) => chosen.has(textOf(purpose)));
+  const chosen = [...new Map(works.map((work) => [textOf(work), work])).values()];
+  const runs = chosen
+    .flatMap((work) => findUnrepeated(ledger.runs.reads, job, work) ?? [])
+    .sort((a, b) => a.atMs - b.atMs);
   settle(ledger, name, runs, because('dismissed', ledger.requester));
   if (!awaitsAll(job)) return;
   for (const { purpose, state } of runs) if (state === 'blocked') dropBlockedCycle(ledger, job, purpose, nowMs);

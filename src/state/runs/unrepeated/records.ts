@@ -54,5 +54,7 @@ export const unrepeatedSummary = record({
   deliveryRecords: later(amount(), 0),
   /** Number of records with `succeededAgainMs`. */
   expiringRecords: later(amount(), 0),
+  /** Number of records for planned runs, which is a part of `requestRecords`. It may lack some that are from release 0.10. */
+  planRecords: later(count()),
 });
 export type UnrepeatedSummary = Static<typeof unrepeatedSummary>;

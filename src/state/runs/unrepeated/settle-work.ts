@@ -1,7 +1,8 @@
-import { type JobName, type NodeName, type WallMs, wallMs } from '../../../common/units.ts';
+import { type JobName, type NodeName, type WallMs, wallMs, wallMsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { childrenOf } from '../chains/after.ts';
+import { planSettled } from '../plan-ends.ts';
 import { isEarlierWork, isPart, isSameWork, sourceOf } from '../purposes.ts';
 import { because, type Reason } from '../reasons.ts';
 import type { EndedRun, RunInput, RunPurpose, WorkRef } from '../records.ts';
@@ -10,7 +11,7 @@ import { needsEachNode } from './each-node.ts';
 import { isBeforeSuccess, needsOnlyLatest } from './latest-only.ts';
 import type { UnrepeatedRun } from './records.ts';
 import { addUnrepeated, dropCounted, startExpiry, takeUnrepeated } from './unrepeated-ledger.ts';
-import { unrepeatedRuns } from './unrepeated-reads.ts';
+import { countLimitedRequests, unrepeatedRuns } from './unrepeated-reads.ts';
 
 /*
  * Work is owed for each input, and for each node if its job needs each node. Besides its own success, only a later one
@@ -23,6 +24,7 @@ export function settle(ledger: Ledger, name: JobName, runs: readonly UnrepeatedR
   for (const { purpose } of runs) {
     const taken = takeUnrepeated(ledger, name, purpose);
     if (taken === undefined) ledger.quarantine(name, 'some work that is not done is not counted');
+    planSettled(ledger, name, purpose, wallMsOf(ledger.lastStampNs), false);
   }
   const times = runs.map(({ atMs }) => atMs).sort((a, b) => a - b);
   const range = { firstMs: times[0] ?? wallMs(0), lastMs: times.at(-1) ?? wallMs(0), count: times.length };
@@ -50,7 +52,7 @@ export function settleOtherWork(
   }
   if (run.result !== 'succeeded') return;
   if (job.latestOnly === null) startExpiry(ledger, job, purpose.forMs, (one) => remainingOf(one)?.length === 0, nowMs);
-  if (run.startedBy?.how !== 'request' || (job.unrepeated?.requestRecords ?? 0) === 0) return;
+  if (run.startedBy?.how !== 'request' || countLimitedRequests(job.unrepeated) === 0) return;
   // People repeat a failed manual run by requesting it again. The new run also starts the children that the old one has blocked.
   const same = earlier().filter((one) => isSameRequest(one, run));
   const settled = narrow(ledger, same, (one) => (one.nodes === undefined ? [] : remainingOf(one)));

@@ -3,17 +3,26 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { wallMs } from '../../../common/units.ts';
 import { limits as deliveryLimits, reviewDelivery } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
+import { release011Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { forDueTime, isSameWork, sourceOf } from '../purposes.ts';
 import type { WorkRef } from '../records.ts';
 import { type Expiring, expiryOf, mayExpire, NEVER_MS } from './expiry.ts';
 import type { UnrepeatedRun, UnrepeatedSummary } from './records.ts';
-import { eachRunOf, findRecord, listOfWork, listsBySource, storedRecords, unrepeatedKey } from './unrepeated-reads.ts';
+import {
+  countLimitedRequests,
+  eachRunOf,
+  findRecord,
+  listOfWork,
+  listsBySource,
+  storedRecords,
+  unrepeatedKey,
+} from './unrepeated-reads.ts';
 
 export const limits = {
   /** Number of due times of a job that are listed as not repeated. It covers a week of an hourly job. */
   unrepeatedDueTimes: 200,
-  /** The same for planned and requested runs. */
+  /** The same for requested runs. Planned runs have no limit. */
   unrepeatedRequests: 1_000,
 } as const;
 
@@ -25,6 +34,9 @@ const lists = {
 } as const;
 
 const listOf = (work: WorkRef) => lists[listsBySource[sourceOf(work)]];
+
+const isUnlimited = (ledger: Ledger, work: WorkRef): boolean =>
+  sourceOf(work) === 'plan' && ledger.hasRules(release011Level);
 
 const DAY_MS = 86_400_000;
 const nothing: UnrepeatedSummary = {
@@ -69,6 +81,7 @@ function withRecord(ledger: Ledger, before: UnrepeatedSummary, run: UnrepeatedRu
   const records = listOf(purpose).counter;
   return {
     ...before,
+    ...(isUnlimited(ledger, purpose) && { planRecords: Math.max(0, (before.planRecords ?? 0) + by) }),
     [records]: before[records] + by,
     listed: before.listed + by * (1 + laterMs.length),
     expiringRecords: before.expiringRecords + (succeededAgainMs === undefined ? 0 : by),
@@ -94,7 +107,7 @@ export function startExpiry(
   nowMs: WallMs,
 ): void {
   const { dueRecords, expiringRecords, counted, countedUntilMs } = job.unrepeated ?? nothing;
-  for (const run of dueRecords > expiringRecords ? storedRecords(ledger.runs.reads, job.name) : []) {
+  for (const run of dueRecords > expiringRecords ? storedRecords(ledger.runs.reads, job.name, 'due_time') : []) {
     const isEarlier = (run.laterMs?.at(-1) ?? run.purpose.forMs) < forMs;
     if (run.succeededAgainMs !== undefined || !isEarlier || !mayExpire(job, run.purpose) || !isCovered(run)) continue;
     write(ledger, run, -1);
@@ -128,10 +141,12 @@ export function addUnrepeated(ledger: Ledger, run: UnrepeatedRun): void {
   else for (const { purpose } of eachRunOf(run)) takeUnrepeated(ledger, run.job, purpose);
   write(ledger, run, 1);
   const { counter, most } = listOf(run.purpose);
-  const isFull = (ledger.job(run.job)?.unrepeated?.[counter] ?? 0) > most;
-  if (isFull)
+  const summary = ledger.job(run.job)?.unrepeated ?? nothing;
+  const limited = counter === 'requestRecords' ? countLimitedRequests(summary) : summary[counter];
+  if (limited > most)
     ledger.overlay.table('unrepeated').visit(listOfWork(run.job, run.purpose), (_, oldest) => {
       const { purpose, laterMs = [] } = oldest;
+      if (isUnlimited(ledger, purpose)) return true;
       countUnlisted(ledger, oldest, 1 + laterMs.length, laterMs.at(-1) ?? purpose.forMs);
       write(ledger, oldest, -1);
       return false;

@@ -53,9 +53,13 @@ export function findUnrepeated(reads: Reads, job: ListOwner, work: WorkRef): Unr
 }
 
 /** Returns the records of a job as they are stored, so one of them can stand for several due times. */
-export function storedRecords(reads: Reads, job: JobName): readonly UnrepeatedRun[] {
+export function storedRecords(reads: Reads, job: JobName, only?: 'due_time'): readonly UnrepeatedRun[] {
   const records: UnrepeatedRun[] = [];
-  reads.scan('unrepeated', `${job}\0`, (_, one) => records.push(one) > 0);
+  reads.scan(
+    'unrepeated',
+    only === undefined ? `${job}\0` : listOfWork(job, { id: '' }),
+    (_, one) => records.push(one) > 0,
+  );
   return records;
 }
 
@@ -94,3 +98,7 @@ export const isOutstanding = (reads: Reads, job: JobRecord, work: WorkRef): bool
 /** Returns the number of a job's runs that weren't repeated, including those that are only counted. */
 export const countUnrepeated = ({ unrepeated }: Pick<Progress, 'unrepeated'>): number =>
   unrepeated?.counted.reduce((sum, { runs }) => sum + runs, unrepeated.listed) ?? 0;
+
+/** Returns the number of records for requested runs, apart from planned ones, which have no limit. */
+export const countLimitedRequests = (summary: Progress['unrepeated']): number =>
+  (summary?.requestRecords ?? 0) - (summary?.planRecords ?? 0);

@@ -35,8 +35,8 @@ describe('planned runs', () => {
       definition: 'at_start',
     };
     expect(send('POST', path, { at: '22:00', params: { day: 'x' } })).toEqual([201, run]);
-    expect(send('GET', path)).toEqual([200, [run]]);
-    expect(send('GET', '/v1/planned-runs')).toEqual([200, [run]]);
+    expect(send('GET', path)).toEqual([200, [{ ...run, cursor: expect.any(String) }]]);
+    expect(send('GET', '/v1/planned-runs')).toEqual([200, [{ ...run, cursor: expect.any(String) }]]);
     const cancelled = { ...run, state: 'cancelled', reason: 'cancelled', explanation: 'cancelled', result: 'skipped' };
     for (const method of ['DELETE', 'DELETE', 'GET'])
       expect(send(method, `${path}/${run.id}`)).toEqual([200, cancelled]);
@@ -47,6 +47,7 @@ describe('planned runs', () => {
   it.each([
     ['07:00', '2026-11-22T07:00:00+01:00'],
     ['2027-03-28 02:30', '2027-03-28T03:00:00+02:00'],
+    ['2026-11-21T06:05:00Z', '2026-11-21T07:05:00+01:00'],
     ['2026-12-24T18:00:00Z', '2026-12-24T19:00:00+01:00'],
   ])('runs that are planned for %s start at %s', (at, expected) => {
     expect(send('POST', path, { at })).toMatchObject([201, { at: expected }]);
@@ -55,7 +56,8 @@ describe('planned runs', () => {
   it.each([
     [{}, /^at is missing: it must be a string, such as "22:00"$/],
     [{ at: '2026-02-30 09:00' }, /^at must be a time such as/],
-    [{ at: '2026-11-21T07:00:00Z' }, /must be in the future/],
+    [{ at: '2026-11-21T06:04:00Z' }, /must be in the future/],
+    [{ at: 'today 08:00' }, /must be in the future/],
     [{ at: '22:00', command: 'rm' }, /^unknown key "command": expected at, params$/],
     [{ at: '22:00', params: { day: 2 ** 53 + 2 } }, /would lose digits: put quotes around it$/],
     [{ at: '22:00', params: { moon: 'full' } }, /moon/],

@@ -15,7 +15,12 @@ it.each([
   ['half_interval', '0 */10 * * * *', 14, [10]],
   ['half_interval', '0 */10 * * * *', 16, []],
   ['half_interval', '0 0,5 0 * * *', 30, [5]],
-  ['half_interval', '@at 2027-03-01T00:00:00Z', 3, []],
+  ['minute', '@at 2027-03-01T00:00:00Z', 3, []],
+  ['half_interval', '@at 2027-03-01T00:00:00Z', 60, [0]],
+  ['half_interval', '@at 2027-03-01T00:00:00Z', 61, []],
+  ['half_interval', '@after 2027-03-01T00:00:00Z <PT1M', 10, [0]],
+  ['half_interval', '@after 2027-03-01T00:00:00Z <PT24H', 600, [0]],
+  ['half_interval', '@after 2027-03-01T00:00:00Z <PT24H', 1_441, []],
 ] as const)(
   'with %s, "%s" starts after a downtime of %d minutes for the minutes %j',
   (catchupWindow, spec, minutes, started) => {

@@ -297,6 +297,7 @@ describe('log entries', () => {
       setJob: 1,
       matchNodes: 210,
       runInstances: 211,
+      cancelPlannedRuns: 212,
       deleteJob: 2,
       setDisabled: 3,
       deleteExecutions: 4,

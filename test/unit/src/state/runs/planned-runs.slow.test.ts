@@ -93,12 +93,13 @@ describe('a planned run', () => {
     expect([state.reader.waitingWork(a), failures()]).toEqual([[], []]);
   });
 
-  it('cannot be cancelled when it has started', () => {
+  it('cannot be cancelled when its attempt has started', () => {
     plan();
     start(run());
+    place();
     const { atMs, id } = run();
     expect(state.apply({ type: 'cancelPlannedRun', atMs, job: a, id })).toMatchObject({ code: 'planned_run_started' });
-    expect(state.reader.waitingWork(a)).toHaveLength(1);
+    expect(state.running('a')).toHaveLength(1);
   });
 
   it('is refused for a disabled job, and for wrong parameters', () => {
@@ -119,6 +120,7 @@ describe('a planned run', () => {
       commit.mockRestore();
       return [state.store.reads - reads, state.store.visits - visits, writes];
     };
+    plan();
     costOf('warm');
     const first = costOf('first');
     storeRuns(20 * MANY);
