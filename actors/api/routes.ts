@@ -47,6 +47,7 @@ import { problemAccountRoutes } from './problems/problem-account.ts';
 import { problemRoutes } from './problems/routes.ts';
 import { backfillRoutes } from './reruns/backfill.ts';
 import { dismissRoutes } from './reruns/dismiss.ts';
+import { markDoneRoutes } from './reruns/mark-done.ts';
 import { unrepeatedRoutes } from './reruns/not-repeated.ts';
 import { rerunRoutes } from './reruns/reruns.ts';
 import { busyRoutes } from './runs/busy.ts';
@@ -136,6 +137,7 @@ export const routes: readonly Route[] = [
   ...backupRoutes,
   ...takeOverRoutes,
   ...rerunRoutes,
+  ...markDoneRoutes,
   ...unrepeatedRoutes,
   ...dismissRoutes,
   ...rehearsalRoutes,

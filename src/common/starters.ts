@@ -13,6 +13,7 @@ export const starterKinds = [
   'ping',
   'late_ping',
   'webhook',
+  'done',
 ] as const;
 
 /** What started a run that wasn't scheduled. Servers and browsers describe it, each in their own time zone. */
@@ -40,6 +41,8 @@ function describeKind({ how, who, parents }: Starter, dueTime: () => string): st
     case 'rerun':
     case 'backfill':
       return `${how} of ${dueTime()}${by}`;
+    case 'done':
+      return `marked as done${by}`;
     case 'pause':
       return 'after the pause';
     case 'failed_nodes':
@@ -59,12 +62,13 @@ function describeKind({ how, who, parents }: Starter, dueTime: () => string): st
 }
 
 /** Whether the words of `describeStarter` can follow "Started". The others name a kind of run. */
-export const isAdverbial = ({ how }: Starter): boolean => !['plan', 'rerun', 'backfill', 'failed_nodes'].includes(how);
+export const isAdverbial = ({ how }: Starter): boolean =>
+  !['plan', 'rerun', 'backfill', 'failed_nodes', 'done'].includes(how);
 
 /** Names the run, so that a sentence can begin with it: `manual run`, `run after the pause` or `rerun of 02:00`. */
 export function nameRun(starter: Starter, dueTime: () => string): string {
   const { how, who, differs } = starter;
   if (how === 'request' && who === undefined && differs === undefined) return 'manual run';
   const words = describeStarter(starter, dueTime);
-  return isAdverbial(starter) || how === 'plan' ? `run ${words}` : words;
+  return isAdverbial(starter) || how === 'plan' || how === 'done' ? `run ${words}` : words;
 }

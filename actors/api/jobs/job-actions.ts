@@ -85,7 +85,8 @@ function runActions(state: StateReads, { name }: JobRecord, times: LocalTimes): 
       const execution = executionId(first.stamp, first.node);
       // The success of such a run doesn't solve the problem.
       const other = isTrialRun(first) ? ' with a different command or environment' : '';
-      const what = `${kind}${other}, ${result === null ? 'running' : results[result]}`;
+      const end = result === null ? 'running' : results[result];
+      const what = startedBy?.how === 'done' ? kind : `${kind}${other}, ${end}`;
       actions.push({
         atMs: wallMsOf(wallNs(runStamp)),
         by: nameOf(startedBy?.who ?? ''),
@@ -109,6 +110,8 @@ function kindOf({ startedBy, scheduledAtMs: dueMs }: StoredRun, times: LocalTime
   switch (startedBy?.how) {
     case 'request':
       return 'Started manually';
+    case 'done':
+      return `Marked ${times.at(dueMs)} as done`;
     case 'plan':
       return 'Planned run';
     case 'rerun':

@@ -26,7 +26,7 @@ import { formatInstant, readTime, type ZonedInstant } from '../../../src/encodin
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { readBackfill } from '../../../src/state/reruns/backfill.ts';
-import { findPastRuns, gapAfter } from '../../../src/state/reruns/past-runs.ts';
+import { findPastRuns, gapAfter, gapBefore } from '../../../src/state/reruns/past-runs.ts';
 import { resultsByDay } from '../../../src/state/runs/days/results-by-day.ts';
 import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import { isExclusive } from '../../../src/state/runs/launch-rules.ts';
@@ -282,6 +282,9 @@ const beginBackfill = route('POST /v1/jobs/:job/backfill', {
       dueTimes,
       atOnce,
       gapsMs,
+      ...(job.dependentJobs !== null && {
+        gapsBeforeMs: dueTimes.map((dueMs) => gapBefore(services.rules, job, dueMs)),
+      }),
       ...given,
     } as const;
     return propose(services.writes, command, () => ({ total: dueTimes.length }));

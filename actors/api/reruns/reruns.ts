@@ -12,11 +12,12 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { prefixesFor } from '../../../src/state/access/sessions.ts';
-import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
+import { isJobName, isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { everyJob, givenSelector } from '../../../src/state/jobs/job-selector.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { runsAfterPause } from '../../../src/state/pauses/run-after-pause.ts';
+import { findDatedStep } from '../../../src/state/reruns/dated-steps.ts';
 import { rerunLimits } from '../../../src/state/reruns/limits.ts';
 import {
   type Planner,
@@ -26,6 +27,7 @@ import {
   type RerunPlan,
 } from '../../../src/state/reruns/plan.ts';
 import { type Rerun, type RerunRequest, type RerunStep, rerunKinds } from '../../../src/state/reruns/records.ts';
+import { planRedo } from '../../../src/state/reruns/redo.ts';
 import { isRerunActive } from '../../../src/state/reruns/reruns.ts';
 import { commandsToStart } from '../../../src/state/reruns/start-commands.ts';
 import { rerunKey } from '../../../src/state/reruns/step-keys.ts';
@@ -42,6 +44,7 @@ import { refuse, reject } from '../server/refusals.ts';
 import { propose, type Reply, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import type { Writes } from '../server/writes.ts';
+import { stepDate } from './mark-done.ts';
 import { earlierFlag, selectUnrepeated } from './not-repeated.ts';
 import { plannedJobs } from './planned-jobs.ts';
 import type { DateSources } from './repeated-params.ts';
@@ -93,6 +96,12 @@ const wishMembers = {
   problem: optional({ ...text, description: 'Like `not_repeated`, for the runs of the problem with this ID.' }),
   latest: optional({ ...flag, description: 'With `not_repeated` or `problem`: only the latest run of each job.' }),
   earlier: optional(earlierFlag),
+  step: optional({
+    ...objectOf({ job: text, for: stepDate }),
+    description:
+      'One step of a chain that has ended, even with a success. It gets the same inputs, and the later steps follow.',
+    example: '{"job":"load","for":"2026-12-24"}',
+  }),
   plan: optional({ ...text, description: 'The `id` of the plan.' }),
   at_once: optional(atOnce),
 };
@@ -122,7 +131,7 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
   },
   invalid: 'rerun_invalid',
   answers: { 200: ['The plan.', planSchema] },
-  errors: ['problem_not_found'],
+  errors: ['problem_not_found', 'step_not_found', 'step_conflict'],
   handle({ body, caller }, services: Planning & Pick<Services, 'jobOwner'>) {
     const request = requestIn(body, services);
     const isVisible = (job: string): boolean => mayAccessJob(caller, job);
@@ -175,6 +184,8 @@ const startRerun = route('POST /v1/reruns', {
     'query_invalid',
     'plan_changed',
     'problem_not_found',
+    'step_not_found',
+    'step_conflict',
     'rerun_overlaps',
     'limit_reached',
     'servers_too_old',
@@ -225,7 +236,7 @@ const planned =
   <Body>(
     { state, rules, nowMs, after }: Planning,
     caller: Caller | null,
-    { runs, not_repeated: isListed, problem, latest, earlier }: Wish,
+    { runs, not_repeated: isListed, problem, latest, earlier, step }: Wish,
     request: RerunRequest,
     make: (plan: RerunPlan) => Reply<Body>,
   ): Reply<Body> =>
@@ -242,6 +253,20 @@ const planned =
       isLatestOnly: latest === true,
       earlier,
     });
+    if (step !== undefined) {
+      const job =
+        isJobOrInstanceName(step.job) && mayAccessJob(caller, step.job) ? state.job(jobName(step.job)) : undefined;
+      const redo = function* (): TimeSliced<RerunPlan | { code: 'step_not_found' | 'step_conflict'; message: string }> {
+        if (job === undefined || !planner.prefixes.some((prefix) => job.name.startsWith(prefix)))
+          return { code: 'step_not_found', message: `there is no job ${step.job} that you may run` };
+        const dated = findDatedStep(sources, job, step.for);
+        if (typeof dated === 'string') return { code: 'step_not_found', message: dated };
+        const plan = yield* planRedo(sources, job, dated, planner);
+        return typeof plan === 'string' ? { code: 'step_conflict', message: plan } : plan;
+      };
+      runInSlices(redo(), after, (plan) => reply(() => make('code' in plan ? refuse(plan.code, plan.message) : plan)));
+      return;
+    }
     const work =
       runs !== undefined
         ? planChosenRuns(
@@ -382,6 +407,11 @@ export function visibleTo(
 function requestIn(body: Wish, { rules, nowMs }: Pick<Services, 'rules' | 'nowMs'>): RerunRequest {
   const { runs, from, to, states: causes = defaultStates, selector = everyJob } = body;
   const skipsRecovered = body.skip_recovered ?? false;
+  if (body.step !== undefined) {
+    if (Object.entries(body).some(([key, value]) => value !== undefined && !['step', 'plan', 'at_once'].includes(key)))
+      reject('step', 'step can only be combined with plan and at_once');
+    return { fromMs: nowMs(), toMs: nowMs(), causes, selector, skipsRecovered };
+  }
   if (runs !== undefined) {
     if (
       [from, to, body.states, body.selector, body.skip_recovered, body.not_repeated, body.problem].some(

@@ -6,7 +6,7 @@ import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { awaitedParents, parentsOf, startsChild } from '../../../src/state/runs/chains/after.ts';
 import type { ChainTimes } from '../../../src/state/runs/chains/chain-delays.ts';
 import type { Cycle } from '../../../src/state/runs/chains/records.ts';
-import { readCycles } from '../../../src/state/runs/chains/waiting-cycles.ts';
+import { readCycles } from '../../../src/state/runs/chains/stored-cycles.ts';
 import { describeReason, explainSkip } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { endWords } from '../../../src/state/runs/explanations/repetition.ts';
 import { isSameWork, purposeOf } from '../../../src/state/runs/purposes.ts';

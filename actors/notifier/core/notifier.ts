@@ -510,6 +510,7 @@ export class NotifierCore {
       this.#notify(step, stoppedNotification(run));
       return;
     }
+    if (run.startedBy?.how === 'done') return;
     const recovered = this.#recovered?.event.runStamp === run.runStamp ? this.#recovered : null;
     const listeners = this.#audiencesOf(run.job).map(({ listener }) => listener);
     for (const listener of listeners) {

@@ -353,3 +353,19 @@ function untilOf({ expiresAt, beforeMs }: DueBounds): number {
   const lastMs = beforeMs === undefined ? Number.POSITIVE_INFINITY : beforeMs - 1;
   return expiresAt === null ? lastMs : Math.min(lastMs, expiresAt[0] * 1000 + Math.floor(expiresAt[1] / 1_000_000));
 }
+
+/** As in Dkron, no due time is further away than five years. */
+const SEARCHED_BACK_MS = 5 * 366 * 86_400_000;
+
+/** Returns the due time before `dueMs`, unless it is as far away as the one after it. Nearly all schedules are that even. */
+export function unevenPrevious(of: AnchoredSchedule, dueMs: WallMs): { readonly previousMs?: WallMs } {
+  const after = (atMs: number): WallMs | null => nextDueMs(of.schedule, wallMs(atMs), of.anchorMs);
+  const nextMs = after(dueMs);
+  if (nextMs === null) return {};
+  const evenMs = 2 * dueMs - nextMs;
+  if (after(evenMs - 1) === evenMs && after(evenMs) === dueMs) return {};
+  // Time zones are loaded for each period that is searched, so a short one comes first.
+  const lastSince = (periodMs: number): WallMs | null => lastDueMs(of, wallMs(dueMs - periodMs), wallMs(dueMs - 1));
+  const previousMs = lastSince(8 * 86_400_000) ?? lastSince(SEARCHED_BACK_MS);
+  return previousMs === null ? {} : { previousMs };
+}

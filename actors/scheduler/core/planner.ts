@@ -14,7 +14,14 @@ import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch, PlannerEffect, PlannerInput } from '../../../src/state/schedules/schedule-changes.ts';
 import type { TimeRange } from '../../../src/state/schedules/time-range.ts';
 import type { CatchupWindow } from '../../../src/state/settings/records.ts';
-import { type AnchoredSchedule, type DueBounds, firstDueMs, planDue, planDueAfterEnd } from './due-times.ts';
+import {
+  type AnchoredSchedule,
+  type DueBounds,
+  firstDueMs,
+  planDue,
+  planDueAfterEnd,
+  unevenPrevious,
+} from './due-times.ts';
 import { schedulerLimits } from './limits.ts';
 import { TimingWheel } from './timing-wheel.ts';
 
@@ -447,17 +454,21 @@ export class Planner {
     entry.noticedAtMs = decidedAtMs;
     entry.keepsTurn = missed !== null && launches.length > 0;
     const upToMs = missed?.toMs ?? launches.at(-1);
+    // Later, the state knows the previous due time.
+    const isFirst = entry.recordedMs <= job.effectiveFromMs;
+    const previousOf = (dueMs: WallMs) => (isFirst ? unevenPrevious({ schedule, anchorMs }, dueMs) : {});
     if (missed !== null) {
       const reason = missed.fromMs <= this.#unknownUntilMs ? rolledBackMark : '';
       // The launches are sent once the missed due times are recorded.
       const next = nextInstant(schedule, missed.toMs, anchorMs);
-      batch.missed.push({ name, scheduleRevision, ...missed, reason, next });
+      batch.missed.push({ name, scheduleRevision, ...missed, reason, next, ...previousOf(missed.fromMs) });
     } else {
       for (const [index, scheduledAtMs] of launches.entries()) {
         const following = all[index + 1];
         const next = following === undefined ? nextInstant(schedule, scheduledAtMs, anchorMs) : instantOfMs(following);
         const wasPunctual = decidedAtMs - scheduledAtMs <= scheduleLimits.punctualMs;
-        batch.launches.push(launchOf(job, scheduledAtMs, next, wasPunctual && nowMs > decidedAtMs));
+        const launch = launchOf(job, scheduledAtMs, next, wasPunctual && nowMs > decidedAtMs);
+        batch.launches.push(isFirst && index === 0 ? Object.assign(launch, previousOf(scheduledAtMs)) : launch);
       }
     }
     if (upToMs !== undefined) {

@@ -27,8 +27,11 @@ import { type CommandResult, DONE, type Refused, refused } from '../machine/comm
 import { type Ledger, recountJob } from '../machine/ledger.ts';
 import { neededTags } from '../nodes/targets.ts';
 import { firstResultOf } from '../runs/attempt-state.ts';
-import { findParentCycle, hasSameParents, parentsOf } from '../runs/chains/after.ts';
-import { forgetCycles } from '../runs/chains/waiting-cycles.ts';
+import { childrenOf, findParentCycle, hasSameParents, parentsOf } from '../runs/chains/after.ts';
+import { keepRemainingResults } from '../runs/chains/changed-parents.ts';
+import { withLearnedOffsets } from '../runs/chains/learned-offsets.ts';
+import { forgetSteps } from '../runs/chains/step-inputs.ts';
+import { forgetCycles } from '../runs/chains/stored-cycles.ts';
 import { hasSameTiming, rememberJobOfRuns } from '../runs/ephemeral-jobs.ts';
 import { endWithJob, keepLost } from '../runs/history/deleted-runs.ts';
 import { dropSurplus, hasSurplusExecutions, retentionAgeMs } from '../runs/history/retention.ts';
@@ -86,10 +89,10 @@ function disabledPeriod(stored: JobRecord | undefined, disabled: boolean, nowMs:
 
 /** Creates or replaces a job. Computed fields are merged as in Dkron. */
 export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], index: LogIndex): CommandResult {
-  const submitted = command.job;
-  const refusal = refuseParent(ledger, submitted);
+  const refusal = refuseParent(ledger, command.job);
   if (refusal !== null) return refusal;
-  const stored = ledger.job(submitted.name);
+  const stored = ledger.job(command.job.name);
+  const submitted = withLearnedOffsets(ledger, command.job, stored);
   const conflict =
     refuseChanged(command, stored) ??
     refusePerNode(ledger, submitted, stored) ??
@@ -110,7 +113,7 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   if (stored !== undefined && !hasSameTiming(stored, submitted)) rememberJobOfRuns(ledger, stored);
   const merged = mergedFields(submitted, stored);
   const keepsParents = stored !== undefined && hasSameParents(submitted, stored);
-  if (stored !== undefined && !keepsParents) forgetCycles(ledger, stored.name);
+  if (stored !== undefined && !keepsParents) keepRemainingResults(ledger, stored, submitted);
   // Failures from before the limit was set must not pause the job at once.
   const getsLimit = stored?.pauseAfterFailures === null && submitted.pauseAfterFailures !== null;
   const computed = Object.assign(countersOf(stored), merged, timingFields(command, index, stored), {
@@ -128,7 +131,13 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   // If a deleted job had the same name, its executions may still be running. They are then counted again.
   const isRepaired = stored === undefined ? ledger.runs.openRuns(job.name, 1).length > 0 : stored.quarantine !== null;
   const how = stored === undefined ? 'created' : 'updated';
-  putAndNotify(ledger, isRepaired ? recounted(ledger, job) : job, how, out, command.encodedDefinition);
+  putAndNotify(
+    ledger,
+    isRepaired ? recounted(ledger, job) : job,
+    how,
+    out,
+    submitted === command.job ? command.encodedDefinition : undefined,
+  );
   ledger.identifyJob(job.name, command.nowMs, command.jobId);
   if (stored === undefined && command.url !== undefined) restoreUrl(ledger, job.name, command.url);
   const isUndone = stored === undefined && isRestored;
@@ -394,6 +403,7 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   forgetRunKeys(ledger.overlay, name);
   ledger.overlay.table('parentCycles').delete(name);
   forgetCycles(ledger, name);
+  forgetSteps(ledger, name);
   forgetUnrepeated(ledger, name);
   forgetInbound(ledger, name);
   ledger.overlay.table('rewoundJobs').delete(ledger.idOf(name));
@@ -446,6 +456,7 @@ export function applyDeleteExecutions(ledger: Ledger, name: JobName): CommandRes
   forgetUnrepeated(ledger, name);
   const stored = ledger.job(name);
   if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
+  for (const child of childrenOf(ledger, stored)) forgetSteps(ledger, child.name);
   let kept = 0;
   for (const execution of ledger.runs.executions(name)) {
     if (execution.state.result !== 'running') {

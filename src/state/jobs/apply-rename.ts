@@ -1,3 +1,4 @@
+import type { StringMap } from '../../common/string-map.ts';
 import type { JobName, WallMs } from '../../common/units.ts';
 import { amount, record, type Static, text } from '../../encoding/shapes.ts';
 import { moveInbound } from '../inbound/job-records.ts';
@@ -165,10 +166,25 @@ class Renaming {
     }
     const job = this.#ledger.job(name);
     if (job === undefined) return;
-    const after = job.after === null ? null : { ...job.after, jobs: job.after.jobs.map(this.#name) };
+    const after =
+      job.after === null
+        ? null
+        : {
+            ...job.after,
+            jobs: job.after.jobs.map(this.#name),
+            ...(job.after.offsets && { offsets: this.#keys(job.after.offsets) }),
+          };
     const changed = { ...job, parentJob: this.#name(job.parentJob), after, parentEnds: this.ends(job.parentEnds) };
     if (parentsOf(job).includes(this.#from)) putAndNotify(this.#ledger, changed, 'updated', out);
     else if (job.parentEnds.length > 0) this.#ledger.putJob(changed);
+  }
+
+  #keys(byJob: StringMap): StringMap {
+    return Object.fromEntries(
+      Object.entries(byJob)
+        .map(([name, value]) => [this.#name(name), value])
+        .sort(),
+    );
   }
 
   /** Renames the job where unfinished runs of a job refer to the runs that led to them. */

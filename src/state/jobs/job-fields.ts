@@ -505,6 +505,14 @@ export const jobFields: Fields = {
           about:
             'with `all`, how long the result of a finished job remains valid while this job waits for the other jobs',
         },
+        offsets: {
+          type: textMap('map[string]string'),
+          default: null,
+          isLater: true,
+          unset: 'the closest due times belong together',
+          about:
+            'with `all`, maps a job to how long after the leading job it is due for the same cycle, such as `14h` or `-10h`',
+        },
       },
     },
     unset: '',

@@ -84,6 +84,8 @@ export interface AfterRule {
    * the user.
    */
   readonly within: string;
+  /** By parent: a Go duration that is added to the due time of the leader, before the closest one of that parent is chosen. */
+  readonly offsets?: StringMap | null;
 }
 
 /** How a job is started if it runs on several nodes. */

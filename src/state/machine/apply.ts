@@ -7,6 +7,7 @@ import { updateInstances } from '../jobs/instances/instances.ts';
 import { updateProblems } from '../problems/apply-changes.ts';
 import { continueReruns } from '../reruns/apply-rerun.ts';
 import { startWaitingPlans } from '../runs/apply-planned-run.ts';
+import { continueChangedJoins } from '../runs/chains/changed-parents.ts';
 import { dropFormerRetries } from '../runs/former-retries.ts';
 import { forgetFinalDeletions } from '../runs/unrepeated/deleted-work.ts';
 import type { Change } from './changes.ts';
@@ -54,6 +55,7 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
     updateInstances(ledger, first, { nowMs: commandMs, index, out }, command.type === 'import');
     dropFormerRetries(ledger, out, first, wallNsOf(commandMs));
   }
+  continueChangedJoins(ledger, commandMs === undefined ? ledger.lastStampNs : wallNsOf(commandMs), out);
   continueReruns(ledger, out);
   startWaitingPlans(ledger, out);
   continueDeliveries(ledger, out, first, commandMs === undefined ? ledger.lastStampNs : wallNsOf(commandMs));

@@ -7,6 +7,7 @@ import { calendarCommands } from '../calendars/commands.ts';
 import { leaveEarlyRules } from '../conversion/previous-rules.ts';
 import { crontabCommands } from '../crontabs/commands.ts';
 import { inboundCommands } from '../inbound/commands.ts';
+import { putAndNotify } from '../jobs/apply-job.ts';
 import { jobCommands } from '../jobs/commands.ts';
 import { nodeCommands } from '../nodes/commands.ts';
 import { notificationCommands } from '../notifications/commands.ts';
@@ -14,12 +15,13 @@ import { pauseCommands } from '../pauses/commands.ts';
 import { poolCommands } from '../pools/commands.ts';
 import { problemCommands } from '../problems/commands.ts';
 import { rerunCommands } from '../reruns/commands.ts';
+import { storeLearnedOffsets } from '../runs/chains/learned-offsets.ts';
 import { runCommands } from '../runs/commands.ts';
 import { scheduleCommands } from '../schedules/commands.ts';
 import { secretCommands } from '../secrets/commands.ts';
 import { settingCommands } from '../settings/commands.ts';
 import { variableCommands } from '../variables/commands.ts';
-import { release08Level } from './command-levels.ts';
+import { release08Level, release011Level } from './command-levels.ts';
 import { DONE } from './command-results.ts';
 import { command } from './command-row.ts';
 
@@ -59,8 +61,10 @@ export const commands = {
     level: ({ level }) => level,
     purpose: 'end',
     isRequested: false,
-    apply(ledger, { level }, _, index) {
+    apply(ledger, { level }, out, index) {
       if (level >= release08Level && !ledger.hasRules(release08Level)) leaveEarlyRules(ledger, index);
+      if (level >= release011Level && !ledger.hasRules(release011Level))
+        storeLearnedOffsets(ledger, (job) => putAndNotify(ledger, job, 'updated', out));
       ledger.adoptRules(level);
       return DONE;
     },

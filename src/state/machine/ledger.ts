@@ -166,6 +166,8 @@ export class Ledger {
   readonly #progress: OverlayTable<Progress>;
   /** The jobs that were used recently. Decoding a definition would take a fifth of the time for a launch. */
   readonly #jobs = new Map<string, JobRecord>();
+  /** The joins that have got other parents during the current command. */
+  readonly changedJoins = new Set<JobName>();
   readonly #work: OverlayTable<UnplacedWork>;
   readonly #remembered: OverlayTable<RememberedResult>;
   /** See `countPendingRetries`. It isn't stored. */

@@ -15,6 +15,8 @@ export const backfillFields = record({
   ownParams: later(listOf(sortedStringMap)),
   /** For each due time, the time until the job is due again. */
   gapsMs: later(listOf(count())),
+  /** The same for the time since it was due before. */
+  gapsBeforeMs: later(listOf(count())),
 });
 export type StartBackfill = Static<typeof backfillFields>;
 

@@ -5,7 +5,7 @@ import { currentName } from '../jobs/former-names.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/state-reader.ts';
 import { awaitsAll, childrenOf, parentsOf, startsChild } from '../runs/chains/after.ts';
-import { readCycles } from '../runs/chains/waiting-cycles.ts';
+import { readCycles } from '../runs/chains/stored-cycles.ts';
 import { isSameWork } from '../runs/purposes.ts';
 import type { RunParent, WorkRef } from '../runs/records.ts';
 import { keyOfRun } from '../runs/records.ts';

@@ -4,6 +4,7 @@ import type { JobRules } from '../jobs/definition/job-rules.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/state-reader.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
+import { previousDueMs } from '../runs/fill-run-dates.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { type OutcomeReads, StoredOutcomes } from '../runs/history/stored-outcomes.ts';
 import { forDueTime, forRequest, isSameWork, repairing, repeating } from '../runs/purposes.ts';
@@ -157,6 +158,10 @@ export function gapAfter(rules: PastRunSources['rules'], job: PastJob, dueMs: Wa
   const [nextMs = dueMs] = rules.dueTimes(job, job.anchorMs, dueMs);
   return nextMs - dueMs;
 }
+
+/** Like `gapAfter`, for the due time before it. */
+export const gapBefore = (rules: PastRunSources['rules'], job: PastJob, dueMs: WallMs): number =>
+  hasFixedDueTimes(job.schedule) ? dueMs - (previousDueMs(rules, job, dueMs) ?? dueMs) : 0;
 
 /** Returns the runs that aren't listed as not repeated: skipped and stopped ones, repeated ones, and very old ones. */
 function findInHistory(

@@ -55,7 +55,7 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
   const run = {
     job: name,
     cause: 'schedule',
-    purpose: purposeOfLaunch(stored, item),
+    purpose: withGapBefore(ledger, stored, purposeOfLaunch(stored, item), item),
     scheduledAtMs,
     nowNs,
     waitedFor,
@@ -92,8 +92,28 @@ function missOne(ledger: Ledger, item: MissedItem, nowNs: WallNs, out: Change[])
   const catchup =
     catchupOf(job) ?? defaultCatchup(job, ledger.timezone, isLast ? Number.POSITIVE_INFINITY : nextMs - toMs);
   const reason = item.reason === rolledBackMark ? because('rolled_back') : missedReason(catchup);
-  const origin = { type: 'past_due_times', due, nextMs, reason, isSkipped: stored.skipsNext && count === 1 } as const;
-  const run = { job: name, cause: 'schedule', purpose: forDueTime(toMs, nextMs), scheduledAtMs: toMs, nowNs } as const;
+  const { gapBeforeMs } = withGapBefore(
+    ledger,
+    stored,
+    forDueTime(fromMs, fromMs + (gapsMs?.[0] ?? (count > 1 ? toMs : nextMs) - fromMs)),
+    item,
+  );
+  const origin = {
+    type: 'past_due_times',
+    due,
+    nextMs,
+    gapBeforeMs,
+    reason,
+    isSkipped: stored.skipsNext && count === 1,
+  } as const;
+  const last = forDueTime(toMs, nextMs);
+  const run = {
+    job: name,
+    cause: 'schedule',
+    purpose: count === 1 ? withGapBefore(ledger, stored, last, item) : last,
+    scheduledAtMs: toMs,
+    nowNs,
+  } as const;
   enterRun(ledger, { origin, run }, out);
 }
 
@@ -114,6 +134,16 @@ function purposeOfLaunch(job: JobRecord, item: LaunchItem): RunPurpose {
   const purpose = forDueTime(item.scheduledAtMs, nextDueMsOf(job, item) || usualNextMs(job, item));
   const isAfterEnd = job.highWaterMs > 0 && isDueAfterEnd(job.schedule);
   return isAfterEnd ? { ...purpose, previousMs: job.highWaterMs } : purpose;
+}
+
+/** A join needs both neighbours of a due time to find the closest one. `job`: as it was before this due time. */
+function withGapBefore(ledger: Ledger, job: JobRecord, purpose: RunPurpose, item: LaunchItem | MissedItem): RunPurpose {
+  if (job.dependentJobs === null || purpose.gapMs === 0 || !ledger.hasRules(release011Level)) return purpose;
+  const previousMs = job.highWaterMs > job.effectiveFromMs ? job.highWaterMs : item.previousMs;
+  return {
+    ...purpose,
+    gapBeforeMs: previousMs === undefined ? purpose.gapMs : Math.max(0, purpose.forMs - previousMs),
+  };
 }
 
 /** Returns the due time after those of an item. 0 if there is none, or if it depends on the end of the run. */

@@ -79,18 +79,13 @@ export function announceResult(
   const hasRecovered = before.failure !== null && ledger.job(run.job)?.failure === null;
   if (hasRecovered) out[position] = { ...ended, endedFailures: Math.max(1, longestRowOf(before)) };
   for (const start of starts) detachFromParents(ledger, start);
-  return starts.map((start) => ({
-    origin: { type: 'parents' },
-    run: {
-      ...start,
-      cause: 'parent',
-      startedBy: startedByParents(start.follows),
-      scheduledAtMs: wallMsOf(atNs),
-      nowNs: atNs,
-      ...pauseRuleAfter(ledger, run),
-    },
-  }));
+  return starts.map((start) => requestOfChild({ ...start, ...pauseRuleAfter(ledger, run) }, atNs));
 }
+
+export const requestOfChild = (start: ChildStart, nowNs: WallNs): StartRequest => ({
+  origin: { type: 'parents' },
+  run: { ...start, cause: 'parent', startedBy: startedByParents(start.follows), scheduledAtMs: wallMsOf(nowNs), nowNs },
+});
 
 const correctionOf = (before: Run, { result, succeeded }: EndedRun) =>
   ({
@@ -110,7 +105,8 @@ function endOfRun(job: JobRecord, run: Run, result: RunResult | null): Extract<C
   const status = result === null ? '' : statusOfResult(result);
   // A monitor that knows of the start also needs the end of a run that had nothing to do.
   const isWanted = !hadNothingToDo(run) || hasNotificationFor(job.notify, 'start');
-  const isReported = status === 'success' && isWanted && hasNotificationFor(job.notify, 'success');
+  const isReported =
+    status === 'success' && run.startedBy?.how !== 'done' && isWanted && hasNotificationFor(job.notify, 'success');
   return {
     type: 'launchEnded',
     job: job.name,

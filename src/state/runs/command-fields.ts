@@ -39,6 +39,8 @@ export const launchItem = record({
   /** Whether the run is missed instead of waiting, because too many runs already wait for one of its targets. */
   isOverloaded: later(constant(true)),
   deadNodes,
+  /** Only for the first launch of a schedule that isn't even: when it would have been due before. */
+  previousMs: later(wallMs),
 });
 export type LaunchItem = Static<typeof launchItem>;
 export const launchFields = record({ nowNs: wallNs, items: listOf(launchItem) });
@@ -77,6 +79,8 @@ export const missedItem = record({
   next,
   /** The intervals between the due times. Undefined if there are too many. */
   gapsMs: later(listOf(count())),
+  /** See `LaunchItem`. */
+  previousMs: later(wallMs),
 });
 export type MissedItem = Static<typeof missedItem>;
 /** `nowMs` shows when an outage has ended. */

@@ -13,6 +13,7 @@ import { applyProgress } from './apply-progress.ts';
 import { applyRun } from './apply-run.ts';
 import { applyStop, applyStopRun } from './apply-stop.ts';
 import { applyCancelPlannedRun, applyCancelPlannedRuns } from './cancel-plan.ts';
+import { applyMarkDone, markDoneFields } from './chains/mark-done.ts';
 import {
   assignFields,
   dismissFields,
@@ -197,6 +198,14 @@ export const runCommands = {
     purpose: 'deletion',
     audit: ({ job: name }) => ({ action: 'planned_run_cancelled', about: name }),
     apply: applyCancelPlannedRuns,
+  }),
+  markDone: command({
+    code: 213,
+    fields: markDoneFields,
+    level: release011Level,
+    purpose: 'change',
+    audit: ({ job: name }) => ({ action: 'job_marked_done', about: name }),
+    apply: applyMarkDone,
   }),
   /** Starts planned runs that are due. Runs that are no longer planned are ignored. */
   startPlannedRuns: command({

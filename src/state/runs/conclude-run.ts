@@ -3,11 +3,12 @@ import type { NodeName, WallMs } from '../../common/units.ts';
 import { stamp } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release011Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { cancelRunAfterPause } from '../pauses/run-after-pause.ts';
 import { isWholeRollout } from '../reruns/run-series.ts';
 import { withDebt } from './absences.ts';
-import { awaitsAll } from './chains/after.ts';
+import { awaitsAll, childrenOf } from './chains/after.ts';
 import type { ChildStart, WorkEnd } from './chains/apply-after.ts';
 import { dropBlockedCycle, dropManualResults, passOn } from './chains/apply-after.ts';
 import { passOnParts, withParentParts } from './chains/parent-parts.ts';
@@ -52,6 +53,7 @@ interface Ended {
   readonly listed: UnrepeatedRun | undefined;
   /** The run as it was recorded, if a late report has corrected its result. */
   readonly lost: Run | undefined;
+  readonly stop: WorkEnd['stop'];
   readonly nowMs: WallMs;
 }
 
@@ -74,11 +76,12 @@ type Conclusion =
   | 'failed'
   | 'missed';
 
-function classify({ job, run, purpose, listed, lost }: Ended): Conclusion {
+function classify({ job, run, purpose, listed, lost, stop }: Ended): Conclusion {
   const { result } = run;
+  if (run.reason?.code === 'marked_done') return 'abandoned';
   const isForSomeNodes = isPart(purpose) || (run.series !== undefined && !isWholeRollout(run));
-  if (result === 'skipped') return isForSomeNodes ? 'part_stopped' : 'skipped';
-  if (isStoppedResult(result)) return isForSomeNodes ? 'part_stopped' : 'stopped';
+  if (result === 'skipped' && stop === undefined) return isForSomeNodes ? 'part_stopped' : 'skipped';
+  if (isStoppedResult(result) || stop !== undefined) return isForSomeNodes ? 'part_stopped' : 'stopped';
   if (result === 'succeeded')
     return isPart(purpose) && missingNodes(run, purpose, listed)?.length !== 0 ? 'part_done' : 'done';
   if (lost !== undefined) return lost.result === 'succeeded' ? 'overturned' : 'still_failed';
@@ -101,7 +104,7 @@ export function concludeRun(
   if (job === undefined || given === null) return [];
   const purpose = lost === undefined ? given : belated(given);
   const listed = findUnrepeated(ledger.runs.reads, job, purpose);
-  const ended: Ended = { job, run, purpose, listed, lost, nowMs };
+  const ended: Ended = { job, run, purpose, listed, lost, nowMs, stop: stopOfStep(ledger, job, run) };
   const outcome = conclude(ledger, ended);
   countReplacements(ledger, ended);
   const current = ledger.job(run.job);
@@ -112,6 +115,15 @@ export function concludeRun(
   const whole = isBackfill && outcome === 'success' ? tellChildren(ledger, ended, outcome, out) : [];
   const parts = passOnParts(ledger, job, run, listed, nowMs, out);
   return [...whole, ...parts.filter((part) => whole.every((start) => start.job !== part.job))];
+}
+
+/** Whoever stops a step of a chain usually does so because it hangs. The night still needs its work. */
+function stopOfStep(ledger: Ledger, job: JobRecord, { result, reason }: Run): WorkEnd['stop'] {
+  const isStopped =
+    result === 'stopped' ? reason?.code !== 'cancelled' : reason?.code === 'run_stopped' && result === 'skipped';
+  if (!isStopped || !ledger.hasRules(release011Level)) return undefined;
+  if (job.parentJob === '' && childrenOf(ledger, job).length === 0) return undefined;
+  return result === 'stopped' ? 'running' : 'waiting';
 }
 
 function tellChildren(
@@ -125,7 +137,14 @@ function tellChildren(
   // If the job had no children when the run began, the length of its cycle wasn't stored.
   const lacksGap = run.purpose === undefined;
   const purpose = lacksGap ? { ...ended.purpose, gapMs: currentGapMs(job) } : ended.purpose;
-  const end = { purpose, outcome, runStamp: run.runStamp, endedAtMs: nowMs, isCorrection: lost !== undefined };
+  const end = {
+    purpose,
+    outcome,
+    runStamp: run.runStamp,
+    endedAtMs: nowMs,
+    isCorrection: lost !== undefined,
+    stop: ended.stop,
+  };
   return passOn(ledger, job, end, out);
 }
 
@@ -135,10 +154,14 @@ function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
   const conclusion = classify(ended);
   switch (conclusion) {
     case 'skipped':
+      // Later joins wait for a repetition from its beginning.
+      return purpose.type === 'repetition' && ended.listed === undefined && ledger.hasRules(release011Level)
+        ? 'idle'
+        : null;
     case 'abandoned':
       return null;
     case 'stopped':
-      if (isCutShort(ledger, run) || isStoppedButOwed(ended)) listWork(ledger, ended);
+      if (isCutShort(ledger, run) || isStoppedButOwed(ended) || ended.stop !== undefined) listWork(ledger, ended);
       else if (run.succeeded > 0 && ended.listed?.nodes === undefined) updateListed(ledger, ended, {});
       return 'stopped';
     case 'part_stopped':
@@ -191,7 +214,7 @@ export const isCutShort = (ledger: Ledger, run: Run): boolean =>
 const isStoppedButOwed = ({ job, run, purpose }: Ended): boolean =>
   run.result === 'stopped' && run.reason?.code !== 'cancelled' && eachCounts(job, purpose);
 
-/** Stopping a run doesn't block its children. If its rerun fails, they must be blocked then. */
+/** A run that was replaced hasn't blocked its children. If its rerun fails, they must be blocked then. */
 const repeatsStoppedWork = ({ listed }: Ended): boolean =>
   (listed?.reason?.code === 'stopped_unfinished' || listed?.reason?.code === 'cut_short') && listed.wasDone !== true;
 
@@ -236,6 +259,7 @@ function listAbsentParts(ledger: Ledger, { job, run, purpose, nowMs }: Ended): v
 }
 
 export function isAbandoned(job: JobRecord, run: Run): boolean {
+  if (run.reason?.code === 'marked_done') return true;
   const isUnfinished =
     job.heartbeat === null ? isFailedResult(run.result) && run.reason?.code === 'overtaken' : run.result === 'lost';
   const purpose = isUnfinished ? purposeOf(run) : null;
@@ -345,8 +369,11 @@ export function concludeMissed(
   ledger: Ledger,
   of: Pick<UnrepeatedRun, 'job' | 'recordedMs'> & { readonly reason: Reason },
   due: DueTimes,
-  nextMs: number,
+  { nextMs, gapBeforeMs }: { readonly nextMs: number; readonly gapBeforeMs?: number | undefined },
   out: Change[],
 ): void {
-  concludeAbsence(ledger, recordOfDueTimes(ledger, of, due, nextMs), out);
+  const { purpose, ...work } = recordOfDueTimes(ledger, of, due, nextMs);
+  const before =
+    gapBeforeMs === undefined ? {} : { gapBeforeMs: purpose.forMs === due.fromMs ? gapBeforeMs : purpose.gapMs };
+  concludeAbsence(ledger, { ...work, purpose: { ...purpose, ...before } }, out);
 }

@@ -51,7 +51,11 @@ const MINUTE_MS = 60_000;
 const searchedMs = [MINUTE_MS, 60 * MINUTE_MS, 1_440 * MINUTE_MS, 32 * 1_440 * MINUTE_MS, 3_000 * 1_440 * MINUTE_MS];
 
 /** Returns the last time before `dueMs` at which the job was due by this schedule. Null if there is none. */
-function previousDueMs(rules: Rules, job: TimedDefinition, dueMs: WallMs): WallMs | null {
+export function previousDueMs(
+  rules: Pick<Rules, 'dueTimes'>,
+  job: Parameters<Rules['dueTimes']>[0] & Pick<TimedDefinition, 'anchorMs'>,
+  dueMs: WallMs,
+): WallMs | null {
   for (const periodMs of searchedMs) {
     let latest: WallMs | null = null;
     for (const atMs of rules.dueTimes(job, job.anchorMs, wallMs(dueMs - periodMs))) {
@@ -72,14 +76,18 @@ export interface RunDate {
   readonly previousMs?: WallMs | undefined;
 }
 
+export function zoneOfDates(rules: Rules, job: TimedDefinition | undefined): Zone {
+  // In the time zone of the job, a run of `@monthly` could be due on the last day of the previous month.
+  const usesDefaultZone = hasStrictPlaceholders(job?.executorConfig) && isDueInDefaultZone(job?.schedule ?? '');
+  return zoneOfJob(rules, usesDefaultZone ? undefined : job);
+}
+
 /**
  * Replaces the dates in the values of a run's parameters. Without an earlier due time, `${run.previous}` is empty.
  */
 export function fillRunDates(values: StringMap, rules: Rules, { job, dueMs, previousMs }: RunDate): StringMap {
   if (!hasRunDates(values)) return values;
-  // In the time zone of the job, a run of `@monthly` could be due on the last day of the previous month.
-  const usesDefaultZone = hasStrictPlaceholders(job?.executorConfig) && isDueInDefaultZone(job?.schedule ?? '');
-  const zone = zoneOfJob(rules, usesDefaultZone ? undefined : job);
+  const zone = zoneOfDates(rules, job);
   const fill = (all: string, inner: string): string => {
     const [, base, offsets = '', layout = '%Y-%m-%d'] = valid.exec(inner) ?? [];
     if (runDateError(all) !== null) return all;
@@ -95,6 +103,10 @@ export function fillRunDates(values: StringMap, rules: Rules, { job, dueMs, prev
   };
   return Object.fromEntries(Object.entries(values).map(([name, value]) => [name, value.replace(found, fill)]));
 }
+
+/** Returns the date of a run with its time, such as `2026-12-24 01:00:00`. */
+export const localTimeOfRun = (rules: Rules, { job, dueMs }: RunDate): string =>
+  format(shifted(dueMs, '', zoneOfDates(rules, job)), '%Y-%m-%d %H:%M:%S');
 
 /** Like `dateOfWork`, for a stored run. */
 export const dateOfRun = (

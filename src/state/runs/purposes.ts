@@ -111,6 +111,7 @@ export function eachPurposeOf(first: RunPurpose, laterMs: readonly WallMs[]): re
     ...first,
     forMs,
     gapMs: first.gapMs && (laterMs[position + 1] ?? forMs + first.gapMs) - forMs,
+    ...(first.gapBeforeMs !== undefined && { gapBeforeMs: forMs - (laterMs[position - 1] ?? first.forMs) }),
     ...(first.forks && {
       forks: first.forks.map((fork) => ({ ...fork, forMs: wallMs(fork.forMs + forMs - first.forMs) })),
     }),

@@ -237,6 +237,13 @@ export const reasonRows: Readonly<Record<ReasonCode, ReasonRow>> = {
     subject: 'run',
     text: (who) => `stopped${byUser(who)} before it had started`,
   },
+  marked_done: {
+    class: 'withdrawal',
+    problem: null,
+    notification: null,
+    subject: 'run',
+    text: (who) => `not continued, because it was marked as done${byUser(who)}`,
+  },
   cancelled: {
     class: 'withdrawal',
     problem: 'obstacle',

@@ -106,6 +106,7 @@ export const reasonCodes = [
   'left_by_pause',
   /** The job. Only its instances run. */
   'job_is_per_node',
+  'marked_done',
 ] as const;
 export type ReasonCode = (typeof reasonCodes)[number];
 

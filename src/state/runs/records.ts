@@ -106,6 +106,8 @@ const purposeRecord = record({
   eachCounts: later(constant(true)),
   /** Set if a backfill has begun the chain. */
   isBackfill: later(constant(true)),
+  /** Only in chains: the time since the previous due time. If it is unknown, it counts as equal to `gapMs`. */
+  gapBeforeMs: later(count()),
 });
 type PurposeRecord = Static<typeof purposeRecord>;
 
@@ -209,7 +211,8 @@ export type RunInput = Static<typeof runInput>;
  * What has started a run other than the schedule of its job. `request`: a user. `plan`: a user who has requested the run
  * for a later time. `pause`: the job runs once after a pause. `parents`: other jobs have ended. `failed_nodes`: the job
  * runs again on the nodes on which it has not succeeded. `one_node`: the same for a node that a user has selected.
- * `ping`: a heartbeat has run although it wasn't due. `late_ping`: it has made up for its last due time.
+ * `ping`: a heartbeat has run although it wasn't due. `late_ping`: it has made up for its last due time. `done`: a person
+ * has done the work, and no command has run.
  */
 export const startedBy = record({
   how: oneOf(...starterKinds),

@@ -3,6 +3,8 @@ export const runRefusals = {
   execution_not_found: [404, 'The attempt does not exist, or was removed because it is old.'],
   execution_ended: [409, 'The attempt has already ended, and no retry is planned.'],
   run_invalid: [400, 'The options for the run are invalid: see the message.'],
+  step_not_found: [404, 'The job has no cycle with this date, or it has several: see the message.'],
+  step_conflict: [409, "The step can't be repeated or marked as done now: see the message."],
   planned_run_not_found: [404, 'No run was planned with this id, or its record has expired.'],
   planned_run_started: [409, 'The run is running or has succeeded, or it has already started at this time.'],
 } as const;

@@ -1,5 +1,5 @@
 import type { WallMs } from '../../common/units.ts';
-import { amount, listOf, record, text } from '../../encoding/shapes.ts';
+import { amount, count, listOf, record, text } from '../../encoding/shapes.ts';
 import {
   clusterInternals,
   derivedData,
@@ -16,7 +16,7 @@ import {
   unhashed,
   withChecksum,
 } from '../machine/table-row.ts';
-import { waitingCycle } from './chains/records.ts';
+import { chainStep, waitingCycle } from './chains/records.ts';
 import { dayLines } from './days/records.ts';
 import { historyCleanup, historyRecord } from './history/history-records.ts';
 import { minuteStats } from './history/stats-records.ts';
@@ -78,8 +78,15 @@ export const runTables = {
   nodeTotals: table(201, fields(nodeTotals), derivedData),
   /** Keys: the job that runs after several parents, and the number of the cycle. */
   cycles: table(116, fields(waitingCycle), inBackups),
-  /** See `Parents.firstDueMs`. Keys: the job that runs after several parents. */
-  parentCycles: table(57, field(parentCycle), notInBackups('the next runs of the parents record it again')),
+  /** Keys: see `stepKey`. */
+  chainSteps: table(203, fields(chainStep), inBackups),
+  /** The number of a job's records in `chainSteps`. Keys: its permanent ID. */
+  chainStepCounts: table(204, field(count()), derivedData),
+  /**
+   * The distances between the parents that release 0.10 has learned. After the upgrade, an entry only says that the job's
+   * `after.offsets` stem from them. Keys: the job that runs after several parents.
+   */
+  parentCycles: table(57, field(parentCycle), notInBackups('the offsets are part of the job')),
   /** What deleted jobs owe, while their deletion can be undone. Keys: the job, its permanent ID, and a number. */
   deletedWork: table(190, fields(backedUpWork), notInBackups("a backup doesn't contain deleted jobs")),
   /** The runs of parents that this work needs. Keys: the permanent IDs of the parent and of the deleted job. */

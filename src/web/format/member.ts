@@ -10,6 +10,7 @@ export const ownTags: ReadonlySet<string> = new Set([
   'carillon_http_connections',
   'carillon_inbound',
   'carillon_kubernetes',
+  'carillon_node',
   'carillon_only',
   'carillon_outbound',
   'carillon_settings',

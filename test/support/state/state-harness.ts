@@ -210,6 +210,14 @@ export class StateHarness {
     this.apply({ type: 'finish', nowNs: wallNs(BigInt(this.nowMs) * 1_000_000n), items });
   }
 
+  /** Returns an empty state to the rules of an earlier release. */
+  useRules(level: number): void {
+    const ledger = new Ledger(this.reader);
+    ledger.overlay.setSingle('ruleLevel', level);
+    this.store.publish(stateWrites(ledger.drain(), this.reader.appliedIndex()));
+    this.restart();
+  }
+
   /** Begins to apply the rules of this release, as a new leader does. */
   adoptRules(): void {
     this.apply({ type: 'adoptRules', level: commandLevel });

@@ -3,6 +3,7 @@ import { isNodeName } from '../../../common/servers.ts';
 import type { StringMap } from '../../../common/string-map.ts';
 import type { Instant, WallMs } from '../../../common/units.ts';
 import { jobName } from '../../../common/units.ts';
+import { goDurationMs } from '../../../encoding/go-text.ts';
 import type { ZonedInstant } from '../../../encoding/json-time.ts';
 import type { ScheduleSpec } from '../../../schedule/schedule.ts';
 import type { ClockChangeRule } from '../../../schedule/zone-table.ts';
@@ -261,7 +262,7 @@ function ruleError(job: JobDraft, property: keyof JobDraft, rules: OwnRules): Jo
     case 'params':
       return at('params', paramsError(job));
     case 'after':
-      return at('after.jobs', afterError(job));
+      return at('after.jobs', afterError(job)) ?? at('after.offsets', offsetsError(job));
     default:
       return null;
   }
@@ -383,6 +384,18 @@ function retryError({ retry }: JobDraft, rules: OwnRules): string | null {
   if (retry === null || (rules.duration(retry.maxInterval) ?? 0n) >= (rules.duration(retry.interval) ?? 0n))
     return null;
   return `retry.max_interval (${retry.maxInterval}) must not be shorter than retry.interval`;
+}
+
+function offsetsError({ after }: JobDraft): string | null {
+  for (const [parent, offset] of Object.entries(after?.offsets ?? {})) {
+    if (after?.when === 'any' || after?.jobs.length === 1)
+      return 'after.offsets only applies to a job that waits for all of several jobs: remove it';
+    if (after?.jobs.includes(parent) !== true)
+      return `after.offsets: ${JSON.stringify(parent)} is not among after.jobs`;
+    if (Math.abs(goDurationMs(offset) ?? Number.POSITIVE_INFINITY) > jobLimits.maxParentWaitMs)
+      return `after.offsets.${parent} must be a duration of at most 30 days, such as 14h or -10h`;
+  }
+  return null;
 }
 
 function afterError({ name, parentJob, after }: JobDraft): string | null {

@@ -60,6 +60,7 @@ export const exampleJob = {
   env_secrets: { DB_PASSWORD: 'db-password' },
   after: { jobs: ['extract'], when: 'all', on: 'success', within: '12h' },
   rollout: { at_once: 1, stop_after: 2 },
+  per_node: true,
   pause_after_failures: 10,
   priority: 'high',
   run_timeout: '2h',

@@ -90,6 +90,8 @@ export function findParentCycle(
   return circle;
 }
 
+export const defaultWithin = '12h';
+
 /** How long the result of a finished parent is valid while the job waits for its other parents. */
 export const getParentWaitMs = (after: AfterRule | null): number =>
   goDurationMs(after?.within ?? '') ?? jobLimits.maxParentWaitMs;

@@ -2,6 +2,7 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { jobName, stamp, wallNsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { release011Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { findPeriodReason } from '../launch-rules.ts';
 import {
@@ -23,14 +24,21 @@ import type { UnrepeatedRun } from '../unrepeated/records.ts';
 import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { awaitsAll, blocksChild, childrenOf, isPoll, parentsOf, startsChild } from './after.ts';
 import { block, unblock } from './blocked-runs.ts';
-import { purposeOfCycle } from './cycle-matching.ts';
+import { reopenLaterSteps } from './later-steps.ts';
+import { OpenCycles } from './open-cycles.ts';
+import { PreviousCycles } from './previous/waiting-cycles.ts';
 import type { Cycle, ParentResult } from './records.ts';
-import { WaitingCycles } from './waiting-cycles.ts';
+import { parentRunOf } from './records.ts';
+import { keepStep } from './step-inputs.ts';
+import type { StoredCycles } from './stored-cycles.ts';
 
 /*
  * What the end of a parent's work means for its children: they start, wait for their other parents, or are blocked.
- * `waiting-cycles.ts` collects the results of several parents, and `cycle-matching.ts` decides which belong together.
+ * `open-cycles.ts` collects the results of several parents, and `pairs.ts` decides which belong together.
  */
+
+export const cyclesOf = (ledger: Ledger, child: JobRecord): StoredCycles =>
+  ledger.hasRules(release011Level) ? new OpenCycles(ledger, child) : new PreviousCycles(ledger, child);
 
 /** How some work of a job has ended. */
 export interface WorkEnd extends Omit<ParentResult, 'parent'> {
@@ -38,6 +46,8 @@ export interface WorkEnd extends Omit<ParentResult, 'parent'> {
   readonly laterMs?: readonly WallMs[] | undefined;
   /** Whether a run that was recorded as lost has succeeded. Children that follow any end have already started. */
   readonly isCorrection?: boolean;
+  /** Set if a person has stopped the run, so that its work is not done. */
+  readonly stop?: 'running' | 'waiting' | undefined;
 }
 
 /** A run of a child that has to start now. */
@@ -57,13 +67,21 @@ export function passOn(ledger: Ledger, first: JobRecord, firstEnd: WorkEnd, out:
     const passed = { ...end, purpose: inherited(ledger, parent, end.purpose, children.length > 1) };
     for (const child of children) {
       if (end.isCorrection === true && child.after?.on === 'end' && !awaitsAll(child)) continue;
-      const effects = (awaitsAll(child) ? joinParents : followParent)(ledger, child, parent.name, passed, out);
-      for (const effect of effects)
+      const seen = seenBy(child, passed);
+      const follow = awaitsAll(child) ? joinParents : followParent;
+      for (const effect of seen === null ? [] : follow(ledger, child, parent.name, seen, out))
         if ('follows' in effect) starts.push(effect);
         else ends.push({ parent: child, end: effect });
     }
   }
   return starts;
+}
+
+/** A stop blocks the children that need a success. The others only notice it if the run had started. */
+function seenBy({ after }: JobRecord, { stop, ...end }: WorkEnd): WorkEnd | null {
+  if (stop === undefined) return end;
+  if ((after?.on ?? 'success') === 'success') return { ...end, outcome: 'absent' };
+  return stop === 'running' ? end : null;
 }
 
 /** Returns what the children of a job get as their purpose. */
@@ -92,6 +110,8 @@ function followParent(ledger: Ledger, child: JobRecord, parent: JobName, end: Wo
     const own = isOnlyParent
       ? purpose
       : { ...purpose, id: isDelivered ? forDelivery(purpose.forMs, runStamp).id : runId(runStamp) };
+    const result = { purpose, outcome, runStamp, endedAtMs: end.endedAtMs, parent: parentsOf(child).indexOf(parent) };
+    rememberStep(ledger, child, own, [result], end.endedAtMs);
     return [{ job: child.name, purpose: own, follows: [parentRunOf(parent, end)] }];
   }
   if (!isOnlyParent) return [];
@@ -110,15 +130,18 @@ function followParent(ledger: Ledger, child: JobRecord, parent: JobName, end: Wo
   return [absent(purpose, end, laterMs)];
 }
 
+const rememberStep: typeof keepStep = (ledger, ...step) => {
+  if (ledger.hasRules(release011Level)) keepStep(ledger, ...step);
+};
+
 /** For a child that waits for all of its parents. */
 function joinParents(ledger: Ledger, child: JobRecord, parent: JobName, end: WorkEnd, out: Change[]): Effects {
   const { laterMs = [], isCorrection: _, ...first } = end;
-  const cycles = new WaitingCycles(ledger, child);
+  const cycles = cyclesOf(ledger, child);
   const effects = eachPurposeOf(first.purpose, laterMs).flatMap((purpose): Effects => {
     const result = { ...first, purpose, parent: parentsOf(child).indexOf(parent) };
-    const cycle = cycles.add(result);
-    const decided =
-      cycle !== undefined && cycles.isComplete(cycle) ? decide(ledger, child, cycles, cycle, result, out) : [];
+    const complete = cycles.add(result).filter((cycle) => cycles.isComplete(cycle));
+    const decided = complete.flatMap((cycle) => decide(ledger, child, cycles, cycle, result, out));
     if (cycles.isWanted(result) && !decided.some((effect) => 'follows' in effect)) {
       const { job: _, ...run } = parentRunOf(parent, result);
       out.push({ type: 'parentEnded', job: child.name, parent, ...run });
@@ -133,7 +156,7 @@ function joinParents(ledger: Ledger, child: JobRecord, parent: JobName, end: Wor
 function decide(
   ledger: Ledger,
   child: JobRecord,
-  cycles: WaitingCycles,
+  cycles: StoredCycles,
   cycle: Cycle,
   arrived: ParentResult,
   out: Change[],
@@ -141,14 +164,17 @@ function decide(
   const { results } = cycle;
   const nameOf = ({ parent }: ParentResult): JobName => jobName(parentsOf(child)[parent] ?? '');
   const missing = results.filter((result) => !cycles.isWanted(result));
-  const combined = withoutRepair(purposeOfCycle(results));
-  const purpose = cycle.blocked === undefined ? combined : repeating({ ...combined, ...cycle.blocked });
+  const combined = withoutRepair(cycles.purposeOf(cycle));
+  const known = cycle.blocked ?? cycle.repeats;
+  const purpose = known === undefined ? combined : repeating({ ...combined, ...known });
   const follows = parentRunsOf(child, cycle);
   if (missing.length === 0 && !cycles.hasExpired(cycle, arrived)) {
-    cycles.drop((one) => one === cycle);
+    cycles.drop(({ ordinal }) => ordinal === cycle.ordinal);
     // Another run of a parent may have taken the place of the one that blocked the cycle.
     const { forks } = combined;
-    return [{ job: child.name, purpose: { ...purpose, ...(forks && { forks }) }, follows }];
+    const started = { ...purpose, ...(forks && { forks }) };
+    rememberStep(ledger, child, started, results, arrived.endedAtMs);
+    return [{ job: child.name, purpose: started, follows }];
   }
   const isBlocked = child.after?.on !== 'failure' && missing.every(({ outcome }) => blocksChild(child, outcome));
   if (!isBlocked || !isExpectedToRun(ledger, child, arrived)) return [];
@@ -197,13 +223,6 @@ const absent = (
   laterMs,
 });
 
-/** Dkron has no status for runs that were stopped. */
-const parentRunOf = (job: JobName, { runStamp, outcome }: Pick<WorkEnd, 'runStamp' | 'outcome'>): RunParent => ({
-  job,
-  runStamp,
-  status: outcome === 'success' || outcome === 'partially_failed' ? outcome : 'failed',
-});
-
 const parentRunsOf = (child: JobRecord, { results }: Cycle): readonly RunParent[] =>
   results
     .filter(({ runStamp }) => runStamp !== 0n)
@@ -211,10 +230,14 @@ const parentRunsOf = (child: JobRecord, { results }: Cycle): readonly RunParent[
 
 /** Called when a run of a job begins. */
 export function parentBegan(ledger: Ledger, parent: JobRecord, purpose: RunPurpose, nowMs: WallMs): void {
+  const isCurrent = ledger.hasRules(release011Level);
+  if (isCurrent && purpose.type === 'repetition') reopenLaterSteps(ledger, parent, purpose, nowMs);
   if (isPoll(parent) || isBelated(purpose) || isPart(purpose)) return;
   const children = childrenOf(ledger, parent);
-  for (const child of children.filter(({ waitsFor }) => waitsFor !== null)) {
-    const cycles = new WaitingCycles(ledger, child);
+  const isAffected = (child: JobRecord): boolean =>
+    isCurrent ? awaitsAll(child) && purpose.gapMs === 0 : child.waitsFor !== null;
+  for (const child of children.filter(isAffected)) {
+    const cycles = cyclesOf(ledger, child);
     cycles.parentBegan(parentsOf(child).indexOf(parent.name), inherited(ledger, parent, purpose, children.length > 1));
     cycles.save(nowMs);
   }
@@ -229,14 +252,14 @@ export function expireCycles(ledger: Ledger, name: JobName, atMs: WallMs, out: C
   if (stored?.waitsFor?.expiresMs !== atMs) return;
   const { expiresMs: _, ...waitsFor } = stored.waitsFor;
   const child = ledger.changeProgress(stored, { waitsFor });
-  const cycles = new WaitingCycles(ledger, child);
+  const cycles = cyclesOf(ledger, child);
   const isNeeded = child.after?.on !== 'failure' && isExpectedToRun(ledger, child, { endedAtMs: atMs });
   const blocked: RunPurpose[] = [];
   for (const cycle of isNeeded ? cycles.expiredAt(atMs) : []) {
     const parents = cycles.disabledParents(cycle);
     const distant = cycles.distantParents(cycle);
     if (parents.length + distant.length === 0) continue;
-    const purpose = withoutRepair(purposeOfCycle(cycle.results));
+    const purpose = withoutRepair(cycles.purposeOf(cycle));
     const blockedBy = parents.map((job) => ({ job, work: { forMs: purpose.forMs, id: purpose.id } }));
     const follows = parentRunsOf(child, cycle);
     const reason =
@@ -266,14 +289,38 @@ export function dropManualResults(
     sourceOf(purpose) === 'request' &&
     purpose.key === undefined &&
     wallNsOf(endedAtMs) <= run.runStamp;
-  const cycles = new WaitingCycles(ledger, child);
+  const cycles = cyclesOf(ledger, child);
   cycles.drop(({ blocked, results }) => blocked === undefined && results.every(isReplacement));
   cycles.save(run.endedAtMs);
 }
 
 /** Called when a child has done the work of a blocked cycle, or when that work is dismissed. */
 export function dropBlockedCycle(ledger: Ledger, child: JobRecord, work: WorkRef, nowMs: WallMs): void {
-  const cycles = new WaitingCycles(ledger, child);
-  cycles.drop(({ blocked }) => blocked !== undefined && isSameWork(blocked, work));
+  const cycles = cyclesOf(ledger, child);
+  const isOwn = ({ blocked, repeats = blocked }: Cycle): boolean => repeats !== undefined && isSameWork(repeats, work);
+  // If an earlier step is repeated later, the job follows it.
+  for (const { blocked, results } of cycles.filter(isOwn))
+    if (blocked) rememberStep(ledger, child, blocked, results, nowMs);
+  cycles.drop(isOwn);
   cycles.save(nowMs);
+}
+
+/** Called when a join has got other parents. Returns the runs of the cycles that the remaining ones have completed. */
+export function decideChangedCycles(
+  ledger: Ledger,
+  child: JobRecord,
+  nowMs: WallMs,
+  out: Change[],
+): readonly ChildStart[] {
+  const cycles = cyclesOf(ledger, child);
+  const effects = cycles
+    .filter((cycle) => cycles.isComplete(cycle))
+    .flatMap((cycle) => {
+      const [last] = cycle.results.toSorted((a, b) => b.endedAtMs - a.endedAtMs);
+      // Whoever removes a parent that has failed for a week doesn't expect seven runs. They stay listed.
+      return last === undefined || cycle.blocked !== undefined ? [] : decide(ledger, child, cycles, cycle, last, out);
+    });
+  if (!awaitsAll(child)) cycles.drop(() => true);
+  cycles.save(nowMs);
+  return effects.flatMap((effect) => ('follows' in effect ? effect : passOn(ledger, child, effect, out)));
 }

@@ -5,6 +5,7 @@ import { attemptsOf } from '../run-ledger.ts';
 import { hasSucceeded, lastAttempts } from '../run-results.ts';
 import { extractLastLines, type ParentRun } from './after.ts';
 import { followsParentNodes, otherRunsOfWork } from './parent-nodes.ts';
+import { stepKey } from './records.ts';
 
 export const limits = {
   /** How many bytes of each parent's output are passed to a job in its environment, whose size is limited by the system. */
@@ -16,6 +17,18 @@ export const limits = {
 } as const;
 
 type Reads = Pick<StateReads, 'get' | 'scan' | 'job' | 'outputPart'>;
+
+/** If retention has deleted the run of a parent, returns the copy that the child's step has kept. */
+export function findCopy(
+  reads: Pick<Reads, 'get'>,
+  { job, purpose }: Pick<Run, 'job' | 'purpose'>,
+  parent: RunParent,
+): ParentRun | undefined {
+  if (purpose === undefined || reads.get('runs', keyOfRun(parent.job, parent.runStamp)) !== undefined) return undefined;
+  const step = reads.get('chainSteps', stepKey(reads.get('jobIds', job) ?? '', purpose));
+  const copy = step?.inputs.find(({ result }) => result.runStamp === parent.runStamp)?.passed;
+  return copy && { ...copy, job: parent.job };
+}
 
 /** What is known about the run of a parent. Each part is only read when a child needs it. */
 interface KnownRun {
@@ -39,12 +52,13 @@ export class ParentRuns {
 
   /** With `placement: parent`, a parent that has run on the node of the attempt only passes on what it has done there. */
   of({ job, runStamp, node }: RunRef & { readonly node?: NodeName }): readonly ParentRun[] {
-    const parents = this.#reads.get('runs', keyOfRun(job, runStamp))?.startedBy?.parents ?? [];
+    const run = this.#reads.get('runs', keyOfRun(job, runStamp));
+    const parents = run?.startedBy?.parents ?? [];
     const ownNode = parents.length > 0 && followsParentNodes(this.#reads.job(job)) ? node : undefined;
-    return parents.map((parent) => this.#resultOf(parent, ownNode));
+    return parents.map((parent) => (run && findCopy(this.#reads, run, parent)) ?? this.resultOf(parent, ownNode));
   }
 
-  #resultOf(parent: RunParent, node: NodeName | undefined): ParentRun {
+  resultOf(parent: RunParent, node?: NodeName): ParentRun {
     const run = this.#reads.get('runs', keyOfRun(parent.job, parent.runStamp));
     if (run === undefined) return this.#describe(parent, []);
     const known = this.#known(run);

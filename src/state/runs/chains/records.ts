@@ -1,7 +1,9 @@
-import type { Stamp, WallMs } from '../../../common/units.ts';
+import type { JobName, Stamp, WallMs } from '../../../common/units.ts';
 import type { Static } from '../../../encoding/shapes.ts';
-import { amount, count, later, listOf, long, oneOf, record } from '../../../encoding/shapes.ts';
-import { endedStatuses, runPurpose } from '../records.ts';
+import { amount, constant, count, later, listOf, long, oneOf, record, text } from '../../../encoding/shapes.ts';
+import { timeKey } from '../plan-ledger.ts';
+import { endedStatuses, type RunParent, runPurpose, type WorkRef } from '../records.ts';
+import { parentRun } from './after.ts';
 
 /** How the work of a parent has ended. */
 export const parentResult = record({
@@ -13,6 +15,8 @@ export const parentResult = record({
   /** 0 if the run didn't start. */
   runStamp: long<Stamp>(),
   endedAtMs: amount<WallMs>(),
+  /** Set while the parent repeats this work, so that the cycle waits for the new result. */
+  isRepeated: later(constant(true)),
 });
 export type ParentResult = Static<typeof parentResult>;
 
@@ -23,5 +27,32 @@ export const waitingCycle = record({
   results: listOf(parentResult),
   /** Set while the job is listed as blocked for this cycle. The run that repairs it has this purpose. */
   blocked: later(runPurpose),
+  /** Set if the job has already started for this cycle, and an earlier step is repeated: the purpose of that run. */
+  repeats: later(runPurpose),
+  /** Set if these results only wait for further cycles, and have already been part of one. */
+  isUsed: later(constant(true)),
+  /** Set if the job has got other parents while it waited. */
+  isChanged: later(constant(true)),
 });
 export type Cycle = Static<typeof waitingCycle>;
+
+/** With which results of its parents a job has started for a cycle. */
+export const chainStep = record({
+  purpose: runPurpose,
+  startedAtMs: amount<WallMs>(),
+  /** `passed`: a copy of what the job has got from this run, because retention may delete it. */
+  inputs: listOf(record({ jobId: text(), result: parentResult, passed: later(parentRun) })),
+});
+export type ChainStep = Static<typeof chainStep>;
+
+export const stepKey = (jobId: string, { forMs, id }: WorkRef): string => `${jobId}\0${timeKey(forMs)}${id}`;
+
+/** Dkron has no status for runs that were stopped. */
+export const parentRunOf = (
+  job: JobName,
+  { runStamp, outcome }: Pick<ParentResult, 'runStamp' | 'outcome'>,
+): RunParent => ({
+  job,
+  runStamp,
+  status: outcome === 'success' || outcome === 'partially_failed' ? outcome : 'failed',
+});

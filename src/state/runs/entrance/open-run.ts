@@ -11,7 +11,7 @@ import { awaitsPool } from '../capacity.ts';
 import { parentBegan } from '../chains/apply-after.ts';
 import { checkRun } from '../check-run.ts';
 import { defaultInput, isExclusive } from '../launch-rules.ts';
-import { type Opening, openOrQueue, openUnplacedWork } from '../open-attempt.ts';
+import { type Opening, openExecution, openOrQueue, openUnplacedWork } from '../open-attempt.ts';
 import { isPlanned } from '../plan-ledger.ts';
 import { forPlan, forRequest, isPart, partOf, wholeOf } from '../purposes.ts';
 import { newRun, type RunPurpose, type Target, type UnplacedWork, type WaitCause } from '../records.ts';
@@ -31,6 +31,10 @@ export function openRun(
   const run = completed(ledger, job, request);
   // The stamp of a scheduled run is its due time.
   const runStamp = ledger.allotStamp(origin.type === 'schedule' ? wallNsOf(run.scheduledAtMs) : run.nowNs);
+  if (origin.type === 'done') {
+    openDone(ledger, job, run, runStamp, out);
+    return { type: 'starts', runStamp };
+  }
   const waitsFor = waitForOtherRuns(job, request);
   if (waitsFor !== null) {
     openWithoutNode(ledger, job, run, runStamp, waitsFor, out);
@@ -132,6 +136,14 @@ function openElsewhere(
     if (change.type === 'launchBegan') out.push({ ...change, isPinged: true });
     else if (change.type !== 'executionOpened' || origin.type === 'ping') out.push(change);
   }
+}
+
+/** Nothing starts, so the attempt needs no capacity, and nobody is told of a start. */
+function openDone(ledger: Ledger, job: JobRecord, run: NewRun, runStamp: Stamp, out: Change[]): void {
+  const { cause, scheduledAtMs, nowNs } = run;
+  storeRun(ledger, job, run, runStamp, 1, out);
+  const opening = { stamp: runStamp, runStamp, job: job.name, attempt: 1, scheduledAtMs, cause };
+  openExecution(ledger, opening, { node: noNode, epoch: epoch(0) }, nowNs, []);
 }
 
 function openWithoutNode(

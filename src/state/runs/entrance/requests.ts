@@ -51,6 +51,8 @@ export type RunOrigin =
       readonly type: 'past_due_times';
       readonly due: DueTimes;
       readonly nextMs: number;
+      /** See `RunPurpose`. It is that of the first due time. */
+      readonly gapBeforeMs?: number | undefined;
       readonly reason: Reason;
       readonly isSkipped: boolean;
     }
@@ -66,6 +68,8 @@ export type RunOrigin =
   | { readonly type: 'rerun'; readonly kind: Rerun['kind'] }
   /** The parts of absent nodes go on waiting after the end of their run. */
   | { readonly type: 'absent_parts' }
+  /** A person has done the work. */
+  | { readonly type: 'done' }
   | { readonly type: 'ping' }
   /** The grace time of a heartbeat has passed without a ping. */
   | { readonly type: 'silence' };

@@ -47,6 +47,7 @@ export function turnAway(ledger: Ledger, { origin, run }: StartRequest, given: R
         record(ledger, { ...run, startedBy: undefined }, { ...reason, request: 'manual' }, out);
       return { type: 'refused', reason };
     case 'absent_parts':
+    case 'done':
     case 'bulk_change':
       return { type: 'refused', reason };
     default:
@@ -71,7 +72,7 @@ function conclude(ledger: Ledger, run: NewRun, reason: Reason, out: Change[]): F
 function turnAwayDueTimes(
   ledger: Ledger,
   run: NewRun,
-  { due, nextMs }: Extract<RunOrigin, { type: 'past_due_times' }>,
+  { due, nextMs, gapBeforeMs }: Extract<RunOrigin, { type: 'past_due_times' }>,
   reason: Reason,
   out: Change[],
 ): Fate {
@@ -82,7 +83,7 @@ function turnAwayDueTimes(
     return { type: 'skipped', reason };
   }
   recordAbsence(ledger, { ...due, job, kind: 'missed', reason, cause: 'schedule', isDue: true }, out);
-  concludeMissed(ledger, { job, reason, recordedMs: wallMsOf(run.nowNs) }, due, nextMs, out);
+  concludeMissed(ledger, { job, reason, recordedMs: wallMsOf(run.nowNs) }, due, { nextMs, gapBeforeMs }, out);
   return { type: 'not_done', reason };
 }
 

@@ -14,7 +14,7 @@ import type { SchedulePause } from '../../pauses/records.ts';
 import { pausedJobKey } from '../../pauses/schedule-pauses.ts';
 import { awaitsAll, childrenOf, startsChild } from '../chains/after.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
-import { readCycles } from '../chains/waiting-cycles.ts';
+import { readCycles } from '../chains/stored-cycles.ts';
 import type { Prune } from '../command-fields.ts';
 import { runLimits } from '../limits.ts';
 import { rowKey } from '../node-rows/records.ts';

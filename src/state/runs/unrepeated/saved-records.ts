@@ -1,7 +1,7 @@
 import type { JobName } from '../../../common/units.ts';
 import { count, flag, later, listOf, record, type Static, text } from '../../../encoding/shapes.ts';
 import { progressFields } from '../../jobs/records.ts';
-import { waitingCycle } from '../chains/records.ts';
+import { chainStep, waitingCycle } from '../chains/records.ts';
 import { nodeRow } from '../node-rows/records.ts';
 import { unrepeatedRun, unrepeatedSummary } from './records.ts';
 
@@ -17,5 +17,7 @@ export const backedUpWork = record({
   health: later(record({ status: text(), failuresInRow: count(), failure: progressFields.failure })),
   /** Rows of the job's nodes. They have pieces of their own. */
   nodes: later(listOf(nodeRow)),
+  /** The same for the inputs of its past cycles. */
+  steps: later(listOf(chainStep)),
 });
 export type BackedUpWork = Static<typeof backedUpWork>;

@@ -6,8 +6,10 @@ import { release011Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { awaitsAll } from '../chains/after.ts';
+import { cyclesOf } from '../chains/apply-after.ts';
 import { markBlocked } from '../chains/blocked-runs.ts';
-import { readCycles, WaitingCycles } from '../chains/waiting-cycles.ts';
+import { putStep, readSteps } from '../chains/step-inputs.ts';
+import { readCycles } from '../chains/stored-cycles.ts';
 import { rowsOf } from '../node-rows/row-reads.ts';
 import { isPart, purposeOf } from '../purposes.ts';
 import { type ExecutionRecord, type Run, startedRuns, type UnplacedWork } from '../records.ts';
@@ -56,6 +58,15 @@ export function* saveRows(reads: Reads, job: JobName): Generator<BackedUpWork> {
   const rows = reads.get('nodeTotals', job) === undefined ? [] : rowsOf(reads, job);
   for (let at = 0; at < rows.length; at += ROWS_PER_PIECE)
     yield { job, isFirst: false, runs: [], cycles: [], nodes: rows.slice(at, at + ROWS_PER_PIECE) };
+}
+
+/** A step can have 8 KiB from each of its parents. */
+const STEPS_PER_PIECE = 10;
+
+export function* saveSteps(reads: Reads, { name: job, parentJob }: JobRecord): Generator<BackedUpWork> {
+  const steps = parentJob === '' ? [] : readSteps(reads, job);
+  for (let at = 0; at < steps.length; at += STEPS_PER_PIECE)
+    yield { job, isFirst: false, runs: [], cycles: [], steps: steps.slice(at, at + STEPS_PER_PIECE) };
 }
 
 function openWork(reads: Reads, job: JobRecord, nowMs: WallMs, interrupted: Interruption): readonly UnrepeatedRun[] {
@@ -111,20 +122,21 @@ function workOfHeld(
 /** Lists saved work again. None of it starts by itself. */
 export function restoreWork(
   ledger: Ledger,
-  { job: name, isFirst, runs, cycles, summary, nodes = [] }: BackedUpWork,
+  { job: name, isFirst, runs, cycles, summary, nodes = [], steps = [] }: BackedUpWork,
   nowMs: WallMs,
 ): void {
   const job = ledger.job(name);
   if (job === undefined) return;
   // Alarms are raised again if they still apply.
   for (const row of ledger.hasRules(release011Level) ? nodes : []) ledger.nodeRows.put(name, { ...row, alarms: [] });
+  for (const step of ledger.hasRules(release011Level) ? steps : []) putStep(ledger, name, step);
   if (isFirst) forgetUnrepeated(ledger, name);
   for (const run of runs) addUnrepeated(ledger, { ...run, job: name });
   for (const { purpose, blockedBy } of runs.filter(({ state }) => state === 'blocked'))
     markBlocked(ledger, ledger.job(name) ?? job, purpose.forMs, blockedBy);
   if (summary !== undefined) restoreCounted(ledger, name, summary);
   if (cycles.length === 0 || !awaitsAll(job)) return;
-  const waiting = new WaitingCycles(ledger, job);
+  const waiting = cyclesOf(ledger, job);
   for (const cycle of cycles) waiting.put(cycle);
   waiting.save(nowMs);
 }

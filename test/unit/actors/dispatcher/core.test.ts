@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { limits as batchingLimits } from '../../../../actors/dispatcher/core/batching.ts';
 import type { DispatcherCore } from '../../../../actors/dispatcher/core/dispatcher.ts';
@@ -20,6 +21,7 @@ import {
 import type { Change, ExecutionStart } from '../../../../src/state/machine/changes.ts';
 import { encodeEntry } from '../../../../src/state/machine/log-entries.ts';
 import { nodeLimits } from '../../../../src/state/nodes/limits.ts';
+import { plainLengthOf } from '../../../../src/state/outputs/compressed-outputs.ts';
 import { outputLimits } from '../../../../src/state/outputs/limits.ts';
 import type { WorkerReport } from '../../../../src/state/runs/node-messages.ts';
 import { noProgress } from '../../../../src/state/runs/outside-progress.ts';
@@ -353,7 +355,7 @@ describe('the dispatcher', () => {
     const starts = [start(1n), start(2n), start(3n)];
     core.begin(at(0), term(5), initialState({ open: starts }), out);
     core.reported(at(0), report({ running: starts.map(({ id }) => id) }), out);
-    for (const { id } of starts) core.finished(at(0), { ...finished(id), output: new Uint8Array(50_000) }, out);
+    for (const { id } of starts) core.finished(at(0), { ...finished(id), output: randomBytes(50_000) }, out);
     const proposedAt = (ms: number, end: Parameters<typeof core.proposalEnded>[2]): number => {
       out.length = 0;
       core.tick(at(ms), out);
@@ -392,7 +394,7 @@ describe('the dispatcher', () => {
     core.processed(at(100), one.id, output);
     core.tick(at(105), out);
     const [item] = effects('propose').flatMap(({ command }) => (command.type === 'finish' ? command.items : []));
-    expect([item?.output.length, item?.droppedBytes]).toEqual([
+    expect([item && plainLengthOf(item), item?.droppedBytes]).toEqual([
       outputLimits.outputBytes,
       2_000_000 - outputLimits.outputBytes,
     ]);

@@ -4,7 +4,7 @@ import type { Member, MembersEvent, MembershipCommand } from '../../../../actors
 import { voterId } from '../../../../src/common/servers.ts';
 import { epoch, nodeName } from '../../../../src/common/units.ts';
 import { localRef } from '../../../../src/runtime/types.ts';
-import { copyTag, outboundTag, ownTags } from '../../../../src/state/nodes/targets.ts';
+import { bindingTag, copyTag, outboundTag, ownTags } from '../../../../src/state/nodes/targets.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 
 const watcher = localRef<MembersEvent>('watcher');
@@ -66,7 +66,7 @@ describe('membership of one node', () => {
       membership.deliver({ type: 'announceEndDate', of, date: '2030-01-31' });
     membership.deliver({ type: 'announceStop' });
     membership.deliver({ type: 'replaceUserTags', tags: {}, sharedSettings: 'mail-host:1a' });
-    const names = [...Object.keys(list()[0]?.tags ?? {}), outboundTag, copyTag];
+    const names = [...Object.keys(list()[0]?.tags ?? {}), bindingTag, outboundTag, copyTag];
     expect(names.sort()).toEqual([...ownTags, 'role'].sort());
     membership.deliver({ type: 'announceUploadError', reason: '' });
     expect(list()[0]?.tags).not.toHaveProperty('carillon_upload_error');

@@ -70,11 +70,13 @@ describe('RetentionSchedule', () => {
   it('prunes repeatedly until a lowered or removed retention count is reached', () => {
     const world = new World();
     const count = runLimits.executionsPerJob + limits.executionsPerPrune + 10;
-    world.state.setJob('a', { retention: { count, age: null } });
+    // By default, a job on all nodes keeps the latest attempt of each.
+    const tags = { role: `db:${count}` };
+    world.state.setJob('a', { tags, retention: { count, age: null } });
     world.state.runOnMany('a', count - 1);
     world.state.runOnMany('a', 1);
     world.look();
-    world.state.setJob('a');
+    world.state.setJob('a', { tags });
     expect(world.pass(5).length).toBeGreaterThan(0);
     expect(world.state.executions('a')).toHaveLength(runLimits.executionsPerJob);
     expect(world.pass(5)).toEqual([]);

@@ -304,8 +304,9 @@ const states: readonly (readonly [state: string, outcome: string, answer: string
     'missed',
     'Missed: too many runs were waiting for their node: add nodes, or raise --max-executions if it is set',
     () => {
-      world.launch('report', '2027-03-22T11:00:00+01:00', { waits: true });
-      launch({ waits: true, nodes: Array.from({ length: 1_000 }, (__, at) => `n${at}`) });
+      const nodes = Array.from({ length: 1_000 }, (__, at) => `n${at}`);
+      world.launch('report', '2027-03-22T11:00:00+01:00', { waits: true, nodes });
+      launch({ waits: true });
     },
   ],
   ['missed', 'missed', 'Missed: no server at 12:00', () => world.missed('report', NOON, NOON, 1)],

@@ -5,7 +5,7 @@ import { release08Level } from '../../../../../src/state/machine/command-levels.
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
 import { parentsOf } from '../../../../../src/state/runs/chains/after.ts';
-import { forgetCycles, readCycles } from '../../../../../src/state/runs/chains/waiting-cycles.ts';
+import { forgetCycles, readCycles } from '../../../../../src/state/runs/chains/stored-cycles.ts';
 import type { ParentEnd } from '../../../../../src/state/runs/records.ts';
 import { forgetUnrepeated } from '../../../../../src/state/runs/unrepeated/unrepeated-ledger.ts';
 import { unrepeatedRuns } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';

@@ -10,7 +10,7 @@ const decode = (job: unknown) => decodeJob(new TextEncoder().encode(JSON.stringi
 
 it('the examples in error messages are a valid job with every key', () => {
   expect(Object.keys(exampleJob).sort()).toEqual(namedFields.map(({ key }) => key).sort());
-  const { parent_job: _, queue_limit: __, heartbeat: ___, ...job } = exampleJob;
+  const { parent_job: _, queue_limit: __, heartbeat: ___, per_node: ____, ...job } = exampleJob;
   const decoded = decode({ ...job, name: 'a', params: job.params, schedule: '' });
   expect(decoded.ok ? validateJob(decoded.value, testRules, 'plain') : decoded.error).toBeNull();
 });

@@ -297,6 +297,7 @@ describe('log entries', () => {
       setJob: 1,
       matchNodes: 210,
       runInstances: 211,
+      markDone: 213,
       cancelPlannedRuns: 212,
       deleteJob: 2,
       setDisabled: 3,

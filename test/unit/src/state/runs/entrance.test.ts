@@ -60,6 +60,7 @@ function requestsIn({ targets = [{ node: NODE, epoch: epoch(1) }], isSkipped, is
       origin: { type: 'absent_parts' },
       run: { ...requested, purpose: partOf({ ...forDueTime(nowMs), type: isRepair ? 'repair' : 'first' }, [NODE]) },
     },
+    done: { origin: { type: 'done' }, run: { ...requested, purpose: again(forDueTime(nowMs)) } },
   } satisfies Record<OriginType, StartRequest>;
 }
 
@@ -79,44 +80,44 @@ type RuleName = keyof typeof startRules | keyof typeof roomRules;
  * done. r: refused. A dot: the situation can't occur.
  */
 const obstacles: Readonly<Record<Exclude<RuleName, 'calendars'> | 'none', readonly [string, Situation]>> = {
-  //                due, past, parents, after pause, delivery, held, manual, bulk, plan, rerun, ping, silence, parts
-  none: ['S N S S S S S S S S S S S', {}],
-  skip: ['k k S S S S S S S S S S S', { isSkipped: true }],
-  expectation: ['S N S S S S S S S S S k S', { progress: { effectiveFromMs: nowMs } }],
-  pause: ['w w w S w w S S S S S k S', { before: paused }],
+  //                due, past, parents, after pause, delivery, held, manual, bulk, plan, rerun, ping, silence, parts, done
+  none: ['S N S S S S S S S S S S S S', {}],
+  skip: ['k k S S S S S S S S S S S S', { isSkipped: true }],
+  expectation: ['S N S S S S S S S S S k S S', { progress: { effectiveFromMs: nowMs } }],
+  pause: ['w w w S w w S S S S S k S S', { before: paused }],
   outage: [
-    'S N S S S S S S S S S N S',
+    'S N S S S S S S S S S N S S',
     {
       before: (state) =>
         state.apply({ type: 'expireAwaited', nowNs, reachedMs: T0, outageEndMs: wallMs(nowMs + 3_600_000) }),
     },
   ],
   request: [
-    'N N N N . . r r N r . . .',
+    'N N N N . . r r N r . . . S',
     { job: { params: [{ name: 'day', required: true }] as unknown as SubmittedJob['params'] } },
   ],
   rollback: [
-    '. N S S S S S r N S S S S',
+    '. N S S S S S r N S S S S S',
     { before: (state) => state.apply({ type: 'noteRollback', untilMs: nowMs, stamp: stamp(0n) }) },
   ],
-  needed: ['S N S S S k S S S r S S r', { isRepair: true }],
-  enabled: ['k N k k k w r r N r k k S', { job: { disabled: true } }],
-  failures: ['N N N N w w S S S S . . S', { job: { pauseAfterFailures: 1 }, progress: { failuresInRow: 1 } }],
-  period: ['k N k k k N S S S S S S S', { job: { expiresAt: instantOfMs(T0) } }],
-  order: ['S N S S w S S S S S . . S', { progress: { heldDeliveries: 1 } }],
-  forbid: ['k N N k N w S S S w . . w', { job: { concurrency: 'forbid' }, before: running(1) }],
-  turn: ['Q N Q Q Q w S S S w . . w', { job: { concurrency: 'queue' }, before: running(1) }],
+  needed: ['S N S S S k S S S r S S r S', { isRepair: true }],
+  enabled: ['k N k k k w r r N r k k S S', { job: { disabled: true } }],
+  failures: ['N N N N w w S S S S . . S S', { job: { pauseAfterFailures: 1 }, progress: { failuresInRow: 1 } }],
+  period: ['k N k k k N S S S S S S S S', { job: { expiresAt: instantOfMs(T0) } }],
+  order: ['S N S S w S S S S S . . S S', { progress: { heldDeliveries: 1 } }],
+  forbid: ['k N N k N w S S S w . . w S', { job: { concurrency: 'forbid' }, before: running(1) }],
+  turn: ['Q N Q Q Q w S S S w . . w S', { job: { concurrency: 'queue' }, before: running(1) }],
   parameters: [
-    'N N N N . . r r N r . . .',
+    'N N N N . . r r N r . . . S',
     { job: { params: [{ name: 'day', default: '${var.gone}' }] as unknown as SubmittedJob['params'] } },
   ],
-  node: ['N N S S S S r S S S S S S', { targets: [] }],
-  openRuns: ['N N N N N N r r N r . . .', { progress: { openRuns: runLimits.openRunsPerJob } }],
-  heartbeat: ['w N . . . . r r N r S S .', { job: { heartbeat } }],
-  replace: ['Q N Q Q Q w S S S w . . w', { job: { concurrency: 'replace' }, before: running(1) }],
-  queue: ['k N Q k Q w S S S w . . w', { job: { concurrency: 'queue' }, before: running(2) }],
+  node: ['N N S S S S r S S S S S S S', { targets: [] }],
+  openRuns: ['N N N N N N r r N r . . . S', { progress: { openRuns: runLimits.openRunsPerJob } }],
+  heartbeat: ['w N . . . . r r N r S S . S', { job: { heartbeat } }],
+  replace: ['Q N Q Q Q w S S S w . . w S', { job: { concurrency: 'replace' }, before: running(1) }],
+  queue: ['k N Q k Q w S S S w . . w S', { job: { concurrency: 'queue' }, before: running(2) }],
   capacity: [
-    'N N S S S S r S S S . . S',
+    'N N S S S S r S S S . . S S',
     { job: { maxExecutions: 1 }, progress: { executionsWaiting: runLimits.queuedExecutionsPerJob } },
   ],
 };

@@ -1,8 +1,9 @@
-import { assert } from '../../../common/assert.ts';
-import type { WallMs } from '../../../common/units.ts';
-import { belated, isBelated, isSameWork, sourceOf } from '../purposes.ts';
-import type { RunPurpose } from '../records.ts';
-import type { ParentResult } from './records.ts';
+import { assert } from '../../../../common/assert.ts';
+import type { WallMs } from '../../../../common/units.ts';
+import { belated, isBelated } from '../../purposes.ts';
+import type { RunPurpose } from '../../records.ts';
+import { hasDueTime, haveSameAncestry } from '../pairs.ts';
+import type { ParentResult } from '../records.ts';
 
 /*
  * Decides which results of a job's parents belong to the same cycle:
@@ -21,21 +22,9 @@ export interface Parents {
 
 type Timed = Pick<ParentResult, 'parent' | 'purpose'>;
 
-export const hasDueTime = ({ purpose }: Timed): boolean => purpose.gapMs > 0;
-
 /** Whether the first parent is due at least twice as often, so that several of its runs belong to one cycle. */
 export const isMoreFrequent = (one: Timed, other: Timed): boolean =>
   hasDueTime(one) && 2 * one.purpose.gapMs <= other.purpose.gapMs;
-
-/** Whether both results stem from the same work of their common ancestors. Null if they have none. */
-export function haveSameAncestry({ ancestorIds }: Parents, one: Timed, other: Timed): boolean | null {
-  const isCommon = (jobId: string): boolean => ancestorIds.filter((ids) => ids.has(jobId)).length > 1;
-  const answers = (one.purpose.forks ?? []).flatMap((fork) => {
-    const same = other.purpose.forks?.find(({ jobId }) => jobId === fork.jobId);
-    return same === undefined || !isCommon(fork.jobId) ? [] : isSameWork(fork, same);
-  });
-  return answers.length === 0 ? null : !answers.includes(false);
-}
 
 /**
  * A cycle lasts from one due time of the parent that is due less often to its next one. It begins with the closest run
@@ -63,17 +52,6 @@ export const isGuess = (parents: Parents, one: Timed, other: Timed): boolean =>
   one.purpose.forMs !== other.purpose.forMs &&
   !isMoreFrequent(one, other) &&
   !isMoreFrequent(other, one);
-
-/**
- * Whether a parent was run on request before one of its ancestors began the cycle of the other result. That cycle runs the
- * parent again, so the earlier result must neither start nor block the job.
- */
-export const predatesCycle = (parents: Parents, requested: Timed, other: Timed): boolean =>
-  ['request', 'plan'].includes(sourceOf(requested.purpose)) &&
-  haveSameAncestry(parents, requested, other) === null &&
-  (other.purpose.forks ?? []).some(
-    ({ jobId, forMs }) => parents.ancestorIds[requested.parent]?.has(jobId) && requested.purpose.forMs < forMs,
-  );
 
 /** Whether two results of different parents belong together. Null if one of them fits into any cycle. */
 export const belongTogether = (parents: Parents, one: Timed, other: Timed): boolean | null =>

@@ -1,103 +1,40 @@
-import type { JobName, WallMs } from '../../../common/units.ts';
-import { jobName, wallMs, wallNsOf } from '../../../common/units.ts';
-import { awaitParents, dropJoinDeadline } from '../../inbound/deadlines.ts';
-import type { JobRecord, Progress } from '../../jobs/records.ts';
-import type { Ledger } from '../../machine/ledger.ts';
-import type { TableReader } from '../../machine/overlay.ts';
-import { runLimits } from '../limits.ts';
-import { timeKey } from '../plan-ledger.ts';
-import { currentGapMs, forDueTime, isBelated, isRepair, isSameWork, purposeOf } from '../purposes.ts';
-import type { RunPurpose } from '../records.ts';
-import { isCountingDelivery } from '../unrepeated/latest-only.ts';
-import { isOutstanding } from '../unrepeated/unrepeated-reads.ts';
-import { getParentWaitMs, isPoll, lineOf, parentsOf, startsChild } from './after.ts';
-import { unblock } from './blocked-runs.ts';
+import type { JobName, WallMs } from '../../../../common/units.ts';
+import { jobName, wallMs, wallNsOf } from '../../../../common/units.ts';
+import type { JobRecord, Progress } from '../../../jobs/records.ts';
+import type { Ledger } from '../../../machine/ledger.ts';
+import { currentGapMs, forDueTime, isBelated, isRepair, isSameWork, purposeOf } from '../../purposes.ts';
+import type { RunPurpose } from '../../records.ts';
+import { isPoll, parentsOf } from '../after.ts';
+import { unblock } from '../blocked-runs.ts';
+import { hasDueTime, haveSameAncestry, predatesCycle } from '../pairs.ts';
+import type { Cycle, ParentResult } from '../records.ts';
+import { resultOf, StoredCycles } from '../stored-cycles.ts';
 import type { Parents } from './cycle-matching.ts';
-import {
-  areDueTogether,
-  belongTogether,
-  hasDueTime,
-  haveSameAncestry,
-  isGuess,
-  isMoreFrequent,
-  predatesCycle,
-} from './cycle-matching.ts';
-import type { Cycle, ParentResult } from './records.ts';
+import { areDueTogether, belongTogether, isGuess, isMoreFrequent, purposeOfCycle } from './cycle-matching.ts';
 
-export const limits = {
-  /** Maximum number of incomplete cycles of a job. The oldest ones are dropped, beginning with those that aren't blocked. */
-  cyclesPerJob: 1_000,
-} as const;
-
-const cycleKey = (job: JobName, ordinal: number): string => `${job}\0${timeKey(ordinal)}`;
-
-/** Returns the incomplete cycles of a job, oldest first. */
-export function readCycles(reads: Pick<TableReader, 'scan'>, job: JobName): readonly Cycle[] {
-  const cycles: Cycle[] = [];
-  reads.scan('cycles', `${job}\0`, (_, cycle) => cycles.push(cycle) > 0);
-  return cycles;
-}
-
-/** Called when a job is deleted or gets other parents. */
-export function forgetCycles({ overlay, runs }: Ledger, job: JobName): void {
-  for (const { ordinal } of readCycles(runs.reads, job)) overlay.table('cycles').delete(cycleKey(job, ordinal));
-}
-
-const resultOf = ({ results }: Cycle, parent: number): ParentResult | undefined =>
-  results.find((one) => one.parent === parent);
-
-/** Collects the results of a job's parents by cycle, until each parent has the required result. `save` stores the changes. */
-export class WaitingCycles {
-  readonly #ledger: Ledger;
-  readonly #job: JobRecord;
-  readonly #withinMs: number;
-  /** Each parent, followed by its ancestors. */
-  readonly #lines: readonly (readonly JobRecord[])[];
-  readonly #stored: readonly Cycle[];
+/** How release 0.10 finds the cycles of a join. It only applies while a cluster has servers of that release. */
+export class PreviousCycles extends StoredCycles {
   #parents: Parents;
-  #cycles: readonly Cycle[];
 
   constructor(ledger: Ledger, job: JobRecord) {
-    [this.#ledger, this.#job, this.#withinMs] = [ledger, job, getParentWaitMs(job.after)];
-    this.#lines = parentsOf(job).map((parent) => lineOf(ledger, parent));
-    this.#stored = readCycles(ledger.runs.reads, job.name);
-    this.#cycles = this.#stored;
+    super(ledger, job);
     const first = ledger.overlay.table('parentCycles').get(job.name) ?? [];
     const learnedMs = Math.min(...first.map(({ dueMs }) => dueMs));
     this.#parents = {
-      firstDueMs: this.#lines.map((line) =>
+      firstDueMs: this.lines.map((line) =>
         line.some(({ anchorMs }) => anchorMs > learnedMs)
           ? undefined
           : first.find((one) => one.job === line[0]?.name)?.dueMs,
       ),
-      ancestorIds: this.#lines.map((line) => new Set(line.map(({ name }) => ledger.idOf(name)))),
+      ancestorIds: this.lines.map((line) => new Set(line.map(({ name }) => ledger.idOf(name)))),
     };
-  }
-
-  isWanted(result: ParentResult | undefined): boolean {
-    return result !== undefined && startsChild(this.#job, result.outcome);
-  }
-
-  isComplete({ results }: Cycle): boolean {
-    return results.length === this.#lines.length;
   }
 
   /** Whether a result has waited for longer than `within`. That limit doesn't apply to repairs. */
   hasExpired({ results }: Cycle, arrived: ParentResult): boolean {
     return results.some(
-      (one) => !isBelated(one.purpose) && !isBelated(arrived.purpose) && !this.#isFresh(one, arrived.endedAtMs),
+      (one) => !isBelated(one.purpose) && !isBelated(arrived.purpose) && !this.isFresh(one, arrived.endedAtMs),
     );
-  }
-
-  /** Returns the incomplete cycles with a result that has expired by this time. */
-  expiredAt(atMs: WallMs): readonly Cycle[] {
-    return this.#cycles.filter((cycle) => this.#expiryOf(cycle) <= atMs);
-  }
-
-  /** Returns the parents without a result that can't run, because they or their ancestors are disabled. */
-  disabledParents(cycle: Cycle): readonly JobName[] {
-    const missing = this.#lines.filter((_, parent) => resultOf(cycle, parent) === undefined);
-    return missing.filter((line) => line.some(({ disabled }) => disabled)).flatMap((line) => line[0]?.name ?? []);
   }
 
   /**
@@ -106,41 +43,49 @@ export class WaitingCycles {
    */
   distantParents(cycle: Cycle): readonly JobName[] {
     if (!cycle.results.every((one) => hasDueTime(one) && this.isWanted(one))) return [];
-    const missing = [...this.#lines.keys()]
+    const missing = [...this.lines.keys()]
       .filter((parent) => resultOf(cycle, parent) === undefined)
       .map((parent) => this.#latestDue(parent));
     const isExpected = (latest: (typeof missing)[number]): boolean =>
       hasDueTime(latest) &&
       this.#hasKnownGap(latest.parent) &&
       cycle.results.some((one) => !isMoreFrequent(one, latest)) &&
-      !this.#cycles.some(
+      !this.cycles.some(
         (other) =>
           other.blocked !== undefined &&
           !this.isComplete(other) &&
           resultOf(other, latest.parent)?.purpose.forMs === latest.purpose.forMs,
       );
     if (!missing.every(isExpected)) return [];
-    const sinceMs = Math.min(...cycle.results.map(({ purpose }) => purpose.forMs)) - this.#withinMs;
+    const sinceMs = Math.min(...cycle.results.map(({ purpose }) => purpose.forMs)) - this.withinMs;
     return missing.flatMap(({ parent, purpose }) =>
-      purpose.forMs <= sinceMs ? (this.#lines[parent]?.[0]?.name ?? []) : [],
+      purpose.forMs <= sinceMs ? (this.lines[parent]?.[0]?.name ?? []) : [],
     );
   }
 
   /** Until a new schedule is first due, the time to its next run says nothing about how often it runs. */
   #hasKnownGap(parent: number): boolean {
-    const roots = (this.#lines[parent] ?? []).filter(({ parentJob }) => parentJob === '');
+    const roots = (this.lines[parent] ?? []).filter(({ parentJob }) => parentJob === '');
     return roots.every(({ highWaterMs, effectiveFromMs }) => highWaterMs >= effectiveFromMs);
   }
 
+  purposeOf({ results }: Cycle): RunPurpose {
+    return purposeOfCycle(results);
+  }
+
+  add(given: ParentResult): readonly Cycle[] {
+    return [this.#add(given) ?? []].flat();
+  }
+
   /** Adds a result to its cycle, and returns that cycle. Undefined if nothing has changed. */
-  add(given: ParentResult): Cycle | undefined {
+  #add(given: ParentResult): Cycle | undefined {
     const result = given.outcome === 'idle' ? this.#carryOver(given) : given;
     if (result === undefined) return undefined;
     const found = this.#find(result);
     const former = found && resultOf(found, result.parent);
     if (former !== undefined && !this.#replaces(result, former)) return undefined;
     if (found === undefined && !this.#supersedes(result)) return undefined;
-    const cycle = found ?? { ordinal: (this.#stored.at(-1)?.ordinal ?? 0) + this.#cycles.length + 1, results: [] };
+    const cycle = found ?? { ordinal: (this.stored.at(-1)?.ordinal ?? 0) + this.cycles.length + 1, results: [] };
     const others = this.#takePartners(cycle, result);
     const results = [...others, result, ...this.#takeUndated([...others, result], given.endedAtMs)];
     const changed = this.put({ ...cycle, results: results.sort((a, b) => a.parent - b.parent) });
@@ -150,8 +95,8 @@ export class WaitingCycles {
 
   /** Called when a parent starts. The job then waits for this run, instead of using a result that it makes obsolete. */
   parentBegan(parent: number, purpose: RunPurpose): void {
-    const current = purpose.gapMs > 0 ? undefined : this.#cycles.findLast((cycle) => this.#isCurrent(cycle));
-    for (const cycle of this.#cycles) {
+    const current = purpose.gapMs > 0 ? undefined : this.cycles.findLast((cycle) => this.isCurrent(cycle));
+    for (const cycle of this.cycles) {
       const own = resultOf(cycle, parent);
       const isObsolete = own !== undefined && this.isWanted(own) && (cycle === current || !hasDueTime(own));
       if (
@@ -163,102 +108,13 @@ export class WaitingCycles {
     }
   }
 
-  put(cycle: Cycle): Cycle {
-    const at = this.#cycles.findIndex(({ ordinal }) => ordinal === cycle.ordinal);
-    this.#cycles = at < 0 ? [...this.#cycles, cycle] : this.#cycles.with(at, cycle);
-    return cycle;
-  }
-
-  drop(isDropped: (cycle: Cycle) => boolean): void {
-    this.#cycles = this.#cycles.filter((cycle) => !isDropped(cycle));
-  }
-
-  /** Stores the cycles, and for which parents the job waits now. */
-  save(nowMs: WallMs): void {
-    const { name, after } = this.#job;
-    this.#dropOld(nowMs);
-    // Nobody repairs a cycle in which a job should have failed.
-    this.drop((cycle) => after?.on === 'failure' && !this.#isCurrent(cycle) && this.isComplete(cycle));
-    const surplus = this.#cycles.length - limits.cyclesPerJob;
-    const byValue =
-      surplus > 0
-        ? this.#cycles.toSorted((a, b) => Number(a.blocked !== undefined) - Number(b.blocked !== undefined))
-        : [];
-    const dropped = new Set(byValue.slice(0, surplus));
-    this.drop((cycle) => dropped.has(cycle));
-    const [table, unchanged] = [this.#ledger.overlay.table('cycles'), new Set(this.#stored)];
-    const kept = new Set(this.#cycles.map(({ ordinal }) => ordinal));
-    for (const cycle of this.#stored) if (!kept.has(cycle.ordinal)) table.delete(cycleKey(name, cycle.ordinal), cycle);
-    for (const cycle of this.#cycles) if (!unchanged.has(cycle)) table.put(cycleKey(name, cycle.ordinal), cycle);
-    const job = this.#ledger.job(name) ?? this.#job;
-    const waitsFor = this.#withExpiry(this.#waitsFor(), job.waitsFor?.expiresMs, nowMs);
-    if (JSON.stringify(waitsFor) !== JSON.stringify(job.waitsFor)) this.#ledger.changeProgress(job, { waitsFor });
-  }
-
-  #dropOld(nowMs: WallMs): void {
-    const keptMs = Math.max(runLimits.outcomeDays * 86_400_000, this.#withinMs);
-    const isOldAt = ({ results }: Cycle, atMs: number): boolean =>
-      results.every((one) => one.endedAtMs < atMs - keptMs);
-    if (!this.#cycles.some((cycle) => isOldAt(cycle, nowMs))) return;
-    const awaitedMs = this.#earliestAwaitedMs(nowMs);
-    const isUndecided = (cycle: Cycle): boolean => cycle.blocked === undefined && !this.isComplete(cycle);
-    this.drop((cycle) => isOldAt(cycle, isUndecided(cycle) ? awaitedMs : nowMs) && !this.#isOwed(cycle));
-  }
-
-  /**
-   * Returns the earliest time for which a parent may still report a result. Its run may hang, or wait in a pause until
-   * it is due again. If the other results were gone by then, the job would neither run nor be listed as blocked.
-   */
-  #earliestAwaitedMs(nowMs: WallMs): number {
-    const ancestors = this.#lines.flat();
-    const longestGapMs = Math.max(0, ...ancestors.map(currentGapMs));
-    const open = ancestors.flatMap((job) => this.#ledger.runs.openRunsOf(job));
-    return open.reduce((earliestMs, run) => Math.min(earliestMs, purposeOf(run)?.forMs ?? nowMs), nowMs - longestGapMs);
-  }
-
-  /** The results of the parents stay while the cycle is listed, or while a delivery is still on its way to the others. */
-  #isOwed({ blocked, results }: Cycle): boolean {
-    const job = this.#ledger.job(this.#job.name) ?? this.#job;
-    if (blocked !== undefined) return isOutstanding(this.#ledger.runs.reads, job, blocked);
-    return results.some(
-      (one) => this.isWanted(one) && one.purpose.forks !== undefined && isCountingDelivery(job, one.purpose),
-    );
-  }
-
-  /** Keeps one deadline in the table `awaited` while the job waits. `pendingMs`: the one that is already there. */
-  #withExpiry(waitsFor: Progress['waitsFor'], pendingMs: WallMs | undefined, nowMs: WallMs): Progress['waitsFor'] {
-    const { name } = this.#job;
-    if (waitsFor === null) {
-      if (pendingMs !== undefined) dropJoinDeadline(this.#ledger, name, pendingMs);
-      return null;
-    }
-    if (pendingMs !== undefined) return { ...waitsFor, expiresMs: pendingMs };
-    const comingMs = this.#cycles.map((cycle) => this.#expiryOf(cycle)).filter((atMs) => atMs > nowMs);
-    const expiresMs = wallMs(Math.min(...comingMs));
-    if (!Number.isFinite(expiresMs)) return waitsFor;
-    awaitParents(this.#ledger, name, expiresMs);
-    return { ...waitsFor, expiresMs };
-  }
-
-  /** Infinity if the cycle doesn't wait for a parent. */
-  #expiryOf(cycle: Cycle): number {
-    if (cycle.blocked !== undefined || this.isComplete(cycle)) return Number.POSITIVE_INFINITY;
-    const expiring = cycle.results.filter((one) => this.isWanted(one) && !isBelated(one.purpose));
-    return Math.ceil(Math.min(...expiring.map(({ endedAtMs }) => endedAtMs)) + this.#withinMs);
-  }
-
-  /** Such a cycle is blocked when its result expires, so it keeps its deadline after the next cycle has begun. */
-  #awaitsDisabledParent(cycle: Cycle): boolean {
-    return Number.isFinite(this.#expiryOf(cycle)) && this.disabledParents(cycle).length > 0;
-  }
-
-  #waitsFor(): Progress['waitsFor'] {
+  protected waitsFor(): Progress['waitsFor'] {
     const hasGivenUp = (one: Cycle): boolean => one.blocked !== undefined && !this.isComplete(one);
-    const current = this.#cycles.findLast(
-      (one) => this.#isCurrent(one) && !hasGivenUp(one) && one.results.some((result) => this.isWanted(result)),
+    const current = this.cycles.findLast(
+      (one) => this.isCurrent(one) && !hasGivenUp(one) && one.results.some((result) => this.isWanted(result)),
     );
-    const cycle = current ?? this.#cycles.findLast((one) => this.#awaitsDisabledParent(one));
-    const parents = [...this.#lines.keys()].filter(
+    const cycle = current ?? this.cycles.findLast((one) => this.awaitsDisabledParent(one));
+    const parents = [...this.lines.keys()].filter(
       (parent) => cycle !== undefined && !this.isWanted(resultOf(cycle, parent)),
     );
     if (cycle === undefined || parents.length === 0) return null;
@@ -276,7 +132,7 @@ export class WaitingCycles {
   #find(result: ParentResult): Cycle | undefined {
     // A job that is created between the runs of its parents must not learn that the later one comes first.
     const isStale = (other: ParentResult): boolean =>
-      isGuess(this.#parents, result, other) && !this.#isFresh(other, result.endedAtMs);
+      isGuess(this.#parents, result, other) && !this.isFresh(other, result.endedAtMs);
     const answers = (cycle: Cycle): readonly (boolean | null)[] =>
       cycle.results.map((other) =>
         other.parent === result.parent
@@ -285,17 +141,17 @@ export class WaitingCycles {
             ? false
             : this.#belongTogether(result, other),
       );
-    const fitting = this.#cycles.filter((cycle) => !answers(cycle).includes(false) && !this.#isTaken(cycle, result));
+    const fitting = this.cycles.filter((cycle) => !answers(cycle).includes(false) && !this.#isTaken(cycle, result));
     const isSame = (other: ParentResult): boolean =>
       other.parent === result.parent && isSameWork(other.purpose, result.purpose);
     const isOpenForAny = (cycle: Cycle): boolean =>
       !hasDueTime(result) &&
-      this.#isCurrent(cycle) &&
+      this.isCurrent(cycle) &&
       cycle.results.every(
-        (one) => one.parent === result.parent || (this.#isFresh(one, result.endedAtMs) && !this.#isOvertaken(one)),
+        (one) => one.parent === result.parent || (this.isFresh(one, result.endedAtMs) && !this.#isOvertaken(one)),
       );
     return (
-      this.#cycles.find(({ results }) => results.some(isSame)) ??
+      this.cycles.find(({ results }) => results.some(isSame)) ??
       fitting.find(({ results }) =>
         results.some((one) => one.parent !== result.parent && isGuess(this.#parents, result, one)),
       ) ??
@@ -328,7 +184,7 @@ export class WaitingCycles {
 
   /** A parent that is due several times in a cycle contributes its first result until that expires. A poll contributes its latest. */
   #outlasts(former: ParentResult, later: ParentResult): boolean {
-    return this.isWanted(former) && this.#isFresh(former, later.endedAtMs) && !this.#lines[former.parent]?.some(isPoll);
+    return this.isWanted(former) && this.isFresh(former, later.endedAtMs) && !this.lines[former.parent]?.some(isPoll);
   }
 
   /**
@@ -339,7 +195,7 @@ export class WaitingCycles {
     const others = cycle.results.filter(({ parent }) => parent !== result.parent);
     const kept = others.filter((one) => haveSameAncestry(this.#parents, one, result) !== false);
     if (kept.length === others.length) return others;
-    for (const other of this.#cycles.flatMap(({ results }) => results)) {
+    for (const other of this.cycles.flatMap(({ results }) => results)) {
       const isMissing = [result, ...kept].every(({ parent }) => parent !== other.parent);
       if (!isMissing || haveSameAncestry(this.#parents, other, result) !== true) continue;
       this.#remove(other);
@@ -350,15 +206,15 @@ export class WaitingCycles {
 
   /** Moves results without due times into a cycle that lacks these parents, unless it is an earlier one. */
   #takeUndated(results: readonly ParentResult[], nowMs: WallMs): readonly ParentResult[] {
-    const isLatest = results.some((one) => !isBelated(one.purpose)) || this.#isCurrent({ ordinal: 0, results });
+    const isLatest = results.some((one) => !isBelated(one.purpose)) || this.isCurrent({ ordinal: 0, results });
     const taken: ParentResult[] = [];
-    for (const other of isLatest ? this.#cycles.flatMap((cycle) => cycle.results).reverse() : []) {
+    for (const other of isLatest ? this.cycles.flatMap((cycle) => cycle.results).reverse() : []) {
       const fits = (one: ParentResult): boolean =>
         one.parent !== other.parent && this.#belongTogether(one, other) === null;
       if (
         !hasDueTime(other) &&
         this.isWanted(other) &&
-        this.#isFresh(other, nowMs) &&
+        this.isFresh(other, nowMs) &&
         !this.#isOvertaken(other) &&
         [...results, ...taken].every(fits)
       )
@@ -371,7 +227,7 @@ export class WaitingCycles {
   /** If a poll had nothing to do, its latest real result takes the place of this one, for as long as `within`. */
   #carryOver(idle: ParentResult): ParentResult | undefined {
     const { parent, purpose, endedAtMs } = idle;
-    const own = this.#cycles.flatMap((cycle) => resultOf(cycle, parent) ?? []);
+    const own = this.cycles.flatMap((cycle) => resultOf(cycle, parent) ?? []);
     // The run may have repeated one that had failed.
     for (const one of own) if (isSameWork(one.purpose, purpose) && !this.isWanted(one)) this.#remove(one);
     if (!hasDueTime(idle) || isBelated(purpose)) return undefined;
@@ -382,9 +238,9 @@ export class WaitingCycles {
       !this.#awaitsRunningParent(one);
     this.drop((cycle) => resultOf(cycle, parent) === undefined && cycle.results.some(isOver));
     // A result that still waits in a blocked cycle is outdated if the child has used a later one.
-    const latestMs = this.#lines[parent]?.[0]?.lastDone?.realForMs ?? 0;
+    const latestMs = this.lines[parent]?.[0]?.lastDone?.realForMs ?? 0;
     const real = own.findLast(
-      (one) => this.isWanted(one) && hasDueTime(one) && this.#isFresh(one, endedAtMs) && one.purpose.forMs >= latestMs,
+      (one) => this.isWanted(one) && hasDueTime(one) && this.isFresh(one, endedAtMs) && one.purpose.forMs >= latestMs,
     );
     const cycle = this.#find(idle);
     const isBound = real !== undefined && haveSameAncestry(this.#parents, real, idle) === false;
@@ -402,11 +258,10 @@ export class WaitingCycles {
 
   /** Whether another parent is still working on the cycle of this result. Its own result would then find no partner. */
   #awaitsRunningParent(result: ParentResult): boolean {
-    const cycle = this.#cycles.find(({ results }) => results.includes(result));
+    const cycle = this.cycles.find(({ results }) => results.includes(result));
     if (cycle === undefined) return false;
-    return this.#lines.some((line, parent) => {
-      const open =
-        resultOf(cycle, parent) === undefined ? line.flatMap((job) => this.#ledger.runs.openRunsOf(job)) : [];
+    return this.lines.some((line, parent) => {
+      const open = resultOf(cycle, parent) === undefined ? line.flatMap((job) => this.ledger.runs.openRunsOf(job)) : [];
       const purposes = open.flatMap((run) => purposeOf(run) ?? []);
       return purposes.some((purpose) => belongTogether(this.#parents, result, { parent, purpose }) === true);
     });
@@ -414,10 +269,10 @@ export class WaitingCycles {
 
   /** A cycle that loses a result is no longer blocked, because a later cycle does its work. */
   #remove(result: ParentResult): void {
-    const found = this.#cycles.find(({ results }) => results.includes(result));
+    const found = this.cycles.find(({ results }) => results.includes(result));
     if (found === undefined) return;
     const { blocked, ...cycle } = found;
-    if (blocked !== undefined) unblock(this.#ledger, this.#job.name, blocked);
+    if (blocked !== undefined) unblock(this.ledger, this.job.name, blocked);
     this.put({ ...cycle, results: cycle.results.filter((one) => one !== result) });
     this.drop(({ results }) => results.length === 0);
   }
@@ -428,11 +283,11 @@ export class WaitingCycles {
    */
   #supersedes(result: ParentResult): boolean {
     if (!hasDueTime(result) || isBelated(result.purpose)) return true;
-    for (const cycle of this.#cycles) {
+    for (const cycle of this.cycles) {
       const former = resultOf(cycle, result.parent);
       if (former === undefined || former.purpose.forMs > result.purpose.forMs || isBelated(former.purpose)) continue;
       if (haveSameAncestry(this.#parents, former, result) !== null) continue;
-      const missing = [...this.#lines.keys()].filter((parent) => resultOf(cycle, parent) === undefined);
+      const missing = [...this.lines.keys()].filter((parent) => resultOf(cycle, parent) === undefined);
       const isRival = (parent: number): boolean => {
         const latest = this.#latestDue(parent);
         const fits = (one: ParentResult): boolean => areDueTogether(this.#parents, one, latest);
@@ -458,27 +313,10 @@ export class WaitingCycles {
     const dated = results.filter((one) => hasDueTime(one) && results.every((other) => isAdjacent(one, other)));
     const isKnown = dated.every(({ parent }) => this.#parents.firstDueMs[parent] !== undefined);
     if (isKnown || dated.length < 2 || dated.some(({ purpose }) => isBelated(purpose))) return;
-    const names = parentsOf(this.#job);
+    const names = parentsOf(this.job);
     const first = dated.map(({ parent, purpose }) => ({ job: jobName(names[parent] ?? ''), dueMs: purpose.forMs }));
-    this.#ledger.overlay.table('parentCycles').put(this.#job.name, first);
+    this.ledger.overlay.table('parentCycles').put(this.job.name, first);
     this.#parents = { ...this.#parents, firstDueMs: names.map((name) => first.find(({ job }) => job === name)?.dueMs) };
-  }
-
-  /** Whether one of the parents in this cycle hasn't been due again since. */
-  #isCurrent({ results }: Cycle): boolean {
-    const dated = results.filter(hasDueTime);
-    return (
-      dated.length === 0 ||
-      dated.some(
-        ({ purpose }) =>
-          purpose.forMs >=
-          (this.#ledger.job(this.#ledger.currentName(purpose.origin ?? jobName('')))?.highWaterMs ?? 0),
-      )
-    );
-  }
-
-  #isFresh({ endedAtMs }: ParentResult, nowMs: WallMs): boolean {
-    return nowMs - endedAtMs <= this.#withinMs;
   }
 
   /**
@@ -486,21 +324,21 @@ export class WaitingCycles {
    * repair, but it must not start the job together with a new result of another parent.
    */
   #isOvertaken(result: ParentResult): boolean {
-    const [parent] = this.#lines[result.parent] ?? [];
+    const [parent] = this.lines[result.parent] ?? [];
     if (parent === undefined || hasDueTime(result) || !this.isWanted(result) || isPoll(parent)) return false;
-    const latest = this.#ledger.runs.get({ job: parent.name, runStamp: parent.latestRun });
+    const latest = this.ledger.runs.get({ job: parent.name, runStamp: parent.latestRun });
     if (latest === undefined || latest.runStamp <= result.runStamp || isBelated(latest.purpose)) return false;
     return latest.runStamp >= wallNsOf(result.endedAtMs);
   }
 
   /** Returns the latest due time of the job before a parent that is due least often. */
   #latestDue(parent: number): Pick<ParentResult, 'parent' | 'purpose'> {
-    const roots = (this.#lines[parent] ?? []).filter(({ parentJob }) => parentJob === '');
+    const roots = (this.lines[parent] ?? []).filter(({ parentJob }) => parentJob === '');
     const [root] = roots.sort((a, b) => currentGapMs(b) - currentGapMs(a));
     if (root === undefined) return { parent, purpose: forDueTime(wallMs(0)) };
     // After the last due time of a schedule, only its run knows how long the cycle is.
     const gapMs =
-      currentGapMs(root) || (this.#ledger.runs.get({ job: root.name, runStamp: root.latestRun })?.purpose?.gapMs ?? 0);
+      currentGapMs(root) || (this.ledger.runs.get({ job: root.name, runStamp: root.latestRun })?.purpose?.gapMs ?? 0);
     return { parent, purpose: forDueTime(root.highWaterMs, root.highWaterMs + gapMs) };
   }
 }

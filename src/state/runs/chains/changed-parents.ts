@@ -1,0 +1,37 @@
+import { type WallNs, wallMsOf } from '../../../common/units.ts';
+import type { JobDefinition, JobRecord } from '../../jobs/records.ts';
+import type { Change } from '../../machine/changes.ts';
+import { release011Level } from '../../machine/command-levels.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { requestOfChild } from '../close-run.ts';
+import { enterRun } from '../entrance/enter-run.ts';
+import { awaitsAll, parentsOf } from './after.ts';
+import { decideChangedCycles } from './apply-after.ts';
+import { cycleKey, forgetCycles, readCycles } from './stored-cycles.ts';
+
+/** Called before a job gets other parents. The results of the remaining ones stay, at their new positions. */
+export function keepRemainingResults(ledger: Ledger, stored: JobRecord, job: JobDefinition): void {
+  const cycles = readCycles(ledger.runs.reads, stored.name);
+  forgetCycles(ledger, stored.name);
+  const [before, parents] = [parentsOf(stored), parentsOf(job)];
+  const waitsForSame = (awaitsAll(job) || parents.length === 1) && (job.after?.on ?? 'success') === stored.after?.on;
+  if (!waitsForSame || !ledger.hasRules(release011Level)) return;
+  for (const cycle of cycles) {
+    const moved = cycle.results.map((result) => ({ ...result, parent: parents.indexOf(before[result.parent] ?? '') }));
+    const results = moved.filter(({ parent }) => parent >= 0).sort((a, b) => a.parent - b.parent);
+    // A result that has served a cycle must not start the job again.
+    if (results.length === 0 || (cycle.isUsed && !awaitsAll(job))) continue;
+    ledger.overlay.table('cycles').put(cycleKey(stored.name, cycle.ordinal), { ...cycle, results, isChanged: true });
+  }
+  ledger.changedJoins.add(stored.name);
+}
+
+/** Called after each command. Starts the jobs that only waited for a parent that they have lost. */
+export function continueChangedJoins(ledger: Ledger, nowNs: WallNs, out: Change[]): void {
+  for (const name of ledger.changedJoins) {
+    ledger.changedJoins.delete(name);
+    const job = ledger.job(name);
+    for (const start of job === undefined ? [] : decideChangedCycles(ledger, job, wallMsOf(nowNs), out))
+      enterRun(ledger, requestOfChild(start, nowNs), out);
+  }
+}

@@ -1,0 +1,295 @@
+import { type JobName, jobName, wallMs, wallMsOfInstant } from '../../../common/units.ts';
+import type { JobRecord, Progress } from '../../jobs/records.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { isBelated, isSameWork } from '../purposes.ts';
+import type { RunPurpose } from '../records.ts';
+import { defaultWithin, isPoll, parentsOf } from './after.ts';
+import { unblock } from './blocked-runs.ts';
+import { leaderAmong, offsetOf, type Rhythm, rhythmsIn } from './leaders.ts';
+import {
+  belongTogether,
+  haveSameAncestry,
+  isDated,
+  isLeading,
+  type Parents,
+  purposeOfCycle,
+  servedPeriod,
+  servesOthers,
+} from './pairs.ts';
+import type { Cycle, ParentResult } from './records.ts';
+import { findStep, stepsWithInput } from './step-inputs.ts';
+import { resultOf, StoredCycles } from './stored-cycles.ts';
+
+/**
+ * Collects the results of a join's parents by the rules of `pairs.ts`. A result of the leader or a manual run begins a
+ * cycle. Other results wait as spares, from which each cycle copies those that belong to it.
+ */
+export class OpenCycles extends StoredCycles {
+  readonly #rhythms: readonly (Rhythm<JobRecord> | null)[];
+  readonly #parents: Parents;
+
+  constructor(ledger: Ledger, job: JobRecord) {
+    super(ledger, job);
+    const names = parentsOf(job);
+    this.#rhythms = names.map(rhythmsIn(ledger));
+    this.#parents = {
+      ancestorIds: this.lines.map((line) => new Set(line.map(({ name }) => ledger.idOf(name)))),
+      offsetsMs: names.map((name, at) => (this.#rhythms[at] === null ? null : offsetOf(job, name))),
+      leader: leaderAmong(this.#rhythms),
+    };
+  }
+
+  add(result: ParentResult): readonly Cycle[] {
+    const isSame = (one: ParentResult): boolean =>
+      one.parent === result.parent && isSameWork(one.purpose, result.purpose);
+    const same = this.filter(({ results }) => results.some(isSame));
+    if (result.outcome === 'idle') return same.flatMap((cycle) => this.#hadNothingToDo(cycle, result.parent));
+    if (same.length > 0) return same.map((cycle) => this.#enter(cycle, result));
+    // A late report must not start a job again that has already reacted to the loss.
+    const parentId = this.ledger.idOf(jobName(parentsOf(this.job)[result.parent] ?? ''));
+    if (
+      isBelated(result.purpose) &&
+      stepsWithInput(this.ledger.runs.reads, this.job, parentId, result.purpose).length > 0
+    )
+      return [];
+    if (!isDated(this.#parents, result)) return this.#addUndated(result);
+    return result.parent === this.#parents.leader ? [this.#addLeading(result)] : this.#addPartner(result);
+  }
+
+  /** If the run has repeated a failure, nothing blocks the cycle any more. If it has repeated a success, that remains. */
+  #hadNothingToDo(cycle: Cycle, parent: number): readonly Cycle[] {
+    const { isRepeated, ...former } = resultOf(cycle, parent) as ParentResult;
+    if (!this.isWanted(former)) this.#remove(cycle, parent);
+    if (!isRepeated) return [];
+    const restored = this.#enter(cycle, former);
+    const step = restored.repeats && findStep(this.ledger.runs.reads, this.job.name, restored.repeats);
+    const isUnchanged = (one: ParentResult): boolean =>
+      !one.isRepeated && step?.inputs.some(({ result }) => result.runStamp === one.runStamp) === true;
+    if (!restored.results.every(isUnchanged)) return [restored];
+    this.drop((one) => one === restored);
+    return [];
+  }
+
+  #addLeading(result: ParentResult): Cycle {
+    const waiting = this.cycles.findLast((cycle) => !this.#isSpare(cycle) && this.#awaits(cycle, result));
+    return this.#gather(this.#enter(waiting ?? this.#begin(), result), result);
+  }
+
+  #addPartner(result: ParentResult): readonly Cycle[] {
+    const entered = this.filter((cycle) => this.#awaits(cycle, result)).map((cycle) => this.#enter(cycle, result));
+    const isEnough = (cycle: Cycle): boolean => this.#isSpare(cycle) || !this.#servesOthers(result, cycle);
+    this.#dropUnneededSpares(result.parent);
+    if (!entered.some(isEnough)) this.#enter(this.#begin(), result);
+    return entered;
+  }
+
+  /** For polls, parents without due times, and manual runs. */
+  #addUndated(result: ParentResult): readonly Cycle[] {
+    const isSpare = this.#isSpare({ ordinal: 0, results: [result] });
+    const related = this.filter((cycle) => this.#awaits(cycle, result));
+    const fitting = this.filter((cycle) => this.#mayFill(cycle, result));
+    const current = fitting.findLast(({ results }) => results.some((one) => isDated(this.#parents, one)));
+    const targets = related.length > 0 ? related : [current ?? fitting.at(-1) ?? []].flat();
+    const entered = targets.map((cycle) => this.#enter(cycle, result));
+    if (!isSpare)
+      return (entered.length > 0 ? entered : [this.#enter(this.#begin(), result)]).map((cycle) =>
+        this.#gather(cycle, result),
+      );
+    if (!entered.some((cycle) => this.#isSpare(cycle))) this.#keepLatest(result, entered.length > 0);
+    return entered;
+  }
+
+  /** Stores the latest result of a poll, or of a parent without due times. A poll that fails hasn't taken back what it has found. */
+  #keepLatest(result: ParentResult, isUsed: boolean): void {
+    const isEarlier = (cycle: Cycle): boolean => this.#isSpare(cycle) && resultOf(cycle, result.parent) !== undefined;
+    const isValid = ({ results }: Cycle): boolean =>
+      results.every((one) => this.isWanted(one) && this.isFresh(one, result.endedAtMs));
+    if (!this.isWanted(result) && this.lines[result.parent]?.some(isPoll) && this.filter(isEarlier).some(isValid))
+      return;
+    // Results with a common ancestor may still be needed by a slower branch.
+    const isBound = (cycle: Cycle): boolean =>
+      isValid(cycle) && cycle.results.some((one) => haveSameAncestry(this.#parents, one, result) === false);
+    this.drop((cycle) => isEarlier(cycle) && !isBound(cycle));
+    this.#enter({ ...this.#begin(), ...(isUsed && { isUsed }) }, result);
+  }
+
+  #isSpare({ blocked, repeats, results }: Cycle): boolean {
+    const { leader, offsetsMs } = this.#parents;
+    const begins = (one: ParentResult): boolean =>
+      one.parent === leader || (offsetsMs[one.parent] !== null && !isDated(this.#parents, one));
+    return leader !== undefined && (blocked ?? repeats) === undefined && !results.some(begins);
+  }
+
+  #answers({ results }: Cycle, result: ParentResult): readonly (boolean | null)[] {
+    const others = results.filter(({ parent }) => parent !== result.parent);
+    return others.map((other) => belongTogether(this.#parents, result, other));
+  }
+
+  /** Whether an ancestor or a due time assigns the result to this cycle. A scheduled run replaces a manual one. */
+  #awaits(cycle: Cycle, result: ParentResult): boolean {
+    const [former, answers] = [resultOf(cycle, result.parent), this.#answers(cycle, result)];
+    const isFree = former === undefined || (!isDated(this.#parents, former) && this.#mayReplace(cycle, former, result));
+    return isFree && answers.includes(true) && !answers.includes(false);
+  }
+
+  /** Once a cycle is decided, its successes stay. */
+  #mayReplace({ blocked, repeats }: Cycle, former: ParentResult, result: ParentResult): boolean {
+    if (!this.isWanted(former)) return true;
+    return (blocked ?? repeats) === undefined && this.isWanted(result) && !isDated(this.#parents, former);
+  }
+
+  /** Whether a result that has no cycle of its own can take its parent's place in this one. */
+  #mayFill(cycle: Cycle, result: ParentResult): boolean {
+    const { leader, offsetsMs } = this.#parents;
+    const former = resultOf(cycle, result.parent);
+    if (former !== undefined && !this.#mayReplace(cycle, former, result)) return false;
+    const isDue = cycle.results.some((one) => isDated(this.#parents, one));
+    const mayBegin = isDue && result.parent === leader;
+    if (!this.isCurrent(cycle) || (this.#isSpare(cycle) && !mayBegin)) return false;
+    // A manual run that fails must not block a night whose own run is still to come.
+    if (isDue && offsetsMs[result.parent] !== null && !this.isWanted(result)) return false;
+    const isForeign = (one: ParentResult): boolean =>
+      one.parent === result.parent
+        ? haveSameAncestry(this.#parents, one, result) === false
+        : belongTogether(this.#parents, one, result) === false;
+    // A new run of a common ancestor can only stand in for branches that have failed, beside a parent of another chain.
+    const kept = cycle.results.filter((one) => !isForeign(one));
+    const isRepairable =
+      isDue && kept.length > 0 && cycle.results.every((one) => !isForeign(one) || !this.isWanted(one));
+    if (kept.length < cycle.results.length && !isRepairable) return false;
+    return kept.every((one) => one.parent === result.parent || this.isFresh(one, result.endedAtMs));
+  }
+
+  /** Copies the spares that belong to a cycle, beginning with the latest. */
+  #gather(first: Cycle, arrived: ParentResult): Cycle {
+    let cycle = first;
+    for (const spare of this.filter((one) => this.#isSpare(one)).toReversed()) {
+      const taken = spare.results.filter((result) => this.#belongsTo(cycle, result, arrived));
+      if (taken.length === 0) continue;
+      for (const result of taken) cycle = this.#enter(cycle, result);
+      const isKept = (one: ParentResult): boolean => !isDated(this.#parents, one) || this.#servesOthers(one, cycle);
+      if (spare.results.some(isKept)) this.put({ ...spare, isUsed: true });
+      else this.drop((one) => one === spare);
+    }
+    return cycle;
+  }
+
+  #belongsTo(cycle: Cycle, result: ParentResult, arrived: ParentResult): boolean {
+    const answers = this.#answers(cycle, result);
+    if (resultOf(cycle, result.parent) !== undefined || answers.includes(false)) return false;
+    if (answers.includes(true)) return true;
+    // If a manual run stands in for the leader, no due time says which results belong to the current cycle.
+    const isCurrent =
+      cycle.results.some((one) => isDated(this.#parents, one)) && this.isCurrent({ ordinal: 0, results: [result] });
+    return (!isDated(this.#parents, result) || isCurrent) && this.isFresh(result, arrived.endedAtMs);
+  }
+
+  #servesOthers(result: ParentResult, { results }: Cycle): boolean {
+    const leading = results.find((one) => isLeading(this.#parents, one));
+    return leading !== undefined && servesOthers(this.#parents, result, leading);
+  }
+
+  /** A parent that is due every minute has a thousand results between two due times of a nightly leader. */
+  #dropUnneededSpares(parent: number): void {
+    const rhythm = this.#rhythms[this.#parents.leader ?? -1];
+    if (rhythm?.isExact !== true) return;
+    const { highWaterMs, next, disabled } = rhythm.root;
+    const nextMs = disabled || wallMsOfInstant(next) < 0 ? Number.POSITIVE_INFINITY : wallMsOfInstant(next);
+    const isBetween = (result: ParentResult): boolean => {
+      const { fromMs, untilMs } = servedPeriod(this.#parents, result);
+      return isDated(this.#parents, result) && !isBelated(result.purpose) && highWaterMs <= fromMs && untilMs < nextMs;
+    };
+    this.drop(
+      (cycle) => this.#isSpare(cycle) && resultOf(cycle, parent) !== undefined && cycle.results.every(isBetween),
+    );
+  }
+
+  #begin(): Cycle {
+    return { ordinal: Math.max(this.stored.at(-1)?.ordinal ?? 0, this.cycles.at(-1)?.ordinal ?? 0) + 1, results: [] };
+  }
+
+  #enter(cycle: Cycle, result: ParentResult): Cycle {
+    const others = cycle.results.filter(({ parent }) => parent !== result.parent);
+    return this.put({ ...cycle, results: [...others, result].sort((a, b) => a.parent - b.parent) });
+  }
+
+  #remove({ blocked, ...cycle }: Cycle, parent: number): void {
+    if (blocked !== undefined) unblock(this.ledger, this.job.name, blocked);
+    this.put({ ...cycle, results: cycle.results.filter((one) => one.parent !== parent) });
+    this.drop(({ results }) => results.length === 0);
+  }
+
+  parentBegan(parent: number, purpose: RunPurpose): void {
+    for (const cycle of purpose.gapMs > 0
+      ? []
+      : this.filter(({ blocked, repeats }) => (blocked ?? repeats) === undefined)) {
+      const own = resultOf(cycle, parent);
+      if (own === undefined || isDated(this.#parents, own) || !this.isCurrent(cycle)) continue;
+      if (haveSameAncestry(this.#parents, own, { parent, purpose }) !== false) this.#remove(cycle, parent);
+    }
+  }
+
+  /** Opens a cycle again, or marks a result in an open one, because its parent repeats the work. */
+  awaitRepetition(parent: number, work: RunPurpose, started: readonly Omit<Cycle, 'ordinal'>[]): readonly Cycle[] {
+    const isOpen = (purpose: RunPurpose | undefined): boolean =>
+      this.cycles.some(({ blocked, repeats = blocked }) => repeats && purpose && isSameWork(repeats, purpose));
+    for (const cycle of started) if (!isOpen(cycle.repeats)) this.put({ ...cycle, ordinal: this.#begin().ordinal });
+    return this.cycles.flatMap((cycle) => {
+      const own = resultOf(cycle, parent);
+      if (own === undefined || !isSameWork(own.purpose, work) || this.#isSpare(cycle)) return [];
+      return this.isWanted(own) ? this.#enter(cycle, { ...own, isRepeated: true }) : cycle;
+    });
+  }
+
+  /** `within` doesn't apply to repairs. Its default doesn't apply between the branches of a chain, however long they take. */
+  hasExpired({ results }: Cycle, arrived: ParentResult): boolean {
+    const isExempt = (one: ParentResult): boolean =>
+      this.job.after?.within === defaultWithin && haveSameAncestry(this.#parents, one, arrived) === true;
+    const isLate = (one: ParentResult): boolean => !isBelated(one.purpose) && !this.isFresh(one, arrived.endedAtMs);
+    return !isBelated(arrived.purpose) && results.some((one) => isLate(one) && !isExempt(one));
+  }
+
+  distantParents(cycle: Cycle): readonly JobName[] {
+    const leading = cycle.results.find((one) => isLeading(this.#parents, one));
+    const isDistant = (parent: number): boolean => {
+      const root = this.#rhythms[parent]?.root;
+      if (leading === undefined || root === undefined || root.highWaterMs === 0) return false;
+      const nextMs = wallMsOfInstant(root.next);
+      const isFar = (dueMs: number): boolean => Math.abs(dueMs - leading.purpose.forMs) >= this.withinMs;
+      return root.highWaterMs < leading.purpose.forMs && isFar(root.highWaterMs) && isFar(nextMs);
+    };
+    // A parent that was added during the night may have ended before that, and then never reports.
+    const isLost = (parent: number): boolean =>
+      cycle.isChanged === true && this.lines[parent]?.every(({ openRuns }) => openRuns === 0) === true;
+    const missing = [...this.lines.keys()].filter((parent) => resultOf(cycle, parent) === undefined);
+    if (this.#isSpare(cycle) && cycle.isChanged !== true) return [];
+    return missing.filter((one) => isDistant(one) || isLost(one)).map((one) => jobName(parentsOf(this.job)[one] ?? ''));
+  }
+
+  override disabledParents(cycle: Cycle): readonly JobName[] {
+    // A spare only stands for a cycle if the leader can't begin one.
+    const isLeaderDisabled = this.lines[this.#parents.leader ?? -1]?.some(({ disabled }) => disabled) === true;
+    return this.#isSpare(cycle) && !isLeaderDisabled ? [] : super.disabledParents(cycle);
+  }
+
+  purposeOf({ results }: Cycle): RunPurpose {
+    return purposeOfCycle(this.#parents, results);
+  }
+
+  protected waitsFor(): Progress['waitsFor'] {
+    const hasGivenUp = (one: Cycle): boolean => one.blocked !== undefined && !this.isComplete(one);
+    const isArrived = (one: ParentResult): boolean => this.isWanted(one) && one.isRepeated !== true;
+    const current = this.filter(
+      (one) => this.isCurrent(one) && !hasGivenUp(one) && !one.isUsed && one.results.some(isArrived),
+    );
+    const latest =
+      current.at(-1) ??
+      this.cycles.findLast((one) => this.awaitsDisabledParent(one) || (one.isChanged && !one.blocked));
+    if (latest === undefined) return null;
+    const cycles = this.#isSpare(latest) ? [latest, ...current.filter((one) => this.#isSpare(one))] : [latest];
+    const arrived = cycles.flatMap(({ results }) => results.filter(isArrived));
+    const parents = [...this.lines.keys()].filter((parent) => arrived.every((one) => one.parent !== parent));
+    if (parents.length === 0 || arrived.length === 0) return null;
+    return { parents, sinceMs: wallMs(Math.max(...arrived.map(({ endedAtMs }) => endedAtMs))) };
+  }
+}

@@ -1,0 +1,102 @@
+import { type JobName, jobName, type WallMs } from '../../../common/units.ts';
+import { goDurationMs } from '../../../encoding/go-text.ts';
+import type { JobRecord } from '../../jobs/records.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import type { TableReader } from '../../machine/overlay.ts';
+import { runLimits } from '../limits.ts';
+import { timeKey } from '../plan-ledger.ts';
+import { isSameWork } from '../purposes.ts';
+import type { RunPurpose, WorkRef } from '../records.ts';
+import { parentsOf } from './after.ts';
+import { followsParentNodes } from './parent-nodes.ts';
+import { ParentRuns } from './parent-runs.ts';
+import { type ChainStep, type ParentResult, parentRunOf, stepKey } from './records.ts';
+import { limits } from './stored-cycles.ts';
+
+/* Each job that runs after others remembers its inputs, so that a night can be repeated with them. Work that is not done keeps them anyway. */
+
+const KEPT_MS = runLimits.outcomeDays * 86_400_000;
+
+type Reads = Pick<TableReader, 'get' | 'scan'>;
+
+export const findStep = (reads: Reads, job: JobName, work: WorkRef): ChainStep | undefined =>
+  reads.get('chainSteps', stepKey(reads.get('jobIds', job) ?? '', work));
+
+/** Returns the steps of a job that are for this time or a later one, oldest first. */
+export function readSteps(reads: Reads, job: JobName, fromMs = 0): readonly ChainStep[] {
+  const [steps, prefix]: [ChainStep[], string] = [[], `${reads.get('jobIds', job) ?? ''}\0`];
+  reads.scan('chainSteps', prefix, (_, step) => steps.push(step) > 0, prefix + timeKey(Math.max(0, fromMs)));
+  return steps;
+}
+
+/** Returns the steps of a job that have got the result of this work of a parent. */
+export const stepsWithInput = (reads: Reads, job: JobRecord, parentId: string, work: WorkRef): readonly ChainStep[] =>
+  readSteps(reads, job.name).filter(({ inputs }) =>
+    inputs.some(({ jobId, result }) => jobId === parentId && isSameWork(result.purpose, work)),
+  );
+
+/** Returns the results of a step for the parents that its job has now. */
+export function resultsOfStep(reads: Reads, job: JobRecord, { inputs }: ChainStep): readonly ParentResult[] {
+  return parentsOf(job).flatMap((name, parent) => {
+    const input = inputs.find(({ jobId }) => jobId === reads.get('jobIds', name));
+    return input === undefined ? [] : { ...input.result, parent };
+  });
+}
+
+/** Called when the parents of a job have the results with which it starts. */
+export function keepStep(
+  ledger: Ledger,
+  job: JobRecord,
+  purpose: RunPurpose,
+  results: readonly ParentResult[],
+  startedAtMs: WallMs,
+): void {
+  const former = findStep(ledger.runs.reads, job.name, purpose);
+  const inputs = results.map((result) => {
+    const name = jobName(parentsOf(job)[result.parent] ?? '');
+    const kept = former?.inputs.find((input) => input.result.runStamp === result.runStamp)?.passed;
+    const passed = copyOf(ledger, job, name, result) ?? kept;
+    return { jobId: ledger.idOf(name), result, ...(passed && { passed }) };
+  });
+  putStep(ledger, job.name, { purpose, startedAtMs, inputs });
+}
+
+/** No copy outlives the `retention.age` of its job. With `placement: parent`, each node gets something else. */
+function copyOf(ledger: Ledger, job: JobRecord, parent: JobName, result: ParentResult) {
+  const run = parentRunOf(parent, result);
+  const ageMs = goDurationMs(ledger.job(parent)?.retention?.age ?? '') ?? KEPT_MS;
+  const stored = ledger.runs.get(run);
+  if (stored === undefined || ageMs < KEPT_MS) return undefined;
+  if (followsParentNodes(job) && (stored.succeeded + stored.failed > 1 || stored.purpose?.type === 'part'))
+    return undefined;
+  return new ParentRuns({
+    ...ledger.runs.reads,
+    job: (name) => ledger.job(name),
+    outputPart: (attempt, from) => ledger.runs.output(attempt).subarray(from),
+  }).resultOf(run);
+}
+
+/** Stores a step, and deletes the oldest ones of its job. */
+export function putStep({ overlay }: Ledger, job: JobName, step: ChainStep): void {
+  const [steps, counts] = [overlay.table('chainSteps'), overlay.table('chainStepCounts')];
+  const jobId = overlay.table('jobIds').get(job) ?? '';
+  const key = stepKey(jobId, step.purpose);
+  let count = (counts.get(jobId) ?? 0) + Number(steps.get(key) === undefined);
+  steps.put(key, step);
+  steps.visit(`${jobId}\0`, (oldestKey, { startedAtMs }) => {
+    if (count <= limits.cyclesPerJob && startedAtMs >= step.startedAtMs - KEPT_MS) return false;
+    steps.delete(oldestKey);
+    count -= 1;
+    return true;
+  });
+  counts.put(jobId, count);
+}
+
+/** Called when a job is deleted, or the history of one of its parents. */
+export function forgetSteps(ledger: Ledger, job: JobName): void {
+  const [steps, counts] = [ledger.overlay.table('chainSteps'), ledger.overlay.table('chainStepCounts')];
+  const jobId = ledger.idOf(job);
+  if (counts.get(jobId) === undefined) return;
+  for (const { purpose } of readSteps(ledger.runs.reads, job)) steps.delete(stepKey(jobId, purpose));
+  counts.delete(jobId);
+}
