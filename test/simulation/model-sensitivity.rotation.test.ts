@@ -20,8 +20,21 @@ const FIRST_SEED = 101;
 const SEEDS = 70;
 /** Maximum number of falsifications of each kind. Judging all of them would take much longer than playing the scenarios. */
 const MAX_TRIED = 200;
+/**
+ * The share of falsifications that the model must notice without faults, if it isn't 95 %. People may learn of trouble from a
+ * later message, so the invariants don't need each one.
+ */
+const sharesWithoutFaults: Readonly<Record<string, number>> = {
+  'all copies of a message to people are missing': 0.65,
+  'a message to people is sent three times': 0.65,
+};
 /** The share of falsifications that the model must notice although nodes or receivers fail. */
-const sharesWithFaults = { 'a listed run is missing': 0.8, 'a message is missing': 0.8, 'a result is inverted': 0.95 };
+const sharesWithFaults = {
+  'a listed run is missing': 0.8,
+  'a message to a program is missing': 0.8,
+  'all copies of a message to people are missing': 0.4,
+  'a result is inverted': 0.95,
+};
 
 const isNoticed = (history: History): boolean => contradictionsIn(history).next().done !== true;
 
@@ -59,9 +72,9 @@ describe('in drawn scenarios', () => {
     expect(disagreeing, 'seeds that disagree without a falsification').toEqual([]);
   });
 
-  it.each(Object.keys(falsifications))('the model notices in 95 of 100 cases without faults that %s', (kind) => {
+  it.each(Object.keys(falsifications))('without faults, the model notices that %s', (kind) => {
     const calm = histories.filter((history) => !hasFaults(history));
-    expect(noticedShare(kind, calm)).toBeGreaterThanOrEqual(0.95);
+    expect(noticedShare(kind, calm)).toBeGreaterThanOrEqual(sharesWithoutFaults[kind] ?? 0.95);
   });
 
   it.each(Object.entries(sharesWithFaults))(

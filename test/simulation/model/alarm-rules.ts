@@ -1,15 +1,22 @@
 import type { Books } from './books.ts';
 import { awaitsAll } from './cycles.ts';
-import { checkDeadline, checkOverdue } from './deadline-rules.ts';
+import {
+  checkDeadlineIsReported,
+  checkDeadlineIsTrue,
+  checkOverdueIsReported,
+  checkOverdueIsTrue,
+  checkRepeatedOverdue,
+} from './deadline-rules.ts';
 import { isFailing, mayFailUnseen } from './health-rules.ts';
 import type { Contradiction } from './history.ts';
 import { type Message, messagesOf } from './messages.ts';
 import { errorOf } from './outputs.ts';
 import { checkOwedMessages } from './owed-messages.ts';
+import { peopleChecks } from './people-rules.ts';
 import { FIRST_ALARM_MS, type Finding, GATHER_MS, Reader } from './reader.ts';
 import { mayBeSkippedByUser } from './reasons.ts';
-import { addressOf, channelsOf, hasObserver, newcomers } from './recipients.ts';
-import { hasFailed, hasLimit, may, must, presumedResultOf, type Run, watchedProcessesOf } from './runs.ts';
+import { channelsOf, hasObserver, newcomers } from './recipients.ts';
+import { hasFailed, hasLimit, may, must, type Run, watchedProcessesOf } from './runs.ts';
 import { agentFaults, agents, msOf, serverFaults } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
@@ -37,84 +44,72 @@ function describes({ text, execution }: Message, run: Run, error: string): boole
   return hasNodes && (text.includes(error) || /similar errors/.test(text));
 }
 
-function* checkFailures(reader: Reader): Generator<Finding> {
-  const { books, job, possibleFailures, repeatMs } = reader;
+function* checkFailuresAreReported(reader: Reader): Generator<Finding> {
+  const { job, repeatMs } = reader;
   for (const { fromMs, untilMs } of reader.reportableFailures) {
     const [dueMs, isUndisturbed] = [reader.dueMs(untilMs), reader.isUndisturbed(fromMs, untilMs)];
     // A ping can't say that the job has succeeded since, so a late one is dropped.
     // Neither are the failures of a deleted job tried again.
     if (reader.isSilenced(dueMs) || ((reader.channel === 'ping' || job.ephemeral) && !isUndisturbed)) continue;
-    // A leader that shuts down while it retries a message leaves later news to its successor.
-    if (!Number.isFinite(dueMs) && books.timeline.has(job, ['breakReceivers']) && !books.history.scenario.waits)
-      continue;
-    const ownMs = isUndisturbed ? fromMs - repeatMs : 0;
-    const sinceMs = reader.isPerson ? 0 : Math.max(ownMs, reader.workedUntil(fromMs));
-    // People get only the latest trouble of a job in each message.
-    const others = reader.isPerson ? reader.messages.filter(({ atMs }) => atMs >= fromMs && atMs <= dueMs) : [];
-    if (reader.about('failure', sinceMs, dueMs).length + others.length === 0)
-      yield ['a failure is not reported in time', untilMs];
+    if (reader.mayBeLeftToSuccessor(dueMs)) continue;
+    const sinceMs = Math.max(isUndisturbed ? fromMs - repeatMs : 0, reader.workedUntil(fromMs));
+    if (reader.about('failure', sinceMs, dueMs).length === 0) yield ['a failure is not reported in time', untilMs];
   }
+}
+
+const isDeletedDuring = ({ timeline }: Books, { job, processes }: Run): boolean =>
+  processes.some(({ startMs, endMs }) => timeline.has(job, ['delete'], startMs, endMs));
+
+function* checkFailuresAreTrue(reader: Reader): Generator<Finding> {
+  const { books, job, possibleFailures } = reader;
   const messages = reader.about('failure');
   if (mayFailUnseen(books, job, books.history.endMs)) return;
   const error = errorOf(books.history.scenario, job.name);
-  const isDeletedDuring = ({ processes }: Run): boolean =>
-    processes.some(({ startMs, endMs }) => books.timeline.has(job, ['delete'], startMs, endMs));
   for (const message of messages) {
     const earlier = possibleFailures.filter(({ fromMs }) => fromMs <= message.atMs);
     // If a job is deleted during a run, only the end of one attempt is reported, and regardless of earlier failures.
-    if (earlier.some(isDeletedDuring)) continue;
+    if (earlier.some((run) => isDeletedDuring(books, run))) continue;
     if (earlier.length < (job.pause_after_failures === undefined ? reader.afterFailures : 1))
       yield ['a failure is reported too early', message.atMs];
     else if (!earlier.some((run) => describes(message, run, error))) yield ['a failure is misreported', message.atMs];
   }
+}
+
+function* checkRepeatedFailures(reader: Reader): Generator<Finding> {
+  const { books, job, possibleFailures, repeatMs } = reader;
+  const messages = reader.about('failure');
+  if (mayFailUnseen(books, job, books.history.endMs)) return;
   const isFirst = ({ fromMs }: Run): boolean => isFailing(books, job, fromMs - 1) !== true;
   const rows = possibleFailures.filter((run) => isFirst(run) || reader.maySucceed(run.fromMs, run.untilMs));
   const times = possibleFailures.flatMap(({ fromMs, untilMs }) => [fromMs, untilMs]);
   const spanMs = times.length === 0 ? 0 : Math.max(...times) - Math.min(...times);
-  // Without `repeat`, people only hear of another error, and of the return of the usual one.
-  const unusual = possibleFailures.filter(
-    ({ mayBeLate, processes }) => mayBeLate || processes.length === 0 || processes.some(({ end }) => end === 'stopped'),
-  );
-  const repetitions = reader.isPerson && job.notify?.repeat === undefined ? 2 * unusual.length : times.length;
-  const reminders = repeatMs === 0 ? repetitions : Math.floor(spanMs / repeatMs);
+  const reminders = repeatMs === 0 ? times.length : Math.floor(spanMs / repeatMs);
   // The error of an attempt that has counted as lost is told too.
   const lateErrors = possibleFailures.flatMap(({ mayBeLate, processes }) =>
     mayBeLate ? processes.filter(hasFailed) : [],
   );
-  const endsAfterDeletion = possibleFailures.filter(isDeletedDuring).length;
+  const endsAfterDeletion = possibleFailures.filter((run) => isDeletedDuring(books, run)).length;
   const pauses =
     job.pause_after_failures === undefined ? 0 : 1 + rows.length + books.timeline.deeds(job, ['resume']).length;
   const allowed = Math.min(
     possibleFailures.length + lateErrors.length,
     rows.length + reminders + pauses + endsAfterDeletion + books.timeline.deeds(job, ['delete', 'restore']).length,
   );
-  // An error that contains the job's name is another one after a rename.
-  const renames = reader.isPerson ? books.timeline.deeds(job, ['rename']).length : 0;
-  if (messages.length > allowed + renames + reader.doubles('failure'))
+  if (messages.length > allowed + reader.doubles('failure'))
     yield ['a failure is repeated', messages.at(-1)?.atMs ?? 0];
-}
-
-/** After a relapse, people only hear of the end after five minutes without a failure. Calls that always time out prevent that. */
-function keepsRelapsing({ books: { history }, job, isPerson }: Reader): boolean {
-  const last = history.processes.findLast((one) => one.job === job.name);
-  const { scenario } = history;
-  return isPerson && scenario.waits === true && last !== undefined && presumedResultOf(scenario, last) === 'failure';
 }
 
 /** The last message about failures and recoveries becomes true in time, and stays so. */
 function* checkRecoveries(reader: Reader): Generator<Finding> {
-  const { books, job, messages, isPerson } = reader;
-  const { views, endMs, scenario } = books.history;
+  const { books, job, messages } = reader;
+  const { views, endMs } = books.history;
   const lastAt = (atMs: number): Message | undefined =>
-    messages.findLast((one) => one.atMs <= atMs && (isPerson || one.event === 'failure' || one.event === 'recovery'));
+    messages.findLast((one) => one.atMs <= atMs && (one.event === 'failure' || one.event === 'recovery'));
   const keepsFailing = (fromMs: number, untilMs: number): boolean =>
     isFailing(books, job, fromMs) === true && !reader.maySucceed(fromMs, untilMs);
   for (const { atMs } of reader.about('recovery')) {
     if (keepsFailing(atMs - GATHER_MS, atMs)) yield ['an all-clear is false', atMs];
-    // A message to people names one event of each job, so one about a failure may have stood for an alarm.
-    const hadAlarm =
-      (job.notify?.overdue_after ?? job.notify?.done_by) !== undefined && messages.some((one) => one.atMs < atMs);
-    if (!reader.wants('recovery') && !(isPerson && hadAlarm)) yield ['an all-clear is not wanted', atMs];
+    if (!reader.wants('recovery')) yield ['an all-clear is not wanted', atMs];
   }
   for (const { untilMs } of reader.reportableFailures) {
     const dueMs = reader.afterFaults(untilMs);
@@ -126,18 +121,15 @@ function* checkRecoveries(reader: Reader): Generator<Finding> {
     )
       yield ['the last message says that a failing job works', dueMs];
   }
-  if (!reader.wants('recovery') || books.timeline.has(job, ['delete']) || keepsRelapsing(reader)) return;
-  for (const { atMs } of isPerson ? views.slice(-1) : views) {
+  if (!reader.wants('recovery') || books.timeline.has(job, ['delete'])) return;
+  for (const { atMs } of views) {
     const troubles = reader.runs.filter((run) => run.fromMs <= atMs + SLACK_MS && !must(run, 'success', 'idle'));
     const sinceMs = Math.max(...troubles.map(({ untilMs }) => untilMs), 0);
     const success = reader.runs.find(
       ({ fromMs, untilMs }) => fromMs > sinceMs && isFailing(books, job, untilMs) === false,
     );
     if (success === undefined || success.untilMs > atMs || isFailing(books, job, atMs) !== false) continue;
-    // People hear of the end when all their jobs in the problem work again.
-    const team = scenario.jobs.filter((one) => addressOf(one, reader.channel) === addressOf(job, reader.channel));
-    if (isPerson && team.some(({ name }) => views.at(-1)?.jobs.get(name)?.problems.length !== 0)) continue;
-    const dueMs = isPerson || atMs === views.at(-1)?.atMs ? Number.POSITIVE_INFINITY : atMs;
+    const dueMs = atMs === views.at(-1)?.atMs ? Number.POSITIVE_INFINITY : atMs;
     const lateMs = reader.runs.filter((run) => run.mayBeLate && run.fromMs <= atMs).map(({ untilMs }) => untilMs);
     const last = reader.afterFaults(Math.max(success.untilMs, ...lateMs)) <= dueMs ? lastAt(dueMs) : undefined;
     // A call that starts after the last view can still time out.
@@ -149,10 +141,15 @@ function* checkRecoveries(reader: Reader): Generator<Finding> {
   }
 }
 
-function* checkSlowRuns(reader: Reader): Generator<Finding> {
-  const { books, job } = reader;
+function slowProcessesOf({ books, job }: Reader) {
   const limitMs = msOf(job.notify?.slow_after ?? '1h');
   const slow = watchedProcessesOf(books.history, job).filter((one) => one.endMs - one.startMs > limitMs - 500);
+  return { limitMs, slow };
+}
+
+function* checkSlowRunsAreReported(reader: Reader): Generator<Finding> {
+  const { books } = reader;
+  const { limitMs, slow } = slowProcessesOf(reader);
   for (const { startMs, endMs, isTrial } of slow) {
     const dueMs = reader.dueMs(Math.max(FIRST_ALARM_MS, startMs + limitMs) + SLACK_MS);
     const isCertain = dueMs < endMs && !isTrial && !books.timeline.isDisturbed(startMs, endMs);
@@ -160,6 +157,11 @@ function* checkSlowRuns(reader: Reader): Generator<Finding> {
     if (isCertain && overlapping.length < 4 && !reader.isSilenced(dueMs) && reader.about('slow', 0, dueMs).length === 0)
       yield ['a run that hangs is not reported in time', dueMs];
   }
+}
+
+function* checkSlowRunsAreTrue(reader: Reader): Generator<Finding> {
+  const { books, job } = reader;
+  const { limitMs, slow } = slowProcessesOf(reader);
   if (books.timeline.isDisturbed(0, books.history.endMs)) return;
   const messages = reader.about('slow');
   for (const { atMs, group } of messages)
@@ -171,13 +173,12 @@ function* checkSlowRuns(reader: Reader): Generator<Finding> {
     yield ['a slow run is reported twice', messages.at(-1)?.atMs ?? 0];
 }
 
-function* checkMisses(reader: Reader): Generator<Finding> {
-  const { books, job, runs } = reader;
+const wantsMisses = (reader: Reader): boolean => reader.wants('missed') || reader.wants('not_run');
+
+function* checkMissesAreReported(reader: Reader): Generator<Finding> {
+  const { books, job } = reader;
   const messages = reader.about('missed');
-  if (!reader.wants('missed') && !reader.wants('not_run')) {
-    if (messages.length > 0) yield ['a message about a missed run is not wanted', messages[0]?.atMs ?? 0];
-    return;
-  }
+  if (!wantsMisses(reader)) return;
   const dueTimes = books
     .entriesOf(job)
     .filter(
@@ -205,6 +206,15 @@ function* checkMisses(reader: Reader): Generator<Finding> {
     )
       yield ["a run that didn't start is not reported", forMs];
   }
+}
+
+function* checkMissesAreTrue(reader: Reader): Generator<Finding> {
+  const { books, job, runs } = reader;
+  const messages = reader.about('missed');
+  if (!wantsMisses(reader)) {
+    if (messages.length > 0) yield ['a message about a missed run is not wanted', messages[0]?.atMs ?? 0];
+    return;
+  }
   // `missed` also reports skipped runs.
   const notStarted = runs.filter(
     (run) => may(run, 'absent') || (may(run, 'none') && (reader.wants('missed') || job.concurrency === 'replace')),
@@ -223,8 +233,13 @@ function* checkMisses(reader: Reader): Generator<Finding> {
       steps.some((step) => step.job === job.name && step.state === 'cancelled'),
     ) ||
     !reader.isUndisturbed(0, books.history.endMs);
+  for (const { atMs } of messages) if (!mayMissUnseen && atMs < firstMissMs) yield ['a missed run is invented', atMs];
+}
+
+function* checkRepeatedMisses(reader: Reader): Generator<Finding> {
+  const { books, job } = reader;
+  const messages = reader.about('missed');
   for (const [at, { atMs }] of messages.entries()) {
-    if (!mayMissUnseen && atMs < firstMissMs) yield ['a missed run is invented', atMs];
     const beforeMs = messages[at - 1]?.atMs ?? Number.NEGATIVE_INFINITY;
     const hasRun = books
       .of(job)
@@ -232,12 +247,9 @@ function* checkMisses(reader: Reader): Generator<Finding> {
         (run) =>
           !must(run, 'absent') && run.untilMs > beforeMs - 60_000 && (run.processes[0]?.startMs ?? run.fromMs) < atMs,
       );
-    // Each outage of the servers is a separate problem, so it gets a separate email or chat message.
-    const mayBeOtherOutage = reader.isPerson && books.timeline.deeds(job, serverFaults, 0, atMs).length > 1;
     if (
       at > 0 &&
       reader.wants('not_run') &&
-      !mayBeOtherOutage &&
       !hasRun &&
       !books.timeline.has(job, ['breakReceivers'], 0, atMs) &&
       reader.doubles('missed') === 0 &&
@@ -273,15 +285,28 @@ function* checkNewcomer(reader: Reader): Generator<Finding> {
     yield ['a new default recipient is not told of a failing job', dueMs];
 }
 
-const checks = [
-  checkFailures,
-  checkRecoveries,
-  checkSlowRuns,
-  checkOverdue,
-  checkDeadline,
-  checkMisses,
-  checkOwedMessages,
+/** What a message says must be true, whoever gets it. */
+const commonChecks = [
+  checkFailuresAreTrue,
+  checkSlowRunsAreTrue,
+  checkMissesAreTrue,
+  checkOverdueIsTrue,
+  checkDeadlineIsTrue,
   checkNewcomer,
+];
+
+/** A program gets each event immediately, so the model knows which messages it must get. */
+const programChecks = [
+  checkFailuresAreReported,
+  checkRepeatedFailures,
+  checkRecoveries,
+  checkSlowRunsAreReported,
+  checkOverdueIsReported,
+  checkRepeatedOverdue,
+  checkDeadlineIsReported,
+  checkMissesAreReported,
+  checkRepeatedMisses,
+  checkOwedMessages,
 ];
 
 export function* checkAlarms(books: Books): Generator<Contradiction> {
@@ -291,7 +316,7 @@ export function* checkAlarms(books: Books): Generator<Contradiction> {
       yield { rule, details: `${job.name}, observer, at ${Math.round(atMs)}` };
     for (const channel of channelsOf(job)) {
       const reader = new Reader(books, job, channel);
-      for (const check of checks)
+      for (const check of [...commonChecks, ...(reader.isPerson ? peopleChecks : programChecks)])
         for (const [rule, atMs] of check(reader))
           yield { rule, details: `${job.name}, ${channel}, at ${Math.round(atMs)}` };
     }

@@ -29,6 +29,8 @@ function mayBeExcused(books: Books, job: Job, fromMs: number, deadlineMs: number
   return timeline.lineOf(job).some(isExcused);
 }
 
+const overdueLimitOf = ({ notify }: Job): number => msOf(notify?.overdue_after ?? '1h');
+
 /** Yields the periods without a success after which the job must have been reported as overdue. */
 function* overduePeriods(reader: Reader, limitMs: number): Generator<readonly [fromMs: number, untilMs: number]> {
   const { books, job, runs } = reader;
@@ -63,9 +65,9 @@ function* overduePeriods(reader: Reader, limitMs: number): Generator<readonly [f
   }
 }
 
-export function* checkOverdue(reader: Reader): Generator<Finding> {
+export function* checkOverdueIsReported(reader: Reader): Generator<Finding> {
   const { books, job, runs } = reader;
-  const limitMs = msOf(job.notify?.overdue_after ?? '1h');
+  const limitMs = overdueLimitOf(job);
   const successes = runs.filter((run) => may(run, 'success', 'idle'));
   for (const [fromMs, alarmMs] of overduePeriods(reader, limitMs)) {
     const dueMs = reader.dueMs(alarmMs);
@@ -79,17 +81,26 @@ export function* checkOverdue(reader: Reader): Generator<Finding> {
       0,
       ...successes.filter((run) => run.untilMs <= fromMs && reader.isCurrentSuccess(run)).map((run) => run.fromMs),
     );
-    const news = reader.isPerson ? reader.messages.filter(({ atMs }) => atMs > endedMs + limitMs - GATHER_MS) : [];
-    if (reader.about('overdue', endedMs, dueMs).length + news.length === 0)
-      yield ['an overdue job is not reported', dueMs];
+    if (reader.about('overdue', endedMs, dueMs).length === 0) yield ['an overdue job is not reported', dueMs];
   }
-  const messages = reader.about('overdue');
-  for (const [at, { atMs, isOver }] of messages.entries()) {
+}
+
+export function* checkOverdueIsTrue(reader: Reader): Generator<Finding> {
+  const limitMs = overdueLimitOf(reader.job);
+  const successes = reader.runs.filter((run) => may(run, 'success', 'idle'));
+  for (const { atMs } of reader.about('overdue')) {
     const isRecent = (run: Run): boolean => run.fromMs > atMs - limitMs + GATHER_MS && run.untilMs < atMs - GATHER_MS;
     const hasWorked = successes.some((run) => isRecent(run) && !followsUser(run) && reader.isCurrentSuccess(run));
     if (atMs < limitMs || hasWorked) yield ['a job that works is reported as overdue', atMs];
+  }
+}
+
+export function* checkRepeatedOverdue(reader: Reader): Generator<Finding> {
+  const { books, job } = reader;
+  const messages = reader.about('overdue');
+  for (const [at, { atMs, isOver }] of messages.entries()) {
     const beforeMs = messages[at - 1]?.atMs ?? Number.NEGATIVE_INFINITY;
-    const isDelayed = reader.isPerson || !reader.isUndisturbed(0, atMs);
+    const isDelayed = !reader.isUndisturbed(0, atMs);
     const mayRemind =
       reader.repeatMs > 0 &&
       Number.isFinite(reader.repeatMs) &&
@@ -108,7 +119,24 @@ export function* checkOverdue(reader: Reader): Generator<Finding> {
  * `done_by` is about the last due time before the deadline. For a child, these are the due times of all jobs with which its
  * chain begins, in whichever order it names its parents.
  */
-export function* checkDeadline(reader: Reader): Generator<Finding> {
+function lastCycleOf({ books, job }: Reader) {
+  const { timeline } = books;
+  const deadlineMs = deadlineOf(job);
+  const line = timeline.lineOf(job);
+  if (deadlineMs >= books.history.endMs || line.some(({ after }) => after?.on === 'failure')) return undefined;
+  // After a poll, or after any of several parents, an earlier success can be enough.
+  const needsLastCycle = line.every(
+    (one) =>
+      one.after?.when !== 'any' && (one === job || !isPoll(one)) && !one.schedule?.endsWith('after the last run'),
+  );
+  const lastDue = timeline.rootsOf(job).flatMap((root) => {
+    const due = books.entriesOf(root).filter(({ request }) => request.origin === 'due' && request.fromMs < deadlineMs);
+    return due.sort((a, b) => a.request.fromMs - b.request.fromMs).slice(-1);
+  });
+  return lastDue.length === 0 ? undefined : { line, needsLastCycle, lastDue };
+}
+
+export function* checkDeadlineIsTrue(reader: Reader): Generator<Finding> {
   const { books, job, runs } = reader;
   const { timeline } = books;
   const deadlineMs = deadlineOf(job);
@@ -121,19 +149,9 @@ export function* checkDeadline(reader: Reader): Generator<Finding> {
     [0, Number.POSITIVE_INFINITY].includes(reader.repeatMs)
   )
     yield ['a deadline is reported twice', deadlineMs];
-  const line = timeline.lineOf(job);
-  if (deadlineMs >= books.history.endMs || line.some(({ after }) => after?.on === 'failure')) return;
-  // After a poll, or after any of several parents, an earlier success can be enough.
-  const needsLastCycle = line.every(
-    (one) =>
-      one.after?.when !== 'any' && (one === job || !isPoll(one)) && !one.schedule?.endsWith('after the last run'),
-  );
-  const lastDue = timeline.rootsOf(job).flatMap((root) => {
-    const due = books.entriesOf(root).filter(({ request }) => request.origin === 'due' && request.fromMs < deadlineMs);
-    return due.sort((a, b) => a.request.fromMs - b.request.fromMs).slice(-1);
-  });
-  if (lastDue.length === 0) return;
-
+  const cycle = lastCycleOf(reader);
+  if (cycle === undefined) return;
+  const { line, needsLastCycle, lastDue } = cycle;
   const isForLastCycle = (run: Run): boolean =>
     lastDue.every(({ request: { purpose } }) =>
       originsOf(run).some((one) => one.job === purpose.job && one.forMs >= purpose.forMs),
@@ -158,7 +176,14 @@ export function* checkDeadline(reader: Reader): Generator<Finding> {
   });
   if (messages.length > 0 && isSkipped && isEarlierWorkDone)
     yield ['a deadline is reported although a user has skipped the run', deadlineMs];
+}
 
+export function* checkDeadlineIsReported(reader: Reader): Generator<Finding> {
+  const { books, job, runs } = reader;
+  const deadlineMs = deadlineOf(job);
+  const cycle = lastCycleOf(reader);
+  if (cycle === undefined) return;
+  const { needsLastCycle, lastDue } = cycle;
   const firstMs = !needsLastCycle ? 0 : Math.min(...lastDue.map(({ request }) => request.fromMs));
   const dueMs = reader.dueMs(deadlineMs + SLACK_MS);
   // A success just after the deadline prevents the alarm, unless the leader has already noticed it.
@@ -166,10 +191,5 @@ export function* checkDeadline(reader: Reader): Generator<Finding> {
   const mayBeDone = (run: Run): boolean =>
     may(run, 'success', 'idle') && run.fromMs < noticedMs && originsOf(run).some(({ forMs }) => forMs >= firstMs);
   if (runs.some(mayBeDone) || mayBeExcused(books, job, firstMs, deadlineMs) || reader.isSilenced(dueMs)) return;
-  if (reader.isPerson && books.timeline.has(job, ['disable'], deadlineMs, dueMs)) return;
-  // Later trouble can take the place of the deadline in a message to people, but an all-clear can't.
-  const news = reader.isPerson
-    ? reader.messages.filter(({ atMs, event }) => atMs > deadlineMs && event !== 'recovery')
-    : [];
-  if (reader.about('deadline', 0, dueMs).length + news.length === 0) yield ['a missed deadline is not reported', dueMs];
+  if (reader.about('deadline', 0, dueMs).length === 0) yield ['a missed deadline is not reported', dueMs];
 }

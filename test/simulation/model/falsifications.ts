@@ -1,5 +1,9 @@
+import type { Received } from '../support/receivers.ts';
 import type { History, JobView, Listed, Process } from './history.ts';
+import { titleOf } from './messages.ts';
+import { addressOf } from './recipients.ts';
 import { type ResultJson, resultIn } from './result-rules.ts';
+import type { Job } from './scenario.ts';
 
 /** Returns all ways in which one kind of mistake can be added to a correct history. */
 type Falsify = (history: History) => readonly History[];
@@ -58,6 +62,33 @@ const withEachResult = (
     return changes === undefined ? [] : { ...history, received: history.received.with(at, { ...message, text }) };
   });
 
+/** The model doesn't know the runs that later messages are about. */
+const judgedMessages = ({ received, endMs }: History): readonly Received[] =>
+  received.filter(({ atMs }) => atMs < endMs);
+
+const withoutMessages = (history: History, missing: readonly Received[]): History => ({
+  ...history,
+  received: history.received.filter((one) => !missing.includes(one)),
+});
+
+const isForPeople = ({ scenario }: History, { to }: Received): boolean =>
+  scenario.jobs.some((job) => to === addressOf(job, 'email') || to === addressOf(job, 'chat'));
+
+/** Groups the emails and chat messages that tell of the same jobs at the same time. A mistake in a rule affects all of them. */
+function copiesForPeople(history: History): readonly (readonly Received[])[] {
+  const jobsIn = ({ text }: Received): readonly Job[] =>
+    history.scenario.jobs.filter((job) => text.includes(titleOf(job)));
+  const groups: Received[][] = [];
+  for (const message of judgedMessages(history).filter((one) => isForPeople(history, one))) {
+    const isCopy = (other: Received): boolean =>
+      message.atMs - other.atMs < 1_000 && jobsIn(other).some((job) => jobsIn(message).includes(job));
+    const group = groups.find((copies) => copies.some(isCopy));
+    if (group === undefined) groups.push([message]);
+    else group.push(message);
+  }
+  return groups;
+}
+
 export const falsifications: Readonly<Record<string, Falsify>> = {
   // The list of work that wasn't done would give a failed run away.
   'a run vanishes': (history) =>
@@ -71,11 +102,17 @@ export const falsifications: Readonly<Record<string, Falsify>> = {
         isFailing ? withView(history, job, (view) => ({ ...view, isFailing: false }), atMs) : [],
       ),
     ),
-  // The model doesn't know the runs that later messages are about.
-  'a message is missing': (history) =>
-    history.received
-      .filter(({ atMs }) => atMs < history.endMs)
-      .map((_, at) => ({ ...history, received: history.received.toSpliced(at, 1) })),
+  'a message to a program is missing': (history) =>
+    judgedMessages(history)
+      .filter((message) => !isForPeople(history, message))
+      .map((message) => withoutMessages(history, [message])),
+  'all copies of a message to people are missing': (history) =>
+    copiesForPeople(history).map((copies) => withoutMessages(history, copies)),
+  'a message to people is sent three times': (history) =>
+    copiesForPeople(history).map((copies) => ({
+      ...history,
+      received: history.received.flatMap((one) => (copies.includes(one) ? [one, one, one] : one)),
+    })),
   'a listed run is missing': withoutEachListedRun,
   'a result is inverted': (history) =>
     withEachResult(history, ({ success }) => ({ success: !success, outcome: success ? 'failed' : 'success' })),

@@ -15,9 +15,8 @@ const HANDOVER_MS = 15_000;
 const RETRIES_MS = 170_000;
 /** The other recipient may still be waiting this long for its next attempt. */
 const RETRY_PAUSE_MS = 35_000;
-/** Messages to people wait for more jobs with the same news, and pause for a minute after the first one. */
+/** Messages to people wait for more jobs with the same news. */
 export const GATHER_MS = 4_000;
-export const FIRST_PAUSE_MS = 60_000;
 /** A server raises no alarms until its clock has been steady for 30 s. */
 export const FIRST_ALARM_MS = 32_000;
 
@@ -73,16 +72,16 @@ export class Reader {
     return dueMs;
   }
 
-  /** Returns when news of this time has to arrive. Infinite if it may wait for the shutdown. */
+  /** Like `afterFaults`, but infinite if the message may wait for the shutdown. */
   dueMs(atMs: number): number {
-    const address = addressOf(this.job, this.channel);
     const dueMs = this.afterFaults(atMs);
-    const earlier = this.books.history.received.filter(
-      (one) => this.isPerson && one.to === address && one.atMs < dueMs,
-    );
-    const [first, second] = earlier;
-    const latestMs = first === undefined ? dueMs : this.afterFaults(Math.max(atMs, first.atMs + FIRST_PAUSE_MS));
-    return second === undefined && latestMs < this.books.history.endMs ? latestMs : Number.POSITIVE_INFINITY;
+    return dueMs < this.books.history.endMs ? dueMs : Number.POSITIVE_INFINITY;
+  }
+
+  /** A leader that shuts down while it retries a message leaves later news to its successor. */
+  mayBeLeftToSuccessor(dueMs: number): boolean {
+    const { timeline, history } = this.books;
+    return !Number.isFinite(dueMs) && timeline.has(this.job, ['breakReceivers']) && history.scenario.waits !== true;
   }
 
   /** Whether the servers and the receivers have worked. Faults of agents delay no messages. */
@@ -96,7 +95,7 @@ export class Reader {
   }
 
   /**
-   * Whether recipients of one kind get the same messages at this time. A leader that is killed may only have reached one
+   * Whether all programs get the same messages at this time. A leader that is killed may only have reached one
    * of them. After a receiver was down, late pings are dropped, and each recipient has its own retries.
    */
   isInStep(atMs: number): boolean {
