@@ -35,6 +35,8 @@ export class Candidate implements Role {
   enter(): Transition | null {
     const state = this.#state;
     if (this.#kind === 'real') state.enterTerm(term(state.term + 1), state.self);
+    // If the candidate waited for the vote of a dead leader, it would only notice a split vote after an election time-out.
+    if (state.lostLeader !== null) this.#votes.set(state.lostLeader, false);
     for (const id of state.voters.ids) {
       if (id !== state.self) this.#ask(id);
     }
@@ -93,7 +95,7 @@ export class Candidate implements Role {
       case 'won':
         return this.#kind === 'pre' ? { to: 'candidate', transfer: false } : { to: 'leader' };
       case 'lost':
-        return { to: 'follower', leader: null };
+        return { to: 'follower', leader: null, retriesSoon: this.#state.lostLeader !== null };
       case 'open':
         return null;
     }

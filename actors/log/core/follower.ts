@@ -10,6 +10,10 @@ export function electionDeadline(state: RaftState): MonoMs {
   return monoMs(state.now + electionTimeoutMs + state.random.below(electionTimeoutMs));
 }
 
+/** Like `electionDeadline`, for a voter that has reason to believe that there is no leader. */
+export const quickElectionDeadline = ({ now, random, config }: RaftState): MonoMs =>
+  monoMs(now + random.below(config.heartbeatMs / 2));
+
 /** Accepts entries from the leader, and calls an election when the leader is silent for too long. */
 export class Follower implements Role {
   readonly #state: RaftState;
@@ -90,14 +94,13 @@ export class Follower implements Role {
 
   /**
    * Called when the link to a peer was reset, which often means that its process has ended. If that peer was the
-   * leader, this node soon calls an election. The random delay makes it unlikely that two voters call one at the same
-   * time.
+   * leader, this node soon calls an election.
    */
   lost(peer: VoterId): void {
     if (this.#leader !== peer) return;
     this.#leader = null;
-    const { now, random, config } = this.#state;
-    this.#timer.set(monoMs(now + random.below(config.heartbeatMs / 2)));
+    this.#state.markLeaderLost(peer);
+    this.#timer.set(quickElectionDeadline(this.#state));
   }
 
   #hear(leader: VoterId): void {

@@ -41,6 +41,7 @@ export class RaftState {
   #applied: LogIndex;
   /** The last entry for which somebody may wait on a follower. */
   #urgent = logIndex(0);
+  #lostLeader: { readonly id: VoterId; readonly atMs: MonoMs } | null = null;
 
   /** True if the term or the vote has changed since the last append. The next append then includes them. */
   #isHardStateDirty = false;
@@ -121,6 +122,19 @@ export class RaftState {
 
   get urgent(): LogIndex {
     return this.#urgent;
+  }
+
+  /**
+   * The leader whose connection was reset within the last election time-out. Its process has probably ended, so elections
+   * don't wait for it.
+   */
+  get lostLeader(): VoterId | null {
+    const lost = this.#lostLeader;
+    return lost !== null && this.#now - lost.atMs < this.config.electionTimeoutMs ? lost.id : null;
+  }
+
+  markLeaderLost(id: VoterId): void {
+    this.#lostLeader = { id, atMs: this.#now };
   }
 
   /** True if the current term and vote are durable. */
@@ -337,9 +351,12 @@ export class RaftState {
   }
 }
 
-/** The role that this server changes to. Only a `candidate` enters a new term. */
+/**
+ * The role that this server changes to. Only a `candidate` enters a new term. `retriesSoon`: the follower calls its next
+ * election without waiting for an election time-out.
+ */
 export type Transition =
-  | { readonly to: 'follower'; readonly leader: VoterId | null }
+  | { readonly to: 'follower'; readonly leader: VoterId | null; readonly retriesSoon?: boolean }
   | { readonly to: 'preCandidate' }
   | { readonly to: 'candidate'; readonly transfer: boolean }
   | { readonly to: 'leader' };

@@ -24,6 +24,9 @@
  * - **A leader loses contact with the majority.** Another server may lead by now. So a leader steps down when it hasn't
  *   heard from a majority for an election time-out, and confirms with a majority that it still leads before it answers
  *   a read.
+ * - **The leader's process ends.** Its followers notice that their connections are reset, and call an election within
+ *   half a heartbeat interval. Two of them may do so at the same time, or one may ask before the others have noticed. So
+ *   for one election time-out, the lost leader counts as voting against, and a lost election is repeated just as quickly.
  * - **A new leader finds entries of earlier terms.** These entries can still be replaced, even if a majority stores
  *   them. So the new leader first appends an entry of its own term, the barrier. When the barrier is committed, the
  *   earlier entries are, too.
@@ -43,7 +46,7 @@ import { assert, assertNever } from '../../../src/common/assert.ts';
 import type { Server } from '../../../src/common/servers.ts';
 import { type LogIndex, logIndex, type MonoMs, type Term } from '../../../src/common/units.ts';
 import { Candidate } from './candidate.ts';
-import { electionDeadline, Follower } from './follower.ts';
+import { electionDeadline, Follower, quickElectionDeadline } from './follower.ts';
 import type { FollowerStatus, Leadership, Membership, RaftEffect, RaftInput, SnapshotPosition } from './io.ts';
 import { Leader } from './leader.ts';
 import { type RaftOptions, RaftState, type Role, type Transition } from './raft-state.ts';
@@ -334,8 +337,10 @@ export class RaftCore {
 
   #newRole(transition: Transition): Role {
     switch (transition.to) {
-      case 'follower':
-        return new Follower(this.#state, transition.leader, electionDeadline(this.#state));
+      case 'follower': {
+        const deadlineOf = transition.retriesSoon === true ? quickElectionDeadline : electionDeadline;
+        return new Follower(this.#state, transition.leader, deadlineOf(this.#state));
+      }
       case 'preCandidate':
         return new Candidate(this.#state, 'pre', false);
       case 'candidate':
