@@ -146,13 +146,17 @@ class UploadRecording implements Recording {
   }
 }
 
-/** Keeps all of an output or nothing. Most outputs are short, and never touch the disk. */
+/** The last line of a file that only has the beginning of an output. */
+const partialNote = '\n[carillon: the rest is missing, because the node had no more space for this output]\n';
+
+/** Keeps an output, or as much of its beginning as there is space for. Most outputs are short, and never touch the disk. */
 class WholeRecording implements Recording {
   readonly #order: WholeOutputOrder;
   readonly #outputs: WholeOutputs;
   readonly #shortBytes: number;
   readonly #memoryBytes: number;
   #target: TailBuffer | OutputFile;
+  #isPartial = false;
 
   constructor(order: WholeOutputOrder) {
     this.#order = order;
@@ -163,10 +167,12 @@ class WholeRecording implements Recording {
   }
 
   write(chunk: Uint8Array): void {
+    if (this.#isPartial) return;
     const target = this.#target;
     if (target instanceof OutputFile) {
-      this.#outputs.reserve(chunk.length, target.bytes);
-      target.write(chunk);
+      const allowedBytes = this.#outputs.reserve(this.#order.job, chunk.length, target.bytes);
+      target.write(chunk.subarray(0, allowedBytes));
+      this.#isPartial = allowedBytes < chunk.length;
     } else if (target.totalBytes + chunk.length <= this.#memoryBytes) target.add(chunk);
     else {
       mkdirSync(this.#order.quota.folder, { recursive: true, mode: 0o700 });
@@ -179,8 +185,11 @@ class WholeRecording implements Recording {
     const file = this.#target;
     if (!(file instanceof OutputFile)) return;
     const { id, job } = this.#order;
+    // If the output was cut, even a short beginning may be missing on the servers.
+    const isNeeded = isWhole && file.bytes > (this.#isPartial ? 0 : this.#shortBytes);
+    if (isNeeded && this.#isPartial) file.write(encodeText(partialNote));
     file.close();
-    if (isWhole && file.bytes > this.#shortBytes) this.#outputs.complete(id, { job, bytes: file.bytes });
+    if (isNeeded) this.#outputs.complete(id, { job, bytes: file.bytes, isPartial: this.#isPartial });
     else this.#outputs.remove(id);
   }
 

@@ -9,6 +9,8 @@ const limits = {
   outputReserveBytes: 512 << 20,
   /** Maximum number of whole outputs on a node, so that listing them stays fast. */
   wholeOutputs: 4_096,
+  /** The share of the space for whole outputs that one of them may take, so that a job in a loop can't displace all others. */
+  wholeOutputPercent: 25,
 } as const;
 
 /** The free disk space is checked each time this much was written. */
@@ -29,6 +31,8 @@ export interface OutputQuota {
 interface Description {
   readonly job: string;
   readonly bytes: number;
+  /** Set if the file only has the beginning of the output. */
+  readonly isPartial?: boolean;
 }
 
 interface ListedOutput {
@@ -42,7 +46,7 @@ const OUTPUT = '.log';
 const DESCRIPTION = '.json';
 
 /**
- * The folder with the outputs that are too long for the servers. An output is complete when it has a description. Several
+ * The folder with the outputs that are too long for the servers. A file is complete when it has a description. Several
  * processes may write here, so all facts are read from the files.
  */
 export class WholeOutputs {
@@ -50,6 +54,8 @@ export class WholeOutputs {
   readonly #quota: OutputQuota;
   /** How many bytes this process may write before it looks at the folder again. */
   #grantedBytes = 0;
+  /** The size up to which one output may grow, as of the last look at the folder. */
+  #shareBytes = 0;
 
   /** Attempts share an instance, so that the folder isn't listed for each of them. */
   static of(quota: OutputQuota): WholeOutputs {
@@ -68,15 +74,44 @@ export class WholeOutputs {
     return join(this.#quota.folder, `${encodeURIComponent(id)}${extension}`);
   }
 
-  /** Makes space for more bytes of an output that has `writtenBytes` so far. Throws if there isn't enough. */
-  reserve(bytes: number, writtenBytes: number): void {
-    const neededBytes = this.#countedBytes(writtenBytes + bytes) - this.#countedBytes(writtenBytes);
-    if (neededBytes > this.#grantedBytes) {
-      const wantedBytes = Math.max(neededBytes, Math.min(CHECKED_BYTES, this.#quota.maxBytes / 64));
-      this.#grantedBytes = Math.min(wantedBytes, this.makeSpace(wantedBytes));
+  /** Makes space for more bytes of an output that has `writtenBytes` so far. Returns how many of them may be written. */
+  reserve(job: string, bytes: number, writtenBytes: number): number {
+    const neededFor = (more: number): number =>
+      this.#countedBytes(writtenBytes + more) - this.#countedBytes(writtenBytes);
+    const withinShare = (): number => Math.max(0, Math.min(bytes, this.#shareBytes - writtenBytes));
+    if (neededFor(bytes) > this.#grantedBytes || withinShare() < bytes) {
+      const outputs = this.list();
+      const capacityBytes = this.#capacityBytes(outputs);
+      this.#shareBytes = Math.floor((capacityBytes * limits.wholeOutputPercent) / 100);
+      if (withinShare() === 0) return 0;
+      const wantedBytes = Math.max(neededFor(withinShare()), Math.min(CHECKED_BYTES, capacityBytes / 64));
+      this.#grantedBytes = Math.min(wantedBytes, this.makeSpace(wantedBytes, this.#partialOnesFirst(outputs, job)));
     }
-    if (neededBytes > this.#grantedBytes) throw new Error('there is no space for the whole output');
-    this.#grantedBytes -= neededBytes;
+    const allowedBytes = withinShare();
+    if (neededFor(allowedBytes) > this.#grantedBytes) return 0;
+    this.#grantedBytes -= neededFor(allowedBytes);
+    return allowedBytes;
+  }
+
+  /** Files for S3 can't give way, so they must still find space when these outputs have taken theirs. */
+  #freeDiskBytes(): number {
+    return spareBytes(this.#quota.folder) - 2 * CHECKED_BYTES;
+  }
+
+  /** Returns the space for all outputs together. */
+  #capacityBytes(outputs: readonly ListedOutput[]): number {
+    const diskBytes = outputs.reduce((sum, { bytes }) => sum + bytes, this.#freeDiskBytes());
+    return Math.min(this.#quota.maxBytes, diskBytes);
+  }
+
+  /** A job that exceeds its share in each run replaces its own outputs. Otherwise, a few runs would displace all others. */
+  #partialOnesFirst(outputs: readonly ListedOutput[], job: string): readonly ListedOutput[] {
+    const isOwnPartial = ({ id, bytes }: ListedOutput): boolean => {
+      // There are only a few large outputs, so few descriptions are read.
+      const description = bytes > this.#shareBytes / 2 ? this.describe(id) : null;
+      return description?.job === job && description.isPartial === true;
+    };
+    return [...new Set([...outputs.filter(isOwnPartial), ...outputs])];
   }
 
   /** Small outputs count as larger ones, which limits their number. */
@@ -84,12 +119,10 @@ export class WholeOutputs {
     return bytes === 0 ? 0 : Math.max(bytes, this.#quota.maxBytes / limits.wholeOutputs);
   }
 
-  /** Deletes the oldest complete outputs until `wantedBytes` are available, and returns the available bytes. */
-  makeSpace(wantedBytes: number): number {
-    const outputs = this.list();
+  /** Deletes complete outputs in the given order until `wantedBytes` are available, and returns the available bytes. */
+  makeSpace(wantedBytes: number, outputs = this.list()): number {
     let quotaBytes = outputs.reduce((left, { bytes }) => left - this.#countedBytes(bytes), this.#quota.maxBytes);
-    // Files for S3 can't give way, so they must still find space when these outputs have taken theirs.
-    let diskBytes = spareBytes(this.#quota.folder) - 2 * CHECKED_BYTES;
+    let diskBytes = this.#freeDiskBytes();
     for (const { id, bytes } of outputs.filter(({ isComplete }) => isComplete)) {
       if (Math.min(quotaBytes, diskBytes) >= wantedBytes) break;
       this.remove(id);
@@ -146,7 +179,8 @@ export class WholeOutputs {
       if (totalBytes !== description.bytes) return null;
       const length = Math.min(maxBytes, outputLimits.outputPieceBytes, Math.max(0, totalBytes - offset));
       const { buffer, bytesRead } = await file.read(new Uint8Array(length), 0, length, offset);
-      return { totalBytes, bytes: buffer.subarray(0, bytesRead) };
+      const piece = { totalBytes, bytes: buffer.subarray(0, bytesRead) };
+      return description.isPartial === true ? { ...piece, isPartial: true } : piece;
     } finally {
       await file.close();
     }

@@ -136,17 +136,18 @@ it('whole outputs give way on a low disk, and jobs still succeed', { ...needsPro
     const expectGone = async (target: string) =>
       expect((await read(target)).slice(0, 500)).toContain("doesn't have the whole output");
 
-    await expectGone(await print(70));
-    const older = await print(30);
-    expect((await read(older)).length).toBe(30e6);
-    const newer = await print(30);
-    expect((await read(newer)).length).toBe(30e6);
+    const older = await print(10);
+    const flood = await read(await print(70));
+    expect(flood).toMatch(/^123456789\n/);
+    expect(flood.slice(-100)).toContain('[carillon: the rest is missing');
+    expect((await read(older)).length).toBe(10e6);
+    for (let runs = 0; runs < 6; runs += 1) expect((await read(await print(10))).length).toBe(10e6);
     await expectGone(older);
 
     disk.fill(500 << 20);
     const isEmpty = () => readdirSync(path.join(data, 'outputs')).length === 0;
     await waitUntil(isEmpty, { what: 'the output has given way to other data', deadlineMs: 90_000 });
-    // The keeper only looks at the disk again when it has written 16 MiB.
-    await expectGone(await print(20));
+    // Only the space of the deleted outputs is left, which is less than this output needs.
+    expect((await read(await print(20))).slice(-300)).toMatch(/the rest is missing|doesn't have the whole output/);
   });
 });

@@ -4,12 +4,14 @@ import { damagedOutput } from '../../../src/state/outputs/compressed-outputs.ts'
 import { findExecution, storedExecution } from '../runs/executions.ts';
 import { bytesAnswer, outputHead } from '../server/answers.ts';
 import { answered, textContent } from '../server/documentation.ts';
-import type { Header } from '../server/http.ts';
+import type { AnswerHead, Header } from '../server/http.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { OutputFollower, storedOutput } from './followers.ts';
-import { findWholeOutput, limits, sendWholeOutput, wholeOutputRoute } from './whole-outputs.ts';
+import { findWholeOutput, limits, type OutputFile, sendWholeOutput, wholeOutputRoute } from './whole-outputs.ts';
+
+const partialHead: AnswerHead = { ...outputHead, headers: [...outputHead.headers, ['Carillon-Incomplete', 'true']] };
 
 const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
   id: 'getExecutionOutput',
@@ -22,10 +24,15 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
     query.isOn('follow') && storedExecution(state, { job, execution }) === undefined,
   query: {
     follow: { ...flag, description: 'Stream the existing output and then new output, until the attempt ends.' },
-    from: { ...count, default: 0, description: 'With `follow` or `times`: number of bytes to skip at the beginning.' },
+    from: {
+      ...count,
+      default: 0,
+      description: 'With `follow`, `times` or `full`: number of bytes to skip at the beginning.',
+    },
     full: {
       ...flag,
-      description: 'If only the end is stored, fetch the whole output from its node. Not with other parameters.',
+      description:
+        'If only the end is stored, fetch the whole output from its node. If the node only has the beginning, the response has the header `Carillon-Incomplete`. Not with `follow` or `times`.',
     },
     times: {
       ...flag,
@@ -50,8 +57,7 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
   ) {
     const { state, outputs } = services;
     const { follow: isFollowed = false, times: isTimed = false, full: isFull = false, from } = query;
-    if (isFull && (isFollowed || isTimed || from > 0))
-      refuse('query_invalid', '`full` cannot be used with `follow`, `times` or `from`');
+    if (isFull && (isFollowed || isTimed)) refuse('query_invalid', '`full` cannot be used with `follow` or `times`');
     const execution = findExecution(services, path);
     const { job, stamp, node, droppedBytes } = execution;
     const isElsewhere = execution.state.type === 'awaited';
@@ -64,11 +70,12 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
         call.onAborted(() => {
           isAborted = true;
         });
-        const send = whenDone((totalBytes: number) => {
+        const send = whenDone(({ totalBytes, isPartial }: OutputFile) => {
           if (services.running.downloads >= limits.outputDownloads)
             refuse('overloaded', 'Too many clients are downloading whole outputs: try again later.');
+          const head = isPartial === true ? partialHead : outputHead;
           return () => {
-            if (!isAborted) call.onAborted(sendWholeOutput(services, { id, totalBytes }, call.stream(outputHead)));
+            if (!isAborted) call.onAborted(sendWholeOutput(services, { id, from, totalBytes }, call.stream(head)));
           };
         });
         findWholeOutput(services, execution, send);
@@ -77,7 +84,7 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
     const stored = state.output(execution);
     if (stored === damagedOutput) refuse('output_damaged');
     if (!isFollowed && !isTimed) {
-      const { headers, ...answer } = bytesAnswer(stored);
+      const { headers, ...answer } = bytesAnswer(isFull ? stored.subarray(from) : stored);
       const dropped: readonly Header[] = droppedBytes === 0 ? [] : [['Carillon-Dropped-Bytes', String(droppedBytes)]];
       return () => call.answer({ ...answer, headers: [...headers, ...dropped] });
     }

@@ -4,7 +4,7 @@ import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rule
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
-import type { KeptOutput } from '../../../src/state/outputs/whole-outputs.ts';
+import type { KeptOutput, OutputPiece } from '../../../src/state/outputs/whole-outputs.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { OutputsKept } from '../protocol.ts';
 import { findExecution, storedExecution } from '../runs/executions.ts';
@@ -26,28 +26,31 @@ const PIECE_TIMEOUT_MS = 60_000;
 const FAST_PIECE_MS = 500;
 const MIN_PIECE_BYTES = 8 << 10;
 
-/** Asks the node of an attempt for the size of its whole output, in bytes. */
+/** What a node has of an output. */
+export type OutputFile = Omit<OutputPiece, 'bytes'>;
+
+/** Asks the node of an attempt for the size of its whole output. */
 export function findWholeOutput(
   { requests }: Pick<Services, 'requests'>,
   { stamp, node }: ExecutionRecord,
-  done: Done<number>,
+  done: Done<OutputFile>,
 ): void {
   requests.readOutput({ id: executionId(stamp, node), offset: 0, maxBytes: 0 }, SIZE_TIMEOUT_MS, (read) => {
     const away = `Only the node ${node} can have the whole output, but it is offline or was removed, doesn't respond, or runs an older release`;
     const gone = `The node ${node} doesn't have the whole output. It may have exceeded --whole-output-mib, --whole-output-days or the free disk space`;
     if (!read.ok) done(failure('output_node_away', away));
     else if (read.value === null) done(failure('whole_output_gone', gone));
-    else done({ ok: true, value: read.value.totalBytes });
+    else done({ ok: true, value: read.value });
   });
 }
 
 /**
- * Passes a whole output from its node to a client. The next piece is only requested when the client has received the
+ * Passes a whole output from its node to a client, beginning at the byte `from`. The next piece is only requested when the client has received the
  * previous one. Returns a function that stops this.
  */
 export function sendWholeOutput(
   { requests, running, nowMs }: Pick<Services, 'requests' | 'running' | 'nowMs'>,
-  { id, totalBytes }: { readonly id: ExecutionId; readonly totalBytes: number },
+  { id, from, totalBytes }: { readonly id: ExecutionId; readonly from: number; readonly totalBytes: number },
   stream: AnswerStream,
 ): () => void {
   let isOver = false;
@@ -78,7 +81,7 @@ export function sendWholeOutput(
     });
   };
   running.downloads += 1;
-  sendFrom(0, MIN_PIECE_BYTES);
+  sendFrom(from, MIN_PIECE_BYTES);
   return stop;
 }
 
@@ -98,6 +101,12 @@ export function findUnneededOutputs(state: StateReads, { node, outputs }: Output
   return outputs.slice(0, outputLimits.checkedOutputs).flatMap((output) => (isNeeded(output) ? [] : [output.id]));
 }
 
+function describeFile({ node }: ExecutionRecord, { totalBytes, isPartial }: OutputFile) {
+  if (isPartial !== true) return { bytes: totalBytes };
+  const problem = `The output exceeded its share of --whole-output-mib or of the free disk space, so the node ${node} only has the first ${totalBytes.toLocaleString('en')} bytes`;
+  return { problem, partial_bytes: totalBytes };
+}
+
 export const wholeOutputRoute = route('GET /v1/jobs/:job/executions/:execution/whole-output', {
   id: 'getWholeOutput',
   tag: 'executions',
@@ -105,10 +114,14 @@ export const wholeOutputRoute = route('GET /v1/jobs/:job/executions/:execution/w
   access: 'viewer of the job',
   answers: {
     200: [
-      'Either the size or the problem.',
+      'Either `bytes` or `problem`.',
       objectOf({
         bytes: optional({ ...count, description: 'Size of the whole output.' }),
         problem: optional({ ...text, description: 'Why the whole output is not available.' }),
+        partial_bytes: optional({
+          ...count,
+          description: 'If the node only has the beginning: the size of what `output?full` returns.',
+        }),
       }),
     ],
   },
@@ -119,7 +132,7 @@ export const wholeOutputRoute = route('GET /v1/jobs/:job/executions/:execution/w
     if (execution.droppedBytes === 0) return { bytes: services.state.output(execution).length };
     return ({ answer }) =>
       findWholeOutput(services, execution, (found) =>
-        answer(found.ok ? { bytes: found.value } : { problem: found.failure.message }),
+        answer(found.ok ? describeFile(execution, found.value) : { problem: found.failure.message }),
       );
   },
 });

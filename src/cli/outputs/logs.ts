@@ -9,6 +9,7 @@ import { executionPath, executionsOf, idOf, isRunning, reportHttpStatus } from '
 import { describeRest } from './missing-output.ts';
 import { followOutput } from './output-follower.ts';
 import { OutputPrinter } from './output-printer.ts';
+import { printWholeOutput } from './whole-output.ts';
 
 interface LogsOptions extends ApiOptions {
   readonly follow?: true;
@@ -70,25 +71,6 @@ async function showOutput(
     const missing = `The first ${found.dropped_bytes.toLocaleString('en')} bytes of the output are missing`;
     host.output.error(`${missing}, because it was too long. ${await describeRest(client, job, found)}\n`);
   });
-}
-
-async function printWholeOutput(client: ApiClient, job: string, id: string, host: CliHost): Promise<void> {
-  const about = `attempt ${visible(id)} of job ${visible(job)}`;
-  const request = { method: 'GET', path: executionPath(job, id, '/output?full'), about } as const;
-  const printer = new OutputPrinter(host);
-  let bytes = 0;
-  try {
-    for await (const piece of client.follow(request, new AbortController().signal)) {
-      bytes += piece.length;
-      await printer.print(piece);
-    }
-  } catch (error) {
-    if (bytes === 0 || !(error instanceof CliError)) throw error;
-    const lost = `the server, the node or its file became unavailable after ${bytes.toLocaleString('en')} bytes`;
-    throw new CliError(`the output is incomplete: ${lost}. Repeat the command`, exitCodes.unreachable);
-  } finally {
-    printer.end();
-  }
 }
 
 /** The replacement character of Unicode. In JSON, the output contains it in place of bytes that aren't valid UTF-8. */

@@ -14,9 +14,11 @@ export async function describeRest(
   const id = idOf(execution);
   const checked = await client.send({ method: 'GET', path: executionPath(job, id, '/whole-output'), about: 'output' });
   // Servers of earlier releases don't have this route.
-  const problem =
-    checked.status === 200 ? textOf(objectIn(checked), 'problem') : 'To store more, set --output-limit on the nodes';
-  if (problem === '') return `To get all of it: carillon logs --full ${visible(job)} ${visible(id)}`;
+  const found =
+    checked.status === 200 ? objectIn(checked) : { problem: 'To store more, set --output-limit on the nodes' };
+  const command = `carillon logs --full ${visible(job)} ${visible(id)}`;
+  if (textOf(found, 'problem') === '') return `To get all of it: ${command}`;
+  const problem = textOf(found, 'problem') + (found.partial_bytes === undefined ? '' : `. To get them: ${command}`);
   const longer = textOf(execution, 'longer_output');
   if (longer === '') return visible(problem);
   if (longer !== uploadNote) return visible(longer);

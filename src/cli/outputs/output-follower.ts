@@ -1,7 +1,7 @@
 import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import type { Answer, AnyExecution } from '../client/answer-types.ts';
-import { type ApiClient, ConnectionFailedError, objectIn, objectsOf, refusalOf } from '../client/api-client.ts';
+import { type ApiClient, objectIn, objectsOf, refusalOf } from '../client/api-client.ts';
 import { CliError, type CliHost, exitCodes, untilInterrupted } from '../program/types.ts';
 import {
   executionPath,
@@ -15,11 +15,10 @@ import {
 } from '../runs/execution-requests.ts';
 import { describeRest } from './missing-output.ts';
 import { OutputPrinter } from './output-printer.ts';
+import { Retries, retryPauseMs } from './retries.ts';
 
 const pollMs = 1_000;
 const newline = 10;
-/** Maximum number of attempts to restore a lost connection, one per second. A node needs some seconds to restart. */
-const maxRetries = 60;
 /** The server writes this text in place of output that a slow client has missed (docs/api/routes.md). */
 const skippedNote = /^\[carillon: (\d+) bytes were skipped\]$/gm;
 
@@ -129,31 +128,6 @@ async function runningExecution(
   return null;
 }
 
-/** Counts consecutive attempts to restore a lost connection. */
-class Retries {
-  readonly #host: CliHost;
-  #made = 0;
-
-  constructor(host: CliHost) {
-    this.#host = host;
-  }
-
-  /** Throws the given error if the connection wasn't lost, or if there were too many attempts to restore it. */
-  excuse(error: unknown): void {
-    if (!(error instanceof ConnectionFailedError) || this.#made === maxRetries) throw error;
-  }
-
-  count(): void {
-    if (this.#made === 0) this.#host.output.error('Connection lost; reconnecting\n');
-    this.#made += 1;
-  }
-
-  /** Resets the counter when the connection has been restored. */
-  renew(): void {
-    this.#made = 0;
-  }
-}
-
 /**
  * Reads the output of one execution while it is written. If the connection is lost, this class reconnects, and
  * continues at the same byte.
@@ -206,7 +180,7 @@ class Follower {
         this.#retries.excuse(error);
       }
       this.#retries.count();
-      await this.#host.clock.pause(pollMs, this.#signal);
+      await this.#host.clock.pause(retryPauseMs, this.#signal);
     }
     return null;
   }

@@ -111,6 +111,7 @@ export class ApiHarness {
   writtenSoFar: OutputSoFar | null = null;
   /** The file that the nodes have for each attempt. */
   wholeOutput: Uint8Array | null | 'away' = null;
+  isWholeOutputPartial = false;
   /** The summaries of runs that were sent. */
   readonly summaries: { readonly to: readonly string[]; readonly message: RunSummaryMessage }[] = [];
   readonly services: Services;
@@ -538,7 +539,11 @@ export class ApiHarness {
         else
           done({
             ok: true,
-            value: file && { totalBytes: file.length, bytes: file.subarray(offset, offset + maxBytes) },
+            value: file && {
+              totalBytes: file.length,
+              bytes: file.subarray(offset, offset + maxBytes),
+              isPartial: this.isWholeOutputPartial,
+            },
           });
       },
       listInbound: (_server, _job, done) => done(this.inboundElsewhere),

@@ -473,6 +473,11 @@ const answers: Readonly<Record<string, readonly [from: string, question: string,
     },
   ],
   'readOutput answered': ['executor', 'readOutput', { totalBytes: 9, bytes: Uint8Array.of(1, 2) }],
+  'readOutput answered with a partial output': [
+    'executor',
+    'readOutput',
+    { totalBytes: 9, bytes: Uint8Array.of(1), isPartial: true },
+  ],
   'listLines answered': ['crontabs', 'listLines', { version: '1a2b', lines: [{ ...crontabLine, isSwitched: true }] }],
   'moveLines answered': [
     'crontabs',

@@ -20,10 +20,10 @@ const dayMs = 86_400_000;
 const pathOf = (name = ''): string => join(folder.path, 'outputs', name);
 const succeeded: ExecutionResult = { success: true, error: '', output: new Uint8Array(0), droppedBytes: 1 };
 const ignored = { output: () => undefined, ended: () => undefined };
-const startOf = (id: string, processors = {}) => ({ id: id as ExecutionId, job: jobName('a'), processors });
+const startOf = (id: string, processors = {}, job = 'a') => ({ id: id as ExecutionId, job: jobName(job), processors });
 const long = 'x'.repeat(30_000);
 
-function open(maxBytes = 100_000, running: readonly string[] = []): OutputFiles {
+function open(maxBytes = 130_000, running: readonly string[] = []): OutputFiles {
   const uploads = {
     folder: join(folder.path, 'uploads'),
     accounts: {},
@@ -38,8 +38,8 @@ function open(maxBytes = 100_000, running: readonly string[] = []): OutputFiles 
   return files;
 }
 
-function run(files: OutputFiles, id: string, chunks: readonly string[], result = succeeded): void {
-  const events = files.follow(startOf(id), false, ignored);
+function run(files: OutputFiles, id: string, chunks: readonly string[], result = succeeded, job = 'a'): void {
+  const events = files.follow(startOf(id, {}, job), false, ignored);
   for (const chunk of chunks) events.output(Buffer.from(chunk));
   events.ended(result);
 }
@@ -64,16 +64,52 @@ it('a long output is kept from its first byte, with its error, and only for the 
 
 it('the oldest outputs give way to a new one', () => {
   const files = open();
-  for (const second of [1, 2, 3, 4]) {
+  for (const second of [1, 2, 3, 4, 5]) {
     run(files, `${second}-n`, [long]);
     utimesSync(pathOf(`${second}-n.log`), second, second);
   }
-  expect(readdirSync(pathOf()).filter((name) => name.endsWith('.log'))).toEqual(['2-n.log', '3-n.log', '4-n.log']);
+  expect(readdirSync(pathOf()).filter((name) => name.endsWith('.log'))).toEqual([
+    '2-n.log',
+    '3-n.log',
+    '4-n.log',
+    '5-n.log',
+  ]);
 });
 
-it('nothing is kept of an output that exceeds the limit, or that its executor has cut', () => {
+const flood = Array.from({ length: 20 }, (_, at) => String(at % 10).repeat(10_000));
+
+it('an output that exceeds the limit keeps its beginning, and leaves the other outputs alone', async () => {
   const files = open();
-  run(files, '1-n', [long, long, long, long, 'end']);
+  for (const id of ['1-n', '2-n', '3-n']) run(files, id, [long]);
+  run(files, '4-n', flood);
+  for (const id of ['1-n', '2-n', '3-n']) expect(await read(files, id)).toBe(long);
+  const note = '[carillon: the rest is missing, because the node had no more space for this output]';
+  expect(await read(files, '4-n')).toBe(`${flood.join('').slice(0, 32_500)}\n${note}\n`);
+  expect((await files.read('4-n', 0, 0))?.isPartial).toBe(true);
+  expect((await files.read('1-n', 0, 0))?.isPartial).toBeUndefined();
+});
+
+it('a job that exceeds the limit in each run only replaces its own outputs', async () => {
+  const files = open();
+  run(files, '1-n', [long], succeeded, 'other');
+  utimesSync(pathOf('1-n.log'), 1, 1);
+  for (let at = 2; at <= 9; at += 1) run(files, `${at}-n`, flood);
+  expect(await read(files, '1-n')).toBe(long);
+  expect(await read(files, '9-n', 0, 3)).toBe('000');
+});
+
+it('if running attempts have taken all the space, a further one keeps what it has written', async () => {
+  const files = open();
+  const [late, ...others] = [1, 2, 3, 4, 5].map((at) => files.follow(startOf(`${at}-n`), false, ignored));
+  late?.output(Buffer.from('y'.repeat(5_000)));
+  for (const events of others) events.output(Buffer.from(long));
+  late?.output(Buffer.from('y'.repeat(20_000)));
+  late?.ended(succeeded);
+  expect(await read(files, '1-n')).toMatch(/^y{5000}\n\[carillon: the rest is missing/);
+});
+
+it('nothing is kept of an output that its executor has cut', () => {
+  const files = open();
   run(files, '2-n', [], { ...succeeded, output: Buffer.from(long) });
   expect(readdirSync(pathOf())).toEqual([]);
 });

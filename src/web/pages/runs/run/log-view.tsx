@@ -27,10 +27,9 @@ export function LogView({ run }: { readonly run: RecentExecution }) {
   const times = useLogTimes(startedMs);
   const whole = useWholeOutput(job, execution, !isRunning && page !== null && page.written_bytes > page.stored_bytes);
   const storedQuery = times.timeOf === undefined ? {} : { times: true };
-  const download = addressOf('GET /v1/jobs/{job}/executions/{execution}/output', {
-    path: { job, execution },
-    query: whole?.bytes === undefined ? storedQuery : { full: true },
-  });
+  const addressWith = (query: { readonly times?: boolean; readonly full?: boolean }): string =>
+    addressOf('GET /v1/jobs/{job}/executions/{execution}/output', { path: { job, execution }, query });
+  const download = addressWith(whole?.bytes === undefined ? storedQuery : { full: true });
   const goToStart = (): Promise<void> => loader.goTo(page?.first_line ?? 1);
   const toggleWrap = (): void => setWrapped(!isWrapped);
   useKeys({
@@ -58,7 +57,13 @@ export function LogView({ run }: { readonly run: RecentExecution }) {
         times={times}
         download={{ href: download, name: `${execution}.log` }}
       />
-      {page !== null && <Dropped page={page} whole={whole} />}
+      {page !== null && (
+        <Dropped
+          page={page}
+          whole={whole}
+          beginning={{ href: addressWith({ full: true }), name: `${execution}-beginning.log` }}
+        />
+      )}
       {page !== null && page.lines.length > 0 && (
         <div className="log-frame">
           <LogLines
@@ -125,8 +130,15 @@ function useLog({ id: execution, job_name: job, state }: RecentExecution) {
   return { output, address, visible, see, goToEnd, matches, errors, enter };
 }
 
+interface DroppedProps {
+  readonly page: OutputPage;
+  readonly whole: ReturnType<typeof useWholeOutput>;
+  /** The link for an output of which the node only has the beginning. */
+  readonly beginning: { readonly href: string; readonly name: string };
+}
+
 /** Explains which part of a long output is missing. */
-function Dropped({ page, whole }: { readonly page: OutputPage; readonly whole: ReturnType<typeof useWholeOutput> }) {
+function Dropped({ page, whole, beginning }: DroppedProps) {
   const { first_line: first, last_line: last, dropped_lines: dropped, written_bytes: written } = page;
   const { stored_bytes: stored } = page;
   if (written === stored) return null;
@@ -140,6 +152,15 @@ function Dropped({ page, whole }: { readonly page: OutputPage; readonly whole: R
       <span className="only-wide"> per run (--output-limit)</span>. The search only covers the stored part.
       {whole?.bytes !== undefined && ` The download contains all ${bytes(whole.bytes)}.`}
       {whole?.problem !== undefined && ` ${whole.problem}.`}
+      {whole?.partial_bytes !== undefined && (
+        <>
+          {' '}
+          <a href={beginning.href} download={beginning.name}>
+            Download the beginning
+          </a>
+          .
+        </>
+      )}
       {page.longer_output !== undefined && ` ${page.longer_output}.`}
       {dropped === null && ' Line numbers count from the first stored line.'}
     </p>

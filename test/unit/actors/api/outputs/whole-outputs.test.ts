@@ -29,7 +29,24 @@ it("the file is served for a cut output, but not in the place of a processor's n
   expect(api.services.running.downloads).toBe(0);
 });
 
-it.each(['&times', '&follow', '&from=1'])('full is refused together with %s', (more) => {
+it('a download continues at the byte that the client names', () => {
+  expect(textOf(download(attempt(9), '&from=3'))).toBe(whole.slice(3));
+  expect(textOf(download(attempt(9), `&from=${whole.length + 1}`))).toBe('');
+  expect(textOf(download(attempt(0), '&from=3'))).toBe('red');
+});
+
+it('the beginning of an output is served, but is not called whole', () => {
+  const id = attempt(9);
+  const check = () => JSON.parse(textOf(api.send('GET', `/v1/jobs/a/executions/${id}/whole-output`)));
+  expect(check()).toEqual({ bytes: whole.length });
+  expect(download(id).headers).not.toContainEqual(['Carillon-Incomplete', 'true']);
+  api.isWholeOutputPartial = true;
+  expect(check()).toEqual({ partial_bytes: whole.length, problem: expect.stringContaining('only has the first') });
+  expect(download(id).headers).toContainEqual(['Carillon-Incomplete', 'true']);
+  expect(textOf(download(id))).toBe(whole);
+});
+
+it.each(['&times', '&follow'])('full is refused together with %s', (more) => {
   expect(download(attempt(9), more).status).toBe(400);
 });
 
@@ -45,7 +62,7 @@ it('a slow client holds back the node, and the response is cut if the node then 
     end: () => void calls.push('end'),
     cut: () => void calls.push('cut'),
   };
-  const stop = sendWholeOutput(api.services, { id: attempt(9), totalBytes: whole.length }, stream);
+  const stop = sendWholeOutput(api.services, { id: attempt(9), from: 0, totalBytes: whole.length }, stream);
   expect([calls, api.services.running.downloads]).toEqual([['write'], 1]);
   api.wholeOutput = 'away';
   resume();

@@ -227,6 +227,52 @@ describe('carillon executions logs for an output that was too long', () => {
     expect(error).toContain(`To get all of it: carillon logs --full a ${(await ids())[0]}\n`);
   });
 
+  it('says if the node only has the beginning, and --full prints it and fails', async () => {
+    api.harness.wholeOutput = encode('the beginning');
+    api.harness.isWholeOutputPartial = true;
+    expect((await logs({})).error).toContain('n0 only has the first 13 bytes. To get them: carillon logs --full a ');
+    const { exitCode, out, error } = await api.cli(['logs', '--full', 'a']);
+    expect([exitCode, out, error]).toEqual([
+      3,
+      'the beginning',
+      expect.stringContaining('only has the first 13 bytes'),
+    ]);
+  });
+
+  describe('if the connection of --full is closed', () => {
+    const whole = Array.from({ length: 20_000 }, (_, at) => `${at}\n`).join('');
+
+    /** Closes each connection when the client has received its first piece. */
+    async function download(afterCut: () => void) {
+      api.harness.wholeOutput = encode(whole);
+      await logs({});
+      const served = api.harness.api.handle.bind(api.harness.api);
+      api.harness.api.handle = (exchange: Exchange) => {
+        const from = /\/output\?full(?:&from=(\d+))?$/.exec(exchange.request.target);
+        const offset = Number(from?.[1] ?? 0);
+        if (from === null || offset > 80_000 || api.harness.wholeOutput === 'away') return served(exchange);
+        const stream = exchange.stream({ status: 200, headers: [] });
+        stream.write(encode(whole.slice(offset, offset + 1_000)));
+        afterCut();
+        setImmediate(() => stream.cut());
+      };
+      return await api.cli(['logs', '--full', 'a']);
+    }
+
+    it('it continues at the same byte, however often that happens', async () => {
+      const { exitCode, out } = await download(() => undefined);
+      expect([exitCode, out === whole]).toEqual([0, true]);
+    });
+
+    it('it fails with the reason if the node is away', async () => {
+      const { exitCode, out, error } = await download(() => {
+        api.harness.wholeOutput = 'away';
+      });
+      expect([exitCode, out]).toEqual([4, whole.slice(0, 1_000)]);
+      expect(error).toMatch(/incomplete, and can't be continued after 1,000 bytes: .*offline/);
+    });
+  });
+
   it('says where more of the output is', async () => {
     const { error } = await logs({ files: { log_dir: '/srv/logs', forward: 'true' }, syslog: { forward: 'true' } });
     const [id] = await ids();
