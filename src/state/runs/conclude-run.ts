@@ -29,7 +29,7 @@ import {
 } from './run-results.ts';
 import { isRepetition, isTrialRun } from './runs.ts';
 import { recordOfDueTimes } from './unrepeated/due-times.ts';
-import { needsEachNode } from './unrepeated/each-node.ts';
+import { needsEachNode, onlyNodeOf } from './unrepeated/each-node.ts';
 import { laterWorkIn } from './unrepeated/later-work.ts';
 import { eachCounts, isBeforeSuccess, needsOnlyLatest } from './unrepeated/latest-only.ts';
 import { unrepeatedOf } from './unrepeated/record-of-run.ts';
@@ -268,6 +268,7 @@ function listWork(ledger: Ledger, ended: Ended): void {
   const keepsInput = listed !== undefined && isPart(purpose);
   const { input: own, ...unrepeated } = unrepeatedOf(run, purpose, nowMs);
   const input = keepsInput ? listed.input : own;
+  const onlyNode = nodes === undefined ? onlyNodeOf(ledger, job, run) : undefined;
   addUnrepeated(ledger, {
     ...unrepeated,
     ...(input && { input }),
@@ -275,6 +276,7 @@ function listWork(ledger: Ledger, ended: Ended): void {
     ...(run.result === 'stopped' && { state: 'failed', reason: because('stopped_unfinished') }),
     ...(listed && { atMs: listed.atMs }),
     ...(nodes && { nodes }),
+    ...(onlyNode && { onlyNode }),
     ...(wasDone && { wasDone: true }),
   });
 }
@@ -283,7 +285,9 @@ function listWork(ledger: Ledger, ended: Ended): void {
 function nodesWithoutLaterSuccess(ledger: Ledger, { job, run, purpose, nowMs }: Ended): readonly NodeName[] {
   if (!needsEachNode(ledger, job)) return [];
   const later = laterWorkIn(ledger, job, purpose, nowMs);
-  return (missingNodes(run, purpose, undefined) ?? []).filter((node) => !later.hasSucceededOn(node));
+  const onlyNode = onlyNodeOf(ledger, job, run);
+  const nodes = missingNodes(run, purpose, undefined) ?? (onlyNode === undefined ? [] : [onlyNode.node]);
+  return nodes.filter((node) => !later.hasSucceededOn(node));
 }
 
 /** If each run is replaced by the next one, the job never gets anything done, although no run fails. */

@@ -1,17 +1,48 @@
-import { type JobName, jobName } from '../../../common/units.ts';
+import { type JobName, jobName, type NodeName } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
+import { release011Level } from '../../machine/command-levels.ts';
+import type { Ledger } from '../../machine/ledger.ts';
 import { maxNodesOf, neededTags, UNLIMITED } from '../../nodes/targets.ts';
 import type { UntaggedRule } from '../../settings/records.ts';
 import { parentsOf } from '../chains/after.ts';
+import type { Run } from '../records.ts';
+import type { UnrepeatedRun } from './records.ts';
 
 export interface PlacementReads {
   readonly untagged: UntaggedRule | null;
   job(name: JobName): JobRecord | undefined;
 }
 
+/** Returns the job whose tags decide where this one runs. */
+function placingJobOf(reads: PlacementReads, job: JobRecord): JobRecord | undefined {
+  if (job.placement !== 'parent') return job;
+  const parent = reads.job(jobName(parentsOf(job)[0] ?? ''));
+  return parent && placingJobOf(reads, parent);
+}
+
 /** Whether the work of a job is owed for each node. Otherwise, one matching node can take the place of another. */
 export function needsEachNode(reads: PlacementReads, job: JobRecord): boolean {
-  if (job.placement !== 'parent') return maxNodesOf(neededTags(job), reads.untagged ?? 'all') === UNLIMITED;
-  const parent = reads.job(jobName(parentsOf(job)[0] ?? ''));
-  return parent !== undefined && needsEachNode(reads, parent);
+  const placing = placingJobOf(reads, job);
+  return placing !== undefined && maxNodesOf(neededTags(placing), reads.untagged ?? 'all') === UNLIMITED;
+}
+
+/** Returns `onlyNode` for the record of a run that has failed. */
+export function onlyNodeOf(ledger: Ledger, job: JobRecord, run: Run): UnrepeatedRun['onlyNode'] {
+  if (job.latestOnly !== true || job.heartbeat !== null) return undefined;
+  if (run.failedNodes !== undefined || !needsEachNode(ledger, job)) return undefined;
+  const [node, ...others] = new Set(ledger.runs.executionsOf(run).map((attempt) => attempt.node));
+  if (node === undefined || others.length > 0 || !ledger.hasRules(release011Level)) return undefined;
+  return { node, tags: placingJobOf(ledger, job)?.tags ?? {} };
+}
+
+/** Returns the nodes that owe listed work. Undefined if a success on any nodes does it. */
+export function owingNodes(
+  reads: PlacementReads,
+  job: JobRecord,
+  { nodes, onlyNode }: Pick<UnrepeatedRun, 'nodes' | 'onlyNode'>,
+): readonly NodeName[] | undefined {
+  if (nodes !== undefined || onlyNode === undefined) return nodes;
+  const tags = placingJobOf(reads, job)?.tags ?? {};
+  const hasSameTags = Object.keys({ ...tags, ...onlyNode.tags }).every((key) => tags[key] === onlyNode.tags[key]);
+  return hasSameTags ? [onlyNode.node] : undefined;
 }

@@ -1,6 +1,17 @@
 import type { JobName, NodeName, Stamp, WallMs } from '../../../common/units.ts';
 import type { Static } from '../../../encoding/shapes.ts';
-import { amount, constant, count, later, listOf, long, oneOf, record, text } from '../../../encoding/shapes.ts';
+import {
+  amount,
+  constant,
+  count,
+  later,
+  listOf,
+  long,
+  oneOf,
+  record,
+  sortedStringMap,
+  text,
+} from '../../../encoding/shapes.ts';
 import { reasonShape } from '../reasons.ts';
 import { runInput, runParent, runPurpose, workRef } from '../records.ts';
 
@@ -33,6 +44,11 @@ export const unrepeatedRun = record({
   wasDone: later(constant(true)),
   /** When the job succeeded again for a later time. Only set if the work expires because of that. */
   succeededAgainMs: later(amount<WallMs>()),
+  /**
+   * Set if a job for all matching nodes has failed on the only one that was there. The work is missing as a whole, but a
+   * later success on other nodes doesn't settle it, unless the job was given other tags.
+   */
+  onlyNode: later(record({ node: text<NodeName>(), tags: sortedStringMap })),
 });
 export type UnrepeatedRun = Static<typeof unrepeatedRun>;
 

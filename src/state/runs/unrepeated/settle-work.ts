@@ -7,7 +7,7 @@ import { isEarlierWork, isPart, isSameWork, sourceOf } from '../purposes.ts';
 import { because, type Reason } from '../reasons.ts';
 import type { EndedRun, RunInput, RunPurpose, WorkRef } from '../records.ts';
 import { hasSucceeded } from '../run-results.ts';
-import { needsEachNode } from './each-node.ts';
+import { needsEachNode, owingNodes } from './each-node.ts';
 import { isBeforeSuccess, needsOnlyLatest } from './latest-only.ts';
 import type { UnrepeatedRun } from './records.ts';
 import { addUnrepeated, dropCounted, startExpiry, takeUnrepeated } from './unrepeated-ledger.ts';
@@ -68,7 +68,8 @@ function remainingAfter(ledger: Ledger, job: JobRecord, run: EndedRun, purpose: 
   const successes = ledger.runs.executionsOf(run).filter(hasSucceeded);
   const done = new Set([...successes.map(({ node }) => node), ...(run.series?.succeeded ?? [])]);
   const isForEachNode = needsEachNode(ledger, job);
-  return ({ nodes }) => {
+  return (listed) => {
+    const nodes = owingNodes(ledger, job, listed);
     if (isWholeSuccess && (nodes === undefined || !isForEachNode)) return [];
     return (nodes ?? (isPart(purpose) ? undefined : run.failedNodes))?.filter((node) => !done.has(node));
   };
@@ -88,10 +89,13 @@ function narrow(ledger: Ledger, runs: readonly UnrepeatedRun[], remainingOf: Rem
 /** Settles the parts that only a removed node could have done. Returns their jobs. Other work can still run elsewhere. */
 export function settlePartsOfNode(ledger: Ledger, node: NodeName): readonly JobName[] {
   const names = new Set<JobName>();
-  ledger.overlay.table('unrepeated').visit('', (_, { job, nodes }) => {
-    if (nodes?.includes(node)) names.add(job);
+  const wholeRuns: UnrepeatedRun[] = [];
+  ledger.overlay.table('unrepeated').visit('', (_, listed) => {
+    if (listed.nodes?.includes(node)) names.add(listed.job);
+    else if (listed.onlyNode?.node === node) wholeRuns.push(listed);
     return true;
   });
+  for (const { onlyNode: _, ...listed } of wholeRuns) addUnrepeated(ledger, listed);
   const jobs = [...names].flatMap((name) => ledger.job(name) ?? []).filter((job) => needsEachNode(ledger, job));
   const remainingOf: Remaining = ({ nodes }) => nodes?.filter((other) => other !== node);
   for (const { name } of jobs)

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { instantOfMs, jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
+import { release011Level } from '../../../../../src/state/machine/command-levels.ts';
 import { tableKey } from '../../../../../src/state/machine/keys.ts';
 import { tables } from '../../../../../src/state/machine/tables.ts';
 import { openProblems } from '../../../../../src/state/problems/problem-reads.ts';
@@ -520,6 +521,54 @@ describe('with latest_only, older work never starts after newer work', () => {
     state.workOff();
     state.apply({ type: 'backfill', name: jobName('j'), nowNs: state.nowNs, dueTimes, atOnce: 1 });
     expect(state.workOff()).toEqual(['j 1@a', 'child 1@a']);
+  });
+});
+
+describe('with latest_only, a run that has failed on the only node that was there', () => {
+  function failOn(node: string): void {
+    state.setJob('j', { latestOnly: true, tags: { role: 'web' } });
+    state.due('j', [node]);
+    state.end('j', 'lost');
+  }
+
+  function succeedOn(node: string): void {
+    state.due('j', [node]);
+    state.end('j', 'success', node);
+  }
+
+  it('is only settled by a success on that node', () => {
+    failOn('b');
+    expect(state.listed).toEqual(['j 1 lost']);
+    succeedOn('a');
+    expect(state.listed).toEqual(['j 1@b lost']);
+    succeedOn('b');
+    expect(state.listed).toEqual([]);
+  });
+
+  it('is listed if it ends after a later success on another node', () => {
+    state.setJob('j', { latestOnly: true });
+    state.due('j', ['b']);
+    succeedOn('a');
+    state.end('j', 'failed');
+    expect(state.listed).toEqual(['j 1@b failed']);
+  });
+
+  it.each([
+    ['the job is moved', () => void state.setJob('j', { latestOnly: true, tags: { role: 'db' } })],
+    ['the node is removed', () => void state.apply({ type: 'releaseNode', node: nodeName('b'), nowMs: state.nowMs })],
+  ])('is settled by a success on another node after %s', (_, change) => {
+    failOn('b');
+    change();
+    expect(state.listed).toEqual(['j 1 lost']);
+    succeedOn('a');
+    expect(state.listed).toEqual([]);
+  });
+
+  it('is settled by any success until all servers have the new rules', () => {
+    state = new OwedWork(undefined, release011Level - 1);
+    failOn('b');
+    succeedOn('a');
+    expect(state.listed).toEqual([]);
   });
 });
 
