@@ -2,6 +2,7 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { jobName, wallMs, wallNsOf } from '../../../common/units.ts';
 import { awaitParents, dropJoinDeadline } from '../../inbound/deadlines.ts';
 import type { JobRecord, Progress } from '../../jobs/records.ts';
+import { release011Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { runLimits } from '../limits.ts';
@@ -9,7 +10,7 @@ import { timeKey } from '../plan-ledger.ts';
 import { currentGapMs, forDueTime, isBelated, isRepair, isSameWork, purposeOf } from '../purposes.ts';
 import type { RunPurpose } from '../records.ts';
 import { isCountingDelivery } from '../unrepeated/latest-only.ts';
-import { isOutstanding } from '../unrepeated/unrepeated-reads.ts';
+import { isOutstanding, unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 import { getParentWaitMs, isPoll, lineOf, parentsOf, startsChild } from './after.ts';
 import { unblock } from './blocked-runs.ts';
 import type { Parents } from './cycle-matching.ts';
@@ -379,7 +380,8 @@ export class WaitingCycles {
       hasDueTime(one) &&
       one.purpose.forMs < purpose.forMs &&
       belongTogether(this.#parents, idle, one) === false &&
-      !this.#awaitsRunningParent(one);
+      !this.#awaitsRunningParent(one) &&
+      !this.#awaitsRerun(one, parent);
     this.drop((cycle) => resultOf(cycle, parent) === undefined && cycle.results.some(isOver));
     // A result that still waits in a blocked cycle is outdated if the child has used a later one.
     const latestMs = this.#lines[parent]?.[0]?.lastDone?.realForMs ?? 0;
@@ -410,6 +412,14 @@ export class WaitingCycles {
       const purposes = open.flatMap((run) => purposeOf(run) ?? []);
       return purposes.some((purpose) => belongTogether(this.#parents, result, { parent, purpose }) === true);
     });
+  }
+
+  /** Whether a parent still owes its work for the cycle of this result, such as a stopped run. Its rerun needs the result. */
+  #awaitsRerun(result: ParentResult, parent: number): boolean {
+    const owing = (this.#lines[parent] ?? []).filter(({ unrepeated }) => unrepeated !== null);
+    const listed = owing.flatMap(({ name }) => unrepeatedRuns(this.#ledger.runs.reads, name));
+    const isOwed = listed.some(({ purpose }) => belongTogether(this.#parents, result, { parent, purpose }) === true);
+    return isOwed && this.#ledger.hasRules(release011Level);
   }
 
   /** A cycle that loses a result is no longer blocked, because a later cycle does its work. */
