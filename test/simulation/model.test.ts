@@ -4,6 +4,7 @@ import { configKeys } from '../../src/state/jobs/executor-keys.ts';
 import { definitionFields, keyOf } from '../../src/state/jobs/job-fields.ts';
 import { isSample } from '../support/sample.ts';
 import { runSeed } from '../support/seed.ts';
+import { disagreeingSeeds } from './model/disagreeing-seeds.ts';
 import { drawScenario, schedules } from './model/generator.ts';
 import { contradictionsIn, findContradictions, shrink } from './model/judge.ts';
 import { drawnKeys, irrelevantKeys, structuralKeys } from './model/keys.ts';
@@ -38,6 +39,13 @@ const saved = [...savedScenarios()].filter(([, { waits }], at) => !isSample || (
 
 it.each(isCampaign ? [] : saved)('Carillon agrees with the model about %s', async (_, scenario) => {
   expect(await findContradictions(scenario)).toEqual([]);
+});
+
+const expectedFailures = isSample || isCampaign ? [] : disagreeingSeeds;
+
+it.each(expectedFailures)('Carillon is known to disagree with the model about seed $seed', async ({ seed, rule }) => {
+  const [found] = await findContradictions(drawScenario(seed));
+  expect(found?.rule, 'if the seed agrees now, remove it from disagreeing-seeds.ts').toBe(rule);
 });
 
 it('the generator draws each key of a job and each kind of schedule, or says why it is irrelevant', () => {

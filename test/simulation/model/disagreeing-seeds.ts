@@ -1,0 +1,51 @@
+/** A seed of `drawScenario` for which Carillon contradicts the model. */
+export interface DisagreeingSeed {
+  readonly seed: number;
+  /** The rule of the first contradiction. */
+  readonly rule: string;
+  readonly known: string;
+}
+
+/**
+ * `model.test.ts` expects these failures, and fails if one of them is gone or has changed. A seed that shows lost or doubled
+ * work doesn't belong here: reduce it to a scenario, and fix the bug.
+ */
+export const disagreeingSeeds: readonly DisagreeingSeed[] = [
+  {
+    seed: 9233,
+    rule: 'a run has no request, or is the second one for it',
+    known:
+      'A gap in the model. Two backfills repeat one due time of a job for all hosts while a host is away. That host gets its ' +
+      'part of the first backfill as a separate run, which the model takes for the second backfill. No host runs more often ' +
+      'than was requested.',
+  },
+  {
+    seed: 11008,
+    rule: 'a message is missing (missed)',
+    known:
+      'Probably a gap in the model. A run of a job with `latest_only: true` waits for its retry when a later one succeeds, so ' +
+      'it is abandoned. The model still expects a cycle of a child with `on: end`, and a message that this cycle was missed.',
+  },
+  {
+    seed: 13062,
+    rule: 'a message is missing (missed)',
+    known:
+      'A gap in the model. A rerun repairs a blocked cycle of a join whose parents have a common ancestor, and the join runs. ' +
+      'The model also counts this cycle as blocked once more, and expects a message about that.',
+  },
+  {
+    seed: 13195,
+    rule: 'a failure is repeated',
+    known:
+      'An attempt on a host that is cut off is reported as lost. When the host returns, programs get a second failure, which ' +
+      'says that the host has stopped the attempt. The model only allows a second message if the command itself has failed.',
+  },
+  {
+    seed: 13206,
+    rule: 'work is neither done, listed nor settled',
+    known:
+      'The work is listed, but under another time. After its polling parent had nothing to do, a join runs with an earlier ' +
+      "result of that parent, and is replaced. Carillon lists it for the poll's latest due time, and the model expects that " +
+      'of the result.',
+  },
+];
