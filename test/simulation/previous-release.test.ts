@@ -1,10 +1,14 @@
-import { describe, expect, it, vi } from 'vitest';
+import { afterAll, describe, expect, it, vi } from 'vitest';
 import { Prng } from '../../bench/support/prng.ts';
 import { oldestLevel } from '../../src/state/machine/command-levels.ts';
 import { decodeEntry, splitEntry } from '../../src/state/machine/log-entries.ts';
 import { MemoryStore } from '../support/fakes/memory-store.ts';
 import { backupBytes } from '../support/state/backups.ts';
 import { StateHarness } from '../support/state/state-harness.ts';
+import { drawScenario } from './model/generator.ts';
+import { savedScenarios } from './model/scenario.ts';
+import { logOf } from './model/world.ts';
+import { BranchCoverage, findBranches } from './support/compatibility-branches.ts';
 import { compareDecisions, converted } from './support/decisions.ts';
 import { FleetStorm } from './support/fleet-storm.ts';
 import { stormOfPauses } from './support/pause-storm.ts';
@@ -26,7 +30,9 @@ vi.setConfig({ testTimeout: 3_600_000 });
 const program = process.env.UPGRADE_FROM ?? '';
 const first = Number(process.env.SIM_SEED ?? 1);
 const count = Number(process.env.SIM_SEEDS ?? 3);
+const saved = program === '' ? [] : [...savedScenarios()];
 const RANDOM_LOGS_PER_SEED = 100;
+const SCENARIOS_PER_SEED = 10;
 const RANDOM_ENTRIES = 250;
 
 /** The logs for `previous-rules.test.ts` and `upgrade.test.ts`. Each of them has shown a difference. */
@@ -39,10 +45,14 @@ const isAdoption = (entry: Uint8Array): boolean =>
  * In a new cluster, the first jobs can overtake the adoption of the previous release's rules. That release then applies
  * even older ones, which this one no longer has. So the adoption is moved to the front.
  */
+function withAdoptionFirst(entries: Entries): Entries {
+  const adoption = entries.find(isAdoption);
+  return adoption === undefined ? entries : [adoption, ...entries.filter((entry) => entry !== adoption)];
+}
+
 function entriesOf(storm: Storm | FleetStorm): Entries {
   storm.run();
-  const adoption = storm.entries.find(isAdoption);
-  return adoption === undefined ? storm.entries : [adoption, ...storm.entries.filter((entry) => entry !== adoption)];
+  return withAdoptionFirst(storm.entries);
 }
 
 const storms: Readonly<Record<string, (seed: number) => readonly Entries[]>> = {
@@ -57,26 +67,48 @@ const storms: Readonly<Record<string, (seed: number) => readonly Entries[]>> = {
   rollouts: (seed) => [stormOfRollouts(seed)],
 };
 
+const coverage = new BranchCoverage();
+
+/** Compares the decisions of both releases, also after converting the state at two random entries. */
+async function compare(log: Entries, random: Prng, about: string): Promise<void> {
+  expect(log.length, `the entries of ${about}`).toBeGreaterThan(1);
+  const convertedAfter = [0, 1].map(() => random.between(1, log.length));
+  const { entries, decisions, stores } = record(await loadPreviousRelease(program), log, convertedAfter);
+  for (const store of [new MemoryStore(), ...stores]) {
+    const current = converted(store);
+    coverage.during(() => compareDecisions(current, entries, decisions, about));
+    expect(new Replica(current).reader.single('ruleLevel')).toBe(oldestLevel);
+  }
+}
+
 describe.runIf(program !== '')('until the rules of this release are adopted', () => {
   const seeds = Array.from({ length: count }, (_, at) => first + at);
 
+  afterAll(() => {
+    const branches = findBranches();
+    process.stdout.write(`${coverage.report(branches)}\n`);
+    const unknown = [...coverage.reached].filter((place) => !branches.has(place));
+    expect(unknown, 'calls of hasRules must name their level, so that they can be found in the sources').toEqual([]);
+  });
+
   for (const [name, logsOf] of Object.entries(storms))
     it.each(seeds)(`both releases make the same decisions with ${name} (seed %i)`, async (seed) => {
-      const release = await loadPreviousRelease(program);
       const random = new Prng(seed);
-      for (const [at, log] of logsOf(seed).entries()) {
-        const { entries, decisions, stores } = record(
-          release,
-          log,
-          [0, 1].map(() => random.between(1, log.length)),
-        );
-        for (const store of [new MemoryStore(), ...stores]) {
-          const current = converted(store);
-          compareDecisions(current, entries, decisions, `log ${at}`);
-          expect(new Replica(current).reader.single('ruleLevel')).toBe(oldestLevel);
-        }
-      }
+      for (const [at, log] of logsOf(seed).entries()) await compare(log, random, `log ${at}`);
     });
+
+  it.each(seeds)('both releases make the same decisions with drawn scenarios of the model (seed %i)', async (seed) => {
+    const random = new Prng(seed);
+    for (let at = 0; at < SCENARIOS_PER_SEED; at += 1) {
+      const scenario = drawScenario(seed * SCENARIOS_PER_SEED + at);
+      await compare(withAdoptionFirst(await logOf(scenario)), random, `seed ${scenario.seed} of the model`);
+    }
+  });
+
+  // Most of these scenarios show a rule that was changed, so they reach branches that chance rarely does.
+  it.each(saved)('both releases make the same decisions with the scenario %s', async (name, scenario) => {
+    await compare(withAdoptionFirst(await logOf(scenario)), new Prng(first), name);
+  });
 
   it.each(seeds)(
     'the previous release reads all jobs and executions of a backup in its format (seed %i)',

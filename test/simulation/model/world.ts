@@ -1,9 +1,11 @@
 import { setImmediate } from 'node:timers/promises';
 import type { ExecutionRequest } from '../../../src/state/jobs/executors.ts';
+import { watchCommitted } from '../support/committed-log.ts';
 import { complaining } from '../support/etcd-storm.ts';
 import { Fleet } from '../support/fleet.ts';
 import type { OneNode } from '../support/one-node.ts';
 import { type Received, Receivers } from '../support/receivers.ts';
+import type { Entries } from '../support/replica.ts';
 import { checkBackup } from './backup-rule.ts';
 import { chooseActions } from './choices.ts';
 import { Client } from './client.ts';
@@ -83,6 +85,11 @@ class World {
       answered: (job, status) => this.#user.checkUrl(job, status),
     });
     for (const node of this.#fleet.all) node.machine.behave = (request) => this.#begin(node, request);
+  }
+
+  /** Returns a list to which the entries of the log are added while the scenario is played. */
+  watchLog(): Entries {
+    return watchCommitted(this.#fleet.servers);
   }
 
   get #nowMs(): number {
@@ -333,3 +340,11 @@ class World {
 /** `asSent` can change the jobs on their way to Carillon, as if it misread them. */
 export const play = (scenario: Scenario, asSent = (job: Job): Job => job): Promise<History> =>
   new World(scenario, asSent).play();
+
+/** Plays a scenario, and returns the log of its cluster. It doesn't wait for the last messages, which decide nothing. */
+export async function logOf(scenario: Scenario): Promise<Entries> {
+  const world = new World({ ...scenario, waits: false }, (job) => job);
+  const entries = world.watchLog();
+  await world.play();
+  return entries;
+}

@@ -44,15 +44,6 @@ export function decisionsOf({ reader, index }: Replica, applied: Applied | null)
   return [stamps, ...[result, ...changes, ...state].map(describe)];
 }
 
-/**
- * This release derives the status of a job by its own rules at once. No start of a run depends on it, except through
- * `pause_after_failures`, whose effects are compared. When the cluster adopts the rules, all servers get one state.
- */
-const withoutStatus = (lines: readonly string[]): readonly string[] =>
-  lines.flatMap((line) =>
-    line.includes('isCorrection=true') ? [] : line.replace(/\b(status|before|failuresInRow)=\w*/g, ''),
-  );
-
 /** Converts a copy of the store of the previous release. */
 export function converted(previous: MemoryStore): MemoryStore {
   const store = previous.snapshot();
@@ -70,8 +61,8 @@ export function compareDecisions(
   const replica = new Replica(store);
   const first = replica.index;
   for (const entry of entries.slice(first)) {
-    const found = withoutStatus(decisionsOf(replica, replica.apply(entry)));
-    const wanted = withoutStatus(expected[replica.index - 1] ?? []);
+    const found = decisionsOf(replica, replica.apply(entry));
+    const wanted = expected[replica.index - 1] ?? [];
     if (found.join('\n') === wanted.join('\n')) continue;
     const without = (all: readonly string[], others: readonly string[]): string =>
       all.filter((line) => !others.includes(line)).join('\n  ');
