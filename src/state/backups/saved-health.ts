@@ -28,7 +28,11 @@ export function healthOf(snapshot: StoredTables, job: JobRecord, nowMs: WallMs):
 
 /** `before`: the job that the restore has replaced. If it has run since the backup, it knows more. */
 export function restoreHealth(ledger: Ledger, job: JobRecord, before: JobRecord | undefined, saved: SavedHealth): void {
-  if (before === undefined || latestNewsMs(before) < latestNewsMs(saved)) ledger.changeProgress(job, saved);
+  // The backup counts a running attempt as lost, but in its own cluster, that attempt goes on and gets a result.
+  const knowsRun =
+    saved.failure !== null && ledger.runs.get({ job: job.name, runStamp: saved.failure.runStamp }) !== undefined;
+  if (before === undefined || (!knowsRun && latestNewsMs(before) < latestNewsMs(saved)))
+    ledger.changeProgress(job, saved);
 }
 
 const latestNewsMs = ({ lastDone, failure }: SavedHealth): number =>
