@@ -7,7 +7,7 @@ import { updateInstances } from '../jobs/instances/instances.ts';
 import { updateProblems } from '../problems/apply-changes.ts';
 import { continueReruns } from '../reruns/apply-rerun.ts';
 import { startWaitingPlans } from '../runs/apply-planned-run.ts';
-import { continueChangedJoins } from '../runs/chains/changed-parents.ts';
+import { continueChangedJoins } from '../runs/chains/changed-joins.ts';
 import { dropFormerRetries } from '../runs/former-retries.ts';
 import { forgetFinalDeletions } from '../runs/unrepeated/deleted-work.ts';
 import type { Change } from './changes.ts';

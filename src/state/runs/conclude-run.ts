@@ -156,7 +156,7 @@ function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
     case 'skipped':
       // Later joins wait for a repetition from its beginning.
       return purpose.type === 'repetition' && ended.listed === undefined && ledger.hasRules(release011Level)
-        ? 'idle'
+        ? 'unchanged'
         : null;
     case 'abandoned':
       return null;

@@ -16,7 +16,8 @@ import {
   unhashed,
   withChecksum,
 } from '../machine/table-row.ts';
-import { chainStep, waitingCycle } from './chains/records.ts';
+import { waitingCycle } from './chains/records.ts';
+import { chainStep } from './chains/step-records.ts';
 import { dayLines } from './days/records.ts';
 import { historyCleanup, historyRecord } from './history/history-records.ts';
 import { minuteStats } from './history/stats-records.ts';

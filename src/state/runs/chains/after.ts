@@ -30,12 +30,12 @@ export const awaitsAll = ({ after }: Follower): boolean =>
 
 /** Whether this result of a parent starts the job, or is one of the results for which it waits. */
 export function startsChild({ after }: Follower, outcome: ParentResult['outcome']): boolean {
-  if (outcome === 'absent' || outcome === 'idle') return false;
+  if (outcome === 'absent' || outcome === 'idle' || outcome === 'unchanged') return false;
   // A run that was stopped or replaced has ended, but has not failed.
   return after?.on === 'end' || (after?.on === 'failure' ? outcome.endsWith('failed') : outcome === 'success');
 }
 
-/** Whether a job can't do its work because of this result of a parent. If somebody has stopped the parent, that was a choice. */
+/** Whether a job can't do its work because of this result of a parent. A run that a newer one has replaced blocks nothing. */
 export const blocksChild = (child: Follower, outcome: ParentResult['outcome']): boolean =>
   child.after?.on !== 'failure' && !startsChild(child, outcome) && outcome !== 'stopped' && outcome !== 'idle';
 

@@ -115,6 +115,7 @@ function followParent(ledger: Ledger, child: JobRecord, parent: JobName, end: Wo
     return [{ job: child.name, purpose: own, follows: [parentRunOf(parent, end)] }];
   }
   if (!isOnlyParent) return [];
+  if (outcome === 'unchanged') return [end];
   if (outcome === 'idle') {
     // If the run has repeated one that had failed, the jobs that it has blocked have nothing to do either.
     const isBlocked = findUnrepeated(ledger.runs.reads, child, purpose)?.state === 'blocked';
@@ -235,7 +236,7 @@ export function parentBegan(ledger: Ledger, parent: JobRecord, purpose: RunPurpo
   if (isPoll(parent) || isBelated(purpose) || isPart(purpose)) return;
   const children = childrenOf(ledger, parent);
   const isAffected = (child: JobRecord): boolean =>
-    isCurrent ? awaitsAll(child) && purpose.gapMs === 0 : child.waitsFor !== null;
+    child.waitsFor !== null || (isCurrent && awaitsAll(child) && purpose.gapMs === 0);
   for (const child of children.filter(isAffected)) {
     const cycles = cyclesOf(ledger, child);
     cycles.parentBegan(parentsOf(child).indexOf(parent.name), inherited(ledger, parent, purpose, children.length > 1));

@@ -1,12 +1,7 @@
-import { type WallNs, wallMsOf } from '../../../common/units.ts';
 import type { JobDefinition, JobRecord } from '../../jobs/records.ts';
-import type { Change } from '../../machine/changes.ts';
 import { release011Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { requestOfChild } from '../close-run.ts';
-import { enterRun } from '../entrance/enter-run.ts';
 import { awaitsAll, parentsOf } from './after.ts';
-import { decideChangedCycles } from './apply-after.ts';
 import { cycleKey, forgetCycles, readCycles } from './stored-cycles.ts';
 
 /** Called before a job gets other parents. The results of the remaining ones stay, at their new positions. */
@@ -24,14 +19,4 @@ export function keepRemainingResults(ledger: Ledger, stored: JobRecord, job: Job
     ledger.overlay.table('cycles').put(cycleKey(stored.name, cycle.ordinal), { ...cycle, results, isChanged: true });
   }
   ledger.changedJoins.add(stored.name);
-}
-
-/** Called after each command. Starts the jobs that only waited for a parent that they have lost. */
-export function continueChangedJoins(ledger: Ledger, nowNs: WallNs, out: Change[]): void {
-  for (const name of ledger.changedJoins) {
-    ledger.changedJoins.delete(name);
-    const job = ledger.job(name);
-    for (const start of job === undefined ? [] : decideChangedCycles(ledger, job, wallMsOf(nowNs), out))
-      enterRun(ledger, requestOfChild(start, nowNs), out);
-  }
 }

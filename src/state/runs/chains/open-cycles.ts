@@ -1,7 +1,7 @@
 import { type JobName, jobName, wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import type { JobRecord, Progress } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { isBelated, isSameWork } from '../purposes.ts';
+import { currentGapMs, isBelated, isSameWork } from '../purposes.ts';
 import type { RunPurpose } from '../records.ts';
 import { defaultWithin, isPoll, parentsOf } from './after.ts';
 import { unblock } from './blocked-runs.ts';
@@ -43,7 +43,8 @@ export class OpenCycles extends StoredCycles {
     const isSame = (one: ParentResult): boolean =>
       one.parent === result.parent && isSameWork(one.purpose, result.purpose);
     const same = this.filter(({ results }) => results.some(isSame));
-    if (result.outcome === 'idle') return same.flatMap((cycle) => this.#hadNothingToDo(cycle, result.parent));
+    if (result.outcome === 'idle' || result.outcome === 'unchanged')
+      return same.flatMap((cycle) => this.#withoutNewResult(cycle, result));
     if (same.length > 0) return same.map((cycle) => this.#enter(cycle, result));
     // A late report must not start a job again that has already reacted to the loss.
     const parentId = this.ledger.idOf(jobName(parentsOf(this.job)[result.parent] ?? ''));
@@ -56,10 +57,10 @@ export class OpenCycles extends StoredCycles {
     return result.parent === this.#parents.leader ? [this.#addLeading(result)] : this.#addPartner(result);
   }
 
-  /** If the run has repeated a failure, nothing blocks the cycle any more. If it has repeated a success, that remains. */
-  #hadNothingToDo(cycle: Cycle, parent: number): readonly Cycle[] {
+  /** If a run with nothing to do has repeated a failure, nothing blocks the cycle any more. If it has repeated a success, that remains. */
+  #withoutNewResult(cycle: Cycle, { parent, outcome }: ParentResult): readonly Cycle[] {
     const { isRepeated, ...former } = resultOf(cycle, parent) as ParentResult;
-    if (!this.isWanted(former)) this.#remove(cycle, parent);
+    if (!this.isWanted(former) && outcome === 'idle') this.#remove(cycle, parent);
     if (!isRepeated) return [];
     const restored = this.#enter(cycle, former);
     const step = restored.repeats && findStep(this.ledger.runs.reads, this.job.name, restored.repeats);
@@ -147,7 +148,8 @@ export class OpenCycles extends StoredCycles {
     const mayBegin = isDue && result.parent === leader;
     if (!this.isCurrent(cycle) || (this.#isSpare(cycle) && !mayBegin)) return false;
     // A manual run that fails must not block a night whose own run is still to come.
-    if (isDue && offsetsMs[result.parent] !== null && !this.isWanted(result)) return false;
+    if (isDue && offsetsMs[result.parent] !== null && (!this.isWanted(result) || isBelated(result.purpose)))
+      return false;
     const isForeign = (one: ParentResult): boolean =>
       one.parent === result.parent
         ? haveSameAncestry(this.#parents, one, result) === false
@@ -157,7 +159,9 @@ export class OpenCycles extends StoredCycles {
     const isRepairable =
       isDue && kept.length > 0 && cycle.results.every((one) => !isForeign(one) || !this.isWanted(one));
     if (kept.length < cycle.results.length && !isRepairable) return false;
-    return kept.every((one) => one.parent === result.parent || this.isFresh(one, result.endedAtMs));
+    const isValid = (one: ParentResult): boolean =>
+      this.isFresh(one, result.endedAtMs) && (isDated(this.#parents, one) || !this.isOvertaken(one));
+    return kept.every((one) => one.parent === result.parent || isValid(one));
   }
 
   /** Copies the spares that belong to a cycle, beginning with the latest. */
@@ -220,9 +224,7 @@ export class OpenCycles extends StoredCycles {
   }
 
   parentBegan(parent: number, purpose: RunPurpose): void {
-    for (const cycle of purpose.gapMs > 0
-      ? []
-      : this.filter(({ blocked, repeats }) => (blocked ?? repeats) === undefined)) {
+    for (const cycle of this.filter(({ blocked, repeats }) => (blocked ?? repeats) === undefined)) {
       const own = resultOf(cycle, parent);
       if (own === undefined || isDated(this.#parents, own) || !this.isCurrent(cycle)) continue;
       if (haveSameAncestry(this.#parents, own, { parent, purpose }) !== false) this.#remove(cycle, parent);
@@ -269,7 +271,20 @@ export class OpenCycles extends StoredCycles {
   override disabledParents(cycle: Cycle): readonly JobName[] {
     // A spare only stands for a cycle if the leader can't begin one.
     const isLeaderDisabled = this.lines[this.#parents.leader ?? -1]?.some(({ disabled }) => disabled) === true;
-    return this.#isSpare(cycle) && !isLeaderDisabled ? [] : super.disabledParents(cycle);
+    if (this.#isSpare(cycle)) return isLeaderDisabled ? super.disabledParents(cycle) : [];
+    const skipped = parentsOf(this.job).filter((_, parent) => this.#hasSkipped(cycle, parent));
+    return [...new Set([...super.disabledParents(cycle), ...skipped.map(jobName)])];
+  }
+
+  /** Whoever pauses a daily job for a day doesn't mean to leave out a monthly report, so that must be listed. */
+  #hasSkipped(cycle: Cycle, parent: number): boolean {
+    const leading = cycle.results.find((one) => isLeading(this.#parents, one));
+    const root = this.#rhythms[parent]?.root;
+    if (leading === undefined || root === undefined || resultOf(cycle, parent) !== undefined) return false;
+    const wantedMs = leading.purpose.forMs + (this.#parents.offsetsMs[parent] ?? 0);
+    const hasPassed = wantedMs - root.highWaterMs <= wallMsOfInstant(root.next) - wantedMs;
+    const isMoreFrequent = 2 * currentGapMs(root) <= leading.purpose.gapMs;
+    return hasPassed && isMoreFrequent && this.lines[parent]?.every(({ openRuns }) => openRuns === 0) === true;
   }
 
   purposeOf({ results }: Cycle): RunPurpose {

@@ -1,9 +1,8 @@
-import { jobName, type NodeName } from '../../../common/units.ts';
+import { type JobName, jobName, type NodeName } from '../../../common/units.ts';
 import { noNode } from '../../inbound/records.ts';
 import { currentName } from '../../jobs/former-names.ts';
 import type { JobDefinition, JobRecord } from '../../jobs/records.ts';
 import type { TableReader } from '../../machine/overlay.ts';
-import type { StateReads } from '../../machine/state-reader.ts';
 import { isBelated, isPart, isSameWork, purposeOf } from '../purposes.ts';
 import { because, type Reason } from '../reasons.ts';
 import { keyOfRun, type Run, startedRuns, type WorkRef } from '../records.ts';
@@ -13,7 +12,7 @@ import { awaitsAll, parentsOf } from './after.ts';
 
 /* `placement: parent`: a child runs where its parent has left its files. Retention keeps the runs that a child needs. */
 
-type Reads = Pick<TableReader, 'get' | 'scan'> & Pick<StateReads, 'job'>;
+type Reads = Pick<TableReader, 'get' | 'scan'> & { job(name: JobName): JobRecord | undefined };
 
 export const followsParentNodes = (job: Pick<JobDefinition, 'placement'> | undefined): boolean =>
   job?.placement === 'parent';

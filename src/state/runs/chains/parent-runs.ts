@@ -1,11 +1,12 @@
-import { executionId, idOfStamp, type NodeName } from '../../../common/units.ts';
-import type { StateReads } from '../../machine/state-reader.ts';
+import { executionId, idOfStamp, type JobName, type NodeName } from '../../../common/units.ts';
+import type { JobRecord } from '../../jobs/records.ts';
+import type { TableReader } from '../../machine/overlay.ts';
 import { type ExecutionRecord, keyOfRun, type Run, type RunParent, type RunRef } from '../records.ts';
 import { attemptsOf } from '../run-ledger.ts';
 import { hasSucceeded, lastAttempts } from '../run-results.ts';
 import { extractLastLines, type ParentRun } from './after.ts';
 import { followsParentNodes, otherRunsOfWork } from './parent-nodes.ts';
-import { stepKey } from './records.ts';
+import { stepKey } from './step-records.ts';
 
 export const limits = {
   /** How many bytes of each parent's output are passed to a job in its environment, whose size is limited by the system. */
@@ -16,7 +17,10 @@ export const limits = {
   cachedRuns: 16,
 } as const;
 
-type Reads = Pick<StateReads, 'get' | 'scan' | 'job' | 'outputPart'>;
+interface Reads extends Pick<TableReader, 'get' | 'scan'> {
+  job(name: JobName): JobRecord | undefined;
+  outputPart(attempt: ExecutionRecord, from: number): Uint8Array;
+}
 
 /** If retention has deleted the run of a parent, returns the copy that the child's step has kept. */
 export function findCopy(

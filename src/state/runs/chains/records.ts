@@ -1,17 +1,15 @@
 import type { JobName, Stamp, WallMs } from '../../../common/units.ts';
 import type { Static } from '../../../encoding/shapes.ts';
-import { amount, constant, count, later, listOf, long, oneOf, record, text } from '../../../encoding/shapes.ts';
-import { timeKey } from '../plan-ledger.ts';
-import { endedStatuses, type RunParent, runPurpose, type WorkRef } from '../records.ts';
-import { parentRun } from './after.ts';
+import { amount, constant, count, later, listOf, long, oneOf, record } from '../../../encoding/shapes.ts';
+import { endedStatuses, type RunParent, runPurpose } from '../records.ts';
 
 /** How the work of a parent has ended. */
 export const parentResult = record({
   /** The position of the parent in `after.jobs`, which doesn't change if it is renamed. */
   parent: count(),
   purpose: runPurpose,
-  /** `absent`: the run was missed or blocked. `idle`: it had nothing to do. */
-  outcome: oneOf(...endedStatuses, 'stopped', 'absent', 'idle'),
+  /** `absent`: the run was missed or blocked. `idle`: it had nothing to do. `unchanged`: a repetition didn't take place. */
+  outcome: oneOf(...endedStatuses, 'stopped', 'absent', 'idle', 'unchanged'),
   /** 0 if the run didn't start. */
   runStamp: long<Stamp>(),
   endedAtMs: amount<WallMs>(),
@@ -35,17 +33,6 @@ export const waitingCycle = record({
   isChanged: later(constant(true)),
 });
 export type Cycle = Static<typeof waitingCycle>;
-
-/** With which results of its parents a job has started for a cycle. */
-export const chainStep = record({
-  purpose: runPurpose,
-  startedAtMs: amount<WallMs>(),
-  /** `passed`: a copy of what the job has got from this run, because retention may delete it. */
-  inputs: listOf(record({ jobId: text(), result: parentResult, passed: later(parentRun) })),
-});
-export type ChainStep = Static<typeof chainStep>;
-
-export const stepKey = (jobId: string, { forMs, id }: WorkRef): string => `${jobId}\0${timeKey(forMs)}${id}`;
 
 /** Dkron has no status for runs that were stopped. */
 export const parentRunOf = (

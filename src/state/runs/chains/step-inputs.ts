@@ -1,16 +1,16 @@
-import { type JobName, jobName, type WallMs } from '../../../common/units.ts';
+import { type JobName, jobName, type WallMs, wallMs } from '../../../common/units.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { runLimits } from '../limits.ts';
-import { timeKey } from '../plan-ledger.ts';
 import { isSameWork } from '../purposes.ts';
 import type { RunPurpose, WorkRef } from '../records.ts';
 import { parentsOf } from './after.ts';
 import { followsParentNodes } from './parent-nodes.ts';
 import { ParentRuns } from './parent-runs.ts';
-import { type ChainStep, type ParentResult, parentRunOf, stepKey } from './records.ts';
+import { type ParentResult, parentRunOf } from './records.ts';
+import { type ChainStep, stepKey } from './step-records.ts';
 import { limits } from './stored-cycles.ts';
 
 /* Each job that runs after others remembers its inputs, so that a night can be repeated with them. Work that is not done keeps them anyway. */
@@ -24,8 +24,14 @@ export const findStep = (reads: Reads, job: JobName, work: WorkRef): ChainStep |
 
 /** Returns the steps of a job that are for this time or a later one, oldest first. */
 export function readSteps(reads: Reads, job: JobName, fromMs = 0): readonly ChainStep[] {
-  const [steps, prefix]: [ChainStep[], string] = [[], `${reads.get('jobIds', job) ?? ''}\0`];
-  reads.scan('chainSteps', prefix, (_, step) => steps.push(step) > 0, prefix + timeKey(Math.max(0, fromMs)));
+  const jobId = reads.get('jobIds', job) ?? '';
+  const steps: ChainStep[] = [];
+  reads.scan(
+    'chainSteps',
+    `${jobId}\0`,
+    (_, step) => steps.push(step) > 0,
+    stepKey(jobId, { forMs: wallMs(Math.max(0, fromMs)), id: '' }),
+  );
   return steps;
 }
 

@@ -1,5 +1,5 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
-import { jobName, wallMs } from '../../../common/units.ts';
+import { jobName, wallMs, wallNsOf } from '../../../common/units.ts';
 import { awaitParents, dropJoinDeadline } from '../../inbound/deadlines.ts';
 import type { JobRecord, Progress } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
@@ -10,7 +10,7 @@ import { currentGapMs, isBelated, purposeOf } from '../purposes.ts';
 import type { RunPurpose } from '../records.ts';
 import { isCountingDelivery } from '../unrepeated/latest-only.ts';
 import { isOutstanding } from '../unrepeated/unrepeated-reads.ts';
-import { getParentWaitMs, lineOf, parentsOf, startsChild } from './after.ts';
+import { getParentWaitMs, isPoll, lineOf, parentsOf, startsChild } from './after.ts';
 import { hasDueTime } from './pairs.ts';
 import type { Cycle, ParentResult } from './records.ts';
 
@@ -79,7 +79,7 @@ export abstract class StoredCycles {
     return this.cycles.filter((cycle) => this.#expiryOf(cycle) <= atMs);
   }
 
-  /** Returns the parents without a result that can't run, because they or their ancestors are disabled. */
+  /** Returns the parents without a result that won't deliver one, for example because they or their ancestors are disabled. */
   disabledParents(cycle: Cycle): readonly JobName[] {
     const missing = this.lines.filter((_, parent) => resultOf(cycle, parent) === undefined);
     return missing.filter((line) => line.some(({ disabled }) => disabled)).flatMap((line) => line[0]?.name ?? []);
@@ -193,5 +193,17 @@ export abstract class StoredCycles {
 
   protected isFresh({ endedAtMs }: ParentResult, nowMs: WallMs): boolean {
     return nowMs - endedAtMs <= this.withinMs;
+  }
+
+  /**
+   * Whether a parent has run again since a result without a due time. A blocked cycle keeps such a result for its
+   * repair, but it must not start the job together with a new result of another parent.
+   */
+  protected isOvertaken(result: ParentResult): boolean {
+    const [parent] = this.lines[result.parent] ?? [];
+    if (parent === undefined || hasDueTime(result) || !this.isWanted(result) || isPoll(parent)) return false;
+    const latest = this.ledger.runs.get({ job: parent.name, runStamp: parent.latestRun });
+    if (latest === undefined || latest.runStamp <= result.runStamp || isBelated(latest.purpose)) return false;
+    return latest.runStamp >= wallNsOf(result.endedAtMs);
   }
 }

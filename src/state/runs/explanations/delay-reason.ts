@@ -165,6 +165,8 @@ export function describeBlockage(
     run = first && parent && findUnrepeated(state, parent, first.work);
   }
   if (run === undefined || run.state === 'blocked') return '';
+  if (run.reason?.code === 'stopped_unfinished' || run.reason?.code === 'run_stopped')
+    return `${run.job} was stopped at ${times.at(run.recordedMs)}`;
   if (run.state !== 'missed') return describeEnd(run.job, run.state, times.at(run.recordedMs));
   const reason = run.reason && describeSkip(run.reason, { times, nowMs, pauses: [] }).text;
   const word = isLeftByPause(run.reason) ? 'skipped' : 'missed';

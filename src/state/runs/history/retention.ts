@@ -81,8 +81,8 @@ export function isTurnToDrop({ name, retention, successCount, errorCount }: JobR
 export function isTurnToSearch(ledger: Ledger, job: JobRecord, run: Run): boolean {
   // The attempts of an open run can't be deleted, so a search for each of its thousand nodes would only read them again.
   if (run.more !== undefined && !isPowerOfTwo(run.more.count) && ledger.hasRules(release011Level)) return false;
-  // The same goes for the attempts of many open runs.
-  if (job.openRuns > MANY_OPEN_RUNS && ledger.hasRules(release011Level))
+  // The same goes for the attempts of many runs that wait for their retries.
+  if (job.openRuns - job.executionsRunning > MANY_OPEN_RUNS && ledger.hasRules(release011Level))
     return job.executionsKept % MANY_OPEN_RUNS === 0;
   if (job.dependentJobs === null) return true;
   const rarity = 2 ** (32 - Math.clz32(Math.floor(countSurplusExecutions(job) / runLimits.executionsPerJob)));

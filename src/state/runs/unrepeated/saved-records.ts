@@ -1,7 +1,8 @@
 import type { JobName } from '../../../common/units.ts';
 import { count, flag, later, listOf, record, type Static, text } from '../../../encoding/shapes.ts';
 import { progressFields } from '../../jobs/records.ts';
-import { chainStep, waitingCycle } from '../chains/records.ts';
+import { waitingCycle } from '../chains/records.ts';
+import { chainStep } from '../chains/step-records.ts';
 import { nodeRow } from '../node-rows/records.ts';
 import { unrepeatedRun, unrepeatedSummary } from './records.ts';
 

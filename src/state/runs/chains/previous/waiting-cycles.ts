@@ -1,5 +1,5 @@
 import type { JobName, WallMs } from '../../../../common/units.ts';
-import { jobName, wallMs, wallNsOf } from '../../../../common/units.ts';
+import { jobName, wallMs } from '../../../../common/units.ts';
 import type { JobRecord, Progress } from '../../../jobs/records.ts';
 import type { Ledger } from '../../../machine/ledger.ts';
 import { currentGapMs, forDueTime, isBelated, isRepair, isSameWork, purposeOf } from '../../purposes.ts';
@@ -148,7 +148,7 @@ export class PreviousCycles extends StoredCycles {
       !hasDueTime(result) &&
       this.isCurrent(cycle) &&
       cycle.results.every(
-        (one) => one.parent === result.parent || (this.isFresh(one, result.endedAtMs) && !this.#isOvertaken(one)),
+        (one) => one.parent === result.parent || (this.isFresh(one, result.endedAtMs) && !this.isOvertaken(one)),
       );
     return (
       this.cycles.find(({ results }) => results.some(isSame)) ??
@@ -215,7 +215,7 @@ export class PreviousCycles extends StoredCycles {
         !hasDueTime(other) &&
         this.isWanted(other) &&
         this.isFresh(other, nowMs) &&
-        !this.#isOvertaken(other) &&
+        !this.isOvertaken(other) &&
         [...results, ...taken].every(fits)
       )
         taken.push(other);
@@ -317,18 +317,6 @@ export class PreviousCycles extends StoredCycles {
     const first = dated.map(({ parent, purpose }) => ({ job: jobName(names[parent] ?? ''), dueMs: purpose.forMs }));
     this.ledger.overlay.table('parentCycles').put(this.job.name, first);
     this.#parents = { ...this.#parents, firstDueMs: names.map((name) => first.find(({ job }) => job === name)?.dueMs) };
-  }
-
-  /**
-   * Whether a parent has run again since a result without a due time. A blocked cycle keeps such a result for its
-   * repair, but it must not start the job together with a new result of another parent.
-   */
-  #isOvertaken(result: ParentResult): boolean {
-    const [parent] = this.lines[result.parent] ?? [];
-    if (parent === undefined || hasDueTime(result) || !this.isWanted(result) || isPoll(parent)) return false;
-    const latest = this.ledger.runs.get({ job: parent.name, runStamp: parent.latestRun });
-    if (latest === undefined || latest.runStamp <= result.runStamp || isBelated(latest.purpose)) return false;
-    return latest.runStamp >= wallNsOf(result.endedAtMs);
   }
 
   /** Returns the latest due time of the job before a parent that is due least often. */

@@ -83,6 +83,44 @@ describe('a join', () => {
     ]);
   });
 
+  it('takes a manual run in place of a failed parent, but not in place of a success', () => {
+    const world = join();
+    world.behaviour = (job, date) => ({ fails: job === 'o' && date === '03-01 01:00' });
+    const runManually = (job: string): readonly string[] => {
+      world.ask('POST', `/v1/jobs/${job}/run`);
+      return of('r', world.pass(10));
+    };
+    world.until('2027-03-01T09:00Z');
+    expect([runManually('o'), runManually('o')]).toEqual([['r 03-01 01:00 o=03-01 09:00 p=03-01 01:30'], []]);
+    expect(runManually('p')).toEqual(['r 03-01 09:10 o=03-01 09:10 p=03-01 09:20']);
+    world.until('2027-03-02T01:10Z');
+    expect([runManually('o'), of('r', world.pass(20))]).toEqual([[], ['r 03-02 01:00 o=03-02 01:00 p=03-02 01:30']]);
+  });
+
+  it('of three parents keeps its nights apart if one parent takes longer than a day', () => {
+    const world = join()
+      .save('q', daily('02:00'))
+      .save('r', { after: { jobs: ['q', 'o', 'p'], within: '48h' } });
+    world.behaviour = (job) => ({ minutes: job === 'q' ? 30 * 60 : 1 });
+    expect(of('r', world.until('2027-03-03T12:00Z'))).toEqual([
+      'r 03-01 01:00 q=03-01 02:00 o=03-01 01:00 p=03-01 01:30',
+      'r 03-02 01:00 q=03-02 02:00 o=03-02 01:00 p=03-02 01:30',
+    ]);
+  });
+
+  it('uses the latest result of a parent without due times for each night within its time', () => {
+    const world = join()
+      .save('o', { schedule: '@manually' })
+      .save('r', { after: { jobs: ['o', 'p'], within: '48h' } });
+    world.ask('POST', '/v1/jobs/o/run');
+    expect(of('r', world.until('2027-03-03T12:00Z'))).toEqual([
+      'r 03-01 01:30 o=03-01 00:00 p=03-01 01:30',
+      'r 03-02 01:30 o=03-01 00:00 p=03-02 01:30',
+    ]);
+    world.ask('POST', '/v1/jobs/o/run');
+    expect(of('r', world.pass(10))).toEqual(['r 03-03 01:30 o=03-03 12:00 p=03-03 01:30']);
+  });
+
   it('stores few results of a parent that is due much more often', () => {
     const world = join().save('o', { schedule: '0 */10 * * * *' });
     expect(of('r', world.until('2027-03-02T20:00Z')).at(-1)).toBe('r 03-02 01:30 o=03-02 01:30 p=03-02 01:30');

@@ -747,9 +747,7 @@ describe('a job that runs after another one', () => {
     world.stop('import');
     world.finish('import', { outcome: 'failed' });
     world.clock(LATER);
-    expect(world.ask('load').answer).toBe(
-      "Didn't run: import was stopped at 11:01, and the job only runs after a success",
-    );
+    expect(world.ask('load').answer).toBe("Didn't run: import was stopped at 11:01");
   });
 });
 

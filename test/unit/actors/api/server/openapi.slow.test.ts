@@ -796,7 +796,17 @@ const withPlannedRun = (api: ApiHarness): void => {
 function withStartedPlan(api: ApiHarness): void {
   withPlannedRun(api);
   api.state.startPlans(Number.POSITIVE_INFINITY);
+  api.state.assignAll();
 }
+
+const today = '{"for":"today"}';
+const withStep =
+  (outcome: 'failed' | null) =>
+  ({ state }: ApiHarness): void => {
+    state.setJob('step', { schedule: '@manually' });
+    state.run('step');
+    for (const attempt of state.running('step')) if (outcome !== null) state.finish(attempt, outcome);
+  };
 
 const plannedCases: Case[] = [
   { ask: 'GET /v1/planned-runs', given: withPlannedRun },
@@ -824,6 +834,12 @@ const plannedCases: Case[] = [
   { ask: 'GET /v1/jobs/ended/planned-runs/3630439294d5d3a1', given: withStartedPlan },
   { ask: 'GET /v1/jobs/ended/planned-runs/none', code: 'planned_run_not_found' },
   { ask: 'DELETE /v1/jobs/ended/planned-runs/3630439294d5d3a1', given: withStartedPlan, code: 'planned_run_started' },
+  { ask: 'DELETE /v1/jobs/ended/planned-runs?prefix=3', given: withPlannedRun },
+  { ask: 'DELETE /v1/jobs/ended/planned-runs', code: 'query_invalid' },
+  { ask: 'DELETE /v1/jobs/none/planned-runs?prefix=3', code: 'job_not_found' },
+  ...failing('DELETE /v1/jobs/ended/planned-runs?prefix=3', ['servers_too_old', ...writes]).map(
+    withGiven(withPlannedRun),
+  ),
   { ask: 'DELETE /v1/jobs/ended/planned-runs/none', code: 'planned_run_not_found' },
   ...failing('DELETE /v1/jobs/ended/planned-runs/3630439294d5d3a1', ['servers_too_old', ...writes]).map(
     withGiven(withPlannedRun),
@@ -844,6 +860,23 @@ const rerunCases: Case[] = [
   { ask: 'POST /v1/reruns/plan', body: body({ ...night, states: ['lost', 'skipped'] }) },
   { ask: 'POST /v1/reruns/plan', body: '{}', code: 'rerun_invalid' },
   { ask: 'GET /v1/reruns', given: repeated },
+  ...['POST /v1/reruns/plan', 'POST /v1/reruns'].flatMap((ask): Case[] => [
+    { ask, body: body({ step: { job: 'none', for: 'today' }, plan: 'x' }), code: 'step_not_found' },
+    {
+      ask,
+      body: body({ step: { job: 'step', for: 'today' }, plan: 'x' }),
+      code: 'step_conflict',
+      given: withStep(null),
+    },
+  ]),
+  { ask: 'POST /v1/jobs/step/done', body: today, given: withStep('failed') },
+  { ask: 'POST /v1/jobs/step/done', body: today, given: withStep(null), code: 'step_conflict' },
+  { ask: 'POST /v1/jobs/step/done', body: body({ for: '2020-01-01' }), given: withStep(null), code: 'step_not_found' },
+  { ask: 'POST /v1/jobs/step/done', body: '{}', code: 'run_invalid' },
+  { ask: 'POST /v1/jobs/none/done', body: today, code: 'job_not_found' },
+  ...failing('POST /v1/jobs/step/done', ['servers_too_old', ...writes], { body: today }).map(
+    withGiven(withStep('failed')),
+  ),
   { ask: 'POST /v1/reruns/plan', body: body({ problem: '0' }), code: 'problem_not_found' },
   { ask: 'POST /v1/reruns', body: body({ problem: '0', plan: 'x' }), code: 'problem_not_found' },
   { ask: 'GET /v1/not-repeated-runs' },

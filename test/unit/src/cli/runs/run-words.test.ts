@@ -37,7 +37,7 @@ it.each<[string, (world: Fleet) => unknown]>([
   expect((await cli('jobs', 'list')).out).toMatch(new RegExp(`^p .*  ${word}\\b`, 'm'));
 });
 
-it('a stopped parent and the jobs that need it are shown as stopped until they have succeeded again', async () => {
+it('a stopped parent is shown as stopped, and the jobs that need it as blocked, until they have succeeded again', async () => {
   const world = new Fleet();
   const cli = await commandLineOf(world);
   world.save('child', { parent_job: 'p' });
@@ -53,11 +53,11 @@ it('a stopped parent and the jobs that need it are shown as stopped until they h
   await playNight(false);
   expect(await playNight(true)).toEqual([
     'p: stopped',
-    'child: stopped with p',
-    'grandchild: stopped with p',
+    'child: blocked by p',
+    'grandchild: blocked by child',
     'cleanup: succeeded',
   ]);
-  expect((await cli('jobs', 'list')).out).toMatch(/^child .* stopped with p /m);
+  expect((await cli('jobs', 'list')).out).toMatch(/^child .* blocked by p,/m);
   expect(await playNight(false)).toEqual(names.map((name) => `${name}: succeeded`));
 });
 

@@ -76,7 +76,10 @@ function setUpEverything(): StateHarness {
   state.launch(report, 60_000);
   state.setJob('fleet', { schedule: '@manually', tags: { role: 'db' } });
   state.run('fleet', ['m0', 'm1']);
+  state.setJob('next', { schedule: '', parentJob: 'fleet' });
   state.finishAll('fleet');
+  state.assignAll();
+  state.finishAll('next');
   state.setJob('moved', { schedule: '@manually', successCount: 3 });
   const trigger = { from: 'url', secret: null, when: null, params: null } as const;
   const after = { jobs: ['hook', 'other'], when: 'all', on: 'success', within: '24h' } as const;

@@ -145,14 +145,14 @@ describe('a rerun of several nights', () => {
     state.setJob('report', { schedule: '', after });
     state.repair(step('orders', day2 + 3), step('prices', day2 + 3));
     state.end('orders');
-    state.succeed('orders', 10);
+    state.succeed('orders', 27);
     state.launchDaily('prices');
     const [repeated, regular] = state.running('prices');
     for (const [record, count] of [[regular, 1] as const, [repeated, 2] as const]) {
       if (record === undefined) throw new Error('both runs should be active');
       state.finish(record, 'success');
       state.assignAll();
-      expect(state.reports).toEqual(['orders 10, prices 10', 'orders 3, prices 3'].slice(0, count));
+      expect(state.reports).toEqual(['orders 27, prices 27', 'orders 3, prices 3'].slice(0, count));
     }
     expect(state.job('report').waitsFor).toBeNull();
   });
