@@ -3,8 +3,11 @@ import { compareInstants, wallMs, wallMsOfInstant } from '../../../src/common/un
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { findPausedSteps } from '../../../src/state/reruns/followers.ts';
 import { actionsOfKind } from '../../../src/state/runs/actions.ts';
 import { blockingParents } from '../../../src/state/runs/chains/after.ts';
+import { keptOffsets } from '../../../src/state/runs/chains/learned-offsets.ts';
+import { dateOfWork, localTimeOfRun } from '../../../src/state/runs/fill-run-dates.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { countUnrepeated, findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
@@ -17,11 +20,12 @@ import { findStoppedJob } from './stopped-job.ts';
  * `known`: the job, if the caller has just read it.
  */
 export function healthJson(
-  { state, rules }: Pick<Services, 'state' | 'rules'>,
+  services: Pick<Services, 'state' | 'rules' | 'nowMs'>,
   name: JobName,
   json: string,
   known?: JobRecord,
 ) {
+  const { state, rules } = services;
   const progress = known ?? state.get('progress', name);
   // Reading the definition takes much longer, and most jobs don't need it.
   const isSpecial = progress?.blocked != null || json.includes('"starts_at":"') || json.includes('"heartbeat":{');
@@ -38,8 +42,32 @@ export function healthJson(
     not_repeated: (progress && countUnrepeated(progress)) || undefined,
     only_earlier: isUndecided || undefined,
     undone_due_time: undone && timeOf(undone.atMs),
+    ...chainJson(services, name, json, progress),
     first_due: job && firstDueOf(rules, job),
     actions: actionsOfKind({ runsElsewhere: job?.heartbeat != null, ...timing }),
+  };
+}
+
+/** Returns what people must know before they run a step of a chain by hand, or save it. */
+function chainJson(
+  { state, rules, nowMs }: Pick<Services, 'state' | 'rules' | 'nowMs'>,
+  name: JobName,
+  json: string,
+  progress: Pick<JobRecord, 'unrepeated'> | undefined,
+) {
+  const hasChildren = json.includes('"dependent_jobs":["');
+  const { unrepeated = null } = progress ?? {};
+  const isStep = unrepeated !== null && (hasChildren || timingIn(json).parentJob !== '');
+  const listed = isStep
+    ? findUnrepeated(state, { name, unrepeated }, { forMs: unrepeated.latestMs, id: '' })
+    : undefined;
+  const hasOffsets = json.includes('"offsets":{');
+  const paused = hasChildren ? findPausedSteps(state, name, nowMs()) : [];
+  const job = listed !== undefined || hasOffsets ? state.job(name) : undefined;
+  return {
+    undone_for: listed && localTimeOfRun(rules, dateOfWork(state, listed.purpose, job)),
+    paused_steps: paused.length > 0 ? paused : undefined,
+    keeps_offsets: (job && keptOffsets(state, job) != null) || undefined,
   };
 }
 

@@ -74,6 +74,19 @@ export const listedJobSchema = named('ListedJob', {
       description: 'With `health`: this job or one before it in its chain, if a user has stopped its latest run.',
     }),
     is_lost: optional({ ...flag, description: 'With `health`: set if the status is `failed` because a run was lost.' }),
+    undone_for: optional({
+      ...text,
+      description: 'With `health`, for a step of a chain: the date and time of the latest cycle that is not done.',
+    }),
+    paused_steps: optional({
+      ...listOf(text),
+      description: 'With `health`: later steps that are paused, but start after a manual run or a backfill.',
+    }),
+    keeps_offsets: optional({
+      ...flag,
+      description:
+        'With `health`: whether `after.offsets` stem from an upgrade, and stay if the job is saved without them.',
+    }),
     undone_due_time: optional({ ...time, description: 'With `health`: the latest due time, if its work is not done.' }),
     runs_after_pause: optional({
       ...flag,

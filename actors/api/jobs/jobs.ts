@@ -206,7 +206,7 @@ const listOwners = route('GET /v1/owners', {
       }),
 });
 
-type Listed = Pick<Services, 'state' | 'rules' | 'secrets' | 'jobJsonCache'>;
+type Listed = Pick<Services, 'state' | 'rules' | 'secrets' | 'jobJsonCache' | 'nowMs'>;
 
 /** Writes jobs as JSON for one request. */
 class JobTexts {

@@ -39,7 +39,7 @@ import { writeCodes } from '../server/documentation.ts';
 import { localTime } from '../server/query.ts';
 import { reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
-import { findJobOrInstance, type Services } from '../server/services.ts';
+import { findJobOrInstance, findJobToStart, type Services } from '../server/services.ts';
 import { repeatedBy, repetitionsOf } from './repetitions.ts';
 
 export const limits = {
@@ -258,8 +258,11 @@ const beginBackfill = route('POST /v1/jobs/:job/backfill', {
     'servers_too_old',
     ...writeCodes,
   ],
-  handle({ path, body: { due_times: times, at_once: atOnce, params } }, services: Reads & Pick<Services, 'writes'>) {
-    const job = findJobOrInstance(services, path.job);
+  handle(
+    { caller, path, body: { due_times: times, at_once: atOnce, params } },
+    services: Reads & Pick<Services, 'writes'>,
+  ) {
+    const job = findJobToStart(services, caller, path.job);
     if (times.length === 0) reject('due_times', 'due_times must contain at least one due time');
     if (times.length > limits.backfillDueTimes)
       reject('due_times', `due_times can contain at most ${limits.backfillDueTimes} due times`);

@@ -1,5 +1,6 @@
 import type { StringMap } from '../../../src/common/string-map.ts';
 import type { JobName, NodeName, Stamp } from '../../../src/common/units.ts';
+import { describeNames } from '../../../src/encoding/name-ranges.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import {
   matchesTags,
@@ -81,6 +82,9 @@ export function findFailedNodes(services: Pick<Services, 'cluster' | 'state'>, j
   const absent = most === UNLIMITED ? absentNodesOf(state, job, latest) : [];
   const hasRollout = job.rollout !== null || wasStopped;
   const nodes = nodesToRepeat(services, { most, hasRollout, ran: new Set([...ran, ...absent]), matching, succeeded });
+  const leftOut = most === UNLIMITED ? matching.filter((node) => !succeeded.has(node)) : [];
+  if (nodes.length === 0 && leftOut.length > 0)
+    return `has failed on no node, but its latest run didn't include ${describeNames(leftOut)}: choose these nodes, or run it on all`;
   if (nodes.length === 0) return 'has succeeded on all nodes';
   const { input, runStamp } = latest;
   const hasSeveral = most !== 1 && new Set([...ran, ...absent, ...succeeded, ...matching]).size > 1;

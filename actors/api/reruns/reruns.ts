@@ -18,6 +18,7 @@ import type { Command } from '../../../src/state/machine/commands.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { runsAfterPause } from '../../../src/state/pauses/run-after-pause.ts';
 import { findDatedStep } from '../../../src/state/reruns/dated-steps.ts';
+import { findPausedSteps } from '../../../src/state/reruns/followers.ts';
 import { rerunLimits } from '../../../src/state/reruns/limits.ts';
 import {
   type Planner,
@@ -32,7 +33,11 @@ import { isRerunActive } from '../../../src/state/reruns/reruns.ts';
 import { commandsToStart } from '../../../src/state/reruns/start-commands.ts';
 import { rerunKey } from '../../../src/state/reruns/step-keys.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
-import { describeRunAfterPause, describeRunWithoutParents } from '../../../src/state/runs/explanations/manual-runs.ts';
+import {
+  describePausedSteps,
+  describeRunAfterPause,
+  describeRunWithoutParents,
+} from '../../../src/state/runs/explanations/manual-runs.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { type Caller, local, mayAccessJob } from '../access/authentication.ts';
@@ -147,7 +152,7 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
             const shown = planJson(services, request, plan, isVisible);
             answer({
               ...shown,
-              notes: [...shown.notes, ...fresh.flatMap((job) => notesOnNewRun(services.state, job))],
+              notes: [...shown.notes, ...fresh.flatMap((job) => notesOnNewRun(services, job))],
               jobs,
             });
           }),
@@ -155,7 +160,7 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
   },
 });
 
-function notesOnNewRun(state: Services['state'], name: JobName) {
+function notesOnNewRun({ state, nowMs }: Planning, name: JobName) {
   const job = state.job(name);
   if (job === undefined) return [];
   const messages: string[] = [];
@@ -166,6 +171,8 @@ function notesOnNewRun(state: Services['state'], name: JobName) {
     );
   if (runsAfterPause(state, state.list('schedulePauses'), name)) messages.push(describeRunAfterPause(name));
   if (job.parentJob !== '') messages.push(describeRunWithoutParents(parentsOf(job), job.dependentJobs));
+  const paused = findPausedSteps(state, name, nowMs());
+  if (paused.length > 0) messages.push(describePausedSteps(paused));
   return messages.map((message) => ({ job: name, message }));
 }
 

@@ -1,5 +1,6 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { executionId, instantOfNs, type JobName, wallMsOf, wallNsOf } from '../../../src/common/units.ts';
+import { instanceNames } from '../../../src/state/jobs/instances/instance-reads.ts';
 import type { RunEntry, TimeRange } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
@@ -35,7 +36,12 @@ export function findEndedLast(
   done: (executions: readonly ExecutionRecord[]) => void,
 ): void {
   const { job = null, prefix = '' } = query;
-  const read = (jobs: readonly EndedJob[]): void => runInSlices(readJobs(state, jobs, query), after, done);
+  const withOwnInstances = ({ name, at }: EndedJob): readonly EndedJob[] =>
+    state.get('perNodeJobs', name) === undefined
+      ? [{ name, at }]
+      : instanceNames(state, name).map((one) => ({ name: one, at }));
+  const read = (jobs: readonly EndedJob[]): void =>
+    runInSlices(readJobs(state, state.hasInstances() ? jobs.flatMap(withOwnInstances) : jobs, query), after, done);
   if (job !== null) read([{ name: job, at: Number.POSITIVE_INFINITY }]);
   else if (prefix === '') runInSlices(readIndex(state, query), after, done);
   else jobIndex((index) => read(latestJobs(index, query)));

@@ -1,4 +1,11 @@
-import { type ExecutionId, type Instant, type JobName, jobName, wallNsOf } from '../../../src/common/units.ts';
+import {
+  type ExecutionId,
+  type Instant,
+  type JobName,
+  jobName,
+  type Stamp,
+  wallNsOf,
+} from '../../../src/common/units.ts';
 import {
   count,
   either,
@@ -10,11 +17,14 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
+import { instanceNames } from '../../../src/state/jobs/instances/instance-reads.ts';
+import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { RecentPage } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
+import { isEarlier } from '../../../src/state/runs/run-ledger.ts';
 import { endStates, lastAttempts } from '../../../src/state/runs/run-results.ts';
 import { stampOfRunId } from '../../../src/state/runs/runs.ts';
 import type { Caller } from '../access/authentication.ts';
@@ -83,7 +93,8 @@ const withRun = {
 const listExecutions = route('GET /v1/jobs/:job/executions', {
   id: 'listExecutionsByJob',
   tag: 'executions',
-  summary: "List the stored attempts of a job, with times in the job's time zone.",
+  summary:
+    "List the stored attempts of a job, with times in the job's time zone. With `per_node`, the latest one of each node.",
   access: 'viewer of the job',
   query: {
     ...unchecked({
@@ -108,7 +119,7 @@ const listExecutions = route('GET /v1/jobs/:job/executions', {
     const order = orders.get(query._sort ?? '');
     // The sort is stable, so executions with the same value remain in the order in which they are stored. The whole list
     // is then reversed, as in Dkron.
-    const shown = order === undefined ? [] : state.executions(job.name).filter(({ wiped }) => !wiped);
+    const shown = order === undefined ? [] : listedAttempts(state, job.name).filter(({ wiped }) => !wiped);
     const executions = shown.toSorted(order);
     if ((query._order ?? 'DESC') === 'DESC') executions.reverse();
     const limit = /^\+?[0-9]+$/.test(query.output_size_limit ?? '') ? Number(query.output_size_limit) : Infinity;
@@ -132,6 +143,16 @@ const listExecutions = route('GET /v1/jobs/:job/executions', {
     return ({ answerEach }) => answerEach(items(), executions.length);
   },
 });
+
+/** For a job with `per_node`, these are the latest attempt on each node, and all that are running. */
+function listedAttempts(state: StateReads, job: JobName): readonly ExecutionRecord[] {
+  if (state.get('perNodeJobs', job) === undefined) return state.executions(job);
+  const ofInstances = instanceNames(state, job).flatMap((name) => {
+    const running = state.openExecutions(name);
+    return running.length > 0 ? running : state.latestExecutions(name, 1);
+  });
+  return ofInstances.sort((a, b) => (isEarlier(a, b) ? -1 : 1));
+}
 
 const getExecution = route('GET /v1/jobs/:job/executions/:execution', {
   id: 'showExecutionByID',
@@ -165,8 +186,14 @@ export function storedExecution(state: StateReads, path: ExecutionPath): Executi
   if (possibleId.test(path.execution)) return state.execution(job, path.execution as ExecutionId);
   const runStamp = stampOfRunId(path.execution);
   if (runStamp === null) return undefined;
-  const last = lastAttempts(state.run({ job, runStamp })?.executions ?? []);
+  const last = lastAttempts(state.run({ job: ownerOfRun(state, job, runStamp), runStamp })?.executions ?? []);
   return last.length === 1 ? last[0] : undefined;
+}
+
+/** The ID of a run shows to which instance of a job with `per_node` it belongs. */
+function ownerOfRun(state: StateReads, job: JobName, runStamp: Stamp): JobName {
+  const owner = state.get('perNodeJobs', job) === undefined ? undefined : state.jobOfRun(runStamp);
+  return owner != null && jobOfInstance(owner) === job ? owner : job;
 }
 
 /** Returns the execution that a request names. If it doesn't exist, the request is refused. */
@@ -189,7 +216,9 @@ const stoppedSchema = either(executionSchema, waitingExecutionSchema);
 function findWaitingRun(state: StateReads, path: ExecutionPath): UnplacedWork | undefined {
   const runStamp = possibleId.test(path.execution) ? null : stampOfRunId(path.execution);
   if (runStamp === null || !isJobOrInstanceName(path.job)) return undefined;
-  const waiting = state.waitingWork(jobName(path.job)).filter((work) => work.runStamp === runStamp);
+  const waiting = state
+    .waitingWork(ownerOfRun(state, jobName(path.job), runStamp))
+    .filter((work) => work.runStamp === runStamp);
   return (
     waiting.find(({ reason }) => isFirstAttempt(reason)) ??
     (storedExecution(state, path) === undefined ? waiting[0] : undefined)

@@ -52,7 +52,7 @@ import { page } from '../server/query.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import type { QueryValues, Reply } from '../server/route.ts';
 import { propose, route } from '../server/route.ts';
-import { findJobOrInstance, type Services } from '../server/services.ts';
+import { findJobOrInstance, findJobToStart, type Services } from '../server/services.ts';
 import { explainedJson, perhapsExplained } from './launch-schemas.ts';
 import { givenParams, inputOf, readRunKey } from './run-input.ts';
 
@@ -152,7 +152,7 @@ const planRun = route('POST /v1/jobs/:job/planned-runs', {
   answers: { 201: ['The planned run.', plannedRun] },
   errors: ['job_not_found', 'job_disabled', 'job_is_heartbeat', 'limit_reached', 'servers_too_old', ...writeCodes],
   handle({ path, body: { at, params }, caller, call }, services: Reads & Pick<Services, 'nowMs' | 'uuid' | 'writes'>) {
-    const job = findJobOrInstance(services, path.job);
+    const job = findJobToStart(services, caller, path.job);
     const key = readRunKey(call);
     checkKey(key, 'the Idempotency-Key');
     const input = inputOf(params) ?? null;
@@ -195,7 +195,7 @@ const setPlannedRun = route('PUT /v1/jobs/:job/planned-runs/:run', {
     ...writeCodes,
   ],
   handle({ path, query, body: { at, params }, caller }, services: Reads & Pick<Services, 'nowMs' | 'writes'>) {
-    const job = findJobOrInstance(services, path.job);
+    const job = findJobToStart(services, caller, path.job);
     const creates = query.create === true;
     if (creates && !isRunKey(path.run))
       refuse('run_invalid', 'the id of a planned run must consist of 1 to 255 printable ASCII characters');

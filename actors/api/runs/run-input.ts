@@ -1,5 +1,6 @@
 import type { StringMap } from '../../../src/common/string-map.ts';
 import {
+  listOf,
   named,
   objectOf,
   optional,
@@ -48,6 +49,10 @@ export const runInput = named(
     node: optional({
       ...override,
       description: "Node for the run, instead of the job's `tags`; requires the role operator.",
+    }),
+    nodes: optional({
+      ...listOf(text),
+      description: 'Only with `per_node`: the nodes that run the job; requires the role operator.',
     }),
   }),
 );

@@ -1,6 +1,7 @@
 import { runToCompletion } from '../../../src/common/time-slices.ts';
 import { compareInstants, type JobName, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
+import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import {
   inOrder,
@@ -63,6 +64,7 @@ export class ActiveWork {
   /** The running executions of one job, or of all jobs. */
   executions(job: JobName | null, done: (executions: readonly ExecutionRecord[]) => void): void {
     if (job === null) this.#running.get(({ executions }) => done(executions));
+    else if (this.#isPerNode(job)) this.#running.get(({ executions }) => done(ofInstances(executions, job)));
     else done(latestFirst(this.#sources.state.openExecutions(job)));
   }
 
@@ -72,6 +74,7 @@ export class ActiveWork {
    */
   waiting(job: JobName | null, done: (work: readonly UnplacedWork[]) => void): void {
     if (job === null) this.#waiting.get(done);
+    else if (this.#isPerNode(job)) this.#waiting.get((work) => done(ofInstances(work, job)));
     else done(inOrder(this.#sources.state.waitingWork(job)));
   }
 
@@ -89,9 +92,17 @@ export class ActiveWork {
    */
   held(job: JobName | null, done: (launches: readonly HeldRun[]) => void): void {
     if (job === null) this.#held.get(done);
+    else if (this.#isPerNode(job)) this.#held.get((runs) => done(ofInstances(runs, job)));
     else done(runToCompletion(readHeldRuns(this.#sources, job)));
   }
+
+  #isPerNode(job: JobName): boolean {
+    return this.#sources.state.get('perNodeJobs', job) !== undefined;
+  }
 }
+
+const ofInstances = <One extends { readonly job: JobName }>(all: readonly One[], job: JobName): readonly One[] =>
+  all.filter((one) => jobOfInstance(one.job) === job);
 
 /**
  * `due`: how often a delayed job has been due. `launches`: how many of these runs would still be started if the job

@@ -1,13 +1,17 @@
 import { findNearest } from '../../../src/common/nearest-word.ts';
-import { nodeName, type Stamp } from '../../../src/common/units.ts';
+import { type NodeName, nodeName, type Stamp, wallNsOf } from '../../../src/common/units.ts';
 import { isJsonObject, type JsonObject } from '../../../src/encoding/json-object.ts';
-import { flag, readJson, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import { flag, listOf, readJson, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor } from '../../../src/state/access/sessions.ts';
 import { configKeys } from '../../../src/state/jobs/executor-keys.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { cordonText, liveTags, noNodeReason } from '../../../src/state/nodes/live-tags.ts';
 import { neededTags } from '../../../src/state/nodes/targets.ts';
+import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
+import { rowKey } from '../../../src/state/runs/node-rows/records.ts';
+import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
+import { because } from '../../../src/state/runs/reasons.ts';
 import type { RunInput } from '../../../src/state/runs/records.ts';
 import type { Caller } from '../access/authentication.ts';
 import { jobSchema } from '../jobs/job-schemas.ts';
@@ -20,7 +24,7 @@ import type { Header } from '../server/http.ts';
 import type { Failure } from '../server/outcomes.ts';
 import { Refusal, refuse, reject } from '../server/refusals.ts';
 import { type Input, type QueryValues, type Reply, type Responder, route } from '../server/route.ts';
-import { findJobOrInstance, type Services, shownJob } from '../server/services.ts';
+import { findJobToStart, type Services, shownJob } from '../server/services.ts';
 import type { ManualRunRequest } from '../server/writes.ts';
 import {
   type RunReads,
@@ -33,7 +37,7 @@ import {
 } from './run-details.ts';
 import { checkInput, readRunKey, runInput } from './run-input.ts';
 
-type Running = Pick<Services, 'state' | 'writes' | 'cluster' | 'secrets'>;
+type Running = Pick<Services, 'state' | 'writes' | 'cluster' | 'secrets' | 'nowMs'>;
 
 const startCodes = [
   'job_not_found',
@@ -54,6 +58,10 @@ const running = {
       jobSchema,
       {
         ...location,
+        'Carillon-Rerun': {
+          description: 'Only with `per_node`, instead of the run: the ID of the rerun with a step for each node.',
+          schema: text,
+        },
         'Carillon-Launch': { description: 'Id of the run, which is the `group` of its attempts.', schema: text },
       },
     ],
@@ -89,11 +97,54 @@ const runJob = {
   ...givenInput,
   summary: 'Run a job now.',
   handle(input: RunningInput, services: Running) {
-    const job = findJobOrInstance(services, input.path.job);
+    const job = findJobToStart(services, input.caller, input.path.job);
     const { wish, unknownKeys } = readWish(input.call, services, job);
+    const nodes = readNodes(input.call, job);
+    if (job.perNode === true) return runEachNode(input, services, job, { ...wish, ...(nodes && { nodes }) });
     return showJob(input, services, job, wish, unknownKeys);
   },
 } as const;
+
+/** Returns the nodes that a request has chosen for a job with `per_node`. Undefined for all. */
+function readNodes({ caller, request: { body } }: Call, job: JobRecord): readonly NodeName[] | undefined {
+  const given = jsonBody(body)?.nodes ?? null;
+  if (given === null) return undefined;
+  if (job.perNode !== true) reject('nodes', 'nodes requires per_node: use node to run the job on one node');
+  if (!hasRoleFor(caller, 'operator', job.name))
+    refuse('not_allowed', 'choosing the nodes of a run requires the role operator');
+  return readJson(listOf(text), given, 'nodes').map(nodeName);
+}
+
+/** Starts the instances of a job with `per_node`, and responds with the job. */
+function runEachNode({ query, call }: RunningInput, services: Running, job: JobRecord, { nodes, input, key }: Wish) {
+  if (query.wait === true)
+    refuse(
+      'run_invalid',
+      `job ${job.name} has a run on each node: wait for the rerun in the header Carillon-Rerun, or run ${job.name}@NODE`,
+    );
+  const { node, ...shared } = input ?? { params: {} };
+  const chosen = node === undefined ? nodes : [node];
+  const unknown = chosen?.find((name) => services.state.get('nodeRows', rowKey(job.name, name)) === undefined);
+  if (unknown !== undefined)
+    reject('nodes', `the node ${JSON.stringify(unknown)} doesn't match the tags of job ${job.name}`);
+  const given = {
+    ...(chosen && { nodes: chosen }),
+    ...(input && { input: shared }),
+    ...(key !== undefined && { key }),
+  };
+  const command = { type: 'runInstances', name: job.name, nowNs: wallNsOf(services.nowMs()), ...given } as const;
+  return ({ whenDone }: Responder<never>): void =>
+    services.writes.submit(
+      command,
+      whenDone(
+        (result) => () =>
+          call.json(200, shownJob(services, job), [
+            ['Location', call.request.target],
+            ['Carillon-Rerun', result.type === 'launched' ? String(result.runStamp) : ''],
+          ]),
+      ),
+    );
+}
 
 type Wish = Omit<ManualRunRequest, 'name' | 'tags'>;
 
@@ -147,8 +198,9 @@ const runToEnd = route('POST /v1/jobs/:job/runs', {
   query: { wait: waitParameter },
   answers: { 200: ['The run.', runWithOutput] },
   errors: [...startCodes, runNotFound, ...writeCodes],
-  handle({ path, call }, services: Running & RunReads) {
-    const job = findJobOrInstance(services, path.job);
+  handle({ path, call, caller }, services: Running & RunReads) {
+    const job = findJobToStart(services, caller, path.job);
+    if (job.perNode === true) refuse('run_invalid', reasonText(because('job_is_per_node', job.name)));
     const { wish } = readWish(call, services, job);
     const waitMs = readWaitMs(call.query);
     return startRun<ValueOf<typeof runWithOutput>>(call, services, job, wish, waitMs === null, (runStamp) =>
@@ -165,7 +217,14 @@ const runOnFailedNodes = route('POST /v1/jobs/:job/run-failed', {
   id: 'runOnFailedNodes',
   summary: 'Run a job again on the nodes where its latest run has not succeeded.',
   handle(input, services: Running) {
-    const job = findJobOrInstance(services, input.path.job);
+    const job = findJobToStart(services, input.caller, input.path.job);
+    if (job.perNode === true) {
+      const nodes = rowsOf(services.state, job.name).flatMap(({ node, failuresInRow }) =>
+        failuresInRow > 0 ? node : [],
+      );
+      if (nodes.length === 0) refuse('run_invalid', `job ${job.name} is failing on no node`);
+      return runEachNode(input, services, job, { nodes });
+    }
     const found = findFailedNodes(services, job);
     if (typeof found === 'string') return refuse('run_invalid', `job ${job.name} ${found}`);
     const { runStamp: _, hasSeveral: __, ...rerun } = found;
@@ -217,7 +276,7 @@ function readInput({ caller, request: { body } }: Call, { cluster, state }: Runn
   const json = jsonBody(body);
   const keys = Object.keys(json ?? {});
   if (keys.includes('at')) reject('at', startsNow);
-  const unknownKeys = keys.filter((key) => !inputKeys.includes(key));
+  const unknownKeys = keys.filter((key) => !inputKeys.includes(key) && !(key === 'nodes' && job.perNode === true));
   if (job.params === null && unknownKeys.length === keys.length)
     return { input: undefined, unknownKeys: unknownKeys.slice(0, MAX_WARNINGS) };
   if (body.length > 0 && json === null) reject('', 'the body must be a JSON object, such as {"params":{}}');

@@ -2,6 +2,7 @@ import { type ExecutionId, type Instant, type JobName, jobName, type NodeName } 
 import type { CalendarReader } from '../../../src/importers/calendars/calendar-reader.ts';
 import type { MetricsSource } from '../../../src/runtime/counters.ts';
 import type { SecretKeys } from '../../../src/security/secret-keys.ts';
+import { hasRoleFor, type Permissions } from '../../../src/state/access/sessions.ts';
 import { jobJson } from '../../../src/state/jobs/definition/job-json.ts';
 import { isJobOrInstanceName, type JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import { isInstanceName, jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
@@ -203,4 +204,12 @@ export function computeNextRun(
   const now = nowMs();
   const stored = /@every|@after/.test(job.schedule) ? state.job(job.name) : undefined;
   return rules.next(job, stored?.schedule === job.schedule ? stored.anchorMs : now, now);
+}
+
+/** Like `findJobOrInstance`. Whoever starts an instance chooses a node, which a runner must not do. */
+export function findJobToStart(services: Pick<Services, 'state'>, caller: Permissions | null, name: string): JobRecord {
+  const job = findJobOrInstance(services, name);
+  if (isInstanceName(name) && !hasRoleFor(caller, 'operator', name))
+    refuse('not_allowed', 'starting a job on a chosen node requires the role operator');
+  return job;
 }

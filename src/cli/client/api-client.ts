@@ -370,6 +370,8 @@ export interface ApiAnswer<Body = unknown> {
   readonly error: string;
   /** Value of `Carillon-Launch`, which identifies the launch that the request has started. Empty if there is none. */
   readonly launch: string;
+  /** Value of `Carillon-Rerun`, which a job with `per_node` has instead. */
+  readonly rerun: string;
   /** Value of the header `Carillon-No-Leader-Since`. Empty if there is a leader. */
   readonly leaderlessSince: string;
   /** Whether the client's token had no effect, because it is invalid, and the server requires none. */
@@ -530,6 +532,7 @@ async function readWhole<Body>({ statusCode, headers, body }: Dispatcher.Respons
     text: await body.text(),
     error: header('carillon-error'),
     launch: header('carillon-launch'),
+    rerun: header('carillon-rerun'),
     leaderlessSince: header('carillon-no-leader-since'),
     isTokenIgnored: header('carillon-token-ignored') === 'true',
     total: Number(header('x-total-count')) || 0,

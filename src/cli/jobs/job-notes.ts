@@ -1,3 +1,4 @@
+import { oncePerKey } from '../../common/caches.ts';
 import type { StringMap } from '../../common/string-map.ts';
 import { wallMs } from '../../common/units.ts';
 import { isJsonObject, type JsonObject, memberOf, numberOf, textOf } from '../../encoding/json-object.ts';
@@ -19,13 +20,14 @@ import {
   type WarningContext,
   warningsAbout,
 } from '../../state/jobs/definition/job-warnings.ts';
+import { chainNotes } from '../../state/jobs/definition/join-notes.ts';
 import { ScheduleRules } from '../../state/jobs/definition/schedule-rules.ts';
 import { executorNames, processorNames } from '../../state/jobs/executors.ts';
 import type { SubmittedJob } from '../../state/jobs/records.ts';
 import { inShortSpelling } from '../../state/jobs/spelling/short-keys.ts';
 import { tagsWithName } from '../../state/nodes/targets.ts';
 import { isMailbox } from '../../state/notifications/recipients.ts';
-import { awaitsAll, getParentWaitMs } from '../../state/runs/chains/after.ts';
+import { awaitsAll, getParentWaitMs, parentsOf } from '../../state/runs/chains/after.ts';
 import { neverMeet } from '../../state/runs/chains/closest-due-times.ts';
 import { shownFailure } from '../../state/runs/explanations/shown-failure.ts';
 import { findReferencedSecrets } from '../../state/secrets/stored-secrets.ts';
@@ -148,7 +150,10 @@ export async function warningsOf(
   };
   const aboutMail = await mailNote(client, mailed, { hasMailServer, isCluster: (nodes ?? []).length > 1 });
   const aboutWebhooks = (await missingSecretLines(client, planned)).map((line) => `Warning: ${line}\n`).join('');
-  const aboutChains = joinWarnings(submitted, stored, context) + chainNote(submitted, stored, context);
+  const aboutChains =
+    joinWarnings(submitted, stored, context) +
+    chainNote(submitted, stored, context) +
+    stepNotes(submitted, stored, context);
   return aboutMail + aboutWebhooks + warningLines(read, submitted, context, shortJobs) + aboutChains;
 }
 
@@ -176,6 +181,33 @@ function joinWarnings(
     return `${working.has(name) ? 'Note' : 'Warning'}: job ${visible(name)}: its parents ${which} are never due within ${after?.within} of each other, so it only runs if one of them ends late. Raise after.within\n`;
   });
   return lines.join('');
+}
+
+/** Notes that only matter once, such as the pair of a join, are left out for jobs that don't change in that respect. */
+function stepNotes(jobs: readonly SubmittedJob[], stored: readonly JsonObject[], context: WarningContext): string {
+  const storedJson = new Map(stored.map((job) => [textOf(job, 'name'), job]));
+  const storedJob = oncePerKey((name: string) => readJobs([storedJson.get(name) ?? []].flat())[0]?.job ?? null);
+  const filed = new Map<string, SubmittedJob>(jobs.map((job) => [job.name, job]));
+  const { rules, nowMs } = context;
+  const chains = {
+    job: (name: string) => filed.get(name) ?? storedJob(name) ?? undefined,
+    rules,
+    nowMs,
+    untagged: context.untagged?.() ?? 'all',
+  };
+  const linksOf = (job: SubmittedJob | null): string =>
+    JSON.stringify(job && [parentsOf(job), job.after?.offsets ?? null, job.placement]);
+  const lines = jobs.flatMap((job) => {
+    const isNew =
+      !storedJson.has(job.name) || (firstParentOf(job) !== '' && linksOf(storedJob(job.name)) !== linksOf(job));
+    const isFleet = (context.nodes ?? []).length > 1;
+    const notes = isFleet || firstParentOf(job) !== '' ? chainNotes(job, isNew, { ...chains, isFleet }) : [];
+    return notes.map(
+      ({ isWarning, text }) => `${isWarning ? 'Warning' : 'Note'}: job ${visible(`${job.name}: ${text}`)}\n`,
+    );
+  });
+  const more = lines.length > maxWarnings ? `Note: and ${lines.length - maxWarnings} more notes like these\n` : '';
+  return lines.slice(0, maxWarnings).join('') + more;
 }
 
 /** Returns a note about the children that may not find the files that their parents have written. */

@@ -24,6 +24,7 @@ import {
 import { CliError, type CliHost } from '../program/types.ts';
 import { addBackfillCommand } from '../reruns/backfill.ts';
 import { addDismissCommand } from '../reruns/dismiss.ts';
+import { addDoneCommand } from '../reruns/done.ts';
 import { addRerunCommand } from '../reruns/rerun.ts';
 import { idOf, jobPath } from '../runs/execution-requests.ts';
 import { addPlannedCommand, plannedRunWarnings } from '../runs/planned-runs.ts';
@@ -117,6 +118,7 @@ export function addJobsCommand(program: Command, host: CliHost): void {
   addSkipCommand(jobs, host);
   addBackfillCommand(jobs, host);
   addRerunCommand(jobs, host);
+  addDoneCommand(jobs, host);
   addDismissCommand(jobs, host);
   addApiOptions(
     jobs

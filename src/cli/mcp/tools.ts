@@ -166,7 +166,7 @@ export const assistantTools: readonly AssistantTool[] = [
     async call(client, { job, params }) {
       const body = JSON.stringify(params === undefined ? {} : { params });
       const answer = await client.ask({ method: 'POST', path: jobPath(job, '/run'), body, about: `job ${job}` });
-      return JSON.stringify({ launch: answer.launch });
+      return JSON.stringify(answer.rerun === '' ? { launch: answer.launch } : { rerun: answer.rerun });
     },
   }),
   tool({

@@ -1,9 +1,13 @@
 import type { Command } from 'commander';
+import { describeNames } from '../../encoding/name-ranges.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import { objectIn, withApi } from '../client/api-client.ts';
+import { objectIn, refusalOf, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
+import { CliError } from '../program/types.ts';
 import { shownTime } from '../show/table.ts';
+import { quantity } from '../show/words.ts';
+import { type NodeTagOptions, type NodeTags, nodesWithTags, nodeTagOption } from './node-tags.ts';
 import { readStrandedText } from './node-work.ts';
 
 /** Commands for the maintenance of a node that remains in the cluster. */
@@ -21,12 +25,46 @@ export function addCordonCommands(program: Command, host: CliHost): void {
       host.output.out(json ? `${answer.text}\n` : `${text}\n`);
       if (method === 'POST') host.output.error(await readStrandedText(client, node));
     });
-  addApiOptions(program.command('cordon <node>'))
+  const act = (method: 'POST' | 'DELETE') => (node: string | undefined, options: CordonOptions) => {
+    const { nodeTag } = options;
+    if (node !== undefined && nodeTag === undefined) return ask(method, node, options);
+    if (node === undefined && nodeTag !== undefined) return askEach(method, nodeTag, options, host);
+    throw new CliError('name either a node, or several with --node-tag');
+  };
+  addApiOptions(program.command('cordon [node]'))
     .description('Start no new jobs on a node. Its running jobs continue, and it stays in the cluster')
-    .usage('<node> [options]')
-    .action((node: string, options: ApiOptions) => ask('POST', node, options));
-  addApiOptions(program.command('uncordon <node>'))
+    .usage('[node] [options]')
+    .option(...nodeTagOption('Instead of one node:'))
+    .action(act('POST'));
+  addApiOptions(program.command('uncordon [node]'))
     .description('Start new jobs on a cordoned node again')
-    .usage('<node> [options]')
-    .action((node: string, options: ApiOptions) => ask('DELETE', node, options));
+    .usage('[node] [options]')
+    .option(...nodeTagOption('Instead of one node:'))
+    .action(act('DELETE'));
+}
+
+type CordonOptions = ApiOptions & NodeTagOptions;
+
+/** A node that is refused doesn't keep the others from being changed. */
+async function askEach(
+  method: 'POST' | 'DELETE',
+  tags: NodeTags,
+  { api, json }: ApiOptions,
+  host: CliHost,
+): Promise<void> {
+  await withApi(api, host, async (client) => {
+    const [changed, refusals]: [string[], CliError[]] = [[], []];
+    for (const { Name: node } of await nodesWithTags(client, tags)) {
+      const about = `the node ${visible(node)}`;
+      const answer = await client.send({ method, path: `v1/members/${encodeURIComponent(node)}/cordon`, about });
+      if (answer.status < 300) changed.push(node);
+      else refusals.push(refusalOf(answer, about));
+    }
+    const effect = method === 'POST' ? 'Cordoned' : 'Uncordoned';
+    if (json) host.output.out(`${JSON.stringify(changed)}\n`);
+    else if (changed.length > 0)
+      host.output.out(`${effect} ${quantity(changed.length, 'node')}: ${visible(describeNames(changed))}\n`);
+    for (const { message } of refusals.slice(1)) host.output.error(`${message}\n`);
+    if (refusals[0] !== undefined) throw refusals[0];
+  });
 }

@@ -20,6 +20,7 @@ import { CliError, type CliHost } from '../program/types.ts';
 import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
 import { quantity } from '../show/words.ts';
+import { hasTags, type NodeTagOptions, nodeTagOption } from './node-tags.ts';
 import { readInterruptedText, readStrandedText, showNode } from './node-work.ts';
 import { addOutboundCommands, revoke } from './outbound-agents.ts';
 
@@ -39,6 +40,7 @@ export function addMembersCommand(program: Command, host: CliHost): void {
       .command('members')
       .description('List the nodes of the cluster and their status')
       .usage('[command] [options]')
+      .option(...nodeTagOption('Only list'))
       .option(
         '--untagged-jobs <rule>',
         'Set whether jobs without tags run on `all` nodes or on `one`, then list the nodes',
@@ -118,7 +120,7 @@ async function removeNodeOrToken(name: string, options: ApiOptions, host: CliHos
   else await listMembers({ ...options, remove: name }, host);
 }
 
-interface MembersOptions extends ApiOptions {
+interface MembersOptions extends ApiOptions, NodeTagOptions {
   readonly untaggedJobs?: string;
   readonly clockChange?: string;
   readonly catchupWindow?: string;
@@ -148,9 +150,11 @@ async function listMembers(options: MembersOptions, host: CliHost): Promise<void
       await client.ask({ method: 'PUT', ...settings, body: JSON.stringify({ catchup_window: catchupWindow }) });
     const answer = await client.ask({ method: 'GET', path: 'v1/members', about: 'the members' });
     // An outbound agent is listed until its connection has closed.
-    const members = objectsIn(answer).filter(({ Name }) => Name !== remove);
+    const members = objectsIn(answer).filter(
+      (one) => one.Name !== remove && hasTags(one, Object.fromEntries(options.nodeTag ?? [])),
+    );
     if (json) {
-      host.output.out(`${answer.text}\n`);
+      host.output.out(`${options.nodeTag === undefined ? answer.text : JSON.stringify(members)}\n`);
       return;
     }
     const leader = await client.send({ method: 'GET', path: 'v1/leader', about: 'the leader' });
@@ -158,7 +162,7 @@ async function listMembers(options: MembersOptions, host: CliHost): Promise<void
     const time = await timeFormatFor(client);
     const rows = members.map((member) => memberRow(member, leaderName, time));
     host.output.out(renderTable(columns, rows, painter(host)));
-    host.output.out(summaryOf(members) + members.map(copyWarning).join(''));
+    host.output.out(summaryOf(members) + versionsOf(members) + members.map(copyWarning).join(''));
     for (const { node, reason } of (await refusingNodes(client)) ?? []) {
       const why = `${node} receives no jobs, because it belongs to another cluster`;
       const advice =
@@ -249,6 +253,19 @@ function summaryOf(members: readonly Listed<'GET /v1/members'>[]): string {
     return names.length === 0 ? [] : `${names.length} ${status}${listed}`;
   });
   return `\n${members.length} nodes: ${visible(parts.join(', '))}\n`;
+}
+
+/** During an upgrade, this shows how many nodes are left. */
+function versionsOf(members: readonly Listed<'GET /v1/members'>[]): string {
+  const counts = new Map<string, number>();
+  for (const { Tags, statusText } of members) {
+    const version = isJsonObject(Tags) && statusText !== 'left' ? textOf(Tags, 'version') : '';
+    if (version !== '') counts.set(version, (counts.get(version) ?? 0) + 1);
+  }
+  const parts = [...counts]
+    .sort((a, b) => b[1] - a[1])
+    .map(([version, count]) => `${version} on ${quantity(count, 'node')}`);
+  return parts.length < 2 ? '' : `\nVersions: ${visible(parts.join(', '))}\n`;
 }
 
 function copyWarning({ Name, Tags }: Listed<'GET /v1/members'>): string {

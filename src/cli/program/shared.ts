@@ -86,7 +86,7 @@ export const selectorTexts = ['--selector <key=value>', 'Only jobs with this met
 export const collect = (text: string, before: readonly string[] = []): readonly string[] => [...before, text];
 
 /** Collects the values of an option `key=value` that can be repeated. */
-const pairsOf =
+export const pairsOf =
   (option: string) =>
   (text: string, before: ReadonlyMap<string, string> = new Map()): ReadonlyMap<string, string> => {
     const separator = text.indexOf('=');

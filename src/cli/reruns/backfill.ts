@@ -8,6 +8,7 @@ import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
 import { jobPath, nestedText } from '../runs/execution-requests.ts';
 import { addParam, paramTexts } from '../runs/params.ts';
+import { readHealth, warnOfPausedSteps } from '../runs/run-warnings.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import { quantity } from '../show/words.ts';
 
@@ -93,6 +94,7 @@ async function listOrRun(client: ApiClient, name: string, options: BackfillOptio
       `Incomplete: left out ${quantity(uncertain, 'run')} that may have succeeded, because the results are no longer stored. To include such runs, use --all\n`,
     );
   if (uncertain > 0 && times.length === 0) return;
+  if (times.length > 0) warnOfPausedSteps(await readHealth(client, name), host);
   if (known.length === 0) host.output.error(`${visible(name)} was not scheduled to run in this period\n`);
   else if (times.length === 0)
     host.output.error(

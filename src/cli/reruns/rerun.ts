@@ -17,6 +17,7 @@ import { singleRows } from '../show/groups.ts';
 import { type Column, Progress, painter, renderTable, shownTime } from '../show/table.ts';
 import { remainingText } from '../show/words.ts';
 import { onlyOption, readChosenRun, selectionOf } from './chosen-run.ts';
+import { dateHelp } from './done.ts';
 import { showPlan } from './show-plan.ts';
 
 interface RerunOptions extends ApiOptions, SelectorOptions {
@@ -29,6 +30,7 @@ interface RerunOptions extends ApiOptions, SelectorOptions {
   readonly problem?: string;
   readonly latest?: true;
   readonly only?: string;
+  readonly for?: string;
   /** Value of `--run [plan]`: the ID of a plan, or true if the option has no value. */
   readonly run?: string | true;
   readonly atOnce: string;
@@ -56,6 +58,10 @@ export function addRerunCommand(jobs: Command, host: CliHost): void {
     .option('--job <name>', 'Only this job; can be repeated', (name, names: readonly string[] = []) => [...names, name])
     .option(...onlyOption)
     .option(
+      '--for <date>',
+      `With --job: repeat its step of this date, even a successful one, and all later steps. ${dateHelp}`,
+    )
+    .option(
       '--state <states>',
       'Results of the runs to repeat: failed, lost, missed, skipped (default: failed,lost,missed)',
     )
@@ -78,7 +84,10 @@ export function addRerunCommand(jobs: Command, host: CliHost): void {
 async function runRerun(id: string | undefined, options: RerunOptions, host: CliHost): Promise<void> {
   await withApi(options.api, host, async (client) => {
     if (options.stop) await stopRerun(client, id, options, host);
-    else if ((options.from ?? options.notDone ?? options.problem ?? options.latest ?? options.only) !== undefined)
+    else if (
+      (options.from ?? options.notDone ?? options.problem ?? options.latest ?? options.only ?? options.for) !==
+      undefined
+    )
       await planOrRun(client, options, host);
     else if (id === undefined) await listReruns(client, options, host);
     else if (options.wait) await awaitRerun(client, id, options.json, host);
@@ -100,6 +109,16 @@ type Step = Answer<'GET /v1/reruns/{rerun}'>['steps'][number];
 
 async function readSelection(client: ApiClient, options: RerunOptions): Promise<object> {
   const { from, to, state, skipRecovered, only } = options;
+  if (options.for !== undefined) {
+    const [job = '', ...others] = options.job ?? [];
+    if (
+      job === '' ||
+      others.length > 0 ||
+      (from ?? to ?? only ?? state ?? options.notDone ?? options.problem) !== undefined
+    )
+      throw new CliError('jobs rerun: --for requires one --job, and no other selection');
+    return { step: { job, for: options.for } };
+  }
   if (only !== undefined) {
     const [job = '', ...others] = options.job ?? [];
     if (only === '' || job === '' || others.length > 0 || (from ?? to) !== undefined)
@@ -192,7 +211,7 @@ const pollMs = 1_000;
 const ends = ['succeeded', 'failed', 'cancelled'] as const;
 
 /** Shows the progress until the rerun has ended. Ctrl-C ends only this command, and the rerun continues. */
-async function awaitRerun(client: ApiClient, id: string, json: true | undefined, host: CliHost): Promise<void> {
+export async function awaitRerun(client: ApiClient, id: string, json: true | undefined, host: CliHost): Promise<void> {
   const doneIn = (rerun: Rerun): number => ends.reduce((sum, key) => sum + numberOf(rerun, key), 0);
   let answer = await readRerun(client, id, 'none');
   const progress = new Progress(host, 'Repeating runs', numberOf(objectIn(answer), 'total'));

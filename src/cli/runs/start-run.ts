@@ -1,21 +1,18 @@
 import type { Command } from 'commander';
 import { stamp } from '../../common/units.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { describeNames } from '../../encoding/name-ranges.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import {
-  describeRunAfterPause,
-  describeRunWithoutParents,
-  describeUndoneDueRun,
-} from '../../state/runs/explanations/manual-runs.ts';
 import { endWords } from '../../state/runs/explanations/repetition.ts';
 import type { RunResult } from '../../state/runs/records.ts';
 import { runId } from '../../state/runs/runs.ts';
 import type { Answer } from '../client/answer-types.ts';
-import { type ApiAnswer, type ApiClient, listOf, objectIn, objectsOf, withApi } from '../client/api-client.ts';
-import { timeFormatFor } from '../client/time-zones.ts';
+import { type ApiAnswer, type ApiClient, objectIn, objectsOf, refusalOf, withApi } from '../client/api-client.ts';
+import { hasTags, type NodeTagOptions, type NodeTags, nodesWithTags, nodeTagOption } from '../nodes/node-tags.ts';
 import { followRun } from '../outputs/output-follower.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import { awaitRerun } from '../reruns/rerun.ts';
 import {
   executionPath,
   executionsOf,
@@ -27,8 +24,9 @@ import {
 } from './execution-requests.ts';
 import { addParam, paramTexts } from './params.ts';
 import { planRun } from './planned-runs.ts';
+import { confirmRun, type JobWithHealth, readHealth } from './run-warnings.ts';
 
-interface RunOptions extends ApiOptions {
+interface RunOptions extends ApiOptions, NodeTagOptions {
   readonly wait?: true;
   readonly follow?: true;
   readonly detach?: true;
@@ -39,6 +37,7 @@ interface RunOptions extends ApiOptions {
   readonly node?: string;
   readonly failedNodes?: true;
   readonly at?: string;
+  readonly yes?: true;
 }
 
 /** `carillon run` shows the output of the run by default, and `carillon jobs run` only with `--follow`. */
@@ -57,7 +56,9 @@ export function addRunCommand(parent: Command, host: CliHost): void {
     .option('--command <text>', "Command for this run instead of the job's command")
     .option('--env <text>', "Environment for this run instead of the job's env, written as KEY=value,KEY2=value2")
     .option('--node <name>', "Run the job on this node, regardless of the job's tags")
+    .option(...nodeTagOption("Among the job's nodes, only run it on"))
     .option('--failed-nodes', 'Run the job again on the nodes where its latest run has not succeeded')
+    .option('--yes', "Don't ask if the job is running, or if it is a step of a chain with a night that is not done")
     .option('--wait', 'Wait until the job ends, including retries. The exit code is 5 if it fails');
   if (follows) run.option('-d, --detach', 'Only start the job').option('-f, --follow', 'Show the output (default)');
   else run.option('-f, --follow', 'Show the output until the job ends. The exit code is 5 if it fails');
@@ -93,44 +94,10 @@ async function inputOfExecution(client: ApiClient, name: string, id: string, hos
   return isJsonObject(input) ? input : {};
 }
 
-/** If the job can't be read, the request that starts it reports why. */
-async function warnOfAdditionalRun(client: ApiClient, name: string, options: RunOptions, host: CliHost): Promise<void> {
-  const answer = await client.send({
-    method: 'GET',
-    path: jobPath(name, '?health=true'),
-    about: `job ${visible(name)}`,
-  });
-  if (answer.status !== 200) return;
-  const job = objectIn(answer);
-  if (job.runs_after_pause === true) host.output.error(`Warning: ${describeRunAfterPause(visible(job.name))}\n`);
-  warnOfParents(job, options, host);
-  const settlesDueRun = options.failedNodes === true || job.latest_only === true;
-  if (job.undone_due_time === undefined || settlesDueRun) return;
-  const time = await timeFormatFor(client, name);
-  const warning = describeUndoneDueRun(time(job.undone_due_time));
-  const selection = `--job ${job.name} --only ${time(job.undone_due_time)}`;
-  const advice = `Only 'carillon jobs rerun ${selection}' repeats it. If this additional run does its work, remove it from the list: carillon jobs dismiss ${selection}`;
-  host.output.error(`Warning: ${warning}. ${visible(advice)}\n`);
-}
-
-function warnOfParents(job: Answer<'GET /v1/jobs/{job}'>, { command, env }: RunOptions, host: CliHost): void {
-  const parent = textOf(job, 'parent_job');
-  if (parent === '') return;
-  const children = listOf(job, 'dependent_jobs');
-  const isTrial = (command ?? env) !== undefined;
-  if (isTrial && children.length > 0)
-    host.output.error(`Warning: a run with --command or --env doesn't start ${visible(children.join(' and '))}\n`);
-  const warning = describeRunWithoutParents(job.after?.jobs ?? [parent], isTrial ? null : children);
-  const advice =
-    job.runs_after_pause === true
-      ? `To start the waiting run with these values: carillon jobs rerun --job ${job.name} --state skipped --from TIME`
-      : `To repeat a failed run with these values: carillon jobs rerun --not-done --job ${job.name}`;
-  host.output.error(`Warning: ${visible(warning)}. ${visible(advice)}\n`);
-}
-
 async function runJob(name: string, options: RunOptions, host: CliHost): Promise<void> {
   const { api, json, wait, follow, detach, failedNodes, at } = options;
-  const shown = visible(name);
+  if (options.nodeTag !== undefined && (options.node ?? failedNodes ?? at) !== undefined)
+    throw new CliError("--node-tag can't be combined with --node, --failed-nodes or --at");
   const [waits] = [follow && '--follow', wait && '--wait'].filter((flag) => typeof flag === 'string');
   const [never] = [at !== undefined && '--at', detach && '--detach'].filter((flag) => typeof flag === 'string');
   if (waits !== undefined && never !== undefined) throw new CliError(`${waits} can't be combined with ${never}`);
@@ -146,41 +113,116 @@ async function runJob(name: string, options: RunOptions, host: CliHost): Promise
         `a run with --at can't have its own ${override}, only parameters: run it now, or change the job`,
         exitCodes.refused,
       );
-    await warnOfAdditionalRun(client, name, options, host);
+    const job = await readHealth(client, name);
+    if (job !== undefined) await confirmRun(client, job, options, host);
     if (at !== undefined) {
       await planRun(client, name, { ...input, at }, options, host);
       return;
     }
-    const route = failedNodes ? '/run-failed' : '/run';
-    if (wait && !follow && host.terminal.isErrorTty) {
-      host.output.error(`Waiting for ${shown} to end; Ctrl-C exits without stopping the job\n`);
-    }
-    const answer = await client.ask({
-      method: 'POST',
-      path: jobPath(name, wait && !follow ? `${route}?wait` : route),
-      about: `job ${shown}`,
-      ...(input === null ? {} : { body: JSON.stringify(input) }),
-      ...(wait && !follow ? { timeoutMs: 0 } : {}),
-    });
-    if (json) host.output.out(`${answer.text}\n`);
-    if (follow && answer.launch !== '') {
-      await showRun(client, name, answer, host);
-      return;
-    }
-    if (!wait) {
-      if (!json) host.output.out(`${await describeStart(client, name, answer.launch, host)}\n`);
-      return;
-    }
-    const outcome = await readRunResult(client, name, answer, host);
-    if (outcome === null) {
-      throw new CliError(`${shown} did not run. To see why: carillon why ${shown}`, exitCodes.jobFailed);
-    }
-    if (outcome !== 'succeeded') {
-      const advice = `to see its output: carillon logs ${shown}`;
-      throw new CliError(`${shown} ${endWords[outcome]}; ${advice}`, exitCodes.jobFailed);
-    }
-    if (!json) host.output.out(`${shown} succeeded\n`);
+    const nodes = options.nodeTag && (await chosenNodes(client, job, options.nodeTag));
+    if (job?.per_node === true) await runInstances(client, name, nodes ? { ...input, nodes } : input, options, host);
+    else if (nodes !== undefined) await runOnEach(client, name, nodes, input, options, host);
+    else await runOnce(client, name, input, options, host);
   });
+}
+
+/** Returns the nodes that are online, and have both these tags and those of the job. */
+async function chosenNodes(
+  client: ApiClient,
+  job: JobWithHealth | undefined,
+  tags: NodeTags,
+): Promise<readonly string[]> {
+  const tagged = await nodesWithTags(client, tags);
+  const ownTags = job?.placement === 'parent' ? null : (job?.tags ?? null);
+  const nodes = tagged.filter((node) => node.statusText === 'alive' && hasTags(node, ownTags)).map(({ Name }) => Name);
+  if (nodes.length > 0) return nodes;
+  throw new CliError('none of the nodes with this tag is online and matches the tags of the job', exitCodes.notFound);
+}
+
+/** Each node has its own run, so there is no single output to follow. */
+async function runInstances(
+  client: ApiClient,
+  name: string,
+  input: JsonObject | null,
+  options: RunOptions,
+  host: CliHost,
+): Promise<void> {
+  const { json, wait, follow, failedNodes } = options;
+  const path = jobPath(name, failedNodes ? '/run-failed' : '/run');
+  const body = input === null ? {} : { body: JSON.stringify(input) };
+  const { rerun, text } = await client.ask({ method: 'POST', path, about: `job ${visible(name)}`, ...body });
+  if (json && !wait) host.output.out(`${text}\n`);
+  if (!json)
+    host.output.error(`Started ${visible(name)} on its nodes. To see each result: carillon jobs rerun ${rerun}\n`);
+  if (wait || follow) await awaitRerun(client, rerun, json, host);
+}
+
+/** Starts a run with `--node` on each of these nodes. One that can't start doesn't stop the others. */
+async function runOnEach(
+  client: ApiClient,
+  name: string,
+  nodes: readonly string[],
+  input: JsonObject | null,
+  { wait, follow, json }: RunOptions,
+  host: CliHost,
+): Promise<void> {
+  const waits = wait === true || follow === true;
+  const runOn = async (node: string) => {
+    const about = `job ${visible(name)} on ${visible(node)}`;
+    const request = { method: 'POST', about, body: JSON.stringify({ ...input, node }), timeoutMs: 0 } as const;
+    const answer = await client.send({ ...request, path: jobPath(name, waits ? '/run?wait' : '/run') });
+    if (answer.status >= 300) return { node, state: 'not started', reason: refusalOf(answer, about).message };
+    return { node, state: waits ? ((await readRunResult(client, name, answer, host)) ?? 'not started') : 'started' };
+  };
+  const results = await Promise.all(nodes.map(runOn));
+  if (json) host.output.out(`${JSON.stringify(results)}\n`);
+  for (const state of json ? [] : new Set(results.map((one) => one.state))) {
+    const group = results.filter((one) => one.state === state);
+    const reason = group[0]?.reason === undefined ? '' : ` (${group[0].reason})`;
+    host.output.out(`${state}: ${visible(describeNames(group.map(({ node }) => node)))}${reason}\n`);
+  }
+  if (results.some(({ state }) => state !== 'succeeded' && state !== 'started'))
+    throw new CliError(`${visible(name)} has not succeeded on all of these nodes`, exitCodes.jobFailed);
+}
+
+async function runOnce(
+  client: ApiClient,
+  name: string,
+  input: JsonObject | null,
+  options: RunOptions,
+  host: CliHost,
+): Promise<void> {
+  const { json, wait, follow, failedNodes } = options;
+  const shown = visible(name);
+  const route = failedNodes ? '/run-failed' : '/run';
+  if (wait && !follow && host.terminal.isErrorTty) {
+    host.output.error(`Waiting for ${shown} to end; Ctrl-C exits without stopping the job\n`);
+  }
+  const answer = await client.ask({
+    method: 'POST',
+    path: jobPath(name, wait && !follow ? `${route}?wait` : route),
+    about: `job ${shown}`,
+    ...(input === null ? {} : { body: JSON.stringify(input) }),
+    ...(wait && !follow ? { timeoutMs: 0 } : {}),
+  });
+  if (json) host.output.out(`${answer.text}\n`);
+  if (follow && answer.launch !== '') {
+    await showRun(client, name, answer, host);
+    return;
+  }
+  if (!wait) {
+    if (!json) host.output.out(`${await describeStart(client, name, answer.launch, host)}\n`);
+    return;
+  }
+  const outcome = await readRunResult(client, name, answer, host);
+  if (outcome === null) {
+    throw new CliError(`${shown} did not run. To see why: carillon why ${shown}`, exitCodes.jobFailed);
+  }
+  if (outcome !== 'succeeded') {
+    const advice = `to see its output: carillon logs ${shown}`;
+    throw new CliError(`${shown} ${endWords[outcome]}; ${advice}`, exitCodes.jobFailed);
+  }
+  if (!json) host.output.out(`${shown} succeeded\n`);
 }
 
 type Started = ApiAnswer<Answer<'POST /v1/jobs/{job}/run'>>;

@@ -63,8 +63,10 @@ export type ContinueBulkChange = Static<typeof continueBulkChangeFields>;
  * Returns the command level that servers need to read this job. If a later release adds keys to jobs, add a condition
  * for them here.
  */
-export const jobLevel = ({ perNode, after }: SubmittedJob): number =>
-  perNode === null && after?.offsets == null ? oldestLevel : release011Level;
+export const jobLevel = ({ perNode, after, rollout }: SubmittedJob): number =>
+  (perNode ?? after?.offsets ?? rollout?.atOncePercent ?? rollout?.stopAfterPercent ?? null) === null
+    ? oldestLevel
+    : release011Level;
 
 export const bulkChangeItemLevel = ({ definition }: BulkChangeItem): number =>
   definition === undefined ? oldestLevel : jobLevel(definition);

@@ -533,6 +533,22 @@ export const jobFields: Fields = {
           unset: 'never',
           about: 'if the job has failed on this number of nodes, it does not start on the remaining ones',
         },
+        atOncePercent: {
+          type: upTo(100),
+          default: null,
+          isLater: true,
+          unset: 'only `at_once` applies',
+          about:
+            'raises `at_once` to this percentage of the nodes of a run, rounded down; in a file, also `at_once: 5%`',
+        },
+        stopAfterPercent: {
+          type: upTo(100),
+          default: null,
+          isLater: true,
+          unset: 'only `stop_after` applies',
+          about:
+            'like `stop_after`, as a percentage of the nodes of a run, rounded up; in a file, also `stop_after: 5%`',
+        },
       },
     },
     unset: 'all nodes at the same time',

@@ -94,6 +94,9 @@ export interface RolloutPolicy {
   readonly atOnce: number;
   /** After this number of failed nodes, the job doesn't start on any other node. Null to run it on all of them. */
   readonly stopAfter: number | null;
+  /** The same as shares of the nodes of a run. The larger number applies for `atOnce`, and the smaller for `stopAfter`. */
+  readonly atOncePercent?: number | null;
+  readonly stopAfterPercent?: number | null;
 }
 
 /** A job that runs elsewhere, and reports with pings. Both durations are Go durations, as written by the user. */

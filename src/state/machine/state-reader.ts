@@ -369,7 +369,7 @@ export class StateReader extends StoredTables {
   }
 
   recentNotes(kind: RunNote['result'], query: RecentQuery): RecentPage<RunNote> {
-    if (query.job === null)
+    if (query.job === null || this.#isPerNode(query.job))
       return this.#recentIn(kind, query, ({ job, runStamp }) => {
         const run = this.get('runs', absentRuns(job) + runStamp);
         return run && noteOf(run);
@@ -385,24 +385,31 @@ export class StateReader extends StoredTables {
 
   /** Returns executions that were recorded as lost. */
   recentLosses(query: RecentQuery): RecentPage<ExecutionRecord> {
-    if (query.job === null) return this.#recentIn('lost', query, (entry) => this.executionOf(entry));
+    if (query.job === null || this.#isPerNode(query.job))
+      return this.#recentIn('lost', query, (entry) => this.executionOf(entry));
     const lost = this.executions(query.job).filter((execution) => endStateOf(execution) === 'lost');
     return cutNewestFirst(lost, query, ({ finishedAtNs }) => wallMsOf(finishedAtNs));
   }
 
   /** Returns executions that started late, whether finished or not. */
   recentLates(query: RecentQuery): RecentPage<ExecutionRecord> {
-    if (query.job === null) return this.#recentIn('late', query, (entry) => this.executionOf(entry));
+    if (query.job === null || this.#isPerNode(query.job))
+      return this.#recentIn('late', query, (entry) => this.executionOf(entry));
     const late = this.executions(query.job).filter(isLateExecution);
     return cutNewestFirst(late, query, ({ stamp }) => wallMsOf(wallNs(stamp)));
   }
 
+  #isPerNode(job: JobName): boolean {
+    return this.get('perNodeJobs', job) !== undefined;
+  }
+
   #recentIn<Value>(
     list: RunList,
-    { start, end, prefix = '', fromMs = null, toMs = null }: Omit<RecentQuery, 'job'>,
+    { job: owner, start, end, prefix: given = '', fromMs = null, toMs = null }: RecentQuery,
     read: (entry: RunEntry) => Value | undefined,
   ): RecentPage<Value> {
     const query = { from: fromMs && wallNsOf(fromMs), to: toMs && wallNsOf(toMs), limit: runLimits.listedLaunches };
+    const prefix = owner === null ? given : instanceName(owner, '');
     const entries = this.latestEntries(list, query).filter(({ job }) => job.startsWith(prefix));
     return {
       total: entries.length,

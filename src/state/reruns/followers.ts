@@ -2,6 +2,7 @@ import { oncePerKey } from '../../common/caches.ts';
 import type { JobName } from '../../common/units.ts';
 import { jobName } from '../../common/units.ts';
 import { currentName } from '../jobs/former-names.ts';
+import { selectsJob } from '../jobs/job-selector.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/state-reader.ts';
 import { awaitsAll, childrenOf, parentsOf, startsChild } from '../runs/chains/after.ts';
@@ -94,4 +95,23 @@ export function followersOfNewRuns(state: Pick<Reads, 'job'>, jobs: readonly Job
       }
   }
   return followers;
+}
+
+/** Returns the paused jobs that may start after a run of this one. A run that a person has requested ignores their pauses. */
+export function findPausedSteps(
+  state: Pick<StateReads, 'job' | 'list'>,
+  name: JobName,
+  nowMs: number,
+): readonly JobName[] {
+  const pauses = state.list('schedulePauses').filter(({ fromMs, untilMs }) => fromMs <= nowMs && nowMs < untilMs);
+  const first = pauses.length === 0 ? undefined : state.job(name);
+  // The map grows while it is iterated.
+  const steps = new Map(first === undefined ? [] : [[name, first]]);
+  for (const step of steps.values())
+    for (const child of childrenOf(state, step).filter(followsSuccess)) steps.set(child.name, child);
+  const isPaused = (job: JobRecord): boolean => pauses.some(({ selector }) => selectsJob(selector, job));
+  return [...steps.values()]
+    .slice(1)
+    .filter(isPaused)
+    .map((job) => job.name);
 }

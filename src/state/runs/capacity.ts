@@ -7,8 +7,9 @@ import { isCapacityWait, isFirstAttempt, isNodeWait } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
 import { because, type Reason } from './reasons.ts';
 import type { Target, UnplacedWork, WorkWait } from './records.ts';
+import { nodesAtOnce } from './rollout-sizes.ts';
 
-type Capacity = Pick<Ledger, 'pools' | 'countPendingRetries' | 'hasRules'>;
+type Capacity = Pick<Ledger, 'pools' | 'countPendingRetries' | 'hasRules' | 'runs'>;
 
 /**
  * Returns what an execution has to wait for, or null if it can start. The job's own limit is checked first, then the
@@ -33,7 +34,7 @@ export function waitOf(
 
 /** Returns how many more executions the job's `maxExecutions` and `rollout` allow. */
 function freeOfJob(ledger: Capacity, job: JobRecord, isNew: boolean): number {
-  const most = Math.min(job.maxExecutions ?? Number.POSITIVE_INFINITY, job.rollout?.atOnce ?? Number.POSITIVE_INFINITY);
+  const most = Math.min(job.maxExecutions ?? Number.POSITIVE_INFINITY, placesOfRollout(ledger, job));
   if (most === Number.POSITIVE_INFINITY) return most;
   if (isNew && job.executionsWaiting > 0) return 0;
   const taken = job.executionsRunning + job.executionsWaitingForNode + job.executionsWaitingForPool;
@@ -42,6 +43,13 @@ function freeOfJob(ledger: Capacity, job: JobRecord, isNew: boolean): number {
   // During a rollout, nodes that wait for their next attempt keep their place. Otherwise, a faulty upgrade would fail on
   // all nodes before the last attempt on any of them ends and `stopAfter` applies.
   return Math.max(0, free - ledger.countPendingRetries(job.name));
+}
+
+function placesOfRollout({ runs }: Capacity, job: JobRecord): number {
+  if (job.rollout === null) return Number.POSITIVE_INFINITY;
+  const [oldest] =
+    job.rollout.atOncePercent == null ? [] : runs.openRuns(job.name, Math.min(1, job.openRuns), job.oldestOpenRun);
+  return nodesAtOnce(job.rollout, oldest);
 }
 
 function freeInPool({ pools }: Capacity, job: JobRecord, isNew: boolean): number {

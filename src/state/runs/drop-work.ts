@@ -8,6 +8,7 @@ import { isFirstAttempt } from './launch-rules.ts';
 import { noteNodeResult } from './node-rows/node-results.ts';
 import { because, type Reason } from './reasons.ts';
 import type { ExecutionRecord, Run, StopReason, UnplacedWork } from './records.ts';
+import { failuresToStop } from './rollout-sizes.ts';
 import { countNode } from './run-results.ts';
 
 /* Removes attempts that are waiting. This may end their run, so the caller must then pass it to `settleRun`. */
@@ -67,7 +68,8 @@ export function nodeEnded(ledger: Ledger, before: Run, last: Parameters<typeof c
   const run = countNode(before, last);
   const { failed } = run;
   ledger.runs.put(run);
-  if (failed > before.failed && failed >= (ledger.job(run.job)?.rollout?.stopAfter ?? Number.POSITIVE_INFINITY))
+  const rollout = failed > before.failed ? (ledger.job(run.job)?.rollout ?? null) : null;
+  if (rollout !== null && failed >= failuresToStop(rollout, run))
     leaveOutNodes(ledger, run, (nodes) => because('rollout_stopped', failed, nodes), out);
 }
 

@@ -52,6 +52,12 @@ const blockedCycleOf = (books: Books, job: Job, inputs: readonly Run[], isCertai
 /** Whether the parent's work has certainly failed, or wasn't done. */
 const isObstacle = ({ run }: Entry): boolean => must(run, 'failure', 'absent') && !run.isPart;
 
+/** A step of a chain that a person has stopped is not done. */
+const mayBeUndone = ({ timeline }: Books, run: Run): boolean =>
+  may(run, 'failure', 'absent') ||
+  run.mayBeLate ||
+  (may(run, 'none') && timeline.has(run.job, ['stop'], run.processes[0]?.startMs ?? run.fromMs, run.untilMs));
+
 /** Whether the work of a repetition may have been done, settled or dismissed while it was under way. */
 function mayBeRedundant(books: Books, { request, run }: Entry): boolean {
   const isMeanwhile = (other: Run): boolean =>
@@ -98,7 +104,7 @@ function cyclesAfterEachRun(books: Books, job: Job, parent: Job): readonly Reque
       const mayBeUntold = run.mayBeLate || (isOnAllNodes(parent) && others.some((one) => one.fromMs < run.fromMs));
       cycles.push(cycleOf(books, job, [run], isCertain && (followsSuccess(job) || !mayBeUntold)));
     }
-    const mayBlock = followsSuccess(job) ? may(run, 'failure', 'absent') || run.mayBeLate : may(run, 'absent');
+    const mayBlock = followsSuccess(job) ? mayBeUndone(books, run) : may(run, 'absent');
     if (mayBlock && parentsOf(job).length === 1 && job.after?.on !== 'failure') {
       const isFirst = !others.some((one) => one.fromMs <= run.untilMs);
       cycles.push(
@@ -157,43 +163,20 @@ function findCycleByTime(books: Books, job: Job): CycleFinder | undefined {
     !timeline.has(one, ['delete']) &&
     timeline.deeds(one, ['edit']).every(({ schedule }) => schedule === undefined);
   if (periods.size > 1 || periodMs <= 0 || !line.every(isSteady)) return undefined;
-  const numberOf = (run: Run): number | undefined => {
-    const numbers = new Set(
-      originsOf(run).map((one) =>
-        one.isRequested ? Number.NaN : (one.forMs - (timeline.dueTimes(one.job)[0] ?? 0)) / periodMs,
-      ),
-    );
-    const [number] = numbers;
-    return numbers.size === 1 && Number.isInteger(number) && !isUnidentified(run) ? number : undefined;
+  // A poll contributes its latest result, whatever its due time is.
+  if (line.slice(1).some(isPoll)) return undefined;
+  // The first parent leads in a tie. The other one contributes its closest due time, or the earlier in a tie.
+  const [leader = job] = timeline.parentsOf(job).flatMap((parent) => timeline.rootsOf(parent));
+  const [leadingMs = 0] = timeline.dueTimes(leader);
+  const numberOf = (origin: Run): number => {
+    const [firstMs = 0] = timeline.dueTimes(origin.job);
+    const shift = Math.floor((firstMs - leadingMs) / periodMs + 0.5);
+    return origin.isRequested ? Number.NaN : (origin.forMs - firstMs) / periodMs + shift;
   };
-  // Carillon learns from the first results which runs belong together.
-  const ofCycle = (number: number): readonly Run[] =>
-    timeline.parentsOf(job).flatMap((parent) => books.of(parent).find((run) => numberOf(run) === number) ?? []);
-  const [first, second] = [ofCycle(0), ofCycle(1)];
-  const beginsInOrder =
-    first.length === 2 &&
-    first.every((run) => first.every(({ fromMs }) => run.untilMs - fromMs < msOf(job.after?.within ?? '12h'))) &&
-    first.every((run) => must(run, 'success', 'failure') && second.every(({ fromMs }) => run.untilMs < fromMs));
-  if (beginsInOrder) return (run) => numberOf(run)?.toString();
-  // Otherwise, the first run of the job shows what Carillon has learned.
-  const shown = books.started
-    .filter(
-      (run) =>
-        run.job === job &&
-        run.inputs.length === 2 &&
-        !followsUser(run) &&
-        !run.inputs.some(({ mayBeLate }) => mayBeLate),
-    )
-    .map((run) => run.inputs.map(numberOf))
-    .find((numbers) => !numbers.includes(undefined));
-  // If a parent had nothing to do, a result may belong to a later cycle than its time suggests.
-  const hasEmptyPoll = line.slice(1).some((one) => books.of(one).some((run) => may(run, 'idle')));
-  if (shown === undefined || hasEmptyPoll) return undefined;
   return (run) => {
-    const at = timeline.parentsOf(job).indexOf(run.job);
-    const number = (numberOf(run) ?? Number.NaN) - (shown[at] ?? 0);
-    if (Number.isNaN(number)) return undefined;
-    return number < 0 ? `${run.job.name} before the first cycle` : String(number);
+    const numbers = new Set(originsOf(run).map(numberOf));
+    const [number] = numbers;
+    return numbers.size === 1 && Number.isInteger(number) && !isUnidentified(run) ? String(number) : undefined;
   };
 }
 
@@ -231,7 +214,7 @@ function joinedCycles(
     if (!isTooLate || !areFirst) cycles.push(cycleOf(books, job, successes, areCertain && (isInTime || isRepaired)));
     if (!isInTime) cycles.push(blockedCycleOf(books, job, successes, areCertain && isTooLate && areFirst));
   }
-  if (firstRuns.some((run) => may(run, 'failure', 'absent') || run.mayBeLate)) {
+  if (firstRuns.some((run) => mayBeUndone(books, run))) {
     const blockedMs = Math.max(...firstRuns.map(({ untilMs }) => untilMs));
     const isRepairedEarly = entries.some((own) => own.slice(1).some(({ run }) => run.fromMs <= blockedMs));
     const areDecided = firsts.every(
@@ -319,21 +302,13 @@ function cyclesOfJoin(books: Books, job: Job): readonly Request[] {
   const strays = all.filter(
     (run) => findCycle?.(run) === undefined || lacksDueTime(books, run) || (run.isPart && mayComplete(run)),
   );
-  // The result of a poll moves on to later cycles, unless a common ancestor binds it to its own.
-  const isBound = findCycleByAncestor(books, job) !== undefined;
-  const emptyPolls = timeline
-    .lineOf(job)
-    .slice(1)
-    .flatMap((one) => books.of(one).filter((run) => may(run, 'idle')));
   const derived = [...new Set(all.flatMap((run) => findCycle?.(run) ?? []))].flatMap((cycle) => {
     const entries = ofParents.map((own) => own.filter(({ run }) => findCycle?.(run) === cycle));
     const runs = entries.flat().map(({ run }) => run);
     const [fromMs, untilMs] = [Math.min(...runs.map((run) => run.fromMs)), Math.max(...runs.map((run) => run.untilMs))];
-    const mayMove = !isBound && emptyPolls.some((run) => run.untilMs >= fromMs);
     const isClear =
       !strays.some((run) => mayInterfere(books, job, run, fromMs, untilMs)) &&
-      !timeline.has(job, ['delete', 'dismiss'], fromMs, untilMs) &&
-      !(mayMove && !runs.every((run) => must(run, 'success')));
+      !timeline.has(job, ['delete', 'dismiss'], fromMs, untilMs);
     return joinedCycles(books, job, entries, isClear);
   });
   if (findCycle === undefined) derived.push(...cyclesOfRareParent(books, job));

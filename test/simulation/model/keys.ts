@@ -64,6 +64,8 @@ const ofExecutors = (keys: string): readonly string[] => keys.split(/\s+/).map((
 export const irrelevantKeys: Readonly<Record<string, readonly string[]>> = {
   'the generator draws it as `recipients` and `breakages`': ['notify.to'],
   'its instances are ordinary jobs, as instances.property.test.ts shows': ['per_node'],
+  'the scenarios have no calendar days, which pairs.property.slow.test.ts has': ['after.offsets'],
+  'it is another way to give the size of a rollout': ['rollout.at_once_percent', 'rollout.stop_after_percent'],
   'the simulation sets it': ['executor_config', 'displayname', 'executor', 'executor_config.command'],
   'it only describes the job, or is the default of notify.to': ['owner', 'owner_email', 'metadata'],
   'it only changes due times or pauses': [

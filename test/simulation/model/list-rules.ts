@@ -151,7 +151,7 @@ function isListed(books: Books, entry: Entry, atMs: number): Answer {
   const isReplaced =
     may(run, 'none') && run.processes.length > 0 && run.job.concurrency === 'replace' && request.origin !== 'due';
   const isStoppedButOwed =
-    eachCounts(run) &&
+    (eachCounts(run) || books.timeline.isStep(run.job)) &&
     may(run, 'none') &&
     run.processes.length > 0 &&
     books.timeline.has(run.job, ['stop'], request.fromMs, run.untilMs);
@@ -161,7 +161,7 @@ function isListed(books: Books, entry: Entry, atMs: number): Answer {
     (must(run, 'failure', 'absent') ||
       isCutShort(books, entry) ||
       isLeftByPause(books, entry, atMs) ||
-      (isStoppedButOwed && must(run, 'none') && run.job.concurrency !== 'replace')) &&
+      (isStoppedButOwed && eachCounts(run) && must(run, 'none') && run.job.concurrency !== 'replace')) &&
     !run.isPart &&
     !mayBeClosed(books, run, atMs)
     ? true

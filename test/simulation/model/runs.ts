@@ -175,9 +175,10 @@ class RunReader {
 
   #purposeOf(job: Job, first: Process, earlier: readonly StartedRun[]): Purpose {
     const { scheduledMs, order } = first;
-    const inputs = first.inputs.flatMap(
+    const given = first.inputs.flatMap(
       (id) => this.runs.find((run) => run.processes.some((one) => one.id === id)) ?? [],
     );
+    const inputs = job.placement === 'parent' ? given.map((run) => this.#completionOf(run, first)) : given;
     if (inputs.length > 0 && inputs.length === first.inputs.length) return purposeOfCycle(job, inputs);
     const repeated = earlier.find((run) => run.first.scheduledMs === scheduledMs && run.first.order === order);
     if (repeated !== undefined && first.cause === 'manual') return repeated;
@@ -192,6 +193,15 @@ class RunReader {
     if (order !== '') return purposeOfRequest(job, scheduledMs, order);
     const purpose = purposeOfDueTime(job, scheduledMs);
     return this.#timeline.parentsOf(job).length === 0 ? purpose : { ...purpose, inputs, work: `?${scheduledMs}` };
+  }
+
+  /** Each host of a child gets its own host's result. That can be from a run that a repair on another host has completed. */
+  #completionOf(given: StartedRun, child: Process): StartedRun {
+    if (must(given, 'success')) return given;
+    const completes = (run: StartedRun): boolean =>
+      run.job === given.job && run.work === given.work && run.first.startMs > given.first.startMs;
+    const hasEnded = (run: StartedRun): boolean => may(run, 'success', 'idle') && run.fromMs <= child.startMs;
+    return this.runs.find((run) => completes(run) && hasEnded(run)) ?? given;
   }
 
   #resultOf(job: Job, first: Process, processes: readonly Process[], isOnSomeNodes: boolean): Result {

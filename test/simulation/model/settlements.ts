@@ -269,7 +269,7 @@ const ofOneJob: Settlements = {
       view.atMs,
     ),
   'a person has stopped it, and not each run counts': (part) =>
-    isStopped(part) && !eachCounts(part.debt.purpose) && !hasFailedByItself(part),
+    isStopped(part) && !part.timeline.isStep(part.job) && !eachCounts(part.debt.purpose) && !hasFailedByItself(part),
   'a newer run has replaced it, and it has no input of its own': (part) =>
     isReplaced(part) && part.debt.entries.every(lacksOwnInput) && !hasFailedByItself(part),
   'a later run has succeeded, and only the latest counts': (part) =>

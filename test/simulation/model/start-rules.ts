@@ -254,16 +254,17 @@ function* checkInputs(books: Books, job: Job, { request, run }: Start): Generato
   const cycles = new Set(run.inputs.flatMap((input) => (isUndated(input) ? [] : (findCycle?.(input) ?? []))));
   if (
     cycles.size > 1 &&
-    ![...cycles].some((cycle) => cycle.includes('before')) &&
     !line
       .slice(1)
       .some((one) => isPoll(one) || (timeline.has(one, ['run', 'runOn', 'plan']) && one.schedule === undefined))
   )
     yield 'a child combines two cycles';
+  // A result may serve several cycles, unless all parents are due equally often or have a common ancestor.
+  const isShared = (one: Run): boolean => run.inputs.some((input) => one.job === input.job && one.work === input.work);
   const sharesInput = ({ request: { origin }, run: other }: Entry): boolean =>
     origin === 'cycle' &&
     other.processes.length > 0 &&
-    other.inputs.some((one) => run.inputs.some((input) => one.job === input.job && one.work === input.work));
+    (findCycle === undefined ? other.inputs.every(isShared) : other.inputs.some(isShared));
   const backfills = line.flatMap((one) => timeline.deeds(one, ['backfill'])).length;
   // The part of an absent host has a separate run.
   const hasSameNode = ({ run: other }: Entry): boolean =>

@@ -44,6 +44,11 @@ export class Timeline {
     return parentsOf(job).map((name) => this.job(name));
   }
 
+  /** Whether the job has a parent or a child. */
+  isStep(job: Job): boolean {
+    return this.parentsOf(job).length > 0 || this.jobs.some((other) => this.parentsOf(other).includes(job));
+  }
+
   /** Returns the job, and all jobs before it. */
   lineOf(job: Job): readonly Job[] {
     return [...new Set([job, ...this.parentsOf(job).flatMap((parent) => this.lineOf(parent))])];

@@ -68,6 +68,7 @@ export class NightWorld {
   until(time: string | number): readonly string[] {
     const { state } = this;
     const endMs = typeof time === 'number' ? time : Date.parse(time);
+    this.#start();
     for (;;) {
       const events = [...this.#ends.values(), ...this.#dueTimes(), ...this.#deadlines()];
       const [next] = events.sort((a, b) => a.atMs - b.atMs);

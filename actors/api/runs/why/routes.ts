@@ -15,6 +15,8 @@ import { formatInstant } from '../../../../src/encoding/json-time.ts';
 import { titleOfProblem } from '../../../../src/notifications/problem-titles.ts';
 import { findProblemOfRun } from '../../../../src/notifications/reported-problems.ts';
 import { isJobOrInstanceName } from '../../../../src/state/jobs/definition/job-rules.ts';
+import { instanceName, jobOfInstance, nodeOfInstance } from '../../../../src/state/jobs/instances/names.ts';
+import { rowsOf } from '../../../../src/state/runs/node-rows/row-reads.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../../src/state/runs/run-results.ts';
 import { LocalTimes, readLocalTime } from '../../../../src/state/schedules/local-time.ts';
@@ -119,11 +121,12 @@ const explainRun = route('GET /v1/jobs/:job/why', {
   answers: { 200: ['The answer, and the facts that led to it.', explanation] },
   errors: ['query_invalid', 'job_not_found'],
   handle({ path, query }, services: Pick<Services, 'state' | 'rules' | 'nowMs' | 'cluster'> & RequestSources) {
-    const name = jobName(path.job);
+    const name = instanceToExplain(services.state, path.job);
     // Nothing but the results is stored of an ephemeral job that has succeeded.
     const hasResults = isJobOrInstanceName(name) && services.state.list('history', `${name}\0`).length > 0;
     const changes =
-      changesOf(services.state, name) ?? (hasResults ? [] : refuse('job_not_found', `job ${name} does not exist`));
+      changesOf(services.state, jobOfInstance(name)) ??
+      (hasResults ? [] : refuse('job_not_found', `job ${name} does not exist`));
     const job = new JobTimes(services, name, changes, query.timezone);
     const atMs =
       (query.at === undefined ? job.latestMs() : readLocalTime(query.at, job.zone, services.nowMs(), 'today')) ??
@@ -141,8 +144,15 @@ const explainRun = route('GET /v1/jobs/:job/why', {
       job: name,
       at: timeOf(situation.atMs),
       timezone: job.zone.name,
-      answer,
-      detail,
+      answer: name === path.job ? answer : `On ${nodeOfInstance(name)}: ${answer}`,
+      detail: [
+        detail,
+        name === path.job
+          ? isolationHint(services.state, name, situation, decidedBy)
+          : `Each node has its own runs. For another one, ask about ${path.job}@NODE`,
+      ]
+        .filter((part) => part !== '')
+        .join('. '),
       outcome,
       decided_by: decidedBy,
       not_repeated: situation.unrepeated === null ? undefined : unrepeatedJson(services, situation.unrepeated),
@@ -172,6 +182,31 @@ const explainRun = route('GET /v1/jobs/:job/why', {
 });
 
 export const whyRoutes = [explainRun];
+
+/** A job with `per_node` has no runs. People usually ask because of a node that fails, so that one stands for it. */
+function instanceToExplain(state: Services['state'], given: string): JobName {
+  const name = jobName(given);
+  const rows = isJobOrInstanceName(name) && state.get('perNodeJobs', name) !== undefined ? rowsOf(state, name) : [];
+  const row = rows.find(({ failuresInRow }) => failuresInRow > 0) ?? rows[0];
+  return row === undefined ? name : instanceName(name, row.node);
+}
+
+/** If some nodes of a job have held up the others, names the key that prevents this. */
+function isolationHint(
+  state: Services['state'],
+  name: JobName,
+  { unrepeated, outcome }: Situation,
+  decidedBy: string,
+): string {
+  const holdingUp =
+    unrepeated?.blockedBy?.[0]?.job ??
+    (decidedBy === 'overlap' || outcome?.reason?.code === 'paused_by_failures' ? name : undefined);
+  const nodes = holdingUp === undefined ? 0 : (state.get('nodeTotals', holdingUp)?.nodes ?? 0);
+  const isShared = holdingUp !== undefined && state.get('perNodeJobs', holdingUp) === undefined;
+  return nodes > 1 && isShared
+    ? `The nodes of ${holdingUp} share each run. With per_node: true, a node only holds up itself`
+    : '';
+}
 
 /** A job that was taken out of a pause can be due before the run that the pause still owes. */
 function findNextAfterPause(

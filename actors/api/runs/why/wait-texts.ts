@@ -32,7 +32,7 @@ function describeAwaitedNodes({ waiting, offline }: Situation): string | null {
 function limitOfJob({ definition }: Situation): string {
   const { maxExecutions = null, rollout = null } = definition?.job ?? {};
   return rollout !== null && rollout.atOnce < (maxExecutions ?? Number.POSITIVE_INFINITY)
-    ? `rollout.at_once: ${rollout.atOnce}`
+    ? `rollout.at_once: ${rollout.atOncePercent == null ? rollout.atOnce : `${rollout.atOncePercent}%`}`
     : `max_executions: ${maxExecutions ?? '?'}`;
 }
 

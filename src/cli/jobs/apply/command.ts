@@ -26,6 +26,7 @@ import { quantity } from '../../show/words.ts';
 import { UnsupportedJobs, warningsOf, warningsWithoutServer } from '../job-notes.ts';
 import { refuseFormerNames } from '../rename.ts';
 import { type FileContents, type JobFiles, readJobs, standardInput } from './job-files.ts';
+import { withoutKeptOffsets } from './kept-offsets.ts';
 import { pauseNotes } from './pause-notes.ts';
 import {
   countsOf,
@@ -171,7 +172,7 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
   if (prunesSettings && read.blankSections.length > 0) throw new CliError(read.blankSections);
   await withApi(api, host, async (client) => {
     const answer = await storedJobs(client, !dryRun);
-    const stored = objectsIn(answer);
+    const stored = await withoutKeptOffsets(client, objectsIn(answer), read.jobs);
     const { files, maybeOutdated } = withStoredIds(read, stored);
     const caller = read.sections.size === 0 ? null : await permissionsOfCaller(client);
     const settings = planSettings({

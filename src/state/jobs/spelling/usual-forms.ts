@@ -32,7 +32,17 @@ export function withUsualForms(job: Values): Values {
     if (type === undefined || value === null) return [key, value];
     if (key === 'schedule' && typeof value === 'string') return [key, usualSchedule(value)];
     if (key === 'executor_config' && isJsonObject(value)) return [key, usualSettings(String(job.executor), value)];
-    return [key, usualForm(type, value, key)];
+    return [key, key === 'rollout' ? withPercentages(usualForm(type, value, key)) : usualForm(type, value, key)];
+  });
+  return Object.fromEntries(entries);
+}
+
+/** Rewrites `at_once: 5%` to `at_once_percent: 5`, and the same for `stop_after`. */
+function withPercentages(rollout: unknown): unknown {
+  if (!isJsonObject(rollout)) return rollout;
+  const entries = Object.entries(rollout).map(([key, value]) => {
+    const [, percent] = ['at_once', 'stop_after'].includes(key) ? (/^(\d{1,3}) ?%$/.exec(String(value)) ?? []) : [];
+    return percent === undefined ? [key, value] : [`${key}_percent`, Number(percent)];
   });
   return Object.fromEntries(entries);
 }

@@ -6,7 +6,7 @@ import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import type { ParentCycle } from '../records.ts';
 import { awaitsAll, lineOf, parentsOf } from './after.ts';
-import { leaderAmong, rhythmsIn } from './leaders.ts';
+import { durationText, leaderAmong, rhythmsIn } from './leaders.ts';
 
 /* Release 0.10 has learned the distances between the parents of a join from its first cycle. The upgrade must not change its pairs. */
 
@@ -50,17 +50,6 @@ function offsetsOf(jobs: Jobs, job: JobRecord, learned: ParentCycle): [parent: s
     const isClosest = -halfGapMs + marginMs <= apartMs && apartMs < halfGapMs - marginMs;
     return isClosest ? [] : [[parent, durationText(apartMs)]];
   });
-}
-
-function durationText(ms: number): string {
-  const [unit = 's', unitMs = 1_000] =
-    (
-      [
-        ['h', 3_600_000],
-        ['m', 60_000],
-      ] as const
-    ).find(([, size]) => ms % size === 0) ?? [];
-  return `${ms / unitMs}${unit}`;
 }
 
 /** Returns the offsets that the upgrade has stored for a job, unless the schedule of one of its parents has changed since. */

@@ -11,3 +11,7 @@ export const describeUndoneDueRun = (dueTime: string): string =>
 /** Says that a manual run doesn't replace the run that waits for the end of a pause. */
 export const describeRunAfterPause = (job: string): string =>
   `the job was due during its pause, and runs again when the pause ends. To prevent that: carillon jobs skip ${job} --after-pause`;
+
+/** Says that a run which a person starts ignores the pauses of later steps. */
+export const describePausedSteps = (steps: readonly string[]): string =>
+  `${steps.join(' and ')} ${steps.length === 1 ? 'is' : 'are'} paused, but can start after this run anyway`;

@@ -1,0 +1,99 @@
+import { textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
+import {
+  describePausedSteps,
+  describeRunAfterPause,
+  describeRunWithoutParents,
+  describeUndoneDueRun,
+} from '../../state/runs/explanations/manual-runs.ts';
+import type { Answer } from '../client/answer-types.ts';
+import { type ApiClient, listOf, objectIn, objectsIn } from '../client/api-client.ts';
+import { timeFormatFor } from '../client/time-zones.ts';
+import { wordOf } from '../crontabs/switch-steps.ts';
+import { answersYes } from '../program/shared.ts';
+import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import { jobPath } from './execution-requests.ts';
+
+/* What people should know before they run a job by hand. */
+
+export type JobWithHealth = Answer<'GET /v1/jobs/{job}'>;
+
+export interface WarningOptions {
+  readonly command?: string;
+  readonly env?: string;
+  readonly at?: string;
+  readonly failedNodes?: true;
+  readonly yes?: true;
+}
+
+/** Undefined if the job can't be read. The request that starts it then reports why. */
+export async function readHealth(client: ApiClient, name: string): Promise<JobWithHealth | undefined> {
+  const answer = await client.send({
+    method: 'GET',
+    path: jobPath(name, '?health=true'),
+    about: `job ${visible(name)}`,
+  });
+  return answer.status === 200 ? objectIn(answer) : undefined;
+}
+
+export function warnOfPausedSteps(job: JobWithHealth | undefined, host: CliHost): void {
+  if (job?.paused_steps !== undefined)
+    host.output.error(`Warning: ${visible(describePausedSteps(job.paused_steps))}\n`);
+}
+
+/** If the run is probably not what the user wants, a terminal asks. Scripts only get the warnings. */
+export async function confirmRun(
+  client: ApiClient,
+  job: JobWithHealth,
+  options: WarningOptions,
+  host: CliHost,
+): Promise<void> {
+  const isTrial = (options.command ?? options.env) !== undefined;
+  const warn = (text: string): void => host.output.error(`Warning: ${visible(text)}\n`);
+  if (job.runs_after_pause === true) warn(describeRunAfterPause(job.name));
+  for (const text of parentWarnings(job, isTrial)) warn(text);
+  if (!isTrial) warnOfPausedSteps(job, host);
+  const settlesDueRun = options.failedNodes === true || job.latest_only === true;
+  const undone = settlesDueRun ? undefined : await undoneWarning(client, job);
+  const active = options.at === undefined ? await activeWarning(client, job) : undefined;
+  for (const text of [undone ?? [], active ?? []].flat()) warn(text);
+  const isDoubtful = active !== undefined || (undone !== undefined && job.undone_for !== undefined && !isTrial);
+  if (!isDoubtful || options.yes === true || host.terminal.ask === null) return;
+  if (!(await answersYes('Run it anyway?', host))) throw new CliError('the job was not run', exitCodes.refused);
+}
+
+function parentWarnings(job: JobWithHealth, isTrial: boolean): readonly string[] {
+  const parent = textOf(job, 'parent_job');
+  if (parent === '') return [];
+  const children = listOf(job, 'dependent_jobs');
+  const warning = describeRunWithoutParents(job.after?.jobs ?? [parent], isTrial ? null : children);
+  const advice = `To run it with these values: carillon jobs rerun --job ${wordOf(job.name)} --for DATE`;
+  const trial = `a run with --command or --env doesn't start ${children.join(' and ')}`;
+  return [...(isTrial && children.length > 0 ? [trial] : []), `${warning}. ${advice}`];
+}
+
+async function undoneWarning(client: ApiClient, job: JobWithHealth): Promise<string | undefined> {
+  const name = wordOf(job.name);
+  if (job.undone_for !== undefined) {
+    const date = `--for ${wordOf(job.undone_for)}`;
+    const advice = `To repeat that one: carillon jobs rerun --job ${name} ${date}. If you have done it by hand: carillon jobs done ${name} ${date}`;
+    return `this run is for today, and the run for ${job.undone_for} is not done. ${advice}`;
+  }
+  if (job.undone_due_time === undefined) return undefined;
+  const dueTime = (await timeFormatFor(client, job.name))(job.undone_due_time);
+  const selection = `--job ${name} --only ${dueTime}`;
+  const advice = `Only 'carillon jobs rerun ${selection}' repeats it. If this additional run does its work, remove it from the list: carillon jobs dismiss ${selection}`;
+  return `${describeUndoneDueRun(dueTime)}. ${advice}`;
+}
+
+/** As in Dkron, `concurrency` doesn't apply to manual runs. */
+async function activeWarning(client: ApiClient, { name, concurrency }: JobWithHealth): Promise<string | undefined> {
+  if (concurrency === 'allow' || concurrency === '') return undefined;
+  const path = `v1/executions?state=running&_end=1&job=${encodeURIComponent(name)}` as const;
+  const answer = await client.send({ method: 'GET', path, about: `job ${visible(name)}` });
+  const [active] = answer.status === 200 ? objectsIn(answer) : [];
+  if (active === undefined) return undefined;
+  const since = (await timeFormatFor(client, name))(textOf(active, 'started_at'));
+  const run = `run ${textOf(active, 'run')} has been active on ${textOf(active, 'node_name')} since ${since}`;
+  return `${run}. A manual run starts beside it, despite concurrency: ${concurrency}`;
+}

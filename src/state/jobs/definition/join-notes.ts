@@ -1,0 +1,144 @@
+import { type JobName, jobName, type WallMs, wallMs } from '../../../common/units.ts';
+import { maxNodesOf, UNLIMITED } from '../../nodes/targets.ts';
+import { awaitsAll, parentsOf } from '../../runs/chains/after.ts';
+import { durationText, leaderAmong, offsetOf, rhythmsIn } from '../../runs/chains/leaders.ts';
+import { localTimeOfRun, previousDueMs } from '../../runs/fill-run-dates.ts';
+import type { UntaggedRule } from '../../settings/records.ts';
+import type { SubmittedJob } from '../records.ts';
+import type { JobRules } from './job-rules.ts';
+
+/* What people should know about a job that only shows together with its parents. */
+
+export interface ChainContext {
+  readonly job: (name: JobName) => SubmittedJob | undefined;
+  readonly rules: JobRules;
+  readonly nowMs: WallMs;
+  readonly untagged: UntaggedRule;
+  /** Whether the cluster has several nodes. */
+  readonly isFleet: boolean;
+}
+
+/** A warning fails `apply --strict`, and a note doesn't. */
+export interface ChainNote {
+  readonly isWarning: boolean;
+  readonly text: string;
+}
+
+const note = (text: string): ChainNote => ({ isWarning: false, text });
+
+/** Due times that are further apart than this may be meant for different days. */
+const DOUBTFUL_MS = 6 * 3_600_000;
+
+/** `isNew`: the job is created, or gets other parents or offsets. */
+export const chainNotes = (job: SubmittedJob, isNew: boolean, context: ChainContext): readonly ChainNote[] => [
+  ...(awaitsAll(job) && isNew ? pairNotes(job, context) : []),
+  ...(awaitsAll(job) ? joinWarnings(job, isNew, context) : []),
+  ...overtakingNotes(job, context),
+  ...(isNew && context.isFleet ? sharedRunNotes(job, context) : []),
+];
+
+/** Shows the next due times that belong together. */
+function pairNotes(job: SubmittedJob, context: ChainContext): readonly ChainNote[] {
+  const { rules, nowMs } = context;
+  const parents = parentsOf(job);
+  const rhythms = parents.map(rhythmsIn(context));
+  const leader = leaderAmong(rhythms) ?? -1;
+  const leading = rhythms[leader]?.root;
+  const after = (root: SubmittedJob, atMs: number): WallMs | undefined => {
+    const [dueMs] = rules.dueTimes(root, nowMs, wallMs(atMs));
+    return dueMs;
+  };
+  const leaderMs = leading && after(leading, nowMs);
+  if (leading === undefined || leaderMs === undefined) return [];
+  const at = (root: SubmittedJob, dueMs: WallMs): string =>
+    localTimeOfRun(rules, { job: { ...root, anchorMs: nowMs }, dueMs }).slice(0, 16);
+  const partners = parents.flatMap((parent, position) => {
+    const root = rhythms[position]?.root;
+    if (root === undefined || root === leading) return [];
+    const wantedMs = wallMs(leaderMs + offsetOf(job, parent));
+    const around = [
+      previousDueMs(rules, { ...root, anchorMs: nowMs }, wantedMs) ?? [],
+      after(root, wantedMs - 1) ?? [],
+    ].flat();
+    const [closest, other] = around.sort((a, b) => Math.abs(a - wantedMs) - Math.abs(b - wantedMs));
+    return closest === undefined ? [] : { parent, root, closest, other };
+  });
+  if (partners.length === 0) return [];
+  const pair = partners.map(({ parent, root, closest }) => `${parent} of ${at(root, closest)}`).join(' and ');
+  const choices = partners.flatMap(({ parent, root, closest, other }) => {
+    const isOpen = job.after?.offsets?.[parent] === undefined && Math.abs(closest - leaderMs) > DOUBTFUL_MS;
+    if (!isOpen || other === undefined) return [];
+    const offsets = (dueMs: number): string => `offsets: {${parent}: ${durationText(dueMs - leaderMs)}}`;
+    return note(
+      `to confirm this pair, add "${offsets(closest)}" to after. For ${parent} of ${at(root, other)} instead, add "${offsets(other)}"`,
+    );
+  });
+  const own = parents[leader] ?? '';
+  const ignored =
+    offsetOf(job, own) === 0
+      ? []
+      : [note(`the offset of ${own} has no effect, because that job leads: give the others an offset`)];
+  return [note(`its next cycle combines ${own} of ${at(leading, leaderMs)} with ${pair}`), ...choices, ...ignored];
+}
+
+/** Returns the jobs at which the chains of a parent begin. */
+function rootsOf(context: ChainContext, name: string): readonly SubmittedJob[] {
+  // The set grows while it is iterated.
+  const names = new Set([name]);
+  const roots: SubmittedJob[] = [];
+  for (const one of names) {
+    const job = context.job(jobName(one));
+    const parents = job === undefined ? [] : parentsOf(job);
+    if (job !== undefined && parents.length === 0) roots.push(job);
+    for (const parent of parents) names.add(parent);
+  }
+  return roots;
+}
+
+function joinWarnings(job: SubmittedJob, isNew: boolean, context: ChainContext): readonly ChainNote[] {
+  const roots = [...new Set(parentsOf(job).flatMap((parent) => rootsOf(context, parent)))];
+  const delivered = roots.find(({ trigger }) => trigger !== null);
+  const scheduled = roots.find((root) => root !== delivered && rhythmsIn(context)(root.name) !== null);
+  const texts = [
+    delivered &&
+      scheduled &&
+      `it runs once for each due time of ${scheduled.name}, with the latest delivery of ${delivered.name}. Other deliveries never reach it`,
+    job.placement === 'parent' &&
+      `with placement: parent, it follows the nodes of ${parentsOf(job)[0]}. A node that was absent starts it without waiting for the other parents`,
+  ];
+  // A file that has worked so far must still pass `--strict`.
+  return texts.flatMap((text) => (text ? { isWarning: isNew, text } : []));
+}
+
+/** If only the first step skips outdated work, a slow delivery can overtake a newer one in a later step. */
+function overtakingNotes(job: SubmittedJob, context: ChainContext): readonly ChainNote[] {
+  const roots = job.latestOnly === null ? parentsOf(job).flatMap((parent) => rootsOf(context, parent)) : [];
+  const first = roots.find(({ trigger, latestOnly }) => trigger !== null && latestOnly === true);
+  if (first === undefined) return [];
+  return [
+    note(
+      `${first.name} has latest_only: true, but this job may still run for an older delivery after a newer one. To prevent that, give it latest_only: true too`,
+    ),
+  ];
+}
+
+/** Names `per_node` if one node would hold up all others. */
+function sharedRunNotes(job: SubmittedJob, context: ChainContext): readonly ChainNote[] {
+  const isOnEach = (one: SubmittedJob | undefined): boolean =>
+    one?.perNode !== true &&
+    one?.rollout === null &&
+    Object.keys(one.tags ?? {}).length > 0 &&
+    one.tags?.node === undefined &&
+    maxNodesOf(one.tags, context.untagged) === UNLIMITED;
+  const [parent, ...others] = parentsOf(job);
+  const effects = [
+    job.placement === 'parent' &&
+      others.length === 0 &&
+      isOnEach(context.job(jobName(parent ?? ''))) &&
+      `if ${parent} fails or hangs on one node, this job starts on none`,
+    isOnEach(job) && job.concurrency === 'forbid' && 'while it hangs on one node, it is skipped on all',
+    isOnEach(job) && job.pauseAfterFailures !== null && 'failures on one node pause it on all',
+  ];
+  const [effect] = effects.filter((one) => one !== false);
+  return effect === undefined ? [] : [note(`${effect}. With per_node: true, a node only holds up itself`)];
+}
