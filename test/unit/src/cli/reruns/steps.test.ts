@@ -1,4 +1,7 @@
-import { expect, it } from 'vitest';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
 import { NightWorld } from '../../../../support/api/night-world.ts';
 import { commandLineOf } from '../../../../support/cli/command-line.ts';
 
