@@ -26,8 +26,9 @@ import { SHELL_OWNER_VARIABLE } from './pooled-shell.ts';
 import { PathChecks } from './programs.ts';
 import { type FileContent, RunFiles, removeSharedRunFiles } from './run-files.ts';
 import { ShellPool } from './shell-pool.ts';
-import { SpawnLauncher, UserGroupSetter } from './spawn-launcher.ts';
+import { SpawnLauncher } from './spawn-launcher.ts';
 import { UsageWatch } from './usage-watch.ts';
+import { UserChange } from './user-change.ts';
 
 export const limits = {
   /** Number of pre-forked shells for short jobs. Four are enough to saturate two cores. */
@@ -326,7 +327,7 @@ class ShellExecutor implements Executor {
       storeFiles: this.#storeFiles,
       niceness,
       fewerFiles: openFiles === null ? null : new OpenFileLimiter(openFiles, searchPath),
-      allGroups: new UserGroupSetter(searchPath),
+      userChange: new UserChange(searchPath),
     });
     if (options.mode === 'spawn' || !system.hasHelperShells) return plain;
     if (this.#pipes === null || this.#outputs === null) return plain;

@@ -47,12 +47,17 @@ export function findInPath(name: string, searchPath: string): string | null {
  * executes the actual program.
  */
 export function wrapLaunchPlan(setter: string, flags: readonly string[], plan: LaunchPlan): LaunchPlan {
-  const { program, argumentZero, args, environment } = plan;
-  // `setter` searches for the program by the name that it gets, and passes this name to the program as argv[0]. So it
-  // gets the short name from the job's command, if that name leads to the same program.
+  const args = [...flags, '--', nameOfProgram(plan), ...plan.args];
+  return { ...plan, program: setter, argumentZero: basename(setter), args };
+}
+
+/**
+ * A wrapper searches for the program by the name that it gets, and passes this name to the program as argv[0]. So it gets
+ * the short name from the job's command, if that name leads to the same program.
+ */
+export function nameOfProgram({ program, argumentZero, environment }: LaunchPlan): string {
   const isFound = !argumentZero.includes('/') && findInPath(argumentZero, environment.get('PATH') ?? '') === program;
-  const name = isFound ? argumentZero : program;
-  return { ...plan, program: setter, argumentZero: basename(setter), args: [...flags, '--', name, ...args] };
+  return isFound ? argumentZero : program;
 }
 
 function isExecutableFile(path: string): boolean {

@@ -1,4 +1,4 @@
-import { type ChildProcess, type SpawnOptions, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { closeSync, fchownSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { constants, setPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ import { fatalSignalOf } from '../../platform/processes/process-table.ts';
 import type { Stdio, StoreFiles } from '../../store/store-files.ts';
 import type { OpenFileLimiter } from './job-open-files.ts';
 import { type JobOutput, type OutputPipes, openForChildToWrite } from './job-output.ts';
-import { findInPath, wrapLaunchPlan } from './programs.ts';
+import type { UserChange } from './user-change.ts';
 
 /**
  * Returns a file descriptor from which a child process can read `bytes`. It refers to a deleted temporary file. Unlike
@@ -44,37 +44,6 @@ function openInput(bytes: Uint8Array, account: Account | null): number {
   }
 }
 
-/**
- * Starts programs as a different user with `setpriv` (util-linux). Like `initgroups`, it sets all supplementary groups
- * of this user. Node.js itself would only set a single group.
- */
-export class UserGroupSetter {
-  readonly #searchPath: string;
-  /** Path of `setpriv`. Undefined before the first search. Null if it isn't installed. */
-  #setter: string | null | undefined;
-
-  constructor(searchPath: string) {
-    this.#searchPath = searchPath;
-  }
-
-  for(plan: LaunchPlan): LaunchPlan {
-    const { account } = plan;
-    if (account === null) return plan;
-    this.#setter ??= this.#find();
-    if (this.#setter === null) return plan;
-    const flags = [`--reuid=${account.userId}`, `--regid=${account.groupId}`, '--init-groups'];
-    return { ...wrapLaunchPlan(this.#setter, flags, plan), account: null };
-  }
-
-  /** Finds `setpriv`. The version is checked, because the `setpriv` of BusyBox lacks the required options. */
-  #find(): string | null {
-    const found = findInPath('setpriv', this.#searchPath);
-    if (found === null) return null;
-    const { stdout } = spawnSync(found, ['--version'], { encoding: 'utf8' });
-    return (stdout ?? '').includes('util-linux') ? found : null;
-  }
-}
-
 interface SpawnLauncherOptions {
   /**
    * Provides pipes for the output of jobs. Null if jobs write to sockets instead. Node.js then creates separate sockets
@@ -86,7 +55,7 @@ interface SpawnLauncherOptions {
   readonly niceness: number;
   /** Lowers the number of files that a job may open. Null if jobs have the same limit as this process. */
   readonly fewerFiles: OpenFileLimiter | null;
-  readonly allGroups: UserGroupSetter;
+  readonly userChange: UserChange;
 }
 
 /**
@@ -129,8 +98,8 @@ class SpawnedProcess implements Launch {
       const input = plan.input === null ? 'ignore' : keep(openInput(plan.input, plan.account));
       const output = this.#output === null ? 'pipe' : keep(openForChildToWrite(this.#output.path));
       const stdio = options.storeFiles.hide([input, output, output]);
-      const withGroups = options.allGroups.for(plan);
-      const limited = options.fewerFiles?.for(withGroups) ?? withGroups;
+      const asUser = options.userChange.for(plan);
+      const limited = options.fewerFiles?.for(asUser) ?? asUser;
       const child = oomProtection.without(() =>
         spawn(limited.program, [...limited.args], spawnOptions(limited, stdio)),
       );
