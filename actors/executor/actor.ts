@@ -53,6 +53,7 @@ import { startWork, type Work } from './keeper/work.ts';
 import type { OutputFiles } from './output-files.ts';
 import type { ExecutorCommand, ExecutorEvent, RunningCount } from './protocol.ts';
 import { ExecutorStartup, type StartedEpoch } from './startup.ts';
+import type { StopNotes } from './stop-notes.ts';
 
 export const limits = {
   /** Longest time until a change of the journal is flushed. */
@@ -71,6 +72,8 @@ export interface ExecutorPorts {
   /** Identifies the current boot of the operating system. Empty if unknown. */
   readonly bootId: string;
   readonly guard: Guard;
+  /** Undefined if there is no guard that could leave any. */
+  readonly stopNotes?: Pick<StopNotes, 'has' | 'retain'>;
   /** Undefined on systems without keepers. */
   readonly keepers?: Keepers | undefined;
   /** Writes whole outputs to files. */
@@ -314,6 +317,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     const ids = new Set(executions.map(({ id }) => id));
     const { keepers } = this.#ports;
     this.#archive?.resume(ids);
+    this.#ports.stopNotes?.retain([...ids]);
     if (keepers === undefined || ids.size === 0) return;
     this.#context.log.info('this node has taken over attempts from its keepers', { executions: ids.size });
     this.#step({ type: 'adopt', executions });
@@ -506,7 +510,8 @@ class ExecutorActor implements Actor<ExecutorCommand> {
   #end(input: EndInput): void {
     this.#context.enter(() => {
       this.#handles.delete(input.id);
-      this.#step(input);
+      const isStoppedByGuard = input.type === 'ended' && this.#ports.stopNotes?.has(input.id) === true;
+      this.#step(isStoppedByGuard ? { ...input, isStoppedByGuard } : input);
     });
   }
 

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ContainerEngine, defaultSockets, labels } from '../../src/executors/container/engine.ts';
+import { ContainerEngine, defaultSockets, endedStates, labels } from '../../src/executors/container/engine.ts';
 import { executionLimits } from '../../src/executors/limits.ts';
 import { findOrphan, TreeKiller } from '../../src/executors/shell/execution.ts';
 import { jobSystem } from '../../src/platform/processes/job-system.ts';
@@ -9,10 +9,12 @@ import { dataDirectoryKey } from '../../src/store/data-directory.ts';
 import { executorLimits } from './core/limits.ts';
 import type { JournalEntry } from './core/types.ts';
 import type { StopOrder } from './guard.ts';
+import { StopNotes } from './stop-notes.ts';
 
 /**
  * Stops executions of the journal while no executor can do that. As the node itself would, it first requests them to
- * end, and kills what is left after `executorLimits.leaseStopMs`.
+ * end, and kills what is left after `executorLimits.leaseStopMs`. If it can't leave a note for the node, it kills them
+ * immediately, so that they can't exit with 0.
  */
 export async function stopLeftJobs(
   running: readonly JournalEntry[],
@@ -22,32 +24,45 @@ export async function stopLeftJobs(
   const nodeKey = dataDirectoryKey(dataDirectory);
   const containers = new Set(running.filter(({ executor }) => executor === 'container').map(({ id }) => id));
   const others = running.filter(({ id }) => !containers.has(id));
-  await Promise.all([stopProcesses(others, nodeKey), stopContainers(containers, nodeKey, containerSocket)]);
+  const notes = new StopNotes(dataDirectory);
+  await Promise.all([
+    stopProcesses(others, nodeKey, notes),
+    stopContainers(containers, nodeKey, containerSocket, notes),
+  ]);
 }
 
-async function stopProcesses(running: readonly JournalEntry[], nodeKey: string): Promise<void> {
+async function stopProcesses(running: readonly JournalEntry[], nodeKey: string, notes: StopNotes): Promise<void> {
   const table = new CachedProcessTable(jobSystem.openProcessTable());
   const killer = new TreeKiller(table, systemTimers);
-  const trees = running.flatMap(({ id, process }) => findOrphan(table, nodeKey, id, process) ?? []);
-  for (const tree of trees) killer.terminate(tree);
   await Promise.all(
-    trees.map(async (tree) => {
-      const gone = new Promise<void>((done) => killer.awaitGone(tree, done));
-      await Promise.race([gone, sleep(executorLimits.leaseStopMs)]);
+    running.map(async ({ id, process }) => {
+      const tree = findOrphan(table, nodeKey, id, process);
+      if (tree === null || tree.members().length === 0) return;
+      if (notes.add(id)) {
+        killer.terminate(tree);
+        const gone = new Promise<void>((done) => killer.awaitGone(tree, done));
+        await Promise.race([gone, sleep(executorLimits.leaseStopMs)]);
+      }
       await new Promise<void>((done) => killer.kill(tree, done));
     }),
   );
 }
 
-async function stopContainers(executions: ReadonlySet<string>, nodeKey: string, socket: string): Promise<void> {
+async function stopContainers(
+  executions: ReadonlySet<string>,
+  nodeKey: string,
+  socket: string,
+  notes: StopNotes,
+): Promise<void> {
   if (executions.size === 0) return;
   const engine = new ContainerEngine(socket === '' ? defaultSockets : [socket]);
   const found = await engine.list(`${labels.node}=${nodeKey}`, labels.execution);
   await Promise.all(
     [...found].map(async ([id, execution]) => {
       if (!executions.has(execution)) return;
-      const { stopSignal } = await engine.inspect(id);
-      await engine.kill(id, stopSignal || 'SIGTERM');
+      const { status, stopSignal } = await engine.inspect(id);
+      if (endedStates.has(status)) return;
+      await engine.kill(id, notes.add(execution) ? stopSignal || 'SIGTERM' : 'SIGKILL');
       await Promise.race([
         engine.wait(id, AbortSignal.timeout(executionLimits.engineCallTimeoutMs)),
         sleep(executorLimits.leaseStopMs),

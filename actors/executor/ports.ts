@@ -22,6 +22,7 @@ import type { Keepers } from './keeper/keepers.ts';
 import { keepersDirectoryOf, openKeepers } from './keeper/processes.ts';
 import { openJournalFile } from './open-journal.ts';
 import { OutputFiles } from './output-files.ts';
+import { StopNotes } from './stop-notes.ts';
 
 export { executorActor as definition } from './actor.ts';
 
@@ -88,6 +89,7 @@ const openWith = async (keepers: Keepers | undefined, config: ExecutorPortsConfi
       log,
     ),
   bootId: readBootId(),
+  stopNotes: new StopNotes(config.dataDirectory),
   guard: createGuard(
     fileURLToPath(new URL('./stop-leased-jobs.js', import.meta.url)),
     dataDirectoryKey(config.dataDirectory),

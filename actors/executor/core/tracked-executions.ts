@@ -48,10 +48,10 @@ export type TrackedExecution =
   | { phase: 'finished'; entry: JournalEntry; readonly end: WorkEnd; sentAtMs: MonoMs | null };
 
 /**
- * Why an execution is stopped: because of a request, or by the node itself (`node`), for example because it shuts down.
- * Null if it isn't stopped.
+ * Why an execution is stopped: because of a request, by the node itself (`node`), for example because it shuts down, or
+ * because its keeper got a signal (`keeper`). Null if it isn't stopped.
  */
-export type StopCause = StopReason | 'node' | null;
+export type StopCause = StopReason | 'node' | 'keeper' | null;
 
 export const isOpen = (phase: TrackedExecution['phase']): boolean => phase === 'journalling' || phase === 'running';
 
@@ -158,13 +158,14 @@ function endingOf(job: string, result: ExecutionResult, stop: StopCause): Ending
   if (success) return exitCode ? plainEnding(way) : undefined;
   const ending = explainEnding(way, { job, error, output, remark });
   const line = noteOf(result, stop);
-  return line !== '' && (stop === 'node' || ending.cause === '') ? { ...ending, line, context: [] } : ending;
+  return line !== '' && (stop !== null || ending.cause === '') ? { ...ending, line, context: [] } : ending;
 }
 
 /** Explains a failure whose exit status doesn't show its cause. Empty if there is nothing to add. */
 function noteOf({ success, error, way }: ExecutionResult, stop: StopCause): string {
   if (success || (way !== undefined && way.code !== 'signal')) return '';
   if (stop === 'node') return 'stopped because its node shut down';
+  if (stop === 'keeper') return 'stopped because its keeper process was shut down';
   // A shell exits with 137 if its command was killed.
   const isKilled = way?.value === 'killed' || error === 'exit status 137';
   return isKilled ? 'killed, but not by Carillon: the host may have run out of memory' : '';
@@ -177,8 +178,8 @@ function noteOf({ success, error, way }: ExecutionResult, stop: StopCause): stri
 export const createClosingLines = (result: ExecutionResult, stop: StopCause): Uint8Array =>
   joinTail(linesBeside(result, stop), Number.MAX_SAFE_INTEGER);
 
-/** True if somebody has requested the stop. False if the node itself has stopped the execution. */
-const isStop = (stop: StopCause): stop is Exclude<StopCause, null | 'node'> => stop !== null && stop !== 'node';
+/** True if somebody has requested the stop. False if the node or its keeper has stopped the execution. */
+export const isStop = (stop: StopCause): stop is StopReason => stop !== null && stop !== 'node' && stop !== 'keeper';
 
 function linesBeside(result: ExecutionResult, stop: StopCause): readonly [Uint8Array, Uint8Array] {
   const { success, error, output } = result;

@@ -101,6 +101,16 @@ export interface AdoptedExecution extends Pick<ExecutionStart, 'id' | 'stamp' | 
 interface KeptEnding {
   readonly finishedAtNs: WallNs;
   readonly isRevoked: boolean;
+  /** Who has told it to end while it was still running. Keepers of release 0.10 don't report this. */
+  readonly stoppedBy?: 'nobody' | 'node' | 'keeper' | undefined;
+}
+
+export interface EndedInput {
+  readonly type: 'ended';
+  readonly id: ExecutionId;
+  readonly result: ExecutionResult;
+  readonly kept?: KeptEnding;
+  readonly isStoppedByGuard?: boolean;
 }
 
 export type WorkerInput =
@@ -128,7 +138,7 @@ export type WorkerInput =
   | { readonly type: 'watchOutput'; readonly id: ExecutionId; readonly written: Written | null }
   | { readonly type: 'output'; readonly id: ExecutionId; readonly chunk: Uint8Array }
   | { readonly type: 'progress'; readonly id: ExecutionId; readonly progress: OutsideProgress }
-  | { readonly type: 'ended'; readonly id: ExecutionId; readonly result: ExecutionResult; readonly kept?: KeptEnding }
+  | EndedInput
   /**
    * The node shuts down. Running executions get `drainMs` to finish, by default the configured time. When all
    * executions have ended and the journal is written, the worker returns the effect `stopped`.

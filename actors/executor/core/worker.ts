@@ -9,7 +9,6 @@ import {
   wallNs,
 } from '../../../src/common/units.ts';
 import { decodeUtf8 } from '../../../src/encoding/json-reader.ts';
-import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
@@ -18,7 +17,6 @@ import {
   getRetainedBytes,
   isBrief,
   journalFullOutputs,
-  revokedError,
   stoppedBeforeStart,
   unstartableOutput,
 } from '../../../src/state/outputs/outputs.ts';
@@ -26,6 +24,7 @@ import type { RefusedAttach, WorkerEvent } from '../../../src/state/runs/node-me
 import type { OutsideProgress } from '../../../src/state/runs/outside-progress.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { WorkerHandover } from './handover.ts';
+import { judgeEnd } from './interruption.ts';
 import { JournalWriter } from './journal-writer.ts';
 import { type LeaderClaim, LeaderFence } from './leader-fence.ts';
 import { executorLimits } from './limits.ts';
@@ -40,6 +39,7 @@ import {
   entryOf,
   type Finished,
   isOpen,
+  isStop,
   LeasedWork,
   needsLease,
   ResultRetransmission,
@@ -50,6 +50,7 @@ import {
 } from './tracked-executions.ts';
 import type {
   AdoptedExecution,
+  EndedInput,
   JournalContents,
   JournalEntry,
   JournalWrite,
@@ -691,7 +692,7 @@ export class Worker {
       // An execution outside of the nodes may already be running, so it can only be stopped after it is found.
       const isFound = this.#isOutside(held);
       if (held.stop !== null && !isFound) {
-        const output = held.stop === 'node' ? stoppedBeforeStart : createNotStartedOutput(held.stop);
+        const output = isStop(held.stop) ? createNotStartedOutput(held.stop) : stoppedBeforeStart;
         this.#failUnstarted(held.entry, output, now, out);
       } else {
         this.#send(acknowledgementOf(held.entry), out);
@@ -738,20 +739,18 @@ export class Worker {
     this.#live.add(id, chunk, now, { isShown: this.#attached, keptBytes });
   }
 
-  #ended({ id, result, kept }: Extract<WorkerInput, { type: 'ended' }>, now: Now, out: WorkerEffect[]): void {
+  #ended(input: EndedInput, now: Now, out: WorkerEffect[]): void {
+    const { id, result, kept } = input;
     const held = this.#executions.get(id);
     assert(held?.phase === 'running', 'an execution must end exactly once, after its start');
-    // If this process was frozen, the guard or the keeper has stopped the execution.
-    const isLapsed = kept?.isRevoked ?? (this.#leased.has(id) && this.#lease.isLapsed(now.monoMs));
-    const isRevoked = this.#leased.isRevoked(id) || isLapsed;
-    const reported: ExecutionResult =
-      isRevoked && !result.success
-        ? { ...result, error: revokedError, way: { code: 'no_contact', value: '' } }
-        : result;
+    const { result: reported, stop } = judgeEnd(input, {
+      stop: this.#progress.get(id)?.isStopRefused === true ? null : held.stop,
+      isRevoked: this.#leased.isRevoked(id),
+      isLapsed: this.#leased.has(id) && this.#lease.isLapsed(now.monoMs),
+    });
     const endedAt = kept === undefined ? now : { ...now, wallNs: kept.finishedAtNs };
     // The leader must know whether a stop has had an effect before it records the end.
     if (this.#hasNewProgress && this.#attached) this.#renewLease(now, out);
-    const stop = this.#progress.get(id)?.isStopRefused === true ? null : held.stop;
     this.#progress.delete(id);
     const closing = createClosingLines(reported, stop);
     const { clock, droppedLines } = this.#live.last(id, result, closing, endedAt, (part) => this.#send(part, out));

@@ -32,6 +32,7 @@ interface Attempt {
   /** `absent`: no node has requested the events. `behind`: the node has missed some output. */
   reader: 'absent' | 'behind' | 'current';
   isRevoked: boolean;
+  stoppedBy: NonNullable<KeptEnd['stoppedBy']>;
   end: KeptEnd | null;
 }
 
@@ -72,7 +73,7 @@ export class Keeper {
   /** Stops all attempts, and exits even if no node has received their results. */
   terminate(graceMs: number): void {
     if (this.#phase === 'serving') this.#phase = 'terminating';
-    for (const { handle } of this.#attempts.values()) handle?.stop(graceMs);
+    for (const attempt of this.#attempts.values()) stop(attempt, 'keeper', graceMs);
     this.#exitIfDone();
   }
 
@@ -87,7 +88,7 @@ export class Keeper {
         this.#start(order);
         break;
       case 'stop':
-        this.#attempts.get(order.id)?.handle?.stop(order.graceMs);
+        stop(this.#attempts.get(order.id), 'node', order.graceMs);
         break;
       case 'follow':
         this.#follow(order.id);
@@ -115,6 +116,7 @@ export class Keeper {
       writtenLines: 0,
       reader: 'current',
       isRevoked: false,
+      stoppedBy: 'nobody',
       end: null,
     };
     this.#attempts.set(facts.id, attempt);
@@ -126,7 +128,7 @@ export class Keeper {
       output: (chunk) => this.#output(attempt, chunk),
       ended: (result) => this.#ended(attempt, result),
     });
-    if (this.#phase === 'terminating') attempt.handle.stop(0);
+    if (this.#phase === 'terminating') stop(attempt, 'keeper', 0);
   }
 
   #output(attempt: Attempt, chunk: Uint8Array): void {
@@ -140,9 +142,12 @@ export class Keeper {
   }
 
   #ended(attempt: Attempt, result: ExecutionResult): void {
-    const { facts, isRevoked } = attempt;
+    // A service manager sends its signal to the keeper and its jobs together, so it may have ended the program.
+    const isUntouched = result.hadEndedBeforeStop === true && this.#phase === 'serving';
+    const { isRevoked, stoppedBy } = isUntouched ? ({ isRevoked: false, stoppedBy: 'nobody' } as const) : attempt;
+    const finishedAtNs = this.#ports.wallNowNs();
     attempt.handle = null;
-    attempt.end = { type: 'ended', id: facts.id, result, finishedAtNs: this.#ports.wallNowNs(), isRevoked };
+    attempt.end = { type: 'ended', id: attempt.facts.id, result, finishedAtNs, isRevoked, stoppedBy };
     this.#catchUp(attempt);
     if (attempt.reader === 'current') this.#node?.send(attempt.end);
     this.#exitIfDone();
@@ -179,7 +184,7 @@ export class Keeper {
     for (const attempt of this.#attempts.values()) {
       if (!attempt.facts.needsLease) continue;
       attempt.isRevoked = true;
-      attempt.handle?.stop(executorLimits.leaseStopMs);
+      stop(attempt, 'keeper', executorLimits.leaseStopMs);
     }
   }
 
@@ -197,4 +202,10 @@ export class Keeper {
         if (open.size === 0) this.#ports.exit();
       });
   }
+}
+
+function stop(attempt: Attempt | undefined, by: 'node' | 'keeper', graceMs: number): void {
+  if (attempt === undefined || attempt.handle === null) return;
+  if (attempt.stoppedBy === 'nobody') attempt.stoppedBy = by;
+  attempt.handle.stop(graceMs);
 }

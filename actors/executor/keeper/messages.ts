@@ -55,7 +55,8 @@ export const keeperOrder = tagged({
 });
 export type KeeperOrder = Static<typeof keeperOrder>;
 
-const result = struct<ExecutionResult>({
+/** The keeper turns `hadEndedBeforeStop` into `stoppedBy`. */
+const result = struct<Omit<ExecutionResult, 'hadEndedBeforeStop'>>({
   success: flag,
   error: text(),
   output: bytes,
@@ -78,8 +79,18 @@ export const keeperEvent = tagged({
   output: [3, record({ id, chunk: bytes })],
   /** Replaces the output that the node has missed, because it was away or too slow. `tail` is the stored part. */
   skipped: [4, record({ id, tail: bytes, writtenBytes: count(), writtenLines: count(), times: bytes })],
-  /** `isRevoked`: the keeper has stopped the attempt, because its lease had expired. */
-  ended: [5, record({ id, result, finishedAtNs: long<WallNs>(), isRevoked: flag })],
+  ended: [
+    5,
+    record({
+      id,
+      result,
+      finishedAtNs: long<WallNs>(),
+      /** Whether the keeper has stopped the attempt, because its lease had expired. */
+      isRevoked: flag,
+      /** Who has told the attempt to end while it was still running. */
+      stoppedBy: later(oneOf('nobody', 'node', 'keeper')),
+    }),
+  ],
 });
 export type KeeperEvent = Static<typeof keeperEvent>;
 export type KeeperHello = Extract<KeeperEvent, { type: 'hello' }>;

@@ -32,6 +32,9 @@ export class EngineRefusal extends Error {
   }
 }
 
+/** The states of a container that has ended. Podman first reports `stopped`, and then `exited`. */
+export const endedStates: ReadonlySet<string> = new Set(['exited', 'stopped']);
+
 export interface ContainerState {
   /** The state of the container, for example `created`, `running` or `exited`. */
   readonly status: string;

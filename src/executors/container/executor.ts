@@ -22,6 +22,7 @@ import {
   defaultSockets,
   EngineRefusal,
   EngineSilent,
+  endedStates,
   LogFrames,
   labels,
   scriptNameOf,
@@ -166,9 +167,6 @@ const KILLED = 137;
 
 const runningStates: ReadonlySet<string> = new Set(['running', 'paused', 'restarting', 'stopping']);
 
-/** The states of a container that has ended. Podman first reports `stopped`, and then `exited`. */
-const endedStates: ReadonlySet<string> = new Set(['exited', 'stopped']);
-
 /**
  * Thrown if there is no exit code, for example because the container could not be started. The message gives the
  * reason.
@@ -196,6 +194,8 @@ class ContainerExecution implements ExecutionHandle {
   /** If the container has exceeded its timeout, this text is added to the error message. Otherwise it is empty. */
   #excess = '';
   #mayBeLeft = false;
+  /** True if the container has ended before any stop request. Reading its output and removing it take some more time. */
+  #hasEndedByItself = false;
   #exitCode: number | undefined;
   #way: WayOfEnding | undefined;
   /** Ends the execution with an error. Called if the container was killed, but the engine doesn't report its end. */
@@ -232,7 +232,9 @@ class ContainerExecution implements ExecutionHandle {
     }
     for (const cancel of this.#cancels.splice(0)) cancel();
     this.#over.abort();
-    this.#events.ended({ success: error === '', error, exitCode: this.#exitCode, way: this.#way, ...this.written() });
+    const result = { success: error === '', error, exitCode: this.#exitCode, way: this.#way, ...this.written() };
+    const isStopTooLate = this.#hasEndedByItself && this.#halt.signal.aborted;
+    this.#events.ended(isStopTooLate ? { ...result, hadEndedBeforeStop: true } : result);
   }
 
   stop(graceMs: number): void {
@@ -317,6 +319,7 @@ class ContainerExecution implements ExecutionHandle {
     // A stop request that arrived before the start had no container to signal, so it is repeated now.
     if (this.#halt.signal.aborted) this.stop(this.#graceMs);
     const state = await Promise.race([this.#end(id), givenUp]);
+    this.#hasEndedByItself = !this.#halt.signal.aborted;
     await Promise.race([outputEnded, new Promise<void>((giveUp) => drain.begin(giveUp))]);
     if (this.#excess === '' && !state.outOfMemory) this.#exitCode = state.exitCode;
     if (this.#excess === '' && successCodes.has(state.exitCode)) return '';

@@ -115,6 +115,8 @@ export class ShellExecution {
    * user.
    */
   #isProtected = false;
+  /** Whether a signal has found a process. If this thread was busy or frozen, they may all have ended before. */
+  #wasSignalled = false;
   #isOver = false;
   readonly #wait = new OutputWait();
   /**
@@ -288,7 +290,7 @@ export class ShellExecution {
 
   #terminate(graceMs: number): void {
     this.#ending = 'terminating';
-    this.#withTree((tree) => this.#tools.killer.terminate(tree));
+    this.#signal((tree) => this.#tools.killer.terminate(tree));
     this.#killAfter(graceMs);
     if (this.#end !== undefined) this.#awaitGone();
   }
@@ -311,7 +313,14 @@ export class ShellExecution {
     if (this.#isOver || this.#ending === 'killing' || this.#ending === 'gone') return;
     this.#cancelGrace();
     this.#ending = 'killing';
-    this.#withTree((tree) => this.#tools.killer.kill(tree, () => this.#treeGone()));
+    this.#signal((tree) => this.#tools.killer.kill(tree, () => this.#treeGone()));
+  }
+
+  #signal(send: (tree: ProcessTree) => void): void {
+    this.#withTree((tree) => {
+      this.#wasSignalled ||= tree.members().length > 0;
+      send(tree);
+    });
   }
 
   #treeGone(): void {
@@ -364,6 +373,7 @@ export class ShellExecution {
       output: this.#output.bytes(),
       droppedBytes: this.#output.droppedBytes,
       ...(Object.keys(this.#measured).length === 0 ? {} : { measured: this.#measured }),
+      ...(this.#ending === 'none' || this.#wasSignalled ? {} : { hadEndedBeforeStop: true }),
     });
   }
 

@@ -75,6 +75,8 @@ export interface ExecutionResult extends ResultDetails {
   readonly shellCode?: number | undefined;
   /** The last line of the output, if the executor has added it to say why it has ended the job. */
   readonly remark?: string | undefined;
+  /** True if `stop` was called, but the job's program had already ended by itself. */
+  readonly hadEndedBeforeStop?: boolean;
 }
 
 /**

@@ -96,22 +96,14 @@ export class Memory {
     this.#tally.count('P1: no run due from before a job was enabled');
   }
 
-  /**
-   * P4: an execution that ended because of a stop request is not a success, whatever it reports. If the node was
-   * stopping, it may have ended the execution before.
-   */
+  /** P4: an execution that ended because of a stop request is not a success, whatever it reports. */
   #checkStopped({ job, executions }: JobHistory): void {
-    const { cutShort, endedByNode } = this.#machine;
+    const { cutShort } = this.#machine;
     for (const { stamp, node, state, stop } of executions) {
       if (stop === null) continue;
       const id = `${stamp}-${node}`;
       if (this.#machine.isRunning(id)) this.#stopped.add(id);
-      else if (
-        firstResultOf({ state }) === 'success' &&
-        this.#stopped.has(id) &&
-        cutShort.has(id) &&
-        !endedByNode.has(id)
-      )
+      else if (firstResultOf({ state }) === 'success' && this.#stopped.has(id) && cutShort.has(id))
         expect.fail(`P4: ${id} of ${job.name} was stopped, but is recorded as a success`);
     }
   }

@@ -103,8 +103,6 @@ export class OneNode {
       actor === 'log' && place.etcd !== undefined ? { etcd: place.etcd.connect(world) } : this.#ports(actor, world),
     );
     this.node.listeners.push((event) => {
-      if (event.type === 'nodeStopping') this.machine.isNodeStopping = true;
-      if (event.type === 'actorStarting') this.machine.isNodeStopping = false;
       if (event.type === 'actorStarting' && event.actor === 'state') this.#stateBeganMs = simulation.nowMs;
       if (event.type === 'actorReady' && event.actor === 'state') this.#checkReady();
     });

@@ -49,13 +49,6 @@ export class SimulatedMachine {
   readonly begun: Begun[] = [];
   readonly #begunOf = new Map<string, Begun[]>();
   readonly #starts = new Map<string, number>();
-  /**
-   * Whether the node is stopping, because of a request or a disk failure. It then ends its executions itself, whether
-   * or not there is another stop request.
-   */
-  isNodeStopping = false;
-  /** Executions that ended while the node was stopping. */
-  readonly endedByNode = new Set<string>();
   /** Executions that were ended by a signal, or by a crash of the machine. */
   readonly cutShort = new Set<string>();
   /** When each process ended, according to the same clock as `atMs`. */
@@ -126,7 +119,6 @@ export class SimulatedMachine {
     if (running === undefined) return;
     const nowMs = this.nowMs();
     this.endedAtMs.set(executionId, nowMs);
-    if (this.isNodeStopping) this.endedByNode.add(executionId);
     if (nowMs < running.endsAtMs - 1) this.cutShort.add(executionId);
     running.ended?.(how);
     running.timer.cancel();

@@ -50,6 +50,11 @@ export class SimulatedKeepers {
     for (const running of this.#running) this.#end(running);
   }
 
+  /** Like the signal TERM. */
+  terminateAll(graceMs: number): void {
+    for (const { keeper } of this.#running) keeper.terminate(graceMs);
+  }
+
   openFor(world: SimulatedWorld): Keepers {
     return new Keepers({
       older: [...this.#running].map((running) => this.#connect(running, world)),
