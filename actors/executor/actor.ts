@@ -127,7 +127,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
   #waiting: ExecutorCommand[] = [];
   #whenStopped: (() => void) | null = null;
   #isWindingDown = false;
-  /** True if a handover was requested, even if it has failed. This actor then stops the node. */
+  /** True if a handover was requested, even if it was cancelled. This actor then stops the node. */
   #stopsNode = false;
   /** What the connection of an outbound agent was last told. */
   #announcedWork: boolean | null = null;
@@ -389,11 +389,10 @@ class ExecutorActor implements Actor<ExecutorCommand> {
         if (this.#epoch !== null) this.#ports.guard.extend(effect.leaseMs, this.#epoch);
         this.#ports.keepers?.setLease(effect.leaseMs);
         break;
-      case 'handoverFailed':
+      case 'absenceUnrecorded':
         this.#context.log.warn(
-          `${NO_HANDOVER}, because the servers did not record its absence. It stops as after TERM`,
+          'the servers have not recorded the absence of this node. Its kept jobs continue as after a crash, so start it again soon',
         );
-        if (this.#worker !== null) this.#logWait(this.#worker);
         break;
       case 'stopped':
         this.#close();

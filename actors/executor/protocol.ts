@@ -29,8 +29,8 @@ export type ExecutorCommand =
    */
   | { readonly type: 'windDown'; readonly hurries: boolean; readonly isLogged?: boolean }
   /**
-   * Like `windDown`, but executions in keepers continue if the log records the absence of this node. The actor then
-   * stops the node itself. Ignored if the node is already shutting down.
+   * Like `windDown`, but executions in keepers continue. The actor asks the leader to record the absence of this node,
+   * and then stops the node itself. Ignored if the node is already shutting down.
    */
   | { readonly type: 'handOver' }
   /**

@@ -305,8 +305,10 @@ export class EtcdLogActor implements Actor<LogCommand> {
     this.#pump();
     const { ownLeaderRecord, head, servers } = this.#core;
     if (ownLeaderRecord !== null && head !== null) this.#keeper.advance(ownLeaderRecord, head);
-    // If no other server has caught up, this one continues to lead until its running jobs have ended.
-    const isReplaced = this.#isLeaving && servers.some(({ id, behind }) => id !== this.#id && behind === 0);
+    // If all other servers are behind or stopping, this one continues to lead until its running jobs have ended.
+    const isReplaced =
+      this.#isLeaving &&
+      servers.some(({ id, behind }) => id !== this.#id && behind === 0 && !this.#members.isStopping(id));
     if (ownLeaderRecord !== null && isReplaced) this.#step({ type: 'resign', forMs: LEADERSHIP_ABSTENTION_MS });
     this.#context.arm(TIMER, this.#core.nextDeadline(this.#context.monoNow()));
   }

@@ -75,6 +75,12 @@ export class ClockMonitor {
 }
 
 const ANSWER_MS = 5_000;
+const LEAVE_TIMER = 'leave';
+/**
+ * If a stopping server is elected, others are probably stopping too. Gossip needs this time to tell which ones. Without
+ * the pause, they would pass the leadership round in a circle.
+ */
+const GOSSIP_MS = 1_000;
 
 export type OmitNow<Input> = Input extends RaftInput ? Omit<Input, 'now'> : never;
 
@@ -182,20 +188,26 @@ export class ServerAdmin {
    */
   #leave(): void {
     this.#isLeaving = true;
-    this.startedLeading();
+    this.#handOverIfLeading();
+  }
+
+  #handOverIfLeading(): void {
+    if (this.#ports.core().leadership.isLeader) this.#handOverToAny();
   }
 
   /** Must be called when this node starts leading. */
   startedLeading(): void {
     if (!this.#ports.core().leadership.isLeader) return;
-    if (this.#isLeaving) this.#handOverToAny();
+    if (this.#isLeaving) this.#context.arm(LEAVE_TIMER, monoMs(this.#context.monoNow() + GOSSIP_MS));
     else this.#clocks.compareAll();
   }
 
-  /** Returns whether the timer belongs to the clock monitor. */
+  /** Returns whether the timer belongs to this class. */
   timer(key: string): boolean {
     if (key === ClockMonitor.timer) this.#clocks.compareAll();
-    return key === ClockMonitor.timer;
+    else if (key === LEAVE_TIMER) this.#handOverIfLeading();
+    else return false;
+    return true;
   }
 
   #replyClock(token: ReplyToken | null): void {
@@ -207,12 +219,16 @@ export class ServerAdmin {
     return this.#handOver(new Set(this.#ports.core().membership.servers.map(({ id }) => id)));
   }
 
-  /** Hands leadership to the voter among `to` whose log is the most complete. Returns false if none has caught up. */
+  /**
+   * Hands leadership to the voter among `to` whose log is the most complete. Returns false if each of them is behind or
+   * stopping.
+   */
   #handOver(to: ReadonlySet<VoterId>): boolean {
     const core = this.#ports.core();
     const voters = new Set(core.membership.servers.filter(({ votes }) => votes).map(({ id }) => id));
     const [next] = core.followers
       .filter(({ id, isCaughtUp }) => voters.has(id) && to.has(id) && isCaughtUp)
+      .filter(({ id }) => !this.#ports.peers.servers.isStopping(id))
       .sort((a, b) => b.match - a.match || b.heardAt - a.heardAt);
     if (next !== undefined) this.#ports.step({ type: 'transferLeadership', to: next.id });
     return next !== undefined;

@@ -96,6 +96,12 @@ export class Servers {
     return this.#present;
   }
 
+  /** Whether the server has announced its shutdown or a handover. */
+  isStopping(id: VoterId): boolean {
+    const hasId = ({ storeId }: LiveServer): boolean => storeId === id;
+    return this.#present.some(hasId) && !this.#live.some(hasId);
+  }
+
   /**
    * Prevents the leader from adding a leaving server again in this epoch, even if membership still shows the server as
    * alive.

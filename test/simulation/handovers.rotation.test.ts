@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { FleetStorm } from './support/fleet-storm.ts';
-import { HandoverScene, stormOfHandovers } from './support/handover-storm.ts';
+import { HandoverScene, stormOfHandovers, withDrainMs } from './support/handover-storm.ts';
 import type { OneNode } from './support/one-node.ts';
 
 const first = Number(process.env.SIM_SEED ?? 1);
@@ -15,7 +15,42 @@ it('a cluster keeps its guarantees if keepers fail and nodes hand over among oth
   expect([...storm.faults.counts.keys()]).toEqual(expect.arrayContaining(['handed over', 'keepers killed']));
 });
 
+describe.each([
+  ['Raft', false],
+  ['etcd', true],
+])('three servers with %s and an agent that get the signal within a second', slow, (_, isInEtcd) => {
+  it.each(seeds)('exit soon, elect few leaders, and keep their jobs for minutes (seed %i)', (seed) => {
+    const scene = new HandoverScene(seed, { servers: 3, agents: 1, isInEtcd });
+    const { all, simulation } = scene.fleet;
+    const executor_config = { run_ms: '3600000' };
+    scene.create('long', { concurrency: 'forbid', tags: { dc: 'dc1' }, executor_config });
+    simulation.runUntil(() => all.every(({ machine }) => machine.running.length === 1), 60_000);
+    const ids = all.flatMap(({ machine }) => machine.running);
+    const termOf = ({ node }: OneNode): number => node.metrics.readGauges().get('raft_term') ?? 0;
+    const before = termOf(scene.fleet.awaitLeader());
+    scene.signalTogether(all, simulation.random.fork('signals'));
+    simulation.runUntil(() => all.every(({ node }) => !node.running), 10_000);
+    if (!isInEtcd) expect(Math.max(...all.map(termOf)) - before).toBeLessThanOrEqual(2);
+    scene.pass(120_000);
+    for (const { node } of all) node.start();
+    scene.pass(60_000);
+    expect(all.flatMap(({ machine }) => machine.running)).toEqual(ids);
+    expect(ids.map((id) => scene.outcomeOf(id, 'long'))).toEqual(ids.map(() => 'running'));
+  });
+});
+
 describe('the only server', slow, () => {
+  it('exits without stopping its job if its disk is full', () => {
+    const scene = new HandoverScene(1, { servers: 1, agents: 0 });
+    scene.startSlow({ kind: 'server:1' });
+    const { under, id } = scene.awaitSlow();
+    under.node.disk.capacityBytes = 0;
+    scene.handOver(under);
+    under.node.disk.capacityBytes = null;
+    scene.restart(under);
+    expect([under.machine.isRunning(id), scene.outcomeOf(id)]).toEqual([true, 'running']);
+  });
+
   it('needs no lease for its own jobs after a crash', () => {
     const scene = new HandoverScene(1, { servers: 1, agents: 1 });
     scene.startSlow({ kind: 'server:1' });
@@ -91,18 +126,7 @@ describe('the only server', slow, () => {
 
 describe('an agent', slow, () => {
   function open(): { readonly scene: HandoverScene; readonly agent: OneNode } {
-    const scene = new HandoverScene(1, {
-      servers: 1,
-      agents: 2,
-      adapt: ({ groups, children }) => ({
-        groups,
-        children: children.map((row) =>
-          row.id === 'executor'
-            ? { ...row, shutdownMs: 700_000, config: { ...Object(row.config), drainMs: 600_000 } }
-            : row,
-        ),
-      }),
-    });
+    const scene = new HandoverScene(1, { servers: 1, agents: 2, adapt: withDrainMs(600_000) });
     return { scene, agent: scene.fleet.node('a1') };
   }
 
@@ -131,6 +155,24 @@ describe('an agent', slow, () => {
     scene.fleet.simulation.runUntil(() => !agent.node.running, 500_000);
     scene.restart(agent);
     expect([scene.outcomeOf(id, 'call'), agent.machine.begunOf('minutely').length]).toEqual(['success', 6]);
+  });
+
+  it.each([
+    ['waits for its server', 20_000, true],
+    ['exits after a minute without its server', 70_000, false],
+  ])('%s, and its job continues', (_, awayMs, hasWaited) => {
+    const { scene, agent } = open();
+    const server = scene.fleet.node('s1');
+    scene.startSlow({ node: 'a1' });
+    const { id } = scene.awaitSlow();
+    server.crash();
+    agent.handOver();
+    scene.pass(awayMs);
+    expect(agent.node.running).toBe(hasWaited);
+    scene.restart(server);
+    expect(agent.node.running).toBe(false);
+    scene.restart(agent);
+    expect([agent.machine.isRunning(id), scene.outcomeOf(id)]).toEqual([true, 'running']);
   });
 
   it('ends its idle keeper, and starts another one for the next job', () => {

@@ -1,18 +1,39 @@
-import { type MonoMs, monoMs } from '../../../src/common/units.ts';
+import { earliestOf, type MonoMs, monoMs } from '../../../src/common/units.ts';
 import type { LeaseRenewal } from '../../../src/state/runs/node-messages.ts';
 
 export const limits = {
-  /** If the log hasn't recorded the absence of a node within this time, the node waits for its jobs instead. */
-  handoverRecordMs: 15_000,
+  /** Longest time for which a node asks the leader to record its absence. A shorter `--drain-timeout` replaces it. */
+  handoverRecordMs: 60_000,
+  /**
+   * How long a server of a cluster stays after the signal. If all nodes are restarted together, the last ones still need
+   * its vote for the records of their own absences.
+   */
+  handoverVoteMs: 2_000,
 } as const;
+
+/** What may still delay the exit of a node whose absence is recorded. */
+interface Delays {
+  /** Whether kept executions are being stopped. The next process wouldn't know why. */
+  readonly hasStopping: boolean;
+  readonly isVoter: boolean;
+}
 
 /**
  * The node's side of a handover. It first waits for the executions that no keeper runs (`preparing`). Then it announces
- * its absence (`ready`), and may exit when the leader has confirmed it (`recorded`).
+ * its absence (`ready`), until the leader has confirmed it (`recorded`). If that takes too long, the node exits anyway,
+ * and its kept executions continue as after a crash.
  */
 export class WorkerHandover {
+  readonly #maxWaitMs: number;
   #phase: 'none' | 'preparing' | 'ready' | 'recorded' = 'none';
   #readyAtMs = monoMs(0);
+  /** Both are null when their time is over. */
+  #votesUntilMs: MonoMs | null = null;
+  #waitsUntilMs: MonoMs | null = null;
+
+  constructor(drainMs: number) {
+    this.#maxWaitMs = Math.min(limits.handoverRecordMs, drainMs);
+  }
 
   get isWanted(): boolean {
     return this.#phase !== 'none';
@@ -32,8 +53,9 @@ export class WorkerHandover {
     return { handover: this.isAnnounced ? 'ready' : 'preparing' };
   }
 
-  begin(): void {
+  begin(nowMs: MonoMs): void {
     this.#phase = 'preparing';
+    this.#votesUntilMs = monoMs(nowMs + limits.handoverVoteMs);
   }
 
   cancel(): void {
@@ -45,19 +67,26 @@ export class WorkerHandover {
     if (this.#phase === 'ready' && sentAtMs >= this.#readyAtMs) this.#phase = 'recorded';
   }
 
-  /** `isPrepared`: whether all executions can continue without this process. */
-  tick(nowMs: MonoMs, isPrepared: boolean): 'none' | 'announce' | 'failed' {
-    if (this.#phase === 'preparing' && isPrepared) {
+  /** `isPrepared`: whether all executions can continue without this process. Returns true once, to announce that. */
+  tick(nowMs: MonoMs, isPrepared: boolean): boolean {
+    const becomesReady = this.#phase === 'preparing' && isPrepared;
+    if (becomesReady) {
       this.#phase = 'ready';
       this.#readyAtMs = nowMs;
-      return 'announce';
+      this.#waitsUntilMs = monoMs(nowMs + this.#maxWaitMs);
     }
-    if (nowMs < (this.nextDeadline() ?? Number.POSITIVE_INFINITY)) return 'none';
-    this.cancel();
-    return 'failed';
+    if (nowMs >= (this.#votesUntilMs ?? 0)) this.#votesUntilMs = null;
+    if (nowMs >= (this.#waitsUntilMs ?? 0)) this.#waitsUntilMs = null;
+    return becomesReady;
+  }
+
+  mayExit({ hasStopping, isVoter }: Delays): boolean {
+    if (!this.isAnnounced) return false;
+    if (this.#waitsUntilMs === null) return true;
+    return this.isRecorded && !hasStopping && !(isVoter && this.#votesUntilMs !== null);
   }
 
   nextDeadline(): MonoMs | null {
-    return this.#phase === 'ready' ? monoMs(this.#readyAtMs + limits.handoverRecordMs) : null;
+    return this.isAnnounced ? earliestOf([this.#votesUntilMs, this.#waitsUntilMs]) : null;
   }
 }

@@ -73,6 +73,7 @@ export interface WorkerSettings {
    * each renewal passes two servers.
    */
   readonly isOutbound?: boolean;
+  readonly isServer?: boolean;
 }
 
 export interface WorkerOptions extends WorkerEpoch, WorkerSettings {
@@ -121,7 +122,7 @@ export type WorkerInput =
   /** The keeper of the execution has died, and the processes of the execution have been killed. */
   | { readonly type: 'keeperLost'; readonly id: ExecutionId }
   | { readonly type: 'outputSkipped'; readonly id: ExecutionId; readonly output: SkippedOutput }
-  /** Like `stop`, but executions in keepers continue if the log records the absence of this node. `stop` cancels this. */
+  /** Like `stop`, but executions in keepers continue. `stop` cancels this. */
   | { readonly type: 'handOver' }
   | { readonly type: 'attach'; readonly term: Term; readonly clusterId?: string; readonly receipt?: Receipt }
   | LeaderRequest
@@ -166,6 +167,6 @@ export type WorkerEffect =
    * message before. Null if there are none, or if the lease has no end.
    */
   | { readonly type: 'guard'; readonly leaseMs: number | null }
-  /** The log has not recorded the absence, so the node waits for all its executions. */
-  | { readonly type: 'handoverFailed' }
+  /** The log has not recorded the absence, so the kept executions only have their usual lease. */
+  | { readonly type: 'absenceUnrecorded' }
   | { readonly type: 'stopped' };

@@ -202,7 +202,7 @@ class WorkerStop {
     return this.#phase !== 'none';
   }
 
-  /** Called when a handover has failed. If the time is already over, the executions that it spared must be stopped. */
+  /** Called when a handover is cancelled. If the time is already over, the executions that it spared must be stopped. */
   resumeDrain(): void {
     if (this.#phase === 'ending') this.#phase = 'draining';
   }
@@ -287,7 +287,7 @@ export class Worker {
   /** True if the dispatcher of the current term has contacted this node, so that messages can be sent to it. */
   #attached = false;
   readonly #stop = new WorkerStop();
-  readonly #handover = new WorkerHandover();
+  readonly #handover: WorkerHandover;
   /** True if a keeper has died since the last report. */
   #hasLosses = false;
 
@@ -295,6 +295,7 @@ export class Worker {
     assert(options.epoch > contents.epoch, 'the epoch must increase with each start of the node');
     assert(options.journalSince <= options.epoch, 'the journal must not be newer than the current epoch');
     this.#options = options;
+    this.#handover = new WorkerHandover(options.drainMs);
     this.#fence = new LeaderFence(contents.term, contents.clusterId);
     this.#seen = new NewestSeenState(
       contents.seen,
@@ -442,7 +443,7 @@ export class Worker {
   }
 
   get hasHandedOver(): boolean {
-    return this.#stop.isDone && this.#handover.isRecorded;
+    return this.#stop.isDone && this.#handover.isAnnounced;
   }
 
   check(): void {
@@ -486,7 +487,7 @@ export class Worker {
 
   #handOver(now: Now, out: WorkerEffect[]): void {
     if (this.#stop.isWanted) return;
-    this.#handover.begin();
+    this.#handover.begin(now.monoMs);
     this.#beginStop(this.#options.drainMs, now, out);
   }
 
@@ -497,16 +498,12 @@ export class Worker {
   }
 
   #continueHandover(now: Now, out: WorkerEffect[]): void {
-    const step = this.#handover.tick(now.monoMs, this.awaited.length === 0);
-    if (step !== 'none' && this.#attached) this.#renewLease(now, out);
-    if (step !== 'failed') return;
-    this.#stop.resumeDrain();
-    out.push({ type: 'handoverFailed' });
+    const isReady = this.#handover.tick(now.monoMs, this.awaited.length === 0);
+    if (isReady && this.#attached) this.#renewLease(now, out);
   }
 
-  /** A handover also waits for executions that are being stopped, because the next process wouldn't know the reason. */
   #isAwaited(held: TrackedExecution): boolean {
-    const canContinue = held.phase === 'running' && held.isKept === true && held.stop === null;
+    const canContinue = held.phase === 'running' && held.isKept === true;
     return isOpen(held.phase) && !(canContinue && this.#handover.isWanted);
   }
 
@@ -809,9 +806,19 @@ export class Worker {
 
   #finishStop(now: Now, out: WorkerEffect[]): void {
     const awaitsCommits = this.#attached && [...this.#executions.values()].some(({ phase }) => phase === 'finished');
-    const awaitsRecord = this.#handover.isWanted && !this.#handover.isRecorded;
-    if (!this.#journal.isIdle || this.awaited.length > 0 || awaitsRecord) this.#stop.postpone();
-    else if (this.#stop.tryFinish(now.monoMs, awaitsCommits)) out.push({ type: 'stopped' });
+    if (!this.#journal.isIdle || this.awaited.length > 0 || this.#awaitsHandover) this.#stop.postpone();
+    else if (this.#stop.tryFinish(now.monoMs, awaitsCommits)) {
+      if (this.#handover.isWanted && !this.#handover.isRecorded) out.push({ type: 'absenceUnrecorded' });
+      out.push({ type: 'stopped' });
+    }
+  }
+
+  get #awaitsHandover(): boolean {
+    if (!this.#handover.isWanted) return false;
+    const hasStopping = [...this.#executions.values()].some((held) => held.phase === 'running' && held.stop !== null);
+    // Only a single server has an endless lease.
+    const isVoter = this.#options.isServer === true && !this.#lease.isEndless;
+    return !this.#handover.mayExit({ hasStopping, isVoter });
   }
 
   /**

@@ -6,6 +6,18 @@ import { drawOne } from './fleet-faults.ts';
 import { FleetStarts } from './fleet-starts.ts';
 import type { OneNode } from './one-node.ts';
 
+/** Replaces the `--drain-timeout` of the simulation, which is too short for a handover that has to wait. */
+export const withDrainMs =
+  (drainMs: number): NonNullable<FleetShape['adapt']> =>
+  ({ groups, children }) => ({
+    groups,
+    children: children.map((row) =>
+      row.id === 'executor'
+        ? { ...row, shutdownMs: drainMs + 100_000, config: { ...Object(row.config), drainMs } }
+        : row,
+    ),
+  });
+
 /** A cluster with keepers, in which the job `slow` runs for an hour on any one node, and must never overlap. */
 export class HandoverScene {
   readonly fleet: Fleet;
@@ -13,7 +25,7 @@ export class HandoverScene {
 
   /** `later`: nodes that the test starts itself. */
   constructor(seed: number, shape: FleetShape, later: readonly string[] = []) {
-    this.fleet = new Fleet(seed, { hasKeepers: true, ...shape });
+    this.fleet = new Fleet(seed, { hasKeepers: true, adapt: withDrainMs(90_000), ...shape });
     for (const name of later) this.fleet.node(name).crash();
     this.starts = new FleetStarts(this.fleet.all, new Set(['slow', 'pinned']), () => false);
     this.pass(1_000);
@@ -58,7 +70,30 @@ export class HandoverScene {
 
   handOver(under: OneNode): void {
     under.handOver();
-    this.fleet.simulation.runUntil(() => !under.node.running, 60_000);
+    this.fleet.simulation.runUntil(() => !under.node.running, 65_000);
+  }
+
+  /** Signals the nodes within a second, in a drawn order. */
+  signalTogether(nodes: readonly OneNode[], random: Prng): void {
+    const gapMs = random.below(2) === 0 ? 1 : Math.floor(1_000 / nodes.length);
+    for (const left = new Set(nodes); left.size > 0; ) {
+      const under = drawOne(random, [...left]);
+      left.delete(under);
+      under.handOver();
+      this.pass(random.below(gapMs));
+    }
+  }
+
+  /** Like a service manager, starts each of the nodes again when it has exited. */
+  restartEach(nodes: readonly OneNode[], random: Prng): void {
+    for (const left = new Set(nodes); left.size > 0; ) {
+      this.fleet.simulation.runUntil(() => [...left].some(({ node }) => !node.running), 65_000);
+      this.pass(random.below(1_000));
+      for (const under of [...left].filter(({ node }) => !node.running)) {
+        left.delete(under);
+        under.node.start();
+      }
+    }
   }
 
   restart(under: OneNode): void {
@@ -114,11 +149,38 @@ const rounds: Readonly<Record<string, Round>> = {
     const { under, id } = scene.awaitSlow();
     scene.isolate(under, random.below(2) === 0);
     scene.handOver(under);
+    scene.pass(25_000);
     expect(under.machine.isRunning(id)).toBe(false);
     scene.pass(random.below(60_000));
-    expect(under.keepers?.count).toBe(0);
     scene.fleet.simulation.network.mendAll();
     scene.restart(under);
+  },
+  'of several nodes at once'(scene, random) {
+    const { under, id } = scene.awaitSlow();
+    const { servers, all } = scene.fleet;
+    const spared = random.below(2) === 0 ? drawOne(random, servers) : null;
+    const nodes = all.filter(
+      (one) => one === under || (servers.includes(one) ? one !== spared : random.below(2) === 0),
+    );
+    scene.signalTogether(nodes, random);
+    scene.restartEach(nodes, random);
+    scene.pass(45_000);
+    expect([under.machine.isRunning(id), scene.outcomeOf(id)]).toEqual([true, 'running']);
+  },
+  'while there is no leader'(scene, random) {
+    const { under, id } = scene.awaitSlow();
+    const others = scene.fleet.servers.filter((server) => server !== under);
+    for (const server of others) server.crash();
+    scene.pass(random.below(2_000));
+    under.handOver();
+    // The rest of the lease is long enough for a short outage, but not for a long one.
+    const isShort = random.below(2) === 0;
+    scene.pass(isShort ? random.below(4_000) : random.between(25_000, 90_000));
+    for (const { node } of others) node.start();
+    scene.restartEach([under], random);
+    scene.pass(45_000);
+    expect(under.machine.isRunning(id)).toBe(isShort);
+    expect(scene.outcomeOf(id) === 'running').toBe(isShort);
   },
   'followed by a crash'(scene, random) {
     const { under, id } = scene.awaitSlow();

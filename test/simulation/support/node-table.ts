@@ -101,6 +101,7 @@ export function nodeTable(place: NodePlace, isWatched: boolean, maxExecutions: n
     stopGraceMs: 1_000,
     drainMs,
     isOutbound: place.outbound !== undefined,
+    isServer,
   };
   // Low enough that many entries are deleted during a chaos test.
   const few = { retainedEntries: 50, retainedBytes: 10_000, compactedEntries: 20, compactedBytes: 5_000 };

@@ -2,6 +2,7 @@ import { noGuard } from '../../../actors/executor/guard.ts';
 import type { ExecutorCommand } from '../../../actors/executor/protocol.ts';
 import { localRules } from '../../../actors/local-rules.ts';
 import type { ProposalOutcome } from '../../../actors/log/client.ts';
+import type { LogCommand } from '../../../actors/log/protocol.ts';
 import type { Processor } from '../../../actors/processor/types.ts';
 import { limits } from '../../../actors/state/actor.ts';
 import { assert } from '../../../src/common/assert.ts';
@@ -73,6 +74,7 @@ export class OneNode {
   readonly #localZone: string;
   readonly #receivers: Receivers | undefined;
   readonly #hasHub: boolean;
+  readonly #isServer: boolean;
   readonly simulation: Simulation;
   /** Whether a watchdog terminates threads that hang. */
   readonly isWatched: boolean;
@@ -97,6 +99,7 @@ export class OneNode {
     this.maxExecutions = maxExecutions;
     this.#localZone = place.localZone ?? 'UTC';
     this.#receivers = place.receivers;
+    this.#isServer = place.isServer;
     this.#hasHub = place.hasHub === true;
     const { adapt = (own) => own } = place;
     this.node = simulation.addNode(name, adapt(nodeTable(place, isWatched, maxExecutions)), (actor, world) =>
@@ -152,6 +155,7 @@ export class OneNode {
 
   /** Like the signal USR2. */
   handOver(): void {
+    if (this.#isServer) this.node.send(localRef<LogCommand>('log'), { type: 'handOver' });
     this.node.send(localRef<ExecutorCommand>('executor'), { type: 'handOver' });
   }
 
