@@ -10,6 +10,8 @@ import { endProcesses } from './support/marked-processes.ts';
 
 const flags = [fewThreads, '--keep-jobs'];
 const untilGo = 'until test -e go; do sleep 0.05; done';
+/** `begin` lets this script exit with 0 after TERM. */
+const polite = 'while :; do sleep 0.05; done';
 const cleanExit = { code: 0, signal: null };
 
 const fileOf = (node: NodeProcess, name: string): string => path.join(node.dataDir, name);
@@ -26,7 +28,11 @@ interface More {
 /** Runs a script in the folder of the node, and returns its PID. */
 async function begin(node: NodeProcess, name: string, script: string, more: More = {}): Promise<number> {
   const dkron = new DkronClient(more.server ?? node);
-  const executor_config = { shell: 'true', command: `echo $$ >${name}.pid; ${script}`, ...more.config };
+  const executor_config = {
+    shell: 'true',
+    command: `${script === polite ? 'trap "exit 0" TERM; ' : ''}echo $$ >${name}.pid; ${script}`,
+    ...more.config,
+  };
   await dkron.create({ name, concurrency: 'forbid', executor_config, ...more.job });
   await dkron.run(name);
   const file = fileOf(node, `${name}.pid`);
@@ -87,7 +93,7 @@ describe('a node with a keeper', { ...needsProc, timeout: 120_000 }, () => {
   it('stops jobs of older keepers on request and after TERM, and names the shutdown', () =>
     withNode({ flags: [...flags, '--drain-timeout=100ms'] }, async (node) => {
       await begin(node, 'stopped', 'exec sleep 1000');
-      const pid = await begin(node, 'drained', 'exec sleep 1000');
+      const pid = await begin(node, 'drained', polite);
       await node.stop('SIGUSR2');
       await node.boot();
       const [running] = await new DkronClient(node).executions('stopped');
@@ -137,7 +143,6 @@ describe('a node with a keeper', { ...needsProc, timeout: 120_000 }, () => {
         if (lost === 'the journal') rmSync(fileOf(node, 'data/work'), { recursive: true });
         await node.boot(['--executor-mode=none']);
         expect([pid, ...keepers].filter(isAlive)).toEqual([]);
-        expect(readdirSync(keepersFolderOf(node))).toEqual([]);
         if (lost !== 'nothing') return;
         const isLost = async () =>
           (await new DkronClient(node).executions('left'))[0]?.output?.includes('may still run') === true;
@@ -145,13 +150,22 @@ describe('a node with a keeper', { ...needsProc, timeout: 120_000 }, () => {
       }),
   );
 
-  it('leaves no job behind if its keeper gets TERM', () =>
+  it('reports what has ended, and fails what was cut off, if its keeper gets TERM while it is away', () =>
     withNode({ flags }, async (node) => {
-      const pid = await begin(node, 'left', 'sleep 1000');
+      const done = await begin(node, 'done', `${untilGo}; echo all`, { job: { on_lost: 'rerun' } });
+      const cut = await begin(node, 'cut', polite);
       await node.stop('SIGUSR2');
+      go(node);
+      await untilGone(done);
       const keepers = keepersOf(node);
+      const hasResult = () => readdirSync(keepersFolderOf(node), { recursive: true }).join().includes('.result');
+      await waitUntil(hasResult, { what: 'the keeper has written the result' });
       for (const keeper of keepers) process.kill(keeper, 'SIGTERM');
-      await untilGone(pid, ...keepers);
+      await untilGone(cut, ...keepers);
+      await node.boot();
+      expect(await outputOf(node, 'done')).toBe('all\n');
+      expect(await outputOf(node, 'cut')).toMatch(/^signal: terminated\n.*its keeper process was shut down/s);
+      expect(await node.stop()).toEqual(cleanExit);
       expect(readdirSync(keepersFolderOf(node))).toEqual([]);
     }));
 

@@ -63,6 +63,15 @@ const ways: readonly Way[] = [
     end: ({ agent }) => agent.crash(),
   },
   {
+    name: 'a signal to its keeper after a handover',
+    says: 'its keeper process was shut down',
+    needsKeeper: true,
+    end: ({ scene, agent }) => {
+      scene.handOver(agent);
+      agent.keepers?.terminateAll(1_000);
+    },
+  },
+  {
     name: 'a shutdown after a handover',
     says: 'its node shut down',
     needsKeeper: true,
@@ -124,4 +133,17 @@ it('an attempt that has ended while its node was away keeps its result, although
   untilEnded(attempt);
   requestStop(attempt);
   expect(recover(attempt).result).toBe('success');
+});
+
+it.each<[string, (agent: OneNode) => void]>([
+  ['gets a signal', ({ keepers }) => keepers?.terminateAll(1_000)],
+  ['is killed', ({ keepers }) => keepers?.killAll()],
+])('an attempt that has ended during a handover succeeds once, although its keeper %s', (_, endKeeper) => {
+  const attempt = begin(true, { on_lost: 'rerun' }, 30_000);
+  const { scene, agent } = attempt;
+  scene.handOver(agent);
+  untilEnded(attempt);
+  endKeeper(agent);
+  expect(recover(attempt).result).toBe('success');
+  expect(agent.machine.begun.map(({ jobName }) => jobName)).toEqual(['backup', 'verify']);
 });

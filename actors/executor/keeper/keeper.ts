@@ -6,10 +6,26 @@ import type { ExecutionHandle, ExecutionResult, Executor, ProcessIdentity } from
 import { OutputClock } from '../../../src/state/outputs/outputs.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { executorLimits } from '../core/limits.ts';
-import { type AttemptFacts, type KeeperOrder, type KeptEnd, keeperProtocol, type LinkToNode } from './messages.ts';
+import {
+  type AttemptFacts,
+  type KeeperEvent,
+  type KeeperOrder,
+  type KeptEnd,
+  keeperProtocol,
+  type LinkToNode,
+  type StoredResult,
+} from './messages.ts';
 import { startWork, type Work } from './work.ts';
 
+/** Stores results where the next process of the node finds them, even if the keeper has ended by then. */
+export interface ResultStore {
+  /** Returns false if that has failed. */
+  write(result: StoredResult): boolean;
+  delete(id: ExecutionId): void;
+}
+
 export interface KeeperPorts {
+  readonly results: ResultStore;
   readonly executors: ReadonlyMap<string, Executor>;
   readonly timers: Timers;
   /** The monotonic clock that all processes of the machine share. */
@@ -34,9 +50,13 @@ interface Attempt {
   isRevoked: boolean;
   stoppedBy: NonNullable<KeptEnd['stoppedBy']>;
   end: KeptEnd | null;
+  isStored: boolean;
 }
 
-/** Runs attempts for a node, and holds their results until a process of this node has written them to its journal. */
+/**
+ * Runs attempts for a node, and holds their results until a process of this node has written them to its journal.
+ * While no node is connected, and before it exits, it also writes them to the disk.
+ */
 export class Keeper {
   readonly #ports: KeeperPorts;
   readonly #attempts = new Map<ExecutionId, Attempt>();
@@ -63,6 +83,7 @@ export class Keeper {
       },
       closed: () => {
         if (this.#node === node) this.#setNode(null);
+        if (this.#node === null && this.#phase !== 'exiting') this.#storeAll();
         this.#exitIfDone();
       },
     });
@@ -70,7 +91,7 @@ export class Keeper {
     node.send({ type: 'hello', protocol: keeperProtocol, leaseEndMs: this.#leaseEndMs, attempts });
   }
 
-  /** Stops all attempts, and exits even if no node has received their results. */
+  /** Stops all attempts, and exits without waiting for a node that takes their results. */
   terminate(graceMs: number): void {
     if (this.#phase === 'serving') this.#phase = 'terminating';
     for (const attempt of this.#attempts.values()) stop(attempt, 'keeper', graceMs);
@@ -94,7 +115,7 @@ export class Keeper {
         this.#follow(order.id);
         break;
       case 'forget':
-        for (const id of order.ids) this.#attempts.delete(id);
+        for (const id of order.ids) this.#forget(id);
         break;
       case 'lease':
         this.#setLease(order.leaseEndMs);
@@ -118,6 +139,7 @@ export class Keeper {
       isRevoked: false,
       stoppedBy: 'nobody',
       end: null,
+      isStored: false,
     };
     this.#attempts.set(facts.id, attempt);
     attempt.handle = startWork(this.#ports.executors, work, {
@@ -150,7 +172,22 @@ export class Keeper {
     attempt.end = { type: 'ended', id: attempt.facts.id, result, finishedAtNs, isRevoked, stoppedBy };
     this.#catchUp(attempt);
     if (attempt.reader === 'current') this.#node?.send(attempt.end);
+    else this.#store(attempt);
     this.#exitIfDone();
+  }
+
+  #store(attempt: Attempt): void {
+    const { facts, end } = attempt;
+    if (end !== null) attempt.isStored ||= this.#ports.results.write({ facts, events: [skippedOf(attempt), end] });
+  }
+
+  #storeAll(): void {
+    for (const attempt of this.#attempts.values()) this.#store(attempt);
+  }
+
+  #forget(id: ExecutionId): void {
+    if (this.#attempts.get(id)?.isStored === true) this.#ports.results.delete(id);
+    this.#attempts.delete(id);
   }
 
   #follow(id: ExecutionId): void {
@@ -164,9 +201,7 @@ export class Keeper {
   #catchUp(attempt: Attempt): void {
     if (attempt.reader !== 'behind') return;
     attempt.reader = 'current';
-    const { facts, handle, writtenBytes, writtenLines, clock } = attempt;
-    const tail = handle?.written?.().output ?? new Uint8Array(0);
-    this.#node?.send({ type: 'skipped', id: facts.id, tail, writtenBytes, writtenLines, times: clock.packed(0) });
+    this.#node?.send(skippedOf(attempt));
   }
 
   #setLease(endMs: number | null): void {
@@ -194,6 +229,7 @@ export class Keeper {
     if (!isAbandoned && !isTerminated) return;
     this.#phase = 'exiting';
     this.#cancelLease();
+    this.#storeAll();
     this.#node?.close();
     const open = new Set(this.#ports.executors.values());
     for (const executor of [...open])
@@ -208,4 +244,9 @@ function stop(attempt: Attempt | undefined, by: 'node' | 'keeper', graceMs: numb
   if (attempt === undefined || attempt.handle === null) return;
   if (attempt.stoppedBy === 'nobody') attempt.stoppedBy = by;
   attempt.handle.stop(graceMs);
+}
+
+function skippedOf({ facts, handle, writtenBytes, writtenLines, clock }: Attempt): KeeperEvent {
+  const tail = handle?.written?.().output ?? new Uint8Array(0);
+  return { type: 'skipped', id: facts.id, tail, writtenBytes, writtenLines, times: clock.packed(0) };
 }

@@ -21,8 +21,11 @@ export const limits = {
 export interface KeeperProcess {
   readonly link: LinkToKeeper;
   readonly hello: KeeperHello;
-  /** Gives the keeper a moment to exit, kills it otherwise, and deletes its files. `done` gets its last error, if any. */
-  remove(done: (error: string) => void): void;
+  /**
+   * Gives the keeper a moment to exit, kills it otherwise, and deletes its files. `done` gets its last error, if any, and
+   * a stand-in that has the results which the keeper has left.
+   */
+  remove(done: (error: string, ended: KeeperProcess | null) => void): void;
 }
 
 export interface KeepersPorts {
@@ -57,7 +60,7 @@ interface Connection {
 
 interface Attempt {
   readonly facts: AttemptFacts;
-  readonly connection: Connection;
+  connection: Connection;
   /** Null before it is taken over, and after its end. */
   events: KeptEvents | null;
   process: ProcessIdentity | null;
@@ -297,8 +300,9 @@ export class Keepers {
   #remove(connection: Connection): void {
     connection.phase = 'removed';
     if (this.#current === connection) this.#current = null;
-    connection.keeper.remove((error) => {
+    connection.keeper.remove((error, ended) => {
       this.#connections.delete(connection);
+      if (ended !== null) this.#moveResults(connection, ended);
       for (const id of connection.attempts) {
         const attempt = this.#attempts.get(id);
         this.#attempts.delete(id);
@@ -306,6 +310,19 @@ export class Keepers {
       }
       this.#finishClose();
     });
+  }
+
+  #moveResults(from: Connection, ended: KeeperProcess): void {
+    const to = this.#add(ended);
+    for (const { id } of ended.hello.attempts.map(({ facts }) => facts)) {
+      const attempt = this.#attempts.get(id);
+      if (attempt === undefined) continue;
+      from.attempts.delete(id);
+      to.attempts.add(id);
+      attempt.connection = to;
+      if (attempt.events !== null) ended.link.send({ type: 'follow', id });
+    }
+    if (to.attempts.size === 0 || this.#closed !== null) this.#disconnect(to);
   }
 }
 

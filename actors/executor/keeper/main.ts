@@ -10,6 +10,7 @@ import { Keeper } from './keeper.ts';
 import { keeperEvent, keeperOrder } from './messages.ts';
 import type { KeeperSettings } from './processes.ts';
 import { openSocketPath, SocketLink } from './socket-link.ts';
+import { ResultFiles } from './stored-results.ts';
 
 const limits = {
   /** Garbage is collected after this much output. V8 would wait until the buffers take tens of megabytes. */
@@ -42,7 +43,9 @@ function runKeeper({ folder, containerSocket, ...settings }: KeeperSettings): vo
   process.title = 'carillon-keeper';
   writeFileSync(join(folder, 'pid'), `${process.pid}\n`);
   const clock = new Clock();
+  const results = new ResultFiles(folder);
   const keeper = new Keeper({
+    results,
     executors: new Map([
       ['shell', createShellExecutor({ ...settings, scratchDirectory: folder, sparesDaemons: true })],
       ['container', createContainerExecutor({ socket: containerSocket, nodeKey, stopGraceMs, isForeign: () => true })],
@@ -52,7 +55,7 @@ function runKeeper({ folder, containerSocket, ...settings }: KeeperSettings): vo
     wallNowNs: () => clock.wallNowNs(),
     outputPassed: createCollector(),
     exit: () => {
-      rmSync(folder, { recursive: true, force: true });
+      rmSync(results.isEmpty ? folder : join(folder, 'pid'), { recursive: true, force: true });
       process.exit(0);
     },
   });

@@ -96,6 +96,10 @@ export type KeeperEvent = Static<typeof keeperEvent>;
 export type KeeperHello = Extract<KeeperEvent, { type: 'hello' }>;
 export type KeptEnd = Extract<KeeperEvent, { type: 'ended' }>;
 
+/** The content of a file with a result: the events with which the keeper would respond to `follow`. */
+export const storedResult = record({ facts: attemptFacts, events: listOf(keeperEvent) });
+export type StoredResult = Static<typeof storedResult>;
+
 export interface LinkListener<Received> {
   received(message: Received): void;
   /** The link is no longer congested. */

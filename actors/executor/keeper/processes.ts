@@ -10,9 +10,11 @@ import { jobOpenFiles } from '../../../src/executors/shell/job-open-files.ts';
 import { SHELL_OWNER_VARIABLE } from '../../../src/executors/shell/pooled-shell.ts';
 import { machineMs, systemTimers } from '../../../src/platform/timers.ts';
 import { StoreFiles } from '../../../src/store/store-files.ts';
+import { endedKeeper } from './ended-keeper.ts';
 import { type KeeperProcess, Keepers } from './keepers.ts';
 import { keeperEvent, keeperOrder, keeperProtocol } from './messages.ts';
 import { openSocketPath, SocketLink } from './socket-link.ts';
+import { ResultFiles } from './stored-results.ts';
 
 export const limits = {
   /** A keeper that doesn't respond to a connection within this time is killed. */
@@ -60,7 +62,7 @@ export function keeperFolders(directory: string): readonly string[] {
   return entries.filter((entry) => entry.isDirectory()).map(({ name }) => join(directory, name));
 }
 
-/** Lets a keeper kill its attempts, including those that the journal has lost, and removes it. */
+/** Lets a keeper kill its attempts, including those that the journal has lost, and removes it. Its results remain. */
 export async function endKeeper(folder: string, nodeKey: string): Promise<void> {
   const place = placeOf(folder, nodeKey);
   const keeper = await connectTo(place).catch(messageOf);
@@ -71,7 +73,7 @@ export async function endKeeper(folder: string, nodeKey: string): Promise<void> 
   await remove(place);
 }
 
-/** Connects to the keepers that are still running, and removes what the others have left. */
+/** Connects to the keepers that are still running, and reads the results that the others have left. */
 export async function openKeepers(options: KeepersOptions): Promise<Keepers> {
   const { directory, program, executors } = options;
   const folders = keeperFolders(directory);
@@ -141,17 +143,20 @@ function awaitHello(socket: Socket, place: Place, timeoutMs: number): Promise<Ke
       received: (hello) => {
         clearTimeout(timer);
         if (hello.type !== 'hello' || hello.protocol > keeperProtocol) socket.destroy();
-        else resolve({ link, hello, remove: (done) => void remove(place).then(done) });
+        else resolve({ link, hello, remove: (done) => void remove(place).then((left) => done(...left)) });
       },
       closed: () => {
         clearTimeout(timer);
-        void destroy(place).then((error) => resolve(error || 'it did not respond'));
+        void destroy(place).then(([error, ended]) => resolve(ended ?? (error || 'it did not respond')));
       },
     });
   });
 }
 
-async function remove(place: Place): Promise<string> {
+/** What a keeper has left: the end of its standard error, and its results. */
+type Remains = readonly [error: string, ended: KeeperProcess | null];
+
+async function remove(place: Place): Promise<Remains> {
   const untilMs = machineMs() + limits.keeperExitMs;
   const pid = readText(join(place.folder, 'pid')).trim();
   // A process that has exited has no command line, even if its parent hasn't waited for it yet.
@@ -159,13 +164,16 @@ async function remove(place: Place): Promise<string> {
   return destroy(place);
 }
 
-/** Returns the end of what the keeper has written to its standard error. */
-async function destroy({ folder, owner }: Place): Promise<string> {
+/** Kills the keeper. If its folder contains results, it is only deleted when the node has taken them. */
+async function destroy({ folder, owner }: Place): Promise<Remains> {
   const errors = readText(join(folder, 'errors')).trim().slice(-2_000);
   removeLeftovers(owner);
   // If this fails, the next start of the node tries again.
-  await rm(folder, { recursive: true, force: true }).catch(() => undefined);
-  return errors;
+  const deleteFiles = (): Promise<void> => rm(folder, { recursive: true, force: true }).catch(() => undefined);
+  const results = new ResultFiles(folder).readAll();
+  const ended = endedKeeper(results, systemTimers, (done) => void deleteFiles().then(done));
+  if (ended === null) await deleteFiles();
+  return [errors, ended];
 }
 
 function readText(path: string): string {

@@ -1,6 +1,12 @@
+import { endedKeeper } from '../../../actors/executor/keeper/ended-keeper.ts';
 import { Keeper } from '../../../actors/executor/keeper/keeper.ts';
 import { type KeeperProcess, Keepers } from '../../../actors/executor/keeper/keepers.ts';
-import { type KeeperEvent, keeperEvent, keeperOrder } from '../../../actors/executor/keeper/messages.ts';
+import {
+  type KeeperEvent,
+  keeperEvent,
+  keeperOrder,
+  type StoredResult,
+} from '../../../actors/executor/keeper/messages.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { type WallMs, wallNsOf } from '../../../src/common/units.ts';
 import type { Timers } from '../../../src/platform/timers.ts';
@@ -20,6 +26,8 @@ interface Process {
   /** They no longer fire when the process has ended. */
   readonly timers: Timers;
   readonly links: { close(): void }[];
+  /** The results in its folder. */
+  readonly results: Map<string, StoredResult>;
 }
 
 /** An executor that shares its machine with others must not end their processes when it closes. */
@@ -34,6 +42,8 @@ export class SimulatedKeepers {
   readonly #machine: SimulatedMachine;
   readonly #wallNow: () => WallMs;
   readonly #running = new Set<Process>();
+  /** The keepers that have ended, until their folders are deleted. */
+  readonly #ended = new Set<Process>();
 
   constructor(simulation: Simulation, machine: SimulatedMachine, wallNow: () => WallMs) {
     this.#simulation = simulation;
@@ -57,7 +67,10 @@ export class SimulatedKeepers {
 
   openFor(world: SimulatedWorld): Keepers {
     return new Keepers({
-      older: [...this.#running].map((running) => this.#connect(running, world)),
+      older: [
+        ...[...this.#running].map((running) => this.#connect(running, world)),
+        ...[...this.#ended].flatMap((ended) => this.#readFolder(ended, world) ?? []),
+      ],
       executors: new Set(keptExecutors),
       spawn: (done) =>
         void world.after(world.random.below(longestStartMs), () => done(this.#connect(this.#start(), world))),
@@ -73,24 +86,39 @@ export class SimulatedKeepers {
     const simulated = createSimulatedExecutor(this.#machine, (delayMs, fire) => ({
       cancel: timers.after(delayMs, fire),
     }));
+    const results = new Map<string, StoredResult>();
     const keeper = new Keeper({
+      results: {
+        write: (result) => results.set(result.facts.id, result).has(result.facts.id),
+        delete: (id) => void results.delete(id),
+      },
       executors: new Map(keptExecutors.map((name) => [name, sharingMachine(simulated, timers)])),
       timers,
       machineMs: () => this.#simulation.nowMs,
       wallNowNs: () => wallNsOf(this.#wallNow()),
       exit: () => this.#end(started),
     });
-    const started: Process = { keeper, timers, links: [] };
+    const started: Process = { keeper, timers, links: [], results };
     this.#running.add(started);
     return started;
   }
 
   #end(running: Process): void {
     this.#running.delete(running);
+    if (running.results.size > 0) this.#ended.add(running);
     for (const link of running.links) link.close();
   }
 
-  #connect({ keeper, timers, links }: Process, world: SimulatedWorld): KeeperProcess {
+  #readFolder(ended: Process, world: SimulatedWorld): KeeperProcess | null {
+    if (!this.#ended.has(ended)) return null;
+    return endedKeeper([...ended.results.values()], world, (done) => {
+      this.#ended.delete(ended);
+      world.after(longestMessageMs, done);
+    });
+  }
+
+  #connect(running: Process, world: SimulatedWorld): KeeperProcess {
+    const { keeper, timers, links } = running;
     const delayMs = (): number => world.random.below(longestMessageMs);
     const link = new MemoryLink(keeperOrder, keeperEvent, (deliver) => deliver());
     const events: KeeperEvent[] = [];
@@ -101,6 +129,10 @@ export class SimulatedKeepers {
     link.schedule = (deliver) => void world.after(delayMs(), deliver);
     links.push(link);
     world.onEnd(() => link.close());
-    return { link, hello, remove: (done) => void world.after(longestMessageMs, () => done('')) };
+    return {
+      link,
+      hello,
+      remove: (done) => void world.after(longestMessageMs, () => done('', this.#readFolder(running, world))),
+    };
   }
 }

@@ -19,7 +19,13 @@ function fail(): never {
 export function inKeeper(executor: Executor): Executor {
   const clocks = { timers: systemTimers, machineMs, wallNowNs: () => wallNsOf(wallMs(Date.now())) };
   let closed = ignore;
-  const keeper = new Keeper({ ...clocks, executors: new Map([['any', executor]]), exit: () => keepers.close(closed) });
+  const results = { write: () => false, delete: ignore };
+  const keeper = new Keeper({
+    ...clocks,
+    results,
+    executors: new Map([['any', executor]]),
+    exit: () => keepers.close(closed),
+  });
   const keepers: Keepers = new Keepers({
     ...clocks,
     older: [],
@@ -27,7 +33,7 @@ export function inKeeper(executor: Executor): Executor {
     spawn: (done) => {
       const link = new MemoryLink(keeperOrder, keeperEvent, (deliver) => deliver());
       link.listen({
-        received: (hello) => hello.type === 'hello' && done({ link, hello, remove: (removed) => removed('') }),
+        received: (hello) => hello.type === 'hello' && done({ link, hello, remove: (removed) => removed('', null) }),
         closed: fail,
       });
       keeper.connect(link.openOtherEnd((deliver) => deliver()));

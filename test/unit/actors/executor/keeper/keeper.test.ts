@@ -1,6 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { Keeper } from '../../../../../actors/executor/keeper/keeper.ts';
-import { type KeeperEvent, keeperEvent, keeperOrder } from '../../../../../actors/executor/keeper/messages.ts';
+import {
+  type KeeperEvent,
+  keeperEvent,
+  keeperOrder,
+  storedResult,
+} from '../../../../../actors/executor/keeper/messages.ts';
 import { type ExecutionId, type Stamp, wallNs } from '../../../../../src/common/units.ts';
 import { systemTimers } from '../../../../../src/platform/timers.ts';
 import type { ExecutionEvents, Executor } from '../../../../../src/state/jobs/executors.ts';
@@ -16,7 +21,7 @@ const result = { success: false, error: 'exit status 3', output: line, droppedBy
 /** Returns a keeper with one running attempt. */
 function open() {
   const jobs: ExecutionEvents[] = [];
-  const state = { hasExited: false };
+  const state = { hasExited: false, stored: new Set<string>() };
   const executor: Executor = {
     start: (_, events) => {
       jobs.push(events);
@@ -25,6 +30,10 @@ function open() {
     close: (done) => done(),
   };
   const keeper = new Keeper({
+    results: {
+      write: (stored) => state.stored.add(stored.facts.id).has(id),
+      delete: (deleted) => void state.stored.delete(deleted),
+    },
     executors: new Map([['shell', executor]]),
     timers: systemTimers,
     machineMs: () => 0,
@@ -44,7 +53,7 @@ function open() {
   const node = connect();
   const work = JSON.stringify({ executor: 'shell', request: { config: {} }, secrets: [], recording: null });
   node.link.send({ type: 'start', facts, work });
-  return { node, connect, state, job: jobs[0] ?? expect.fail('the attempt must start') };
+  return { keeper, node, connect, state, job: jobs[0] ?? expect.fail('the attempt must start') };
 }
 
 describe('a keeper', () => {
@@ -59,6 +68,23 @@ describe('a keeper', () => {
     expect(state.hasExited).toBe(false);
     next.link.close();
     expect(state.hasExited).toBe(true);
+  });
+
+  it('writes a result to the disk when its node goes away without taking it, and deletes it later', () => {
+    const { node, connect, state, job } = open();
+    job.ended(result);
+    expect([...state.stored]).toEqual([]);
+    node.link.close();
+    expect([...state.stored]).toEqual([id]);
+    connect().link.send({ type: 'forget', ids: [id] });
+    expect([...state.stored]).toEqual([]);
+  });
+
+  it('writes a result to the disk before it exits, even if it has sent it to a node', () => {
+    const { keeper, state, job } = open();
+    keeper.terminate(0);
+    job.ended(result);
+    expect(state).toEqual({ hasExited: true, stored: new Set([id]) });
   });
 
   it('only counts the output that a slow node cannot receive', () => {
@@ -107,6 +133,11 @@ describe('version 1 of the protocol', () => {
     ],
   ])('reads event %#', (plain, event) => {
     expect(keeperEvent.read(plain, '')).toMatchObject(event);
+  });
+
+  it('reads a stored result', () => {
+    const plain = [[id, 7n, 'schedule', 9, true], [[5, id, [true, '', line, 0], 5n, false, 'keeper']]];
+    expect(storedResult.read(plain, '')).toMatchObject({ facts, events: [{ type: 'ended', stoppedBy: 'keeper' }] });
   });
 
   it.each([
