@@ -305,6 +305,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     this.#epoch = started.epoch;
     this.#worker = new Worker(options, contents);
     this.#adopt(adopted, contents);
+    this.#salvageOutputs(contents);
     // A shutdown during the startup also waits for the jobs in older keepers.
     if (this.#whenStopped !== null) this.#step({ type: 'stop' });
     this.#checkOutputs();
@@ -323,6 +324,15 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     this.#step({ type: 'adopt', executions });
     for (const entry of entries.filter(({ id }) => ids.has(id)))
       this.#handles.set(entry.id, keepers.follow(entry.id, this.#keptEventsOf(entry)));
+  }
+
+  /** Must be called before the first cleanup, which would delete the files of interrupted executions. */
+  #salvageOutputs({ entries }: JournalContents): void {
+    for (const { id, job, executor, end } of entries) {
+      const continues = this.#handles.has(id) || this.#ports.executors.get(executor)?.release !== undefined;
+      const written = end !== null || continues ? undefined : this.#archive?.salvage(id, job ?? '');
+      if (written !== undefined) this.#step({ type: 'outputFound', id, written });
+    }
   }
 
   #announceStop(): void {
@@ -484,7 +494,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     };
   }
 
-  #keptEventsOf({ id, executor }: Pick<JournalEntry, 'id' | 'executor'>): KeptEvents {
+  #keptEventsOf({ id, job, executor }: Pick<JournalEntry, 'id' | 'job' | 'executor'>): KeptEvents {
     const { started, output } = this.#eventsOf(id);
     return {
       started,
@@ -495,7 +505,9 @@ class ExecutorActor implements Actor<ExecutorCommand> {
       lost: (process, error) => {
         this.#context.log.error('a keeper has died, so its attempt is killed', { execution: id, error });
         const killer = this.#ports.executors.get(executor);
-        const killed = (): void => this.#endRecorded({ type: 'keeperLost', id });
+        // A short output has no file, but this process has a copy.
+        const written = this.#archive?.salvage(id, job ?? '') ?? this.#handles.get(id)?.written?.();
+        const killed = (): void => this.#endRecorded({ type: 'keeperLost', id, written });
         if (killer?.killOrphan === undefined) killed();
         else killer.killOrphan(id, process, killed);
       },

@@ -1,3 +1,4 @@
+import { appendFileSync, closeSync, openSync, readSync, statSync } from 'node:fs';
 import { type ExecutionId, jobName } from '../../src/common/units.ts';
 import { type OutputOrder, type RecordedEvents, recordOutput } from '../../src/executors/output-recorder.ts';
 import { type OutputQuota, WholeOutputs } from '../../src/executors/whole-outputs.ts';
@@ -5,7 +6,9 @@ import type { Logger } from '../../src/runtime/types.ts';
 import { type ExecutionEvents, processorNames } from '../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../src/state/machine/changes.ts';
 import { outputLimits } from '../../src/state/outputs/limits.ts';
+import { closingLine } from '../../src/state/outputs/outputs.ts';
 import type { KeptOutput, OutputPiece } from '../../src/state/outputs/whole-outputs.ts';
+import type { Written } from './core/live-output.ts';
 import { OutputArchive, type OutputArchiveOptions } from './output-archive.ts';
 
 export interface OutputFilesOptions {
@@ -87,6 +90,24 @@ export class OutputFiles {
     this.#uploads.release(id);
   }
 
+  /**
+   * Keeps the file of an attempt whose writer has died, with a last line that marks it as incomplete. Returns its end, or
+   * undefined if there is no file.
+   */
+  salvage(id: string, job: string): Written | undefined {
+    const path = this.#whole.pathOf(id);
+    try {
+      const written = readEnd(path, this.#options.storedBytes);
+      if (this.#whole.describe(id) !== null) return written;
+      appendFileSync(path, closingLine('this output is incomplete, because the attempt was lost', written.output));
+      this.#whole.complete(id, { job, bytes: statSync(path).size });
+      return written;
+    } catch {
+      // Short outputs have no file. If the disk is full, the next cleanup deletes it.
+      return undefined;
+    }
+  }
+
   /** Null if the node doesn't have the whole output. */
   read(id: string, offset: number, maxBytes: number): Promise<OutputPiece | null> {
     return this.#whole.read(id, offset, maxBytes).catch(() => null);
@@ -122,5 +143,17 @@ export class OutputFiles {
       const description = this.#whole.describe(id);
       return description === null ? [] : [{ id: id as ExecutionId, job: jobName(description.job) }];
     });
+  }
+}
+
+function readEnd(path: string, maxBytes: number): Written {
+  const { size } = statSync(path);
+  const droppedBytes = Math.max(0, size - maxBytes);
+  const output = new Uint8Array(size - droppedBytes);
+  const file = openSync(path, 'r');
+  try {
+    return { output: output.subarray(0, readSync(file, output, 0, output.length, droppedBytes)), droppedBytes };
+  } finally {
+    closeSync(file);
   }
 }

@@ -45,6 +45,9 @@ async function outputOf(node: NodeProcess, name: string): Promise<string> {
   return executions[0]?.output ?? '';
 }
 
+const problemsOf = async (node: NodeProcess): Promise<string> =>
+  (await node.request({ method: 'GET', path: '/v1/problems' })).text;
+
 describe('a node with a keeper', { ...needsProc, timeout: 120_000 }, () => {
   it('reports a job once, with its output and exit code, after a handover and a crash', () =>
     withNode({ flags }, async (node) => {
@@ -121,6 +124,42 @@ describe('a node with a keeper', { ...needsProc, timeout: 120_000 }, () => {
       expect(await outputOf(node, 'second')).toContain('was running when its node was restarted');
       expect(isAlive(second)).toBe(false);
     }));
+
+  it.each(['its keeper', 'its keeper and its node'])('keeps the output so far if %s is killed', (killed) =>
+    withNode({ flags }, async (node) => {
+      const dkron = new DkronClient(node);
+      await begin(node, 'short', 'echo begun; sleep 1000');
+      await begin(node, 'long', 'seq 200000; sleep 1000');
+      await begin(node, 'processed', 'seq 200000; sleep 1000', { job: { processors: { log: { forward: 'true' } } } });
+      const lines = Array.from({ length: 200_000 }, (_, at) => `${at + 1}\n`).join('');
+      const idOf = async (name: string) => (await dkron.executions(name))[0]?.id;
+      for (const name of ['long', 'processed']) {
+        const file = fileOf(node, `data/outputs/${await idOf(name)}.log`);
+        await waitUntil(() => existsSync(file) && statSync(file).size === lines.length, {
+          what: `${name} has printed`,
+        });
+      }
+      if (killed !== 'its keeper') await node.kill();
+      endProcesses([...keepersOf(node)]);
+      if (!node.running) await node.boot();
+      const wholeOutputOf = async (name: string) =>
+        (
+          await node.request({
+            method: 'GET',
+            path: `/v1/jobs/${name}/executions/${await idOf(name)}/output?full=true`,
+          })
+        ).text;
+      expect(await outputOf(node, 'long')).toMatch(/\n200000\n\[carillon: attempt lost: .* is incomplete]\n$/);
+      expect(await outputOf(node, 'processed')).toMatch(/^attempt lost: [^\n]*$/);
+      const expected = `${lines}[carillon: this output is incomplete, because the attempt was lost]\n`;
+      for (const name of ['long', 'processed']) expect((await wholeOutputOf(name)) === expected, name).toBe(true);
+      expect(await outputOf(node, 'short')).toBe(await wholeOutputOf('short'));
+      if (killed !== 'its keeper') return;
+      expect(await outputOf(node, 'short')).toMatch(/^attempt lost: .*keeper process died\nbegun\n/);
+      expect(await problemsOf(node)).toContain('The keeper process on n0 died');
+      expect(await problemsOf(node)).not.toContain('went down');
+    }),
+  );
 
   it('kills a kept job that its journal does not list', () =>
     withNode({ flags }, async (node) => {

@@ -64,7 +64,8 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
     if (!isFollowed && execution.state.result === 'running' && (isTimed || isFull || !isElsewhere))
       refuse('output_not_stored');
     const id = executionId(stamp, node);
-    if (isFull && droppedBytes > 0) {
+    // The servers may know nothing of what a lost attempt has written, although its node has a file.
+    if (isFull && (droppedBytes > 0 || execution.state.result === 'lost')) {
       return ({ whenDone }) => {
         let isAborted = false;
         call.onAborted(() => {
@@ -78,7 +79,13 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
             if (!isAborted) call.onAborted(sendWholeOutput(services, { id, from, totalBytes }, call.stream(head)));
           };
         });
-        findWholeOutput(services, execution, send);
+        const sendStored = whenDone((stored: Uint8Array) => {
+          if (stored === damagedOutput) refuse('output_damaged');
+          return () => call.answer(bytesAnswer(stored.subarray(from)));
+        });
+        findWholeOutput(services, execution, (found) =>
+          found.ok || droppedBytes > 0 ? send(found) : sendStored({ ok: true, value: state.output(execution) }),
+        );
       };
     }
     const stored = state.output(execution);

@@ -22,16 +22,23 @@ import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
-import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
+import { oldestLevel, release011Level } from '../../../src/state/machine/command-levels.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import { type Chooser, kubernetesTag, neededTags, outboundTag, type Worker } from '../../../src/state/nodes/targets.ts';
 import { compressOutput } from '../../../src/state/outputs/compressed-outputs.ts';
 import { calledHost } from '../../../src/state/runs/called-hosts.ts';
 import type { FinishItem, MissedItem, ProgressItem, ReassignItem } from '../../../src/state/runs/command-fields.ts';
+import { lostWithKeeper } from '../../../src/state/runs/endings.ts';
 import { readableBy } from '../../../src/state/runs/execution-result.ts';
 import { lostAttemptKey } from '../../../src/state/runs/history/deleted-runs.ts';
 import { hostOf } from '../../../src/state/runs/hosts.ts';
-import type { FinishedWork, LeaseRenewal, RefusingNode, WorkerReport } from '../../../src/state/runs/node-messages.ts';
+import type {
+  FinishedWork,
+  LeaseRenewal,
+  RefusingNode,
+  WorkerReport,
+  WrittenOutput,
+} from '../../../src/state/runs/node-messages.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import type { ProposalOutcome } from '../../log/client.ts';
@@ -39,7 +46,7 @@ import type { TakeOverNodes } from '../take-over.ts';
 import { Batcher, finishBytes, PendingProposals, reassignBytes, splitIntoChunks } from './batching.ts';
 import { checkedChunk, checkedProgress, checkedResult } from './checked-results.ts';
 import { EndlessLeases } from './endless-leases.ts';
-import { annotationOf, createFinishItem, lossOf } from './finish-items.ts';
+import { annotationOf, createFinishItem, lossOf, withDeadKeeper, withOutputSoFar } from './finish-items.ts';
 import { Handovers } from './handovers.ts';
 import { HostHolds } from './host-holds.ts';
 import { KeptSlots } from './kept-slots.ts';
@@ -317,7 +324,7 @@ export class DispatcherCore {
       else if (verdict.type === 'send') this.#send(now, execution, out);
       else if (verdict.type === 'again') this.#reassign(now, execution, report.epoch);
       else if (verdict.type === 'watch') unwatched.push(execution);
-      else if (verdict.type === 'lost') this.#lost(now, execution, verdict.startedAtNs, verdict.why);
+      else if (verdict.type === 'lost') this.#lost(now, execution, verdict.startedAtNs, verdict.why, verdict.written);
     }
     for (const execution of unwatched) this.#send(now, this.#executions.move(execution, report), out);
     // Some interrupted executions are not open in the state, for example because their job was deleted. Their ends are
@@ -806,13 +813,17 @@ export class DispatcherCore {
     }
   }
 
-  #lost(now: Now, execution: OpenExecution, startedAtNs: WallNs, why: string): void {
+  #lost(now: Now, execution: OpenExecution, startedAtNs: WallNs, why: string, written?: WrittenOutput): void {
     if (execution.isRecordedLost) {
       this.#executions.drop(execution.start.id);
       return;
     }
     this.#executions.advance(execution, 'ending');
-    this.#ends.add(now.monoMs, lossOf(execution, startedAtNs, why, now));
+    const loss = lossOf(execution, startedAtNs, why, now);
+    // Servers of release 0.10 would file the attempt under another problem than this one.
+    const isExplained = why === lostWithKeeper && this.#level >= release011Level;
+    const explained = isExplained ? withDeadKeeper(loss, execution.start.node) : loss;
+    this.#ends.add(now.monoMs, withOutputSoFar(explained, execution, written));
   }
 
   /** Whether the concurrency of the job is limited, but its node doesn't stop it for lack of contact. */

@@ -4,13 +4,19 @@ import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import type { Chooser } from '../../../src/state/nodes/targets.ts';
 import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
-import { encodeText, getRetainedBytes, stopLine, storedOutput } from '../../../src/state/outputs/outputs.ts';
+import {
+  closingLine,
+  encodeText,
+  getRetainedBytes,
+  stopLine,
+  storedOutput,
+} from '../../../src/state/outputs/outputs.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
 import type { Ending } from '../../../src/state/runs/endings.ts';
-import { plainEnding } from '../../../src/state/runs/endings.ts';
+import { deadKeeperKey, plainEnding } from '../../../src/state/runs/endings.ts';
 import { detailsOf } from '../../../src/state/runs/execution-result.ts';
 import { noRetry } from '../../../src/state/runs/launch-rules.ts';
-import type { FinishedWork } from '../../../src/state/runs/node-messages.ts';
+import type { FinishedWork, WrittenOutput } from '../../../src/state/runs/node-messages.ts';
 import type { ExecutionRecord, StopReason } from '../../../src/state/runs/records.ts';
 import { retryAt, retryPauseMs } from '../../../src/state/runs/retry-pauses.ts';
 import type { OpenExecution } from './types.ts';
@@ -121,6 +127,25 @@ export function lossOf({ start }: OpenExecution, startedAtNs: WallNs, why: strin
     droppedBytes: 0,
     retryAtMs: wallMsOf(now.wallNs),
   };
+}
+
+/** Names the cause, so that the attempt isn't filed under the problem of a node that has failed. */
+export function withDeadKeeper(loss: FinishItem, node: string): FinishItem {
+  const cause = `The keeper process on ${node} died`;
+  return loss.ending === undefined ? loss : { ...loss, ending: { ...loss.ending, cause, key: deadKeeperKey(node) } };
+}
+
+/** Adds what a lost execution had written. A job's processors decide what is stored, but they get no lost attempts. */
+export function withOutputSoFar(loss: FinishItem, { start }: OpenExecution, written?: WrittenOutput): FinishItem {
+  if (written === undefined || Object.keys(start.processors ?? {}).length > 0) return loss;
+  const error = loss.ending?.error ?? '';
+  const closing = closingLine(`${error}, so this output is incomplete`, written.output);
+  const output = joinTail([written.output, closing], outputLimits.outputBytes);
+  const droppedBytes = written.droppedBytes + written.output.length + closing.length - output.length;
+  // As for a failure, the reason is the first line, unless the beginning of the output is missing.
+  const reason = encodeText(`${error}\n`);
+  const hasReason = droppedBytes === 0 && reason.length + output.length <= outputLimits.outputBytes;
+  return { ...loss, output: hasReason ? joinTail([reason, output], outputLimits.outputBytes) : output, droppedBytes };
 }
 
 function lossText(why: string, stop: StopReason | null): Uint8Array {

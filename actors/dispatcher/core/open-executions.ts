@@ -12,7 +12,8 @@ import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import type { Worker } from '../../../src/state/nodes/targets.ts';
-import type { WorkerReport } from '../../../src/state/runs/node-messages.ts';
+import { lostWithKeeper } from '../../../src/state/runs/endings.ts';
+import type { WorkerReport, WrittenOutput } from '../../../src/state/runs/node-messages.ts';
 import type { ExecutionState } from '../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { Nodes } from './nodes.ts';
@@ -400,12 +401,11 @@ type Verdict =
   /** The execution runs outside of the node, whose new process must watch it. */
   | { readonly type: 'watch' }
   /** The execution may have run, and nobody can find out how it ended. */
-  | { readonly type: 'lost'; readonly startedAtNs: WallNs; readonly why: string };
+  | { readonly type: 'lost'; readonly startedAtNs: WallNs; readonly why: string; readonly written?: WrittenOutput };
 
 const unaccounted = "may have been running before its node's journal begins";
 export const rolledBack = 'may have run before the cluster came back from an older copy of its data';
 const restarted = 'was running when its node was restarted';
-const unkept = 'was running when its keeper process died';
 const unstarted = 'was not running when its node returned';
 const rebooted = 'may have been running when its machine was restarted';
 const damaged = "has no result in its node's journal, which was damaged when the node started again";
@@ -421,16 +421,17 @@ export function judgeReport(
 ): (execution: OpenExecution) => Verdict {
   const running = new Set(report.running);
   const finished = new Set(report.finished);
-  const interrupted = new Map(report.interrupted.map((item) => [item.id, item.startedAtNs]));
+  const interrupted = new Map(report.interrupted.map((item) => [item.id, item]));
   const judge = (execution: OpenExecution): Verdict => {
     const { start, startedAtNs, phase } = execution;
     if (phase === 'ending' || execution.reassignedEpoch === report.epoch || finished.has(start.id))
       return { type: 'settled' };
     if (running.has(start.id)) return { type: 'runs' };
     if (execution.isRecordedLost) return { type: 'lost', startedAtNs, why: unaccounted };
-    const interruptedAtNs = interrupted.get(start.id);
-    if (interruptedAtNs !== undefined) {
-      return { type: 'lost', startedAtNs: interruptedAtNs, why: start.epoch === report.epoch ? unkept : restarted };
+    const cutOff = interrupted.get(start.id);
+    if (cutOff !== undefined) {
+      const why = start.epoch === report.epoch ? lostWithKeeper : restarted;
+      return { type: 'lost', startedAtNs: cutOff.startedAtNs, why, ...(cutOff.written && { written: cutOff.written }) };
     }
     if (isUnknown(start.stamp)) return { type: 'lost', startedAtNs, why: rolledBack };
     // The start may be hours old by now, so it is up to a rerun.

@@ -19,7 +19,7 @@ import { closingLine, encodeText, stopLine, sumOfLines } from '../../../src/stat
 import type { Ending } from '../../../src/state/runs/endings.ts';
 import { plainEnding } from '../../../src/state/runs/endings.ts';
 import { detailsOf } from '../../../src/state/runs/execution-result.ts';
-import type { SeenState, WorkerEvent } from '../../../src/state/runs/node-messages.ts';
+import type { SeenState, WorkerEvent, WorkerReport, WrittenOutput } from '../../../src/state/runs/node-messages.ts';
 import type { StopReason } from '../../../src/state/runs/records.ts';
 import type { JournalEntry, WorkEnd, WorkerOptions } from './types.ts';
 
@@ -34,6 +34,8 @@ export const limits = {
    */
   finishesPerTurn: 64,
   finishPauseMs: 20,
+  /** The outputs of interrupted executions share this size, because a report must also cross a slow line quickly. */
+  reportedOutputBytes: 512 << 10,
 } as const;
 
 /**
@@ -44,7 +46,7 @@ export const limits = {
 export type TrackedExecution =
   | { phase: 'journalling'; entry: JournalEntry; readonly start: ExecutionStart; stop: StopCause }
   | { phase: 'running'; entry: JournalEntry; readonly outputLimitBytes: number; stop: StopCause; isKept?: boolean }
-  | { phase: 'interrupted'; entry: JournalEntry }
+  | { phase: 'interrupted'; entry: JournalEntry; written?: WrittenOutput | undefined }
   | { phase: 'finished'; entry: JournalEntry; readonly end: WorkEnd; sentAtMs: MonoMs | null };
 
 /**
@@ -104,17 +106,31 @@ export function reportOf(
 ): Extract<WorkerEvent, { type: 'workerReport' }> {
   const running: JournalEntry[] = [];
   const finished: ExecutionId[] = [];
-  const interrupted: Pick<JournalEntry, 'id' | 'startedAtNs'>[] = [];
-  for (const { phase, entry } of held) {
-    if (isOpen(phase)) running.push(entry);
-    else if (phase === 'finished') finished.push(entry.id);
-    else interrupted.push({ id: entry.id, startedAtNs: entry.startedAtNs });
+  const cutOff: Interrupted[] = [];
+  for (const one of held) {
+    if (one.phase === 'interrupted') cutOff.push(one);
+    else if (one.phase === 'finished') finished.push(one.entry.id);
+    else running.push(one.entry);
   }
+  const interrupted = describeInterrupted(cutOff, options.outputLimitBytes);
   const { node, epoch, sameBoot, journalSince } = options;
   const damage = options.isJournalDamaged === true ? { isJournalDamaged: true } : {};
   const jobs = running.length === 0 ? {} : { runningJobs: running.map(({ job }) => job ?? jobName('')) };
   const executions = { running: running.map(({ id }) => id), finished, interrupted, ...jobs };
   return { type: 'workerReport', node, epoch, sameBoot, journalSince, ...executions, seen, ...damage };
+}
+
+type Interrupted = TrackedExecution & { phase: 'interrupted' };
+
+function describeInterrupted(all: readonly Interrupted[], limitBytes: number): WorkerReport['interrupted'] {
+  const withOutput = all.filter(({ written }) => written !== undefined && written.output.length > 0);
+  const shareBytes = Math.min(limitBytes, Math.floor(limits.reportedOutputBytes / withOutput.length));
+  return all.map(({ entry: { id, startedAtNs }, written }) => {
+    if (written === undefined || written.output.length === 0) return { id, startedAtNs };
+    const output = joinTail([written.output], shareBytes);
+    const droppedBytes = written.droppedBytes + written.output.length - output.length;
+    return { id, startedAtNs, written: { output, droppedBytes } };
+  });
 }
 
 /**

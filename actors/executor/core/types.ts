@@ -120,7 +120,9 @@ export type WorkerInput =
   /** The execution runs in a keeper, so a handover doesn't wait for it. */
   | { readonly type: 'kept'; readonly id: ExecutionId }
   /** The keeper of the execution has died, and the processes of the execution have been killed. */
-  | { readonly type: 'keeperLost'; readonly id: ExecutionId }
+  | { readonly type: 'keeperLost'; readonly id: ExecutionId; readonly written?: Written | undefined }
+  /** What an execution had written to its file when the previous process of the node ended. */
+  | { readonly type: 'outputFound'; readonly id: ExecutionId; readonly written: Written }
   | { readonly type: 'outputSkipped'; readonly id: ExecutionId; readonly output: SkippedOutput }
   /** Like `stop`, but executions in keepers continue. `stop` cancels this. */
   | { readonly type: 'handOver' }

@@ -28,7 +28,7 @@ import { judgeEnd } from './interruption.ts';
 import { JournalWriter } from './journal-writer.ts';
 import { type LeaderClaim, LeaderFence } from './leader-fence.ts';
 import { executorLimits } from './limits.ts';
-import { LiveOutput } from './live-output.ts';
+import { LiveOutput, type Written } from './live-output.ts';
 import { NewestSeenState } from './seen-state.ts';
 import { StartQueue } from './start-queue.ts';
 import {
@@ -377,7 +377,10 @@ export class Worker {
         this.#kept(input.id);
         break;
       case 'keeperLost':
-        this.#keeperLost(input.id);
+        this.#keeperLost(input.id, input.written);
+        break;
+      case 'outputFound':
+        this.#outputFound(input.id, input.written);
         break;
       case 'outputSkipped':
         this.#live.skip(input.id, input.output);
@@ -475,10 +478,15 @@ export class Worker {
     if (held?.phase === 'running') held.isKept = true;
   }
 
-  #keeperLost(id: ExecutionId): void {
+  #outputFound(id: ExecutionId, written: Written): void {
+    const held = this.#executions.get(id);
+    if (held?.phase === 'interrupted') held.written = written;
+  }
+
+  #keeperLost(id: ExecutionId, written: Written | undefined): void {
     const held = this.#executions.get(id);
     assert(held?.phase === 'running', 'only a running execution can lose its keeper');
-    this.#executions.set(id, { phase: 'interrupted', entry: held.entry });
+    this.#executions.set(id, { phase: 'interrupted', entry: held.entry, written });
     this.#starts.over(id);
     this.#live.drop(id);
     this.#leased.drop(id);

@@ -1,7 +1,7 @@
 import type { JobName } from '../../common/units.ts';
 import type { CauseCode, CauseValues } from '../problems/cause-rows.ts';
 import type {} from '../problems/records.ts';
-import type { Ending, WayOfEnding } from './endings.ts';
+import { deadKeeperKey, type Ending, type WayOfEnding } from './endings.ts';
 
 type EndingClass =
   /** The work has ended by itself, and its output may say why. */
@@ -87,8 +87,10 @@ export const endingRows: Readonly<Record<WayOfEnding['code'], EndingRow>> = {
   no_contact: { class: 'failure', problem: ({ node }) => ['no_contact', { node }], text: ofExecutor },
   lost: {
     class: 'intervention',
-    problem: ({ node, value }) =>
-      value === lostInBackup ? ['incomplete', { reason: 'open_in_backup' }, 'open_in_backup'] : ['node_down', { node }],
+    problem: ({ node, value, cause, key }) => {
+      if (value === lostInBackup) return ['incomplete', { reason: 'open_in_backup' }, 'open_in_backup'];
+      return key === deadKeeperKey(node) ? ['error', { line: cause }, key] : ['node_down', { node }];
+    },
     text: ({ value }) => value,
   },
   error: { class: 'failure', problem: ofOutput, text: ofExecutor },

@@ -27,6 +27,12 @@ export const endingCodes = [
   'unheard',
 ] as const;
 
+/** What is known about an attempt that was lost although its node kept running, without the subject of the sentence. */
+export const lostWithKeeper = 'was running when its keeper process died';
+
+/** The `key` in the ending of such an attempt. */
+export const deadKeeperKey = (node: string): string => `keeper ${node}`;
+
 const wayFields = { code: oneOf(...endingCodes), value: text() };
 
 /** What an executor knows about the end of an attempt. */

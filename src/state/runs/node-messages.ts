@@ -161,6 +161,10 @@ export type LeaderRequest =
    */
   | { readonly type: 'start'; readonly term: Term; readonly start: ExecutionStart; readonly receipt?: Receipt };
 
+/** The end of what an execution has written so far, and the number of earlier bytes. */
+const writtenOutput = record({ output: bytes, droppedBytes: count() });
+export type WrittenOutput = Static<typeof writtenOutput>;
+
 /** Messages to the dispatcher. */
 export const workerEvents = {
   /**
@@ -174,7 +178,9 @@ export const workerEvents = {
     /** Executions that have ended, but whose results may not be committed yet. The results follow this report. */
     finished: ids,
     /** Executions that were running when the node or their keeper ended. Their processes have been killed. */
-    interrupted: listOf(record({ id: text<ExecutionId>(), startedAtNs: long<WallNs>() })),
+    interrupted: listOf(
+      record({ id: text<ExecutionId>(), startedAtNs: long<WallNs>(), written: later(writtenOutput) }),
+    ),
     seen: optional(seenState),
     /** True if the journal had a wrong checksum when the node started, so that its later records were ignored. */
     isJournalDamaged: optional(flag),

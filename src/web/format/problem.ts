@@ -1,4 +1,5 @@
 import type { Problems } from '../../../dist/api-types.d.ts';
+import { lostWithKeeper } from '../../state/runs/endings.ts';
 import { shownFailure } from '../../state/runs/explanations/shown-failure.ts';
 import { duration } from './duration.ts';
 import { capital, locale } from './formats.ts';
@@ -58,6 +59,7 @@ export function lostWords(
   if (runningAt !== undefined) return `Node ${node} was unreachable. It has returned, and is still running the job`;
   if (node === '' || ending?.code === 'no_result')
     return `No result arrived in time. ${lateEnd === undefined ? 'Outcome unknown' : `The run later reported that it ${lateEnd === 'success' ? 'succeeded' : 'failed'}`}`;
+  if (ending?.value.endsWith(lostWithKeeper)) return `The keeper process on ${node} died. Outcome unknown`;
   if (lateEnd === undefined) return `Node ${node} went down. Outcome unknown`;
   return `Node ${node} was unreachable. It later reported that the run ${lateEnd === 'success' ? 'succeeded' : 'failed'}`;
 }

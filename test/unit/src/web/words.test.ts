@@ -267,6 +267,11 @@ it.each([
   expect(lostWords(lateEnd === undefined ? {} : { late_end: lateEnd }, 'n1')).toBe(words);
 });
 
+it('a run whose keeper has died is not described as a failed node', () => {
+  const ending = { code: 'lost', value: 'it was running when its keeper process died' } as const;
+  expect(lostWords({ ending }, 'n1')).toBe('The keeper process on n1 died. Outcome unknown');
+});
+
 it('a run whose result did not arrive is not described as a failed node', () => {
   expect(lostWords({ ending: { code: 'no_result', value: '' } }, 'n1')).toBe(
     'No result arrived in time. Outcome unknown',
