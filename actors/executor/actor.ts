@@ -145,6 +145,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     this.#journal = new Journal(ports.journal);
     this.#archive = ports.archive?.(context.log, () => context.enter(() => this.#announceUploadError())) ?? null;
     const { executors, bootId, keepers } = ports;
+    keepers?.onSilenceChanged(() => context.enter(() => this.#silenceChanged()));
     this.#startup = new ExecutorStartup(
       context,
       { journal: this.#journal, executors, bootId, keepers },
@@ -343,6 +344,21 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     if (this.#epoch === null) return;
     this.#context.send(localRef<MembershipCommand>('membership'), { type: 'announceEpoch', epoch: this.#epoch });
     this.#announceUploadError();
+    this.#announceSilentKeepers();
+  }
+
+  #silenceChanged(): void {
+    if (this.#isClosing) return;
+    const pids = this.#ports.keepers?.silent.join(' ') ?? '';
+    if (pids === '') this.#context.log.info('no keeper is silent any more');
+    else this.#context.log.error("a keeper doesn't respond, so another one gets the new attempts", { pids });
+    this.#announceSilentKeepers();
+  }
+
+  #announceSilentKeepers(): void {
+    const pids = this.#ports.keepers?.silent;
+    if (pids !== undefined)
+      this.#context.send(localRef<MembershipCommand>('membership'), { type: 'announceSilentKeepers', pids });
   }
 
   #announceUploadError(): void {

@@ -26,6 +26,7 @@ import {
   onlyTag,
   secretKeysTag,
   sharedSettingsTag,
+  silentKeeperTag,
   uploadErrorTag,
 } from '../../src/state/nodes/targets.ts';
 import type { ExecutorCommand, RunningCount } from '../executor/protocol.ts';
@@ -421,18 +422,16 @@ class MembershipActor implements Actor<MembershipCommand> {
         this.#announce({ tags: this.#tags.with('cert_until', message.until) });
         return;
       case 'announceEndDate':
-        this.#announceEndDate(endDateTags[message.of], message.date);
+        this.#announceUnlessEmpty(endDateTags[message.of], message.date);
         return;
       case 'announceSecretKeys':
         this.#announce({ tags: this.#tags.with(secretKeysTag, message.ids.join(',')) });
         return;
       case 'announceUploadError':
-        this.#announce({
-          tags:
-            message.reason === ''
-              ? this.#tags.without(uploadErrorTag)
-              : this.#tags.with(uploadErrorTag, message.reason),
-        });
+        this.#announceUnlessEmpty(uploadErrorTag, message.reason);
+        return;
+      case 'announceSilentKeepers':
+        this.#announceUnlessEmpty(silentKeeperTag, message.pids[0] ?? '');
         return;
       case 'changeKeys':
         this.#keys.change(message.change, (report) => {
@@ -534,8 +533,8 @@ class MembershipActor implements Actor<MembershipCommand> {
     if (JSON.stringify(next) !== JSON.stringify(details)) this.#gossip.announce({ details: next });
   }
 
-  #announceEndDate(tag: OwnTag, date: string): void {
-    this.#announce({ tags: date === '' ? this.#tags.without(tag) : this.#tags.with(tag, date) });
+  #announceUnlessEmpty(tag: OwnTag, value: string): void {
+    this.#announce({ tags: value === '' ? this.#tags.without(tag) : this.#tags.with(tag, value) });
   }
 
   #nameTaken({ address, port }: Endpoint): void {

@@ -64,6 +64,8 @@ export type MembershipCommand =
   | { readonly type: 'announceSecretKeys'; readonly ids: readonly string[] }
   /** Sent by this node's executor: why it can't store outputs in S3. Empty if it can. */
   | { readonly type: 'announceUploadError'; readonly reason: string }
+  /** The keepers of this node that don't respond. */
+  | { readonly type: 'announceSilentKeepers'; readonly pids: readonly string[] }
   /**
    * Sent after SIGHUP: replaces the tags set by the user, and the description of the settings that must be the same on
    * all servers, and the inbound URL. The other tags that the node sets itself remain.

@@ -64,6 +64,8 @@ const titles: { readonly [Code in CauseCode]: (values: CauseValues<Code>, cause:
   deadline: ({ job, limit }) => `${job} was not done by ${limit}`,
   uploads_refused: ({ error, node, nodes }) =>
     `${nodes === '1' ? `Node ${node}` : `${nodes} nodes`} can't store outputs in S3: ${error}`,
+  silent_keeper: ({ pid, node, nodes }) =>
+    `A keeper on ${node}${nodes === '1' ? '' : ` and other nodes (${nodes} in total)`} doesn't respond, so its jobs can't end or be stopped. Resume its process ${pid} with kill -CONT, or kill it and lose these jobs`,
   disk_filling: ({ free, node, outputs, largestJobs = '' }) =>
     `The disk of ${node} has only ${free} free. Outputs take about ${outputs}${largestJobs && `: ${largestJobs}`}. Lower the retention of these jobs or --output-limit, or add space`,
   other_cluster: ({ refusal, node, nodes }) => {

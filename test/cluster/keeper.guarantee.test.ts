@@ -161,6 +161,24 @@ describe('a node with a keeper', { ...needsProc, timeout: 120_000 }, () => {
     }),
   );
 
+  it('gives new jobs to another keeper while one is frozen, and reports a problem', () =>
+    withNode({ flags }, async (node) => {
+      const dkron = new DkronClient(node);
+      await begin(node, 'old', `${untilGo}; echo old`);
+      await dkron.create({ name: 'new', executor_config: { shell: 'true', command: 'echo new >>starts; cat starts' } });
+      const [frozen = expect.fail('there must be a keeper')] = keepersOf(node);
+      process.kill(frozen, 'SIGSTOP');
+      const isReported = async () => (await problemsOf(node)).includes(`Resume its process ${frozen}`);
+      await waitUntil(isReported, { what: 'the problem is open', deadlineMs: 90_000 });
+      await dkron.run('new');
+      expect(await outputOf(node, 'new')).toBe('new\n');
+      process.kill(frozen, 'SIGCONT');
+      go(node);
+      expect(await outputOf(node, 'old')).toBe('old\n');
+      await waitUntil(async () => !(await isReported()), { what: 'the problem is resolved', deadlineMs: 90_000 });
+      await untilGone(frozen);
+    }));
+
   it('kills a kept job that its journal does not list', () =>
     withNode({ flags }, async (node) => {
       const pid = await begin(node, 'unknown', 'sleep 1000');

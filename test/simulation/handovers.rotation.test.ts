@@ -175,6 +175,17 @@ describe('an agent', slow, () => {
     expect([agent.machine.isRunning(id), scene.outcomeOf(id)]).toEqual([true, 'running']);
   });
 
+  it('starts a job once, in another keeper, if its keeper is frozen', () => {
+    const { scene, agent } = open();
+    const resume = agent.keepers?.freezeAll();
+    scene.create('rare', { schedule: '@every 2m', tags: { node: 'a1' } });
+    scene.pass(150_000);
+    expect([agent.keepers?.count, agent.machine.begun.length]).toEqual([2, 1]);
+    resume?.();
+    scene.pass(60_000);
+    expect([agent.keepers?.count, agent.machine.begun.length]).toEqual([1, 1]);
+  });
+
   it('ends its idle keeper, and starts another one for the next job', () => {
     const { scene, agent } = open();
     scene.create('rare', { schedule: '@every 6m', tags: { node: 'a1' } });

@@ -103,11 +103,7 @@ function recover({ scene, agent, id }: Attempt) {
   scene.pass(30_000);
   const leader = scene.fleet.awaitLeader();
   const execution = leader.read()?.execution(jobName('backup'), id as ExecutionId) ?? expect.fail('it must be stored');
-  const shown = scene.fleet.request(leader, 'GET', `/v1/jobs/backup/executions/${id}`);
-  return {
-    result: firstResultOf(execution),
-    shown: JSON.stringify(shown, (_, value) => (value instanceof Uint8Array ? Buffer.from(value).toString() : value)),
-  };
+  return { result: firstResultOf(execution), shown: scene.get(`/v1/jobs/backup/executions/${id}`) };
 }
 
 describe.each([

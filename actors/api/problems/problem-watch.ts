@@ -9,8 +9,9 @@ import {
   wallMsOf,
 } from '../../../src/common/units.ts';
 import type { MetricsSource } from '../../../src/runtime/counters.ts';
+import { release011Level } from '../../../src/state/machine/command-levels.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import { outboundTag, tagsWithName, uploadErrorTag } from '../../../src/state/nodes/targets.ts';
+import { outboundTag, silentKeeperTag, tagsWithName, uploadErrorTag } from '../../../src/state/nodes/targets.ts';
 import { findExpiredJobs, waitsForNode } from '../../../src/state/problems/apply-findings.ts';
 import { causeOf, groupOf, kindOf } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
@@ -145,6 +146,8 @@ export class ProblemWatch {
               nodes: changedNodes(sources.state, stored, members, sources.nowMs()),
               reports: [
                 ...changedReports(stored, members),
+                // Servers of release 0.10 would refuse all findings with this one.
+                ...((sources.state.single('ruleLevel') ?? 0) >= release011Level ? changedKeepers(stored, members) : []),
                 ...ofNodes,
                 ...refusals,
                 ...ends.slice(0, limits.findingsPerEntry),
@@ -267,21 +270,30 @@ function changedNodes(
 
 const isDown = ({ status, hasDied }: ClusterMember): boolean => status === 'failed' || hasDied === true;
 
+/** Returns the value of a tag on the first live node that has it, with the node's name and the number of such nodes. */
+function findTagged(members: readonly ClusterMember[], tag: string) {
+  const tagged = members.filter(({ status, tags }) => status === 'alive' && tags[tag] !== undefined);
+  const [first] = tagged.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  return first && { value: first.tags[tag], node: first.name, nodes: String(tagged.length) };
+}
+
 /** All nodes that can't store outputs have one problem, because they usually share the storage. */
 function changedReports(
   stored: readonly ProblemWithJobs[],
   members: readonly ClusterMember[],
 ): readonly ReportFinding[] {
-  const known = reportedCause(stored, 'uploads_refused');
-  const refused = members.filter(({ status, tags }) => status === 'alive' && tags[uploadErrorTag] !== undefined);
-  const [first] = refused.toSorted((a, b) => (a.name < b.name ? -1 : 1));
-  if (first === undefined) return changedReport(known, null);
-  const cause = causeOf(
-    'uploads_refused',
-    { error: first.tags[uploadErrorTag] ?? '', node: first.name, nodes: String(refused.length) },
-    '',
-  );
-  return changedReport(known, cause);
+  const found = findTagged(members, uploadErrorTag);
+  const cause = found && causeOf('uploads_refused', { error: found.value, node: found.node, nodes: found.nodes }, '');
+  return changedReport(reportedCause(stored, 'uploads_refused'), cause ?? null);
+}
+
+function changedKeepers(
+  stored: readonly ProblemWithJobs[],
+  members: readonly ClusterMember[],
+): readonly ReportFinding[] {
+  const found = findTagged(members, silentKeeperTag);
+  const cause = found && causeOf('silent_keeper', { pid: found.value, node: found.node, nodes: found.nodes }, '');
+  return changedReport(reportedCause(stored, 'silent_keeper'), cause ?? null);
 }
 
 const reportedCause = (stored: readonly ProblemWithJobs[], code: ProblemCause['code']): ProblemCause | undefined =>

@@ -88,7 +88,7 @@ export class Keeper {
       },
     });
     const attempts = [...this.#attempts.values()].map(({ facts, end }) => ({ facts, hasEnded: end !== null }));
-    node.send({ type: 'hello', protocol: keeperProtocol, leaseEndMs: this.#leaseEndMs, attempts });
+    node.send({ type: 'hello', protocol: keeperProtocol, leaseEndMs: this.#leaseEndMs, attempts, answersPings: true });
   }
 
   /** Stops all attempts, and exits without waiting for a node that takes their results. */
@@ -119,6 +119,9 @@ export class Keeper {
         break;
       case 'lease':
         this.#setLease(order.leaseEndMs);
+        break;
+      case 'ping':
+        this.#node?.send({ type: 'pong' });
         break;
       default:
         assertNever(order);

@@ -5,6 +5,7 @@ import type { Timers } from '../../../src/platform/timers.ts';
 import type { ExecutionHandle, ProcessIdentity } from '../../../src/state/jobs/executors.ts';
 import type { SkippedOutput } from '../core/live-output.ts';
 import type { AdoptedExecution } from '../core/types.ts';
+import { Liveness } from './liveness.ts';
 import type { AttemptFacts, KeeperEvent, KeeperHello, KeptEnd, LinkToKeeper } from './messages.ts';
 import type { Work } from './work.ts';
 
@@ -21,6 +22,8 @@ export const limits = {
 export interface KeeperProcess {
   readonly link: LinkToKeeper;
   readonly hello: KeeperHello;
+  /** For messages to people. */
+  readonly pid?: string;
   /**
    * Gives the keeper a moment to exit, kills it otherwise, and deletes its files. `done` gets its last error, if any, and
    * a stand-in that has the results which the keeper has left.
@@ -55,6 +58,8 @@ interface Connection {
   readonly attempts: Set<ExecutionId>;
   /** Attempts that the keeper may forget, but doesn't know it yet. */
   readonly journalled: ExecutionId[];
+  /** Null for a keeper of release 0.10, and for one that has ended. */
+  liveness: Liveness | null;
   phase: 'open' | 'closing' | 'removed';
 }
 
@@ -75,8 +80,10 @@ export class Keepers {
   readonly #connections = new Set<Connection>();
   readonly #attempts = new Map<string, Attempt>();
   #current: Connection | null = null;
-  /** The starts that wait for a keeper. Null unless one is being started. */
-  #waiting: (() => void)[] | null = null;
+  /** The starts that wait until a keeper has been started, or has responded. */
+  readonly #waiting: (() => void)[] = [];
+  #isSpawning = false;
+  #silenceChanged: () => void = () => undefined;
   #failure = { reason: '', retryAtMs: Number.NEGATIVE_INFINITY };
   #leaseEndMs: number | null = null;
   #cancelIdle: () => void = () => undefined;
@@ -95,6 +102,15 @@ export class Keepers {
 
   runs(executor: string): boolean {
     return this.#ports.executors.has(executor);
+  }
+
+  /** The PIDs of the keepers that don't respond. */
+  get silent(): readonly string[] {
+    return [...this.#connections].flatMap(({ keeper, liveness }) => (liveness?.isSilent ? [keeper.pid ?? '?'] : []));
+  }
+
+  onSilenceChanged(changed: () => void): void {
+    this.#silenceChanged = changed;
   }
 
   has(id: string): boolean {
@@ -118,19 +134,25 @@ export class Keepers {
   ): ExecutionHandle {
     const begin = (): ExecutionHandle =>
       this.#current === null ? startHere(this.#failure.reason) : this.#startIn(this.#current, facts, work, events);
-    const hasNone = this.#current === null && this.#waiting === null;
-    if (hasNone && this.#ports.machineMs() >= this.#failure.retryAtMs) this.#spawn();
-    if (this.#waiting === null) return begin();
     let handle: ExecutionHandle | null = null;
     const earlyStopsMs: number[] = [];
     this.#waiting.push(() => {
       handle = begin();
       for (const graceMs of earlyStopsMs) handle.stop(graceMs);
     });
+    this.#startWaiting();
     return {
       stop: (graceMs) => (handle === null ? void earlyStopsMs.push(graceMs) : handle.stop(graceMs)),
       written: () => handle?.written?.() ?? { output: new Uint8Array(0), droppedBytes: 0 },
     };
+  }
+
+  #startWaiting(): void {
+    if (this.#waiting.length === 0 || this.#isSpawning || this.#closed !== null) return;
+    const liveness = this.#current?.liveness;
+    if (this.#current === null && this.#ports.machineMs() >= this.#failure.retryAtMs) this.#spawn();
+    else if (liveness?.isFresh === false) liveness.ask();
+    else for (const begin of this.#waiting.splice(0)) begin();
   }
 
   /** Takes over an attempt of an older keeper. */
@@ -188,14 +210,13 @@ export class Keepers {
   }
 
   #finishClose(): void {
-    if (this.#connections.size === 0 && this.#waiting === null) this.#closed?.();
+    if (this.#connections.size === 0 && !this.#isSpawning) this.#closed?.();
   }
 
   #spawn(): void {
-    const waiting: (() => void)[] = [];
-    this.#waiting = waiting;
+    this.#isSpawning = true;
     this.#ports.spawn((keeper) => {
-      this.#waiting = null;
+      this.#isSpawning = false;
       if (typeof keeper === 'string')
         this.#failure = { reason: keeper, retryAtMs: this.#ports.machineMs() + limits.keeperRetryMs };
       else {
@@ -204,20 +225,45 @@ export class Keepers {
         this.#tidy(this.#current);
       }
       if (this.#closed !== null) this.close(this.#closed);
-      else for (const begin of waiting) begin();
+      else this.#startWaiting();
     });
   }
 
   #add(keeper: KeeperProcess): Connection {
-    const connection: Connection = { keeper, attempts: new Set(), journalled: [], phase: 'open' };
+    const connection: Connection = { keeper, attempts: new Set(), journalled: [], liveness: null, phase: 'open' };
+    if (keeper.hello.answersPings === true) connection.liveness = this.#watch(connection);
     this.#connections.add(connection);
     keeper.link.listen({
       received: (event) => {
-        if (connection.phase === 'open') this.#received(event);
+        if (connection.phase !== 'open') return;
+        connection.liveness?.heard();
+        this.#received(event);
+        if (connection === this.#current) this.#startWaiting();
       },
       closed: () => this.#linkClosed(connection),
     });
     return connection;
+  }
+
+  #watch(connection: Connection): Liveness {
+    return new Liveness({
+      timers: this.#ports.timers,
+      machineMs: () => this.#ports.machineMs(),
+      ping: () => connection.keeper.link.send({ type: 'ping' }),
+      hasAttempts: () => connection.attempts.size > 0,
+      changed: () => {
+        // A silent keeper isn't killed, because its jobs may be fine. It gets no new ones, even if it resumes.
+        this.#replace(connection);
+        this.#tidy(connection);
+        this.#silenceChanged();
+      },
+    });
+  }
+
+  #replace(connection: Connection): void {
+    if (this.#current !== connection) return;
+    this.#current = null;
+    this.#startWaiting();
   }
 
   #track(facts: AttemptFacts, connection: Connection, events: KeptEvents | null): Attempt {
@@ -238,7 +284,7 @@ export class Keepers {
   }
 
   #received(event: KeeperEvent): void {
-    if (event.type === 'hello') return;
+    if (event.type === 'hello' || event.type === 'pong') return;
     const attempt = this.#attempts.get(event.id);
     if (attempt === undefined) return;
     const { events } = attempt;
@@ -270,20 +316,21 @@ export class Keepers {
   /** The node decides when an idle keeper exits, so that this can't happen while a start is on its way. */
   #tidy(connection: Connection): void {
     sendJournalled(connection);
-    if (connection.attempts.size > 0) return;
+    if (connection.attempts.size > 0 || connection.liveness?.isSilent === true) return;
     if (connection !== this.#current) {
       this.#disconnect(connection);
       return;
     }
     this.#cancelIdle();
     this.#cancelIdle = this.#ports.timers.after(limits.keeperIdleMs, () => {
-      if (connection.attempts.size === 0) this.#disconnect(connection);
+      if (connection.attempts.size === 0 && connection === this.#current) this.#disconnect(connection);
     });
   }
 
   #disconnect(connection: Connection): void {
     if (connection.phase !== 'open') return;
     connection.phase = 'closing';
+    connection.liveness?.close();
     sendJournalled(connection);
     connection.keeper.link.close();
     if (connection.attempts.size === 0) this.#remove(connection);
@@ -299,7 +346,8 @@ export class Keepers {
 
   #remove(connection: Connection): void {
     connection.phase = 'removed';
-    if (this.#current === connection) this.#current = null;
+    connection.liveness?.close();
+    this.#replace(connection);
     connection.keeper.remove((error, ended) => {
       this.#connections.delete(connection);
       if (ended !== null) this.#moveResults(connection, ended);

@@ -52,6 +52,8 @@ export const keeperOrder = tagged({
   /** The results of these attempts are in the journal. */
   forget: [4, record({ ids: listOf(id) })],
   lease: [5, record({ leaseEndMs })],
+  /** Requests `pong`. Only for keepers that have announced `answersPings`. */
+  ping: [6, record({})],
 });
 export type KeeperOrder = Static<typeof keeperOrder>;
 
@@ -73,7 +75,12 @@ export const keeperEvent = tagged({
   /** The first message on each connection. */
   hello: [
     1,
-    record({ protocol: count(), leaseEndMs, attempts: listOf(record({ facts: attemptFacts, hasEnded: flag })) }),
+    record({
+      protocol: count(),
+      leaseEndMs,
+      attempts: listOf(record({ facts: attemptFacts, hasEnded: flag })),
+      answersPings: later(flag),
+    }),
   ],
   started: [2, record({ id, process: nullable(record({ pid: count(), startTicks: amount(), bootId: text() })) })],
   output: [3, record({ id, chunk: bytes })],
@@ -91,6 +98,7 @@ export const keeperEvent = tagged({
       stoppedBy: later(oneOf('nobody', 'node', 'keeper')),
     }),
   ],
+  pong: [6, record({})],
 });
 export type KeeperEvent = Static<typeof keeperEvent>;
 export type KeeperHello = Extract<KeeperEvent, { type: 'hello' }>;

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
-import { closeSync, mkdirSync, mkdtempSync, openSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { closeSync, mkdirSync, mkdtempSync, openSync, statSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { connect, Socket } from 'node:net';
-import { basename, join, resolve as resolvePath } from 'node:path';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { removeAgentVariables } from '../../../src/executors/shell/environment.ts';
 import { removeLeftovers } from '../../../src/executors/shell/executor.ts';
@@ -11,6 +11,7 @@ import { SHELL_OWNER_VARIABLE } from '../../../src/executors/shell/pooled-shell.
 import { machineMs, systemTimers } from '../../../src/platform/timers.ts';
 import { StoreFiles } from '../../../src/store/store-files.ts';
 import { endedKeeper } from './ended-keeper.ts';
+import { keeperFolders, ownerPrefixOf, pidOf, readText } from './folders.ts';
 import { type KeeperProcess, Keepers } from './keepers.ts';
 import { keeperEvent, keeperOrder, keeperProtocol } from './messages.ts';
 import { openSocketPath, SocketLink } from './socket-link.ts';
@@ -51,16 +52,8 @@ type Place = Pick<KeeperSettings, 'folder' | 'owner'>;
 
 const placeOf = (folder: string, nodeKey: string): Place => ({
   folder,
-  owner: `keeper-${basename(folder)}-${nodeKey}`,
+  owner: `${ownerPrefixOf(folder)}${nodeKey}`,
 });
-
-export const keepersDirectoryOf = (dataDirectory: string): string => resolvePath(dataDirectory, 'keepers');
-
-export function keeperFolders(directory: string): readonly string[] {
-  if (!statSync(directory, { throwIfNoEntry: false })?.isDirectory()) return [];
-  const entries = readdirSync(directory, { withFileTypes: true });
-  return entries.filter((entry) => entry.isDirectory()).map(({ name }) => join(directory, name));
-}
 
 /** Lets a keeper kill its attempts, including those that the journal has lost, and removes it. Its results remain. */
 export async function endKeeper(folder: string, nodeKey: string): Promise<void> {
@@ -143,7 +136,13 @@ function awaitHello(socket: Socket, place: Place, timeoutMs: number): Promise<Ke
       received: (hello) => {
         clearTimeout(timer);
         if (hello.type !== 'hello' || hello.protocol > keeperProtocol) socket.destroy();
-        else resolve({ link, hello, remove: (done) => void remove(place).then((left) => done(...left)) });
+        else
+          resolve({
+            link,
+            hello,
+            pid: pidOf(place.folder),
+            remove: (done) => void remove(place).then((left) => done(...left)),
+          });
       },
       closed: () => {
         clearTimeout(timer);
@@ -158,7 +157,7 @@ type Remains = readonly [error: string, ended: KeeperProcess | null];
 
 async function remove(place: Place): Promise<Remains> {
   const untilMs = machineMs() + limits.keeperExitMs;
-  const pid = readText(join(place.folder, 'pid')).trim();
+  const pid = pidOf(place.folder);
   // A process that has exited has no command line, even if its parent hasn't waited for it yet.
   while (pid !== '' && readText(`/proc/${pid}/cmdline`) !== '' && machineMs() < untilMs) await sleep(10);
   return destroy(place);
@@ -174,12 +173,4 @@ async function destroy({ folder, owner }: Place): Promise<Remains> {
   const ended = endedKeeper(results, systemTimers, (done) => void deleteFiles().then(done));
   if (ended === null) await deleteFiles();
   return [errors, ended];
-}
-
-function readText(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
 }

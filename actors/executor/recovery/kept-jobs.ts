@@ -1,6 +1,7 @@
 import { dataDirectoryKey } from '../../../src/store/data-directory.ts';
 import type { StopOrder } from '../guard.ts';
-import { endKeeper, keeperFolders, keepersDirectoryOf } from '../keeper/processes.ts';
+import { keeperFolders, keepersDirectoryOf } from '../keeper/folders.ts';
+import { endKeeper } from '../keeper/processes.ts';
 import { stopLeftJobs } from '../left-jobs.ts';
 import { readJournal } from '../open-journal.ts';
 

@@ -10,6 +10,7 @@ import {
   maxExecutionsTag,
   type OwnTag,
   onlyTag,
+  silentKeeperTag,
   uploadErrorTag,
 } from '../../../src/state/nodes/targets.ts';
 
@@ -28,6 +29,7 @@ const reportedTags: readonly OwnTag[] = [
   onlyTag,
   'carillon_started',
   'carillon_stopping',
+  silentKeeperTag,
   uploadErrorTag,
   maxExecutionsTag,
   'version',

@@ -42,6 +42,9 @@ export const sharedSettingsTag = 'carillon_settings';
 /** The tag in which a node announces why it can't store outputs in S3, as long as it can't. */
 export const uploadErrorTag = 'carillon_upload_error';
 
+/** The tag in which a node announces the PID of a keeper, as long as that doesn't respond. */
+export const silentKeeperTag = 'carillon_silent_keeper';
+
 /** The tags in which a node announces the last day of a certificate, while that is near. */
 export const endDateTags = {
   nodes: 'carillon_token_end',
@@ -78,6 +81,7 @@ const reservedTags = [
   sharedSettingsTag,
   'carillon_started',
   'carillon_stopping',
+  silentKeeperTag,
   uploadErrorTag,
   'dc',
   'expect',

@@ -14,6 +14,7 @@ export const problemKinds = [
   'channel',
   'expiry',
   'refusal',
+  'keeper',
 ] as const;
 export type ProblemKind = (typeof problemKinds)[number];
 
@@ -78,6 +79,8 @@ export const causeRows = {
   end_date: { kind: 'expiry', values: ['thing', 'date', 'advice'] },
   /** Runs have waited for long, because a host answers with `Retry-After`. `job` is one of theirs. */
   refusing_host: { kind: 'refusal', values: ['host', 'job'] },
+  /** `pid` is that of a keeper on `node`, the first of the `nodes` that have one which doesn't respond. */
+  silent_keeper: { kind: 'keeper', values: ['pid', 'node', 'nodes'] },
 } as const satisfies Record<string, CauseRow>;
 
 export type CauseCode = keyof typeof causeRows;

@@ -14,6 +14,7 @@ export const ownTags: ReadonlySet<string> = new Set([
   'carillon_only',
   'carillon_outbound',
   'carillon_settings',
+  'carillon_silent_keeper',
   'carillon_started',
   'carillon_stopping',
   'carillon_upload_error',

@@ -62,6 +62,12 @@ export class HandoverScene {
       ?.execution(jobName(job), id as ExecutionId)?.state.result;
   }
 
+  /** Returns the body of the leader's response. */
+  get(path: string): string {
+    const end = this.fleet.request(this.fleet.awaitLeader(), 'GET', path);
+    return end.type === 'answered' ? Buffer.from(end.answer.body).toString() : expect.fail(`${path} must respond`);
+  }
+
   pass(durationMs: number): void {
     this.fleet.simulation.runFor(durationMs);
     expect(this.starts.wrong).toEqual([]);

@@ -28,6 +28,8 @@ interface Process {
   readonly links: { close(): void }[];
   /** The results in its folder. */
   readonly results: Map<string, StoredResult>;
+  /** The timers that are due while it is frozen. Null if it isn't. */
+  delayed: (() => void)[] | null;
 }
 
 /** An executor that shares its machine with others must not end their processes when it closes. */
@@ -60,6 +62,19 @@ export class SimulatedKeepers {
     for (const running of this.#running) this.#end(running);
   }
 
+  /** Like the signal STOP. Returns a function that resumes the keepers. */
+  freezeAll(): () => void {
+    const frozen = [...this.#running];
+    for (const running of frozen) running.delayed = [];
+    return () => {
+      for (const running of frozen) {
+        const { delayed } = running;
+        running.delayed = null;
+        for (const fire of delayed ?? []) running.timers.after(0, fire);
+      }
+    };
+  }
+
   /** Like the signal TERM. */
   terminateAll(graceMs: number): void {
     for (const { keeper } of this.#running) keeper.terminate(graceMs);
@@ -81,7 +96,11 @@ export class SimulatedKeepers {
 
   #start(): Process {
     const timers: Timers = {
-      after: (delayMs, fire) => this.#simulation.after(delayMs, () => this.#running.has(started) && fire()),
+      after: (delayMs, fire) =>
+        this.#simulation.after(delayMs, () => {
+          if (started.delayed !== null) started.delayed.push(fire);
+          else if (this.#running.has(started)) fire();
+        }),
     };
     const simulated = createSimulatedExecutor(this.#machine, (delayMs, fire) => ({
       cancel: timers.after(delayMs, fire),
@@ -98,7 +117,7 @@ export class SimulatedKeepers {
       wallNowNs: () => wallNsOf(this.#wallNow()),
       exit: () => this.#end(started),
     });
-    const started: Process = { keeper, timers, links: [], results };
+    const started: Process = { keeper, timers, links: [], results, delayed: null };
     this.#running.add(started);
     return started;
   }

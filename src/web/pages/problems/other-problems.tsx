@@ -48,13 +48,15 @@ export function NodeProblems({ nodes }: Pick<Problems, 'nodes'>) {
   const ofChannels = nodes.filter(({ kind }) => kind === 'channel');
   const ofEndDates = nodes.filter(({ kind }) => kind === 'expiry');
   const ofHosts = nodes.filter(({ kind }) => kind === 'refusal');
-  const ofNodes = nodes.filter(({ kind }) => !['delivery', 'channel', 'expiry', 'refusal'].includes(kind));
+  const ofKeepers = nodes.filter(({ kind }) => kind === 'keeper');
+  const ofNodes = nodes.filter(({ kind }) => !['delivery', 'channel', 'expiry', 'refusal', 'keeper'].includes(kind));
   return (
     <>
       <Lines title="Problems of channels" lines={linesOf(ofChannels, 'Its recipients get no alerts')} />
       <Lines title="Refused webhooks" lines={linesOf(ofWebhooks, 'No run was started')} />
       <Lines title="Hosts that refuse calls" lines={linesOf(ofHosts, 'Runs are waiting')} />
       <Lines title="Running out" lines={linesOf(ofEndDates, 'It must be renewed')} />
+      <Lines title="Keepers that don't respond" lines={linesOf(ofKeepers, 'New runs use another keeper')} />
       <Lines title="Problems of nodes" lines={linesOf(ofNodes, 'No job is affected')} />
     </>
   );

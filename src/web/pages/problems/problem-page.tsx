@@ -308,6 +308,8 @@ function effectOf({
       ? 'The runs start when the host accepts calls again.'
       : 'No run waits for the host any more.';
   if (kind === 'expiry') return resolvedAt === null ? 'It must be renewed.' : 'It was renewed, or is no longer used.';
+  if (kind === 'keeper')
+    return resolvedAt === null ? 'New runs use another keeper.' : 'The keeper has resumed or ended.';
   if (count === 0) return resolvedAt === null ? 'No job is affected.' : 'No job was affected.';
   const open = cause?.job_count ?? 0;
   const sentences = [

@@ -65,6 +65,7 @@ describe('membership of one node', () => {
     for (const of of ['nodes', 'http', 'authority'] as const)
       membership.deliver({ type: 'announceEndDate', of, date: '2030-01-31' });
     membership.deliver({ type: 'announceStop' });
+    membership.deliver({ type: 'announceSilentKeepers', pids: ['7'] });
     membership.deliver({ type: 'replaceUserTags', tags: {}, sharedSettings: 'mail-host:1a' });
     const names = [...Object.keys(list()[0]?.tags ?? {}), bindingTag, outboundTag, copyTag];
     expect(names.sort()).toEqual([...ownTags, 'role'].sort());
