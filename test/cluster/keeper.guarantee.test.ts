@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { needsProc } from '../support/processes/programs.ts';
 import { waitUntil } from '../support/wait-until.ts';
+import { run } from './support/cli-process.ts';
 import { DkronClient } from './support/dkron-client.ts';
 import { isAlive, keepersFolderOf, keepersOf } from './support/keepers.ts';
 import { endProcesses } from './support/marked-processes.ts';
@@ -260,6 +261,7 @@ describe('a node with a keeper', { ...needsProc, timeout: 120_000 }, () => {
       await dkron.untilEnded('probe', 1);
       await begin(agent, 'backup', `${untilGo}; echo done`, { server, job });
       expect(await agent.stop('SIGUSR2')).toEqual(cleanExit);
+      expect((await run(server, server.dataDir, ['members'])).out).toMatch(/^a1 .* restarting /m);
       await dkron.create({ name: 'asked', executor_config: { command: 'echo late' }, ...job });
       await dkron.run('asked');
       await agent.boot();

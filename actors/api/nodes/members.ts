@@ -14,6 +14,7 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { sortedMap } from '../../../src/encoding/json-writer.ts';
+import { isRestarting } from '../../../src/state/nodes/handovers.ts';
 import { isUsable, tokenIdOf } from '../../../src/state/nodes/registration.ts';
 import { inboundUrlTag, outboundTag, sharedSettingsTag } from '../../../src/state/nodes/targets.ts';
 import type { MemberStatus } from '../../membership/protocol.ts';
@@ -65,6 +66,7 @@ const memberSchema = named(
     ...member,
     id: text,
     statusText: text,
+    is_restarting: optional({ ...flag, description: 'True while the node is away for a handover. Its jobs continue.' }),
     cordon: { ...optional(cordonSchema), description: 'Only present if the node may not start new jobs.' },
     last_contact: {
       ...optional(time),
@@ -86,6 +88,7 @@ const listMembers = route('GET /v1/members', {
       ...memberJson(one),
       id: services.uuid(),
       statusText: one.status,
+      is_restarting: isRestarting(services.state, one, services.nowMs()) || undefined,
       last_contact: lastContactOf(services, one),
       ...(one.cordon === undefined ? {} : { cordon: cordonJson(one.cordon) }),
     })),

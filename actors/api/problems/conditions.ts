@@ -16,13 +16,8 @@ import { tagsOf } from '../../../src/state/jobs/listed-job.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { limits as changeLimits } from '../../../src/state/machine/changes.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import {
-  explainMissingNode,
-  hasNode,
-  type LiveTags,
-  liveTags,
-  type TaggedNode,
-} from '../../../src/state/nodes/live-tags.ts';
+import { isRestarting } from '../../../src/state/nodes/handovers.ts';
+import { explainMissingNode, hasNode, type LiveTags, liveTags } from '../../../src/state/nodes/live-tags.ts';
 import { causeOf, causeOfMissingNode, causeOfObstacle } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import type { JobCondition, ProblemCause } from '../../../src/state/problems/records.ts';
@@ -110,10 +105,9 @@ class ConditionSearch {
     this.#services = services;
     const { cluster, state, nowMs } = services;
     // A node that has announced its restart isn't missing.
-    const isRestarting = ({ name }: TaggedNode): boolean => (state.get('handovers', name)?.untilMs ?? 0) > nowMs();
     const members = cluster.regionMembers();
     this.#live = liveTags(
-      members.map((one) => (one.status !== 'alive' && isRestarting(one) ? { ...one, status: 'alive' } : one)),
+      members.map((one) => (isRestarting(state, one, nowMs()) ? { ...one, status: 'alive' } : one)),
     );
   }
 

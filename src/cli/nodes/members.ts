@@ -25,7 +25,16 @@ import { addOutboundCommands, revoke } from './outbound-agents.ts';
 
 const columns: readonly Column[] = ['NAME', 'ADDRESS', 'STATUS', 'ROLE', 'VERSION', 'LAST CONTACT', 'TAGS'];
 
-const styles: Readonly<Record<string, StyleName>> = { alive: 'green', leaving: 'yellow', failed: 'red', left: 'dim' };
+const styles: Readonly<Record<string, StyleName>> = {
+  alive: 'green',
+  restarting: 'yellow',
+  leaving: 'yellow',
+  failed: 'red',
+  left: 'dim',
+};
+
+const statusOf = (member: Listed<'GET /v1/members'>): string =>
+  member.is_restarting === true ? 'restarting' : textOf(member, 'statusText');
 
 /** Tags that all nodes have, here or in Dkron, aren't shown, because they don't distinguish the nodes. */
 const isShownTag = (key: string, value: string): boolean =>
@@ -243,7 +252,7 @@ const NAMES_PER_STATUS = 10;
 function summaryOf(members: readonly Listed<'GET /v1/members'>[]): string {
   if (members.length < SUMMARY_FROM_NODES) return '';
   const parts = Object.keys(styles).flatMap((status) => {
-    const names = members.filter(({ statusText }) => statusText === status).map(({ Name }) => Name);
+    const names = members.filter((member) => statusOf(member) === status).map(({ Name }) => Name);
     const more = names.length > NAMES_PER_STATUS ? ' …' : '';
     const listed = status === 'alive' ? '' : ` (${names.slice(0, NAMES_PER_STATUS).join(' ')}${more})`;
     return names.length === 0 ? [] : `${names.length} ${status}${listed}`;
@@ -270,7 +279,7 @@ function memberRow(member: Listed<'GET /v1/members'>, leader: string, time: Time
   const tags: JsonObject = isJsonObject(member.Tags) ? member.Tags : {};
   const name = textOf(member, 'Name');
   const address = textOf(member, 'Addr');
-  const status = textOf(member, 'statusText');
+  const status = statusOf(member);
   const cordoned: Cell = { text: `${status}, cordoned`, style: 'yellow' };
   const isOutbound = outboundTag in tags;
   const role = tags.server === 'true' ? (name === leader ? 'leader' : 'server') : isOutbound ? 'outbound' : 'agent';

@@ -1,5 +1,7 @@
+import type { NodeName } from '../../common/units.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import type { StateReads } from '../machine/state-reader.ts';
 import type { Handover } from './records.ts';
 
 /** Records the absence that a node has announced. It replaces the node's previous one, and the time 0 ends it. */
@@ -9,3 +11,10 @@ export function applyHandover(ledger: Ledger, { node, epoch, untilMs }: Handover
   else if (handovers.get(node)?.epoch === epoch) handovers.delete(node);
   return DONE;
 }
+
+/** Whether a node isn't available because of a handover, and is expected back. */
+export const isRestarting = (
+  state: Pick<StateReads, 'get'>,
+  { name, status }: { readonly name: NodeName; readonly status: string },
+  nowMs: number,
+): boolean => status !== 'alive' && (state.get('handovers', name)?.untilMs ?? 0) > nowMs;

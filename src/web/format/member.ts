@@ -44,23 +44,27 @@ export const isServer = ({ Tags }: Member): boolean => Tags.server === 'true';
 
 export const isOutbound = ({ Tags }: Pick<Member, 'Tags'>): boolean => Tags.carillon_outbound !== undefined;
 
+/** Dkron's states have no word for a handover. */
+export const statusOf = (node: Member): string => (node.is_restarting === true ? 'restarting' : node.statusText);
+
 export const isLive = ({ statusText }: Member): boolean => statusText === 'alive';
 
 /** Whether the node has failed. False if it was shut down properly and has left the cluster. */
-export const isDead = ({ statusText }: Member): boolean => statusText === 'failed';
+export const isDead = (node: Member): boolean => statusOf(node) === 'failed';
 
 type Look = 'succeeded' | 'disabled' | 'failed';
 
 /** Text, icon and CSS class for each state of a node. */
 const memberStates: Readonly<Record<string, readonly [word: string, icon: Look, look: Look]>> = {
   alive: ['Up', 'succeeded', 'succeeded'],
+  restarting: ['Restarting', 'disabled', 'disabled'],
   leaving: ['Draining', 'disabled', 'disabled'],
   left: ['Left the cluster', 'disabled', 'disabled'],
   failed: ['Down', 'failed', 'failed'],
 };
 
-export const memberState = ({ statusText }: Member): readonly [word: string, icon: Look, look: Look] =>
-  memberStates[statusText] ?? [statusText, 'disabled', 'disabled'];
+export const memberState = (node: Member): readonly [word: string, icon: Look, look: Look] =>
+  memberStates[statusOf(node)] ?? [node.statusText, 'disabled', 'disabled'];
 
 /** Returns the maximum number of concurrent executions on the node. Null if there is no limit. */
 export function capacityOf({ Tags }: Member): number | null {
@@ -71,7 +75,7 @@ export function capacityOf({ Tags }: Member): number | null {
 /** Nodes that need attention have lower numbers. */
 function urgencyOf(node: Member): number {
   if (isDead(node) || node.Tags.carillon_copy !== undefined) return 0;
-  if (node.statusText === 'left') return 3;
+  if (statusOf(node) === 'left') return 3;
   return isLive(node) && node.cordon === undefined ? 2 : 1;
 }
 

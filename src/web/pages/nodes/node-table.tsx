@@ -24,6 +24,7 @@ import {
   isServer,
   memberState,
   nodePath,
+  statusOf,
   tagsOf,
 } from '../../format/member.ts';
 import { noLossWords } from '../../format/outage.ts';
@@ -68,6 +69,7 @@ export function NodeTable({ title, note, nodes, leader, loads, log, onDone, tool
         </>
       );
     }
+    if (statusOf(node) === 'restarting') return null;
     if (node.statusText === 'leaving' && !isServer(node)) return <TakeBack node={node.Name} onDone={onDone} />;
     if (isOutbound(node)) return <Revoke node={node.Name} onDone={onDone} />;
     const votes = log?.servers.some((server) => server.node_name === node.Name) === true;
@@ -239,7 +241,7 @@ function Version({ version, newest }: { readonly version: string; readonly newes
 const later = (a: string, b: string): string => (a.localeCompare(b, 'en', { numeric: true }) < 0 ? b : a);
 
 function Runs({ node, load }: { readonly node: Member; readonly load: Load | undefined }) {
-  if (load === undefined || node.statusText === 'left') return null;
+  if (load === undefined || statusOf(node) === 'left') return null;
   if (node.statusText === 'leaving') return `${load.running.toLocaleString(locale)} still running`;
   if (!isLive(node)) return load.status_since === null ? null : `down since ${timeOfDay(load.status_since)}`;
   const room = capacityOf(node);
