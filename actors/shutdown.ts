@@ -10,6 +10,8 @@ import type { LogCommand } from './log/protocol.ts';
 const LOOK_MS = 100;
 /** How long jobs may still run when the host shuts down. Short jobs end by themselves within this time. */
 const POWER_OFF_WAIT_MS = 10_000;
+/** How long a shutdown during the start waits until the executor has taken over the jobs of older keepers. */
+const EXECUTOR_WAIT_MS = 60_000;
 
 type Config = Pick<AgentConfig, 'server' | 'dataDirectory' | 'drainTimeoutMs' | 'stopGraceMs'>;
 
@@ -19,10 +21,20 @@ export class Shutdown {
   readonly #config: Config;
   #hasBegun = false;
   #handoverFromMs: WallMs | null = null;
+  /** True while keepers of an earlier process may have jobs that the executor hasn't taken over yet. */
+  #awaitsExecutor: boolean;
+  /** A shutdown that was requested during this time. */
+  #postponed: (() => void) | null = null;
 
-  constructor(node: RunningNode, config: Config) {
+  constructor(node: RunningNode, config: Config, hasOlderKeepers: boolean) {
     this.#node = node;
     this.#config = config;
+    this.#awaitsExecutor = hasOlderKeepers;
+  }
+
+  /** Whether all jobs must end, unlike in a handover. */
+  get isWanted(): boolean {
+    return this.#hasBegun;
   }
 
   get running(): number {
@@ -33,6 +45,26 @@ export class Shutdown {
   begin({ isAnnounced = false } = {}): void {
     if (this.#hasBegun) return;
     this.#hasBegun = true;
+    if (!this.#awaitsExecutor) this.#drain(isAnnounced);
+    else {
+      this.#postponed = () => this.#drain(isAnnounced);
+      const giveUp = (): void => {
+        if (this.#awaitsExecutor) this.hurry();
+      };
+      setTimeout(giveUp, Math.min(this.#config.drainTimeoutMs, EXECUTOR_WAIT_MS)).unref();
+    }
+  }
+
+  /** Must be called when the executor has started or restarted. */
+  executorReady(): void {
+    const postponed = this.#postponed;
+    this.#awaitsExecutor = false;
+    this.#postponed = null;
+    postponed?.();
+    this.#requestHandover();
+  }
+
+  #drain(isAnnounced: boolean): void {
     const { server, dataDirectory, drainTimeoutMs, stopGraceMs } = this.#config;
     if (server) this.#node.send(localRef<LogCommand>('log'), { type: 'handOver' });
     if (this.running === 0 || !(server || isAnnounced)) {
@@ -61,11 +93,11 @@ export class Shutdown {
     if (this.#hasBegun || this.#handoverFromMs !== null) return;
     this.#handoverFromMs = wallMs(Date.now());
     if (this.#config.server) this.#node.send(localRef<LogCommand>('log'), { type: 'handOver' });
-    this.requestHandover();
+    this.#requestHandover();
   }
 
-  /** Must be repeated when the executor has started or restarted. Does nothing unless a handover has begun. */
-  requestHandover(): void {
+  /** Does nothing unless a handover has begun. */
+  #requestHandover(): void {
     if (this.#handoverFromMs !== null && !this.#hasBegun)
       this.#node.send(localRef<ExecutorCommand>('executor'), { type: 'handOver' });
   }
@@ -86,8 +118,9 @@ export class Shutdown {
     setTimeout(() => this.hurry(), POWER_OFF_WAIT_MS).unref();
   }
 
-  /** Stops the running jobs. */
+  /** Stops the running jobs. Those that the executor hasn't taken over are stopped when the actors have ended. */
   hurry(): void {
+    if (this.#awaitsExecutor) this.#node.stop(0);
     this.#node.send(localRef<ExecutorCommand>('executor'), { type: 'windDown', hurries: true });
   }
 }

@@ -48,8 +48,11 @@ async function prepare() {
 
 async function start() {
   await prepare();
-  if (existsSync(join(bundle, 'package.json'))) require(program);
-  else {
+  if (existsSync(join(bundle, 'package.json'))) {
+    // With a listener, a signal waits until the program has loaded, and has its own listener (actors/early-signals.ts).
+    if (isAgent) for (const signal of ['SIGTERM', 'SIGPWR', 'SIGUSR2', 'SIGHUP']) process.on(signal, () => {});
+    require(program);
+  } else {
     // A build with Node.js before 20.12 consists of modules. Every node then gets the thread pool of a server.
     if (isAgent) process.env.UV_THREADPOOL_SIZE ??= '64';
     await import('../dist/bundle/actors/main.js');

@@ -311,6 +311,8 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     if (this.#whenStopped !== null) this.#step({ type: 'stop' });
     this.#checkOutputs();
     this.#announce();
+    // A shutdown that has waited for this moment reads the gauge.
+    this.#context.gauge('executions_running', this.#handles.size);
     if (!this.#startup.isDiskFull) this.#context.ready();
     for (const message of this.#waiting.splice(0)) this.receive(message, null);
   }

@@ -221,7 +221,8 @@ function writeFile(folder, path, text, mode = 0o644) {
 /** Creates the files that the Debian and the RPM package have in common, in the folders where they will be installed. */
 function layOutFiles({ settings, files, texts }, tree) {
   const write = (path, text) => writeFile(files, path, text);
-  write('usr/lib/systemd/system/carillon.service', fs.readFileSync(join(settings, 'debian', 'carillon.service')));
+  for (const name of ['carillon.service', 'carillon-keepers.service'])
+    write(`usr/lib/systemd/system/${name}`, fs.readFileSync(join(settings, 'debian', name)));
   for (const name of ['job-directory.conf', 'package-steps'])
     write(`usr/share/carillon/${name}`, fs.readFileSync(join(settings, 'debian', name)));
   write('usr/share/bash-completion/completions/carillon', texts.completion.bash);

@@ -42,8 +42,12 @@ mkdir -p /run/systemd/system
 PATH="$1/bin:$PATH" exec dpkg --root="$1/root" --force-script-chrootless --no-force-confold --log=/dev/null "$2" "$3"
 `;
 
-/** Stands in for a node or a keeper. For each line of its input, it reads another of its files. */
-const program = 'printf %s "$1" >/proc/$$/comm; while read -r _; do cat "$(dirname "$0")/../code"; done';
+/**
+ * Stands in for a node or a keeper. For each line of its input, it reads another of its files. Its check of the
+ * configuration fails if that contains a typo.
+ */
+const program = `if [ "$1" = check-restart ]; then ! grep typo "$DPKG_ROOT/etc/carillon/carillon.yml" >&2; exit; fi
+printf %s "$1" >/proc/$$/comm; while read -r _; do cat "$(dirname "$0")/../code"; done`;
 
 describe.skipIf(!canRun)('the maintainer scripts of the Debian package', () => {
   let folder: TemporaryFolder;
@@ -95,6 +99,7 @@ describe.skipIf(!canRun)('the maintainer scripts of the Debian package', () => {
     const textOf = (name: string): string => readFileSync(path.join(settings, name), 'utf8');
     folder.write(`${source}/usr/share/carillon/package-steps`, textOf('package-steps'));
     folder.write(`${source}/usr/lib/carillon/bin/carillon`, textOf('../../../bin/carillon'));
+    execFileSync('chmod', ['755', path.join(folder.path, source, 'usr/lib/carillon/bin/carillon')]);
     folder.write(`${source}/usr/lib/carillon/bin/carillon.cjs`, program);
     folder.write(`${source}/usr/lib/carillon/code`, version);
     for (const script of isConffile ? ['prerm', 'postinst'] : ['preinst', 'prerm', 'postinst', 'postrm']) {
@@ -135,6 +140,13 @@ describe.skipIf(!canRun)('the maintainer scripts of the Debian package', () => {
     folder.write('service', 'inactive');
     expect(dpkg('--install', build('3'))).toBe(0);
     expect(read('service')).toBe('inactive');
+  });
+
+  it('an upgrade leaves the node running, and says so, if the new version refuses its configuration', () => {
+    folder.write('root/etc/carillon/carillon.yml', 'typo');
+    expect(dpkg('--install', build('2'))).toBe(0);
+    expect(read('calls')).not.toMatch(/restart|stop/);
+    expect(printed).toMatch(/typo.*WAS NOT RESTARTED/s);
   });
 
   it('a running program keeps the files of its version, and unused versions are removed', async () => {

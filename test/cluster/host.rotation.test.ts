@@ -2,7 +2,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { needsFeature } from '../support/processes/programs.ts';
+import { waitUntil } from '../support/wait-until.ts';
 import { run } from './support/cli-process.ts';
+import { patience } from './support/host/guest.ts';
 import { asRoot, latestLog, PackagedNode, quoted, settingsFile } from './support/host/packaged-node.ts';
 
 const inGuest = {
@@ -171,6 +173,75 @@ describe('an agent', inGuest, () => {
     expect(await node.results('rpm')).toMatchObject([{ success: true }]);
     await node.guest.sh('rpm --dbpath /var/lib/rpm --erase --nodeps carillon; [ ! -e /usr/lib/carillon ]');
     await node.guest.until('! pgrep carillon');
+  });
+});
+
+describe('the keeper of a service without a running node', inGuest, () => {
+  const current = PackagedNode.forSuite('agent', asRoot);
+  const dropIn = '/etc/systemd/system/carillon.service.d/case.conf';
+  const useDropIn = (lines: string): string => `printf '[Service]\\n${lines}\\n' >${dropIn}; systemctl daemon-reload`;
+  const removeDropIn = `rm ${dropIn}; systemctl daemon-reload`;
+
+  /** Starts a job that needs some seconds to clean up after TERM, and then exits with 0. */
+  async function startPolite(name: string): Promise<void> {
+    const cleanUp = `sleep 3; systemctl is-active network-online.target >/srv/case/${name}.cleaned; exit 0`;
+    await current().start(name, `trap '${cleanUp}' TERM; touch /srv/case/${name}.armed; while :; do sleep 2; done`);
+    await current().guest.until(`[ -e ${name}.armed ]`);
+  }
+
+  async function expectEndedInOrder(name: string): Promise<void> {
+    const node = current();
+    await node.untilReady();
+    expect(await node.guest.sh(`cat ${name}.cleaned`)).toBe('active');
+    const isReported = async () => (await node.results(name))[0]?.output?.includes('shut down') === true;
+    await waitUntil(isReported, { what: `the result of ${name} has arrived`, ...patience });
+    expect(await node.results(name)).toMatchObject([{ success: false }]);
+  }
+
+  it('continues after a failed restart, and ends when the service is stopped', async () => {
+    const { guest } = current();
+    await startPolite('failed');
+    await guest.sh(`${useDropIn('ExecStartPre=/bin/false\\nRestart=no')}; ! systemctl restart carillon`);
+    await guest.sh('[ -d /proc/$(cat failed.starts) ]; systemctl stop carillon');
+    await guest.until('! pgrep -x carillon-keeper');
+    await guest.sh(`${removeDropIn}; systemctl start carillon`);
+    await expectEndedInOrder('failed');
+  });
+
+  it('continues after a crash, and ends when the service is stopped during a restart', async () => {
+    const { guest } = current();
+    await startPolite('during');
+    await killNode(current());
+    await guest.sh('[ -d /proc/$(cat during.starts) ]');
+    await guest.sh(`${useDropIn('ExecStartPre=/bin/sleep 3000')}; systemctl --no-block restart carillon`);
+    await guest.until('[ "$(systemctl show -P SubState carillon)" = start-pre ] && pgrep -xf "/bin/sleep 3000"');
+    await guest.sh('systemctl stop carillon');
+    await guest.until('! pgrep -x carillon-keeper');
+    await guest.sh(`${removeDropIn}; systemctl start carillon`);
+    await expectEndedInOrder('during');
+  });
+
+  it('continues if the configuration has a typo at an upgrade, and ends at a reboot right after the next one', async () => {
+    const node = current();
+    const { guest } = node;
+    await startPolite('rebooted');
+    const pid = await node.pid();
+    const printed = await guest.sh(`echo 'tags: [' >>${settingsFile}; dpkg --install /opt/newer.deb`);
+    expect(printed).toMatch(/carillon\.yml.*WAS NOT RESTARTED/s);
+    expect([await guest.sh('systemctl list-jobs --no-legend'), await node.pid()]).toEqual(['', pid]);
+    await guest.sh(`sed -i '$d' ${settingsFile}; touch /run/first-boot
+      systemd-run -E DPKG_MAINTSCRIPT_PACKAGE=carillon -E DPKG_MAINTSCRIPT_NAME=postinst \\
+        sh -c '/var/lib/dpkg/info/carillon.postinst configure 0.10.0 && systemctl reboot'`);
+    await guest.until('[ ! -e /run/first-boot ]');
+    await expectEndedInOrder('rebooted');
+  });
+
+  it('is warned of if a drop-in has PrivateTmp', async () => {
+    const node = current();
+    await node.guest.sh(useDropIn('PrivateTmp=yes'));
+    await node.restart();
+    expect(await node.guest.sh(latestLog)).toContain('PrivateTmp=yes');
+    expect(await node.guest.sh(`carillon check-restart ${await node.pid()}`)).toContain('PrivateTmp=yes');
   });
 });
 

@@ -1,8 +1,10 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { constants } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { needsProc } from '../support/processes/programs.ts';
+import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { run } from './support/cli-process.ts';
 import { DkronClient } from './support/dkron-client.ts';
@@ -44,6 +46,12 @@ async function outputOf(node: NodeProcess, name: string): Promise<string> {
   const executions = await new DkronClient(node).untilEnded(name, 1);
   expect(executions).toHaveLength(1);
   return executions[0]?.output ?? '';
+}
+
+/** True from the first lines of the program on, long before the actors start. Node.js itself doesn't catch this signal. */
+function catchesPowerSignal(pid: number): boolean {
+  const [, mask = '0'] = /^SigCgt:\s*(\w+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8')) ?? [];
+  return ((BigInt(`0x${mask}`) >> BigInt(constants.signals.SIGPWR - 1)) & 1n) === 1n;
 }
 
 const problemsOf = async (node: NodeProcess): Promise<string> =>
@@ -227,6 +235,32 @@ describe('a node with a keeper', { ...needsProc, timeout: 120_000 }, () => {
       expect(readdirSync(keepersFolderOf(node))).toEqual([]);
     }));
 
+  it.each([
+    ['waits for its kept job', '3h', 'done\n'],
+    ['stops its kept job', '1ms', 'shut down'],
+  ])('%s if it gets TERM early in its start, with a drain-timeout of %s', (_, timeout, expected) =>
+    withNode({ flags }, async (node) => {
+      const pid = await begin(node, 'kept', `${untilGo}; echo done`);
+      const keepers = keepersOf(node);
+      await node.stop('SIGUSR2');
+      const booted = node.boot([`--drain-timeout=${timeout}`]).catch(() => undefined);
+      await waitUntil(() => catchesPowerSignal(node.pid), { what: 'the program has begun', intervalMs: 1 });
+      const exited = node.stop('SIGTERM', 90_000);
+      if (timeout === '3h') {
+        await waitUntil(() => node.log.includes('WAITS FOR ITS RUNNING JOBS'), {
+          what: 'it waits',
+          deadlineMs: 60_000,
+        });
+        go(node);
+      }
+      expect(await exited).toEqual(cleanExit);
+      expect([pid, ...keepers].filter(isAlive)).toEqual([]);
+      await booted;
+      await node.boot();
+      expect(await outputOf(node, 'kept')).toContain(expected);
+    }),
+  );
+
   it('lets a daemon write to its output after the keeper has exited', () =>
     withNode({ flags }, async (node) => {
       await begin(node, 'starter', `setsid sh -c '${untilGo}; seq 100000 && touch alive' &`);
@@ -272,6 +306,58 @@ describe('a node with a keeper', { ...needsProc, timeout: 120_000 }, () => {
       await Promise.all(nodes.map((node) => node.dispose()));
     }
   });
+});
+
+it('three servers and an agent keep their jobs if all get USR2 together', {
+  ...needsProc,
+  timeout: 300_000,
+}, async () => {
+  const nodes = await NodeProcess.startCluster({ servers: 3, agents: 1, flags, servesWithinMs: 120_000 });
+  const [server] = nodes as [NodeProcess];
+  try {
+    const dkron = new DkronClient(server);
+    const isListed = async () =>
+      JSON.parse((await server.request({ method: 'GET', path: '/v1/members' })).text).length === nodes.length;
+    await waitUntil(isListed, { what: 'the agent has joined', deadlineMs: 60_000 });
+    const pids: number[] = [];
+    for (const node of nodes) {
+      const job = { tags: { node: node.name } };
+      pids.push(await begin(node, node.name, `echo before; echo $$ >>starts; ${untilGo}; echo after`, { server, job }));
+      const executor_config = { command: 'echo child' };
+      await dkron.create({ name: `${node.name}-child`, parent_job: node.name, executor_config, ...job });
+    }
+    // Like systemd, this starts each node again as soon as it has exited.
+    const restart = async (node: NodeProcess): Promise<void> => {
+      expect(await node.stop('SIGUSR2', 90_000)).toEqual(cleanExit);
+      await node.boot();
+    };
+    await Promise.all(nodes.map(restart));
+    expect(pids.filter(isAlive)).toEqual(pids);
+    for (const node of nodes) go(node);
+    for (const [at, node] of nodes.entries()) {
+      expect(await outputOf(server, node.name)).toBe('before\nafter\n');
+      expect(await outputOf(server, `${node.name}-child`)).toBe('child\n');
+      expect(readFileSync(fileOf(node, 'starts'), 'utf8')).toBe(`${pids[at]}\n`);
+      expect(node.log).not.toContain('have not recorded the absence');
+    }
+  } finally {
+    await Promise.all(nodes.map((node) => node.dispose()));
+  }
+});
+
+it('the check before a restart reads the configuration of the running node again', needsProc, async () => {
+  const folder = new TemporaryFolder();
+  folder.write('carillon.yml', 'log-level: info\n');
+  try {
+    await withNode({ flags: [...flags, `--config=${folder.path}/carillon.yml`] }, async (node) => {
+      const check = () => run(node, node.dataDir, ['check-restart', String(node.pid)]);
+      expect(await check()).toMatchObject({ code: 0, error: '' });
+      folder.write('carillon.yml', 'log-level: [info\n');
+      expect(await check()).toMatchObject({ code: 1, error: expect.stringContaining('carillon.yml') });
+    });
+  } finally {
+    folder.remove();
+  }
 });
 
 it('a node without a keeper treats USR2 like TERM', needsProc, () =>

@@ -71,8 +71,7 @@ if [ -d /run/systemd/system ]; then
     rm /run/carillon.upgrade
     systemctl start carillon
   elif systemctl --quiet is-active carillon; then
-    # A job may be running this upgrade, and its node may have to wait for it. So this script must not wait for the node.
-    systemctl --no-block try-restart carillon
+    sh /usr/share/carillon/package-steps restart
   fi
 fi
 
@@ -80,6 +79,7 @@ fi
 %defattr(-, root, root)
 /usr/bin/carillon
 /usr/lib/carillon
+/usr/lib/systemd/system/carillon-keepers.service
 /usr/lib/systemd/system/carillon.service
 /usr/share/bash-completion/completions/carillon
 /usr/share/carillon
