@@ -53,6 +53,7 @@ import { startWork, type Work } from './keeper/work.ts';
 import type { OutputFiles } from './output-files.ts';
 import type { ExecutorCommand, ExecutorEvent, RunningCount } from './protocol.ts';
 import { ExecutorStartup, type StartedEpoch } from './startup.ts';
+import type { StopNotes } from './stop-notes.ts';
 
 export const limits = {
   /** Longest time until a change of the journal is flushed. */
@@ -71,6 +72,8 @@ export interface ExecutorPorts {
   /** Identifies the current boot of the operating system. Empty if unknown. */
   readonly bootId: string;
   readonly guard: Guard;
+  /** Undefined if there is no guard that could leave any. */
+  readonly stopNotes?: Pick<StopNotes, 'has' | 'retain'>;
   /** Undefined on systems without keepers. */
   readonly keepers?: Keepers | undefined;
   /** Writes whole outputs to files. */
@@ -124,7 +127,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
   #waiting: ExecutorCommand[] = [];
   #whenStopped: (() => void) | null = null;
   #isWindingDown = false;
-  /** True if a handover was requested, even if it has failed. This actor then stops the node. */
+  /** True if a handover was requested, even if it was cancelled. This actor then stops the node. */
   #stopsNode = false;
   /** What the connection of an outbound agent was last told. */
   #announcedWork: boolean | null = null;
@@ -142,6 +145,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     this.#journal = new Journal(ports.journal);
     this.#archive = ports.archive?.(context.log, () => context.enter(() => this.#announceUploadError())) ?? null;
     const { executors, bootId, keepers } = ports;
+    keepers?.onSilenceChanged(() => context.enter(() => this.#silenceChanged()));
     this.#startup = new ExecutorStartup(
       context,
       { journal: this.#journal, executors, bootId, keepers },
@@ -302,10 +306,13 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     this.#epoch = started.epoch;
     this.#worker = new Worker(options, contents);
     this.#adopt(adopted, contents);
+    this.#salvageOutputs(contents);
     // A shutdown during the startup also waits for the jobs in older keepers.
     if (this.#whenStopped !== null) this.#step({ type: 'stop' });
     this.#checkOutputs();
     this.#announce();
+    // A shutdown that has waited for this moment reads the gauge.
+    this.#context.gauge('executions_running', this.#handles.size);
     if (!this.#startup.isDiskFull) this.#context.ready();
     for (const message of this.#waiting.splice(0)) this.receive(message, null);
   }
@@ -314,11 +321,21 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     const ids = new Set(executions.map(({ id }) => id));
     const { keepers } = this.#ports;
     this.#archive?.resume(ids);
+    this.#ports.stopNotes?.retain([...ids]);
     if (keepers === undefined || ids.size === 0) return;
     this.#context.log.info('this node has taken over attempts from its keepers', { executions: ids.size });
     this.#step({ type: 'adopt', executions });
     for (const entry of entries.filter(({ id }) => ids.has(id)))
       this.#handles.set(entry.id, keepers.follow(entry.id, this.#keptEventsOf(entry)));
+  }
+
+  /** Must be called before the first cleanup, which would delete the files of interrupted executions. */
+  #salvageOutputs({ entries }: JournalContents): void {
+    for (const { id, job, executor, end } of entries) {
+      const continues = this.#handles.has(id) || this.#ports.executors.get(executor)?.release !== undefined;
+      const written = end !== null || continues ? undefined : this.#archive?.salvage(id, job ?? '');
+      if (written !== undefined) this.#step({ type: 'outputFound', id, written });
+    }
   }
 
   #announceStop(): void {
@@ -329,6 +346,21 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     if (this.#epoch === null) return;
     this.#context.send(localRef<MembershipCommand>('membership'), { type: 'announceEpoch', epoch: this.#epoch });
     this.#announceUploadError();
+    this.#announceSilentKeepers();
+  }
+
+  #silenceChanged(): void {
+    if (this.#isClosing) return;
+    const pids = this.#ports.keepers?.silent.join(' ') ?? '';
+    if (pids === '') this.#context.log.info('no keeper is silent any more');
+    else this.#context.log.error("a keeper doesn't respond, so another one gets the new attempts", { pids });
+    this.#announceSilentKeepers();
+  }
+
+  #announceSilentKeepers(): void {
+    const pids = this.#ports.keepers?.silent;
+    if (pids !== undefined)
+      this.#context.send(localRef<MembershipCommand>('membership'), { type: 'announceSilentKeepers', pids });
   }
 
   #announceUploadError(): void {
@@ -385,11 +417,10 @@ class ExecutorActor implements Actor<ExecutorCommand> {
         if (this.#epoch !== null) this.#ports.guard.extend(effect.leaseMs, this.#epoch);
         this.#ports.keepers?.setLease(effect.leaseMs);
         break;
-      case 'handoverFailed':
+      case 'absenceUnrecorded':
         this.#context.log.warn(
-          `${NO_HANDOVER}, because the servers did not record its absence. It stops as after TERM`,
+          'the servers have not recorded the absence of this node. Its kept jobs continue as after a crash, so start it again soon',
         );
-        if (this.#worker !== null) this.#logWait(this.#worker);
         break;
       case 'stopped':
         this.#close();
@@ -481,7 +512,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     };
   }
 
-  #keptEventsOf({ id, executor }: Pick<JournalEntry, 'id' | 'executor'>): KeptEvents {
+  #keptEventsOf({ id, job, executor }: Pick<JournalEntry, 'id' | 'job' | 'executor'>): KeptEvents {
     const { started, output } = this.#eventsOf(id);
     return {
       started,
@@ -492,7 +523,9 @@ class ExecutorActor implements Actor<ExecutorCommand> {
       lost: (process, error) => {
         this.#context.log.error('a keeper has died, so its attempt is killed', { execution: id, error });
         const killer = this.#ports.executors.get(executor);
-        const killed = (): void => this.#endRecorded({ type: 'keeperLost', id });
+        // A short output has no file, but this process has a copy.
+        const written = this.#archive?.salvage(id, job ?? '') ?? this.#handles.get(id)?.written?.();
+        const killed = (): void => this.#endRecorded({ type: 'keeperLost', id, written });
         if (killer?.killOrphan === undefined) killed();
         else killer.killOrphan(id, process, killed);
       },
@@ -506,7 +539,8 @@ class ExecutorActor implements Actor<ExecutorCommand> {
   #end(input: EndInput): void {
     this.#context.enter(() => {
       this.#handles.delete(input.id);
-      this.#step(input);
+      const isStoppedByGuard = input.type === 'ended' && this.#ports.stopNotes?.has(input.id) === true;
+      this.#step(isStoppedByGuard ? { ...input, isStoppedByGuard } : input);
     });
   }
 

@@ -18,10 +18,12 @@ import type { Executor, ExecutorName } from '../../src/state/jobs/executors.ts';
 import { dataDirectoryKey } from '../../src/store/data-directory.ts';
 import type { ExecutorConfig, ExecutorPorts } from './actor.ts';
 import { createGuard } from './guard.ts';
+import { keepersDirectoryOf } from './keeper/folders.ts';
 import type { Keepers } from './keeper/keepers.ts';
-import { keepersDirectoryOf, openKeepers } from './keeper/processes.ts';
+import { openKeepers } from './keeper/processes.ts';
 import { openJournalFile } from './open-journal.ts';
 import { OutputFiles } from './output-files.ts';
+import { StopNotes } from './stop-notes.ts';
 
 export { executorActor as definition } from './actor.ts';
 
@@ -88,6 +90,7 @@ const openWith = async (keepers: Keepers | undefined, config: ExecutorPortsConfi
       log,
     ),
   bootId: readBootId(),
+  stopNotes: new StopNotes(config.dataDirectory),
   guard: createGuard(
     fileURLToPath(new URL('./stop-leased-jobs.js', import.meta.url)),
     dataDirectoryKey(config.dataDirectory),

@@ -1,15 +1,20 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { constants } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { needsProc } from '../support/processes/programs.ts';
+import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
+import { run } from './support/cli-process.ts';
 import { DkronClient } from './support/dkron-client.ts';
 import { isAlive, keepersFolderOf, keepersOf } from './support/keepers.ts';
 import { endProcesses } from './support/marked-processes.ts';
 
 const flags = [fewThreads, '--keep-jobs'];
 const untilGo = 'until test -e go; do sleep 0.05; done';
+/** `begin` lets this script exit with 0 after TERM. */
+const polite = 'while :; do sleep 0.05; done';
 const cleanExit = { code: 0, signal: null };
 
 const fileOf = (node: NodeProcess, name: string): string => path.join(node.dataDir, name);
@@ -26,7 +31,11 @@ interface More {
 /** Runs a script in the folder of the node, and returns its PID. */
 async function begin(node: NodeProcess, name: string, script: string, more: More = {}): Promise<number> {
   const dkron = new DkronClient(more.server ?? node);
-  const executor_config = { shell: 'true', command: `echo $$ >${name}.pid; ${script}`, ...more.config };
+  const executor_config = {
+    shell: 'true',
+    command: `${script === polite ? 'trap "exit 0" TERM; ' : ''}echo $$ >${name}.pid; ${script}`,
+    ...more.config,
+  };
   await dkron.create({ name, concurrency: 'forbid', executor_config, ...more.job });
   await dkron.run(name);
   const file = fileOf(node, `${name}.pid`);
@@ -38,6 +47,15 @@ async function outputOf(node: NodeProcess, name: string): Promise<string> {
   expect(executions).toHaveLength(1);
   return executions[0]?.output ?? '';
 }
+
+/** True from the first lines of the program on, long before the actors start. Node.js itself doesn't catch this signal. */
+function catchesPowerSignal(pid: number): boolean {
+  const [, mask = '0'] = /^SigCgt:\s*(\w+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8')) ?? [];
+  return ((BigInt(`0x${mask}`) >> BigInt(constants.signals.SIGPWR - 1)) & 1n) === 1n;
+}
+
+const problemsOf = async (node: NodeProcess): Promise<string> =>
+  (await node.request({ method: 'GET', path: '/v1/problems' })).text;
 
 describe('a node with a keeper', { ...needsProc, timeout: 120_000 }, () => {
   it('reports a job once, with its output and exit code, after a handover and a crash', () =>
@@ -87,7 +105,7 @@ describe('a node with a keeper', { ...needsProc, timeout: 120_000 }, () => {
   it('stops jobs of older keepers on request and after TERM, and names the shutdown', () =>
     withNode({ flags: [...flags, '--drain-timeout=100ms'] }, async (node) => {
       await begin(node, 'stopped', 'exec sleep 1000');
-      const pid = await begin(node, 'drained', 'exec sleep 1000');
+      const pid = await begin(node, 'drained', polite);
       await node.stop('SIGUSR2');
       await node.boot();
       const [running] = await new DkronClient(node).executions('stopped');
@@ -116,6 +134,60 @@ describe('a node with a keeper', { ...needsProc, timeout: 120_000 }, () => {
       expect(isAlive(second)).toBe(false);
     }));
 
+  it.each(['its keeper', 'its keeper and its node'])('keeps the output so far if %s is killed', (killed) =>
+    withNode({ flags }, async (node) => {
+      const dkron = new DkronClient(node);
+      await begin(node, 'short', 'echo begun; sleep 1000');
+      await begin(node, 'long', 'seq 200000; sleep 1000');
+      await begin(node, 'processed', 'seq 200000; sleep 1000', { job: { processors: { log: { forward: 'true' } } } });
+      const lines = Array.from({ length: 200_000 }, (_, at) => `${at + 1}\n`).join('');
+      const idOf = async (name: string) => (await dkron.executions(name))[0]?.id;
+      for (const name of ['long', 'processed']) {
+        const file = fileOf(node, `data/outputs/${await idOf(name)}.log`);
+        await waitUntil(() => existsSync(file) && statSync(file).size === lines.length, {
+          what: `${name} has printed`,
+        });
+      }
+      if (killed !== 'its keeper') await node.kill();
+      endProcesses([...keepersOf(node)]);
+      if (!node.running) await node.boot();
+      const wholeOutputOf = async (name: string) =>
+        (
+          await node.request({
+            method: 'GET',
+            path: `/v1/jobs/${name}/executions/${await idOf(name)}/output?full=true`,
+          })
+        ).text;
+      expect(await outputOf(node, 'long')).toMatch(/\n200000\n\[carillon: attempt lost: .* is incomplete]\n$/);
+      expect(await outputOf(node, 'processed')).toMatch(/^attempt lost: [^\n]*$/);
+      const expected = `${lines}[carillon: this output is incomplete, because the attempt was lost]\n`;
+      for (const name of ['long', 'processed']) expect((await wholeOutputOf(name)) === expected, name).toBe(true);
+      expect(await outputOf(node, 'short')).toBe(await wholeOutputOf('short'));
+      if (killed !== 'its keeper') return;
+      expect(await outputOf(node, 'short')).toMatch(/^attempt lost: .*keeper process died\nbegun\n/);
+      expect(await problemsOf(node)).toContain('The keeper process on n0 died');
+      expect(await problemsOf(node)).not.toContain('went down');
+    }),
+  );
+
+  it('gives new jobs to another keeper while one is frozen, and reports a problem', () =>
+    withNode({ flags }, async (node) => {
+      const dkron = new DkronClient(node);
+      await begin(node, 'old', `${untilGo}; echo old`);
+      await dkron.create({ name: 'new', executor_config: { shell: 'true', command: 'echo new >>starts; cat starts' } });
+      const [frozen = expect.fail('there must be a keeper')] = keepersOf(node);
+      process.kill(frozen, 'SIGSTOP');
+      const isReported = async () => (await problemsOf(node)).includes(`Resume its process ${frozen}`);
+      await waitUntil(isReported, { what: 'the problem is open', deadlineMs: 90_000 });
+      await dkron.run('new');
+      expect(await outputOf(node, 'new')).toBe('new\n');
+      process.kill(frozen, 'SIGCONT');
+      go(node);
+      expect(await outputOf(node, 'old')).toBe('old\n');
+      await waitUntil(async () => !(await isReported()), { what: 'the problem is resolved', deadlineMs: 90_000 });
+      await untilGone(frozen);
+    }));
+
   it('kills a kept job that its journal does not list', () =>
     withNode({ flags }, async (node) => {
       const pid = await begin(node, 'unknown', 'sleep 1000');
@@ -137,7 +209,6 @@ describe('a node with a keeper', { ...needsProc, timeout: 120_000 }, () => {
         if (lost === 'the journal') rmSync(fileOf(node, 'data/work'), { recursive: true });
         await node.boot(['--executor-mode=none']);
         expect([pid, ...keepers].filter(isAlive)).toEqual([]);
-        expect(readdirSync(keepersFolderOf(node))).toEqual([]);
         if (lost !== 'nothing') return;
         const isLost = async () =>
           (await new DkronClient(node).executions('left'))[0]?.output?.includes('may still run') === true;
@@ -145,15 +216,50 @@ describe('a node with a keeper', { ...needsProc, timeout: 120_000 }, () => {
       }),
   );
 
-  it('leaves no job behind if its keeper gets TERM', () =>
+  it('reports what has ended, and fails what was cut off, if its keeper gets TERM while it is away', () =>
     withNode({ flags }, async (node) => {
-      const pid = await begin(node, 'left', 'sleep 1000');
+      const done = await begin(node, 'done', `${untilGo}; echo all`, { job: { on_lost: 'rerun' } });
+      const cut = await begin(node, 'cut', polite);
       await node.stop('SIGUSR2');
+      go(node);
+      await untilGone(done);
       const keepers = keepersOf(node);
+      const hasResult = () => readdirSync(keepersFolderOf(node), { recursive: true }).join().includes('.result');
+      await waitUntil(hasResult, { what: 'the keeper has written the result' });
       for (const keeper of keepers) process.kill(keeper, 'SIGTERM');
-      await untilGone(pid, ...keepers);
+      await untilGone(cut, ...keepers);
+      await node.boot();
+      expect(await outputOf(node, 'done')).toBe('all\n');
+      expect(await outputOf(node, 'cut')).toMatch(/^signal: terminated\n.*its keeper process was shut down/s);
+      expect(await node.stop()).toEqual(cleanExit);
       expect(readdirSync(keepersFolderOf(node))).toEqual([]);
     }));
+
+  it.each([
+    ['waits for its kept job', '3h', 'done\n'],
+    ['stops its kept job', '1ms', 'shut down'],
+  ])('%s if it gets TERM early in its start, with a drain-timeout of %s', (_, timeout, expected) =>
+    withNode({ flags }, async (node) => {
+      const pid = await begin(node, 'kept', `${untilGo}; echo done`);
+      const keepers = keepersOf(node);
+      await node.stop('SIGUSR2');
+      const booted = node.boot([`--drain-timeout=${timeout}`]).catch(() => undefined);
+      await waitUntil(() => catchesPowerSignal(node.pid), { what: 'the program has begun', intervalMs: 1 });
+      const exited = node.stop('SIGTERM', 90_000);
+      if (timeout === '3h') {
+        await waitUntil(() => node.log.includes('WAITS FOR ITS RUNNING JOBS'), {
+          what: 'it waits',
+          deadlineMs: 60_000,
+        });
+        go(node);
+      }
+      expect(await exited).toEqual(cleanExit);
+      expect([pid, ...keepers].filter(isAlive)).toEqual([]);
+      await booted;
+      await node.boot();
+      expect(await outputOf(node, 'kept')).toContain(expected);
+    }),
+  );
 
   it('lets a daemon write to its output after the keeper has exited', () =>
     withNode({ flags }, async (node) => {
@@ -189,6 +295,7 @@ describe('a node with a keeper', { ...needsProc, timeout: 120_000 }, () => {
       await dkron.untilEnded('probe', 1);
       await begin(agent, 'backup', `${untilGo}; echo done`, { server, job });
       expect(await agent.stop('SIGUSR2')).toEqual(cleanExit);
+      expect((await run(server, server.dataDir, ['members'])).out).toMatch(/^a1 .* restarting /m);
       await dkron.create({ name: 'asked', executor_config: { command: 'echo late' }, ...job });
       await dkron.run('asked');
       await agent.boot();
@@ -199,6 +306,58 @@ describe('a node with a keeper', { ...needsProc, timeout: 120_000 }, () => {
       await Promise.all(nodes.map((node) => node.dispose()));
     }
   });
+});
+
+it('three servers and an agent keep their jobs if all get USR2 together', {
+  ...needsProc,
+  timeout: 300_000,
+}, async () => {
+  const nodes = await NodeProcess.startCluster({ servers: 3, agents: 1, flags, servesWithinMs: 120_000 });
+  const [server] = nodes as [NodeProcess];
+  try {
+    const dkron = new DkronClient(server);
+    const isListed = async () =>
+      JSON.parse((await server.request({ method: 'GET', path: '/v1/members' })).text).length === nodes.length;
+    await waitUntil(isListed, { what: 'the agent has joined', deadlineMs: 60_000 });
+    const pids: number[] = [];
+    for (const node of nodes) {
+      const job = { tags: { node: node.name } };
+      pids.push(await begin(node, node.name, `echo before; echo $$ >>starts; ${untilGo}; echo after`, { server, job }));
+      const executor_config = { command: 'echo child' };
+      await dkron.create({ name: `${node.name}-child`, parent_job: node.name, executor_config, ...job });
+    }
+    // Like systemd, this starts each node again as soon as it has exited.
+    const restart = async (node: NodeProcess): Promise<void> => {
+      expect(await node.stop('SIGUSR2', 90_000)).toEqual(cleanExit);
+      await node.boot();
+    };
+    await Promise.all(nodes.map(restart));
+    expect(pids.filter(isAlive)).toEqual(pids);
+    for (const node of nodes) go(node);
+    for (const [at, node] of nodes.entries()) {
+      expect(await outputOf(server, node.name)).toBe('before\nafter\n');
+      expect(await outputOf(server, `${node.name}-child`)).toBe('child\n');
+      expect(readFileSync(fileOf(node, 'starts'), 'utf8')).toBe(`${pids[at]}\n`);
+      expect(node.log).not.toContain('have not recorded the absence');
+    }
+  } finally {
+    await Promise.all(nodes.map((node) => node.dispose()));
+  }
+});
+
+it('the check before a restart reads the configuration of the running node again', needsProc, async () => {
+  const folder = new TemporaryFolder();
+  folder.write('carillon.yml', 'log-level: info\n');
+  try {
+    await withNode({ flags: [...flags, `--config=${folder.path}/carillon.yml`] }, async (node) => {
+      const check = () => run(node, node.dataDir, ['check-restart', String(node.pid)]);
+      expect(await check()).toMatchObject({ code: 0, error: '' });
+      folder.write('carillon.yml', 'log-level: [info\n');
+      expect(await check()).toMatchObject({ code: 1, error: expect.stringContaining('carillon.yml') });
+    });
+  } finally {
+    folder.remove();
+  }
 });
 
 it('a node without a keeper treats USR2 like TERM', needsProc, () =>

@@ -19,7 +19,7 @@ import { closingLine, encodeText, stopLine, sumOfLines } from '../../../src/stat
 import type { Ending } from '../../../src/state/runs/endings.ts';
 import { plainEnding } from '../../../src/state/runs/endings.ts';
 import { detailsOf } from '../../../src/state/runs/execution-result.ts';
-import type { SeenState, WorkerEvent } from '../../../src/state/runs/node-messages.ts';
+import type { SeenState, WorkerEvent, WorkerReport, WrittenOutput } from '../../../src/state/runs/node-messages.ts';
 import type { StopReason } from '../../../src/state/runs/records.ts';
 import type { JournalEntry, WorkEnd, WorkerOptions } from './types.ts';
 
@@ -34,6 +34,8 @@ export const limits = {
    */
   finishesPerTurn: 64,
   finishPauseMs: 20,
+  /** The outputs of interrupted executions share this size, because a report must also cross a slow line quickly. */
+  reportedOutputBytes: 512 << 10,
 } as const;
 
 /**
@@ -44,14 +46,14 @@ export const limits = {
 export type TrackedExecution =
   | { phase: 'journalling'; entry: JournalEntry; readonly start: ExecutionStart; stop: StopCause }
   | { phase: 'running'; entry: JournalEntry; readonly outputLimitBytes: number; stop: StopCause; isKept?: boolean }
-  | { phase: 'interrupted'; entry: JournalEntry }
+  | { phase: 'interrupted'; entry: JournalEntry; written?: WrittenOutput | undefined }
   | { phase: 'finished'; entry: JournalEntry; readonly end: WorkEnd; sentAtMs: MonoMs | null };
 
 /**
- * Why an execution is stopped: because of a request, or by the node itself (`node`), for example because it shuts down.
- * Null if it isn't stopped.
+ * Why an execution is stopped: because of a request, by the node itself (`node`), for example because it shuts down, or
+ * because its keeper got a signal (`keeper`). Null if it isn't stopped.
  */
-export type StopCause = StopReason | 'node' | null;
+export type StopCause = StopReason | 'node' | 'keeper' | null;
 
 export const isOpen = (phase: TrackedExecution['phase']): boolean => phase === 'journalling' || phase === 'running';
 
@@ -104,17 +106,31 @@ export function reportOf(
 ): Extract<WorkerEvent, { type: 'workerReport' }> {
   const running: JournalEntry[] = [];
   const finished: ExecutionId[] = [];
-  const interrupted: Pick<JournalEntry, 'id' | 'startedAtNs'>[] = [];
-  for (const { phase, entry } of held) {
-    if (isOpen(phase)) running.push(entry);
-    else if (phase === 'finished') finished.push(entry.id);
-    else interrupted.push({ id: entry.id, startedAtNs: entry.startedAtNs });
+  const cutOff: Interrupted[] = [];
+  for (const one of held) {
+    if (one.phase === 'interrupted') cutOff.push(one);
+    else if (one.phase === 'finished') finished.push(one.entry.id);
+    else running.push(one.entry);
   }
+  const interrupted = describeInterrupted(cutOff, options.outputLimitBytes);
   const { node, epoch, sameBoot, journalSince } = options;
   const damage = options.isJournalDamaged === true ? { isJournalDamaged: true } : {};
   const jobs = running.length === 0 ? {} : { runningJobs: running.map(({ job }) => job ?? jobName('')) };
   const executions = { running: running.map(({ id }) => id), finished, interrupted, ...jobs };
   return { type: 'workerReport', node, epoch, sameBoot, journalSince, ...executions, seen, ...damage };
+}
+
+type Interrupted = TrackedExecution & { phase: 'interrupted' };
+
+function describeInterrupted(all: readonly Interrupted[], limitBytes: number): WorkerReport['interrupted'] {
+  const withOutput = all.filter(({ written }) => written !== undefined && written.output.length > 0);
+  const shareBytes = Math.min(limitBytes, Math.floor(limits.reportedOutputBytes / withOutput.length));
+  return all.map(({ entry: { id, startedAtNs }, written }) => {
+    if (written === undefined || written.output.length === 0) return { id, startedAtNs };
+    const output = joinTail([written.output], shareBytes);
+    const droppedBytes = written.droppedBytes + written.output.length - output.length;
+    return { id, startedAtNs, written: { output, droppedBytes } };
+  });
 }
 
 /**
@@ -158,13 +174,14 @@ function endingOf(job: string, result: ExecutionResult, stop: StopCause): Ending
   if (success) return exitCode ? plainEnding(way) : undefined;
   const ending = explainEnding(way, { job, error, output, remark });
   const line = noteOf(result, stop);
-  return line !== '' && (stop === 'node' || ending.cause === '') ? { ...ending, line, context: [] } : ending;
+  return line !== '' && (stop !== null || ending.cause === '') ? { ...ending, line, context: [] } : ending;
 }
 
 /** Explains a failure whose exit status doesn't show its cause. Empty if there is nothing to add. */
 function noteOf({ success, error, way }: ExecutionResult, stop: StopCause): string {
   if (success || (way !== undefined && way.code !== 'signal')) return '';
   if (stop === 'node') return 'stopped because its node shut down';
+  if (stop === 'keeper') return 'stopped because its keeper process was shut down';
   // A shell exits with 137 if its command was killed.
   const isKilled = way?.value === 'killed' || error === 'exit status 137';
   return isKilled ? 'killed, but not by Carillon: the host may have run out of memory' : '';
@@ -177,8 +194,8 @@ function noteOf({ success, error, way }: ExecutionResult, stop: StopCause): stri
 export const createClosingLines = (result: ExecutionResult, stop: StopCause): Uint8Array =>
   joinTail(linesBeside(result, stop), Number.MAX_SAFE_INTEGER);
 
-/** True if somebody has requested the stop. False if the node itself has stopped the execution. */
-const isStop = (stop: StopCause): stop is Exclude<StopCause, null | 'node'> => stop !== null && stop !== 'node';
+/** True if somebody has requested the stop. False if the node or its keeper has stopped the execution. */
+export const isStop = (stop: StopCause): stop is StopReason => stop !== null && stop !== 'node' && stop !== 'keeper';
 
 function linesBeside(result: ExecutionResult, stop: StopCause): readonly [Uint8Array, Uint8Array] {
   const { success, error, output } = result;

@@ -73,6 +73,7 @@ export interface WorkerSettings {
    * each renewal passes two servers.
    */
   readonly isOutbound?: boolean;
+  readonly isServer?: boolean;
 }
 
 export interface WorkerOptions extends WorkerEpoch, WorkerSettings {
@@ -101,6 +102,16 @@ export interface AdoptedExecution extends Pick<ExecutionStart, 'id' | 'stamp' | 
 interface KeptEnding {
   readonly finishedAtNs: WallNs;
   readonly isRevoked: boolean;
+  /** Who has told it to end while it was still running. Keepers of release 0.10 don't report this. */
+  readonly stoppedBy?: 'nobody' | 'node' | 'keeper' | undefined;
+}
+
+export interface EndedInput {
+  readonly type: 'ended';
+  readonly id: ExecutionId;
+  readonly result: ExecutionResult;
+  readonly kept?: KeptEnding;
+  readonly isStoppedByGuard?: boolean;
 }
 
 export type WorkerInput =
@@ -109,9 +120,11 @@ export type WorkerInput =
   /** The execution runs in a keeper, so a handover doesn't wait for it. */
   | { readonly type: 'kept'; readonly id: ExecutionId }
   /** The keeper of the execution has died, and the processes of the execution have been killed. */
-  | { readonly type: 'keeperLost'; readonly id: ExecutionId }
+  | { readonly type: 'keeperLost'; readonly id: ExecutionId; readonly written?: Written | undefined }
+  /** What an execution had written to its file when the previous process of the node ended. */
+  | { readonly type: 'outputFound'; readonly id: ExecutionId; readonly written: Written }
   | { readonly type: 'outputSkipped'; readonly id: ExecutionId; readonly output: SkippedOutput }
-  /** Like `stop`, but executions in keepers continue if the log records the absence of this node. `stop` cancels this. */
+  /** Like `stop`, but executions in keepers continue. `stop` cancels this. */
   | { readonly type: 'handOver' }
   | { readonly type: 'attach'; readonly term: Term; readonly clusterId?: string; readonly receipt?: Receipt }
   | LeaderRequest
@@ -128,7 +141,7 @@ export type WorkerInput =
   | { readonly type: 'watchOutput'; readonly id: ExecutionId; readonly written: Written | null }
   | { readonly type: 'output'; readonly id: ExecutionId; readonly chunk: Uint8Array }
   | { readonly type: 'progress'; readonly id: ExecutionId; readonly progress: OutsideProgress }
-  | { readonly type: 'ended'; readonly id: ExecutionId; readonly result: ExecutionResult; readonly kept?: KeptEnding }
+  | EndedInput
   /**
    * The node shuts down. Running executions get `drainMs` to finish, by default the configured time. When all
    * executions have ended and the journal is written, the worker returns the effect `stopped`.
@@ -156,6 +169,6 @@ export type WorkerEffect =
    * message before. Null if there are none, or if the lease has no end.
    */
   | { readonly type: 'guard'; readonly leaseMs: number | null }
-  /** The log has not recorded the absence, so the node waits for all its executions. */
-  | { readonly type: 'handoverFailed' }
+  /** The log has not recorded the absence, so the kept executions only have their usual lease. */
+  | { readonly type: 'absenceUnrecorded' }
   | { readonly type: 'stopped' };

@@ -9,7 +9,6 @@ import {
   wallNs,
 } from '../../../src/common/units.ts';
 import { decodeUtf8 } from '../../../src/encoding/json-reader.ts';
-import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
@@ -18,7 +17,6 @@ import {
   getRetainedBytes,
   isBrief,
   journalFullOutputs,
-  revokedError,
   stoppedBeforeStart,
   unstartableOutput,
 } from '../../../src/state/outputs/outputs.ts';
@@ -26,10 +24,11 @@ import type { RefusedAttach, WorkerEvent } from '../../../src/state/runs/node-me
 import type { OutsideProgress } from '../../../src/state/runs/outside-progress.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { WorkerHandover } from './handover.ts';
+import { judgeEnd } from './interruption.ts';
 import { JournalWriter } from './journal-writer.ts';
 import { type LeaderClaim, LeaderFence } from './leader-fence.ts';
 import { executorLimits } from './limits.ts';
-import { LiveOutput } from './live-output.ts';
+import { LiveOutput, type Written } from './live-output.ts';
 import { NewestSeenState } from './seen-state.ts';
 import { StartQueue } from './start-queue.ts';
 import {
@@ -40,6 +39,7 @@ import {
   entryOf,
   type Finished,
   isOpen,
+  isStop,
   LeasedWork,
   needsLease,
   ResultRetransmission,
@@ -50,6 +50,7 @@ import {
 } from './tracked-executions.ts';
 import type {
   AdoptedExecution,
+  EndedInput,
   JournalContents,
   JournalEntry,
   JournalWrite,
@@ -201,7 +202,7 @@ class WorkerStop {
     return this.#phase !== 'none';
   }
 
-  /** Called when a handover has failed. If the time is already over, the executions that it spared must be stopped. */
+  /** Called when a handover is cancelled. If the time is already over, the executions that it spared must be stopped. */
   resumeDrain(): void {
     if (this.#phase === 'ending') this.#phase = 'draining';
   }
@@ -286,7 +287,7 @@ export class Worker {
   /** True if the dispatcher of the current term has contacted this node, so that messages can be sent to it. */
   #attached = false;
   readonly #stop = new WorkerStop();
-  readonly #handover = new WorkerHandover();
+  readonly #handover: WorkerHandover;
   /** True if a keeper has died since the last report. */
   #hasLosses = false;
 
@@ -294,6 +295,7 @@ export class Worker {
     assert(options.epoch > contents.epoch, 'the epoch must increase with each start of the node');
     assert(options.journalSince <= options.epoch, 'the journal must not be newer than the current epoch');
     this.#options = options;
+    this.#handover = new WorkerHandover(options.drainMs);
     this.#fence = new LeaderFence(contents.term, contents.clusterId);
     this.#seen = new NewestSeenState(
       contents.seen,
@@ -375,7 +377,10 @@ export class Worker {
         this.#kept(input.id);
         break;
       case 'keeperLost':
-        this.#keeperLost(input.id);
+        this.#keeperLost(input.id, input.written);
+        break;
+      case 'outputFound':
+        this.#outputFound(input.id, input.written);
         break;
       case 'outputSkipped':
         this.#live.skip(input.id, input.output);
@@ -441,7 +446,7 @@ export class Worker {
   }
 
   get hasHandedOver(): boolean {
-    return this.#stop.isDone && this.#handover.isRecorded;
+    return this.#stop.isDone && this.#handover.isAnnounced;
   }
 
   check(): void {
@@ -473,10 +478,15 @@ export class Worker {
     if (held?.phase === 'running') held.isKept = true;
   }
 
-  #keeperLost(id: ExecutionId): void {
+  #outputFound(id: ExecutionId, written: Written): void {
+    const held = this.#executions.get(id);
+    if (held?.phase === 'interrupted') held.written = written;
+  }
+
+  #keeperLost(id: ExecutionId, written: Written | undefined): void {
     const held = this.#executions.get(id);
     assert(held?.phase === 'running', 'only a running execution can lose its keeper');
-    this.#executions.set(id, { phase: 'interrupted', entry: held.entry });
+    this.#executions.set(id, { phase: 'interrupted', entry: held.entry, written });
     this.#starts.over(id);
     this.#live.drop(id);
     this.#leased.drop(id);
@@ -485,7 +495,7 @@ export class Worker {
 
   #handOver(now: Now, out: WorkerEffect[]): void {
     if (this.#stop.isWanted) return;
-    this.#handover.begin();
+    this.#handover.begin(now.monoMs);
     this.#beginStop(this.#options.drainMs, now, out);
   }
 
@@ -496,16 +506,12 @@ export class Worker {
   }
 
   #continueHandover(now: Now, out: WorkerEffect[]): void {
-    const step = this.#handover.tick(now.monoMs, this.awaited.length === 0);
-    if (step !== 'none' && this.#attached) this.#renewLease(now, out);
-    if (step !== 'failed') return;
-    this.#stop.resumeDrain();
-    out.push({ type: 'handoverFailed' });
+    const isReady = this.#handover.tick(now.monoMs, this.awaited.length === 0);
+    if (isReady && this.#attached) this.#renewLease(now, out);
   }
 
-  /** A handover also waits for executions that are being stopped, because the next process wouldn't know the reason. */
   #isAwaited(held: TrackedExecution): boolean {
-    const canContinue = held.phase === 'running' && held.isKept === true && held.stop === null;
+    const canContinue = held.phase === 'running' && held.isKept === true;
     return isOpen(held.phase) && !(canContinue && this.#handover.isWanted);
   }
 
@@ -691,7 +697,7 @@ export class Worker {
       // An execution outside of the nodes may already be running, so it can only be stopped after it is found.
       const isFound = this.#isOutside(held);
       if (held.stop !== null && !isFound) {
-        const output = held.stop === 'node' ? stoppedBeforeStart : createNotStartedOutput(held.stop);
+        const output = isStop(held.stop) ? createNotStartedOutput(held.stop) : stoppedBeforeStart;
         this.#failUnstarted(held.entry, output, now, out);
       } else {
         this.#send(acknowledgementOf(held.entry), out);
@@ -738,20 +744,18 @@ export class Worker {
     this.#live.add(id, chunk, now, { isShown: this.#attached, keptBytes });
   }
 
-  #ended({ id, result, kept }: Extract<WorkerInput, { type: 'ended' }>, now: Now, out: WorkerEffect[]): void {
+  #ended(input: EndedInput, now: Now, out: WorkerEffect[]): void {
+    const { id, result, kept } = input;
     const held = this.#executions.get(id);
     assert(held?.phase === 'running', 'an execution must end exactly once, after its start');
-    // If this process was frozen, the guard or the keeper has stopped the execution.
-    const isLapsed = kept?.isRevoked ?? (this.#leased.has(id) && this.#lease.isLapsed(now.monoMs));
-    const isRevoked = this.#leased.isRevoked(id) || isLapsed;
-    const reported: ExecutionResult =
-      isRevoked && !result.success
-        ? { ...result, error: revokedError, way: { code: 'no_contact', value: '' } }
-        : result;
+    const { result: reported, stop } = judgeEnd(input, {
+      stop: this.#progress.get(id)?.isStopRefused === true ? null : held.stop,
+      isRevoked: this.#leased.isRevoked(id),
+      isLapsed: this.#leased.has(id) && this.#lease.isLapsed(now.monoMs),
+    });
     const endedAt = kept === undefined ? now : { ...now, wallNs: kept.finishedAtNs };
     // The leader must know whether a stop has had an effect before it records the end.
     if (this.#hasNewProgress && this.#attached) this.#renewLease(now, out);
-    const stop = this.#progress.get(id)?.isStopRefused === true ? null : held.stop;
     this.#progress.delete(id);
     const closing = createClosingLines(reported, stop);
     const { clock, droppedLines } = this.#live.last(id, result, closing, endedAt, (part) => this.#send(part, out));
@@ -810,9 +814,19 @@ export class Worker {
 
   #finishStop(now: Now, out: WorkerEffect[]): void {
     const awaitsCommits = this.#attached && [...this.#executions.values()].some(({ phase }) => phase === 'finished');
-    const awaitsRecord = this.#handover.isWanted && !this.#handover.isRecorded;
-    if (!this.#journal.isIdle || this.awaited.length > 0 || awaitsRecord) this.#stop.postpone();
-    else if (this.#stop.tryFinish(now.monoMs, awaitsCommits)) out.push({ type: 'stopped' });
+    if (!this.#journal.isIdle || this.awaited.length > 0 || this.#awaitsHandover) this.#stop.postpone();
+    else if (this.#stop.tryFinish(now.monoMs, awaitsCommits)) {
+      if (this.#handover.isWanted && !this.#handover.isRecorded) out.push({ type: 'absenceUnrecorded' });
+      out.push({ type: 'stopped' });
+    }
+  }
+
+  get #awaitsHandover(): boolean {
+    if (!this.#handover.isWanted) return false;
+    const hasStopping = [...this.#executions.values()].some((held) => held.phase === 'running' && held.stop !== null);
+    // Only a single server has an endless lease.
+    const isVoter = this.#options.isServer === true && !this.#lease.isEndless;
+    return !this.#handover.mayExit({ hasStopping, isVoter });
   }
 
   /**

@@ -6,10 +6,26 @@ import type { ExecutionHandle, ExecutionResult, Executor, ProcessIdentity } from
 import { OutputClock } from '../../../src/state/outputs/outputs.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { executorLimits } from '../core/limits.ts';
-import { type AttemptFacts, type KeeperOrder, type KeptEnd, keeperProtocol, type LinkToNode } from './messages.ts';
+import {
+  type AttemptFacts,
+  type KeeperEvent,
+  type KeeperOrder,
+  type KeptEnd,
+  keeperProtocol,
+  type LinkToNode,
+  type StoredResult,
+} from './messages.ts';
 import { startWork, type Work } from './work.ts';
 
+/** Stores results where the next process of the node finds them, even if the keeper has ended by then. */
+export interface ResultStore {
+  /** Returns false if that has failed. */
+  write(result: StoredResult): boolean;
+  delete(id: ExecutionId): void;
+}
+
 export interface KeeperPorts {
+  readonly results: ResultStore;
   readonly executors: ReadonlyMap<string, Executor>;
   readonly timers: Timers;
   /** The monotonic clock that all processes of the machine share. */
@@ -32,10 +48,15 @@ interface Attempt {
   /** `absent`: no node has requested the events. `behind`: the node has missed some output. */
   reader: 'absent' | 'behind' | 'current';
   isRevoked: boolean;
+  stoppedBy: NonNullable<KeptEnd['stoppedBy']>;
   end: KeptEnd | null;
+  isStored: boolean;
 }
 
-/** Runs attempts for a node, and holds their results until a process of this node has written them to its journal. */
+/**
+ * Runs attempts for a node, and holds their results until a process of this node has written them to its journal.
+ * While no node is connected, and before it exits, it also writes them to the disk.
+ */
 export class Keeper {
   readonly #ports: KeeperPorts;
   readonly #attempts = new Map<ExecutionId, Attempt>();
@@ -62,17 +83,18 @@ export class Keeper {
       },
       closed: () => {
         if (this.#node === node) this.#setNode(null);
+        if (this.#node === null && this.#phase !== 'exiting') this.#storeAll();
         this.#exitIfDone();
       },
     });
     const attempts = [...this.#attempts.values()].map(({ facts, end }) => ({ facts, hasEnded: end !== null }));
-    node.send({ type: 'hello', protocol: keeperProtocol, leaseEndMs: this.#leaseEndMs, attempts });
+    node.send({ type: 'hello', protocol: keeperProtocol, leaseEndMs: this.#leaseEndMs, attempts, answersPings: true });
   }
 
-  /** Stops all attempts, and exits even if no node has received their results. */
+  /** Stops all attempts, and exits without waiting for a node that takes their results. */
   terminate(graceMs: number): void {
     if (this.#phase === 'serving') this.#phase = 'terminating';
-    for (const { handle } of this.#attempts.values()) handle?.stop(graceMs);
+    for (const attempt of this.#attempts.values()) stop(attempt, 'keeper', graceMs);
     this.#exitIfDone();
   }
 
@@ -87,16 +109,19 @@ export class Keeper {
         this.#start(order);
         break;
       case 'stop':
-        this.#attempts.get(order.id)?.handle?.stop(order.graceMs);
+        stop(this.#attempts.get(order.id), 'node', order.graceMs);
         break;
       case 'follow':
         this.#follow(order.id);
         break;
       case 'forget':
-        for (const id of order.ids) this.#attempts.delete(id);
+        for (const id of order.ids) this.#forget(id);
         break;
       case 'lease':
         this.#setLease(order.leaseEndMs);
+        break;
+      case 'ping':
+        this.#node?.send({ type: 'pong' });
         break;
       default:
         assertNever(order);
@@ -115,7 +140,9 @@ export class Keeper {
       writtenLines: 0,
       reader: 'current',
       isRevoked: false,
+      stoppedBy: 'nobody',
       end: null,
+      isStored: false,
     };
     this.#attempts.set(facts.id, attempt);
     attempt.handle = startWork(this.#ports.executors, work, {
@@ -126,7 +153,7 @@ export class Keeper {
       output: (chunk) => this.#output(attempt, chunk),
       ended: (result) => this.#ended(attempt, result),
     });
-    if (this.#phase === 'terminating') attempt.handle.stop(0);
+    if (this.#phase === 'terminating') stop(attempt, 'keeper', 0);
   }
 
   #output(attempt: Attempt, chunk: Uint8Array): void {
@@ -140,12 +167,30 @@ export class Keeper {
   }
 
   #ended(attempt: Attempt, result: ExecutionResult): void {
-    const { facts, isRevoked } = attempt;
+    // A service manager sends its signal to the keeper and its jobs together, so it may have ended the program.
+    const isUntouched = result.hadEndedBeforeStop === true && this.#phase === 'serving';
+    const { isRevoked, stoppedBy } = isUntouched ? ({ isRevoked: false, stoppedBy: 'nobody' } as const) : attempt;
+    const finishedAtNs = this.#ports.wallNowNs();
     attempt.handle = null;
-    attempt.end = { type: 'ended', id: facts.id, result, finishedAtNs: this.#ports.wallNowNs(), isRevoked };
+    attempt.end = { type: 'ended', id: attempt.facts.id, result, finishedAtNs, isRevoked, stoppedBy };
     this.#catchUp(attempt);
     if (attempt.reader === 'current') this.#node?.send(attempt.end);
+    else this.#store(attempt);
     this.#exitIfDone();
+  }
+
+  #store(attempt: Attempt): void {
+    const { facts, end } = attempt;
+    if (end !== null) attempt.isStored ||= this.#ports.results.write({ facts, events: [skippedOf(attempt), end] });
+  }
+
+  #storeAll(): void {
+    for (const attempt of this.#attempts.values()) this.#store(attempt);
+  }
+
+  #forget(id: ExecutionId): void {
+    if (this.#attempts.get(id)?.isStored === true) this.#ports.results.delete(id);
+    this.#attempts.delete(id);
   }
 
   #follow(id: ExecutionId): void {
@@ -159,9 +204,7 @@ export class Keeper {
   #catchUp(attempt: Attempt): void {
     if (attempt.reader !== 'behind') return;
     attempt.reader = 'current';
-    const { facts, handle, writtenBytes, writtenLines, clock } = attempt;
-    const tail = handle?.written?.().output ?? new Uint8Array(0);
-    this.#node?.send({ type: 'skipped', id: facts.id, tail, writtenBytes, writtenLines, times: clock.packed(0) });
+    this.#node?.send(skippedOf(attempt));
   }
 
   #setLease(endMs: number | null): void {
@@ -179,7 +222,7 @@ export class Keeper {
     for (const attempt of this.#attempts.values()) {
       if (!attempt.facts.needsLease) continue;
       attempt.isRevoked = true;
-      attempt.handle?.stop(executorLimits.leaseStopMs);
+      stop(attempt, 'keeper', executorLimits.leaseStopMs);
     }
   }
 
@@ -189,6 +232,7 @@ export class Keeper {
     if (!isAbandoned && !isTerminated) return;
     this.#phase = 'exiting';
     this.#cancelLease();
+    this.#storeAll();
     this.#node?.close();
     const open = new Set(this.#ports.executors.values());
     for (const executor of [...open])
@@ -197,4 +241,15 @@ export class Keeper {
         if (open.size === 0) this.#ports.exit();
       });
   }
+}
+
+function stop(attempt: Attempt | undefined, by: 'node' | 'keeper', graceMs: number): void {
+  if (attempt === undefined || attempt.handle === null) return;
+  if (attempt.stoppedBy === 'nobody') attempt.stoppedBy = by;
+  attempt.handle.stop(graceMs);
+}
+
+function skippedOf({ facts, handle, writtenBytes, writtenLines, clock }: Attempt): KeeperEvent {
+  const tail = handle?.written?.().output ?? new Uint8Array(0);
+  return { type: 'skipped', id: facts.id, tail, writtenBytes, writtenLines, times: clock.packed(0) };
 }

@@ -52,10 +52,13 @@ export const keeperOrder = tagged({
   /** The results of these attempts are in the journal. */
   forget: [4, record({ ids: listOf(id) })],
   lease: [5, record({ leaseEndMs })],
+  /** Requests `pong`. Only for keepers that have announced `answersPings`. */
+  ping: [6, record({})],
 });
 export type KeeperOrder = Static<typeof keeperOrder>;
 
-const result = struct<ExecutionResult>({
+/** The keeper turns `hadEndedBeforeStop` into `stoppedBy`. */
+const result = struct<Omit<ExecutionResult, 'hadEndedBeforeStop'>>({
   success: flag,
   error: text(),
   output: bytes,
@@ -72,18 +75,38 @@ export const keeperEvent = tagged({
   /** The first message on each connection. */
   hello: [
     1,
-    record({ protocol: count(), leaseEndMs, attempts: listOf(record({ facts: attemptFacts, hasEnded: flag })) }),
+    record({
+      protocol: count(),
+      leaseEndMs,
+      attempts: listOf(record({ facts: attemptFacts, hasEnded: flag })),
+      answersPings: later(flag),
+    }),
   ],
   started: [2, record({ id, process: nullable(record({ pid: count(), startTicks: amount(), bootId: text() })) })],
   output: [3, record({ id, chunk: bytes })],
   /** Replaces the output that the node has missed, because it was away or too slow. `tail` is the stored part. */
   skipped: [4, record({ id, tail: bytes, writtenBytes: count(), writtenLines: count(), times: bytes })],
-  /** `isRevoked`: the keeper has stopped the attempt, because its lease had expired. */
-  ended: [5, record({ id, result, finishedAtNs: long<WallNs>(), isRevoked: flag })],
+  ended: [
+    5,
+    record({
+      id,
+      result,
+      finishedAtNs: long<WallNs>(),
+      /** Whether the keeper has stopped the attempt, because its lease had expired. */
+      isRevoked: flag,
+      /** Who has told the attempt to end while it was still running. */
+      stoppedBy: later(oneOf('nobody', 'node', 'keeper')),
+    }),
+  ],
+  pong: [6, record({})],
 });
 export type KeeperEvent = Static<typeof keeperEvent>;
 export type KeeperHello = Extract<KeeperEvent, { type: 'hello' }>;
 export type KeptEnd = Extract<KeeperEvent, { type: 'ended' }>;
+
+/** The content of a file with a result: the events with which the keeper would respond to `follow`. */
+export const storedResult = record({ facts: attemptFacts, events: listOf(keeperEvent) });
+export type StoredResult = Static<typeof storedResult>;
 
 export interface LinkListener<Received> {
   received(message: Received): void;

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
-import { closeSync, mkdirSync, mkdtempSync, openSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { closeSync, mkdirSync, mkdtempSync, openSync, statSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { connect, Socket } from 'node:net';
-import { basename, join, resolve as resolvePath } from 'node:path';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { removeAgentVariables } from '../../../src/executors/shell/environment.ts';
 import { removeLeftovers } from '../../../src/executors/shell/executor.ts';
@@ -10,9 +10,12 @@ import { jobOpenFiles } from '../../../src/executors/shell/job-open-files.ts';
 import { SHELL_OWNER_VARIABLE } from '../../../src/executors/shell/pooled-shell.ts';
 import { machineMs, systemTimers } from '../../../src/platform/timers.ts';
 import { StoreFiles } from '../../../src/store/store-files.ts';
+import { endedKeeper } from './ended-keeper.ts';
+import { keeperFolders, ownerPrefixOf, pidOf, readText } from './folders.ts';
 import { type KeeperProcess, Keepers } from './keepers.ts';
 import { keeperEvent, keeperOrder, keeperProtocol } from './messages.ts';
 import { openSocketPath, SocketLink } from './socket-link.ts';
+import { ResultFiles } from './stored-results.ts';
 
 export const limits = {
   /** A keeper that doesn't respond to a connection within this time is killed. */
@@ -49,18 +52,10 @@ type Place = Pick<KeeperSettings, 'folder' | 'owner'>;
 
 const placeOf = (folder: string, nodeKey: string): Place => ({
   folder,
-  owner: `keeper-${basename(folder)}-${nodeKey}`,
+  owner: `${ownerPrefixOf(folder)}${nodeKey}`,
 });
 
-export const keepersDirectoryOf = (dataDirectory: string): string => resolvePath(dataDirectory, 'keepers');
-
-export function keeperFolders(directory: string): readonly string[] {
-  if (!statSync(directory, { throwIfNoEntry: false })?.isDirectory()) return [];
-  const entries = readdirSync(directory, { withFileTypes: true });
-  return entries.filter((entry) => entry.isDirectory()).map(({ name }) => join(directory, name));
-}
-
-/** Lets a keeper kill its attempts, including those that the journal has lost, and removes it. */
+/** Lets a keeper kill its attempts, including those that the journal has lost, and removes it. Its results remain. */
 export async function endKeeper(folder: string, nodeKey: string): Promise<void> {
   const place = placeOf(folder, nodeKey);
   const keeper = await connectTo(place).catch(messageOf);
@@ -71,7 +66,7 @@ export async function endKeeper(folder: string, nodeKey: string): Promise<void> 
   await remove(place);
 }
 
-/** Connects to the keepers that are still running, and removes what the others have left. */
+/** Connects to the keepers that are still running, and reads the results that the others have left. */
 export async function openKeepers(options: KeepersOptions): Promise<Keepers> {
   const { directory, program, executors } = options;
   const folders = keeperFolders(directory);
@@ -141,37 +136,41 @@ function awaitHello(socket: Socket, place: Place, timeoutMs: number): Promise<Ke
       received: (hello) => {
         clearTimeout(timer);
         if (hello.type !== 'hello' || hello.protocol > keeperProtocol) socket.destroy();
-        else resolve({ link, hello, remove: (done) => void remove(place).then(done) });
+        else
+          resolve({
+            link,
+            hello,
+            pid: pidOf(place.folder),
+            remove: (done) => void remove(place).then((left) => done(...left)),
+          });
       },
       closed: () => {
         clearTimeout(timer);
-        void destroy(place).then((error) => resolve(error || 'it did not respond'));
+        void destroy(place).then(([error, ended]) => resolve(ended ?? (error || 'it did not respond')));
       },
     });
   });
 }
 
-async function remove(place: Place): Promise<string> {
+/** What a keeper has left: the end of its standard error, and its results. */
+type Remains = readonly [error: string, ended: KeeperProcess | null];
+
+async function remove(place: Place): Promise<Remains> {
   const untilMs = machineMs() + limits.keeperExitMs;
-  const pid = readText(join(place.folder, 'pid')).trim();
+  const pid = pidOf(place.folder);
   // A process that has exited has no command line, even if its parent hasn't waited for it yet.
   while (pid !== '' && readText(`/proc/${pid}/cmdline`) !== '' && machineMs() < untilMs) await sleep(10);
   return destroy(place);
 }
 
-/** Returns the end of what the keeper has written to its standard error. */
-async function destroy({ folder, owner }: Place): Promise<string> {
+/** Kills the keeper. If its folder contains results, it is only deleted when the node has taken them. */
+async function destroy({ folder, owner }: Place): Promise<Remains> {
   const errors = readText(join(folder, 'errors')).trim().slice(-2_000);
   removeLeftovers(owner);
   // If this fails, the next start of the node tries again.
-  await rm(folder, { recursive: true, force: true }).catch(() => undefined);
-  return errors;
-}
-
-function readText(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
+  const deleteFiles = (): Promise<void> => rm(folder, { recursive: true, force: true }).catch(() => undefined);
+  const results = new ResultFiles(folder).readAll();
+  const ended = endedKeeper(results, systemTimers, (done) => void deleteFiles().then(done));
+  if (ended === null) await deleteFiles();
+  return [errors, ended];
 }
