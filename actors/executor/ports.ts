@@ -33,6 +33,7 @@ export interface ExecutorPortsConfig extends ExecutorConfig {
   readonly mode: AgentConfig['executorMode'];
   readonly keepsJobs: boolean;
   readonly jobDirectory: AgentConfig['jobDirectory'];
+  readonly jobEnv: AgentConfig['jobEnv'];
   /** Socket of the container engine. Empty for the defaults of Docker and Podman. */
   readonly containerSocket: string;
   readonly kubernetes: AgentConfig['kubernetes'];
@@ -54,14 +55,14 @@ export const openPorts = async (config: ExecutorPortsConfig): Promise<ExecutorPo
 
 /** Even without `--keep-jobs`, an earlier process of the node may have left keepers. */
 function openKeepersOf(config: ExecutorPortsConfig): Promise<Keepers> {
-  const { dataDirectory, stopGraceMs, jobDirectory, containerSocket } = config;
+  const { dataDirectory, stopGraceMs, jobDirectory, jobEnv, containerSocket } = config;
   const kept = ['shell', 'container'].filter((name) => config.keepsJobs && !Object.hasOwn(config.plugins, name));
   const mode = config.mode === 'spawn' ? 'spawn' : 'pool';
   return openKeepers({
     directory: keepersDirectoryOf(dataDirectory),
     program: fileURLToPath(new URL('./keeper/main.js', import.meta.url)),
     executors: new Set(kept),
-    settings: { nodeKey: dataDirectoryKey(dataDirectory), mode, stopGraceMs, jobDirectory, containerSocket },
+    settings: { nodeKey: dataDirectoryKey(dataDirectory), mode, stopGraceMs, jobDirectory, jobEnv, containerSocket },
   });
 }
 
@@ -119,6 +120,7 @@ function openOthers(
       mode: config.mode === 'spawn' || config.keepsJobs ? 'spawn' : 'pool',
       stopGraceMs,
       jobDirectory: config.jobDirectory,
+      jobEnv: config.jobEnv,
       scratchDirectory: join(dataDirectory, 'scratch'),
       nodeKey,
       files,

@@ -363,6 +363,11 @@ export const flagTable = [
     'path',
     'Directory in which shell jobs start, and at which a relative `cwd` begins. It is created if necessary. Default: the working directory of the node. Not in Dkron.',
   ),
+  list(
+    'job-env',
+    'name',
+    'Variable of the node that each of its shell jobs gets, as `NAME` or `PREFIX*`. Its value is not masked in outputs. Not in Dkron.',
+  ),
   duration('stop-grace', '10s', 'Time between SIGTERM and SIGKILL when an attempt is stopped. Not in Dkron.'),
   duration(
     'drain-timeout',

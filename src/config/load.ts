@@ -38,6 +38,7 @@ import type { FlagNameOf } from './flag-table.ts';
 import type { ConfigHost } from './host.ts';
 import { readInbound } from './inbound.ts';
 import { jobDirectoryNotice } from './job-directory.ts';
+import { readJobEnv } from './job-env.ts';
 import { loginNotices, readLogin } from './login.ts';
 import { pluginDirectories, readPlugins } from './plugins.ts';
 import {
@@ -206,6 +207,7 @@ class ConfigReader {
       threads: this.#choice('threads', ['actors', 'grouped', 'compact']),
       executorMode: this.#executorMode(isServer),
       jobDirectory: settings.text('job-dir') === '' ? null : resolvePath(this.#host, settings.text('job-dir')),
+      jobEnv: readJobEnv(settings.list('job-env'), this.#problems),
       containerSocket: settings.text('container-socket'),
       kubernetes: {
         mode: this.#choice('kubernetes', ['off', 'on', 'only']),

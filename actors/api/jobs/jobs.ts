@@ -14,7 +14,6 @@ import {
 import { withProperties } from '../../../src/encoding/json-writer.ts';
 import { refuseParent } from '../../../src/state/jobs/apply-job.ts';
 import {
-  decodeJob,
   draftJson,
   explain,
   type JobDraft,
@@ -56,6 +55,7 @@ import { Refusal, refuse } from '../server/refusals.ts';
 import { type Input, type QueryValues, type Reply, route } from '../server/route.ts';
 import { computeNextRun, findJob, jobNotFound, refuseJob, type Services, shownJob } from '../server/services.ts';
 import { healthJson } from './health-json.ts';
+import { type DecodedBody, decodeEitherSpelling } from './job-body.ts';
 import { changeHeader } from './job-changes.ts';
 import { refuseDraft } from './job-checks.ts';
 import type { JobText } from './job-json-cache.ts';
@@ -378,7 +378,8 @@ const saving = {
     if (!whole.ok) throw new Refusal(whole.failure);
     const { job } = whole.value;
     const save = (hasMailServer?: boolean): Reply<never> => {
-      const found = findWarnings(services, job, { unknownKeys, hasMailServer });
+      const ofSpelling = warningsAbout('', decoded.warnings ?? []);
+      const found = [...ofSpelling, ...findWarnings(services, job, { unknownKeys, hasMailServer })];
       const warnings = headersOf(found.map(({ text }) => text));
       if (query.check === true) {
         checkOutcome(namingParent(refuseParent(services.state, job)));
@@ -504,9 +505,9 @@ export function writeDraft(
   }, done);
 }
 
-export function decodeBody(body: Uint8Array): ReturnType<typeof decodeJob> {
+export function decodeBody(body: Uint8Array): DecodedBody {
   try {
-    return decodeJob(utf8Of(body, requestLimits.requestBodyBytes));
+    return decodeEitherSpelling(utf8Of(body, requestLimits.requestBodyBytes));
   } catch (error) {
     if (error instanceof InputError) return { ok: false, error: error.message };
     throw error;

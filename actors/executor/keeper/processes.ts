@@ -35,6 +35,7 @@ export interface KeeperSettings {
   readonly mode: 'pool' | 'spawn';
   readonly stopGraceMs: number;
   readonly jobDirectory: string | null;
+  readonly jobEnv: readonly string[];
   readonly containerSocket: string;
   readonly openFiles: number | null;
 }

@@ -8,13 +8,17 @@ import { createParentVariables } from '../../state/runs/chains/after.ts';
 
 /**
  * Returns the environment variables that jobs inherit from the agent. All other variables are removed, because they may
- * contain secrets. As with cron, the variables that describe the user are always set.
+ * contain secrets. As with cron, the variables that describe the user are always set. `passed`: the values of `--job-env`.
  */
-export function inheritedEnvironment(own: Readonly<Record<string, string | undefined>>): ReadonlyMap<string, string> {
+export function inheritedEnvironment(
+  own: Readonly<Record<string, string | undefined>>,
+  passed: readonly string[] = [],
+): ReadonlyMap<string, string> {
   const inherited = new Map<string, string>();
   for (const [name, value] of Object.entries(own)) {
-    if (value !== undefined && jobSystem.inheritedNames.test(name))
-      inherited.set(name, jobSystem.inheritedValue(name, value));
+    if (value === undefined) continue;
+    if (jobSystem.inheritedNames.test(name)) inherited.set(name, jobSystem.inheritedValue(name, value));
+    else if (isPassed(name, passed)) inherited.set(name, value);
   }
   const isComplete = jobSystem.userVariables.every((name) => inherited.has(name));
   return isComplete ? inherited : new Map([...variablesOfAgentsUser(), ...inherited]);
@@ -89,6 +93,11 @@ export function jobEnvironment(
 }
 
 const ownVariable = /^(?:CARILLON|DKRON)_/;
+
+/** The settings of the node contain its keys. Windows ignores the letter case of their names. */
+const isPassed = (name: string, patterns: readonly string[]): boolean =>
+  !ownVariable.test(name.toUpperCase()) &&
+  patterns.some((pattern) => (pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern));
 
 /**
  * Returns the environment for plugins and for clients of other services. They get all variables of the agent's process,

@@ -17,9 +17,10 @@ import { nodeLimits } from '../../state/nodes/limits.ts';
 import type { ReadValues } from '../../state/runs/chains/after.ts';
 import { StoreFiles } from '../../store/store-files.ts';
 import { scriptFileName } from '../script-file.ts';
+import { type EnvFileText, readEnvFile } from './env-file.ts';
 import { BODY_VARIABLE, inheritedEnvironment, jobVariables, VALUES_VARIABLE } from './environment.ts';
 import { type ExecutionTools, findOrphan, MemoryWatch, ShellExecution, TreeKiller } from './execution.ts';
-import { prepareJob, withFullDirectory, withReadableDirectory } from './job.ts';
+import { envFilePathOf, findOtherAccount, prepareJob, withFullDirectory, withReadableDirectory } from './job.ts';
 import { jobOpenFiles, OpenFileLimiter } from './job-open-files.ts';
 import { NamedPipes, OutputPipes, ValueFiles } from './job-output.ts';
 import { SHELL_OWNER_VARIABLE } from './pooled-shell.ts';
@@ -146,6 +147,8 @@ export interface ShellExecutorOptions {
   readonly jobDirectory?: string | null;
   /** The environment variables of the agent. Jobs inherit some of them. Defaults to the environment of this process. */
   readonly environment?: Readonly<Record<string, string | undefined>>;
+  /** Further variables of the agent that jobs inherit, as `NAME` or `PREFIX*`. */
+  readonly jobEnv?: readonly string[];
   /**
    * An ID that distinguishes this node from other nodes on the same machine. It must stay the same after a restart. By
    * default, nodes aren't distinguished.
@@ -188,6 +191,7 @@ class ShellExecutor implements Executor {
   readonly #killer: TreeKiller;
   readonly #tools: ExecutionTools;
   readonly #running = new Set<ShellExecution>();
+  readonly #fileWork: FileWork;
   readonly #pathChecks: PathChecks;
   /** Executions whose paths are being checked. */
   readonly #waiting = new Set<AwaitedExecution>();
@@ -198,10 +202,11 @@ class ShellExecutor implements Executor {
     const { timers = systemTimers, processTable = jobSystem.openProcessTable(), nodeKey = '' } = options;
     const { owner = nodeKey, sparesDaemons = false } = options;
     if (owner !== '' && system.hasHelperShells) killLeftoverShells(processTable, owner);
-    this.#inherited = inheritedEnvironment(options.environment ?? process.env);
+    this.#inherited = inheritedEnvironment(options.environment ?? process.env, options.jobEnv);
     this.#jobDirectory = options.jobDirectory ?? null;
     if (this.#jobDirectory !== null) createJobDirectory(this.#jobDirectory);
-    this.#pathChecks = new PathChecks(this.#inherited.get('PATH') ?? '', options.files ?? new FileWork(timers));
+    this.#fileWork = options.files ?? new FileWork(timers);
+    this.#pathChecks = new PathChecks(this.#inherited.get('PATH') ?? '', this.#fileWork);
     this.#pipes = NamedPipes.open(options.scratchDirectory ?? null);
     this.#outputs = this.#pipes === null ? null : new OutputPipes(this.#pipes, sparesDaemons);
     this.#values = new ValueFiles(options.scratchDirectory ?? null);
@@ -223,8 +228,15 @@ class ShellExecutor implements Executor {
   start(given: ExecutionRequest, events: ExecutionEvents): ExecutionHandle {
     const config = withFullDirectory(given.config, this.#inherited, this.#jobDirectory);
     const request = config === given.config ? given : { ...given, config };
-    const checked = this.#pathChecks.check(request.config);
-    const begin = (): ExecutionHandle => this.#start(request, events, Boolean(given.config.cwd));
+    let envFileText = '';
+    let checked = this.#pathChecks.check(request.config);
+    if (config.env_file)
+      checked = Promise.resolve(checked).then(async (reason) => {
+        const read = reason === null ? await this.#readEnvFile(config) : { ok: false as const, error: reason };
+        if (read.ok) envFileText = read.text;
+        return read.ok ? null : read.error;
+      });
+    const begin = (): ExecutionHandle => this.#start(request, events, Boolean(given.config.cwd), envFileText);
     if (checked === null) return begin();
     const inTurn = (turn: () => void): void =>
       this.#inTurn(() => {
@@ -235,6 +247,13 @@ class ShellExecutor implements Executor {
     this.#waiting.add(execution);
     void checked.then((reason) => reason !== null && this.#waiting.delete(execution));
     return execution;
+  }
+
+  async #readEnvFile(config: ExecutionRequest['config']): Promise<EnvFileText> {
+    const account = findOtherAccount(config);
+    if (typeof account === 'string') return { ok: false, error: account };
+    const tools = { ...this.#tools, files: this.#fileWork, searchPath: this.#inherited.get('PATH') ?? '' };
+    return readEnvFile(envFilePathOf(config, this.#inherited), account, tools);
   }
 
   /**
@@ -252,8 +271,13 @@ class ShellExecutor implements Executor {
     if (this.#turns.length > 0) setImmediate(() => this.#takeTurns());
   }
 
-  #start(request: ExecutionRequest, events: ExecutionEvents, hasOwnDirectory: boolean): ExecutionHandle {
-    const prepared = prepareJob(request, this.#inherited, this.#tools.nodeKey);
+  #start(
+    request: ExecutionRequest,
+    events: ExecutionEvents,
+    hasOwnDirectory: boolean,
+    envFileText: string,
+  ): ExecutionHandle {
+    const prepared = prepareJob(request, this.#inherited, this.#tools.nodeKey, envFileText);
     if (!prepared.ok) return refuse(prepared.error, events, prepared.shellCode);
     const { plan, script: text, interpreter } = prepared.job;
     const bytes = request.webhookBody;

@@ -3,6 +3,7 @@ import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { StringMap } from '../../common/string-map.ts';
 import { decodeBase64 } from '../../encoding/bytes.ts';
+import { parseEnvFile } from '../../encoding/env-file.ts';
 import { parseGoDuration, quoteAsGo } from '../../encoding/go-text.ts';
 import { Accounts } from '../../platform/processes/accounts.ts';
 import { jobSystem } from '../../platform/processes/job-system.ts';
@@ -186,16 +187,22 @@ export function prepareJob(
   request: ExecutionRequest,
   inherited: ReadonlyMap<string, string>,
   nodeKey: string,
+  envFileText = '',
 ): PreparedJob {
   try {
-    return { ok: true, job: readJob(request, inherited, nodeKey) };
+    return { ok: true, job: readJob(request, inherited, nodeKey, envFileText) };
   } catch (error) {
     if (error instanceof BadJob) return { ok: false, error: error.message, shellCode: error.shellCode };
     throw error;
   }
 }
 
-function readJob(request: ExecutionRequest, inherited: ReadonlyMap<string, string>, nodeKey: string): ShellJob {
+function readJob(
+  request: ExecutionRequest,
+  inherited: ReadonlyMap<string, string>,
+  nodeKey: string,
+  envFileText: string,
+): ShellJob {
   const { config } = request;
   const interpreter = interpreterOf(config);
   const asFile = scriptOf(config);
@@ -210,7 +217,8 @@ function readJob(request: ExecutionRequest, inherited: ReadonlyMap<string, strin
   const memoryLimitBytes = memoryLimitOf(config.mem_limit ?? '');
   const successCodes = successCodesOf(config.success_codes ?? '');
   const ofUser = user === null ? [] : variablesOf(user.name, user.home);
-  const environment = jobEnvironment(new Map([...inherited, ...ofUser]), request, nodeKey);
+  const ofFile = variablesIn(envFileText, new Map([...inherited, ...ofUser]), config);
+  const environment = jobEnvironment(new Map([...inherited, ...ofFile, ...ofUser]), request, nodeKey);
   const [name = '', ...args] = words;
   const directory = config.cwd ?? '';
   const workingDirectory = directory === '' ? null : resolve(directory);
@@ -274,6 +282,34 @@ function wordsOf(config: ExecutionRequest['config']): readonly string[] {
   if (!split.ok) throw new BadJob(split.error);
   if (split.words.length === 0) throw new BadJob('shell: Command missing');
   return split.words;
+}
+
+function variablesIn(
+  text: string,
+  inherited: ReadonlyMap<string, string>,
+  config: StringMap,
+): ReadonlyMap<string, string> {
+  if (text === '') return new Map();
+  const parsed = parseEnvFile(text, inherited);
+  if (!parsed.ok) throw new BadJob(`env_file ${config.env_file}, line ${parsed.line}: ${parsed.error}`);
+  return parsed.variables;
+}
+
+/** Returns the account of a job, null if that is the agent's own, or why it can't be found. */
+export function findOtherAccount({ su = '' }: StringMap): Account | null | string {
+  try {
+    const account = accountOf(su);
+    return isAgentsOwn(account) ? null : account;
+  } catch (error) {
+    if (error instanceof BadJob) return error.message;
+    throw error;
+  }
+}
+
+/** Returns the absolute path of a job's `env_file`. `config` must have its full directory. */
+export function envFilePathOf(config: StringMap, inherited: ReadonlyMap<string, string>): string {
+  const { env_file: path = '', cwd = '.' } = config;
+  return resolve(withFullDirectory({ ...config, cwd: path }, inherited, resolve(cwd)).cwd ?? '');
 }
 
 const accounts = new Accounts();

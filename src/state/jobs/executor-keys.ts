@@ -68,6 +68,7 @@ const declared: Readonly<Record<ExecutorName, Readonly<Record<string, ConfigKey>
     shell: text,
     interpreter,
     ...environment,
+    env_file: { isLiteral: true, example: '.env' },
     cwd: text,
     payload: text,
     ...programLimits,

@@ -87,7 +87,7 @@ export const irrelevantKeys: Readonly<Record<string, readonly string[]>> = {
     'heartbeat.success_codes',
     'processors',
     'env_secrets',
-    ...ofExecutors(`shell env cwd payload timeout mem_limit success_codes su image entrypoint user mounts network cpus pull
+    ...ofExecutors(`shell env env_file cwd payload timeout mem_limit success_codes su image entrypoint user mounts network cpus pull
       registry_user registry_password template namespace cluster url method headers body expectCode expectBody debug
       tlsNoVerifyPeer tlsRootCAsFile tlsCertificateFile tlsCertificateKeyFile brokerAddress topic key message tlsEnable
       tlsInsecureSkipVerify saslUsername saslPassword saslMechanism subject userName password exchange queue.name

@@ -55,6 +55,7 @@ export const shortKeys = {
   ),
   shell: key('a shell or language such as `bash` or `python3`, or `false` for none; overrides the `#!` line'),
   env: key('environment variables, as a map; `$VARIABLE` and `~` are not expanded', config('env')),
+  env_file: key('file on the node with further variables, in the syntax of Docker Compose'),
   cwd: key('working directory; may begin with `~`', config('cwd')),
   su: key('user who runs the command'),
   mounts: key('folders and volumes of a container, such as `/srv/data:/data:ro`'),

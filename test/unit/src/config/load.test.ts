@@ -124,6 +124,7 @@ describe('the default settings', () => {
       threads: 'actors',
       executorMode: 'auto',
       jobDirectory: null,
+      jobEnv: [],
       containerSocket: '',
       kubernetes: { mode: 'off', kubeconfig: '', namespace: '' },
       managesCrontabs: false,

@@ -9,12 +9,7 @@ import { Notice } from '../../../components/notice.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
 import { importJobs } from './import-jobs.ts';
 
-const hello = {
-  name: 'hello',
-  schedule: '@every 10s',
-  executor: 'shell',
-  executor_config: { command: 'echo Hello from Carillon' },
-};
+const hello = { name: 'hello', schedule: '@every 10s', command: 'echo Hello from Carillon' };
 
 const command = `curl ${addressOf('POST /v1/jobs').replace(/^http:\/\//, '')} -d '${JSON.stringify(hello, null, 2)}'`;
 

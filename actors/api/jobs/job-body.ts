@@ -1,0 +1,38 @@
+import { isJsonObject, type JsonObject } from '../../../src/encoding/json-object.ts';
+import { decodeJob, explain } from '../../../src/state/jobs/definition/job-json.ts';
+import { readJob } from '../../../src/state/jobs/spelling/read-job.ts';
+import { inShortSpelling } from '../../../src/state/jobs/spelling/short-keys.ts';
+
+export type DecodedBody = ReturnType<typeof decodeJob> & {
+  /** Warnings about the short spelling. */
+  readonly warnings?: readonly string[];
+};
+
+const actionKeys = ['command', 'script', 'url', 'image'];
+
+/**
+ * Decodes a job in Dkron's spelling, or in that of job files. A job without `executor` could never run in Dkron, so its
+ * short keys change the meaning of no request that has worked.
+ */
+export function decodeEitherSpelling(body: Uint8Array): DecodedBody {
+  const long = decodeJob(body);
+  const given = long.ok && long.value.executor !== '' ? null : findShortJob(body);
+  if (given === null) return long;
+  const { job, problems, warnings } = readJob(given);
+  if (problems.length > 0) return { ok: false, error: problems.join('; ') };
+  const short = decodeJob(new TextEncoder().encode(JSON.stringify(job)));
+  if (short.ok) return { ...short, warnings };
+  return { ...short, error: inShortSpelling(explain(short)), explanation: undefined };
+}
+
+function findShortJob(body: Uint8Array): JsonObject | null {
+  try {
+    const given: unknown = JSON.parse(new TextDecoder().decode(body));
+    if (!isJsonObject(given)) return null;
+    const keys = Object.keys(given).map((key) => key.toLowerCase());
+    return !keys.includes('executor') && actionKeys.some((key) => keys.includes(key)) ? given : null;
+  } catch {
+    // Dkron's decoder describes the error.
+    return null;
+  }
+}
