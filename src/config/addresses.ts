@@ -106,6 +106,8 @@ export function parseAddress(written: string, defaultPort: number | null): Addre
   const host = bare ? written : (match?.[1] ?? match?.[2]);
   if (host === undefined || /[\s/]/.test(host)) return refuse(`${written} is not a valid address; expected host:port`);
   const port = match?.[3] === undefined ? defaultPort : Number(match[3]);
+  if (port === null && /^\d+$/.test(written))
+    return refuse(`${written} is only a port; write 127.0.0.1:${written}, or :${written} for all interfaces`);
   if (port === null) return refuse(`${written} has no port; expected host:port`);
   if (port > 65_535) return refuse(`port ${port} is above 65535`);
   return { ok: true, address: { host, port } };

@@ -16,7 +16,7 @@ import { nextDueMs } from '../../../src/schedule/schedule.ts';
 import type { ZoneTable } from '../../../src/schedule/zone-table.ts';
 import type { CatchupPolicy } from '../../../src/state/jobs/records.ts';
 import type { MissedItem } from '../../../src/state/runs/command-fields.ts';
-import { defaultWindowMs, lastWindowMs, lateLaunches } from '../../../src/state/schedules/catchup.ts';
+import { defaultWindowMs, hasDefaultWindow, lastWindowMs, lateLaunches } from '../../../src/state/schedules/catchup.ts';
 import type { CatchupWindow } from '../../../src/state/settings/records.ts';
 
 export const limits = {
@@ -237,7 +237,7 @@ export interface DueBounds {
   readonly unknownUntilMs?: WallMs;
   /** This server has waited for its jobs before it last stopped. That time doesn't count against the default window. */
   readonly shutdownWait?: { readonly fromMs: WallMs; readonly untilMs: WallMs } | undefined;
-  /** Applies if the job has no `catchup`. */
+  /** Applies if the job names no window. */
   readonly catchupWindow?: CatchupWindow;
   /** Due times from this time on are ignored. */
   readonly beforeMs?: WallMs;
@@ -280,10 +280,10 @@ export function planDue(
   const [fromMs] = first;
   if (fromMs === undefined) return { missed: null, launches: [] };
   const { windowMs, cap } = lateLaunches(catchup);
-  const wait = catchup === null ? bounds.shutdownWait : undefined;
+  const wait = hasDefaultWindow(catchup) ? bounds.shutdownWait : undefined;
   const excusedMs = wait !== undefined && wait.untilMs >= nowMs - windowMs ? wait.untilMs - wait.fromMs : 0;
   let earliestMs = nowMs - windowMs - excusedMs;
-  if (fromMs < earliestMs && catchup === null && bounds.catchupWindow === 'half_interval') {
+  if (fromMs < earliestMs && hasDefaultWindow(catchup) && bounds.catchupWindow === 'half_interval') {
     // The windows of all other due times have ended before the latest one.
     const latestMs = lastDueMs(of, afterMs, untilMs) ?? fromMs;
     const nextMs = nextDueMs(of.schedule, latestMs, of.anchorMs);

@@ -39,7 +39,7 @@ import { type BackedUpWork, backedUpWork } from '../runs/unrepeated/saved-record
 import { catchupWindowOf } from '../schedules/catchup.ts';
 import { type SecretRecord, secretRecord } from '../secrets/records.ts';
 import { deliveriesOf, workOf } from './export-work.ts';
-import { runForPreviousRelease, workForPreviousRelease } from './previous-format.ts';
+import { jobForPreviousRelease, runForPreviousRelease, workForPreviousRelease } from './previous-format.ts';
 import {
   type BackedUpDelivery,
   type BackedUpPool,
@@ -422,7 +422,7 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
     const days = snapshot.list('jobDays', `${stored.name}\0`).flat();
     yield writer.frame(
       frameKinds.job,
-      jobFields(encodeJob(stored), {
+      jobFields(encodeJob(isPrevious ? jobForPreviousRelease(stored) : stored), {
         ...attachmentsOf(stored.name),
         days,
         health: healthOf(snapshot, stored, origin.createdAtMs),

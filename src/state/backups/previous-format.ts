@@ -1,12 +1,19 @@
+import type { JobRecord } from '../jobs/records.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
 import { isNotDone } from '../runs/reason-rows.ts';
 import { because, type Reason, reasonCodes } from '../runs/reasons.ts';
 import type { Run } from '../runs/records.ts';
 import type { BackedUpWork } from '../runs/unrepeated/saved-records.ts';
+import { defaultWindow, scheduleLimits } from '../schedules/limits.ts';
 
 /* The previous release ignores fields that it doesn't know, but rejects unknown values. */
 
 const newerReasons: ReadonlySet<string> = new Set(reasonCodes.slice(reasonCodes.indexOf('left_by_pause') + 1));
+
+export const jobForPreviousRelease = (job: JobRecord): JobRecord =>
+  job.catchup?.window === defaultWindow
+    ? { ...job, catchup: { ...job.catchup, window: `${scheduleLimits.catchupWindowMs / 1_000}s` } }
+    : job;
 
 export const runForPreviousRelease = <Some extends Pick<Run, 'reason'>>(run: Some): Some =>
   run.reason === undefined ? run : { ...run, reason: reasonForPreviousRelease(run.reason) };

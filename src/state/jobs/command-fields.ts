@@ -2,6 +2,7 @@ import type { PlainCursor } from '../../encoding/msgpack.ts';
 import { amount, flag, later, listOf, nullable, record, type Static, text } from '../../encoding/shapes.ts';
 import { job, next, wallMs } from '../machine/command-fields.ts';
 import { oldestLevel, release011Level } from '../machine/command-levels.ts';
+import { defaultWindow } from '../schedules/limits.ts';
 import { moveEffects } from '../schedules/records.ts';
 import { submittedJob } from './job-codec.ts';
 import type { EncodedDefinition, SubmittedJob } from './records.ts';
@@ -63,8 +64,9 @@ export type ContinueBulkChange = Static<typeof continueBulkChangeFields>;
  * Returns the command level that servers need to read this job. If a later release adds keys to jobs, add a condition
  * for them here.
  */
-export const jobLevel = ({ perNode, after, rollout }: SubmittedJob): number =>
-  (perNode ?? after?.offsets ?? rollout?.atOncePercent ?? rollout?.stopAfterPercent ?? null) === null
+export const jobLevel = ({ perNode, after, rollout, catchup }: SubmittedJob): number =>
+  (perNode ?? after?.offsets ?? rollout?.atOncePercent ?? rollout?.stopAfterPercent ?? null) === null &&
+  catchup?.window !== defaultWindow
     ? oldestLevel
     : release011Level;
 

@@ -3,7 +3,7 @@ import type { Instant } from '../../common/units.ts';
 import { clockChangeRules } from '../../schedule/zone-table.ts';
 import { notifiedEvents } from '../notifications/notify-policy.ts';
 import { runLimits } from '../runs/limits.ts';
-import { scheduleLimits } from '../schedules/limits.ts';
+import { defaultWindow, scheduleLimits } from '../schedules/limits.ts';
 import { jobLimits } from './limits.ts';
 import {
   afterRules,
@@ -109,6 +109,8 @@ interface Duration {
   readonly leastMs: number;
   /** The longest allowed duration in ms. Undefined if only Go's own limit applies. */
   readonly mostMs?: number;
+  /** A word that is accepted instead of a duration. */
+  readonly word?: string;
 }
 
 /** Returns the minimum duration as text, such as `500ms` or `1s`. */
@@ -277,9 +279,10 @@ export const jobFields: Fields = {
             'which missed runs are started late; `all`: the latest ones, up to `cap`; `once`: only the latest one; `skip`: none',
         },
         window: {
-          type: duration(0),
+          type: { ...duration(0), word: defaultWindow },
           default: `${scheduleLimits.catchupWindowMs / 1000}s`,
-          about: 'how long after its due time a missed run may still be started, such as `90s` or `1h30m`',
+          about:
+            'how long after its due time a missed run may still be started, such as `90s` or `1h30m`. `default` is the window of the cluster, which job files store if they name none',
         },
         cap: {
           type: upTo(scheduleLimits.maxCatchupCap),

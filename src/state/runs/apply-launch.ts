@@ -17,7 +17,7 @@ import { release011Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import { type Ledger, raiseHighWater } from '../machine/ledger.ts';
 import { dropPassedRanges } from '../schedules/apply-rewind.ts';
-import { defaultCatchup, missedReason } from '../schedules/catchup.ts';
+import { missedReason, withDefaultWindow } from '../schedules/catchup.ts';
 import { isBeforeInterval } from '../schedules/interval-after-end.ts';
 import { undoRewind } from '../schedules/long-rewinds.ts';
 import { currentSchedule } from '../schedules/past-schedules.ts';
@@ -89,8 +89,12 @@ function missOne(ledger: Ledger, item: MissedItem, nowNs: WallNs, out: Change[])
   }
   const nextMs = nextDueMsOf(job, item);
   const isLast = next === null && ledger.hasRules(release011Level);
-  const catchup =
-    catchupOf(job) ?? defaultCatchup(job, ledger.timezone, isLast ? Number.POSITIVE_INFINITY : nextMs - toMs);
+  const catchup = withDefaultWindow(
+    catchupOf(job),
+    job,
+    ledger.timezone,
+    isLast ? Number.POSITIVE_INFINITY : nextMs - toMs,
+  );
   const reason = item.reason === rolledBackMark ? because('rolled_back') : missedReason(catchup);
   const { gapBeforeMs } = withGapBefore(
     ledger,

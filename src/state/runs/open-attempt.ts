@@ -9,7 +9,7 @@ import type { Ledger } from '../machine/ledger.ts';
 import { neededTags } from '../nodes/targets.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
 import { withSeries } from '../reruns/run-series.ts';
-import { defaultCatchup, lateLaunches } from '../schedules/catchup.ts';
+import { lateLaunches, withDefaultWindow } from '../schedules/catchup.ts';
 import type { DefaultTimezone } from '../settings/records.ts';
 import { plainStates } from './attempt-state.ts';
 import { waitOf } from './capacity.ts';
@@ -127,6 +127,6 @@ export const dispatchedWork = (
   ...poolOf(job),
   ...boundToNode(job, work, run),
   late: lateLaunches(
-    job === undefined ? null : (job.catchup ?? defaultCatchup(job, defaults, run?.purpose?.gapMs ?? 0)),
+    job === undefined ? null : withDefaultWindow(job.catchup, job, defaults, run?.purpose?.gapMs ?? 0),
   ),
 });

@@ -3,7 +3,7 @@ import { crontabKey } from '../crontabs/crontab-key.ts';
 import type { CatchupPolicy, JobRecord } from '../jobs/records.ts';
 import { because, type Reason } from '../runs/reasons.ts';
 import type { CatchupWindow, DefaultTimezone } from '../settings/records.ts';
-import { scheduleLimits } from './limits.ts';
+import { defaultWindow, scheduleLimits } from './limits.ts';
 
 /** Which missed due times of a job may still be launched: the latest `cap` of those in the last `windowMs`. */
 export interface LateLaunches {
@@ -25,6 +25,10 @@ export function missedReason(catchup: CatchupPolicy | null): Reason {
   return because('not_in_time', ...[policy, window, cap].slice(0, { skip: 1, once: 2, all: 3 }[policy]));
 }
 
+/** Whether the cluster's setting decides how late a run may start. */
+export const hasDefaultWindow = (catchup: CatchupPolicy | null): boolean =>
+  catchup === null || (catchup.policy !== 'skip' && catchup.window === defaultWindow);
+
 const LONGEST_DEFAULT_WINDOW_MS = 3_600_000;
 
 export const catchupWindowOf = (defaults: DefaultTimezone | null): CatchupWindow =>
@@ -41,8 +45,16 @@ export const lastWindowMs = (graceMs = 0): number => Math.max(LONGEST_DEFAULT_WI
 export const isFromCrontab = ({ metadata }: Pick<JobRecord, 'metadata'>): boolean =>
   metadata?.[crontabKey] !== undefined;
 
-/** Returns the policy that the cluster's setting gives to one due time of a job without `catchup`. Null for the usual minute. */
-export function defaultCatchup(job: JobRecord, defaults: DefaultTimezone | null, gapMs: number): CatchupPolicy | null {
-  if (catchupWindowOf(defaults) === 'minute' || job.parentJob !== '' || isFromCrontab(job)) return null;
-  return { policy: 'all', window: `${defaultWindowMs(gapMs) / 1_000}s`, cap: scheduleLimits.catchupCap };
+/** Returns a job's policy for one due time, with the window of the cluster's setting if it has none. Null for the usual minute. */
+export function withDefaultWindow(
+  own: CatchupPolicy | null,
+  job: JobRecord,
+  defaults: DefaultTimezone | null,
+  gapMs: number,
+): CatchupPolicy | null {
+  if (!hasDefaultWindow(own)) return own;
+  const isMinute = catchupWindowOf(defaults) === 'minute' || job.parentJob !== '' || isFromCrontab(job);
+  if (isMinute && own === null) return null;
+  const windowMs = isMinute ? scheduleLimits.catchupWindowMs : defaultWindowMs(gapMs);
+  return { policy: 'all', cap: scheduleLimits.catchupCap, ...own, window: `${windowMs / 1_000}s` };
 }

@@ -20,3 +20,6 @@ export const scheduleLimits = {
   clockAheadMs: 20_000,
   clockSettlesMs: 30_000,
 } as const;
+
+/** The value of `catchup.window` that stands for the setting of the cluster. */
+export const defaultWindow = 'default';

@@ -15,7 +15,7 @@ import { renamedFromKey } from '../../../state/jobs/spelling/short-keys.ts';
 import { jobInYaml } from '../../../state/jobs/spelling/yaml-types.ts';
 import { CliError, type CliHost, messageOf } from '../../program/types.ts';
 import { type FiledSetting, readSection, type Setting } from './file-settings.ts';
-import { foldedScriptNotes } from './folded-scripts.ts';
+import { adviseScriptLine, cutScriptNotes, foldedScriptNotes } from './folded-scripts.ts';
 import { type FoundFiles, filesAt } from './folders.ts';
 import { withPlaceholderModeInJson } from './placeholder-mode.ts';
 import { isImportedWith, originOf, readScope, type Scope } from './scopes.ts';
@@ -179,7 +179,7 @@ function yamlDocuments(text: string): readonly FileDocument[] {
     const { nodes, pairs } = partsOf(contents);
     return {
       jobs: reading(text, () => nodes.map((node) => jobIn(yaml, node))),
-      notes: nodes.flatMap((node) => foldedScriptNotes(node, text)),
+      notes: nodes.flatMap((node) => [...foldedScriptNotes(node, text), ...cutScriptNotes(node, text)]),
       outer: pairs.map(({ key, value }) => ({
         key: String(key),
         read: () => reading(text, () => yaml.read(value, 'text')),
@@ -197,7 +197,8 @@ function reading<Value>(text: string, read: () => Value): Value {
     if (error instanceof RangeError) throw new JobFileError('is nested too deeply');
     if (!(error instanceof YamlFault)) throw error;
     refuseCrontab(text);
-    throw new JobFileError(`line ${error.line}: ${error.message}`);
+    const advice = adviseScriptLine(text.split('\n')[error.line - 1] ?? '');
+    throw new JobFileError(`line ${error.line}: ${error.message}${advice}`);
   }
 }
 

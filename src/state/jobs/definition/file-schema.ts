@@ -31,7 +31,10 @@ function valueSchema(type: FieldType, key: string): JsonObject {
     case 'choice':
       return { enum: type.of };
     case 'duration':
-      return oneOf({ type: 'string', pattern: '^(0|([0-9.]+[a-zµ]+)+)$' }, { const: 0 });
+      return oneOf(
+        { type: 'string', pattern: '^(0|([0-9.]+[a-zµ]+)+)$' },
+        type.word === undefined ? { const: 0 } : { enum: [0, type.word] },
+      );
     case 'time':
       return { type: 'string' };
     case 'flag':

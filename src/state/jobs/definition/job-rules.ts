@@ -312,6 +312,7 @@ function typeError(name: string, type: PlainType, value: unknown, rules: OwnRule
         : `${name} must only contain ${type.of?.join(', ')}, but contains ${JSON.stringify(unknown)}`;
     }
     case 'duration': {
+      if (value === type.word) return null;
       const given = rules.duration(value as string);
       const isInside = given !== null && isWithin(given, type.leastMs, type.mostMs, NS_PER_MS);
       return isInside ? null : `${name} must be a duration such as 90s or 1h30m, ${boundsOf(type)}`;

@@ -74,7 +74,8 @@ type CheckedJob = Pick<
   | 'metadata'
   | 'latestOnly'
   | 'retention'
->;
+> &
+  Partial<Pick<SubmittedJob, 'after'>>;
 
 export interface WarningContext {
   readonly rules: JobRules;
@@ -140,7 +141,7 @@ export function locateWarnings(
   }: WarningContext,
 ): readonly JobWarning[] {
   const schedule = [
-    ...(job.parentJob === '' ? scheduleWarnings(job, rules, nowMs) : []),
+    ...(job.parentJob === '' ? scheduleWarnings(job, rules, nowMs) : ignoredScheduleWarnings(job)),
     ...(job.parentJob === '' && clockChange === 'wall_clock' ? clockChangeWarnings(job, rules, nowMs) : []),
   ];
   const isPlacedByTags = job.heartbeat === null && job.placement !== 'parent';
@@ -191,6 +192,14 @@ export function clusterWarnings(job: CheckedJob, context: WarningContext): reado
   return locateWarnings(job, context).filter(
     ({ text, field }) => !anywhere.has(text) && field !== 'schedule' && field !== 'tags',
   );
+}
+
+/** Dkron's clients often send a schedule beside `parent_job`, so only jobs with `after` get this warning. */
+function ignoredScheduleWarnings({ after, schedule, parentJob }: CheckedJob): readonly string[] {
+  if ((after ?? null) === null || schedule === '' || !hasDueTimes(schedule)) return [];
+  return [
+    `schedule is ignored, so the job runs after each run of ${parentJob}. To run it only at these times, give the schedule to a further job, and add that job to after`,
+  ];
 }
 
 function latestOnlyNotes(job: CheckedJob): readonly JobWarning[] {

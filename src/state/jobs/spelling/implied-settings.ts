@@ -1,4 +1,5 @@
 import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
+import { defaultWindow } from '../../schedules/limits.ts';
 import { canLoseBody } from '../definition/http-config.ts';
 import { interpreterFor, withUnixLines } from '../definition/script-config.ts';
 import {
@@ -86,6 +87,17 @@ export function withImpliedSettings(
   )
     settings.command = withUnixLines(command);
   return { job: { ...job, executor_config: settings }, warnings };
+}
+
+/** Returns the parts of a key such as `catchup` whose default in files differs from that of the API. */
+export const impliedPartsOf = (key: string, parts: JsonObject): JsonObject =>
+  key === 'catchup' && parts.policy !== 'skip' ? { window: defaultWindow } : {};
+
+/** A job that only names a policy must not get a shorter window than a job without `catchup`. */
+export function withImpliedParts(job: JsonObject): JsonObject {
+  const { catchup } = job;
+  if (!isJsonObject(catchup) || Object.keys(catchup).some((part) => part.toLowerCase() === 'window')) return job;
+  return { ...job, catchup: { ...catchup, ...impliedPartsOf('catchup', catchup) } };
 }
 
 /** Matches commands that begin with an assignment, or with a command that only exists within a shell. */

@@ -11,13 +11,16 @@ const jsonType = 'Content-Type: application/json';
 
 /**
  * A body that is written as a map or a list is sent as JSON. This adds the header that declares it. `job` has its usual
- * forms, and `written` is its `executor_config` as it stands in the file.
+ * forms, and `written` is its `executor_config` as it stands in the file. In the short spelling, a text that looks like JSON
+ * gets the header too.
  */
-export function withJsonContentType(job: JsonObject, written: unknown): DescribedBody {
+export function withJsonContentType(job: JsonObject, written: unknown, isShort: boolean): DescribedBody {
   const unchanged = { job, problems: [], warnings: [] };
   const { executor, executor_config: config } = job;
   const body = isJsonObject(written) ? written.body : null;
-  if (typeof body !== 'object' || body === null || !isJsonObject(config)) return unchanged;
+  const isJsonText = isShort && typeof body === 'string' && /^(?:\{.*\}|\[.*\])$/s.test(body.trim());
+  const isCollection = typeof body === 'object' && body !== null;
+  if (!(isCollection || isJsonText) || !isJsonObject(config)) return unchanged;
   if (findInexactNumber(body) !== undefined) {
     const problem = `body contains a number above ${Number.MAX_SAFE_INTEGER}, which would lose digits: put quotes around the number, or write the whole body as a string of JSON`;
     return { ...unchanged, problems: [problem] };
@@ -29,7 +32,7 @@ export function withJsonContentType(job: JsonObject, written: unknown): Describe
     const settings = { ...config, headers: JSON.stringify([...headers, jsonType]) };
     return { ...unchanged, job: { ...job, executor_config: settings } };
   }
-  if (!/form|xml|csv/i.test(declared) || /json/i.test(declared)) return unchanged;
+  if (isJsonText || !/form|xml|csv/i.test(declared) || /json/i.test(declared)) return unchanged;
   const warning = `the body is sent as JSON, although the headers contain ${JSON.stringify(declared)}: write the body as a string in this format, or remove the header`;
   return { ...unchanged, warnings: [warning] };
 }

@@ -3,7 +3,7 @@ import { shownKeys } from '../definition/defined-part.ts';
 import { configKeys, placeholderModeKey } from '../executor-keys.ts';
 import { resolveConfigKey } from '../executors.ts';
 import { confusedRetryKeys, describeUnknownKey, meaningOf, ownName, plain } from './foreign-keys.ts';
-import { withImpliedSettings } from './implied-settings.ts';
+import { withImpliedParts, withImpliedSettings } from './implied-settings.ts';
 import { withJsonContentType } from './json-body.ts';
 import { readScriptList } from './script-lists.ts';
 import { executorsBySetting } from './short-keys.ts';
@@ -73,13 +73,17 @@ export function readJob(given: JsonObject): ReadJob {
   if (list !== null) job.set('executor_config', list.settings);
   const blankNotes = completeBlankKeys(job);
   const isShort = (name: string): boolean => !isJsonObject(long) || !Object.hasOwn(long, name);
-  const described = withJsonContentType(withUsualForms(Object.fromEntries(job)), job.get('executor_config'));
+  const described = withJsonContentType(
+    withUsualForms(Object.fromEntries(job)),
+    job.get('executor_config'),
+    isShort('body'),
+  );
   const completed = withImpliedSettings(described.job, isShort, isInferred);
   const warnings = ignored.map(
     (key) => `${JSON.stringify(key)} is ignored, because the job uses the executor ${executor}: remove this key`,
   );
   return {
-    job: completed.job,
+    job: withImpliedParts(completed.job),
     warnings: [...warnings, ...(list?.warnings ?? []), ...described.warnings, ...completed.warnings],
     problems: [...problems, ...(list?.problems ?? []), ...described.problems],
     notes: [...(list?.notes ?? []), ...blankNotes],

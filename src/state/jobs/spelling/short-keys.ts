@@ -62,7 +62,7 @@ export const shortKeys = {
   url: key('URL to call; selects the executor `http`', config('url')),
   method: key('method of the request. Default: `GET`, or `POST` for signed calls', config('method')),
   headers: key('headers of the request, as a map', config('headers')),
-  body: key('body of the request; a map or a list is sent as JSON', config('body')),
+  body: key('body of the request; a map, a list or JSON text is sent as `application/json`', config('body')),
   expectCode: key('statuses that count as success. Default: `2xx`'),
   sign: key('name of the secret with which the call is signed'),
   result_within: key('how long a signed call may report its result after the status 202'),

@@ -2,7 +2,7 @@ import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-ob
 import { listIn } from '../../inbound/conditions.ts';
 import { definedPart, partDefaultsOf, withPartDefaults } from '../definition/defined-part.ts';
 import { hasTimeoutInSeconds } from '../executor-keys.ts';
-import { impliedSettings } from './implied-settings.ts';
+import { impliedPartsOf, impliedSettings } from './implied-settings.ts';
 import { readJob } from './read-job.ts';
 import { headerRows, variableRows } from './rows.ts';
 import { shortKeys } from './short-keys.ts';
@@ -120,7 +120,7 @@ const partsWithoutDefaults =
   (job) => {
     const value = job[key];
     if (!isJsonObject(value)) return job;
-    const defaults = Object.entries(partDefaultsOf(key));
+    const defaults = Object.entries({ ...partDefaultsOf(key), ...impliedPartsOf(key, value) });
     const unchanged = defaults.filter(([name, usual]) => JSON.stringify(value[name]) === JSON.stringify(usual));
     const parts = without(value, ...unchanged.map(([name]) => name));
     const main = mainParts[key];

@@ -185,6 +185,13 @@ describe('planDue', () => {
     expect(missed).toEqual({ fromMs: T0 + 10_000, toMs: T0 + 3_530_000, count: 353 });
   });
 
+  test("gives the window `default` the cluster's window", () => {
+    const launchesWith = (window: string) =>
+      plan('@every 1h', { policy: 'once', window, cap: 1 }, 3_690_000, { ...bounds(), catchupWindow: 'half_interval' })
+        .launches;
+    expect([launchesWith('default'), launchesWith('60s')]).toEqual([[T0 + 3_600_000], []]);
+  });
+
   test('counts all missed due times of combined schedules', () => {
     const { missed } = plan('0 */5 * * * 1-5; 0 0 12 * * 6', null, 86_400_000);
     expect(missed).toEqual({ fromMs: at('2024-01-15T10:25:00Z'), toMs: at('2024-01-16T10:15:00Z'), count: 287 });

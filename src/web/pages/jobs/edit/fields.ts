@@ -617,7 +617,7 @@ const sections: readonly Section[] = [
           ['skip', 'Skip'],
         ],
       },
-      { path: 'catchup.window', label: 'Catch-up window', kind: 'duration', empty: '60s' },
+      { path: 'catchup.window', label: 'Catch-up window', kind: 'duration', empty: 'default' },
       { path: 'catchup.cap', label: 'Catch-up limit', kind: 'number', empty: `${catchupCap}` },
       { path: 'starts_at', label: 'First run after', kind: 'time', width: 'half' },
       { path: 'expires_at', label: 'Last run before', kind: 'time', width: 'half' },

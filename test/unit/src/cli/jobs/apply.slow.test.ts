@@ -117,7 +117,7 @@ describe('carillon jobs apply', () => {
     expect((await run('diff')).out.split('\n').filter((line) => line.startsWith('    '))).toEqual([
       '    catchup.cap: not set → 100',
       '    catchup.policy: not set → "once"',
-      '    catchup.window: not set → "60s"',
+      '    catchup.window: not set → "default"',
       '    retention.age: not set → "72h"',
       '    retry.backoff: 1 → 2',
       '    retry.interval: "5s" → "10s"',
@@ -275,12 +275,12 @@ describe('carillon jobs apply', () => {
     expect((await run('apply', '--yes')).error).toBe('');
     expect((await run('diff')).out).toContain('3 unchanged');
     folder.write('b.json', [
-      job('0', { after: { jobs: ['1', 'a'] } }),
-      job('1', { after: { jobs: ['c', 'b'], when: 'any' } }),
+      job('0', { schedule: '', after: { jobs: ['1', 'a'] } }),
+      job('1', { schedule: '', after: { jobs: ['c', 'b'], when: 'any' } }),
     ]);
     expect((await run('apply', '--yes')).error).toBe('');
     expect((await run('diff')).out).toContain('5 unchanged');
-    folder.write('a.json', [job('a', { after: { jobs: ['c', '0'] } }), job('b', { parent_job: 'c' }), job('c')]);
+    folder.write('a.json', [job('a', { schedule: '', after: { jobs: ['c', '0'] } }), job('b', { parent_job: 'c' }), job('c')]);
     expect((await run('diff')).error).toContain('job "a": its parents form a cycle: a → 0 → a\n');
   });
 

@@ -97,7 +97,8 @@ const fileCases: readonly (readonly [Keys, (warning: string) => Keys])[] = [
   [{ ...date, cwd: '/${var.region}' }, () => ({ cwd: '/eu' })],
   [{ ...call, body: '${param.day}' }, param],
   [{ ...call, body: '${run.date}', placeholders: 'basic' }, set],
-  [{ ...call, body: '${value.id}' }, () => ({ after: 'b' })],
+  [{ ...call, body: '${value.id}' }, () => ({ after: 'b', schedule: '' })],
+  [{ ...date, after: 'b' }, () => ({ after: ['b', 'each-hour'], schedule: '' })],
   ...[
     '{{ ds }}',
     '${run.date:yyyyMMdd}',
