@@ -57,6 +57,7 @@ import { DispatcherCore } from './core/dispatcher.ts';
 import type { DueWanted, Effect, OpenExecution } from './core/types.ts';
 import { findWorkers } from './find-workers.ts';
 import { InboundStarts } from './inbound-starts.ts';
+import { NodeInput } from './node-input.ts';
 import { OutputSubscriptions } from './output-subscriptions.ts';
 import type { DispatcherCommand } from './protocol.ts';
 import { QuorumCheck } from './quorum-check.ts';
@@ -173,6 +174,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
   /** The origins of manual runs whose outcome isn't known yet. Their requesters may send them again. */
   readonly #requests = new Set<string>();
   readonly #quorum: QuorumCheck;
+  readonly #input: NodeInput;
   readonly #secrets: SecretDelivery;
   readonly #receipts: Receipts;
   readonly #parentRuns: ParentRuns;
@@ -206,6 +208,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     this.#inbound = new InboundStarts(config.resultsUrl ?? '', (id) => this.#reader.get('deliveryBodies', id));
     this.#rules = ports.rules?.(new StoredCalendars(this.#reader), () => this.#reader.timezone()) ?? null;
     this.#quorum = new QuorumCheck(context, (effects) => this.#perform(effects));
+    this.#input = new NodeInput(context);
     const { outputLimitBytes = outputLimits.outputBytes } = config;
     this.#core = new DispatcherCore(context.random, outputLimitBytes, this.#reader, (id) => this.#watch.isFollowed(id));
     this.#watch = new OutputSubscriptions({
@@ -229,6 +232,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     if (actor === 'scheduler') this.#sentLaunchDemand = null;
     if (actor === 'processor') this.#step((_, out) => this.#core.processorStarted(out));
     this.#watch.watcherStarted(localRef(actor));
+    this.#input.peerStarted(actor);
     this.#proposer.peerStarted(actor);
   }
 
@@ -542,6 +546,9 @@ class DispatcherActor implements Actor<DispatcherCommand> {
         });
         return;
       }
+      case 'readInput':
+        this.#input.read(effect.nodes, (node) => this.#core.inputRead(node, effect.atMs));
+        return;
       case 'giveUp':
         this.#context.count('executions_given_up_total', effect.ids.length);
         this.#context.log.warn('a node did not respond for too long: its running attempts are recorded as lost', {

@@ -22,7 +22,7 @@ import type { StateCommand } from '../state/protocol.ts';
 import type { RelayCommand } from '../transport/relay/protocol.ts';
 import { Hub } from './core/hub.ts';
 import type { HubEffect, Times } from './core/types.ts';
-import type { HubCommand, ProbeReply, SocketCommand } from './protocol.ts';
+import type { HubCommand, Probe, ProbeReply, SocketCommand } from './protocol.ts';
 
 export interface HubConfig {
   readonly nodeName: NodeName;
@@ -57,6 +57,8 @@ class HubActor implements Actor<HubCommand> {
   readonly #proposer: Proposer;
   readonly #core: Hub;
   readonly #streams = new Map<number, InnerTls>();
+  /** The responses to probes. They are sent behind the messages that the agents have sent in this batch. */
+  readonly #probed = new Map<ReplyToken, ProbeReply>();
   readonly #enter: (turn: () => void) => void;
   readonly #warnings: RepeatedWarnings;
 
@@ -115,8 +117,7 @@ class HubActor implements Actor<HubCommand> {
         this.#core.relay(message.server, message.items);
         break;
       case 'probeAgent':
-        if (reply !== null)
-          this.#core.probe(now, message.agent, message.session, (isAlive) => this.#context.reply(reply, { isAlive }));
+        if (reply !== null) this.#probe(now, message, reply);
         break;
       case 'members':
         this.#core.setMembers(now, message.members, out);
@@ -157,6 +158,8 @@ class HubActor implements Actor<HubCommand> {
     const out: HubEffect[] = [];
     this.#core.tick(this.#now(), out);
     this.#perform(out);
+    for (const [reply, response] of this.#probed) this.#context.reply(reply, response);
+    this.#probed.clear();
     const deadline = this.#core.nextDeadline();
     if (deadline === null) this.#context.disarm(TICK);
     else this.#context.arm(TICK, deadline);
@@ -176,6 +179,12 @@ class HubActor implements Actor<HubCommand> {
 
   #now(): Times {
     return { monoMs: this.#context.monoNow(), wallMs: this.#context.wallNow() };
+  }
+
+  #probe(now: Times, { agent, session, isOrdered }: Probe, reply: ReplyToken): void {
+    this.#core.probe(now, agent, session, (isAlive) =>
+      this.#probed.set(reply, { isAlive, ...(isOrdered && { isOrdered }) }),
+    );
   }
 
   /** Begins the TLS handshake. Returns false if that isn't possible. */
@@ -229,7 +238,7 @@ class HubActor implements Actor<HubCommand> {
       case 'forward': {
         const delayMs = Math.min(LONGEST_GATHER_MS, Math.floor(this.#core.agentCount / AGENTS_PER_GATHER_MS));
         const relay = this.#at<RelayCommand>('relay', effect.server);
-        if (delayMs === 0) this.#context.send(relay, { type: 'fromAgents', items: effect.items });
+        if (delayMs === 0 || effect.isUrgent) this.#context.send(relay, { type: 'fromAgents', items: effect.items });
         else this.#context.sendWithin(delayMs, relay, { type: 'fromAgents', items: effect.items });
         return;
       }

@@ -13,16 +13,28 @@ export type HubCommand =
   | { readonly type: 'socketClosed'; readonly socket: number }
   /** From the `relay` actor of `server`. */
   | { readonly type: 'toAgents'; readonly server: NodeName; readonly items: readonly RelayedMessage[] }
-  /** From the `hub` of a server to which another process of this agent has connected: does the first one still respond? */
-  | ({ readonly type: 'probeAgent'; readonly agent: NodeName; readonly session: string } & Replies<ProbeReply>)
+  | ({ readonly type: 'probeAgent' } & Probe & Replies<ProbeReply>)
   | LeadershipEvent
   | MembersEvent
   | StateEvent
   | ProposalApplied
   | LogRefusal;
 
+/**
+ * Does the process that has this session still respond? A `hub` asks that if another process of the agent has connected, and
+ * a `relay` before the agent's executions are recorded as lost.
+ */
+export interface Probe {
+  readonly agent: NodeName;
+  readonly session: string;
+  /** The response must not overtake the agent's messages. Servers of release 0.10 ignore this. */
+  readonly isOrdered?: boolean;
+}
+
 export interface ProbeReply {
   readonly isAlive: boolean;
+  /** Copied from the request. */
+  readonly isOrdered?: boolean;
 }
 
 /** Messages to `api`, which owns the WebSockets. */

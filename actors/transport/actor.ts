@@ -15,6 +15,7 @@ import {
   localRef,
   type Ref,
   type RemoteGateway,
+  type ReplyToken,
 } from '../../src/runtime/types.ts';
 import { type ClusterKey, Keyring } from '../../src/security/keyring.ts';
 import { HANDSHAKE_RANDOM_BYTES } from '../../src/security/sealing.ts';
@@ -58,6 +59,12 @@ const LOOK_TIMER = 'look';
 const CALL_TIMER = 'call';
 const LISTEN_TIMER = 'listen';
 const CERTIFICATE_TIMER = 'certificate';
+const READ_TIMER = 'read';
+/**
+ * The sockets are polled between two timers, and Node.js then reads up to 2 MiB of each. So this many rounds empty the
+ * 6 MiB that Linux buffers for a socket, however late the thread is.
+ */
+const READ_ROUNDS = 4;
 const CERTIFICATE_MS = 1_000;
 const LOOK_MS = 250;
 /**
@@ -114,6 +121,8 @@ class TransportActor implements Actor<TransportCommand> {
   /** The expiry date that was last sent to the `membership` actor. Null if that actor has not started yet. */
   #announced: string | null = null;
   #listenFailures = 0;
+  /** The requests `readSockets`, each with the number of rounds for which it still waits. */
+  readonly #readers = new Map<ReplyToken, number>();
   readonly #warnings: RepeatedWarnings;
 
   constructor(context: Context<TransportCommand>, config: TransportConfig, ports: TransportPorts) {
@@ -141,7 +150,7 @@ class TransportActor implements Actor<TransportCommand> {
     context.ready();
   }
 
-  receive(message: TransportCommand): void {
+  receive(message: TransportCommand, reply: ReplyToken | null): void {
     switch (message.type) {
       case 'carry':
         if (this.#early !== null && this.#early.length < EARLY_MESSAGES) this.#early.push(message);
@@ -164,6 +173,11 @@ class TransportActor implements Actor<TransportCommand> {
         return;
       case 'useRelay':
         this.#relayed = new Set(message.agents);
+        return;
+      case 'readSockets':
+        if (reply === null) return;
+        if (this.#readers.size === 0) this.#armRead();
+        this.#readers.set(reply, READ_ROUNDS);
         return;
       case 'watchLinks':
         this.#subscribers.set(`${message.watcher.node ?? ''}/${message.watcher.actor}`, message.watcher);
@@ -191,6 +205,7 @@ class TransportActor implements Actor<TransportCommand> {
   timer(key: string): void {
     // Nothing to do here, because `endOfBatch` opens the connections. It is called after each timer.
     if (key === CALL_TIMER) return;
+    if (key === READ_TIMER) return void this.#endReadRound();
     if (key === LISTEN_TIMER) return void this.#listen();
     if (key === CERTIFICATE_TIMER) {
       this.#lookAtCertificate();
@@ -205,6 +220,21 @@ class TransportActor implements Actor<TransportCommand> {
     this.#listening?.close();
     this.#links.end();
     done();
+  }
+
+  #armRead(): void {
+    this.#context.arm(READ_TIMER, monoMs(this.#context.monoNow() + 1));
+  }
+
+  #endReadRound(): void {
+    for (const [reply, rounds] of this.#readers) {
+      if (rounds > 0) this.#readers.set(reply, rounds - 1);
+      else {
+        this.#readers.delete(reply);
+        this.#context.reply(reply, null);
+      }
+    }
+    if (this.#readers.size > 0) this.#armRead();
   }
 
   #setMembers(members: readonly Member[]): void {

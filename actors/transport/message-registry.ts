@@ -370,7 +370,15 @@ export const messageRows: readonly MessageRow[] = [
 
   toHub(80, 'toAgents', { server: text(), items: listOf(relayedMessage) }, bulk),
   messagesTo<RelayCommand>('relay')(81, 'fromAgents', { items: listOf(relayedMessage) }, bulk),
-  toHub(82, 'probeAgent', { agent: text(), session: text() }, { reply: struct<ProbeReply>({ isAlive: flag }) }),
+  toHub(
+    82,
+    'probeAgent',
+    { agent: text(), session: text(), isOrdered: later(flag) },
+    {
+      reply: struct<ProbeReply>({ isAlive: flag, isOrdered: later(flag) }),
+      isBulk: ({ isOrdered }) => isOrdered === true,
+    },
+  ),
 
   toCrontabs(70, 'reportCrontabs', { jobs: oneOf(...requestedJobs) }, { reply: crontabsReply, ...bulk, ...toAgents }),
   toCrontabs(71, 'listLines', { known: text() }, { reply: listedLines, ...bulk, ...toAgents }),

@@ -1,6 +1,6 @@
 import type { NodeName } from '../../src/common/units.ts';
 import type { Carry } from '../../src/runtime/envelope.ts';
-import type { Ref } from '../../src/runtime/types.ts';
+import type { Ref, Replies } from '../../src/runtime/types.ts';
 import type { ClusterKey } from '../../src/security/keyring.ts';
 import type { MembersEvent } from '../membership/protocol.ts';
 
@@ -17,6 +17,8 @@ export type TransportCommand =
   | { readonly type: 'useRelay'; readonly agents: readonly NodeName[] }
   /** Subscribes to links: `watcher` receives `linkUp` for each node that is connected now, and then all changes. */
   | { readonly type: 'watchLinks'; readonly watcher: Ref<LinkEvent> }
+  /** Responds when the messages that are waiting in the sockets have been delivered. */
+  | ({ readonly type: 'readSockets' } & Replies<null>)
   /** From the `transport` actor of the server `node`: connections that begin with this ticket reach its `log` actor. */
   | { readonly type: 'directTicket'; readonly node: NodeName; readonly ticket: Uint8Array };
 

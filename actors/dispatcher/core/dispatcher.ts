@@ -439,6 +439,11 @@ export class DispatcherCore {
     this.#noteProgress(items, out);
   }
 
+  /** Completes the effect `readInput` for one node. */
+  inputRead(node: NodeName, atMs: number): void {
+    this.#leases.inputRead(node, atMs);
+  }
+
   #grant(now: Now, renewal: LeaseRenewal, out: Effect[]): void {
     const { node, epoch, sentAtMs } = renewal;
     const lastStamp = this.#rollback.lastStampFor(node);
@@ -836,7 +841,7 @@ export class DispatcherCore {
     // After an absence, the keeper needs time to stop the jobs.
     for (const node of this.#handovers.takeExpired(now.monoMs, out)) this.#leases.renewed(now.monoMs, node);
     const silent = new Map<NodeName, ExecutionId[]>();
-    const expired = this.#leases.takeExpired(now.monoMs, this.#executions.values());
+    const expired = this.#leases.takeExpired(now.monoMs, this.#executions.values(), out);
     for (const { start } of expired) this.#unheardNodes.add(start.node);
     const kept = expired.filter(({ start }) => this.#keepsSlot(start));
     this.#noteProgress(

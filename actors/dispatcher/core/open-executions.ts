@@ -17,7 +17,7 @@ import type { WorkerReport, WrittenOutput } from '../../../src/state/runs/node-m
 import type { ExecutionState } from '../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { Nodes } from './nodes.ts';
-import type { OpenExecution } from './types.ts';
+import type { Effect, OpenExecution } from './types.ts';
 
 export const limits = {
   /**
@@ -25,6 +25,11 @@ export const limits = {
    * kill it.
    */
   leaseGraceMs: 10_000,
+  /**
+   * Before it records a loss, the leader waits at most this long until the servers have read what the node had sent. It
+   * is longer than the time after which a hung thread is restarted.
+   */
+  unreadInputMs: 30_000,
   /**
    * If a node hasn't confirmed a request to start an execution within this time, other nodes are preferred for new
    * executions.
@@ -316,12 +321,17 @@ export const giveUpTimeoutMs = nodeLimits.leaseMs + limits.leaseGraceMs;
  * Only the time in which the leader was awake counts. If the leader's process was suspended for a minute, no renewal
  * could be received, and every lease would seem to have expired. So the time of a suspension counts as one renewal
  * interval at most.
+ *
+ * The dispatcher can also be awake while the thread or the server that reads the node's connection is behind. So a lease
+ * only expires when all that the node had delivered by its end has been read.
  */
 export class Leases {
   #awakeMs = 0;
   #lookedAtMs: MonoMs | null = null;
   /** When the first lease expires, measured like `awakeMs`. Null if this must be computed again. */
   #nextEndMs: number | null = null;
+  /** The latest request to read the input of each node whose lease has ended. `atMs` is measured like `awakeMs`. */
+  readonly #reads = new Map<NodeName, { readonly atMs: number; isDone: boolean }>();
   readonly #nodes: Nodes;
   readonly #isHeld: (node: NodeName) => boolean;
 
@@ -336,6 +346,7 @@ export class Leases {
    */
   restart(nowMs: MonoMs): void {
     for (const node of this.#nodes.all()) node.renewedAtMs = null;
+    this.#reads.clear();
     this.#nextEndMs = null;
     this.#lookedAtMs = nowMs;
   }
@@ -353,27 +364,54 @@ export class Leases {
 
   renewed(nowMs: MonoMs, node: NodeName): void {
     this.#nodes.of(node).renewedAtMs = this.awakeMs(nowMs);
+    this.#reads.delete(node);
+  }
+
+  /** Called when the effect `readInput` with this `atMs` is complete for a node. */
+  inputRead(node: NodeName, atMs: number): void {
+    const read = this.#reads.get(node);
+    if (read?.atMs !== atMs) return;
+    read.isDone = true;
+    this.#nextEndMs = this.#awakeMs;
   }
 
   /**
    * Returns the executions whose lease has expired. Executions that are ending, that certainly never started, or that
    * run outside of the nodes, don't need a lease.
    */
-  takeExpired(nowMs: MonoMs, executions: Iterable<OpenExecution>): OpenExecution[] {
+  takeExpired(nowMs: MonoMs, executions: Iterable<OpenExecution>, out: Effect[]): OpenExecution[] {
     const awakeMs = this.awakeMs(nowMs);
     this.#nextEndMs ??= awakeMs + giveUpTimeoutMs;
     if (awakeMs < this.#nextEndMs) return [];
     const ended: OpenExecution[] = [];
+    const unread: NodeName[] = [];
     this.#nextEndMs = null;
     for (const execution of executions) {
       if (execution.phase === 'ending' || execution.reassignedEpoch !== null || execution.isUnheard) continue;
       if (runsOutsideNodes(execution.start) || this.#isHeld(execution.start.node)) continue;
-      const renewedAtMs = this.#nodes.of(execution.start.node).renewedAtMs ?? execution.leasedAtMs;
-      const endMs = Math.max(renewedAtMs, execution.leasedAtMs) + giveUpTimeoutMs;
+      const endMs = this.#endMsOf(execution, unread);
       if (endMs <= awakeMs) ended.push(execution);
       else this.#nextEndMs = Math.min(endMs, this.#nextEndMs ?? endMs);
     }
+    for (const [node, { isDone, atMs }] of this.#reads)
+      if (isDone || atMs + limits.unreadInputMs <= awakeMs) this.#reads.delete(node);
+    if (unread.length > 0) out.push({ type: 'readInput', nodes: unread, atMs: awakeMs });
     return ended;
+  }
+
+  /** When the execution counts as lost if nothing more arrives. Adds its node to `unread` if its input must be read first. */
+  #endMsOf({ start: { node }, leasedAtMs }: OpenExecution, unread: NodeName[]): number {
+    const endMs = Math.max(this.#nodes.of(node).renewedAtMs ?? leasedAtMs, leasedAtMs) + giveUpTimeoutMs;
+    if (endMs > this.#awakeMs) return endMs;
+    const read = this.#reads.get(node);
+    if (read === undefined) {
+      this.#reads.set(node, { atMs: this.#awakeMs, isDone: false });
+      unread.push(node);
+      return this.#awakeMs + limits.unreadInputMs;
+    }
+    if (!read.isDone) return read.atMs + limits.unreadInputMs;
+    // If the lease has ended after the request, another one follows in the next turn.
+    return endMs <= read.atMs ? endMs : this.#awakeMs + 1;
   }
 
   /**

@@ -46,6 +46,8 @@ export type Effect =
       readonly handoverMs?: number;
       readonly isEndless?: boolean;
     }
+  /** `inputRead` must be called for each of these nodes when all messages that it has delivered have been handled. */
+  | { readonly type: 'readInput'; readonly nodes: readonly NodeName[]; readonly atMs: number }
   /** The node's lease has expired. The node must not begin any of these executions that it hasn't started yet. */
   | { readonly type: 'giveUp'; readonly node: NodeName; readonly ids: readonly ExecutionId[] }
   /** The node must no longer watch these runs outside of the nodes, because another node does. */

@@ -85,6 +85,8 @@ export class Hub {
   /** Tunnels that may have output. */
   readonly #touched = new Map<number, Tunnel>();
   readonly #forwarded = new Map<NodeName, RelayedMessage[]>();
+  /** The servers for which a session that has ended had messages. They drop those that arrive after the end. */
+  readonly #awaitingLast = new Set<NodeName>();
   #members: ReadonlyMap<NodeName, Member> | null = null;
   #lacksEncryption = false;
   #leaderlessSinceMs: MonoMs | null = null;
@@ -151,6 +153,9 @@ export class Hub {
     this.#ends.set(held.name, { session: held.session, how });
     this.#unsettled.add(held.name);
     for (const { done } of held.probes) done(false);
+    if (held.lastServer === null) return;
+    this.#awaitingLast.add(held.lastServer);
+    if (!this.#forwarded.has(held.lastServer)) this.#forwarded.set(held.lastServer, []);
   }
 
   /** Passes on messages of a server to the agents. */
@@ -233,10 +238,8 @@ export class Hub {
     const opens = this.#mustJudge ? this.#judgeAll(now, out) : [];
     // Callers that can be accepted are judged again when that can be proposed.
     this.#mustJudge = opens.length > 0 && this.#proposed === null;
+    this.#forward(out);
     if (mayPropose) this.#propose(now, opens, out);
-    for (const [server, all] of this.#forwarded)
-      for (const items of splitRelayed(all)) out.push({ type: 'forward', server, items });
-    this.#forwarded.clear();
     for (const [socket, tunnel] of this.#touched) this.#flush(now, socket, tunnel, out);
     this.#touched.clear();
   }
@@ -262,6 +265,16 @@ export class Hub {
       this.#unacceptedBytes.size === this.#strangers.size + this.#callers.size,
       'the bytes of each connection must be counted until it is accepted',
     );
+  }
+
+  #forward(out: HubEffect[]): void {
+    for (const [server, all] of this.#forwarded) {
+      const isUrgent = this.#awaitingLast.has(server);
+      const parts = all.length === 0 ? [all] : splitRelayed(all);
+      for (const items of parts) out.push({ type: 'forward', server, items, isUrgent });
+    }
+    this.#forwarded.clear();
+    this.#awaitingLast.clear();
   }
 
   #tunnelOf(socket: number): Tunnel | undefined {
@@ -298,6 +311,7 @@ export class Hub {
       if (this.#members?.get(event.server)?.tags.server !== 'true') return;
       const items = this.#forwarded.get(event.server) ?? [];
       this.#forwarded.set(event.server, items);
+      held.lastServer = event.server;
       items.push({ agent: held.name, session: held.session, message: event.message });
     } else if (event.type === 'answered') {
       const answered = held.probes.filter(({ number }) => number <= event.number);
@@ -410,7 +424,17 @@ export class Hub {
     if (before !== undefined) this.#close(now, before.socket, out);
     this.#callers.delete(socket);
     this.#unacceptedBytes.delete(socket);
-    const held: Held = { socket, address, tunnel, name, session: session.id, report, probes: [], underWay: [] };
+    const held: Held = {
+      socket,
+      address,
+      tunnel,
+      name,
+      session: session.id,
+      report,
+      probes: [],
+      underWay: [],
+      lastServer: null,
+    };
     this.#held.set(socket, held);
     this.#heldByName.set(name, held);
     tunnel.spreadMs = returnSpreadMs(this.#registered.size);

@@ -26,7 +26,13 @@ export type HubEffect =
   | { readonly type: 'write'; readonly socket: number; readonly bytes: Uint8Array }
   /** Closes the connection after sending what was written. */
   | { readonly type: 'close'; readonly socket: number }
-  | { readonly type: 'forward'; readonly server: NodeName; readonly items: readonly RelayedMessage[] }
+  /** `isUrgent`: earlier messages must be sent now too, even if there are no `items`. */
+  | {
+      readonly type: 'forward';
+      readonly server: NodeName;
+      readonly items: readonly RelayedMessage[];
+      readonly isUrgent: boolean;
+    }
   /** `proposalEnded` must be called afterwards, whatever the outcome. */
   | { readonly type: 'propose'; readonly changes: readonly SessionChange[] }
   /** `caughtUp` must be called when the state contains all changes that were committed before. */
@@ -66,6 +72,8 @@ export interface Caller {
 export interface Held extends Pick<Caller, 'socket' | 'address' | 'tunnel' | 'session'> {
   readonly name: NodeName;
   report: AgentReport;
+  /** The server to which the agent has sent its latest message. */
+  lastServer: NodeName | null;
   /** The servers that wait until the agent has responded to the request with this number. */
   probes: { readonly number: number; readonly done: (isAlive: boolean) => void }[];
   /** The long messages that the agent has when it responds to the request with this number. */

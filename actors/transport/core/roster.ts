@@ -72,6 +72,11 @@ export class Roster {
     return session?.end === null ? session : undefined;
   }
 
+  /** Whether the agent is connected to a server that this one can reach. */
+  isLinked(name: NodeName): boolean {
+    return (this.#entries.get(name)?.linked ?? null) !== null;
+  }
+
   linked(): readonly NodeName[] {
     return [...this.#entries].flatMap(([name, { linked }]) => (linked === null ? [] : name));
   }

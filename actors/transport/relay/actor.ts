@@ -11,11 +11,12 @@ import {
   localRef,
   type Ref,
   type RemoteGateway,
+  type ReplyToken,
 } from '../../../src/runtime/types.ts';
 import { StateReader } from '../../../src/state/machine/state-reader.ts';
 import type { OutboundAgent } from '../../../src/state/nodes/records.ts';
 import type { StorePort } from '../../../src/store/port.ts';
-import type { HubCommand } from '../../hub/protocol.ts';
+import type { HubCommand, ProbeReply } from '../../hub/protocol.ts';
 import type { MembershipCommand } from '../../membership/protocol.ts';
 import type { StateCommand, StateEvent } from '../../state/protocol.ts';
 import { Entrusted, hasValidNames } from '../core/own-work.ts';
@@ -83,13 +84,16 @@ class RelayActor implements Actor<RelayCommand> {
     this.#mayNamesDiffer = true;
   }
 
-  receive(message: RelayCommand): void {
+  receive(message: RelayCommand, reply: ReplyToken | null): void {
     switch (message.type) {
       case 'carry':
         this.#carry(message);
         return;
       case 'fromAgents':
         for (const item of message.items) this.#deliver(item);
+        return;
+      case 'readAgent':
+        if (reply !== null) this.#read(message.agent, message.withinMs, reply);
         return;
       case 'watchLinks':
         this.#watchers.set(message.watcher.actor, message.watcher);
@@ -117,7 +121,7 @@ class RelayActor implements Actor<RelayCommand> {
   endOfBatch(): void {
     const server = this.#server;
     for (const [holder, items] of this.#outgoing) {
-      const hub: Ref<HubCommand> = { actor: 'hub', node: holder === server ? null : holder };
+      const hub = this.#hubOf(holder);
       for (const part of splitRelayed(items)) this.#context.send(hub, { type: 'toAgents', server, items: part });
     }
     this.#outgoing.clear();
@@ -126,6 +130,23 @@ class RelayActor implements Actor<RelayCommand> {
 
   /** `endOfBatch` follows each timer. */
   timer(): void {}
+
+  #hubOf(holder: NodeName): Ref<HubCommand> {
+    return { actor: 'hub', node: holder === this.#server ? null : holder };
+  }
+
+  /** A hub responds to a probe when it has read the agent's response, or the end of its connection. */
+  #read(agent: NodeName, withinMs: number, reply: ReplyToken): void {
+    const session = this.#roster.isLinked(agent) ? this.#roster.sessionOf(agent) : undefined;
+    if (session === undefined) {
+      this.#context.reply(reply, null);
+      return;
+    }
+    const probe = { type: 'probeAgent', agent, session: session.id, isOrdered: true } as const;
+    this.#context.ask<HubCommand, ProbeReply>(this.#hubOf(session.server), probe, withinMs, (outcome) => {
+      if (outcome.ok || outcome.reason !== 'timeout') this.#context.reply(reply, null);
+    });
+  }
 
   #follow(event: StateEvent): void {
     this.#state.refresh();

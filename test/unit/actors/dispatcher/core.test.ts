@@ -192,10 +192,53 @@ describe('the dispatcher', () => {
     core.begin(at(0), term(5), initialState({ open: [one] }), out);
     core.reported(at(0), report({ running: [one.id] }), out);
     for (let ms = 0; ms <= giveUpTimeoutMs; ms += nodeLimits.leaseRenewMs) core.tick(at(ms), out);
+    core.inputRead(N0, giveUpTimeoutMs);
+    core.tick(at(giveUpTimeoutMs), out);
     expect(effects('giveUp')).toEqual([{ type: 'giveUp', node: N0, ids: [one.id] }]);
     core.finished(at(giveUpTimeoutMs), finished(one.id), out);
     core.tick(at(giveUpTimeoutMs + 5), out);
     expect(effects('propose')).toMatchObject([{ command: { items: [{ outcome: 'lost' }] } }]);
+  });
+
+  describe('when a lease has ended, but the input of its node has not been read', () => {
+    const one = start(1n);
+    const tickUntil = (fromMs: number, untilMs: number): void => {
+      for (let ms = fromMs; ms <= untilMs; ms += 1_000) core.tick(at(ms), out);
+    };
+    const lateMs = giveUpTimeoutMs + 10_000;
+
+    beforeEach(() => {
+      core.begin(at(0), term(5), initialState({ open: [one] }), out);
+      core.reported(at(0), report({ running: [one.id] }), out);
+      tickUntil(0, lateMs);
+    });
+
+    it('asks for it once', () => {
+      expect(effects('readInput')).toEqual([{ type: 'readInput', nodes: [N0], atMs: giveUpTimeoutMs }]);
+    });
+
+    it('accepts a renewal that was waiting', () => {
+      const renewal = { node: N0, epoch: one.epoch, sentAtMs: monoMs(0), isStopping: false };
+      core.renewed(at(lateMs), renewal, out);
+      core.inputRead(N0, giveUpTimeoutMs);
+      tickUntil(lateMs, lateMs + giveUpTimeoutMs);
+      expect(effects('giveUp')).toEqual([]);
+    });
+
+    it('records a result that was waiting', () => {
+      core.finished(at(lateMs), finished(one.id), out);
+      core.inputRead(N0, giveUpTimeoutMs);
+      tickUntil(lateMs, lateMs + 1_000);
+      expect(effects('propose')).toMatchObject([{ command: { items: [{ outcome: 'success' }] } }]);
+    });
+
+    it('records the loss after a limited wait, in which a suspension hardly counts', () => {
+      const resumedMs = lateMs + 600_000;
+      tickUntil(resumedMs, resumedMs + 10_000);
+      expect(effects('giveUp')).toEqual([]);
+      tickUntil(resumedMs + 10_000, resumedMs + openExecutionsLimits.unreadInputMs);
+      expect(effects('giveUp')).toHaveLength(1);
+    });
   });
 
   it('assigns work to a node again if the second of two overlapping assignments is rejected', () => {

@@ -270,3 +270,20 @@ describe('a link between nodes', () => {
     expect(ids.length).toBeGreaterThan(backlogBytes / (1 << 20));
   });
 });
+
+it('responds to `readSockets` behind the messages that are waiting in its sockets', async () => {
+  const [a, b] = [start('a'), start('b')];
+  await linkNodes(a, b);
+  watchOutput('b', 'first', a);
+  await b.until(() => idsAt(b).length === 1);
+  watchOutput('b', 'second', a);
+  // Both nodes share this thread, so the message is written to the socket in the round in which the request arrives.
+  const received = await new Promise<readonly string[]>((resolve) =>
+    b.act('executor', (context) =>
+      context.ask<TransportCommand, null>(localRef('transport'), { type: 'readSockets' }, 60_000, () =>
+        resolve(idsAt(b)),
+      ),
+    ),
+  );
+  expect(received).toEqual(['first', 'second']);
+});
