@@ -10,6 +10,7 @@ import { machineLines, suiteTable } from './frame/table.ts';
 import { midnightCases } from './midnight/cases.ts';
 import { markdownResults } from './report/markdown.ts';
 import { htmlPage, type Report } from './report/page.ts';
+import { fleetCases, fleetName, fleetSuite } from './suites/fleet.ts';
 import { suites } from './suites/index.ts';
 import { midnightName, midnightSuite } from './suites/midnight.ts';
 import { closedLoop } from './support/closed-loop.ts';
@@ -24,9 +25,9 @@ async function main(): Promise<number> {
   // Each child process has a listener that ends it when this process exits.
   process.setMaxListeners(0);
   const options = readOptions(process.argv.slice(2), {
-    alone: [...namesOf(suites), midnightName],
+    alone: [...namesOf(suites), midnightName, fleetName],
     beside: namesOf(besideSuites(lineupWith([]))),
-    midnightCases: midnightCases.map(({ name }) => name),
+    cases: { [midnightName]: midnightCases.map(({ name }) => name), [fleetName]: fleetCases },
   });
   if (options.help) {
     print(usage);
@@ -71,8 +72,8 @@ async function runSuites(options: BenchOptions): Promise<readonly SuiteResult[]>
   return results;
 }
 
-function offeredSuites({ beside, quick, midnight }: BenchOptions): readonly Suite[] {
-  if (beside.length === 0) return [...suites, midnightSuite(midnight)];
+function offeredSuites({ beside, quick, comparison }: BenchOptions): readonly Suite[] {
+  if (beside.length === 0) return [...suites, midnightSuite(comparison), fleetSuite(comparison)];
   return (quick ? quickSuites : besideSuites)(lineupWith(beside));
 }
 

@@ -14,14 +14,16 @@ export interface OtherServer {
 const systemKeys = ['carillon', 'previous', 'dkron'] as const;
 export type SystemKey = (typeof systemKeys)[number];
 
-/** What the suite `midnight` measures. */
-export interface MidnightOptions {
+/** What the suites `midnight` and `fleet` measure. */
+export interface ComparisonOptions {
   /** Empty for all cases. */
   readonly cases: readonly string[];
   /** Empty for all systems. */
   readonly systems: readonly SystemKey[];
   /** Null for the default of each case. */
   readonly jobs: number | null;
+  /** The size of the fleet. Null for the default. */
+  readonly hosts: number | null;
   /** Folder of the built previous release. Null if it has to be built. */
   readonly previous: string | null;
   /** Path of Dkron's program. Null to search `PATH`. */
@@ -47,7 +49,7 @@ export interface BenchOptions {
   readonly quick: boolean;
   /** How long `memory` keeps the node busy, in seconds. Null for the default. */
   readonly sustainedSeconds: number | null;
-  readonly midnight: MidnightOptions;
+  readonly comparison: ComparisonOptions;
 }
 
 export const usage = `npm run bench -- [options]
@@ -65,13 +67,14 @@ export const usage = `npm run bench -- [options]
   --sustain SECONDS  how long the suite 'memory' runs jobs while it measures (default: 60; its targets require 1200)
   --help             print this help
 
-With --only midnight:
+With --only midnight or --only fleet:
   --case NAME        only run this case; can be repeated
   --system NAME      only measure this system: ${systemKeys.join(', ')}; can be repeated
   --jobs NUMBER      number of jobs (default: depends on the case; Dkron gets at most 5000)
+  --hosts NUMBER     size of the fleet (default: 1000); its cases also use a tenth of this, and twice as many
   --previous FOLDER  a built clone of the previous release (default: it is built from the history of this clone)
   --dkron PROGRAM    Dkron's program (default: dkron in PATH, if there is one)
-  --profile FOLDER   write a V8 CPU profile of each thread during the burst to this folder`;
+  --profile FOLDER   write a V8 CPU profile of each thread during the measurement to this folder`;
 
 export class UsageError extends Error {
   override readonly name = 'UsageError';
@@ -81,7 +84,8 @@ export class UsageError extends Error {
 export interface SuiteNames {
   readonly alone: readonly string[];
   readonly beside: readonly string[];
-  readonly midnightCases: readonly string[];
+  /** The cases of the suites that accept --case. */
+  readonly cases: Readonly<Record<string, readonly string[]>>;
 }
 
 /** Throws `UsageError` with a message for the user. */
@@ -113,16 +117,25 @@ export function readOptions(args: readonly string[], names: SuiteNames): BenchOp
     sustainedSeconds,
     beside: otherServers(beside, values['beside-name']),
     quick,
-    midnight: midnightOptions(values, names.midnightCases),
+    comparison: comparisonOptions(values, names.cases),
   };
 }
 
-function midnightOptions(values: ReturnType<typeof parse>, caseNames: readonly string[]): MidnightOptions {
-  const { jobs, previous, dkron, profile } = values;
+function comparisonOptions(values: ReturnType<typeof parse>, cases: SuiteNames['cases']): ComparisonOptions {
+  const { jobs, hosts, previous, dkron, profile } = values;
+  const caseNames = values.only.flatMap((suite) => cases[suite] ?? []);
   const given = [...values.case, ...values.system, jobs, previous, dkron, profile];
-  if (!values.only.includes('midnight') && given.some((value) => value !== undefined)) {
-    throw new UsageError('--case, --system, --jobs, --previous, --dkron and --profile require --only midnight');
+  if (caseNames.length === 0 && given.some((value) => value !== undefined)) {
+    throw new UsageError(
+      '--case, --system, --jobs, --previous, --dkron and --profile require --only midnight or --only fleet',
+    );
   }
+  const isFleet = values.only.includes('fleet');
+  if (hosts !== undefined && !isFleet) throw new UsageError('--hosts requires --only fleet');
+  if (hosts !== undefined && !(/^\d+$/.test(hosts) && Number(hosts) >= 10 && Number(hosts) <= 5_000)) {
+    throw new UsageError(`--hosts takes a whole number from 10 to 5000, not '${hosts}'`);
+  }
+  if (isFleet && values.system.includes('dkron')) throw new UsageError("the suite 'fleet' can't measure Dkron");
   if (jobs !== undefined && !/^[1-9]\d{0,5}$/.test(jobs)) {
     throw new UsageError(`--jobs takes a whole number from 1 to 999999, not '${jobs}'`);
   }
@@ -137,6 +150,7 @@ function midnightOptions(values: ReturnType<typeof parse>, caseNames: readonly s
     cases: values.case.map((name) => oneOf('case', caseNames, name)),
     systems: values.system.map((name) => oneOf('system', systemKeys, name)),
     jobs: jobs === undefined ? null : Number(jobs),
+    hosts: hosts === undefined ? null : Number(hosts),
     previous: absolute(previous),
     dkron: absolute(dkron),
     profiles: absolute(profile),
@@ -179,6 +193,7 @@ function parse(args: readonly string[]) {
         case: { type: 'string', multiple: true, default: [] },
         system: { type: 'string', multiple: true, default: [] },
         jobs: { type: 'string' },
+        hosts: { type: 'string' },
         previous: { type: 'string' },
         dkron: { type: 'string' },
         profile: { type: 'string' },

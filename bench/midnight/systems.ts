@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { readyPath } from '../beside/contenders.ts';
-import type { MidnightOptions, SystemKey } from '../frame/options.ts';
+import type { ComparisonOptions, SystemKey } from '../frame/options.ts';
 import type { Scope } from '../frame/scope.ts';
 import type { NodeProgram } from '../support/node-process.ts';
 import { buildPreviousRelease, previousRelease, repository } from '../support/previous-release.ts';
@@ -16,7 +16,7 @@ export interface System {
 }
 
 /** Returns the selected systems. Without a selection, Dkron is left out if it isn't installed. */
-export function systemsOf(scope: Scope, options: MidnightOptions): readonly System[] {
+export function systemsOf(scope: Scope, options: ComparisonOptions): readonly System[] {
   const isSelected = (key: SystemKey): boolean => options.systems.length === 0 || options.systems.includes(key);
   const systems: System[] = [];
   if (isSelected('carillon')) systems.push(build('carillon', 'Carillon', repository));

@@ -16,9 +16,11 @@ import { Counters, makeSharedMetrics } from '../../src/runtime/counters.ts';
 import { makeThreadPlatform } from '../../src/runtime/threads/platform.ts';
 import type { ActorDefinition } from '../../src/runtime/types.ts';
 import { makePinnedPair } from '../../src/security/certificates.ts';
-import type { Executor } from '../../src/state/jobs/executors.ts';
 import { outputLimits } from '../../src/state/outputs/limits.ts';
-import type { AgentEvent, AgentsOrder } from './protocol.ts';
+import { Prng } from '../support/prng.ts';
+import { BreakableNetwork } from './breakable-network.ts';
+import { pretendingExecutor } from './pretended-work.ts';
+import type { AgentEvent, AgentsOrder, NetworkOrder } from './protocol.ts';
 
 const THREAD = 'main';
 /** Events are sent together, so that reporting them takes little of the processor time. */
@@ -29,6 +31,7 @@ const CONCURRENT_STARTS = 16;
 const placement = new Map(['transport', 'membership', 'executor'].map((actor) => [actor, THREAD] as const));
 const metrics = new Counters(makeSharedMetrics());
 const events: AgentEvent[] = [];
+const network = new BreakableNetwork();
 
 function note(event: AgentEvent): void {
   if (events.push(event) === 1) setTimeout(() => process.send?.(events.splice(0)), REPORT_MS);
@@ -44,23 +47,6 @@ const unstoredJournal: JournalFile = {
   replace: (_, done) => void setImmediate(done, null),
   close: () => undefined,
 };
-
-/** Its executions succeed after the number of milliseconds that is given as the command. */
-const waitingExecutor = (agent: string): Executor => ({
-  start({ jobName: job, scheduledAtMs, config }, { ended }) {
-    note({ type: 'started', agent, atMs: Date.now(), job, scheduledAtMs });
-    const end = (error: string): void =>
-      ended({ success: error === '', error, output: new Uint8Array(), droppedBytes: 0 });
-    let timer = setTimeout(end, Number(config.command), '');
-    return {
-      stop() {
-        clearTimeout(timer);
-        timer = setTimeout(end, 0, 'stopped');
-      },
-    };
-  },
-  close: (done) => done(),
-});
 
 const observedExecutor = (agent: string): typeof executorActor => ({
   ...executorActor,
@@ -82,11 +68,11 @@ function uplinkPorts(name: string, cluster: string): UplinkPorts {
     registration,
     store: () => undefined,
     createKey: () => makePinnedPair(name),
-    dial: (url, listener) => new WebSocketLine(url, options, listener),
+    dial: (url, listener) => network.dial((passing) => new WebSocketLine(url, options, passing), listener),
   };
 }
 
-function startAgent(name: string, written: string, urls: readonly string[], connected: () => void): void {
+function startAgent(name: string, written: string, { urls, seed }: AgentsOrder, connected: () => void): void {
   const token = readToken(written);
   assert(token !== null, 'the token must be valid');
   const platform = makeThreadPlatform({
@@ -95,6 +81,8 @@ function startAgent(name: string, written: string, urls: readonly string[], conn
     checkAlways: false,
     pump: () => host.pump(),
     log({ message, fields }) {
+      if (message === 'the connection to the server was lost')
+        note({ type: 'disconnected', agent: name, atMs: Date.now() });
       if (!message.startsWith('connected to the server')) return;
       note({ type: 'connected', agent: name, atMs: Date.now(), url: String(fields?.url) });
       connected();
@@ -116,18 +104,19 @@ function startAgent(name: string, written: string, urls: readonly string[], conn
   const role = { server: false, expect: 0, commandLevel: 0, datacenter: 'dc1', region: 'global' };
   const member: MembershipConfig = { ...own, ...addresses, ...role, version, tags: {} };
   const limits = { outputLimitBytes: outputLimits.outputBytes, stopGraceMs: 1_000, drainMs: 0 };
-  const executors = new Map([['shell', waitingExecutor(name)]]);
+  const executors = new Map([['shell', pretendingExecutor(name, new Prng(seed).fork(name), note)]]);
   const work: ExecutorPorts = { journal: unstoredJournal, executors, bootId: name, guard: noGuard };
   start('transport', uplinkActor, { ...own, urls, secret: token.secret }, uplinkPorts(name, token.cluster));
   start('membership', membershipActor, member, {});
   start('executor', observedExecutor(name), { ...own, ...limits, isOutbound: true }, work);
 }
 
-process.once('message', ({ agents, urls }: AgentsOrder) => {
-  const waiting = agents.values();
+process.once('message', (order: AgentsOrder) => {
+  process.on('message', (state: NetworkOrder) => network.setBroken(state === 'broken'));
+  const waiting = order.agents.values();
   for (let lane = 0; lane < CONCURRENT_STARTS; lane += 1) {
     void (async () => {
-      for (const { name, token } of waiting) await new Promise<void>((done) => startAgent(name, token, urls, done));
+      for (const { name, token } of waiting) await new Promise<void>((done) => startAgent(name, token, order, done));
     })();
   }
 });

@@ -1,7 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { Scope } from '../frame/scope.ts';
-import type { AgentEvent, AgentsOrder } from './protocol.ts';
+import type { AgentEvent, AgentsOrder, NetworkOrder } from './protocol.ts';
 
 const program = fileURLToPath(new URL('./agents-process.js', import.meta.url));
 const processes = 4;
@@ -13,28 +13,44 @@ export class Agents {
   readonly names: readonly string[];
   /** The latest connection of each agent. */
   readonly connections = new Map<string, EventOf<'connected'>>();
+  /** The agents that have lost their connection, and have no new one yet. */
+  readonly disconnected = new Set<string>();
+  /** The number of connections so far. */
+  connectionCount = 0;
+  readonly beganAtMs = Date.now();
   readonly attachments: EventOf<'attached'>[] = [];
   /** Number of agents that are left after `killLastTenth`. */
   readonly stayingCount: number;
   readonly #lastTenth: ChildProcess;
   readonly #starts = new Map<string, EventOf<'started'>[]>();
+  readonly #ends = new Map<string, EventOf<'ended'>[]>();
+  readonly #children: ChildProcess[] = [];
 
-  constructor(scope: Scope, { agents, urls }: AgentsOrder) {
+  constructor(scope: Scope, { agents, urls, seed }: AgentsOrder) {
     this.names = agents.map(({ name }) => name);
     const stayingCount = agents.length - Math.floor(agents.length / 10);
     const start = (own: AgentsOrder['agents']): ChildProcess => {
       const child = fork(program, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
       scope.ownProcess(child);
+      this.#children.push(child);
       child.on('message', (events: readonly AgentEvent[]) => {
         for (const event of events) this.#note(event);
       });
-      child.send({ agents: own, urls } satisfies AgentsOrder);
+      child.send({ agents: own, urls, seed } satisfies AgentsOrder);
       return child;
     };
     for (let number = 0; number < processes; number += 1)
       start(agents.slice(0, stayingCount).filter((_, at) => at % processes === number));
     this.#lastTenth = start(agents.slice(stayingCount));
     this.stayingCount = stayingCount;
+  }
+
+  get pids(): readonly number[] {
+    return this.#children.flatMap(({ pid }) => pid ?? []);
+  }
+
+  setNetwork(order: NetworkOrder): void {
+    for (const child of this.#children) child.send(order);
   }
 
   killLastTenth(): void {
@@ -45,9 +61,22 @@ export class Agents {
     return this.#starts.get(job) ?? [];
   }
 
-  #note(event: AgentEvent): void {
-    if (event.type === 'connected') this.connections.set(event.agent, event);
-    else if (event.type === 'attached') this.attachments.push(event);
-    else if (this.#starts.get(event.job)?.push(event) === undefined) this.#starts.set(event.job, [event]);
+  endsOf(job: string): readonly EventOf<'ended'>[] {
+    return this.#ends.get(job) ?? [];
   }
+
+  #note(event: AgentEvent): void {
+    if (event.type === 'connected') {
+      this.connections.set(event.agent, event);
+      this.disconnected.delete(event.agent);
+      this.connectionCount += 1;
+    } else if (event.type === 'disconnected') this.disconnected.add(event.agent);
+    else if (event.type === 'attached') this.attachments.push(event);
+    else if (event.type === 'started') addToJob(this.#starts, event);
+    else addToJob(this.#ends, event);
+  }
+}
+
+function addToJob<Event extends { readonly job: string }>(lists: Map<string, Event[]>, event: Event): void {
+  if (lists.get(event.job)?.push(event) === undefined) lists.set(event.job, [event]);
 }

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { MidnightOptions } from '../frame/options.ts';
+import type { ComparisonOptions } from '../frame/options.ts';
 import type { Reading } from '../frame/reading.ts';
 import type { Scope } from '../frame/scope.ts';
 import type { Experiment, Suite } from '../frame/suite.ts';
@@ -13,7 +13,7 @@ const smokeJobs = 40;
 
 export const midnightName = 'midnight';
 
-export const midnightSuite = (options: MidnightOptions): Suite => ({
+export const midnightSuite = (options: ComparisonOptions): Suite => ({
   name: midnightName,
   about: 'daily jobs that are due at the same instant and call one application, beside the previous release and Dkron',
   isOptional: true,

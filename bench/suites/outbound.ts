@@ -6,13 +6,13 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { request } from 'undici';
 import type { Effort } from '../frame/effort.ts';
 import { atMost, type Reading, type ReadingUnit } from '../frame/reading.ts';
 import type { Scope } from '../frame/scope.ts';
 import type { Experiment, Suite } from '../frame/suite.ts';
 import { Agents } from '../outbound/agents.ts';
 import { Cluster, until } from '../support/cluster.ts';
+import { call } from '../support/http.ts';
 import { carillon, choosePorts, NodeProcess } from '../support/node-process.ts';
 import { anonymousMegabytes, processorSeconds } from '../support/processes.ts';
 
@@ -35,7 +35,7 @@ export const outboundSuite: Suite = {
     let connected: Promise<Agents> | undefined;
     const withAgents = (name: string, measure: (agents: Agents) => Promise<readonly Reading[]>): Experiment =>
       experiment(`${count} agents: ${name}`, async () => {
-        connected ??= connect(scope, cluster, count);
+        connected ??= connect(scope, cluster, count, effort.seed);
         return measure(await connected);
       });
     return [
@@ -61,19 +61,17 @@ const reading = (what: string, unit: ReadingUnit, ours: number, bound: number | 
   target: bound === null ? null : atMost(bound, ''),
 });
 
-/** Sends `body` with POST. Without one, the method is GET. */
-async function call<Answer>({ url }: NodeProcess, path: string, body?: object): Promise<Answer> {
-  const response = await request(url + path, body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) });
-  const text = await response.body.text();
-  if (response.statusCode >= 300) throw new Error(`${path}: ${response.statusCode} ${text}`);
-  return JSON.parse(text);
-}
-
 const createToken = async (server: NodeProcess, hosts: object): Promise<string> =>
   (await call<{ token: string }>(server, '/v1/registration-tokens', hosts)).token;
 
 const createJob = (server: NodeProcess, name: string, tags: object, runMs: number, schedule = '@manually') =>
-  call(server, '/v1/jobs', { name, schedule, tags, executor: 'shell', executor_config: { command: String(runMs) } });
+  call(server, '/v1/jobs', {
+    name,
+    schedule,
+    tags,
+    executor: 'shell',
+    executor_config: { command: JSON.stringify({ runMs }) },
+  });
 
 const countsOf = (server: NodeProcess, job: string) =>
   call<{ success_count: number; error_count: number }>(server, `/v1/jobs/${job}`);
@@ -109,7 +107,7 @@ async function startRealAgents(scope: Scope, cluster: Cluster, key: string): Pro
 }
 
 /** All agents have the tag `fleet`, and a tenth of them also `busy`. */
-async function connect(scope: Scope, cluster: Cluster, count: number): Promise<Agents> {
+async function connect(scope: Scope, cluster: Cluster, count: number, seed: number): Promise<Agents> {
   const leader = await cluster.leader();
   const idleToken = await createToken(leader, { prefix: 'idle-', count, tags: { fleet: 'yes' } });
   const busyToken = await createToken(leader, { prefix: 'busy-', count, tags: { fleet: 'yes', busy: 'yes' } });
@@ -118,6 +116,7 @@ async function connect(scope: Scope, cluster: Cluster, count: number): Promise<A
       at < count / 10 ? { name: `busy-${at}`, token: busyToken } : { name: `idle-${at}`, token: idleToken },
     ),
     urls: cluster.servers.map(({ url }) => `${url}/`),
+    seed,
   });
   await until('all agents are connected', async () => agents.connections.size === count);
   await until(
@@ -197,7 +196,7 @@ async function someAway(cluster: Cluster, agents: Agents, effort: Effort): Promi
     const dueMs = Math.ceil(Date.now() / secondMs + 3) * secondMs;
     const job = { name, schedule: `@at ${new Date(dueMs).toISOString()}`, tags: { fleet: 'yes' }, executor: 'shell' };
     const settings = { catchup: { policy: 'once', window: '10s' }, notify: { on: ['failure', 'missed'], to: [to] } };
-    await call(leader, '/v1/jobs', { ...job, ...settings, executor_config: { command: '0' } });
+    await call(leader, '/v1/jobs', { ...job, ...settings, executor_config: { command: JSON.stringify({ runMs: 0 }) } });
     await until('all have succeeded', async () => (await countsOf(leader, name)).success_count === starts);
     return Math.max(...agents.startsOf(name).map(({ atMs }) => atMs)) - dueMs;
   };

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { Pool } from 'undici';
+import { Pool, request } from 'undici';
 import type { Scope } from '../frame/scope.ts';
 
 export interface Answer {
@@ -22,6 +22,14 @@ export function openPool(scope: Scope, url: string, connections: number): Pool {
   const pool = new Pool(url, { connections, pipelining: 1 });
   scope.defer(() => pool.destroy());
   return pool;
+}
+
+/** Sends `body` with POST. Without one, the method is GET. */
+export async function call<Body>({ url }: { readonly url: string }, path: string, body?: object): Promise<Body> {
+  const response = await request(url + path, body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) });
+  const text = await response.body.text();
+  if (response.statusCode >= 300) throw new Error(`${path}: ${response.statusCode} ${text}`);
+  return JSON.parse(text);
 }
 
 const busyStatus = 503;

@@ -24,6 +24,10 @@ export function processorSeconds(roots: readonly number[]): number {
   );
 }
 
+/** Like `processorSeconds`, without the descendants that still run. It is much cheaper. */
+export const ownProcessorSeconds = (pid: number): number =>
+  timesOf(readFileSync(`/proc/${pid}/stat`, 'utf8')).ticks / ticksPerSecond;
+
 /** Returns the number of threads of these processes and all of their descendants. Linux only. */
 export function threadCount(roots: readonly number[]): number {
   const processes = readProcesses();

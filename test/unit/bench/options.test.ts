@@ -2,7 +2,7 @@ import { tmpdir } from 'node:os';
 import { describe, expect, it } from 'vitest';
 import { readOptions, UsageError } from '../../../bench/frame/options.ts';
 
-const names = { alone: ['bells', 'clappers'], beside: ['gongs'], midnightCases: ['instant'] };
+const names = { alone: ['bells', 'clappers'], beside: ['gongs'], cases: { bells: ['instant'] } };
 
 describe('the options of the benchmark', () => {
   it('by default, the benchmark runs all suites, and prints a table instead of JSON', () => {
@@ -59,6 +59,8 @@ describe('the options of the benchmark', () => {
     [['--sustain', '0'], /--sustain takes whole seconds, not '0'/],
     [['--directory', '/nowhere/at/all'], /no directory/],
     [['--html', '/nowhere/at/all.html'], /--html: .*nowhere.at is no directory/],
+    [['--case', 'instant'], /require --only midnight or --only fleet/],
+    [['--only', 'bells', '--hosts', '50'], /--hosts requires --only fleet/],
     [['--fast'], /--fast/],
     [['bells'], /bells/],
   ])('are rejected: %j', (args, sentence) => {

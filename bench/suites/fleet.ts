@@ -1,0 +1,129 @@
+import { childCost, plainCost, rolloutCost, warmUp } from '../fleet/cost.ts';
+import { Fleet } from '../fleet/fleet.ts';
+import { type Recovery, troubles } from '../fleet/trouble.ts';
+import type { Effort } from '../frame/effort.ts';
+import type { ComparisonOptions } from '../frame/options.ts';
+import { atMost, type Reading, type ReadingUnit } from '../frame/reading.ts';
+import type { Scope } from '../frame/scope.ts';
+import type { Experiment, Suite } from '../frame/suite.ts';
+import { type System, systemsOf } from '../midnight/systems.ts';
+
+export const fleetName = 'fleet';
+export const fleetCases = ['cost', ...troubles.map(({ name }) => name)];
+
+interface Setting {
+  readonly scope: Scope;
+  readonly effort: Effort;
+  readonly profiles: string | null;
+  readonly hosts: number;
+  /** The first one is judged, and the second one is its baseline. */
+  readonly systems: readonly System[];
+}
+
+interface Figure<Measured> {
+  readonly what: string;
+  readonly unit: ReadingUnit;
+  value(measured: Measured): number;
+  /** The highest value that meets the target. A function gets the value of the previous release. */
+  readonly bound?: number | ((previous: number) => number);
+}
+
+export const fleetSuite = (options: ComparisonOptions): Suite => ({
+  name: fleetName,
+  about:
+    'jobs on all of many outbound agents, whose attempts take time, print, fail and hang, beside the previous release',
+  isOptional: true,
+  async open(scope, effort) {
+    const systems = systemsOf(scope, {
+      ...options,
+      systems: options.systems.length === 0 ? ['carillon', 'previous'] : options.systems,
+    });
+    const hosts = options.hosts ?? effort.amount(1_000, 20);
+    const setting = { scope, effort, profiles: options.profiles, hosts, systems };
+    const experiments = [costExperiment(setting), ...troubles.map((trouble) => troubleExperiment(setting, trouble))];
+    const isSelected = (name: string): boolean => options.cases.some((one) => name.startsWith(`${one} `));
+    return experiments.filter(({ name }) => options.cases.length === 0 || isSelected(name));
+  },
+});
+
+function experiment<Measured>(
+  name: string,
+  systems: readonly System[],
+  figures: readonly Figure<Measured>[],
+  measure: (system: System) => Promise<Measured>,
+): Experiment {
+  const run: Experiment['run'] = async () => {
+    const results: Measured[] = [];
+    for (const system of systems) results.push(await measure(system));
+    const readings = figures.map(({ what, unit, value, bound }): Reading => {
+      const [ours = Number.NaN, previous] = results.map(value);
+      const limit = typeof bound !== 'function' ? bound : previous && bound(previous);
+      const baseline = previous === undefined ? null : { contender: systems[1]?.name ?? '', value: previous };
+      return { what, unit, ours, baseline, target: limit === undefined ? null : atMost(limit, '') };
+    });
+    return { readings, curves: [] };
+  };
+  return { type: 'experiment', name, run };
+}
+
+function costExperiment({ scope, effort, profiles, hosts, systems }: Setting): Experiment {
+  const fewHosts = Math.ceil(hosts / 10);
+  const attempts = effort.amount(2 * hosts, 1);
+  const measure = async (system: System) => {
+    const shape = { system, servers: 1, seed: effort.seed, profiles };
+    const few = await Fleet.with(scope, { ...shape, hosts: fewHosts }, async (fleet) => {
+      await warmUp(fleet, attempts);
+      return plainCost(fleet, attempts);
+    });
+    return Fleet.with(scope, { ...shape, hosts }, async (fleet) => {
+      await warmUp(fleet, attempts);
+      const plain = await plainCost(fleet, attempts);
+      return { few, plain, rollout: await rolloutCost(fleet, hosts), child: await childCost(fleet, hosts) };
+    });
+  };
+  const figures: readonly Figure<Awaited<ReturnType<typeof measure>>>[] = [
+    { what: `plain job on ${fewHosts} hosts`, unit: 'ms', value: ({ few }) => few.attemptMs },
+    { what: 'plain job', unit: 'ms', value: ({ plain }) => plain.attemptMs, bound: (previous) => 1.1 * previous },
+    { what: 'rollout', unit: 'ms', value: ({ rollout }) => rollout.attemptMs },
+    { what: 'child', unit: 'ms', value: ({ child }) => child.attemptMs },
+    {
+      what: `plain job, ${hosts} ÷ ${fewHosts} hosts`,
+      unit: 'times',
+      value: ({ plain, few }) => plain.attemptMs / few.attemptMs,
+      bound: 1.3,
+    },
+    ...(['rollout', 'child'] as const).map((kind) => ({
+      what: `${kind} ÷ plain job`,
+      unit: 'times' as const,
+      value: (costs: Awaited<ReturnType<typeof measure>>) => costs[kind].attemptMs / costs.plain.attemptMs,
+      bound: 2,
+    })),
+    {
+      what: 'attempts without a result',
+      unit: 'count',
+      value: (costs) => Object.values(costs).reduce((sum, { missing }) => sum + missing, 0),
+      bound: 0,
+    },
+  ];
+  return experiment(`cost (${hosts} hosts, the server's processor time for an attempt)`, systems, figures, measure);
+}
+
+const recoveryFigures: readonly Figure<Recovery>[] = [
+  { what: 'hosts without their true result', unit: 'count', value: ({ wrongResults }) => wrongResults, bound: 0 },
+  { what: 'agents that have not returned', unit: 'count', value: ({ absentAgents }) => absentAgents, bound: 0 },
+  { what: 'started twice', unit: 'count', value: ({ doubledStarts }) => doubledStarts, bound: 0 },
+  { what: 'recorded as lost at first', unit: 'count', value: ({ lostAtFirst }) => lostAtFirst },
+  { what: 'new connections', unit: 'count', value: ({ reconnections }) => reconnections },
+  { what: 'from the last end until all is recorded', unit: 'ms', value: ({ recoveryMs }) => recoveryMs },
+];
+
+function troubleExperiment(
+  { scope, effort, profiles, hosts, systems }: Setting,
+  { name, about, cause }: (typeof troubles)[number],
+): Experiment {
+  return experiment(`${name} (one run on ${hosts} hosts, ${about})`, systems, recoveryFigures, (system) =>
+    Fleet.with(scope, { system, servers: 1, hosts, seed: effort.seed, profiles }, (fleet) =>
+      cause(fleet, effort.amount(60_000, 3_000)),
+    ),
+  );
+}
