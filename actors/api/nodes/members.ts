@@ -26,6 +26,7 @@ import type { Services } from '../server/services.ts';
 import type { ClusterMember } from './cluster-view.ts';
 import { cordonJson, cordonSchema } from './cordon-json.ts';
 import { findOutboundAgent } from './outbound-agents.ts';
+import { findLapsedHost } from './short-lived-hosts.ts';
 
 /** The numbers that Serf uses for the status of a member. */
 export const statusNumbers: Readonly<Record<MemberStatus, number>> = {
@@ -181,7 +182,7 @@ const removeMember = route('DELETE /v1/members/:node', {
   errors: ['node_not_found', 'node_running', 'server_needed', ...askCodes, ...writeCodes],
   handle({ path: { node: name } }, services: Requesting & Pick<Services, 'state' | 'nowMs'>) {
     const { requests, writes, state, nowMs } = services;
-    const agent = findOutboundAgent(services, name);
+    const agent = findOutboundAgent(services, name) ?? findLapsedHost(services, name);
     if (agent !== undefined) {
       return propose(writes, { type: 'removeAgent', name: agent.name, nowMs: nowMs() }, () => {
         const token = state.get('registrationTokens', agent.token);

@@ -1,6 +1,8 @@
+import { isNodeName } from '../../../src/common/servers.ts';
 import type { NodeName, WallMs } from '../../../src/common/units.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import type { ClusterMember } from './cluster-view.ts';
+import type { OutboundAgent } from '../../../src/state/nodes/records.ts';
+import type { ClusterMember, ClusterView } from './cluster-view.ts';
 
 export const limits = {
   /** A host whose registration token calls it short-lived is removed after this time away. */
@@ -8,6 +10,15 @@ export const limits = {
   /** Maximum number of hosts that are removed at a time. Each removal reads the work that is not done. */
   removalsAtOnce: 20,
 } as const;
+
+/** Returns the host with this name if it was removed for its absence, and could return. */
+export function findLapsedHost(
+  { state, cluster }: { readonly state: Pick<StateReads, 'get'>; readonly cluster: Pick<ClusterView, 'members'> },
+  name: string,
+): OutboundAgent | undefined {
+  const isFree = isNodeName(name) && !cluster.members().some((member) => member.name === name);
+  return isFree ? state.get('lapsedAgents', name) : undefined;
+}
 
 /** Returns the short-lived hosts that are to be removed now. */
 export function findGoneHosts(

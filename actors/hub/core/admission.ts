@@ -2,7 +2,7 @@ import { hasOldRelease } from '../../../src/common/old-releases.ts';
 import type { WallMs } from '../../../src/common/units.ts';
 import type { Hello, RefusalReason } from '../../../src/outbound/messages.ts';
 import type { AgentReport, AgentSession, OutboundAgent, RegistrationToken } from '../../../src/state/nodes/records.ts';
-import { objectionTo } from '../../../src/state/nodes/registration.ts';
+import { objectionTo, objectionToReturn } from '../../../src/state/nodes/registration.ts';
 import {
   crontabsTag,
   httpConnectionsTag,
@@ -61,6 +61,8 @@ export interface Situation {
   readonly session: AgentSession | undefined;
   /** The token that the agent has sent. Undefined if it is unknown. */
   readonly token: RegistrationToken | undefined;
+  /** Set if the key is that of a short-lived host that was removed for its absence. `token` is the one that it had used. */
+  readonly lapsed: { readonly token: RegistrationToken | undefined } | undefined;
   /** Whether the key belongs to an agent that was removed. */
   readonly isKeyRevoked: boolean;
   /** Whether a node that gossips has this name. */
@@ -77,19 +79,24 @@ export type Verdict =
 
 const refuse = (reason: RefusalReason): Verdict => ({ type: 'refuse', reason });
 
+function objectionToRegistration(hello: Hello, situation: Situation): RefusalReason | null {
+  const { agent, token, lapsed, isKeyRevoked, isFull, nowMs } = situation;
+  const isReturning = lapsed !== undefined && hello.token === null;
+  if (hello.token === null && !isReturning) return isKeyRevoked ? 'removed' : 'unknown_agent';
+  // The token is checked first, so that only its owners learn which names exist.
+  const objection = isReturning ? objectionToReturn(lapsed.token, nowMs) : objectionTo(token, hello.name, nowMs);
+  if (objection !== null) return objection;
+  if (agent !== undefined) return 'name_taken';
+  if (isFull) return 'too_many_agents';
+  // Copies of a key that was registered before may be in other hands. The servers don't remember all such keys.
+  return isKeyRevoked || (hello.serial > 0 && !isReturning) ? 'key_revoked' : null;
+}
+
 /** Decides whether the agent may connect. `key` is the fingerprint of its certificate. */
 export function judge(hello: Hello, key: string, situation: Situation): Verdict {
-  const { agent, session, token, isKeyRevoked, isNameOfMember, isFull, nowMs } = situation;
-  if (agent?.key !== key) {
-    if (hello.token === null) return refuse(isKeyRevoked ? 'removed' : 'unknown_agent');
-    // The token is checked first, so that only its owners learn which names exist.
-    const objection = objectionTo(token, hello.name, nowMs);
-    if (objection !== null) return refuse(objection);
-    if (agent !== undefined) return refuse('name_taken');
-    if (isFull) return refuse('too_many_agents');
-    // Copies of a key that was registered before may be in other hands. The servers don't remember all such keys.
-    if (isKeyRevoked || hello.serial > 0) return refuse('key_revoked');
-  }
+  const { agent, session, isNameOfMember } = situation;
+  const objection = agent?.key === key ? null : objectionToRegistration(hello, situation);
+  if (objection !== null) return refuse(objection);
   if (isNameOfMember) return refuse('name_taken');
   if (hasOldRelease(hello.report.tags)) return refuse('old_release');
   if (session === undefined) return { type: 'accept' };

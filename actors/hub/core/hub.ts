@@ -372,10 +372,12 @@ export class Hub {
     const { state } = this.#options;
     if (this.#lacksEncryption) return { type: 'refuse', reason: 'not_encrypted' };
     const agent = state.get('outboundAgents', hello.name);
+    const lapsed = agent === undefined ? state.get('lapsedAgents', hello.name) : undefined;
     const verdict = judge(hello, key, {
       agent,
       session,
       token: tokenHash === null ? undefined : state.get('registrationTokens', tokenHash),
+      lapsed: lapsed?.key === key ? { token: state.get('registrationTokens', lapsed.token) } : undefined,
       isKeyRevoked: agent?.key !== key && isRevokedIn(state.single('revoked'), key),
       isNameOfMember: this.#members?.has(hello.name) === true,
       isFull: this.#registered.size >= nodeLimits.outboundAgents,

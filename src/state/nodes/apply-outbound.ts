@@ -5,8 +5,15 @@ import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { applySetCordon } from './apply-cordon.ts';
-import { agentReport, agentSession, type OutboundRecord, type RegistrationToken, sessionEnd } from './records.ts';
-import { isUsable, objectionTo } from './registration.ts';
+import {
+  agentReport,
+  agentSession,
+  type OutboundAgent,
+  type OutboundRecord,
+  type RegistrationToken,
+  sessionEnd,
+} from './records.ts';
+import { isUsable, objectionTo, objectionToReturn } from './registration.ts';
 
 export const limits = {
   /** Maximum number of registration tokens that can still be used. Creating one reads all of them. */
@@ -24,6 +31,10 @@ export function applyAddToken(ledger: Ledger, token: RegistrationToken): Command
       return refused('limit_reached', `there are already ${all.length} registration tokens: revoke one of them first`);
     applyRevokeTokens(ledger, spent);
   }
+  forgetLapsed(
+    ledger,
+    all.filter((one) => one.expiresAtMs <= token.createdAtMs).map(({ hash }) => hash),
+  );
   tokens.put(token.hash, token);
   return DONE;
 }
@@ -31,7 +42,16 @@ export function applyAddToken(ledger: Ledger, token: RegistrationToken): Command
 export function applyRevokeTokens(ledger: Ledger, hashes: readonly string[]): CommandResult {
   for (const hash of hashes) ledger.overlay.table('registrationTokens').delete(hash);
   ledger.access.markRevoked(hashes);
+  forgetLapsed(ledger, hashes);
   return DONE;
+}
+
+/** Called when no host can return with these tokens any more. */
+function forgetLapsed({ overlay }: Ledger, hashes: readonly string[]): void {
+  const [lapsed, tokens] = [overlay.table('lapsedAgents'), new Set(hashes)];
+  const all: OutboundAgent[] = [];
+  lapsed.visit('', (_, one) => all.push(one) > 0);
+  for (const { name, token } of all) if (tokens.has(token)) lapsed.delete(name);
 }
 
 const notRegistered = (name: NodeName): CommandResult =>
@@ -47,11 +67,29 @@ export function applySetAgentTags(ledger: Ledger, name: NodeName, tags: StringMa
 }
 
 export function applyRemoveAgent(ledger: Ledger, name: NodeName, out: Change[]): CommandResult {
-  const agent = ledger.overlay.table('outboundAgents').get(name);
+  const lapsed = ledger.overlay.table('lapsedAgents');
+  const agent = ledger.overlay.table('outboundAgents').get(name) ?? lapsed.get(name);
   if (agent === undefined) return notRegistered(name);
+  if (lapsed.get(name) !== undefined) lapsed.delete(name);
+  ledger.access.markRevoked([agent.id, agent.key]);
+  return unregister(ledger, name, out);
+}
+
+/** Removes a short-lived host for its absence. Its key isn't revoked, because nobody has decided against the host. */
+export function applyLapseAgent(ledger: Ledger, name: NodeName, nowMs: WallMs, out: Change[]): CommandResult {
+  const { overlay } = ledger;
+  const agent = overlay.table('outboundAgents').get(name);
+  if (agent === undefined) return notRegistered(name);
+  if (objectionToReturn(overlay.table('registrationTokens').get(agent.token), nowMs) !== null)
+    return applyRemoveAgent(ledger, name, out);
+  overlay.table('lapsedAgents').put(name, agent);
+  ledger.access.markRevoked([agent.id]);
+  return unregister(ledger, name, out);
+}
+
+function unregister(ledger: Ledger, name: NodeName, out: Change[]): CommandResult {
   ledger.overlay.table('outboundAgents').delete(name);
   ledger.overlay.table('agentSessions').delete(name);
-  ledger.access.markRevoked([agent.id, agent.key]);
   out.push({ type: 'agentChanged', node: name });
   // Another host that registers with this name later must be able to run jobs.
   return applySetCordon(ledger, { node: name, value: null }, out);
@@ -70,6 +108,7 @@ const sessionChange = tagged({
   copy: [4, record({ ...about, address: text() })],
 });
 export type SessionChange = Static<typeof sessionChange>;
+type Opening = Extract<SessionChange, { type: 'open' }>;
 export const sessionChanges = record({ nowMs: amount<WallMs>(), changes: listOf(sessionChange) });
 
 export function applySessionChanges(
@@ -104,27 +143,38 @@ function requireReceipts(ledger: Ledger, name: NodeName): void {
 }
 
 /** Returns whether the agent is registered with this key, after using its token if necessary. */
-function admit(
-  ledger: Ledger,
-  { name, key, token: hash, session }: Extract<SessionChange, { type: 'open' }>,
-  nowMs: WallMs,
-  out: Change[],
-): boolean {
+function admit(ledger: Ledger, opening: Opening, nowMs: WallMs, out: Change[]): boolean {
   const { overlay, access } = ledger;
+  const { name, key, session } = opening;
   const known = overlay.table('outboundAgents').get(name);
-  if (known !== undefined || hash === null) return known?.key === key;
+  if (known !== undefined) return known.key === key;
   if (access.isRevoked(key)) return false;
-  const token = overlay.table('registrationTokens').get(hash);
-  if (token === undefined || objectionTo(token, name, nowMs) !== null) return false;
-  overlay.table('registrationTokens').put(hash, { ...token, uses: token.uses + 1 });
-  const { tags, isShortLived } = token;
-  overlay
-    .table('outboundAgents')
-    .put(name, { name, id: session.id, key, tags, token: hash, ...(isShortLived && { isShortLived }) });
+  const lapsed = overlay.table('lapsedAgents').get(name);
+  const isReturning = lapsed?.key === key && opening.token === null;
+  const agent = isReturning ? returning(ledger, lapsed, nowMs) : useToken(ledger, opening, nowMs);
+  if (agent === null) return false;
+  if (lapsed !== undefined) overlay.table('lapsedAgents').delete(name);
+  overlay.table('outboundAgents').put(name, { ...agent, id: session.id });
   const entry = { who: name, from: session.address, atMs: nowMs, action: 'node_registered', about: name };
   access.audit.add(entry);
   out.push({ type: 'audited', record: entry });
   return true;
+}
+
+const returning = ({ overlay }: Ledger, lapsed: OutboundAgent, nowMs: WallMs): OutboundAgent | null =>
+  objectionToReturn(overlay.table('registrationTokens').get(lapsed.token), nowMs) === null ? lapsed : null;
+
+/** Returns null if the agent can't register with its token. */
+function useToken(
+  { overlay }: Ledger,
+  { name, key, token: hash }: Opening,
+  nowMs: WallMs,
+): Omit<OutboundAgent, 'id'> | null {
+  const token = hash === null ? undefined : overlay.table('registrationTokens').get(hash);
+  if (token === undefined || objectionTo(token, name, nowMs) !== null) return null;
+  overlay.table('registrationTokens').put(token.hash, { ...token, uses: token.uses + 1 });
+  const { tags, isShortLived } = token;
+  return { name, key, tags, token: token.hash, ...(isShortLived && { isShortLived }) };
 }
 
 /** Restores a record of a backup, unless this cluster has a record with its key, or has revoked it. */

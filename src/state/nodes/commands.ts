@@ -10,6 +10,7 @@ import { releaseNode } from '../runs/removed-nodes.ts';
 import { applySetCordon } from './apply-cordon.ts';
 import {
   applyAddToken,
+  applyLapseAgent,
   applyRemoveAgent,
   applyRevokeTokens,
   applySessionChanges,
@@ -70,6 +71,19 @@ export const nodeCommands = {
     apply(ledger, { name, nowMs }, out, index) {
       const result = applyRemoveAgent(ledger, name, out);
       if (result.type !== 'refused' && nowMs !== undefined) releaseNode(ledger, name, wallNsOf(nowMs), out, index);
+      return result;
+    },
+  }),
+  /** Like `removeAgent`, for a short-lived host that has been away for too long. It may return. */
+  lapseAgent: command({
+    code: 126,
+    fields: record({ name: text<NodeName>(), nowMs: amount<WallMs>() }),
+    level: release011Level,
+    purpose: 'deletion',
+    audit: ({ name }) => ({ action: 'node_removed', about: name }),
+    apply(ledger, { name, nowMs }, out, index) {
+      const result = applyLapseAgent(ledger, name, nowMs, out);
+      if (result.type !== 'refused') releaseNode(ledger, name, wallNsOf(nowMs), out, index);
       return result;
     },
   }),

@@ -15,6 +15,15 @@ export function objectionTo(token: RegistrationToken | undefined, name: string, 
   return (token.isPrefix ? name.startsWith(token.name) : name === token.name) ? null : 'other_name';
 }
 
+/**
+ * Like `objectionTo`, for a short-lived host that returns with its key after it was removed for its absence. It has already
+ * been counted, so the token may be used up.
+ */
+export function objectionToReturn(token: RegistrationToken | undefined, nowMs: WallMs): TokenObjection | null {
+  if (token === undefined) return 'token_unknown';
+  return nowMs < token.expiresAtMs ? null : 'token_expired';
+}
+
 /** Identifies a token in lists, and to revoke it. */
 export const tokenIdOf = (hash: string): string => hash.slice(0, 10);
 

@@ -1,4 +1,4 @@
-import { clusterInternals, fields, inBackups, table } from '../machine/table-row.ts';
+import { clusterInternals, fields, inBackups, notInBackups, table } from '../machine/table-row.ts';
 import {
   agentSession,
   clusterIdentity,
@@ -20,6 +20,8 @@ export const nodeTables = {
   outboundAgents: table(132, fields(outboundAgent), inBackups),
   /** Keys: the name of the agent. */
   agentSessions: table(133, fields(agentSession), clusterInternals),
+  /** Short-lived hosts that were removed for their absence, and may return while their token lasts. Keys: the name. */
+  lapsedAgents: table(134, fields(outboundAgent), notInBackups('these hosts were removed')),
   /** Keys: the name of the node. */
   handovers: table(180, fields(handover), clusterInternals),
   /** Keys: the name of the node. */

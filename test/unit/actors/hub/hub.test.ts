@@ -144,6 +144,55 @@ describe('the key of a removed agent', () => {
   });
 });
 
+describe('a short-lived host that was removed for its absence', () => {
+  const name = nodeName('web1');
+  function lapse(): Scene {
+    const scene = new Scene();
+    scene.verdictOf('web1', 'valid');
+    scene.state.apply({ type: 'setAgentTags', name, tags: { kind: 'db' } });
+    scene.state.apply({ type: 'lapseAgent', name, nowMs: wallMs(0) });
+    expect(scene.state.reader.get('outboundAgents', name)).toBeUndefined();
+    return scene;
+  }
+  // An agent doesn't send a token that it has used.
+  const verdictOfReturn = (scene: Scene): string | undefined => scene.verdictOf('web1', null, 'key of web1', 1);
+
+  it('registers again with its key and tags, even if its token is used up', () => {
+    const scene = lapse();
+    for (let at = 2; at <= 100; at += 1) scene.greet(`web${at}`, 'valid');
+    scene.pass(limits.sessionCommandMs);
+    expect(scene.verdictOf('web101', 'valid')).toBe('token_used');
+    expect(scene.verdictOf('web1', null, 'other key', 1)).toBe('unknown_agent');
+    expect(verdictOfReturn(scene)).toBe('welcome');
+    expect(scene.state.reader.get('outboundAgents', name)?.tags).toEqual({ kind: 'db' });
+    expect(scene.state.reader.list('lapsedAgents')).toEqual([]);
+  });
+
+  it('stays out if an admin removes it, before or after its return', () => {
+    for (const hasReturned of [false, true]) {
+      const scene = lapse();
+      if (hasReturned) verdictOfReturn(scene);
+      scene.state.apply({ type: 'removeAgent', name });
+      expect(verdictOfReturn(scene)).toBe('removed');
+    }
+  });
+
+  it('stays out if its token has expired or was revoked', () => {
+    const [expired, revoked] = [lapse(), lapse()];
+    expired.pass(60_000);
+    revoked.state.apply({ type: 'revokeRegistrationToken', hash: 'valid', name: 'web' });
+    expect([expired, revoked].map(verdictOfReturn)).toEqual(['token_expired', 'unknown_agent']);
+    expect(revoked.state.reader.list('lapsedAgents')).toEqual([]);
+  });
+
+  it('stays out if another host has had its name since', () => {
+    const scene = lapse();
+    expect(scene.verdictOf('web1', 'valid', 'other key')).toBe('welcome');
+    scene.state.apply({ type: 'removeAgent', name });
+    expect(verdictOfReturn(scene)).toBe('unknown_agent');
+  });
+});
+
 describe('an agent that claims the highest possible serial', () => {
   it('gets a serial that can still increase', () => {
     const scene = new Scene();

@@ -335,6 +335,7 @@ describe('log entries', () => {
       setAgentTags: 123,
       removeAgent: 124,
       changeAgentSessions: 125,
+      lapseAgent: 126,
       recordHandover: 180,
       recordEndlessLease: 230,
       releaseNode: 190,
