@@ -2,6 +2,8 @@ import type { WallMs } from '../../../src/common/units.ts';
 import { jobName } from '../../../src/common/units.ts';
 import { endDateOf, isNearEnd, isShortLived } from '../../../src/security/lifetimes.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import type { RegistrationToken } from '../../../src/state/nodes/records.ts';
+import { tokenIdOf } from '../../../src/state/nodes/registration.ts';
 import { endDateTags } from '../../../src/state/nodes/targets.ts';
 import { causeOf } from '../../../src/state/problems/causes.ts';
 import type { Problem, ProblemCause, ReportFinding } from '../../../src/state/problems/records.ts';
@@ -30,6 +32,7 @@ export class EndDates {
     const found = [
       ...endingCalendars(this.#state, nowMs),
       ...endingTokens(this.#state, known, nowMs),
+      ...endingRegistrationTokens(this.#state, known, nowMs),
       ...endingCertificates(members),
     ];
     const keys = new Set(found.map(({ key }) => key));
@@ -76,6 +79,31 @@ function endingTokens(state: Reads, known: ReadonlyMap<string, ProblemCause>, no
     const cause = causeOf('end_date', { thing: `the API token ${name}`, date: endDateOf(life), advice });
     return life.expiresAtMs > nowMs || known.has(cause.key) ? cause : [];
   });
+}
+
+/** Hosts that start from an image with such a token would exit. A token for a few days only serves to add certain hosts. */
+function endingRegistrationTokens(
+  state: Reads,
+  known: ReadonlyMap<string, ProblemCause>,
+  nowMs: WallMs,
+): readonly ProblemCause[] {
+  return state.list('registrationTokens').flatMap((token) => {
+    const date = endOfRegistrations(token, nowMs);
+    if (date === null) return [];
+    const id = tokenIdOf(token.hash);
+    const advice = `New hosts then can't register. Replace it: carillon members add, and then carillon members revoke ${id}`;
+    const cause = causeOf('end_date', { thing: `the registration token ${id} for ${token.name}*`, date, advice });
+    return token.expiresAtMs > nowMs || known.has(cause.key) ? cause : [];
+  });
+}
+
+/** Null unless the token is in lasting use, and its end is near. */
+function endOfRegistrations(token: RegistrationToken, nowMs: WallMs): string | null {
+  const { uses, maxUses, createdAtMs, expiresAtMs } = token;
+  const life = { validFromMs: createdAtMs, expiresAtMs };
+  if (uses === 0 || maxUses === 1 || (isShortLived(life) && token.isShortLived !== true)) return null;
+  if (maxUses - uses <= Math.ceil(maxUses / 10)) return `${maxUses} hosts have registered with it`;
+  return isNearEnd(life, nowMs) ? endDateOf(life) : null;
 }
 
 function endingCertificates(members: readonly ClusterMember[]): readonly ProblemCause[] {

@@ -1,4 +1,4 @@
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { nodeName, wallMs } from '../../../../../src/common/units.ts';
 import { endDateTags, outboundTag } from '../../../../../src/state/nodes/targets.ts';
 import { testMember } from '../../../../support/api/api-harness.ts';
@@ -42,6 +42,39 @@ it.each([
   world.ask('POST', '/v1/tokens', { name: 'ci', role: 'admin', expires_at: inDays(life) });
   expect(problemsAfter(age)).toHaveLength(count);
   expect(problemsAfter(100)).toHaveLength(count);
+});
+
+describe('a registration token for 50 hosts', () => {
+  const hash = 'a'.repeat(64);
+  function add(lifeDays: number, uses: number): void {
+    const { nowMs } = world.state;
+    const times = { createdAtMs: nowMs, expiresAtMs: wallMs(nowMs + lifeDays * DAY_MS) };
+    const token = { hash, name: 'web-', isPrefix: true, tags: {}, maxUses: 50, uses, ...times };
+    world.state.apply({ type: 'addRegistrationToken', token });
+  }
+
+  it.each([
+    [90, 3, 80, 0],
+    [90, 3, 82, 1],
+    [90, 0, 82, 0],
+    [90, 44, 0, 0],
+    [90, 45, 0, 1],
+    [90, 50, 0, 1],
+    [1, 50, 0.95, 0],
+  ])('for %d days, which %d have used, causes after %d days %d problems', (life, uses, age, count) => {
+    add(life, uses);
+    expect(problemsAfter(age)).toHaveLength(count);
+  });
+
+  it('stays a problem after its end, until it is revoked', () => {
+    add(90, 45);
+    const title = expect.stringMatching(
+      /^The registration token a{10} for web-\* only lasts until 50 hosts .* revoke a{10}$/,
+    );
+    expect([problemsAfter(0), problemsAfter(100)]).toEqual([[title], [title]]);
+    world.ask('DELETE', '/v1/registration-tokens/aaaaaaaaaa');
+    expect(problemsAfter(0)).toEqual([]);
+  });
 });
 
 it('the certificates whose end a node announces are problems until they are renewed', () => {
