@@ -101,6 +101,8 @@ export class RunsWithoutNodes {
   readonly #nodes: Nodes;
   /** Jobs with work that has waited for an offline node, although it may have ended since then. */
   readonly #jobs = new Set<JobName>();
+  /** Those of them of which an execution has ended since the last `retryIdle`. */
+  readonly #progressed = new Set<JobName>();
 
   constructor(work: WaitingWork, stored: StoredRuns, nodes: Nodes) {
     this.#work = work;
@@ -161,16 +163,37 @@ export class RunsWithoutNodes {
   }
 
   /** Called when an execution has ended. Work that waits for offline nodes may now be all that is left of its run. */
-  executionEnded(nowMs: MonoMs, job: JobName): void {
-    if (this.#jobs.has(job) && !this.#work.nodesChanged(nowMs, job)) this.#jobs.delete(job);
+  executionEnded(job: JobName): void {
+    if (this.#jobs.has(job)) this.#progressed.add(job);
+  }
+
+  /** Tries waiting work again if nothing else is left of its run. Otherwise, each result would try each absent node. */
+  retryIdle(nowMs: MonoMs): void {
+    for (const job of this.#progressed) {
+      const waiting = this.#work.ofJob(job);
+      if (waiting.every(({ nodeUntilMs }) => nodeUntilMs === null)) this.#jobs.delete(job);
+      else if (this.#hasIdleRun(job, waiting)) this.#work.retryJob(nowMs, job);
+    }
+    this.#progressed.clear();
+  }
+
+  #hasIdleRun(job: JobName, waiting: readonly WaitingWorkItem[]): boolean {
+    const counts = new Map<Stamp, number>();
+    for (const { work } of waiting) counts.set(work.runStamp, (counts.get(work.runStamp) ?? 0) + 1);
+    return [...counts].some(([runStamp, count]) => {
+      const pending = this.#stored.get('runs', keyOfRun(job, runStamp))?.pending ?? 0;
+      return pending > 0 && pending <= count;
+    });
   }
 
   jobRenamed(from: JobName, to: JobName): void {
     if (this.#jobs.delete(from)) this.#jobs.add(to);
+    if (this.#progressed.delete(from)) this.#progressed.add(to);
   }
 
   clear(): void {
     this.#jobs.clear();
+    this.#progressed.clear();
   }
 
   /** Returns the remaining work of a run if all of it needs nodes that are offline. Otherwise, returns an empty list. */

@@ -62,8 +62,6 @@ export interface NodeRecord {
    * server. Other servers may still reach it then, so membership lists it as alive. Null if the node responds.
    */
   silentSinceMs: MonoMs | null;
-  /** Whether the node has responded since `respondedAtMs` was last updated. */
-  hasResponded: boolean;
   respondedAtMs: number;
   /** When the node last renewed its lease in this term, see `Leases`. */
   renewedAtMs: number | null;
@@ -105,7 +103,6 @@ const newRecord = (name: NodeName): NodeRecord => ({
   isCordoned: false,
   link: 'unknown',
   silentSinceMs: null,
-  hasResponded: false,
   respondedAtMs: 0,
   renewedAtMs: null,
   askedAtMs: null,

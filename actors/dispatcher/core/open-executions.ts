@@ -16,7 +16,7 @@ import { lostWithKeeper } from '../../../src/state/runs/endings.ts';
 import type { WorkerReport, WrittenOutput } from '../../../src/state/runs/node-messages.ts';
 import type { ExecutionState } from '../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
-import type { Nodes } from './nodes.ts';
+import type { NodeRecord, Nodes } from './nodes.ts';
 import type { Effect, OpenExecution } from './types.ts';
 
 export const limits = {
@@ -61,6 +61,9 @@ export class OpenExecutions {
   /** Executions that run outside of the nodes. Another node can continue to watch them. */
   readonly #outside = new Set<OpenExecution>();
   readonly #nodes: Nodes;
+  /** The nodes that have responded since the last search for silent ones, and those that it has found. */
+  readonly #responded = new Set<NodeRecord>();
+  readonly #silent = new Set<NodeRecord>();
   #resendPausedUntilMs = monoMs(Number.NEGATIVE_INFINITY);
   #checkedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -207,7 +210,7 @@ export class OpenExecutions {
   advance(execution: OpenExecution, phase: 'running' | 'ending'): void {
     const node = this.#nodes.of(execution.start.node);
     node.endingCount += Number(phase === 'ending') - Number(execution.phase === 'ending');
-    node.hasResponded = true;
+    this.#responded.add(node);
     node.load.count(execution.host, phase, 1);
     node.load.count(execution.host, execution.phase, -1);
     execution.phase = phase;
@@ -222,18 +225,18 @@ export class OpenExecutions {
   findSilentNodes(nowMs: MonoMs): boolean {
     if (nowMs - this.#checkedAtMs < CHECK_INTERVAL_MS) return false;
     this.#checkedAtMs = nowMs;
-    const reported = [...this.#nodes.all()].filter(({ status }) => status === 'reported');
-    const unreachable = reported.filter(this.#nodes.isUnreachable);
-    for (const node of reported) {
-      if (node.hasResponded) node.respondedAtMs = nowMs;
-      node.hasResponded = false;
-      node.silentSinceMs = null;
-    }
+    const silent = [...this.#silent].filter(({ status }) => status === 'reported');
+    const unreachable = silent.filter(this.#nodes.isUnreachable);
+    for (const node of silent) node.silentSinceMs = null;
+    for (const node of this.#responded) node.respondedAtMs = nowMs;
+    this.#silent.clear();
+    this.#responded.clear();
     for (const { start, firstSentAtMs } of this.#unacknowledged) {
       const node = this.#nodes.of(start.node);
       const sinceMs = Math.max(firstSentAtMs ?? nowMs, node.respondedAtMs);
-      if (node.status === 'reported' && nowMs - sinceMs >= limits.unresponsiveNodeMs)
-        node.silentSinceMs = monoMs(Math.min(sinceMs, node.silentSinceMs ?? sinceMs));
+      if (node.status !== 'reported' || nowMs - sinceMs < limits.unresponsiveNodeMs) continue;
+      node.silentSinceMs = monoMs(Math.min(sinceMs, node.silentSinceMs ?? sinceMs));
+      this.#silent.add(node);
     }
     return unreachable.some(({ silentSinceMs }) => silentSinceMs === null);
   }

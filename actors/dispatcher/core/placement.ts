@@ -220,7 +220,7 @@ export class Placement {
   }
 
   executionEnded(now: Now, job: JobName): void {
-    this.#heldUp.executionEnded(now.monoMs, job);
+    this.#heldUp.executionEnded(job);
     this.#wakeNextOf(now, job, ['job']);
   }
 
@@ -242,7 +242,7 @@ export class Placement {
   /** Called when the job's settings have changed. Its waiting work may be runnable now. */
   jobSet(now: Now, job: JobName): void {
     this.#editedJobs.add(job);
-    this.#work.nodesChanged(now.monoMs, job);
+    this.#work.retryJob(now.monoMs, job);
     for (const item of this.#queued.takeAllOfJob(job)) this.#work.wake(now, item);
   }
 
@@ -479,6 +479,7 @@ export class Placement {
     const add = (item: AssignItem | null): void => void (item !== null && due.push(item));
     for (const { pool, free } of this.#poolPace.takeDue(now, (name) => this.#work.countWokenOf(name) > 0))
       this.#takeFromPool(now, pool, free);
+    this.#heldUp.retryIdle(now.monoMs);
     const waited = this.#work.takeDue(now.monoMs).sort(byDueTime);
     const outdated = outdatedOf(waited, this.#unknownUntilMs);
     const limitOf = this.#heldUp.limitsAt(now);

@@ -1,10 +1,10 @@
 import { assert } from '../../../src/common/assert.ts';
-import type { JobName, NodeName } from '../../../src/common/units.ts';
+import type { JobName, NodeName, Stamp } from '../../../src/common/units.ts';
 import type { WaitCause } from '../../../src/state/runs/records.ts';
 import type { Queues } from './node-capacity.ts';
 import { type StartKind, startKindOf } from './node-load.ts';
 import type { WaitingWorkInput } from './types.ts';
-import { insertByDueTime, type LineOrder, WorkLine } from './work-line.ts';
+import { insertByDueTime, type LineOrder, placeAfter, WorkLine } from './work-line.ts';
 
 /** What work waits for on its node: a connection, its `--max-executions`, or until it has started others. */
 export type NodeLimit =
@@ -32,6 +32,8 @@ const startKeys = { call: '/call', other: '/other' } as const;
  */
 export class QueuedWork implements Queues {
   readonly #jobs = new Map<JobName, WaitingWorkInput[]>();
+  /** The items in `#jobs`. */
+  readonly #byStamp = new Map<Stamp, WaitingWorkInput>();
   readonly #pools = new Map<string, WorkLine>();
   readonly #nodes = new Map<NodeName, Map<string, NodeLine>>();
 
@@ -39,7 +41,7 @@ export class QueuedWork implements Queues {
   enqueue(input: WaitingWorkInput): void {
     const { job, stamp, waits } = input.work;
     assert(waits !== null, 'work in a queue must have a reason to wait');
-    this.#removeOfJob(job, ({ work }) => work.stamp === stamp);
+    this.#removeOfJob(stamp);
     if (waits.for === 'pool' && input.pool !== undefined) {
       const line = this.#pools.get(input.pool) ?? new WorkLine('due_time');
       this.#pools.set(input.pool, line);
@@ -48,11 +50,12 @@ export class QueuedWork implements Queues {
     }
     const queue = this.#jobs.get(job) ?? [];
     this.#jobs.set(job, queue);
+    this.#byStamp.set(stamp, input);
     insertByDueTime(queue, input);
   }
 
   enqueueOn(node: NodeName, limit: NodeLimit, input: WaitingWorkInput): void {
-    this.#removeOfJob(input.work.job, ({ work }) => work.stamp === input.work.stamp);
+    this.#removeOfJob(input.work.stamp);
     const lines = this.#nodes.get(node) ?? new Map<string, NodeLine>();
     this.#nodes.set(node, lines);
     const order: LineOrder = limit.type === 'slot' ? 'due_time' : 'turns';
@@ -64,7 +67,7 @@ export class QueuedWork implements Queues {
   /** Removes and returns the first item in the job's queue that waits for one of these reasons. */
   takeOfJob(job: JobName, causes: readonly WaitCause[]): WaitingWorkInput | undefined {
     const first = this.#jobs.get(job)?.find(({ work }) => work.waits !== null && causes.includes(work.waits.for));
-    if (first !== undefined) this.#removeOfJob(job, (input) => input === first);
+    if (first !== undefined) this.#removeOfJob(first.work.stamp);
     return first;
   }
 
@@ -98,6 +101,7 @@ export class QueuedWork implements Queues {
   takeAllOfJob(job: JobName): readonly WaitingWorkInput[] {
     const taken = [...(this.#jobs.get(job) ?? [])];
     this.#jobs.delete(job);
+    for (const { work } of taken) this.#byStamp.delete(work.stamp);
     for (const [pool, line] of this.#pools) {
       taken.push(...line.takeAllOf(job));
       if (line.size === 0) this.#pools.delete(pool);
@@ -141,6 +145,7 @@ export class QueuedWork implements Queues {
 
   clear(): void {
     this.#jobs.clear();
+    this.#byStamp.clear();
     this.#pools.clear();
     this.#nodes.clear();
   }
@@ -151,10 +156,13 @@ export class QueuedWork implements Queues {
     if (lines?.size === 0) this.#nodes.delete(node);
   }
 
-  #removeOfJob(job: JobName, isGone: (input: WaitingWorkInput) => boolean): void {
-    const left = this.#jobs.get(job)?.filter((input) => !isGone(input));
-    if (left === undefined) return;
-    if (left.length === 0) this.#jobs.delete(job);
-    else this.#jobs.set(job, left);
+  #removeOfJob(stamp: Stamp): void {
+    const input = this.#byStamp.get(stamp);
+    if (input === undefined) return;
+    this.#byStamp.delete(stamp);
+    const queue = this.#jobs.get(input.work.job) ?? [];
+    const [removed] = queue.splice(placeAfter(queue, input) - 1, 1);
+    assert(removed === input, 'the queue of a job must be sorted');
+    if (queue.length === 0) this.#jobs.delete(input.work.job);
   }
 }

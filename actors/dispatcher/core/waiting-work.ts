@@ -1,3 +1,4 @@
+import { Heap } from '../../../src/common/heap.ts';
 import {
   type JobName,
   type MonoMs,
@@ -13,6 +14,14 @@ import { advantageMsOf } from '../../../src/state/runs/launch-rules.ts';
 import { longestRetryPauseMs } from '../../../src/state/runs/retry-pauses.ts';
 import { RETRY_REFUSED_MS } from './batching.ts';
 import type { WaitingWorkInput } from './types.ts';
+
+/**
+ * When hundreds of nodes return one after another, all waiting work isn't tried for each of them. Two such rounds are this
+ * far apart for each full hundred of waiting items.
+ */
+const RETRY_MS_PER_HUNDRED = 20;
+/** Outdated times remain in the heap until they reach the top, or until they outnumber the others by this much. */
+const OUTDATED_SLACK = 64;
 
 export interface WaitingWorkItem extends WaitingWorkInput {
   /**
@@ -30,20 +39,30 @@ export interface WaitingWorkItem extends WaitingWorkInput {
   readonly hasGivenUpCapacity: boolean;
 }
 
+interface DueTime {
+  readonly dueMs: number;
+  readonly item: WaitingWorkItem;
+}
+
 /**
  * Work that has no node yet, such as retries, child jobs and reruns. It stays here until the state has assigned it to
  * nodes. Pauses are measured on the monotonic clock, so that retries are not delayed if the wall clock is set back.
  */
 export class WaitingWork {
   readonly #waiting = new Map<Stamp, WaitingWorkItem>();
-  #nextMs = Number.POSITIVE_INFINITY;
+  readonly #byJob = new Map<JobName, Set<WaitingWorkItem>>();
+  /** For each pool, how many items have left its queue. */
+  readonly #wokenCounts = new Map<string, number>();
+  readonly #times = new Heap<DueTime>((a, b) => a.dueMs - b.dueMs);
+  /** When all work that waits for a node is tried again. */
+  #retryAtMs = Number.POSITIVE_INFINITY;
+  #retriedAtMs = Number.NEGATIVE_INFINITY;
 
   add(now: Now, input: WaitingWorkInput): void {
     const { stamp } = input.work;
     if (this.#waiting.has(stamp)) return;
     const dueMs = now.monoMs + pauseMs(now, input);
-    this.#waiting.set(stamp, { ...input, dueMs, proposal: null, nodeUntilMs: null, hasGivenUpCapacity: false });
-    this.#nextMs = Math.min(this.#nextMs, dueMs);
+    this.#put({ ...input, dueMs, proposal: null, nodeUntilMs: null, hasGivenUpCapacity: false });
   }
 
   /**
@@ -51,37 +70,33 @@ export class WaitingWork {
    */
   wake(now: Now, input: WaitingWorkInput, before?: WaitingWorkItem): void {
     const absence = { nodeUntilMs: before?.nodeUntilMs ?? null, hasGivenUpCapacity: before !== undefined };
-    this.#waiting.set(input.work.stamp, withFields(input, { dueMs: now.monoMs, proposal: null, ...absence }));
-    this.#nextMs = Math.min(this.#nextMs, now.monoMs);
+    this.#put(withFields(input, { dueMs: now.monoMs, proposal: null, ...absence }));
   }
 
   /** Like `wake` and `takeDue` together, for work whose nodes are chosen immediately. */
   takeNow(input: WaitingWorkInput): WaitingWorkItem {
     const dueMs = Number.POSITIVE_INFINITY;
     const waiting = withFields(input, { dueMs, proposal: null, nodeUntilMs: null, hasGivenUpCapacity: false });
-    this.#waiting.set(input.work.stamp, waiting);
+    this.#put(waiting);
     return waiting;
   }
 
   /** Returns how many pieces of work have left the queue of this pool, and haven't got their place yet. */
   countWokenOf(pool: string): number {
-    let count = 0;
-    for (const waiting of this.#waiting.values())
-      count += Number(waiting.pool === pool && waiting.work.waits?.for === 'pool');
-    return count;
+    return this.#wokenCounts.get(pool) ?? 0;
   }
 
   /** Returns the work that is due. It is not returned again until `refused` or `awaitNode` sets a new time. */
   takeDue(nowMs: MonoMs): WaitingWorkItem[] {
-    if (this.#nextMs > nowMs) return [];
+    if (this.#retryAtMs <= nowMs) {
+      this.#retryAtMs = Number.POSITIVE_INFINITY;
+      this.#retriedAtMs = nowMs;
+      this.#retry(nowMs, this.#waiting.values());
+    }
     const due: WaitingWorkItem[] = [];
-    this.#nextMs = Number.POSITIVE_INFINITY;
-    for (const waiting of this.#waiting.values()) {
-      if (waiting.dueMs <= nowMs) {
-        waiting.dueMs = Number.POSITIVE_INFINITY;
-        due.push(waiting);
-      }
-      this.#nextMs = Math.min(this.#nextMs, waiting.dueMs);
+    for (let first = this.#first(); first !== undefined && first.dueMs <= nowMs; first = this.#first()) {
+      first.dueMs = Number.POSITIVE_INFINITY;
+      due.push(first);
     }
     return due;
   }
@@ -94,28 +109,23 @@ export class WaitingWork {
     const waiting = this.#waiting.get(work.stamp);
     if (waiting === undefined) return;
     waiting.nodeUntilMs = untilMs;
-    waiting.dueMs = againMs;
-    this.#nextMs = Math.min(this.#nextMs, againMs);
+    this.#setDue(waiting, againMs);
   }
 
-  /**
-   * Tries work again that waits for a node. If `only` is given, only the work of this job. Returns whether there was
-   * any.
-   */
-  nodesChanged(nowMs: MonoMs, only: JobName | null = null): boolean {
-    let hasAny = false;
-    for (const waiting of this.#waiting.values()) {
-      if (waiting.nodeUntilMs === null || (only !== null && waiting.work.job !== only)) continue;
-      hasAny = true;
-      if (waiting.dueMs === Number.POSITIVE_INFINITY) continue;
-      waiting.dueMs = Math.min(waiting.dueMs, nowMs);
-      this.#nextMs = Math.min(this.#nextMs, waiting.dueMs);
-    }
-    return hasAny;
+  /** Tries all work again that waits for a node. */
+  nodesChanged(nowMs: MonoMs): void {
+    if (this.#waiting.size === 0) return;
+    const pauseMs = Math.floor(this.#waiting.size / 100) * RETRY_MS_PER_HUNDRED;
+    this.#retryAtMs = Math.min(this.#retryAtMs, Math.max(nowMs, this.#retriedAtMs + pauseMs));
+  }
+
+  /** Tries the work of a job again that waits for a node. */
+  retryJob(nowMs: MonoMs, job: JobName): void {
+    this.#retry(nowMs, this.#byJob.get(job) ?? []);
   }
 
   ofJob(job: JobName): readonly WaitingWorkItem[] {
-    return [...this.#waiting.values()].filter(({ work }) => work.job === job);
+    return [...(this.#byJob.get(job) ?? [])];
   }
 
   /**
@@ -125,21 +135,19 @@ export class WaitingWork {
   hurryEarlier(nowMs: MonoMs, next: WaitingWorkInput): boolean {
     const { job, waits } = next.work;
     let first: WaitingWorkItem | undefined;
-    for (const other of this.#waiting.values()) {
-      const isPaused = other.dueMs > nowMs && other.dueMs !== Number.POSITIVE_INFINITY;
-      if (!isPaused || other.work.job !== job || other.work.waits?.for !== waits?.for) continue;
+    for (const other of this.#byJob.get(job) ?? []) {
+      if (!isPaused(other, nowMs) || other.work.waits?.for !== waits?.for) continue;
       if (byDueTime(other, first ?? next) < 0) first = other;
     }
     if (first === undefined) return false;
-    first.dueMs = nowMs;
-    this.#nextMs = Math.min(this.#nextMs, nowMs);
+    this.#setDue(first, nowMs);
     return true;
   }
 
   /** Called when the state has assigned the work to nodes. Removes and returns it if it was waiting here. */
   placed(stamp: Stamp): WaitingWorkItem | undefined {
     const waiting = this.#waiting.get(stamp);
-    this.#waiting.delete(stamp);
+    if (waiting !== undefined) this.#remove(waiting);
     return waiting;
   }
 
@@ -157,7 +165,7 @@ export class WaitingWork {
   applied(stamp: Stamp, proposal: number): WaitingWorkInput | undefined {
     const waiting = this.#waiting.get(stamp);
     if (waiting?.proposal !== proposal) return undefined;
-    this.#waiting.delete(stamp);
+    this.#remove(waiting);
     return waiting;
   }
 
@@ -165,28 +173,83 @@ export class WaitingWork {
     const waiting = this.#waiting.get(stamp);
     if (waiting?.proposal !== proposal) return;
     waiting.proposal = null;
-    waiting.dueMs = nowMs + RETRY_REFUSED_MS;
-    this.#nextMs = Math.min(this.#nextMs, waiting.dueMs);
+    this.#setDue(waiting, nowMs + RETRY_REFUSED_MS);
   }
 
   dropJob(job: JobName): void {
-    for (const [stamp, { work }] of this.#waiting) if (work.job === job) this.#waiting.delete(stamp);
+    for (const item of this.ofJob(job)) this.#remove(item);
   }
 
   jobRenamed(from: JobName, to: JobName): void {
-    for (const [stamp, item] of this.#waiting)
-      if (item.work.job === from) this.#waiting.set(stamp, { ...item, work: { ...item.work, job: to } });
+    for (const item of this.ofJob(from)) this.#put({ ...item, work: { ...item.work, job: to } });
   }
 
   clear(): void {
     this.#waiting.clear();
-    this.#nextMs = Number.POSITIVE_INFINITY;
+    this.#byJob.clear();
+    this.#wokenCounts.clear();
+    this.#times.retain(() => false);
+    this.#retryAtMs = Number.POSITIVE_INFINITY;
   }
 
   nextDeadline(): MonoMs | null {
-    return this.#nextMs === Number.POSITIVE_INFINITY ? null : monoMs(this.#nextMs);
+    const nextMs = Math.min(this.#retryAtMs, this.#first()?.dueMs ?? Number.POSITIVE_INFINITY);
+    return nextMs === Number.POSITIVE_INFINITY ? null : monoMs(nextMs);
+  }
+
+  #retry(nowMs: MonoMs, items: Iterable<WaitingWorkItem>): void {
+    for (const item of items) if (item.nodeUntilMs !== null && isPaused(item, nowMs)) this.#setDue(item, nowMs);
+  }
+
+  /** Replaces the item with the same stamp. */
+  #put(item: WaitingWorkItem): void {
+    const { stamp, job } = item.work;
+    this.placed(stamp);
+    this.#waiting.set(stamp, item);
+    this.#byJob.set(job, (this.#byJob.get(job) ?? new Set()).add(item));
+    this.#countWoken(item, 1);
+    this.#setDue(item, item.dueMs);
+  }
+
+  #remove(item: WaitingWorkItem): void {
+    const { stamp, job } = item.work;
+    this.#waiting.delete(stamp);
+    const others = this.#byJob.get(job);
+    if (others?.delete(item) === true && others.size === 0) this.#byJob.delete(job);
+    this.#countWoken(item, -1);
+  }
+
+  #countWoken({ pool, work }: WaitingWorkItem, by: 1 | -1): void {
+    if (pool === undefined || work.waits?.for !== 'pool') return;
+    const count = this.countWokenOf(pool) + by;
+    if (count === 0) this.#wokenCounts.delete(pool);
+    else this.#wokenCounts.set(pool, count);
+  }
+
+  #setDue(item: WaitingWorkItem, dueMs: number): void {
+    item.dueMs = dueMs;
+    if (dueMs === Number.POSITIVE_INFINITY) return;
+    // An item that is tried again and again gets the same time again and again, so only one entry of each is kept.
+    if (this.#times.size > 2 * this.#waiting.size + OUTDATED_SLACK) {
+      const kept = new Set<WaitingWorkItem>();
+      this.#times.retain((time) => this.#isCurrent(time) && kept.size < kept.add(time.item).size);
+    }
+    this.#times.add({ dueMs, item });
+  }
+
+  #isCurrent({ dueMs, item }: DueTime): boolean {
+    return item.dueMs === dueMs && this.#waiting.get(item.work.stamp) === item;
+  }
+
+  /** The item that is due next. */
+  #first(): WaitingWorkItem | undefined {
+    while (this.#times.first !== undefined && !this.#isCurrent(this.#times.first)) this.#times.removeFirst();
+    return this.#times.first?.item;
   }
 }
+
+const isPaused = ({ dueMs }: WaitingWorkItem, nowMs: MonoMs): boolean =>
+  dueMs > nowMs && dueMs !== Number.POSITIVE_INFINITY;
 
 /**
  * Returns the remaining delay before a retry. It would be too long if the clock was ahead when the due time was stored.

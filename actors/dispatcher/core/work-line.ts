@@ -101,7 +101,16 @@ export class WorkLine {
 }
 
 export function insertByDueTime(queue: WaitingWorkInput[], input: WaitingWorkInput): void {
-  // New work nearly always belongs at the end, so the search starts there.
-  const at = queue.findLastIndex((other) => byDueTime(other, input) <= 0) + 1;
-  queue.splice(at, 0, input);
+  queue.splice(placeAfter(queue, input), 0, input);
+}
+
+/** Returns the number of items in a sorted queue that don't come after `input`. */
+export function placeAfter(queue: readonly WaitingWorkInput[], input: WaitingWorkInput): number {
+  let [low, high] = [0, queue.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (byDueTime(queue[middle] ?? input, input) <= 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
