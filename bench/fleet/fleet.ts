@@ -1,6 +1,7 @@
-import { randomBytes } from 'node:crypto';
+import { randomBytes, randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { request } from 'undici';
 import { Scope } from '../frame/scope.ts';
 import { profiled, saveProfiles } from '../midnight/profiles.ts';
 import type { System } from '../midnight/systems.ts';
@@ -13,6 +14,7 @@ import type { NodeProcess } from '../support/node-process.ts';
 /** Each request costs the server processor time, which is being measured. */
 const POLL_MS = 1_000;
 const CONNECT_MS = 600_000;
+const busyStatuses = [503, 504];
 
 export interface FleetShape {
   readonly system: System;
@@ -93,8 +95,16 @@ export class Fleet {
     await call(this.leader, '/v1/jobs', { name, tags: { fleet: 'yes' }, ...command, ...fields });
   }
 
+  /** An overloaded server may respond without an outcome, so the request is repeated. */
   async start(job: string): Promise<void> {
-    await call(this.leader, `/v1/jobs/${job}/run`, {});
+    const headers = { 'idempotency-key': randomUUID() };
+    const isStarted = async (): Promise<boolean> => {
+      const { statusCode, body } = await request(`${this.leader.url}/v1/jobs/${job}/run`, { method: 'POST', headers });
+      const text = await body.text();
+      if (statusCode >= 300 && !busyStatuses.includes(statusCode)) throw new Error(`${job}: ${statusCode} ${text}`);
+      return statusCode < 300;
+    };
+    if (!(await within(CONNECT_MS, isStarted))) throw new Error(`${job} was not started`);
   }
 
   /** The number of attempts of a job for which the server has a result. */

@@ -96,16 +96,12 @@ const runThroughBreak: Trouble = async (fleet, unitMs) => {
   return awaitRecovery(fleet);
 };
 
-export const troubles: readonly { readonly name: string; readonly about: string; readonly cause: Trouble }[] = [
+export const troubles: readonly { readonly name: string; readonly cause: Trouble }[] = [
+  { name: 'starved', cause: (fleet, unitMs) => starved([[fleet.leader.pid]], () => runOnce(fleet, unitMs)) },
+  { name: 'network', cause: runThroughBreak },
   {
-    name: 'starved',
-    about: 'the server gets a fifth of a core',
-    cause: (fleet, unitMs) => starved([[fleet.leader.pid]], () => runOnce(fleet, unitMs)),
-  },
-  { name: 'network', about: 'the network breaks for a minute', cause: runThroughBreak },
-  {
+    // Both at once, and the agents are starved too.
     name: 'starved-network',
-    about: 'the network breaks for a minute, the server gets a fifth of a core, and all agents share another fifth',
     cause: (fleet, unitMs) => starved([[fleet.leader.pid], fleet.agents.pids], () => runThroughBreak(fleet, unitMs)),
   },
 ];

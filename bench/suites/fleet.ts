@@ -105,7 +105,7 @@ function costExperiment({ scope, effort, profiles, hosts, systems }: Setting): E
       bound: 0,
     },
   ];
-  return experiment(`cost (${hosts} hosts, the server's processor time for an attempt)`, systems, figures, measure);
+  return experiment(`cost (${hosts} hosts, CPU time per attempt)`, systems, figures, measure);
 }
 
 const recoveryFigures: readonly Figure<Recovery>[] = [
@@ -119,9 +119,9 @@ const recoveryFigures: readonly Figure<Recovery>[] = [
 
 function troubleExperiment(
   { scope, effort, profiles, hosts, systems }: Setting,
-  { name, about, cause }: (typeof troubles)[number],
+  { name, cause }: (typeof troubles)[number],
 ): Experiment {
-  return experiment(`${name} (one run on ${hosts} hosts, ${about})`, systems, recoveryFigures, (system) =>
+  return experiment(`${name} (${hosts} hosts)`, systems, recoveryFigures, (system) =>
     Fleet.with(scope, { system, servers: 1, hosts, seed: effort.seed, profiles }, (fleet) =>
       cause(fleet, effort.amount(60_000, 3_000)),
     ),
