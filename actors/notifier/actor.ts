@@ -462,8 +462,7 @@ class NotifierActor implements Actor<NotifierCommand> {
 
   #changed(change: Change): void {
     if (change.type === 'executionEnded') {
-      const { job, runStamp, id } = change;
-      this.#failureLog.ended(change, () => this.#core.run(job, runStamp, id));
+      this.#failureLog.ended(change, () => this.#core.attempt(change.job, change.id));
     } else if (change.type === 'executionDropped' && change.end !== undefined) {
       const { execution, output } = change.end;
       const run = { ...execution, output: Buffer.from(output).toString() };

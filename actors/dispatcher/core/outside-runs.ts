@@ -11,8 +11,7 @@ import {
 import type { OpenExecution, StoredRuns } from './types.ts';
 
 const storedProgress = (stored: StoredRuns, start: ExecutionStart): OutsideProgress =>
-  stored.executionsOfRun(start).find(({ stamp, node }) => stamp === start.stamp && node === nodeOf(start.id))
-    ?.progress ?? noProgress;
+  stored.execution(start.job, start.id)?.progress ?? noProgress;
 
 /** Returns the item that records the reported progress of an execution, unless the state already contains it. */
 export function changedProgress(stored: StoredRuns, start: ExecutionStart, progress: OutsideProgress): ProgressItem[] {

@@ -1,5 +1,13 @@
 import { assertNever } from '../../../src/common/assert.ts';
-import { type ExecutionId, type JobName, nodeOf, type Stamp, type WallMs, wallNs } from '../../../src/common/units.ts';
+import {
+  type ExecutionId,
+  type JobName,
+  nodeOf,
+  type Stamp,
+  stampOf,
+  type WallMs,
+  wallNs,
+} from '../../../src/common/units.ts';
 import { withFields } from '../../../src/common/with-fields.ts';
 import { ownOutputOf } from '../../../src/notifications/failure-reason.ts';
 import type { JobLabel } from '../../../src/notifications/message-texts.ts';
@@ -33,6 +41,7 @@ import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { isFailing } from '../../../src/state/runs/node-rows/spread.ts';
 import type { ExecutionRecord, Run, RunNote, RunResult } from '../../../src/state/runs/records.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
+import { findAttempt } from '../../../src/state/runs/run-ledger.ts';
 import { hasSucceeded, isFailedResult, isStoppedResult, lastAttempts } from '../../../src/state/runs/run-results.ts';
 import { isTrialRun } from '../../../src/state/runs/runs.ts';
 import { formatDuration } from '../../../src/state/schedules/local-time.ts';
@@ -313,11 +322,36 @@ export class NotifierCore {
 
   /** Reads an execution with its output. Returns null if it is no longer stored. */
   run(job: JobName, runStamp: Stamp, id: string): NotifiedExecution | null {
-    const { reads } = this.#options;
-    const isPerNode = !isInstanceName(job) && reads.tables.get('perNodeJobs', job) !== undefined;
-    const executions = reads.executions(isPerNode ? instanceName(job, nodeOf(id as ExecutionId)) : job, runStamp);
+    const executions = this.#options.reads.executions(this.#storedName(job, id as ExecutionId), runStamp);
     const record = executions.find((each) => idOf(each) === id);
     return record === undefined ? null : this.#runOf(record, executions);
+  }
+
+  /** Like `run`, without the other attempts of the run, of which there may be thousands. */
+  attempt(job: JobName, id: ExecutionId): NotifiedExecution | null {
+    const record = this.#record(job, id);
+    return record === undefined ? null : this.#runOf(record, [record]);
+  }
+
+  #record(job: JobName, id: ExecutionId): ExecutionRecord | undefined {
+    return findAttempt(this.#options.reads.tables, this.#storedName(job, id), stampOf(id), nodeOf(id));
+  }
+
+  /** The attempts of a job with `per_node` belong to its instances. */
+  #storedName(job: JobName, id: ExecutionId): JobName {
+    const isPerNode = !isInstanceName(job) && this.#options.reads.tables.get('perNodeJobs', job) !== undefined;
+    return isPerNode ? instanceName(job, nodeOf(id)) : job;
+  }
+
+  /** Whether the end of each attempt of a job may be sent to somebody. Templates can list all attempts of its run. */
+  #reportsAttempts(name: JobName): boolean {
+    const { notify = null, ownerEmail = '' } = this.#job(jobOfInstance(name)) ?? {};
+    const { memoryOver, cpuOver, fasterThan } = notify ?? noPolicy;
+    const isGeneral = (['webhook-endpoint', 'cronitor-endpoint'] as const).some(
+      (channel) => hasChannel(this.#settings, channel) || this.#options.reads.hasChannelElsewhere(channel),
+    );
+    const hasLimits = (memoryOver ?? cpuOver ?? fasterThan ?? null) !== null;
+    return isGeneral || hasLimits || (notify === null ? ownerEmail !== '' : hasNotificationFor(notify, 'output'));
   }
 
   #runOf(record: ExecutionRecord, executions: readonly ExecutionRecord[]): NotifiedExecution {
@@ -368,7 +402,7 @@ export class NotifierCore {
   #opened(step: Step, change: Opened): void {
     const { job, id, runStamp, node, scheduledAtMs, assignedAtNs, attempt, cause } = change.start;
     if (change.isMoved !== true) {
-      const [stored] = cause === 'manual' ? this.#options.reads.executions(job, runStamp) : [];
+      const stored = cause === 'manual' ? this.#firstAttempt(change.start) : undefined;
       const isTrial = stored !== undefined && isTrialRun(stored);
       const startedBy = stored?.startedBy;
       const start = { cause, scheduledAtMs, isTrial, ...(startedBy === undefined ? {} : { startedBy }) };
@@ -381,6 +415,10 @@ export class NotifierCore {
     }
   }
 
+  #firstAttempt({ job, id, runStamp, attempt }: Opened['start']): ExecutionRecord | undefined {
+    return (attempt === 1 ? this.#record(job, id) : undefined) ?? this.#options.reads.executions(job, runStamp)[0];
+  }
+
   #ended(step: Step, change: Ended): void {
     if (change.outcome !== 'success') {
       this.#failedAttempts.set(change.id, change.isRetried);
@@ -390,7 +428,8 @@ export class NotifierCore {
       this.#ephemeral.set(change.job, change.ephemeral);
       forgetOldest(this.#ephemeral);
     }
-    const stored = this.run(change.job, change.runStamp, change.id);
+    const { job, runStamp, id } = change;
+    const stored = this.#reportsAttempts(job) ? this.run(job, runStamp, id) : this.attempt(job, id);
     const run = stored ?? goneRun(change);
     if (stored === null) this.#gone = run;
     this.#checkUsage(step, run);
