@@ -65,14 +65,23 @@ type Remaining = (listed: UnrepeatedRun) => readonly NodeName[] | undefined;
 /** A run can only take the place of other work on the nodes on which it has succeeded. */
 function remainingAfter(ledger: Ledger, job: JobRecord, run: EndedRun, purpose: RunPurpose): Remaining {
   const isWholeSuccess = run.result === 'succeeded' && !isPart(purpose);
-  const successes = ledger.runs.executionsOf(run).filter(hasSucceeded);
-  const done = new Set([...successes.map(({ node }) => node), ...(run.series?.succeeded ?? [])]);
+  // Each late result of a thousand nodes gets here, usually without other listed work.
+  let done: ReadonlySet<NodeName> | undefined;
+  const isDone = (node: NodeName): boolean => {
+    done ??= succeededNodes(ledger, run);
+    return done.has(node);
+  };
   const isForEachNode = needsEachNode(ledger, job);
   return (listed) => {
     const nodes = owingNodes(ledger, job, listed);
     if (isWholeSuccess && (nodes === undefined || !isForEachNode)) return [];
-    return (nodes ?? (isPart(purpose) ? undefined : run.failedNodes))?.filter((node) => !done.has(node));
+    return (nodes ?? (isPart(purpose) ? undefined : run.failedNodes))?.filter((node) => !isDone(node));
   };
+}
+
+function succeededNodes(ledger: Ledger, run: EndedRun): ReadonlySet<NodeName> {
+  const successes = ledger.runs.executionsOf(run).filter(hasSucceeded);
+  return new Set([...successes.map(({ node }) => node), ...(run.series?.succeeded ?? [])]);
 }
 
 /** Stores the remaining nodes of listed runs, and returns the runs of which nothing remains. */
