@@ -113,6 +113,11 @@ export class Fleet {
     return counts.success_count + counts.error_count;
   }
 
+  async replaceLeader(): Promise<void> {
+    await this.leader.kill();
+    this.leader = await this.cluster.leader(this.leader);
+  }
+
   /** With `--profile`, the time of `work` gets its own profiles. */
   async profile<Result>(name: string, work: () => Promise<Result>): Promise<Result> {
     const fromMs = Date.now();

@@ -5,7 +5,7 @@ import { throttle } from './throttle.ts';
 
 const JOB = 'troubled';
 const STARVED_CORES = 0.2;
-const RECOVERY_LIMIT_MS = 300_000;
+const RECOVERY_LIMIT_MS = 600_000;
 /** Listing all attempts would itself take much of a starved server's time. */
 const CHECK_MS = 5_000;
 

@@ -1,5 +1,6 @@
 import { childCost, plainCost, rolloutCost, warmUp } from '../fleet/cost.ts';
 import { Fleet } from '../fleet/fleet.ts';
+import { measurePerNode, type PerNodeOutcome } from '../fleet/per-node.ts';
 import { type Recovery, troubles } from '../fleet/trouble.ts';
 import type { Effort } from '../frame/effort.ts';
 import type { ComparisonOptions } from '../frame/options.ts';
@@ -9,7 +10,7 @@ import type { Experiment, Suite } from '../frame/suite.ts';
 import { type System, systemsOf } from '../midnight/systems.ts';
 
 export const fleetName = 'fleet';
-export const fleetCases = ['cost', ...troubles.map(({ name }) => name)];
+export const fleetCases = ['cost', ...troubles.map(({ name }) => name), 'per-node'];
 
 interface Setting {
   readonly scope: Scope;
@@ -40,7 +41,13 @@ export const fleetSuite = (options: ComparisonOptions): Suite => ({
     });
     const hosts = options.hosts ?? effort.amount(1_000, 20);
     const setting = { scope, effort, profiles: options.profiles, hosts, systems };
-    const experiments = [costExperiment(setting), ...troubles.map((trouble) => troubleExperiment(setting, trouble))];
+    // The previous release has no such jobs.
+    const ours = systems.filter(({ key }) => key === 'carillon');
+    const experiments = [
+      costExperiment(setting),
+      ...troubles.map((trouble) => troubleExperiment(setting, trouble)),
+      ...(ours.length === 0 ? [] : [perNodeExperiment({ ...setting, systems: ours }, options.jobs)]),
+    ];
     const isSelected = (name: string): boolean => options.cases.some((one) => name.startsWith(`${one} `));
     return experiments.filter(({ name }) => options.cases.length === 0 || isSelected(name));
   },
@@ -124,6 +131,34 @@ function troubleExperiment(
   return experiment(`${name} (${hosts} hosts)`, systems, recoveryFigures, (system) =>
     Fleet.with(scope, { system, servers: 1, hosts, seed: effort.seed, profiles }, (fleet) =>
       cause(fleet, effort.amount(60_000, 3_000)),
+    ),
+  );
+}
+
+const SECOND_MS = 1_000;
+const GIBIBYTE_MB = 2 ** 30 / 1e6;
+
+const perNodeFigures: readonly Figure<PerNodeOutcome>[] = [
+  { what: 'creating all instances', unit: 'ms', value: ({ creationMs }) => creationMs },
+  { what: 'private memory of a server', unit: 'MB', value: ({ peakMegabytes }) => peakMegabytes, bound: GIBIBYTE_MB },
+  { what: 'an edit', unit: 'ms', value: ({ editMs }) => editMs, bound: SECOND_MS },
+  { what: 'requests of the Jobs page', unit: 'ms', value: ({ jobsPageMs }) => jobsPageMs, bound: SECOND_MS },
+  { what: "requests of the job's page", unit: 'ms', value: ({ jobPageMs }) => jobPageMs, bound: SECOND_MS },
+  { what: 'due times around a killed leader', unit: 'count', value: ({ dueTimes }) => dueTimes },
+  { what: 'started twice', unit: 'count', value: ({ doubled }) => doubled, bound: 0 },
+  { what: 'unrecorded', unit: 'count', value: ({ unrecorded }) => unrecorded, bound: 0 },
+];
+
+function perNodeExperiment({ scope, effort, profiles, systems, ...setting }: Setting, jobs: number | null): Experiment {
+  const hosts = 2 * setting.hosts;
+  const load = {
+    jobs: jobs ?? effort.amount(30, 2),
+    schedule: effort.isSmoke ? 'H * * * * *' : 'H H * * * *',
+    periodMs: effort.amount(60, 5) * SECOND_MS,
+  };
+  return experiment(`per-node (${hosts} hosts, ${load.jobs} jobs)`, systems, perNodeFigures, (system) =>
+    Fleet.with(scope, { system, servers: 3, hosts, seed: effort.seed, profiles }, (fleet) =>
+      measurePerNode(fleet, load),
     ),
   );
 }
