@@ -20,6 +20,7 @@ import type { LogCommand, ReadIndexReply } from '../log/protocol.ts';
 import type { MembershipCommand } from '../membership/protocol.ts';
 import type { StateCommand } from '../state/protocol.ts';
 import type { RelayCommand } from '../transport/relay/protocol.ts';
+import { type Handshake, Handshakes } from './core/handshakes.ts';
 import { Hub } from './core/hub.ts';
 import type { HubEffect, Times } from './core/types.ts';
 import type { HubCommand, Probe, ProbeReply, SocketCommand } from './protocol.ts';
@@ -43,6 +44,7 @@ const CATCH_UP_MS = 2_000;
 const AGENTS_PER_GATHER_MS = 25;
 const LONGEST_GATHER_MS = 25;
 const TICK = 'tick';
+const HANDSHAKES = 'handshakes';
 const api = localRef<SocketCommand>('api');
 
 /**
@@ -56,6 +58,8 @@ class HubActor implements Actor<HubCommand> {
   readonly #state: StateReader;
   readonly #proposer: Proposer;
   readonly #core: Hub;
+  readonly #handshakes = new Handshakes();
+  #isRoundArmed = false;
   readonly #streams = new Map<number, InnerTls>();
   /** The responses to probes. They are sent behind the messages that the agents have sent in this batch. */
   readonly #probed = new Map<ReplyToken, ProbeReply>();
@@ -94,7 +98,7 @@ class HubActor implements Actor<HubCommand> {
     if (actor === 'state')
       this.#context.send(localRef<StateCommand>(actor), { type: 'watchState', watcher, of: 'agents' });
     if (actor !== 'api') return;
-    for (const socket of this.#streams.keys()) this.#broken(socket);
+    for (const socket of [...this.#streams.keys(), ...this.#handshakes.sockets()]) this.#broken(socket);
     this.#context.send(api, { type: 'resetSockets' });
   }
 
@@ -103,13 +107,16 @@ class HubActor implements Actor<HubCommand> {
     const out: HubEffect[] = [];
     switch (message.type) {
       case 'socketOpened':
-        if (this.#secure(message.socket, message.cluster)) this.#core.opened(now, message.socket, message.address, out);
+        this.#handshakes.opened(message.socket, message.cluster);
+        this.#core.opened(now, message.socket, message.address, out);
         break;
       case 'socketData':
-        if (this.#core.mayRead(now, message.socket, message.bytes.length, out))
-          this.#streams.get(message.socket)?.feed(message.bytes);
+        if (!this.#core.mayRead(now, message.socket, message.bytes.length, out)) break;
+        if (this.#handshakes.received(message.socket, message.bytes)) this.#core.handshakeQueued(now, message.socket);
+        else this.#streams.get(message.socket)?.feed(message.bytes);
         break;
       case 'socketClosed':
+        if (this.#handshakes.closed(message.socket)) this.#core.closed(message.socket);
         // TLS may still report the last data, such as the agent's goodbye.
         this.#streams.get(message.socket)?.feed(null);
         break;
@@ -152,6 +159,9 @@ class HubActor implements Actor<HubCommand> {
   /** `endOfBatch` follows each timer. */
   timer(key: string): void {
     this.#proposer.timer(key);
+    if (key !== HANDSHAKES) return;
+    this.#isRoundArmed = false;
+    for (const handshake of this.#handshakes.take()) this.#secure(handshake);
   }
 
   endOfBatch(): void {
@@ -163,6 +173,7 @@ class HubActor implements Actor<HubCommand> {
     const deadline = this.#core.nextDeadline();
     if (deadline === null) this.#context.disarm(TICK);
     else this.#context.arm(TICK, deadline);
+    this.#armRound();
     this.#context.gauge('outbound_connections', this.#core.agentCount);
   }
 
@@ -187,14 +198,22 @@ class HubActor implements Actor<HubCommand> {
     );
   }
 
-  /** Begins the TLS handshake. Returns false if that isn't possible. */
-  #secure(socket: number, cluster: string): boolean {
+  /** A timer that is armed at the end of a batch only fires after the next read of the sockets. */
+  #armRound(): void {
+    if (this.#isRoundArmed || !this.#handshakes.hasNext(this.#core.unwelcomedCount)) return;
+    this.#isRoundArmed = true;
+    this.#context.arm(HANDSHAKES, this.#context.monoNow());
+  }
+
+  /** Begins the TLS handshake, or closes the connection if that isn't possible. */
+  #secure({ socket, cluster, messages }: Handshake): void {
     const identity = this.#state.get('clusterIdentities', cluster) ?? this.#readAgain(cluster);
     const open = identity === undefined ? null : this.#ports.tlsOf(identity);
     if (open === null) {
-      this.#context.send(api, { type: 'closeSocket', socket });
-      return false;
+      this.#broken(socket);
+      return;
     }
+    this.#core.handshakeBegun(this.#now(), socket);
     const stream = open({
       send: (bytes) => this.#enter(() => this.#context.send(api, { type: 'writeSocket', socket, bytes })),
       secured: (key) => this.#enter(() => this.#core.secured(socket, key)),
@@ -207,7 +226,7 @@ class HubActor implements Actor<HubCommand> {
       closed: () => this.#enter(() => this.#broken(socket)),
     });
     this.#streams.set(socket, stream);
-    return true;
+    for (const message of messages) stream.feed(message);
   }
 
   /** A new identity is not reported as a change. */
@@ -219,6 +238,7 @@ class HubActor implements Actor<HubCommand> {
   #broken(socket: number): void {
     this.#streams.get(socket)?.destroy();
     this.#streams.delete(socket);
+    this.#handshakes.closed(socket);
     this.#core.closed(socket);
     this.#context.send(api, { type: 'closeSocket', socket });
   }
@@ -233,6 +253,7 @@ class HubActor implements Actor<HubCommand> {
         this.#streams.get(effect.socket)?.write(effect.bytes);
         return;
       case 'close':
+        if (this.#handshakes.closed(effect.socket)) this.#broken(effect.socket);
         this.#streams.get(effect.socket)?.end();
         return;
       case 'forward': {

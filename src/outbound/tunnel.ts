@@ -37,6 +37,13 @@ const timing = {
   idle: { quietMs: { server: 18_000, agent: 21_000 }, answerMs: 8_000 },
 } as const;
 
+/**
+ * After a slow response, a busy connection waits this many times as long for the next one, up to the limit. If it gave up
+ * on an overloaded peer, the next handshake would only add to the load. The limit leaves an agent time to find another
+ * server before its lease ends.
+ */
+const patience = { factor: 3, maxAnswerMs: 12_000, decay: 0.9 } as const;
+
 /** An agent splits longer messages. */
 export const PIECE_BYTES = 32 << 10;
 
@@ -78,12 +85,15 @@ export class Tunnel {
   readonly #pieces = new Map<Piece['lane'], Uint8Array[]>();
   #output: Uint8Array[] = [];
   #isOpen = false;
+  readonly #createdAtMs: MonoMs;
   #heardAtMs: MonoMs;
   #sentAtMs: MonoMs;
   /** When the request was sent whose response is missing. Null if there is none. */
   #askedAtMs: MonoMs | null = null;
   #lookedAtMs: MonoMs;
   #requests = 0;
+  /** The longest recent wait for the other side. It shrinks with each faster response. */
+  #slowestMs = 0;
   /** True if messages were sent since the other side was last heard, for example the start of a job. */
   #awaitsReaction = false;
   /** True if data other than pings has arrived since this side last sent anything. */
@@ -91,6 +101,7 @@ export class Tunnel {
 
   constructor(side: 'server' | 'agent', nowMs: MonoMs) {
     this.#side = side;
+    this.#createdAtMs = nowMs;
     this.#heardAtMs = nowMs;
     this.#sentAtMs = nowMs;
     this.#lookedAtMs = nowMs;
@@ -105,6 +116,11 @@ export class Tunnel {
     return this.hasWork || this.#awaitsReaction;
   }
 
+  /** Called with the time for which this side has waited for the other one, for example until it was welcomed. */
+  waited(durationMs: number): void {
+    this.#slowestMs = Math.max(durationMs, this.#slowestMs * patience.decay);
+  }
+
   sendHello(given: Hello): void {
     this.#write('hello', codecs.hello.encode(given));
   }
@@ -112,6 +128,7 @@ export class Tunnel {
   sendWelcome(given: Welcome, nowMs: MonoMs): void {
     this.#write('welcome', codecs.welcome.encode(given));
     this.#open();
+    this.waited(nowMs - this.#createdAtMs);
     this.#heardAtMs = nowMs;
     this.sendPing();
   }
@@ -162,6 +179,7 @@ export class Tunnel {
   }
 
   receive(bytes: Uint8Array, nowMs: MonoMs): readonly TunnelEvent[] {
+    if (this.#askedAtMs !== null) this.waited(nowMs - this.#askedAtMs);
     this.#heardAtMs = nowMs;
     this.#askedAtMs = null;
     this.#awaitsReaction = false;
@@ -180,13 +198,12 @@ export class Tunnel {
 
   /** Sends the pings that are due. Returns false if the other side has been silent for too long. */
   tick(nowMs: MonoMs): boolean {
-    const { answerMs } = timing[this.isBusy ? 'busy' : 'idle'];
     const pausedMs = nowMs - this.#lookedAtMs;
     this.#lookedAtMs = nowMs;
     if (this.#askedAtMs !== null) {
       // The response may be waiting in the socket, so only the time in which this side was awake counts.
       if (pausedMs > STALL_MS) this.#askedAtMs = monoMs(this.#askedAtMs + pausedMs);
-      return nowMs < this.#askedAtMs + answerMs;
+      return nowMs < this.#askedAtMs + this.#answerMs;
     }
     if (nowMs >= this.#askAtMs) this.ask(nowMs);
     else if (nowMs >= this.#reactAtMs) this.sendPing();
@@ -197,6 +214,11 @@ export class Tunnel {
   nextDeadline(): MonoMs {
     if (this.#askedAtMs !== null) return monoMs(this.#lookedAtMs + TUNNEL_TICK_MS);
     return monoMs(Math.min(this.#askAtMs, this.#reactAtMs));
+  }
+
+  get #answerMs(): number {
+    if (!this.isBusy) return timing.idle.answerMs;
+    return Math.min(patience.maxAnswerMs, Math.max(timing.busy.answerMs, patience.factor * this.#slowestMs));
   }
 
   get #askAtMs(): number {

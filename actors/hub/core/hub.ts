@@ -22,8 +22,10 @@ export const limits = {
   unacceptedBytes: 32 << 10,
   /** Maximum number of connections that haven't sent their hello. A further one replaces the oldest. */
   pendingHellos: 2_048,
-  /** Time limit for accepting an agent. It includes the time in which an earlier process may still respond. */
+  /** Time limit for accepting an agent while there is no leader. */
   admissionMs: 12_000,
+  /** How long a connection may wait for a server that is only slow. By then, its agent has given up. */
+  slowServerMs: 30_000,
   /**
    * A server without a leader may be cut off from the others, so it closes its connections after this time, and the agents
    * try another one. Those with executions must do so before their leases end.
@@ -43,7 +45,7 @@ const COPY_AGAIN_MS = 600_000;
 interface Stranger {
   readonly address: string;
   readonly tunnel: Tunnel;
-  readonly untilMs: number;
+  untilMs: number;
   key: string | null;
 }
 
@@ -107,6 +109,13 @@ export class Hub {
     return this.#held.size;
   }
 
+  /** The number of agents that only wait for this server, and not for an earlier process of theirs. */
+  get unwelcomedCount(): number {
+    let count = 0;
+    for (const { rival } of this.#callers.values()) count += Number(rival?.isAlive !== null);
+    return count;
+  }
+
   opened(now: Times, socket: number, address: string, out: HubEffect[]): void {
     const [oldest] = this.#strangers.keys();
     if (oldest !== undefined && this.#strangers.size >= limits.pendingHellos) this.#close(now, oldest, out);
@@ -122,6 +131,18 @@ export class Hub {
     this.#unacceptedBytes.set(socket, before + length);
     if (before + length > limits.unacceptedBytes) this.#close(now, socket, out);
     return before + length <= limits.unacceptedBytes;
+  }
+
+  /** Called when a connection has sent the beginning of its handshake, and waits for its turn. */
+  handshakeQueued(now: Times, socket: number): void {
+    const stranger = this.#strangers.get(socket);
+    if (stranger !== undefined) stranger.untilMs = now.monoMs + limits.slowServerMs;
+  }
+
+  /** The time for which a connection has waited for its turn doesn't count against it. */
+  handshakeBegun(now: Times, socket: number): void {
+    const stranger = this.#strangers.get(socket);
+    if (stranger !== undefined) stranger.untilMs = now.monoMs + limits.helloMs;
   }
 
   /** Called after the TLS handshake, with the fingerprint of the client's certificate. */
@@ -297,7 +318,7 @@ export class Hub {
       hello: { ...given, report: checkedReport(given.report) },
       tokenHash: given.token === null ? null : this.#options.hashOf(given.token),
       session: this.#options.newSessionId(),
-      untilMs: now.monoMs + limits.admissionMs,
+      greetedAtMs: now.monoMs,
       isStateCurrent: false,
       rival: null,
       early: [],
@@ -332,8 +353,9 @@ export class Hub {
     this.#tickAtMs = monoMs(now.monoMs + TUNNEL_TICK_MS);
     for (const [socket, { untilMs }] of hasStalled ? [] : this.#strangers)
       if (now.monoMs >= untilMs) this.#close(now, socket, out);
+    const admissionMs = this.#leaderlessSinceMs === null ? limits.slowServerMs : limits.admissionMs;
     for (const caller of this.#callers.values())
-      if (now.monoMs >= caller.untilMs) this.#refuse(now, caller, 'no_leader', out);
+      if (now.monoMs >= caller.greetedAtMs + admissionMs) this.#refuse(now, caller, 'no_leader', out);
     this.#mustJudge ||= this.#callers.size > 0;
     const leaderlessMs = now.monoMs - (this.#leaderlessSinceMs ?? now.monoMs);
     const spreadMs = returnSpreadMs(this.#registered.size);

@@ -58,8 +58,7 @@ export interface Caller {
   readonly tokenHash: string | null;
   /** The ID of its session, if it is accepted. */
   readonly session: string;
-  /** When it is refused if there is still no decision. */
-  readonly untilMs: number;
+  readonly greetedAtMs: number;
   /** Whether the state was up to date at some time since the hello. Until then, the agent may only seem unknown. */
   isStateCurrent: boolean;
   /** What is known about an earlier session of the agent. `isAlive` is null while its server is being asked. */

@@ -12,8 +12,8 @@ import { explainFailure, explainRefusal, type Failure, OTHER_IDENTITY, type Step
 export const limits = {
   /**
    * Time limit for one step of connecting while jobs run. The agent must find a working server before its lease ends. The
-   * limit grows with each round of failed attempts, up to that of an idle agent. It is twice as long once a server has
-   * accepted the WebSocket, because an overloaded server would otherwise waste its handshakes.
+   * limit grows with each round of failed attempts, up to that of an idle agent. Once a server has accepted the WebSocket,
+   * it is twice as long, and grows up to `staleMs`, because an overloaded server would otherwise waste its handshakes.
    */
   busyStepMs: 2_500,
   idleStepMs: 15_000,
@@ -85,6 +85,7 @@ export class Uplink {
   #urlAt: number;
   #attempts = 0;
   #failures = 0;
+  #dialedAtMs = 0;
   /** Null until the executor has announced its epoch. */
   #report: AgentReport | null = null;
   #sentReport: AgentReport | null = null;
@@ -228,14 +229,17 @@ export class Uplink {
   }
 
   #stepUntilMs(now: Times, step: Step): number {
-    const busyMs = limits.busyStepMs * (1 + this.#rounds / 2) * (step === 'identity' || step === 'hello' ? 2 : 1);
-    return now.monoMs + Math.min(limits.idleStepMs, this.#hasWork ? busyMs : Infinity);
+    const firstMs = this.#hasWork ? limits.busyStepMs : limits.idleStepMs;
+    const grownMs = firstMs * (1 + this.#rounds / 2);
+    if (step !== 'identity' && step !== 'hello') return now.monoMs + Math.min(limits.idleStepMs, grownMs);
+    return now.monoMs + Math.min(limits.staleMs, this.#hasWork ? 2 * grownMs : grownMs);
   }
 
   #dial(now: Times, out: UplinkEffect[]): void {
     if (this.#report === null) return;
     if (this.#isStored) {
       this.#phase = { type: 'dialing', step: 'connect', proxy: undefined, untilMs: this.#stepUntilMs(now, 'connect') };
+      this.#dialedAtMs = now.monoMs;
       out.push({ type: 'dial', url: this.#url });
     } else out.push({ type: 'store', registration: this.#registration });
   }
@@ -252,6 +256,7 @@ export class Uplink {
   #welcomed(now: Times, tunnel: Tunnel, welcome: Welcome, out: UplinkEffect[]): void {
     const { server, serial, nowMs } = welcome;
     this.#phase = { type: 'open', tunnel, outbox: new Outbox(tunnel) };
+    tunnel.waited(now.monoMs - this.#dialedAtMs);
     this.#failures = 0;
     this.#unknownSinceMs = null;
     this.setWork(this.#hasWork);
