@@ -9,7 +9,7 @@ const ROLLOUT_HOSTS = 50;
 export interface Cost {
   /** The server's processor time for each recorded attempt. */
   readonly attemptMs: number;
-  /** The number of attempts that had no result at the time limit. */
+  /** The number of attempts that have not run, or had no result at the time limit. */
   readonly missing: number;
 }
 
@@ -22,9 +22,24 @@ const usualWork = (fleet: Fleet): Work => ({
   hangs: { percent: 0.3, timeoutMs: fleet.hosts * 4 },
 });
 
-/**
- * Runs `first` until each of `jobs` has had at least this many attempts. The last of them is the last to end.
- */
+/** Returns false if the run hasn't ended in time. */
+async function runOnce(fleet: Fleet, first: string, last: string): Promise<boolean> {
+  const { agents, hosts } = fleet;
+  await within(RUN_LIMIT_MS, () => agents.disconnected.size === 0);
+  const before = agents.endsOf(last).length;
+  await fleet.start(first);
+  let seen = before;
+  return within(RUN_LIMIT_MS, async () => {
+    const { length } = agents.endsOf(last);
+    const hasStalled = length === seen && length > before;
+    seen = length;
+    // On an overloaded machine, a host may be away when the run starts.
+    const hasEnded = length >= before + hosts || (hasStalled && !(await fleet.hasOpenAttempts()));
+    return hasEnded && (await fleet.recorded(last)) >= length;
+  });
+}
+
+/** Runs the first of `jobs` until each has had at least this many attempts. The last of them is the last to end. */
 async function measure(fleet: Fleet, jobs: readonly [string, ...string[]], attempts: number): Promise<Cost> {
   const [first] = jobs;
   const last = jobs.at(-1) ?? first;
@@ -32,10 +47,7 @@ async function measure(fleet: Fleet, jobs: readonly [string, ...string[]], attem
   const beforeSeconds = processorSeconds([fleet.leader.pid]);
   await fleet.profile(last, async () => {
     for (let run = 1; run <= runs; run += 1) {
-      const goal = run * fleet.hosts;
-      await fleet.start(first);
-      const isOver = async () => fleet.agents.endsOf(last).length >= goal && (await fleet.recorded(last)) >= goal;
-      if (!(await within(RUN_LIMIT_MS, isOver))) return;
+      if (!(await runOnce(fleet, first, last))) return;
     }
   });
   const usedMs = 1_000 * (processorSeconds([fleet.leader.pid]) - beforeSeconds);

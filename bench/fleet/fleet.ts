@@ -113,6 +113,11 @@ export class Fleet {
     return counts.success_count + counts.error_count;
   }
 
+  async hasOpenAttempts(): Promise<boolean> {
+    const list = (state: string) => call<unknown[]>(this.leader, `/v1/executions?state=${state}&_end=1`);
+    return (await list('waiting')).length + (await list('running')).length > 0;
+  }
+
   async replaceLeader(): Promise<void> {
     await this.leader.kill();
     this.leader = await this.cluster.leader(this.leader);
