@@ -20,9 +20,10 @@ import type { LogCommand, ReadIndexReply } from '../log/protocol.ts';
 import type { MembershipCommand } from '../membership/protocol.ts';
 import type { StateCommand } from '../state/protocol.ts';
 import type { RelayCommand } from '../transport/relay/protocol.ts';
+import { type Handshake, Handshakes } from './core/handshakes.ts';
 import { Hub } from './core/hub.ts';
 import type { HubEffect, Times } from './core/types.ts';
-import type { HubCommand, ProbeReply, SocketCommand } from './protocol.ts';
+import type { HubCommand, Probe, ProbeReply, SocketCommand } from './protocol.ts';
 
 export interface HubConfig {
   readonly nodeName: NodeName;
@@ -43,6 +44,7 @@ const CATCH_UP_MS = 2_000;
 const AGENTS_PER_GATHER_MS = 25;
 const LONGEST_GATHER_MS = 25;
 const TICK = 'tick';
+const HANDSHAKES = 'handshakes';
 const api = localRef<SocketCommand>('api');
 
 /**
@@ -56,7 +58,11 @@ class HubActor implements Actor<HubCommand> {
   readonly #state: StateReader;
   readonly #proposer: Proposer;
   readonly #core: Hub;
+  readonly #handshakes = new Handshakes();
+  #isRoundArmed = false;
   readonly #streams = new Map<number, InnerTls>();
+  /** The responses to probes. They are sent behind the messages that the agents have sent in this batch. */
+  readonly #probed = new Map<ReplyToken, ProbeReply>();
   readonly #enter: (turn: () => void) => void;
   readonly #warnings: RepeatedWarnings;
 
@@ -92,7 +98,7 @@ class HubActor implements Actor<HubCommand> {
     if (actor === 'state')
       this.#context.send(localRef<StateCommand>(actor), { type: 'watchState', watcher, of: 'agents' });
     if (actor !== 'api') return;
-    for (const socket of this.#streams.keys()) this.#broken(socket);
+    for (const socket of [...this.#streams.keys(), ...this.#handshakes.sockets()]) this.#broken(socket);
     this.#context.send(api, { type: 'resetSockets' });
   }
 
@@ -101,13 +107,16 @@ class HubActor implements Actor<HubCommand> {
     const out: HubEffect[] = [];
     switch (message.type) {
       case 'socketOpened':
-        if (this.#secure(message.socket, message.cluster)) this.#core.opened(now, message.socket, message.address, out);
+        this.#handshakes.opened(message.socket, message.cluster);
+        this.#core.opened(now, message.socket, message.address, out);
         break;
       case 'socketData':
-        if (this.#core.mayRead(now, message.socket, message.bytes.length, out))
-          this.#streams.get(message.socket)?.feed(message.bytes);
+        if (!this.#core.mayRead(now, message.socket, message.bytes.length, out)) break;
+        if (this.#handshakes.received(message.socket, message.bytes)) this.#core.handshakeQueued(now, message.socket);
+        else this.#streams.get(message.socket)?.feed(message.bytes);
         break;
       case 'socketClosed':
+        if (this.#handshakes.closed(message.socket)) this.#core.closed(message.socket);
         // TLS may still report the last data, such as the agent's goodbye.
         this.#streams.get(message.socket)?.feed(null);
         break;
@@ -115,8 +124,7 @@ class HubActor implements Actor<HubCommand> {
         this.#core.relay(message.server, message.items);
         break;
       case 'probeAgent':
-        if (reply !== null)
-          this.#core.probe(now, message.agent, message.session, (isAlive) => this.#context.reply(reply, { isAlive }));
+        if (reply !== null) this.#probe(now, message, reply);
         break;
       case 'members':
         this.#core.setMembers(now, message.members, out);
@@ -151,15 +159,21 @@ class HubActor implements Actor<HubCommand> {
   /** `endOfBatch` follows each timer. */
   timer(key: string): void {
     this.#proposer.timer(key);
+    if (key !== HANDSHAKES) return;
+    this.#isRoundArmed = false;
+    for (const handshake of this.#handshakes.take()) this.#secure(handshake);
   }
 
   endOfBatch(): void {
     const out: HubEffect[] = [];
     this.#core.tick(this.#now(), out);
     this.#perform(out);
+    for (const [reply, response] of this.#probed) this.#context.reply(reply, response);
+    this.#probed.clear();
     const deadline = this.#core.nextDeadline();
     if (deadline === null) this.#context.disarm(TICK);
     else this.#context.arm(TICK, deadline);
+    this.#armRound();
     this.#context.gauge('outbound_connections', this.#core.agentCount);
   }
 
@@ -178,14 +192,28 @@ class HubActor implements Actor<HubCommand> {
     return { monoMs: this.#context.monoNow(), wallMs: this.#context.wallNow() };
   }
 
-  /** Begins the TLS handshake. Returns false if that isn't possible. */
-  #secure(socket: number, cluster: string): boolean {
+  #probe(now: Times, { agent, session, isOrdered }: Probe, reply: ReplyToken): void {
+    this.#core.probe(now, agent, session, (isAlive) =>
+      this.#probed.set(reply, { isAlive, ...(isOrdered && { isOrdered }) }),
+    );
+  }
+
+  /** A timer that is armed at the end of a batch only fires after the next read of the sockets. */
+  #armRound(): void {
+    if (this.#isRoundArmed || !this.#handshakes.hasNext(this.#core.unwelcomedCount)) return;
+    this.#isRoundArmed = true;
+    this.#context.arm(HANDSHAKES, this.#context.monoNow());
+  }
+
+  /** Begins the TLS handshake, or closes the connection if that isn't possible. */
+  #secure({ socket, cluster, messages }: Handshake): void {
     const identity = this.#state.get('clusterIdentities', cluster) ?? this.#readAgain(cluster);
     const open = identity === undefined ? null : this.#ports.tlsOf(identity);
     if (open === null) {
-      this.#context.send(api, { type: 'closeSocket', socket });
-      return false;
+      this.#broken(socket);
+      return;
     }
+    this.#core.handshakeBegun(this.#now(), socket);
     const stream = open({
       send: (bytes) => this.#enter(() => this.#context.send(api, { type: 'writeSocket', socket, bytes })),
       secured: (key) => this.#enter(() => this.#core.secured(socket, key)),
@@ -198,7 +226,7 @@ class HubActor implements Actor<HubCommand> {
       closed: () => this.#enter(() => this.#broken(socket)),
     });
     this.#streams.set(socket, stream);
-    return true;
+    for (const message of messages) stream.feed(message);
   }
 
   /** A new identity is not reported as a change. */
@@ -210,6 +238,7 @@ class HubActor implements Actor<HubCommand> {
   #broken(socket: number): void {
     this.#streams.get(socket)?.destroy();
     this.#streams.delete(socket);
+    this.#handshakes.closed(socket);
     this.#core.closed(socket);
     this.#context.send(api, { type: 'closeSocket', socket });
   }
@@ -224,12 +253,13 @@ class HubActor implements Actor<HubCommand> {
         this.#streams.get(effect.socket)?.write(effect.bytes);
         return;
       case 'close':
+        if (this.#handshakes.closed(effect.socket)) this.#broken(effect.socket);
         this.#streams.get(effect.socket)?.end();
         return;
       case 'forward': {
         const delayMs = Math.min(LONGEST_GATHER_MS, Math.floor(this.#core.agentCount / AGENTS_PER_GATHER_MS));
         const relay = this.#at<RelayCommand>('relay', effect.server);
-        if (delayMs === 0) this.#context.send(relay, { type: 'fromAgents', items: effect.items });
+        if (delayMs === 0 || effect.isUrgent) this.#context.send(relay, { type: 'fromAgents', items: effect.items });
         else this.#context.sendWithin(delayMs, relay, { type: 'fromAgents', items: effect.items });
         return;
       }

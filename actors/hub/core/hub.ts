@@ -22,8 +22,10 @@ export const limits = {
   unacceptedBytes: 32 << 10,
   /** Maximum number of connections that haven't sent their hello. A further one replaces the oldest. */
   pendingHellos: 2_048,
-  /** Time limit for accepting an agent. It includes the time in which an earlier process may still respond. */
+  /** Time limit for accepting an agent while there is no leader. */
   admissionMs: 12_000,
+  /** How long a connection may wait for a server that is only slow. By then, its agent has given up. */
+  slowServerMs: 30_000,
   /**
    * A server without a leader may be cut off from the others, so it closes its connections after this time, and the agents
    * try another one. Those with executions must do so before their leases end.
@@ -43,7 +45,7 @@ const COPY_AGAIN_MS = 600_000;
 interface Stranger {
   readonly address: string;
   readonly tunnel: Tunnel;
-  readonly untilMs: number;
+  untilMs: number;
   key: string | null;
 }
 
@@ -85,6 +87,8 @@ export class Hub {
   /** Tunnels that may have output. */
   readonly #touched = new Map<number, Tunnel>();
   readonly #forwarded = new Map<NodeName, RelayedMessage[]>();
+  /** The servers for which a session that has ended had messages. They drop those that arrive after the end. */
+  readonly #awaitingLast = new Set<NodeName>();
   #members: ReadonlyMap<NodeName, Member> | null = null;
   #lacksEncryption = false;
   #leaderlessSinceMs: MonoMs | null = null;
@@ -105,6 +109,13 @@ export class Hub {
     return this.#held.size;
   }
 
+  /** The number of agents that only wait for this server, and not for an earlier process of theirs. */
+  get unwelcomedCount(): number {
+    let count = 0;
+    for (const { rival } of this.#callers.values()) count += Number(rival?.isAlive !== null);
+    return count;
+  }
+
   opened(now: Times, socket: number, address: string, out: HubEffect[]): void {
     const [oldest] = this.#strangers.keys();
     if (oldest !== undefined && this.#strangers.size >= limits.pendingHellos) this.#close(now, oldest, out);
@@ -120,6 +131,18 @@ export class Hub {
     this.#unacceptedBytes.set(socket, before + length);
     if (before + length > limits.unacceptedBytes) this.#close(now, socket, out);
     return before + length <= limits.unacceptedBytes;
+  }
+
+  /** Called when a connection has sent the beginning of its handshake, and waits for its turn. */
+  handshakeQueued(now: Times, socket: number): void {
+    const stranger = this.#strangers.get(socket);
+    if (stranger !== undefined) stranger.untilMs = now.monoMs + limits.slowServerMs;
+  }
+
+  /** The time for which a connection has waited for its turn doesn't count against it. */
+  handshakeBegun(now: Times, socket: number): void {
+    const stranger = this.#strangers.get(socket);
+    if (stranger !== undefined) stranger.untilMs = now.monoMs + limits.helloMs;
   }
 
   /** Called after the TLS handshake, with the fingerprint of the client's certificate. */
@@ -151,6 +174,9 @@ export class Hub {
     this.#ends.set(held.name, { session: held.session, how });
     this.#unsettled.add(held.name);
     for (const { done } of held.probes) done(false);
+    if (held.lastServer === null) return;
+    this.#awaitingLast.add(held.lastServer);
+    if (!this.#forwarded.has(held.lastServer)) this.#forwarded.set(held.lastServer, []);
   }
 
   /** Passes on messages of a server to the agents. */
@@ -233,10 +259,8 @@ export class Hub {
     const opens = this.#mustJudge ? this.#judgeAll(now, out) : [];
     // Callers that can be accepted are judged again when that can be proposed.
     this.#mustJudge = opens.length > 0 && this.#proposed === null;
+    this.#forward(out);
     if (mayPropose) this.#propose(now, opens, out);
-    for (const [server, all] of this.#forwarded)
-      for (const items of splitRelayed(all)) out.push({ type: 'forward', server, items });
-    this.#forwarded.clear();
     for (const [socket, tunnel] of this.#touched) this.#flush(now, socket, tunnel, out);
     this.#touched.clear();
   }
@@ -264,6 +288,16 @@ export class Hub {
     );
   }
 
+  #forward(out: HubEffect[]): void {
+    for (const [server, all] of this.#forwarded) {
+      const isUrgent = this.#awaitingLast.has(server);
+      const parts = all.length === 0 ? [all] : splitRelayed(all);
+      for (const items of parts) out.push({ type: 'forward', server, items, isUrgent });
+    }
+    this.#forwarded.clear();
+    this.#awaitingLast.clear();
+  }
+
   #tunnelOf(socket: number): Tunnel | undefined {
     return (this.#held.get(socket) ?? this.#callers.get(socket) ?? this.#strangers.get(socket))?.tunnel;
   }
@@ -284,7 +318,7 @@ export class Hub {
       hello: { ...given, report: checkedReport(given.report) },
       tokenHash: given.token === null ? null : this.#options.hashOf(given.token),
       session: this.#options.newSessionId(),
-      untilMs: now.monoMs + limits.admissionMs,
+      greetedAtMs: now.monoMs,
       isStateCurrent: false,
       rival: null,
       early: [],
@@ -298,6 +332,7 @@ export class Hub {
       if (this.#members?.get(event.server)?.tags.server !== 'true') return;
       const items = this.#forwarded.get(event.server) ?? [];
       this.#forwarded.set(event.server, items);
+      held.lastServer = event.server;
       items.push({ agent: held.name, session: held.session, message: event.message });
     } else if (event.type === 'answered') {
       const answered = held.probes.filter(({ number }) => number <= event.number);
@@ -318,8 +353,9 @@ export class Hub {
     this.#tickAtMs = monoMs(now.monoMs + TUNNEL_TICK_MS);
     for (const [socket, { untilMs }] of hasStalled ? [] : this.#strangers)
       if (now.monoMs >= untilMs) this.#close(now, socket, out);
+    const admissionMs = this.#leaderlessSinceMs === null ? limits.slowServerMs : limits.admissionMs;
     for (const caller of this.#callers.values())
-      if (now.monoMs >= caller.untilMs) this.#refuse(now, caller, 'no_leader', out);
+      if (now.monoMs >= caller.greetedAtMs + admissionMs) this.#refuse(now, caller, 'no_leader', out);
     this.#mustJudge ||= this.#callers.size > 0;
     const leaderlessMs = now.monoMs - (this.#leaderlessSinceMs ?? now.monoMs);
     const spreadMs = returnSpreadMs(this.#registered.size);
@@ -358,10 +394,12 @@ export class Hub {
     const { state } = this.#options;
     if (this.#lacksEncryption) return { type: 'refuse', reason: 'not_encrypted' };
     const agent = state.get('outboundAgents', hello.name);
+    const lapsed = agent === undefined ? state.get('lapsedAgents', hello.name) : undefined;
     const verdict = judge(hello, key, {
       agent,
       session,
       token: tokenHash === null ? undefined : state.get('registrationTokens', tokenHash),
+      lapsed: lapsed?.key === key ? { token: state.get('registrationTokens', lapsed.token) } : undefined,
       isKeyRevoked: agent?.key !== key && isRevokedIn(state.single('revoked'), key),
       isNameOfMember: this.#members?.has(hello.name) === true,
       isFull: this.#registered.size >= nodeLimits.outboundAgents,
@@ -410,7 +448,17 @@ export class Hub {
     if (before !== undefined) this.#close(now, before.socket, out);
     this.#callers.delete(socket);
     this.#unacceptedBytes.delete(socket);
-    const held: Held = { socket, address, tunnel, name, session: session.id, report, probes: [], underWay: [] };
+    const held: Held = {
+      socket,
+      address,
+      tunnel,
+      name,
+      session: session.id,
+      report,
+      probes: [],
+      underWay: [],
+      lastServer: null,
+    };
     this.#held.set(socket, held);
     this.#heldByName.set(name, held);
     tunnel.spreadMs = returnSpreadMs(this.#registered.size);

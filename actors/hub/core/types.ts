@@ -26,7 +26,13 @@ export type HubEffect =
   | { readonly type: 'write'; readonly socket: number; readonly bytes: Uint8Array }
   /** Closes the connection after sending what was written. */
   | { readonly type: 'close'; readonly socket: number }
-  | { readonly type: 'forward'; readonly server: NodeName; readonly items: readonly RelayedMessage[] }
+  /** `isUrgent`: earlier messages must be sent now too, even if there are no `items`. */
+  | {
+      readonly type: 'forward';
+      readonly server: NodeName;
+      readonly items: readonly RelayedMessage[];
+      readonly isUrgent: boolean;
+    }
   /** `proposalEnded` must be called afterwards, whatever the outcome. */
   | { readonly type: 'propose'; readonly changes: readonly SessionChange[] }
   /** `caughtUp` must be called when the state contains all changes that were committed before. */
@@ -52,8 +58,7 @@ export interface Caller {
   readonly tokenHash: string | null;
   /** The ID of its session, if it is accepted. */
   readonly session: string;
-  /** When it is refused if there is still no decision. */
-  readonly untilMs: number;
+  readonly greetedAtMs: number;
   /** Whether the state was up to date at some time since the hello. Until then, the agent may only seem unknown. */
   isStateCurrent: boolean;
   /** What is known about an earlier session of the agent. `isAlive` is null while its server is being asked. */
@@ -66,6 +71,8 @@ export interface Caller {
 export interface Held extends Pick<Caller, 'socket' | 'address' | 'tunnel' | 'session'> {
   readonly name: NodeName;
   report: AgentReport;
+  /** The server to which the agent has sent its latest message. */
+  lastServer: NodeName | null;
   /** The servers that wait until the agent has responded to the request with this number. */
   probes: { readonly number: number; readonly done: (isAlive: boolean) => void }[];
   /** The long messages that the agent has when it responds to the request with this number. */
