@@ -44,5 +44,5 @@ HEALTHCHECK --interval=10s --timeout=3s --start-period=20s \
   CMD ["node", "-e", "if (require('node:fs').existsSync('carillon.data/ran-as-agent')) process.exit(0); const { env } = process; const address = env.CARILLON_HTTP_ADDR || env.DKRON_HTTP_ADDR || ':8080'; const tls = env.CARILLON_CERT_FILE || env.DKRON_CERT_FILE; if (tls) env.NODE_TLS_REJECT_UNAUTHORIZED = '0'; fetch((tls ? 'https://' : 'http://') + address.replace(/^:/, '127.0.0.1:') + '/health').then((answer) => process.exit(answer.ok ? 0 : 1), () => process.exit(1))"]
 # `docker stop` kills the container after 10 seconds, even if the node still waits for jobs. Increase its --time, or set
 # a shorter --drain-timeout.
+# Without a command, it starts a single server.
 ENTRYPOINT ["bin/container.sh"]
-CMD ["agent", "--server", "--bootstrap-expect=1"]

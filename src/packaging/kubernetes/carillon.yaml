@@ -214,8 +214,6 @@ spec:
             - --server
             - --node-name=$(POD_NAME)
             - --bootstrap-expect=3
-            - --clock-change=once
-            - --catchup-window=half_interval
             - --bind-addr=$(POD_IP)
             - --retry-join=carillon-servers
             - --retry-interval=2s
@@ -224,6 +222,9 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - { name: CARILLON_UNTAGGED_JOBS_DEFAULT, value: one }
+            - { name: CARILLON_CLOCK_CHANGE_DEFAULT, value: once }
+            - { name: CARILLON_CATCHUP_WINDOW_DEFAULT, value: half_interval }
             - name: CARILLON_SECRETS_KEY
               valueFrom: { secretKeyRef: { name: carillon, key: secrets-key, optional: true } }
             - name: POD_IP

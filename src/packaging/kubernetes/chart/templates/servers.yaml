@@ -126,8 +126,6 @@ spec:
             - --server
             - --node-name=$(POD_NAME)
             - --bootstrap-expect={{ $role.replicaCount }}
-            - --clock-change=once
-            - --catchup-window=half_interval
             {{- include "carillon.args" $context | nindent 12 }}
             {{- with ($role.inbound).url }}
             - --inbound-addr=:8090
@@ -145,6 +143,9 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - { name: CARILLON_UNTAGGED_JOBS_DEFAULT, value: one }
+            - { name: CARILLON_CLOCK_CHANGE_DEFAULT, value: once }
+            - { name: CARILLON_CATCHUP_WINDOW_DEFAULT, value: half_interval }
             - name: CARILLON_SECRETS_KEY
               valueFrom: { secretKeyRef: { name: {{ include "carillon.secret" . }}, key: secrets-key, optional: true } }
             {{- include "carillon.env" $context | nindent 12 }}
