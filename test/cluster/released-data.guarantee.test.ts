@@ -149,7 +149,6 @@ it.each([
   ['c2391537', [20, 21, 22]],
   ['09219287', [23, 24, 25]],
   ['567da8ef', [23, 24, 25]],
-  ['c1f810b07', [27, 28, 29]],
   ['a773620d0', [29, 30, 31]],
 ])(
   'a backfill and a planned run continue after an upgrade from release %s',
@@ -185,19 +184,27 @@ it.each([
   },
 );
 
-it('a backfill that is only in the log of a killed server of 0.8 may have run, so it is recorded as missed', {
-  timeout: 120_000,
-}, async () => {
-  const node = await NodeProcess.start({
-    dataArchive: path.join(recordings, '99884471', 'interrupted.tar.gz'),
-    flags: [fewThreads, `--secrets-key-file=${path.join(recordings, 'secrets.key')}`],
-  });
-  try {
-    const { text } = await node.request({ method: 'GET', path: '/v1/launches?job=daily' });
-    expect(text).toContain('2026-12-24T03:00:00Z: may have run');
-    expect(text).toContain('3 more past due times were left out');
-    expect(await new DkronClient(node).executions('daily')).toEqual([]);
-  } finally {
-    await node.dispose();
-  }
-});
+// The log of a release before the previous one can't be applied with its own rules.
+it.each([
+  ['99884471', '2026-12-24'],
+  ['c1f810b07', '2026-12-26'],
+])(
+  'a backfill that is only in the log of a killed server of %s may have run, so it is recorded as missed',
+  {
+    timeout: 120_000,
+  },
+  async (release, day) => {
+    const node = await NodeProcess.start({
+      dataArchive: path.join(recordings, release, 'interrupted.tar.gz'),
+      flags: [fewThreads, `--secrets-key-file=${path.join(recordings, 'secrets.key')}`],
+    });
+    try {
+      const { text } = await node.request({ method: 'GET', path: '/v1/launches?job=daily' });
+      expect(text).toContain(`${day}T03:00:00Z: may have run`);
+      expect(text).toContain('3 more past due times were left out');
+      expect(await new DkronClient(node).executions('daily')).toEqual([]);
+    } finally {
+      await node.dispose();
+    }
+  },
+);

@@ -280,7 +280,11 @@ describe('carillon jobs apply', () => {
     ]);
     expect((await run('apply', '--yes')).error).toBe('');
     expect((await run('diff')).out).toContain('5 unchanged');
-    folder.write('a.json', [job('a', { schedule: '', after: { jobs: ['c', '0'] } }), job('b', { parent_job: 'c' }), job('c')]);
+    folder.write('a.json', [
+      job('a', { schedule: '', after: { jobs: ['c', '0'] } }),
+      job('b', { parent_job: 'c' }),
+      job('c'),
+    ]);
     expect((await run('diff')).error).toContain('job "a": its parents form a cycle: a → 0 → a\n');
   });
 
