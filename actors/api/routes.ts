@@ -19,6 +19,7 @@ import { jobFileSchemaRoutes } from './jobs/job-file-schema.ts';
 import { jobNameRoutes } from './jobs/job-names.ts';
 import { jobRoutes } from './jobs/jobs.ts';
 import { latestJobChangeRoutes } from './jobs/latest-job-changes.ts';
+import { jobNodeRoutes } from './jobs/nodes/routes.ts';
 import { rehearsalRoutes } from './jobs/rehearsals.ts';
 import { cordonRoutes } from './nodes/cordons.ts';
 import { drainRoutes } from './nodes/drains.ts';
@@ -55,6 +56,7 @@ import { chainRoutes } from './runs/chains.ts';
 import { dayRoutes } from './runs/days.ts';
 import { executionRoutes } from './runs/executions.ts';
 import { launchRoutes } from './runs/launches.ts';
+import { nightRoutes } from './runs/nights/routes.ts';
 import { plannedRunRoutes } from './runs/planned-runs.ts';
 import { runReportRoutes } from './runs/report/routes.ts';
 import { runDetailRoutes } from './runs/run-details.ts';
@@ -124,6 +126,7 @@ export const routes: readonly Route[] = [
   ...latestJobChangeRoutes,
   ...whyRoutes,
   ...dayRoutes,
+  ...jobNodeRoutes,
   ...backfillRoutes,
   ...busyRoutes,
   ...plannedRunRoutes,
@@ -144,6 +147,7 @@ export const routes: readonly Route[] = [
   ...runReportRoutes,
   ...runDetailRoutes,
   ...chainRoutes,
+  ...nightRoutes,
   ...statsRoutes,
   ...launchRoutes,
   ...queueRoutes,

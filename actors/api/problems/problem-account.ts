@@ -23,6 +23,7 @@ import { unrepeatedByJob } from '../../../src/state/runs/unrepeated/unrepeated-r
 import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { visibleJobs } from '../access/authentication.ts';
 import { actionsOnJob } from '../jobs/job-actions.ts';
+import { nodeErrorsJson } from '../jobs/nodes/read-nodes.ts';
 import { notifiedJson } from '../notifications/notified-recipients.ts';
 import { storedEnd } from '../outputs/open-outputs.ts';
 import { unrepeatedJson } from '../reruns/not-repeated.ts';
@@ -41,6 +42,8 @@ import { isShownWithoutJobs } from './visibility.ts';
 export const limits = {
   /** Maximum number of jobs and of actions on the page of a problem. */
   entriesOfProblem: 100,
+  /** Maximum number of jobs whose errors are listed by node. Each may have thousands of nodes. */
+  jobsWithNodeErrors: 5,
   /** Maximum number of resolved problems in a response. */
   listedResolved: 50,
 } as const;
@@ -176,6 +179,16 @@ function* readUnrepeated(state: Situation['state']): TimeSliced<ReadonlyMap<JobN
   return byJob;
 }
 
+function* readNodeErrors(state: StateReads, jobs: readonly OwnedJob[]) {
+  const found: ReturnType<typeof nodeErrorsJson>[number][] = [];
+  for (const { job } of jobs.slice(0, limits.entriesOfProblem)) {
+    const errors = nodeErrorsJson(state, job);
+    if (found.push(...errors) === limits.jobsWithNodeErrors) break;
+    if (errors.length > 0) yield;
+  }
+  return found;
+}
+
 function* readAccount(
   sources: DateSources & JobSources,
   problem: Problem,
@@ -236,6 +249,7 @@ function* readAccount(
     unrepeated.push(...runs.slice(0, limits.entriesOfProblem - unrepeated.length));
     if (byJob === null ? runs.length > 0 : at % RECORDS_PER_SLICE === 0) yield;
   }
+  const nodeErrors = kindOf(problem.cause) === 'failure' ? yield* readNodeErrors(state, open) : [];
   const cause = causeJson({ problem, jobs: open }, acknowledged, situation, true);
   return {
     ...headJson({ problem: seenBy(problem, prefix), jobs }, times),
@@ -246,6 +260,7 @@ function* readAccount(
     runs: { failed: total('failed'), missed: total('missed'), late: total('late') },
     not_repeated: { ...counts, runs: unrepeated.map((run) => unrepeatedJson(sources, run)) },
     log: latestLog(state, open) ?? latestLog(state, jobs),
+    node_errors: nodeErrors.length === 0 ? undefined : nodeErrors,
     jobs: shown,
     blocked: cause?.blocked ?? [],
     notified: notifiedJson(state, {

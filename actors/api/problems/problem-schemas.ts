@@ -15,6 +15,7 @@ import {
 import { causeCodes, problemKinds } from '../../../src/state/problems/cause-rows.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import { runTroubles } from '../../../src/state/problems/records.ts';
+import { nodeErrorsSchema } from '../jobs/nodes/node-groups.ts';
 import { notifiedSchema } from '../notifications/notified-recipients.ts';
 import { unrepeatedSchema } from '../reruns/not-repeated.ts';
 import { endingSchema } from '../runs/execution-texts.ts';
@@ -52,6 +53,11 @@ const problem = objectOf({
   failures: optional({
     ...integer(1),
     description: 'Number of consecutive failed runs.',
+  }),
+  spread: optional({
+    ...objectOf({ failing: count, nodes: count }),
+    description:
+      'For a job on all of several nodes: on how many it fails. `GET /v1/jobs/{job}/nodes` has their errors.',
   }),
   count: optional({ ...integer(1), description: 'Number of missed runs.' }),
   duration_ms: optional(count),
@@ -105,11 +111,17 @@ const blocked = {
   description: 'Jobs that will not start, because they wait for a success of the job in `after`.',
 };
 
+const downWith = optional({
+  ...listOf(objectOf({ id: text, node: text })),
+  description: 'The problems of the nodes that went down together with this one. They are not listed separately.',
+});
+
 const cause = objectOf({
   id: { ...text, description: 'The ID of the problem, for `GET /v1/problems/{problem}`.' },
   kind,
   code: { ...oneOf(causeCodes), description: 'The cause. Later releases may add codes.' },
   is_node_down: optional({ ...flag, description: 'True while the node that the problem is about is down.' }),
+  down_with: downWith,
   state: oneOf(problemStates),
   title: { ...text, description: 'The problem, such as an error that all these jobs have in common.' },
   since: nullable(time),
@@ -162,6 +174,7 @@ export const problemsSchema = named(
           id: text,
           kind,
           node: text,
+          down_with: downWith,
           job: optional(text),
           title: text,
           since: time,
@@ -221,6 +234,10 @@ export const accountSchema = named(
       description:
         'The lines that explain the latest failure, if possible of an affected job. They remain when its attempt is deleted.',
     },
+    node_errors: optional({
+      ...nodeErrorsSchema,
+      description: 'For some of the affected jobs that run on all of several nodes: all their errors, with the nodes.',
+    }),
     jobs: {
       ...listOf(
         objectOf({

@@ -128,7 +128,10 @@ function runDetails(
   const lastSuccess = state.job(job)?.lastSuccess ?? null;
   const successMs = lastSuccess === null ? sinceMs : wallMsOfInstant(lastSuccess);
   const change = lastSuccess && state.jobChanges(job).find(({ by }) => by.atMs > successMs && by.atMs < startedMs);
+  const isOpenFailure = affected.end === null && run.state !== 'lost';
+  const { failing = 0, nodes = 0 } = (isOpenFailure ? state.get('nodeTotals', job) : undefined) ?? {};
   return {
+    spread: failing > 0 && nodes > 1 ? { failing, nodes } : undefined,
     at: timeOfNs(evidence.finishedAtNs),
     execution,
     node,

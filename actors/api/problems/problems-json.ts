@@ -10,6 +10,7 @@ import {
 } from '../../../src/state/problems/problem-reads.ts';
 import type { Problem } from '../../../src/state/problems/records.ts';
 import { timeOf } from '../server/answers.ts';
+import { downTogetherJson, foldNodesDown } from './down-together.ts';
 import { problemListLimits } from './limits.ts';
 import type { OwnedJob, ProblemWithJobs } from './open-problems.ts';
 import { type ProblemState, problemStates, type problemsSchema } from './problem-schemas.ts';
@@ -60,7 +61,7 @@ export function problemsJson(
   { prefix, owner, cause: id, job, start, end }: ProblemView,
   situation: Situation,
 ): Omit<ValueOf<typeof problemsSchema>, 'no_leader_since' | 'settings' | 'active'> {
-  const wanted = all.flatMap(({ problem, jobs: every }) => {
+  const selected = all.flatMap(({ problem, jobs: every }) => {
     const visible = every.filter((one) => one.job.startsWith(prefix));
     const asked = job === '' ? undefined : visible.find((one) => one.job === job);
     if ((id !== '' && !hasId(problem, id)) || (job !== '' && asked === undefined)) return [];
@@ -71,6 +72,7 @@ export function problemsJson(
     const acknowledged = validAcknowledgement(problem, names, situation.nowMs);
     return { problem, jobs, acknowledged, rank: lead === undefined ? 0 : rankOf(lead) };
   });
+  const wanted = [...foldNodesDown(selected)];
   const nameOf = ({ jobs }: ProblemWithJobs): string => jobs[0]?.job ?? '';
   wanted.sort((a, b) => a.rank - b.rank || b.problem.lastMs - a.problem.lastMs || (nameOf(a) < nameOf(b) ? -1 : 1));
   const shown = wanted.filter(({ jobs }) => jobs.length > 0);
@@ -100,8 +102,11 @@ export function problemsJson(
       ...jobProblemJson(one, situation),
       running: isRunning(one, situation) || undefined,
     })),
-    causes: ordered.flatMap((one) => causeJson(one, one.acknowledged, situation, id !== '') ?? []),
-    nodes: nodes.slice(0, problemListLimits.listedProblemJobs).map(({ problem, acknowledged }) => ({
+    causes: ordered.flatMap((one) => {
+      const cause = causeJson(one, one.acknowledged, situation, id !== '');
+      return cause === null ? [] : { ...cause, ...downTogetherJson(one) };
+    }),
+    nodes: nodes.slice(0, problemListLimits.listedProblemJobs).map(({ problem, acknowledged, downWith }) => ({
       id: problem.id,
       kind: kindOf(problem.cause),
       node: nodeOfCause(problem.cause) ?? '',
@@ -109,6 +114,7 @@ export function problemsJson(
       title: titleOfProblem(seenBy(problem, prefix), null),
       since: timeOf(openSince(problem)),
       acknowledged: acknowledgementJson(acknowledged),
+      ...downTogetherJson({ problem, jobs: [], downWith }),
     })),
     open: { causes: open.length, jobs: worstOfEach(open).length },
   };

@@ -42,6 +42,10 @@ const chainRun = objectOf({
   executions: { ...count, description: 'Number of attempts, including retries.' },
   after: { ...listOf(count), description: 'Positions of the runs in this list that have triggered this one.' },
   repeats: optional({ ...text, description: 'Id of the run that this one has repeated.' }),
+  marked_by: optional({
+    ...text,
+    description: 'Set if a person has marked the step as done. Empty if the name is unknown.',
+  }),
   usual_ms: optional({ ...count, description: 'The usual duration of the job.' }),
   late_ms: optional({ ...count, description: 'How much later the run started than usual. Omitted if it was on time.' }),
   delay: optional({ ...text, description: 'What has delayed the run, such as `load took 48 min instead of 10 min`.' }),
@@ -192,6 +196,7 @@ function runJson(
     executions: executions.length,
     after: parents,
     repeats: repeats === null ? undefined : runId(repeats),
+    marked_by: last?.startedBy?.how === 'done' ? last.startedBy.who : undefined,
     usual_ms: usualMs ?? undefined,
     late_ms: shownDelay?.lateMs,
     delay: shownDelay === null ? undefined : describeDelay(runs, shownDelay),

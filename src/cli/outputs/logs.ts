@@ -6,6 +6,7 @@ import { timeFormatFor } from '../client/time-zones.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { executionPath, executionsOf, idOf, isRunning, reportHttpStatus } from '../runs/execution-requests.ts';
+import { readJobNodes } from '../runs/job-nodes.ts';
 import { describeRest } from './missing-output.ts';
 import { followOutput } from './output-follower.ts';
 import { OutputPrinter } from './output-printer.ts';
@@ -20,7 +21,7 @@ export function addLogsCommand(parent: Command, host: CliHost): void {
   addApiOptions(
     parent
       .command('logs <job> [attempt]')
-      .description('Show the output of an attempt (default: the latest one)')
+      .description('Show the output of an attempt (default: the latest one or, on many nodes, a failed one)')
       .usage('<job> [attempt] [options]')
       .option('--full', 'If only the end of the output is stored, fetch all of it from its node')
       .option('-f, --follow', 'Show new output until the attempt ends. The exit code is 5 if it fails'),
@@ -93,8 +94,16 @@ async function bytesOf(client: ApiClient, job: string, id: string): Promise<Uint
 const RECENT_OUTPUT_MS = 12 * 3_600_000;
 
 async function newestExecution(client: ApiClient, job: string, host: CliHost): Promise<string> {
-  const [newest] = await executionsOf(client, job);
   const shown = visible(job);
+  const nodes = await readJobNodes(client, job);
+  const [group] = nodes?.groups.filter(({ state }) => state === 'failed' || state === 'lost') ?? [];
+  const { node = '', execution } = (group ?? (nodes?.per_node ? nodes.groups.at(-1) : undefined))?.example ?? {};
+  if (execution !== undefined) {
+    const which = group === undefined ? 'one of its nodes' : `where it has not succeeded`;
+    host.output.error(`Output of ${shown} on ${visible(node)}, ${which}. For all nodes: carillon status ${shown}\n`);
+    return execution;
+  }
+  const [newest] = await executionsOf(client, job);
   if (newest === undefined)
     throw new CliError(`job ${shown} has no runs yet. To run it: carillon jobs run ${shown}`, exitCodes.notFound);
   if (host.clock.nowMs() - Date.parse(newest.started_at) > RECENT_OUTPUT_MS) {

@@ -93,6 +93,10 @@ export function causeRows(problems: Answer<'GET /v1/problems'>, time: TimeFormat
   ];
 }
 
+/** The title is only one of the errors of a job on many nodes. */
+const spreadText = (job: Answer<'GET /v1/problems'>['problems'][number] | undefined): string =>
+  job?.spread === undefined ? '' : ` fails on ${job.spread.failing} of ${job.spread.nodes} nodes, for example`;
+
 function causeRow(cause: Answer<'GET /v1/problems'>['causes'][number], time: TimeFormat) {
   const jobs = listOf(cause, 'jobs');
   const count = Number(cause.job_count ?? jobs.length);
@@ -105,7 +109,7 @@ function causeRow(cause: Answer<'GET /v1/problems'>['causes'][number], time: Tim
     time(textOf(cause, 'since')),
     String(count),
     state,
-    count === 1 && !title.startsWith(`${only} `) ? `${only}: ${title}` : title,
+    count === 1 && !title.startsWith(`${only} `) ? `${only}${spreadText(cause.latest)}: ${title}` : title,
     isJsonObject(acknowledged) ? textOf(acknowledged, 'who') : '',
   ];
 }

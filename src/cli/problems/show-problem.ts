@@ -1,8 +1,10 @@
 import { visible } from '../../encoding/visible-text.ts';
 import type { Answer } from '../client/answer-types.ts';
 import { objectIn } from '../client/api-client.ts';
+import { wordOf } from '../crontabs/switch-steps.ts';
 import { type ApiOptions, showAnswer } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
+import { groupsTable } from '../runs/job-nodes.ts';
 import { unrepeatedText } from '../runs/unrepeated.ts';
 import { painter, renderTable } from '../show/table.ts';
 import { type TimeFormat, timesIn } from '../show/time-zone.ts';
@@ -42,8 +44,12 @@ function accountText(problem: Account, host: CliHost): string {
       : paragraph([
           `Error of ${log.job}${log.node ? ` on ${log.node}` : ''}:`,
           ...log.lines.map((line) => `  ${line}`),
-          `To print the whole output: carillon logs ${log.job} ${log.execution}`,
+          `To print the whole output: carillon logs ${log.job} ${wordOf(log.execution)}`,
         ]),
+    ...(problem.node_errors ?? []).map(
+      ({ job, nodes, groups }) =>
+        paragraph([`Errors of ${job}, which has ${nodes} nodes:`]) + groupsTable(groups, time, host),
+    ),
     table(
       ['JOB', 'OWNER', 'SINCE', 'STATE'],
       jobs.map((one) => [one.problem.job, one.owner, time(one.problem.since ?? ''), stateOf(one, time)]),

@@ -8,13 +8,14 @@ import { readUndeliveredText, readUnheardText } from '../notifications/recipient
 import { readPauseEnds } from '../pauses/paused-jobs.ts';
 import { incidentText } from '../problems/incident.ts';
 import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts';
-import type { CliHost } from '../program/types.ts';
+import { CliError, type CliHost } from '../program/types.ts';
 import { readActiveRerunsText } from '../reruns/rerun.ts';
 import { nextText } from '../schedules/next.ts';
 import { painter, renderTable } from '../show/table.ts';
 import { type TimeFormat, timesIn } from '../show/time-zone.ts';
 import { executionsOf, isRunning, jobPath } from './execution-requests.ts';
 import { executionColumns, executionRow } from './executions.ts';
+import { asksForNodes, type NodeOptions, nodesText, readJobNodes, showNodes } from './job-nodes.ts';
 import { showBriefly, showTop } from './top.ts';
 import { healthText, readUnrepeatedText } from './unrepeated.ts';
 
@@ -22,10 +23,30 @@ export function addStatusCommand(program: Command, host: CliHost): void {
   const status = program
     .command('status [job]')
     .description('Show how a job is doing. Without a job, show the problems of the cluster, and what runs and waits')
-    .usage('[job] [options]');
-  addApiOptions(status).action((job: string | undefined, options: ApiOptions) =>
-    job === undefined ? showCluster(options, host) : showJob(job, options, host),
-  );
+    .usage('[job] [options]')
+    .option('--nodes', 'List each node of a job that runs on all matching nodes')
+    .option('--failing', 'List the nodes on which the job fails')
+    .option('--without-success <time>', 'List the nodes without a success since this time, such as 2d or 22:00')
+    .option('--node <name>', 'Show the history of the job on this node');
+  addApiOptions(status).action((job: string | undefined, options: NodeOptions) => {
+    if (asksForNodes(options)) {
+      if (job === undefined) throw new CliError('name a job to see its nodes. For all nodes, run: carillon members');
+      return showNodes(job, options, host);
+    }
+    if (job === undefined) return showCluster(options, host);
+    return options.json ? printJob(job, options, host) : showJob(job, options, host);
+  });
+}
+
+async function printJob(name: string, { api }: ApiOptions, host: CliHost): Promise<void> {
+  await withApi(api, host, async (client) => {
+    const path = jobPath(name, '?health=true');
+    const { text } = await client.ask({ method: 'GET', path, about: `job ${visible(name)}` });
+    const nodes = await readJobNodes(client, name, true);
+    // The job is passed on as text, because parsing it would reorder its maps.
+    const end = text.lastIndexOf('}');
+    host.output.out(nodes === null ? `${text}\n` : `${text.slice(0, end)},"nodes":${JSON.stringify(nodes)}}\n`);
+  });
 }
 
 async function showCluster(options: ApiOptions, host: CliHost): Promise<void> {
@@ -63,11 +84,13 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
   const about = `job ${visible(name)}`;
   await showAnswer({ path: jobPath(name, '?health=true'), about }, options, host, async (answer, client) => {
     const job = objectIn(answer);
-    const executions = await executionsOf(client, name);
+    const nodes = await readJobNodes(client, name);
+    // On many nodes, the latest attempts are an arbitrary sample, and there may be thousands.
+    const executions = nodes === null ? await executionsOf(client, name) : [];
     const latest = objectIn(await client.ask({ method: 'GET', path: jobPath(name, '/why'), about }));
     const timezone = textOf(latest, 'timezone');
     const time = timesIn(timezone);
-    const isActive = executions.some(isRunning);
+    const isActive = nodes === null ? executions.some(isRunning) : latest.outcome === 'running';
     const isWaiting =
       textOf(latest, 'outcome') === 'waiting' &&
       job.blocked_by === undefined &&
@@ -77,12 +100,13 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
       `${name}: ${job.disabled === true ? 'disabled' : isActive ? 'running' : state}`,
       ...(await readWaitLines(client, job, time)),
       // For a job that was never due, the server explains its first due time.
-      ...(latest.outcome === 'upcoming' ? [] : [`Latest run: ${textOf(latest, 'answer')}`]),
+      ...(latest.outcome === 'upcoming' || nodes?.per_node ? [] : [`Latest run: ${textOf(latest, 'answer')}`]),
       await readNextLine(client, job, latest.after_pause_at, time),
       `Attempts: ${numberOf(job, 'success_count')} succeeded, ${numberOf(job, 'error_count')} failed`,
     ];
     host.output.out(lines.map((line) => `${visible(line)}\n`).join(''));
     host.output.out(await incidentText(client, job, timezone, host));
+    if (nodes !== null) host.output.out(nodesText(nodes, time, host));
     host.output.out(await readUndeliveredText(client, name));
     host.output.out(await readUnrepeatedText(client, { job: name }, time, host));
     if (executions.length === 0) return;

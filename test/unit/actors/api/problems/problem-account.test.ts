@@ -215,6 +215,19 @@ it.each([true, false])('a dead host is only removed after a day if it is short-l
 
 const gpuNode = { ...testMember, name: nodeName('gpu1'), tags: { gpu: 'yes' } };
 
+it('nodes that go down together are listed as one problem, and one that goes down later has its own', () => {
+  const down = (name: string) => ({ ...gpuNode, name: nodeName(name), status: 'failed' }) as const;
+  const rack = ['r7-01', 'r7-02', 'r7-03', 'r7-04'].map(down);
+  api.members = [testMember, ...rack];
+  expect(get('/v1/problems').nodes).toMatchObject([
+    { title: '4 nodes are down: r7-[01–04]', down_with: { length: 3 } },
+  ]);
+  pass(600_000);
+  api.members = [testMember, ...rack, down('gpu1')];
+  const titles = get('/v1/problems').nodes.map(({ title }: { readonly title: string }) => title);
+  expect(titles.toSorted()).toEqual(['4 nodes are down: r7-[01–04]', 'Node gpu1 is down']);
+});
+
 it('a dead node is a problem until it is back, even if it affects no job', () => {
   api.members = [testMember, { ...gpuNode, status: 'failed' }];
   const id = onlyId();

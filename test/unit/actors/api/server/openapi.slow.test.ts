@@ -97,6 +97,12 @@ function furnished(): ApiHarness {
   return api;
 }
 
+function withTwoNodes({ state }: ApiHarness): void {
+  state.setJob('spread');
+  state.launch('spread', 10_000, ['n1', 'n2']);
+  for (const one of state.running('spread')) state.finish(one, one.node === 'n1' ? 'failed' : 'success');
+}
+
 function withUnusedSecret(api: ApiHarness): void {
   withSecret(api);
   api.send('DELETE', '/v1/jobs/dump');
@@ -474,6 +480,17 @@ const nodeCases: Case[] = [
   { ask: 'GET /v1/jobs/ended/chains?timezone=Atlantis', code: 'query_invalid' },
   { ask: 'GET /v1/jobs/ended/chains?run=none', code: 'run_not_found' },
   { ask: 'GET /v1/jobs/none/chains', code: 'job_not_found' },
+  { ask: 'GET /v1/jobs/ended/nights' },
+  { ask: 'GET /v1/jobs/ended/nights?limit=0', code: 'query_invalid' },
+  { ask: 'GET /v1/jobs/none/nights', code: 'job_not_found' },
+  { ask: 'GET /v1/jobs/spread/nodes', given: withTwoNodes },
+  { ask: 'GET /v1/jobs/ended/nodes?no_success_since=soon', code: 'query_invalid' },
+  { ask: 'GET /v1/jobs/none/nodes', code: 'job_not_found' },
+  { ask: 'GET /v1/jobs/spread/nodes/n1', given: withTwoNodes },
+  { ask: 'GET /v1/jobs/ended/nodes/n1', code: 'job_node_not_found' },
+  { ask: 'GET /v1/jobs/none/nodes/n1', code: 'job_not_found' },
+  { ask: 'GET /v1/jobs/spread/shared-runs', given: withTwoNodes },
+  { ask: 'GET /v1/jobs/none/shared-runs', code: 'job_not_found' },
   { ask: 'GET /v1/jobs/ended/actions' },
   { ask: 'GET /v1/jobs/ended/actions?timezone=Atlantis', code: 'query_invalid' },
   { ask: 'GET /v1/jobs/none/actions', code: 'job_not_found' },

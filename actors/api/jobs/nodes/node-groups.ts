@@ -1,0 +1,189 @@
+import { executionId, type JobName, type NodeName, type WallMs, wallMs } from '../../../../src/common/units.ts';
+import {
+  count,
+  listOf,
+  named,
+  nullable,
+  objectOf,
+  oneOf,
+  optional,
+  text,
+  time,
+  type ValueOf,
+} from '../../../../src/encoding/json-schema.ts';
+import { describeNames } from '../../../../src/encoding/name-ranges.ts';
+import { titleOfCause } from '../../../../src/notifications/problem-titles.ts';
+import { instanceName } from '../../../../src/state/jobs/instances/names.ts';
+import type { JobRecord } from '../../../../src/state/jobs/records.ts';
+import { groupOf, shortHash } from '../../../../src/state/problems/causes.ts';
+import type { NodeRow } from '../../../../src/state/runs/node-rows/records.ts';
+import { isFailing } from '../../../../src/state/runs/node-rows/spread.ts';
+import { timeOf, timeOrNull } from '../../server/answers.ts';
+
+export const limits = {
+  /** Maximum number of errors in the table of a job's nodes. The nodes with rarer ones form one group. */
+  listedNodeErrors: 20,
+} as const;
+
+/** The states of a job on a node, in the order of the table. A node has the first one that applies. */
+export const nodeStates = ['failed', 'away', 'cordoned', 'lost', 'slow', 'overdue', 'new', 'fine'] as const;
+export type NodeState = (typeof nodeStates)[number];
+
+const titles: Readonly<Record<Exclude<NodeState, 'failed'>, string>> = {
+  away: 'Away',
+  cordoned: 'Cordoned',
+  lost: 'Lost, outcome unknown',
+  slow: 'Running long',
+  overdue: 'Overdue',
+  new: 'No result yet',
+  fine: 'Fine',
+};
+
+/** Why a node starts no runs, and since when if that is known. */
+export interface Absence {
+  readonly state: 'away' | 'cordoned';
+  readonly sinceMs: WallMs | null;
+}
+
+/** A row with what the table shows about it. */
+export interface JobNode {
+  readonly row: NodeRow;
+  readonly state: NodeState;
+  readonly sinceMs: WallMs | null;
+  readonly absence: Absence | null;
+}
+
+export interface NodeGroup {
+  readonly id: string;
+  readonly state: NodeState;
+  readonly title: string;
+  readonly nodes: readonly JobNode[];
+}
+
+/** A node that fails keeps its error while it is away, because going offline is no recovery. */
+export function jobNodeOf(row: NodeRow, absence: Absence | null): JobNode {
+  const inState = (state: NodeState, sinceMs: WallMs | null): JobNode => ({ row, state, sinceMs, absence });
+  if (isFailing(row)) return inState('failed', row.failingSinceMs);
+  if (absence !== null) return inState(absence.state, absence.sinceMs);
+  if (row.failuresInRow > 0) return inState('lost', row.failingSinceMs);
+  const alarm = row.alarms.find(({ event }) => event === 'slow') ?? row.alarms[0];
+  if (alarm !== undefined) return inState(alarm.event === 'slow' ? 'slow' : 'overdue', alarm.sinceMs);
+  return inState(row.lastSuccess === null ? 'new' : 'fine', null);
+}
+
+/** Puts each node into one group: errors by size, and then the other states. */
+export function groupNodes(nodes: readonly JobNode[]): readonly NodeGroup[] {
+  const groups = new Map<string, NodeGroup & { readonly nodes: JobNode[] }>();
+  for (const node of nodes) {
+    const { state } = node;
+    const cause = state === 'failed' ? node.row.lastFailure?.cause : undefined;
+    const key = cause === undefined ? state : groupOf(cause);
+    const known = groups.get(key);
+    if (known !== undefined) known.nodes.push(node);
+    else if (cause !== undefined)
+      groups.set(key, { id: shortHash(key), state, title: titleOfCause(cause), nodes: [node] });
+    else if (state !== 'failed') groups.set(key, { id: state, state, title: titles[state], nodes: [node] });
+  }
+  const sorted = [...groups.values()].sort(
+    (a, b) => nodeStates.indexOf(a.state) - nodeStates.indexOf(b.state) || b.nodes.length - a.nodes.length,
+  );
+  const errors = sorted.filter(({ state }) => state === 'failed');
+  if (errors.length <= limits.listedNodeErrors) return sorted;
+  const rare = errors.splice(limits.listedNodeErrors - 1);
+  const title = `${rare.length} other errors`;
+  const others = { id: 'others', state: 'failed', title, nodes: rare.flatMap((group) => group.nodes) } as const;
+  return [...errors, others, ...sorted.filter(({ state }) => state !== 'failed')];
+}
+
+const ended = {
+  at: { ...time, description: 'When the attempt ended.' },
+  execution: { ...text, description: 'Id of the attempt. Retention may have deleted it.' },
+};
+
+export const jobNodeSchema = named(
+  'JobNode',
+  objectOf({
+    node: text,
+    job: { ...text, description: 'The job that has the runs of this node: with `per_node`, `JOB@NODE`.' },
+    state: oneOf(nodeStates),
+    absence: optional({ ...oneOf(['away', 'cordoned']), description: 'Set while the node starts no runs.' }),
+    since: { ...nullable(time), description: 'Since when the node has this state, if that is known.' },
+    failures_in_row: count,
+    last_success: nullable(objectOf(ended)),
+    last_failure: {
+      ...nullable(objectOf({ ...ended, error: text, line: text })),
+      description: 'It stays after a later success. `line` is the line of the output that best explains it.',
+    },
+    execution: optional({ ...text, description: 'Id of the attempt that explains the state.' }),
+  }),
+);
+
+export const nodeGroupSchema = named(
+  'NodeGroup',
+  objectOf({
+    id: { ...text, description: 'The value of `group` that lists these nodes.' },
+    state: oneOf(nodeStates),
+    title: { ...text, description: 'The error that the nodes have in common, or their state in words.' },
+    count,
+    names: { ...text, description: 'Up to three ranges of names, such as `web[08–12], web20`.' },
+    since: { ...nullable(time), description: 'The oldest `since` of the nodes.' },
+    last_success: { ...nullable(time), description: 'The oldest last success. Null if a node has none.' },
+    example: { ...jobNodeSchema, description: 'The node with the latest result.' },
+  }),
+);
+
+export const nodeErrorsSchema = listOf(objectOf({ job: text, nodes: count, groups: listOf(nodeGroupSchema) }));
+
+type Job = Pick<JobRecord, 'name' | 'perNode'>;
+
+export const jobOnNode = ({ name, perNode }: Job, node: NodeName): JobName =>
+  perNode === true ? instanceName(name, node) : name;
+
+const latestResultOf = ({ failuresInRow, lastFailure, lastSuccess }: NodeRow) =>
+  failuresInRow > 0 ? lastFailure : lastSuccess;
+
+export function jobNodeJson(job: Job, { row, state, sinceMs, absence }: JobNode): ValueOf<typeof jobNodeSchema> {
+  const { node, lastSuccess, lastFailure } = row;
+  const endedJson = ({ atMs, stamp }: NonNullable<typeof lastSuccess>) => ({
+    at: timeOf(atMs),
+    execution: executionId(stamp, node),
+  });
+  const slow = state === 'slow' ? row.alarms.find(({ event }) => event === 'slow') : undefined;
+  const latest = latestResultOf(row);
+  return {
+    node,
+    job: jobOnNode(job, node),
+    state,
+    absence: absence?.state,
+    since: timeOrNull(sinceMs),
+    failures_in_row: row.failuresInRow,
+    last_success: lastSuccess && endedJson(lastSuccess),
+    last_failure: lastFailure && {
+      ...endedJson(lastFailure),
+      error: titleOfCause(lastFailure.cause),
+      line: lastFailure.line,
+    },
+    execution: slow?.execution ?? (latest === null ? undefined : executionId(latest.stamp, node)),
+  };
+}
+
+const oldestOf = (times: readonly number[]): WallMs | null =>
+  times.length === 0 ? null : wallMs(times.reduce((a, b) => Math.min(a, b)));
+
+export function nodeGroupJson(job: Job, { id, state, title, nodes }: NodeGroup): ValueOf<typeof nodeGroupSchema> {
+  const endMsOf = ({ row }: JobNode): number => latestResultOf(row)?.atMs ?? 0;
+  const successes = nodes.flatMap(({ row }) => row.lastSuccess?.atMs ?? []);
+  return {
+    id,
+    state,
+    title,
+    count: nodes.length,
+    names: describeNames(nodes.map(({ row }) => row.node)),
+    since: timeOrNull(oldestOf(nodes.flatMap(({ sinceMs }) => sinceMs ?? []))),
+    last_success: timeOrNull(successes.length < nodes.length ? null : oldestOf(successes)),
+    example: jobNodeJson(
+      job,
+      nodes.reduce((latest, node) => (endMsOf(node) > endMsOf(latest) ? node : latest)),
+    ),
+  };
+}

@@ -1,0 +1,59 @@
+import type { JobName, NodeName } from '../../../../src/common/units.ts';
+import { compareBytewise } from '../../../../src/encoding/bytes.ts';
+import type { ValueOf } from '../../../../src/encoding/json-schema.ts';
+import type { JobRecord } from '../../../../src/state/jobs/records.ts';
+import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
+import { matchesTags, neededTags, parseTags, tagsWithName } from '../../../../src/state/nodes/targets.ts';
+import { followsParentNodes } from '../../../../src/state/runs/chains/parent-nodes.ts';
+import { emptyRow, type NodeRow } from '../../../../src/state/runs/node-rows/records.ts';
+import { rowsOf } from '../../../../src/state/runs/node-rows/row-reads.ts';
+import { isFailing } from '../../../../src/state/runs/node-rows/spread.ts';
+import type { ClusterMember } from '../../nodes/cluster-view.ts';
+import type { Services } from '../../server/services.ts';
+import {
+  type Absence,
+  groupNodes,
+  type JobNode,
+  jobNodeOf,
+  type nodeErrorsSchema,
+  nodeGroupJson,
+} from './node-groups.ts';
+
+/** Returns the nodes of a job, sorted by name. Empty if the job doesn't run on all of several nodes. */
+export function readJobNodes(
+  { state, cluster }: Pick<Services, 'state' | 'cluster'>,
+  job: JobRecord,
+): readonly JobNode[] {
+  const rows = rowsOf(state, job.name);
+  if (rows.length === 0) return [];
+  const members = new Map(cluster.regionMembers().map((member) => [member.name, member]));
+  const absenceOf = (node: NodeName): Absence | null => {
+    const member = members.get(node);
+    if (member?.status !== 'alive') return { state: 'away', sinceMs: member ? cluster.statusSince(node) : null };
+    return member.cordon === undefined ? null : { state: 'cordoned', sinceMs: null };
+  };
+  return [...rows, ...missingRows(job, rows, [...members.values()])]
+    .sort((a, b) => compareBytewise(a.node, b.node))
+    .map((row) => jobNodeOf(row, absenceOf(row.node)));
+}
+
+/** Without `per_node`, a node only gets its row with its first result. It must still be among those without a success. */
+function missingRows(job: JobRecord, rows: readonly NodeRow[], members: readonly ClusterMember[]): readonly NodeRow[] {
+  if (job.perNode === true || followsParentNodes(job)) return [];
+  const known = new Set(rows.map(({ node }) => node));
+  const wanted = parseTags(neededTags(job));
+  return members
+    .filter(({ name, hasLeft, isLongAway }) => !known.has(name) && (hasLeft !== true || isLongAway === true))
+    .filter(({ name, tags }) => matchesTags(wanted, tagsWithName(name, tags)))
+    .map(({ name }) => emptyRow(name));
+}
+
+/** Returns all errors that a job has on its nodes. Empty if it fails on none, or has no rows. */
+export function nodeErrorsJson(state: StateReads, name: JobName): ValueOf<typeof nodeErrorsSchema> {
+  const { nodes = 0, failing = 0 } = state.get('nodeTotals', name) ?? {};
+  const job = failing > 0 && nodes > 1 ? state.job(name) : undefined;
+  if (job === undefined) return [];
+  const failed = rowsOf(state, name).filter(isFailing);
+  const groups = groupNodes(failed.map((row) => jobNodeOf(row, null)));
+  return [{ job: name, nodes, groups: groups.map((group) => nodeGroupJson(job, group)) }];
+}

@@ -1,0 +1,189 @@
+import { runInSlices, type TimeSliced } from '../../../../src/common/time-slices.ts';
+import { executionId, type JobName, jobName } from '../../../../src/common/units.ts';
+import {
+  count,
+  flag,
+  integer,
+  listOf,
+  named,
+  objectOf,
+  oneOf,
+  optional,
+  stringMap,
+  text,
+  time,
+  type ValueOf,
+} from '../../../../src/encoding/json-schema.ts';
+import type { JobRecord } from '../../../../src/state/jobs/records.ts';
+import { parentsOf } from '../../../../src/state/runs/chains/after.ts';
+import { findStep } from '../../../../src/state/runs/chains/step-inputs.ts';
+import { explainSkip } from '../../../../src/state/runs/explanations/reason-texts.ts';
+import { dateOfWork, localTimeOfRun, zoneOfDates } from '../../../../src/state/runs/fill-run-dates.ts';
+import { wholeOf } from '../../../../src/state/runs/purposes.ts';
+import { dueOutcomes, type Run } from '../../../../src/state/runs/records.ts';
+import { hasSucceeded, lastAttempts } from '../../../../src/state/runs/run-results.ts';
+import { runId } from '../../../../src/state/runs/runs.ts';
+import { mayAccessJob } from '../../access/authentication.ts';
+import { timeOf } from '../../server/answers.ts';
+import { route } from '../../server/route.ts';
+import { findJobOrInstance, type Services } from '../../server/services.ts';
+import { failureJson } from '../execution-texts.ts';
+import { columnsOf } from './columns.ts';
+import { linkedJobs, readSteps, type StoredStep } from './read-steps.ts';
+
+const defaultNights = 14;
+const mostNights = 31;
+
+const stepSchema = named(
+  'NightStep',
+  objectOf({
+    job: text,
+    for: { ...text, description: 'The date and time with which a rerun or `POST /v1/jobs/{job}/done` names the step.' },
+    state: {
+      ...oneOf([...dueOutcomes, 'repaired', 'marked', 'blocked', 'running']),
+      description: '`repaired`: a later run for the same night has succeeded. `marked`: a person has done the step.',
+    },
+    marked_by: optional({ ...text, description: 'Omitted if the name is unknown.' }),
+    run: optional({ ...text, description: 'Id of the latest run of the step.' }),
+    execution: optional({ ...text, description: 'Id of its last attempt, or on several nodes of a failed one.' }),
+    node: optional(text),
+    ended_at: optional(time),
+    note: optional({ ...text, description: 'The error of the step, or why it did not start.' }),
+    values: optional({ ...stringMap, description: 'What the step has passed on.' }),
+    actions: {
+      ...listOf(oneOf(['rerun', 'done'])),
+      description: 'Empty while the step runs or is blocked, and when its inputs are no longer stored.',
+    },
+  }),
+);
+type ShownStep = ValueOf<typeof stepSchema>;
+
+const nightsSchema = named(
+  'Nights',
+  objectOf({
+    jobs: {
+      ...listOf(objectOf({ name: text, parents: listOf(text) })),
+      description: 'The steps of the chain, each after its parents.',
+    },
+    nights: {
+      ...listOf(
+        objectOf({
+          at: time,
+          for: { ...text, description: 'The same time in the time zone of the chain.' },
+          is_manual: { ...flag, description: 'Whether a request has started the chain, and not a schedule.' },
+          steps: { ...listOf(stepSchema), description: 'Jobs that have nothing stored for this night are omitted.' },
+        }),
+      ),
+      description: 'The cycles, oldest first. A rerun belongs to the cycle that it repeats.',
+    },
+    timezone: { ...text, description: 'The time zone of the first job.' },
+    total: { ...count, description: 'Number of cycles on all pages.' },
+  }),
+);
+
+type Reads = Pick<Services, 'state' | 'rules' | 'after'>;
+
+const listNights = route('GET /v1/jobs/:job/nights', {
+  id: 'listNights',
+  tag: 'executions',
+  summary: "Get the result of each step of a job's chain in its latest cycles.",
+  access: 'viewer of the job',
+  isQueryStrict: true,
+  query: {
+    skip: { ...count, description: 'Number of latest cycles to leave out.' },
+    limit: { ...integer(1, mostNights), description: `Number of cycles. Default: ${defaultNights}.` },
+  },
+  answers: { 200: ['The steps and cycles.', nightsSchema] },
+  errors: ['query_invalid', 'job_not_found'],
+  handle({ path, query: { skip = 0, limit = defaultNights }, caller }, services: Reads) {
+    const job = findJobOrInstance(services, path.job);
+    const jobs = linkedJobs(services.state, job, (name) => mayAccessJob(caller, name));
+    return ({ answer }) => runInSlices(readNights(services, job.name, jobs, { skip, limit }), services.after, answer);
+  },
+});
+
+export const nightRoutes = [listNights];
+
+function* readNights(
+  services: Reads,
+  chosen: JobName,
+  jobs: readonly JobRecord[],
+  { skip, limit }: { readonly skip: number; readonly limit: number },
+): TimeSliced<ValueOf<typeof nightsSchema>> {
+  const names = new Set(jobs.map(({ name }) => name));
+  const links = jobs.map((job) => ({
+    name: job.name,
+    parents: parentsOf(job)
+      .map(jobName)
+      .filter((one) => names.has(one)),
+  }));
+  const columns = columnsOf(chosen, links, yield* readSteps(services.state, jobs));
+  const end = Math.max(0, columns.length - skip);
+  const nights = [];
+  for (const { work, steps } of columns.slice(Math.max(0, end - limit), end)) {
+    const shown: ShownStep[] = [];
+    let localTime: string | undefined;
+    for (const job of jobs) {
+      const step = steps.get(job.name);
+      if (step === undefined) continue;
+      const json = stepJson(services, job, step);
+      if (step.work.forMs === work.forMs) localTime ??= json.for;
+      if (shown.push(json) % STEPS_PER_SLICE === 0) yield;
+    }
+    nights.push({ at: timeOf(work.forMs), for: localTime ?? '', is_manual: work.id !== '', steps: shown });
+    yield;
+  }
+  const timezone = jobs[0] === undefined ? '' : zoneOfDates(services.rules, jobs[0]).name;
+  return { jobs: links, nights, timezone, total: columns.length };
+}
+
+/** Reading this many steps takes a few milliseconds. */
+const STEPS_PER_SLICE = 20;
+
+function stateOf({ runs, owed }: StoredStep): ShownStep['state'] {
+  const last = runs.at(-1);
+  if (last?.result === null) return 'running';
+  if (last?.result === 'stopped') return 'stopped';
+  if (owed !== undefined || last === undefined) return owed?.state ?? 'missed';
+  if (last.result !== 'succeeded') return last.reason?.code === 'blocked' ? 'blocked' : last.result;
+  if (last.startedBy?.how === 'done') return 'marked';
+  return runs.length > 1 || last.startedBy?.how === 'rerun' ? 'repaired' : 'succeeded';
+}
+
+function stepJson(services: Reads, job: JobRecord, step: StoredStep): ShownStep {
+  const { state, rules } = services;
+  const { work, runs, owed } = step;
+  const shownState = stateOf(step);
+  const last = runs.at(-1);
+  const hasStarted = last !== undefined && last.absence === undefined && shownState !== 'blocked';
+  const reason = hasStarted ? undefined : (owed?.reason ?? last?.reason);
+  const hasInputs = job.parentJob === '' || owed !== undefined || findStep(state, job.name, work) !== undefined;
+  const isOpen = hasInputs && shownState !== 'running' && shownState !== 'blocked';
+  return {
+    job: job.name,
+    for: localTimeOfRun(rules, dateOfWork(state, wholeOf(work), job)),
+    state: shownState,
+    marked_by: (shownState === 'marked' && last?.startedBy?.who) || undefined,
+    note: reason && explainSkip(reason).text,
+    ...(hasStarted && runJson(services, last)),
+    actions: isOpen ? (step.isDone ? ['rerun'] : ['rerun', 'done']) : [],
+  };
+}
+
+function runJson({ state }: Reads, run: Run): Partial<ShownStep> {
+  const stored =
+    run.more === undefined || (run.result === 'succeeded' && run.succeeded > 1)
+      ? run.attempts
+      : state.executionsOfRun(run);
+  const attempts = lastAttempts(stored.filter(({ wiped }) => !wiped));
+  const attempt = attempts.find((one) => !hasSucceeded(one)) ?? attempts[0];
+  const failure = attempt && failureJson(state, attempt);
+  return {
+    run: runId(run.runStamp),
+    ended_at: run.result === null ? undefined : timeOf(run.endedAtMs),
+    execution: attempt && executionId(attempt.stamp, attempt.node),
+    node: attempt?.node || undefined,
+    note: failure?.last_line ?? failure?.error,
+    values: attempt?.values,
+  };
+}

@@ -1,0 +1,147 @@
+import { visible } from '../../encoding/visible-text.ts';
+import type { Answer } from '../client/answer-types.ts';
+import { type ApiClient, objectIn } from '../client/api-client.ts';
+import { timeFormatFor } from '../client/time-zones.ts';
+import { wordOf } from '../crontabs/switch-steps.ts';
+import { type ApiOptions, showAnswer } from '../program/shared.ts';
+import { CliError, type CliHost } from '../program/types.ts';
+import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
+import type { TimeFormat } from '../show/time-zone.ts';
+import { jobPath } from './execution-requests.ts';
+import { executionColumns, executionRow } from './executions.ts';
+
+export type JobNodes = Answer<'GET /v1/jobs/{job}/nodes'>;
+type Group = JobNodes['groups'][number];
+type JobNode = JobNodes['nodes'][number];
+
+export interface NodeOptions extends ApiOptions {
+  readonly nodes?: true;
+  readonly failing?: true;
+  readonly withoutSuccess?: string;
+  readonly node?: string;
+}
+
+/** More than the limit of agents, so that one request returns all nodes. */
+const ALL_NODES = '1000000';
+
+export const asksForNodes = ({ nodes, failing, withoutSuccess, node }: NodeOptions): boolean =>
+  [nodes, failing, withoutSuccess, node].some((option) => option !== undefined);
+
+/** Returns the groups of a job's nodes. Null if it has no table of nodes, or if the server doesn't have this route. */
+export async function readJobNodes(client: ApiClient, job: string, hasRows = false): Promise<JobNodes | null> {
+  const path = jobPath(job, `/nodes?_end=${hasRows ? ALL_NODES : '0'}` as const);
+  const answer = await client.send({ method: 'GET', path, about: `job ${visible(job)}` });
+  if (answer.status !== 200) return null;
+  const nodes = objectIn(answer);
+  return nodes.per_node || nodes.totals?.nodes > 1 ? nodes : null;
+}
+
+const styles: Readonly<Record<Group['state'], StyleName>> = {
+  failed: 'red',
+  lost: 'red',
+  away: 'yellow',
+  cordoned: 'yellow',
+  slow: 'yellow',
+  overdue: 'yellow',
+  new: 'yellow',
+  fine: 'green',
+};
+
+const groupColumns: readonly Column[] = [
+  { title: 'NODES', align: 'right' },
+  'LATEST RESULT',
+  'SINCE',
+  'LAST SUCCESS',
+  { title: 'NAMES', ifNarrow: 'below' },
+];
+
+export function groupsTable(groups: readonly Group[], time: TimeFormat, host: CliHost): string {
+  const rows = groups.map(({ count, state, title, since, last_success: success, names }): readonly Cell[] => [
+    String(count),
+    { text: title, style: styles[state] },
+    time(since ?? ''),
+    success === null ? 'never' : time(success),
+    names,
+  ]);
+  return renderTable(groupColumns, rows, painter(host));
+}
+
+/** The table of nodes in `status JOB`, and the commands that lead on from it. */
+export function nodesText(nodes: JobNodes, time: TimeFormat, host: CliHost): string {
+  const { job, totals, groups } = nodes;
+  if (totals.nodes === 0) return '\nNo node matches the tags of the job\n';
+  const name = wordOf(job);
+  const failed = groups.find(({ state }) => state === 'failed')?.example;
+  const example = failed ?? groups[0]?.example;
+  const hints = [
+    failed !== undefined && `To list the failing nodes: carillon status ${name} --failing`,
+    failed?.execution !== undefined && `To print an output: carillon logs ${name} ${wordOf(failed.execution)}`,
+    example !== undefined && `To see the history of a node: carillon status ${name} --node ${wordOf(example.node)}`,
+  ];
+  const lines = hints.filter((hint) => hint !== false).map((hint) => `${visible(hint)}\n`);
+  return `\nFailing on ${totals.failed} of ${totals.nodes} nodes\n${groupsTable(groups, time, host)}${lines.join('')}`;
+}
+
+const nodeColumns: readonly Column[] = [
+  'NODE',
+  'STATE',
+  { title: 'IN A ROW', align: 'right' },
+  'SINCE',
+  'LAST SUCCESS',
+  { title: 'ERROR', ifNarrow: 'below' },
+];
+
+function nodeRow(one: JobNode, time: TimeFormat): readonly Cell[] {
+  const { node, state, absence = state, since, failures_in_row: failures, last_success: success } = one;
+  return [
+    node,
+    { text: absence === state ? state : `${state}, ${absence}`, style: styles[state] },
+    failures === 0 ? '' : String(failures),
+    time(since ?? ''),
+    success === null ? 'never' : time(success.at),
+    failures === 0 ? '' : (one.last_failure?.error ?? ''),
+  ];
+}
+
+/** Lists the selected nodes of a job, or the history of one of them. */
+export async function showNodes(job: string, options: NodeOptions, host: CliHost): Promise<void> {
+  const { nodes, failing, withoutSuccess, node } = options;
+  const about = `job ${visible(job)}`;
+  if (node !== undefined) {
+    if (nodes || failing || withoutSuccess !== undefined)
+      throw new CliError('--node cannot be used together with --nodes, --failing or --without-success');
+    return showHistory(job, node, options, host);
+  }
+  const query = new URLSearchParams({
+    _end: ALL_NODES,
+    ...(failing && { failing: 'true' }),
+    ...(withoutSuccess !== undefined && { no_success_since: withoutSuccess }),
+  });
+  await showAnswer({ path: jobPath(job, `/nodes?${query}`), about }, options, host, async (answer, client) => {
+    const { totals, nodes: selected } = objectIn(answer);
+    if (totals.nodes === 0)
+      throw new CliError(
+        `${about} has no table of nodes: only jobs that run on all of several matching nodes have one`,
+      );
+    if (selected.length === 0) return host.output.error(`None of the ${totals.nodes} nodes is selected\n`);
+    const time = await timeFormatFor(client, job);
+    const rows = selected.map((one) => nodeRow(one, time));
+    host.output.out(renderTable(nodeColumns, rows, painter(host)));
+  });
+}
+
+async function showHistory(job: string, node: string, options: ApiOptions, host: CliHost): Promise<void> {
+  const path = jobPath(job, `/nodes/${encodeURIComponent(node)}` as const);
+  await showAnswer(
+    { path, about: `job ${visible(job)} on ${visible(node)}` },
+    options,
+    host,
+    async (answer, client) => {
+      const { node: row, attempts } = objectIn(answer);
+      const time = await timeFormatFor(client, job);
+      const rows = attempts.map((attempt) => executionRow(attempt, host.clock.nowMs(), time));
+      host.output.out(renderTable(nodeColumns, [nodeRow(row, time)], painter(host)));
+      if (rows.length > 0) host.output.out(`\n${renderTable(executionColumns, rows, painter(host))}`);
+    },
+  );
+}

@@ -1,0 +1,136 @@
+import { describe, expect, it } from 'vitest';
+import type { ClusterMember } from '../../../../../actors/api/nodes/cluster-view.ts';
+import { nodeName, wallMs } from '../../../../../src/common/units.ts';
+import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
+import { commandLineOf } from '../../../../support/cli/command-line.ts';
+import {
+  type ErrorOn,
+  endAttempts,
+  hostNames,
+  matchNodes,
+  runInstances,
+} from '../../../../support/state/fleet-jobs.ts';
+
+const HOUR_MS = 3_600_000;
+const hosts = hostNames(20);
+
+const memberOf = (name: string, status: ClusterMember['status'] = 'alive'): ClusterMember => ({
+  ...testMember,
+  name: nodeName(name),
+  tags: { region: 'global', fleet: 'app' },
+  status,
+});
+
+const noSpace: ErrorOn = (node) => (node === 'h-0019' ? 'No space left on device' : null);
+const twoErrors: ErrorOn = (node) => (/^h-000[2-5]$/.test(node) ? 'Could not resolve host: vault' : noSpace(node));
+
+/** The job has worked everywhere. One host has failed for three days, and four others since the last run. */
+function fleetWith(isPerNode: boolean) {
+  const api = new ApiHarness();
+  const { state } = api;
+  api.members = hosts.map((name) => memberOf(name));
+  const job = { name: 'backup', schedule: '@daily', tags: { fleet: 'app' }, per_node: isPerNode };
+  api.send('POST', '/v1/jobs', {
+    body: JSON.stringify({ ...job, executor: 'shell', executor_config: { command: 'b' } }),
+  });
+  if (isPerNode) matchNodes(state, 'backup', { matched: hosts });
+  const run = (errorOn: ErrorOn): void => {
+    state.nowMs = wallMs(state.nowMs + 24 * HOUR_MS);
+    if (isPerNode) runInstances(state, 'backup', hosts, 24 * HOUR_MS, errorOn);
+    else {
+      state.launch('backup', 0, hosts);
+      endAttempts(state, state.running('backup'), errorOn);
+    }
+  };
+  for (const errorOn of [() => null, noSpace, noSpace, twoErrors]) run(errorOn);
+  const get = (path: string) => JSON.parse(textOf(api.send('GET', path)));
+  const namesIn = (query: string): readonly string[] =>
+    get(`/v1/jobs/backup/nodes?${query}`).nodes.map(({ node }: { readonly node: string }) => node);
+  return { api, get, namesIn, run };
+}
+
+describe.each([
+  ['a job on all nodes', false],
+  ['a job with per_node', true],
+])('the nodes of %s', (_, isPerNode) => {
+  it('are grouped by error, and a failing node that is away keeps its error', () => {
+    const { api, get } = fleetWith(isPerNode);
+    api.members = hosts.map((name) => memberOf(name, /^h-001[6-9]$/.test(name) ? 'failed' : 'alive'));
+    expect(get('/v1/jobs/backup/nodes')).toMatchObject({
+      totals: { nodes: 20, failed: 5, away: 3, fine: 12 },
+      groups: [
+        { title: 'Could not resolve host: vault', count: 4, names: 'h-[0002–0005]' },
+        { title: 'No space left on device', names: 'h-0019', example: { failures_in_row: 3, absence: 'away' } },
+        { title: 'Away', names: 'h-[0016–0018]' },
+        { title: 'Fine', count: 12 },
+      ],
+    });
+  });
+
+  it('can be filtered, and come in pages', () => {
+    const { get, namesIn } = fleetWith(isPerNode);
+    const [, second] = get('/v1/jobs/backup/nodes').groups;
+    expect(namesIn('failing&_start=3&_end=5')).toEqual(['h-0005', 'h-0019']);
+    expect([namesIn('no_success_since=2d'), namesIn(`group=${second.id}`), namesIn('q=H-0019')]).toEqual(
+      Array(3).fill(['h-0019']),
+    );
+  });
+
+  it('appear in status, also as JSON, and lead to the output and the history of a node', async () => {
+    const { api } = fleetWith(isPerNode);
+    const cli = await commandLineOf(api);
+    const { out } = await cli('status', 'backup');
+    expect(out).toMatch(/Failing on 5 of 20 nodes\n.*\n +4 +Could not resolve host: vault .* h-\[0002–0005\]\n/);
+    const [, logs = ''] = /carillon (logs .*)/.exec(out) ?? [];
+    expect((await cli(...logs.split(' '))).out).toContain('Could not resolve host');
+    expect(JSON.parse((await cli('status', 'backup', '--json')).out)).toMatchObject({
+      name: 'backup',
+      nodes: { total: 20, totals: { failed: 5 } },
+    });
+    expect((await cli('status', 'backup', '--without-success', '2d')).out).toMatch(
+      /^NODE .*\nh-0019 +failed +3 .* No space left on device\n$/,
+    );
+    const history = JSON.parse((await cli('status', 'backup', '--node', 'h-0019', '--json')).out);
+    expect(history.attempts[0]).toMatchObject({ node_name: 'h-0019', state: 'failed' });
+    expect(history.attempts.filter((one: { node_name: string }) => one.node_name !== 'h-0019')).toEqual([]);
+  });
+
+  it('give logs the output of a failed node, and the problem all its errors', async () => {
+    const { api, get } = fleetWith(isPerNode);
+    const cli = await commandLineOf(api);
+    expect(await cli('logs', 'backup')).toMatchObject({
+      out: expect.stringContaining('Could not resolve host'),
+      error: expect.stringContaining('on h-0002, where it has not succeeded'),
+    });
+    expect((await cli('problems')).out).toContain('backup fails on 5 of 20 nodes');
+    const { out } = await cli('problems', 'show', get('/v1/problems').causes[0].id);
+    expect(out).toMatch(/4 +Could not resolve host: vault .*\n +1 +No space left on device .* h-0019\n/);
+  });
+});
+
+it('a matching node on which a job has never run is among those without a success', () => {
+  const { api, namesIn } = fleetWith(false);
+  api.members = [...api.members, memberOf('late'), { ...memberOf('other'), tags: { region: 'global' } }];
+  expect(namesIn('no_success_since=2d')).toEqual(['h-0019', 'late']);
+});
+
+it('the history of a job on all nodes has one entry for each run', () => {
+  const { get } = fleetWith(false);
+  const runs = get('/v1/jobs/backup/shared-runs');
+  expect(runs).toMatchObject([
+    { state: 'partially_failed', succeeded: 15, failed: 5, execution: expect.stringMatching(/-h-0002$/) },
+    { failed: 1 },
+    { failed: 1 },
+    { state: 'succeeded', succeeded: 20 },
+  ]);
+});
+
+it('many different errors make a table of limited length, which still has each node', () => {
+  const { api, get } = fleetWith(false);
+  const many = hostNames(26);
+  api.state.nowMs = wallMs(api.state.nowMs + HOUR_MS);
+  api.state.launch('backup', 0, many);
+  endAttempts(api.state, api.state.running('backup'), (node) => `error: ${'x'.repeat(many.indexOf(node) + 1)}yz broke`);
+  const { groups, total } = get('/v1/jobs/backup/nodes');
+  expect([groups.length, groups.at(-1).title, total]).toEqual([20, '7 other errors', 26]);
+});
