@@ -1,9 +1,9 @@
-import { writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { barriersOf } from './support/axe.ts';
 import { needsBrowser } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';
-import { takePicture } from './support/pictures.ts';
+import { takeAllLooks, takePicture } from './support/pictures.ts';
 
 /** The times of day from `fromMs` until now, such as `05:20`. */
 function minutesInBerlin(fromMs: number): readonly string[] {
@@ -51,7 +51,7 @@ describe('the page of a chain', needsBrowser, () => {
     });
   });
 
-  it('shows the last runs side by side, and leads to the previous and the next one', async () => {
+  it('leads to the previous and the next run', async () => {
     const flag = `${node().dataDir}/bank-is-down`;
     await create(
       { name: 'shop' },
@@ -74,12 +74,57 @@ describe('the page of a chain', needsBrowser, () => {
       await runNight();
       await page.getByText('bank failed. join did not run.').waitFor();
       const join = page.locator('.chain-run li').filter({ has: page.getByRole('link', { name: 'join' }) });
-      expect(await join.locator('.nights > *').allTextContents()).toEqual(['Succeeded', 'Blocked']);
+      expect(await join.locator('.state').textContent()).toBe('Blocked');
       await takePicture(page, 'chain');
       await page.getByRole('link', { name: 'Previous run' }).click();
       await page.getByText(/^Finished at /).waitFor();
       await page.getByRole('link', { name: 'Next run' }).click();
       await page.getByText('bank failed. join did not run.').waitFor();
+    });
+  });
+
+  it('shows each step of each night with its inputs, marks one as done, and repeats another', async () => {
+    const [flag, sent] = [`${node().dataDir}/no-prices`, `${node().dataDir}/sent`];
+    const shell = (command: string) => ({ executor_config: { command, shell: 'true' } });
+    await create(
+      { name: 'fetch', ...shell('echo rows=7 >> "$CARILLON_VALUES"') },
+      { name: 'price', schedule: '', parent_job: 'fetch', ...shell(`test ! -e ${flag} || { echo no price; exit 1; }`) },
+      { name: 'send', schedule: '', parent_job: 'price', ...shell(`echo sent >> ${sent}`) },
+    );
+    await visit('/ui/jobs/send', async (page) => {
+      const cell = (name: RegExp) => page.getByRole('button', { name });
+      const selected = page.getByRole('region', { name: 'Selected step' });
+      await page.getByRole('link', { name: 'Nights' }).click();
+      await node().request({ method: 'POST', path: '/v1/jobs/fetch/run?wait' });
+      await cell(/^send, .*: Succeeded$/).waitFor();
+      // Steps are named by their second.
+      const firstSecond = Math.floor(Date.now() / 1_000);
+      await expect.poll(() => Math.floor(Date.now() / 1_000)).toBeGreaterThan(firstSecond);
+      writeFileSync(flag, '');
+      await node().request({ method: 'POST', path: '/v1/jobs/fetch/run?wait' });
+      await cell(/^send, .*: Blocked$/).waitFor();
+      await selected.getByText('no price').waitFor();
+      await selected.getByText('rows=7').waitFor();
+      expect(await barriersOf(page, 'nights')).toEqual([]);
+      await takeAllLooks(page, 'nights');
+
+      await selected.getByRole('button', { name: 'Mark as done…' }).click();
+      await page.getByText('The chain continues with send.').waitFor();
+      await page.getByLabel(/^Values to pass on/).fill('total=12');
+      await page.getByRole('button', { name: 'Mark as done', exact: true }).click();
+      await cell(/^price, .*: Marked as done/).press('ArrowDown');
+      await selected.getByText('total=12').waitFor();
+      await expect.poll(() => cell(/^send, .*: Succeeded/).count()).toBe(2);
+
+      rmSync(flag);
+      await cell(/^price, .*: Succeeded$/).click();
+      await selected.getByRole('button', { name: 'Rerun from here…' }).click();
+      await page.getByText('Then send will run, for this night only.').waitFor();
+      await page.getByRole('button', { name: 'Rerun', exact: true }).click();
+      await cell(/^price, .*: Succeeded on rerun$/).waitFor();
+      await expect.poll(() => readFileSync(sent, 'utf8')).toBe('sent\n'.repeat(3));
+      await selected.getByRole('link', { name: 'price' }).click();
+      await page.getByRole('row', { name: /^Marked as done/ }).waitFor();
     });
   });
 

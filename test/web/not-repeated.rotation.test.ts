@@ -207,4 +207,27 @@ describe('work that was not done', needsBrowser, () => {
       await expect.poll(() => planned.getByRole('listitem').count()).toBe(2);
     });
   });
+
+  it('finds planned runs by the beginning of their keys, also those that have run or were cancelled', async () => {
+    await create({ name: 'trial' });
+    const plan = async (key: string, inMs: number): Promise<void> => {
+      const body = JSON.stringify({ at: new Date(Date.now() + inMs).toISOString() });
+      const answer = await node().request({ method: 'PUT', path: `/v1/jobs/trial/planned-runs/${key}?create`, body });
+      expect(answer.status, answer.text).toBeLessThan(300);
+    };
+    await Promise.all([plan('c17-welcome', -1_000), plan('c17-end', 86_400_000), plan('c18-end', 86_400_000)]);
+    await visit('/ui/jobs/trial', async (page) => {
+      const planned = region(page, 'Planned runs');
+      const row = (key: string) => planned.getByRole('listitem').filter({ hasText: key });
+      await planned.getByRole('searchbox').fill('c17-');
+      await row('c17-welcome Succeeded').waitFor();
+      await expect.poll(() => row('c18').count()).toBe(0);
+      await row('c17-end')
+        .getByRole('button', { name: /^Cancel/ })
+        .click();
+      await row('c17-end Cancelled').waitFor();
+      await row('c17-welcome').getByRole('link', { name: /^Log/ }).click();
+      await page.getByText(/^Planned.*Took/).waitFor();
+    });
+  });
 });

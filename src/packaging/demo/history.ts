@@ -114,7 +114,13 @@ export function playHistory(store: Store, demo: Demo): void {
       : { durationMs, lines, fails: false };
   };
   const fromMs = nowMs - days * DAY;
-  const server = new VirtualServer(store, { zone, fromMs, untilMs: nowMs, behave });
+  const server = new VirtualServer(store, {
+    zone,
+    fromMs,
+    untilMs: nowMs,
+    nodes: [...new Set([demo.node, demo.databaseNode])],
+    behave,
+  });
   const save = (who: string, name: string, changes: object = {}): void => {
     for (const job of shopJobs) if (job.name === name) server.save(who, { ...definitionOf(job, demo), ...changes });
   };
@@ -156,7 +162,7 @@ function definitionOf(job: ShopJob, { node, databaseNode }: Demo): object {
       executor: 'shell',
       executor_config: { command: `sh ${scriptPath(job)}` },
       // Nodes that join later don't have the scripts.
-      tags: { node: name.endsWith('-db') ? databaseNode : node },
+      tags: settings.per_node === true ? { region: 'global' } : { node: name.endsWith('-db') ? databaseNode : node },
       latest_only: !needsEachRun.has(name),
     }),
     ...settings,

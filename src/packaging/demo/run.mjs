@@ -71,6 +71,7 @@ Open ${url}/ui/
 The shop and its history are made up. From now on, its jobs really run, but they only print and sleep.
 Last night, an export failed and the server was down. Open Problems, and repeat the missing runs.
 The page of backup-users-db shows each day of the last months, and that the job is getting slower.
+The job tmp-cleanup runs on each node, independently. Its page has a row for each result.
 The job office-nas-backup is a heartbeat. Its page has the lines with which you can ping it.
 For the command line: export CARILLON_API=${url}
 

@@ -102,6 +102,7 @@ export const shopJobs: readonly ShopJob[] = [
     'wrote the report',
   ),
   job('similar-items', 'Search', after('catalogue-embeddings'), 120, 'updated the neighbours of 212,479 items'),
+  job('tmp-cleanup', 'Platform', { schedule: '0 45 5 * * *', per_node: true }, 3, 'removed 1,318 files, 640 MB'),
   job('stock-levels', 'Platform', '0 */20 * * * *', 2, 'read the stock of 3 warehouses'),
 ];
 

@@ -17,6 +17,7 @@ import { IntlZones } from '../../schedule/time-zones.ts';
 import { noNode } from '../../state/inbound/records.ts';
 import { decodeJob, submittedJob } from '../../state/jobs/definition/job-json.ts';
 import { ScheduleRules } from '../../state/jobs/definition/schedule-rules.ts';
+import { instanceName, isInstanceName, jobOfInstance, nodeOfInstance } from '../../state/jobs/instances/names.ts';
 import { everyJob } from '../../state/jobs/job-selector.ts';
 import { applyCommand } from '../../state/machine/apply.ts';
 import type { Change } from '../../state/machine/changes.ts';
@@ -51,6 +52,8 @@ interface Options {
   readonly fromMs: number;
   /** The end of the history. Runs are cut short so that none is active then, because the real server would lose it. */
   readonly untilMs: number;
+  /** The nodes that match the tags of jobs with `per_node`. */
+  readonly nodes: readonly string[];
   readonly behave: (job: string, nowMs: number) => Behaviour;
 }
 
@@ -127,7 +130,15 @@ export class VirtualServer {
     const isNew = this.#state.job(job.name) === undefined;
     const next = job.parentJob === '' ? this.#rules.next(job, this.#nowMs, this.#nowMs) : null;
     this.#apply({ type: 'setJob', nowMs: this.#nowMs, job, next, ...this.#signedBy(who), keepsFormer: true });
-    if (isNew && next !== null) this.at(wallMsOfInstant(next), () => this.#due(job.name));
+    if (!isNew) return;
+    const names = job.perNode === true ? this.#createInstances(job.name) : [job.name];
+    if (next !== null) for (const name of names) this.at(wallMsOfInstant(next), () => this.#due(name));
+  }
+
+  #createInstances(job: JobName): readonly JobName[] {
+    const matched = this.#options.nodes.map(nodeName);
+    this.#apply({ type: 'matchNodes', nowMs: this.#nowMs, jobs: [{ job, matched, unmatched: [], removed: [] }] });
+    return matched.map((node) => instanceName(job, node));
   }
 
   /** Repeats the runs of a job that weren't repeated yet. */
@@ -227,11 +238,12 @@ export class VirtualServer {
   }
 
   #targetsOf(job: JobName) {
-    return [{ node: nodeName(this.#state.job(job)?.tags?.node ?? ''), epoch: epoch(1) }];
+    const node = isInstanceName(job) ? nodeOfInstance(job) : nodeName(this.#state.job(job)?.tags?.node ?? '');
+    return [{ node, epoch: epoch(1) }];
   }
 
   #begin(start: Start): void {
-    const behaviour = this.#options.behave(start.job, this.#nowMs);
+    const behaviour = this.#options.behave(jobOfInstance(start.job), this.#nowMs);
     this.#running.set(start, this.#nowMs);
     this.at(Math.min(this.#options.untilMs, this.#nowMs + Math.round(behaviour.durationMs)), () => {
       if (this.#missed === null && this.#running.has(start)) this.#finish(start, resultOf(start.job, behaviour));

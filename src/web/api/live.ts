@@ -1,6 +1,7 @@
 import { hashKey, type QueryFilters, useQuery, useQueryClient } from '@tanstack/react-query';
 import { useCallback, useEffect, useEffectEvent, useRef, useState, useSyncExternalStore } from 'react';
 import type { Operations } from '../../../dist/api-types.d.ts';
+import { instanceName } from '../../state/jobs/instances/names.ts';
 import { type Answer, type ApiError, addressOf, askAgain, request } from './client.ts';
 import { type Connection, type EventBatch, EventStream, type ServerEvent } from './event-stream.ts';
 import { Renewal } from './renewal.ts';
@@ -79,6 +80,12 @@ interface Options<Path> {
   readonly isOff?: boolean;
 }
 
+/** An event about an instance has the name of its job, and the node. */
+const formsOf = (event: ServerEvent): readonly ServerEvent[] =>
+  event.job === undefined || event.node === undefined
+    ? [event]
+    : [event, { ...event, job: instanceName(event.job, event.node) }];
+
 /** Polling interval while there is no leader, in ms. No jobs start during this time, so no events report changes. */
 const leaderlessPollMs = 5_000;
 
@@ -113,7 +120,7 @@ export function useLiveQuery<Name extends Operation>(
   useEvents(({ events, missed }) => {
     // Every response also reports whether there is a leader, so all data is loaded again after an event about the
     // leader.
-    const isConcerned = missed || events.some((event) => event.topic === 'leader' || concerns(event));
+    const isConcerned = missed || events.some((event) => event.topic === 'leader' || formsOf(event).some(concerns));
     if (isConcerned && !isOff) renewal.dataChanged(restMs);
   });
   const renew = useCallback(() => void refetch(), [refetch]);

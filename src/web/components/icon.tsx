@@ -68,6 +68,7 @@ const drawings = {
     </>
   ),
   succeeded: <path d="M3.5 8.5l3 3 6-7" />,
+  repaired: <path d="M13 8a5 5 0 1 1-1.5-3.55M13 2v3.2H9.8" />,
   failed: (
     <>
       <rect x="1.5" y="1.5" width="13" height="13" rx="3.5" fill="currentColor" stroke="none" />

@@ -28,5 +28,6 @@ export const StateIcon = ({ state }: { readonly state: StateName }) => (
 
 function iconOf(state: StateName): IconName {
   if (state === 'late') return 'clock';
+  if (state === 'marked') return 'person';
   return state === 'never' ? 'warning' : state;
 }

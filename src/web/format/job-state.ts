@@ -1,4 +1,6 @@
 import type { ListedJob } from '../../../dist/api-types.d.ts';
+import { jobName } from '../../common/units.ts';
+import { jobOfInstance } from '../../state/jobs/instances/names.ts';
 import { type StateName, stateWords } from './states.ts';
 
 export type Run = NonNullable<ListedJob['runs']>[number];
@@ -97,8 +99,11 @@ export const isUnwell = (state: StateName): boolean => ['failed', 'partly', 'sto
  */
 export const jobPath = (job: string): string => `/jobs/${encodeURIComponent(job)}`;
 
+/** Returns the job that defines an instance, and that can be edited. Any other name is returned as it is. */
+export const definingJob = (name: string): string => jobOfInstance(jobName(name));
+
 /** Returns the path of the list of a job's changes, and of what else users have done with it. */
-export const activityPath = (job: string): string => `/activity?job=${encodeURIComponent(job)}`;
+export const activityPath = (job: string): string => `/activity?job=${encodeURIComponent(definingJob(job))}`;
 
 /** Returns the path of a run's page. */
 export const runPath = (job: string, execution: string): string =>
@@ -107,6 +112,9 @@ export const runPath = (job: string, execution: string): string =>
 /** Returns the path of the page that shows the chain of a job. `run` selects another run than the latest one. */
 export const jobChainPath = (job: string, run?: string): string =>
   `${jobPath(job)}/chain${run === undefined ? '' : `?run=${encodeURIComponent(run)}`}`;
+
+/** Returns the path of the grid of a chain's steps and nights. */
+export const nightsPath = (job: string): string => `${jobPath(job)}/nights`;
 
 /** Returns a path that leads to the same page if only the run is known. */
 export const chainPath = (run: string): string => `/chains/${encodeURIComponent(run)}`;

@@ -2,6 +2,8 @@
 export const stateWords = {
   running: 'Running',
   succeeded: 'Succeeded',
+  repaired: 'Succeeded on rerun',
+  marked: 'Marked as done',
   failed: 'Failed',
   partly: 'Partly failed',
   stopped: 'Stopped',

@@ -12,9 +12,14 @@ const localTrigger = ({ started_by: starter, scheduled_at: due }: Started): stri
 /** Names what started a run, such as `Schedule`, `By ann` or `Rerun of 02:00 by ben`. */
 export const triggerWords = (run: Started): string => capital(localTrigger(run));
 
+/** Says who has marked a step as done, if that is known. */
+export const markedWords = (who: string | undefined): string =>
+  capital(describeStarter({ how: 'done', who: who || undefined }, () => ''));
+
 /** The beginning of a sentence that ends with the start time of the run, such as `Started by ann`. */
 export function startWords(run: Started): string {
   if (run.started_by === undefined) return 'Scheduled';
+  if (run.started_by.how === 'done') return triggerWords(run);
   return isAdverbial(run.started_by) ? `Started ${localTrigger(run)}` : `${triggerWords(run)}, started`;
 }
 

@@ -17,6 +17,7 @@ import { Top } from './top.tsx';
 const ActivityPage = lazy(() => import('../pages/access/activity/activity.tsx'));
 const EditJob = lazy(() => import('../pages/jobs/edit/edit.tsx'));
 const ChainPage = lazy(() => import('../pages/runs/chain/chain.tsx'));
+const NightsPage = lazy(() => import('../pages/runs/nights/nights.tsx'));
 const ComparePage = lazy(() => import('../pages/runs/compare/compare.tsx'));
 const JobPage = lazy(() => import('../pages/jobs/job/job.tsx'));
 const RunPage = lazy(() => import('../pages/runs/run/run.tsx'));
@@ -77,6 +78,7 @@ export function App() {
               <Route path="/jobs/:name/why" component={WhyPage} />
               <Route path="/jobs/:name" component={JobPage} />
               <Route path="/jobs/:name/chain" component={ChainPage} />
+              <Route path="/jobs/:name/nights" component={NightsPage} />
               <Route path="/activity" component={ActivityPage} />
               <Route path="/chains/:run" component={ChainPage} />
               <Route path="/problems" component={ProblemsPage} />

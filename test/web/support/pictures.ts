@@ -1,6 +1,6 @@
 import { mkdirSync } from 'node:fs';
 import type { Page } from 'playwright-core';
-import { askedLook, type PageOptions } from './browser.ts';
+import { askedLook, type PageOptions, showAs } from './browser.ts';
 
 /**
  * The folder for screenshots of all pages, in all four combinations of width and theme. If undefined, no screenshots
@@ -30,4 +30,14 @@ export async function takePicture(page: Page, name: string): Promise<void> {
   mkdirSync(pictures, { recursive: true });
   await page.evaluate('new Promise((done) => setTimeout(done, 1500))');
   await page.screenshot({ path: `${pictures}/${name}.png` });
+}
+
+/** Takes a screenshot in each width and theme if `PICTURES` is set, and returns to the usual look. */
+export async function takeAllLooks(page: Page, name: string): Promise<void> {
+  if (pictures === undefined) return;
+  for (const [look, options] of allLooks) {
+    await showAs(page, options);
+    await takePicture(page, `${name}-${look}`);
+  }
+  await showAs(page);
 }

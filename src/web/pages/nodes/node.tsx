@@ -1,10 +1,11 @@
 import type { ReactNode } from 'react';
-import { Link, useParams } from 'wouter';
+import { Link } from 'wouter';
 import { runWord } from '../../../state/runs/explanations/run-words.ts';
 import { useLiveQuery } from '../../api/live.ts';
 import { Loading } from '../../components/loading.tsx';
 import { Notice } from '../../components/notice.tsx';
 import { FromNow } from '../../components/times.tsx';
+import { usePathNames } from '../../components/use-path-names.ts';
 import { useTitle } from '../../components/use-title.ts';
 import { roughly } from '../../format/duration.ts';
 import { locale } from '../../format/formats.ts';
@@ -18,7 +19,7 @@ const remark = (note: string | undefined): string => (note === undefined ? '' : 
 
 /** Answers whether the host of a node can be rebooted now. */
 export default function NodePage() {
-  const { name: node = '' } = useParams<{ name: string }>();
+  const { name: node = '' } = usePathNames();
   useTitle(node);
   const { answer, error, renew } = useLiveQuery(
     'GET /v1/members/{node}/work',

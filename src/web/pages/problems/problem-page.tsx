@@ -11,6 +11,7 @@ import type { StateName } from '../../format/states.ts';
 import { textOf as plainText, terminalLines } from '../../format/terminal-text.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
 import { isWebPage } from '../../format/web-page.ts';
+import { NodeGroups } from '../jobs/job/nodes/node-table.tsx';
 import { notificationsPath } from '../notifications/channels.ts';
 import { recipientWords } from '../notifications/recipient-words.ts';
 import { NotRepeated, RerunButton, useAskedFor } from '../reruns/not-repeated.tsx';
@@ -119,6 +120,16 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
       </section>
       <div className="columns">
         <div className="stack">
+          {problem.node_errors?.map(({ job, groups }) => (
+            <Section key={job} title={`Errors of ${job}`}>
+              <NodeGroups
+                job={job}
+                groups={groups}
+                query={{ failing: true }}
+                mayRerun={groups[0]?.example.job !== job}
+              />
+            </Section>
+          ))}
           {log !== null && (
             <Section title={`Error of ${log.job}${log.node && ` on ${log.node}`}`}>
               <div className="tail whole">

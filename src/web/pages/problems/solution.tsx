@@ -65,6 +65,14 @@ function remedyOf(cause: Cause): ReactElement | null {
       </FormLink>
     );
   }
+  // The title is only one of the job's errors, and each may need another repair.
+  if (count === 1 && latest.spread !== undefined) {
+    return (
+      <Link className="button low" href={jobPath(job)}>
+        View errors
+      </Link>
+    );
+  }
   if (kind === 'crontab') {
     return <CrontabsLink>View crontabs</CrontabsLink>;
   }

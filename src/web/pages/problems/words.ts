@@ -105,7 +105,7 @@ function effectOnJobs(cause: Cause): string {
     return `${others === 1 ? '1 job missed a run or was' : `${number(others)} jobs missed runs or were`} interrupted${lateStartsOf(cause)}`;
   }
   if (cause.kind === 'node' && (state !== 'lost' || cause.is_node_down === true))
-    return `${jobs} were interrupted, or need this node`;
+    return `${jobs} were interrupted, or need ${cause.down_with === undefined ? 'this node' : 'these nodes'}`;
   switch (state) {
     case 'lost':
       return `${runs} lost${until === null ? '' : ` ${atClock(until)}`}, outcome unknown`;
@@ -127,7 +127,7 @@ function effectOnJobs(cause: Cause): string {
 }
 
 function effectOnJob(problem: Problem): string {
-  const { state, at, next, attempt = 1, count = 1, late_ms: lateMs = 0 } = problem;
+  const { state, at, next, spread, attempt = 1, count = 1, late_ms: lateMs = 0 } = problem;
   const when = at === undefined ? '' : ` ${atClock(at)}`;
   switch (state) {
     case 'lost':
@@ -144,6 +144,8 @@ function effectOnJob(problem: Problem): string {
     case 'runs_twice':
       return 'runs twice';
     default:
+      if (spread !== undefined)
+        return `is failing on ${number(spread.failing)} of ${number(spread.nodes)} nodes since ${timeOfDay(problem.since ?? '')}`;
       return [
         state === 'partially_failed' ? 'failed on some nodes' : 'failed',
         timesOf(problem),

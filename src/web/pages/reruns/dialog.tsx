@@ -156,7 +156,7 @@ function Extent({ whole, latest, setLatest }: ExtentProps) {
   return <Segments label="Runs to repeat" options={options} value={latest} onSelect={setLatest} />;
 }
 
-const Notes = ({ notes }: Pick<Plan, 'notes'>) =>
+export const Notes = ({ notes }: Pick<Plan, 'notes'>) =>
   notes.length > 0 && (
     <Notice>
       <ul aria-label="Notes">

@@ -13,7 +13,9 @@ export const newJob = (placement: Placement): Draft =>
 
 /** Returns a further step of a chain. It runs where its parent has run, and notifies the same people. */
 export function newChild(parent: Draft, placement: Placement): Draft {
-  const where = isHeartbeat(parent) ? onOneNode(placement) : { placement: 'parent' };
+  const where = isHeartbeat(parent)
+    ? onOneNode(placement)
+    : { placement: 'parent', ...(parent.per_node === true && { per_node: true }) };
   const { job } = readJob({ parent_job: parent.name, script: scriptStart, ...where });
   const all = valueAt(parent, 'notify.to');
   // A ping URL monitors one job, so the successes of the child would hide the failures of the parent.

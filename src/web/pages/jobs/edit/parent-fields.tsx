@@ -3,7 +3,7 @@ import { useJobNames } from '../../../api/job-names.ts';
 import { Select } from '../../../components/dialog-parts.tsx';
 import { type Draft, textAt, valueAt } from './draft.ts';
 import type { FormState } from './form-state.ts';
-import { parentsIn } from './parents.ts';
+import { parentsIn, withValidOffsets } from './parents.ts';
 import { Chips, FieldError, Row } from './parts.tsx';
 import { useDebounced } from './use-form.ts';
 
@@ -24,7 +24,7 @@ export function ParentFields({ form }: { readonly form: FormState }) {
   const suggestions = useJobNames(useDebounced(search));
   const names = parentsIn(draft);
   const set = (jobs: readonly string[], rule: Draft): void => {
-    const after = { ...(valueAt(draft, 'after') as Draft | undefined), ...rule, jobs };
+    const after = withValidOffsets({ ...(valueAt(draft, 'after') as Draft | undefined), ...rule, jobs });
     const isPlain = jobs.length < 2 && (textAt({ after }, 'after.on') || 'success') === 'success';
     form.set('after', isPlain ? undefined : after);
     form.set('parent_job', isPlain ? jobs[0] : undefined);

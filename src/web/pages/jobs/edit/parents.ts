@@ -1,5 +1,5 @@
 import { type Follower, parentsOf } from '../../../format/after.ts';
-import { type Draft, textAt, valueAt } from './draft.ts';
+import { type Draft, isMap, textAt, valueAt } from './draft.ts';
 
 /** Returns the settings that determine which jobs trigger the job in the form. */
 export function followerIn(draft: Draft): Follower {
@@ -18,3 +18,10 @@ export function followerIn(draft: Draft): Follower {
 }
 
 export const parentsIn = (draft: Draft): readonly string[] => parentsOf(followerIn(draft));
+
+/** The form has no field for `after.offsets`, so it must itself drop those that the server would now refuse. */
+export function withValidOffsets({ offsets, ...after }: Draft): Draft {
+  const jobs = Array.isArray(after.jobs) && after.jobs.length > 1 && after.when !== 'any' ? after.jobs : [];
+  const kept = isMap(offsets) ? Object.entries(offsets).filter(([job]) => jobs.includes(job)) : [];
+  return kept.length === 0 ? after : { ...after, offsets: Object.fromEntries(kept) };
+}

@@ -6,7 +6,8 @@ import { pairTexts } from '../../../format/formats.ts';
 import { tagsOf } from '../../../format/member.ts';
 import { countWords, type RunOn, readRunOn, type Tags, writeRunOn } from '../../../format/run-on.ts';
 import { type Draft, isMap, readPairs, valueAt } from './draft.ts';
-import { whereParentRan } from './fields.ts';
+import { FieldView } from './field.tsx';
+import { type Field, whereParentRan } from './fields.ts';
 import { Chips, FieldError, Line } from './parts.tsx';
 import type { JobForm } from './use-form.ts';
 import { FieldWarnings } from './warnings.tsx';
@@ -14,6 +15,13 @@ import { FieldWarnings } from './warnings.tsx';
 const every = 'every';
 /** The option for `placement: parent` in the list of hosts. No tag can select a host with a colon in its name. */
 const ofParent = 'placement:parent';
+
+const perNodeField: Field = {
+  path: 'per_node',
+  label: 'On each node, independently',
+  kind: 'flag',
+  hint: "A node that fails or hangs doesn't hold up the others",
+};
 
 function tagsIn(draft: Draft): Tags {
   const tags = valueAt(draft, 'tags');
@@ -89,7 +97,12 @@ export function RunOnFields({ form }: { readonly form: JobForm }) {
           <Matches tags={runOn.tags} members={members} placement={placement} />
         </div>
       </div>
-      <FieldError>{form.errorAt('tags') ?? (isWithParent ? form.errorAt('placement') : null)}</FieldError>
+      {(isWithParent || (runOn.count === null && host === '') || form.draft.per_node === true) && (
+        <FieldView field={perNodeField} form={form} />
+      )}
+      <FieldError>
+        {form.errorAt('tags') ?? form.errorAt('per_node') ?? (isWithParent ? form.errorAt('placement') : null)}
+      </FieldError>
       <FieldWarnings form={form} path="tags" />
     </Line>
   );

@@ -27,7 +27,7 @@ import {
 
 /** Settings that other parts of the page show. */
 const shownElsewhere =
-  /^(?:name|displayname|schedule|timezone|parent_job|after|executor|tags|disabled|owner|owner_email|metadata)\b/;
+  /^(?:name|displayname|schedule|timezone|parent_job|after|executor|tags|disabled|owner|owner_email|metadata|per_node)\b/;
 
 /**
  * Shows all settings of the job, so that users who may not edit it can read them, too. The fields of the form define
@@ -50,6 +50,7 @@ export function Definition({ job }: { readonly job: Job }) {
   const facts: readonly Fact[] = [
     ...main.map(factOf),
     ['Run on', mayRun && (job.placement === 'parent' ? whereParentRan : <RunsOn key="nodes" tags={job.tags} />)],
+    ['Independently', job.per_node === true && 'Each node has its own runs'],
     ...fields.filter(({ path }) => !shownElsewhere.test(path)).map(factOf),
     ...useGeneralRecipients(job),
     ['Metadata', job.metadata && <Tags tags={job.metadata} />],

@@ -10,7 +10,7 @@ import { Icon } from '../../../components/icon.tsx';
 import { State } from '../../../components/state.tsx';
 import { nextAttemptWords } from '../../../format/follow-up.ts';
 import { countText } from '../../../format/formats.ts';
-import { jobChainPath, jobPath, jobStateWords } from '../../../format/job-state.ts';
+import { definingJob, jobChainPath, jobPath, jobStateWords, nightsPath } from '../../../format/job-state.ts';
 import { scheduleWords } from '../../../format/schedule.ts';
 import type { StateName } from '../../../format/states.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
@@ -32,6 +32,7 @@ interface Props {
 
 export function JobHead({ job, state, next, start, runWith, backfill, rename }: Props) {
   const { name, displayname, owner, owner_email: email, disabled, undone_due_time: undone } = job;
+  const defining = definingJob(name);
   const isStartable = allows(job, 'run');
   const zone = zoneLabel(job, useClusterZone());
   const pause = pauseOf(usePauses(), job);
@@ -61,6 +62,15 @@ export function JobHead({ job, state, next, start, runWith, backfill, rename }: 
               {' · '}
             </>
           )}
+          {defining !== name && (
+            <>
+              One node of{' '}
+              <Link className="link" href={jobPath(defining)}>
+                {defining}
+              </Link>
+              {' · '}
+            </>
+          )}
           <span title={shortSchedule(job.schedule)}>{scheduleWords(job)}</span>
           {zone !== '' && <>, {zone}</>}
           {owner !== '' && (
@@ -79,6 +89,14 @@ export function JobHead({ job, state, next, start, runWith, backfill, rename }: 
           <Link className="link" href={jobChainPath(name)}>
             Chain
           </Link>
+          {job.per_node !== true && (job.parent_job !== '' || (job.dependent_jobs ?? []).length > 0) && (
+            <>
+              {' · '}
+              <Link className="link" href={nightsPath(name)}>
+                Nights
+              </Link>
+            </>
+          )}
         </p>
       </div>
       <span className="push only-wide" />
@@ -107,10 +125,12 @@ export function JobHead({ job, state, next, start, runWith, backfill, rename }: 
           </ActionButton>
         </>
       )}
-      <ActionButton job={name} className="button" onClick={() => start(disabled ? 'enable' : 'disable')}>
-        {disabled ? 'Enable' : 'Disable'}
-      </ActionButton>
-      <FormLink job={name} className="button" href={`${jobPath(name)}/edit`}>
+      {defining === name && (
+        <ActionButton job={name} className="button" onClick={() => start(disabled ? 'enable' : 'disable')}>
+          {disabled ? 'Enable' : 'Disable'}
+        </ActionButton>
+      )}
+      <FormLink job={name} className="button" href={`${jobPath(defining)}/edit`}>
         Edit
       </FormLink>
       <JobMenu

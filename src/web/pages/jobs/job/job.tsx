@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { type ComponentProps, useDeferredValue, useState } from 'react';
-import { Link, useLocation, useParams, useSearchParams } from 'wouter';
+import { Link, useLocation, useSearchParams } from 'wouter';
 import type { Execution, ListedJob } from '../../../../../dist/api-types.d.ts';
 import { type ApiError, request } from '../../../api/client.ts';
 import { allows } from '../../../api/job-actions.ts';
@@ -14,9 +14,10 @@ import { Notice } from '../../../components/notice.tsx';
 import { Backfill } from '../../../components/past-times.tsx';
 import { needsValues, RunWith } from '../../../components/run-with.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
+import { usePathNames } from '../../../components/use-path-names.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { countText, pairTexts } from '../../../format/formats.ts';
-import { historyOf, jobPath, jobState } from '../../../format/job-state.ts';
+import { definingJob, historyOf, jobPath, jobState } from '../../../format/job-state.ts';
 import { useKeys } from '../../../layout/keys.ts';
 import { JobActivity } from '../../access/activity/job-activity.tsx';
 import { NotRepeated } from '../../reruns/not-repeated.tsx';
@@ -31,6 +32,10 @@ import { History } from './history.tsx';
 import { Inbound } from './inbound.tsx';
 import { Incident } from './incident.tsx';
 import { NextRuns } from './next-runs.tsx';
+import { NodeHistory } from './nodes/node-history.tsx';
+import { NodeTable } from './nodes/node-table.tsx';
+import { ShareBars, SharedRunTable, useSharedRuns } from './nodes/shared-runs.tsx';
+import { useJobNodes } from './nodes/use-nodes.ts';
 import { OutputPane } from './output.tsx';
 import { PastRuns } from './past-runs.tsx';
 import { PlannedRuns } from './planned-runs.tsx';
@@ -44,12 +49,16 @@ const unrunLaunches = 20;
 
 /** The page of a job. It shows whether the job works, what it is doing now, and when it will run next. */
 export default function JobPage() {
-  const { name = '' } = useParams();
+  const { name = '' } = usePathNames();
   useTitle(name);
   const { answer, isPrevious, error, renew } = useLiveQuery(
     'GET /v1/jobs/{job}',
     { health: true },
-    { path: { job: name }, concerns: ({ job, topic }) => job === name && topic !== 'execution', restMs: 500 },
+    {
+      path: { job: name },
+      concerns: ({ job, topic }) => job === definingJob(name) && topic !== 'execution',
+      restMs: 500,
+    },
   );
   const job = isPrevious ? undefined : answer?.body;
   if (error !== null && (job === undefined || error.status === 404)) {
@@ -69,11 +78,12 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
   const [isRenaming, setRenaming] = useState(false);
   const { act, repeat, refused, forget } = useJobActions();
   const [parameters, setParameters] = useSearchParams();
-  const { runs, unrun, waiting, all, setAll, isLoaded, error } = useRuns(job, parameters.has('run'));
+  const nodes = useJobNodes(name, { _end: 0 }).answer?.body;
+  const hasNodes = job.per_node === true || (nodes?.totals.nodes ?? 0) > 1;
+  const loaded = useRuns(job, parameters.has('run'));
+  const { runs, unrun } = loaded;
   // During the first rendering, this is false, so that the heading and the output appear before the rest of the page.
   const isWhole = useDeferredValue(true, false);
-  const run = runs.find(({ id }) => id === parameters.get('run')) ?? runs[0];
-  const select = (id: string): void => setParameters(id === runs[0]?.id ? {} : { run: id }, { replace: true });
   const runWith = (): void => setParameters({ with: '' }, { replace: true });
   const backfill = (): void => setParameters({ backfill: '' }, { replace: true });
   const mayRun = useRefusal('runner', name) === null && allows(job, 'run');
@@ -85,17 +95,13 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
   };
   useKeys({
     r: () => mayRun && start('run'),
-    e: () => mayChange && navigate(`${jobPath(name)}/edit`),
+    e: () => mayChange && navigate(`${jobPath(definingJob(name))}/edit`),
   });
-  const missed = unrun.filter((one) => one.state === 'missed');
-  const missedRuns = missed.map((one) => ({ ...one, state: one.blocked ? ('blocked' as const) : ('missed' as const) }));
   const state = jobState({
     ...job,
-    missed_runs: missedRuns,
+    missed_runs: missedAmong(unrun),
     runs: runs.slice(0, 1).map((one) => ({ ...one, awaits_retry: one.next_attempt !== undefined })),
   });
-  const history = historyOf(runs, missedRuns, drawnRuns);
-  const shown = all ? runs : runs.slice(0, fewRuns);
   return (
     <>
       <JobHead
@@ -112,55 +118,29 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
       <Warnings job={job} />
       <NoNode job={job} />
       <Paused job={job} renew={renew} />
-      <Incident job={job} />
+      <Incident job={job} nodes={hasNodes ? nodes : undefined} />
       <PastRuns name={name} />
       <NotRepeated scope={{ job: name }} className="panel" />
       <div className="columns">
         <div className="stack">
           {(job.heartbeat ?? job.trigger) !== undefined && <Inbound job={job} />}
-          {!isLoaded &&
-            (error === null ? (
-              <Loading className="" />
-            ) : (
-              <Problem error={`Couldn't load the runs: ${error.message}`} />
-            ))}
-          {isLoaded && run === undefined && allows(job, 'run') && (
-            <p className="quiet">
-              {job.success_count + job.error_count > 0 ? 'No runs are stored.' : 'No run has started yet.'} The output
-              of a run appears here while it is active.
-            </p>
-          )}
-          {run !== undefined && <OutputPane key={run.id} execution={run} />}
-          {isWhole && history.length > 0 && <History entries={history} selected={run?.id} select={select} />}
-          {isWhole && <Days job={name} />}
-          {isWhole && runs.length + unrun.length + waiting.length > 0 && (
-            <section>
-              <div className="section-head">
-                <h2>Runs</h2>
-                <span className="push" />
-                {runs.length > fewRuns && !all && (
-                  <button className="row-button link" type="button" onClick={() => setAll(true)}>
-                    Show all
-                  </button>
-                )}
-              </div>
-              <Runs
-                runs={shown}
-                unrun={unrun}
-                waiting={waiting}
-                selected={run?.id}
-                select={select}
-                runAgain={({ scheduled_at }) => void repeat({ job: name, scheduled_at }).then(renew)}
-              />
-            </section>
+          {hasNodes ? (
+            <OnNodes job={job} unrun={unrun} />
+          ) : (
+            <OnOneNode
+              job={job}
+              loaded={loaded}
+              isWhole={isWhole}
+              runAgain={({ scheduled_at }) => void repeat({ job: name, scheduled_at }).then(renew)}
+            />
           )}
         </div>
         {isWhole && (
           <div className="stack">
             <NextRuns job={job} renew={renew} />
-            <PlannedRuns name={name} />
+            <PlannedRuns name={name} hasPast={runs.some((run) => run.started_by?.how === 'plan')} />
             <Definition job={job} />
-            <JobActivity name={name} />
+            <JobActivity name={definingJob(name)} />
           </div>
         )}
       </div>
@@ -173,6 +153,82 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
           onConfirm={() => void act('delete', [name]).then((isDone) => isDone && navigate('/jobs'))}
         />
       )}
+    </>
+  );
+}
+
+type LoadedRuns = ReturnType<typeof useRuns>;
+
+const missedAmong = (unrun: LoadedRuns['unrun']) =>
+  unrun
+    .filter((one) => one.state === 'missed')
+    .map((one) => ({ ...one, state: one.blocked ? ('blocked' as const) : ('missed' as const) }));
+
+interface OneNodeProps {
+  readonly job: ListedJob;
+  readonly loaded: LoadedRuns;
+  readonly isWhole: boolean;
+  readonly runAgain: (run: LoadedRuns['runs'][number]) => void;
+}
+
+/** The output and the history of a job that has few attempts in each run. */
+function OnOneNode({ job, loaded, isWhole, runAgain }: OneNodeProps) {
+  const { runs, unrun, waiting, all, setAll, isLoaded, error } = loaded;
+  const [parameters, setParameters] = useSearchParams();
+  const run = runs.find(({ id }) => id === parameters.get('run')) ?? runs[0];
+  const select = (id: string): void => setParameters(id === runs[0]?.id ? {} : { run: id }, { replace: true });
+  const history = historyOf(runs, missedAmong(unrun), drawnRuns);
+  return (
+    <>
+      {!isLoaded &&
+        (error === null ? <Loading className="" /> : <Problem error={`Couldn't load the runs: ${error.message}`} />)}
+      {isLoaded && run === undefined && allows(job, 'run') && (
+        <p className="quiet">
+          {job.success_count + job.error_count > 0 ? 'No runs are stored.' : 'No run has started yet.'} The output of a
+          run appears here while it is active.
+        </p>
+      )}
+      {run !== undefined && <OutputPane key={run.id} execution={run} />}
+      {isWhole && history.length > 0 && <History entries={history} selected={run?.id} select={select} />}
+      {isWhole && <Days job={job.name} />}
+      {isWhole && runs.length + unrun.length + waiting.length > 0 && (
+        <section>
+          <div className="section-head">
+            <h2>Runs</h2>
+            <span className="push" />
+            {runs.length > fewRuns && !all && (
+              <button className="row-button link" type="button" onClick={() => setAll(true)}>
+                Show all
+              </button>
+            )}
+          </div>
+          <Runs
+            runs={all ? runs : runs.slice(0, fewRuns)}
+            unrun={unrun}
+            waiting={waiting}
+            selected={run?.id}
+            select={select}
+            runAgain={runAgain}
+          />
+        </section>
+      )}
+    </>
+  );
+}
+
+/** The nodes and the history of a job that runs on all of several nodes. With `per_node`, they share no runs. */
+function OnNodes({ job, unrun }: { readonly job: ListedJob; readonly unrun: LoadedRuns['unrun'] }) {
+  const { name, per_node: isPerNode = false } = job;
+  const node = useSearchParams()[0].get('node');
+  const runs = useSharedRuns(name, isPerNode || node !== null);
+  if (node !== null) return <NodeHistory key={node} job={name} node={node} />;
+  if (isPerNode) return <NodeTable job={name} />;
+  return (
+    <>
+      <ShareBars job={name} runs={runs} />
+      <NodeTable job={name} />
+      <SharedRunTable job={name} runs={runs} unrun={unrun} />
+      <Days job={name} />
     </>
   );
 }
@@ -222,17 +278,17 @@ function RunAgain({ execution, ...others }: AgainProps) {
  * Loads the stored executions, the runs that wait, and the due times that were missed or skipped. `isLinked`: whether the address contains
  * a run, which may be an older one.
  */
-function useRuns({ name, retention }: ListedJob, isLinked: boolean) {
+function useRuns({ name, retention, per_node: isOff = false }: ListedJob, isLinked: boolean) {
   const [all, setAll] = useState(false);
   const [needsAll] = useState(isLinked);
   const kept = retention?.count ?? executionsPerJob;
   const concerns = ({ job }: { readonly job?: string }): boolean => job === name;
   const query = { job: name, _end: all || needsAll ? kept : drawnRuns };
-  const executions = useLiveQuery('GET /v1/executions', query, { concerns, restMs: 500 });
+  const executions = useLiveQuery('GET /v1/executions', query, { concerns, restMs: 500, isOff });
   const unrunQuery = { job: name, _end: unrunLaunches } as const;
-  const missed = useLiveQuery('GET /v1/executions', { ...unrunQuery, state: 'missed' }, { concerns });
-  const skipped = useLiveQuery('GET /v1/executions', { ...unrunQuery, state: 'skipped' }, { concerns });
-  const queued = useLiveQuery('GET /v1/executions', { ...unrunQuery, state: 'waiting' }, { concerns });
+  const missed = useLiveQuery('GET /v1/executions', { ...unrunQuery, state: 'missed' }, { concerns, isOff });
+  const skipped = useLiveQuery('GET /v1/executions', { ...unrunQuery, state: 'skipped' }, { concerns, isOff });
+  const queued = useLiveQuery('GET /v1/executions', { ...unrunQuery, state: 'waiting' }, { concerns, isOff });
   const waiting = (queued.answer?.body ?? []).filter(isWaiting);
   const unrun = [...(missed.answer?.body ?? []), ...(skipped.answer?.body ?? [])].filter(isUnrun);
   const { answer, error } = executions;

@@ -15,6 +15,7 @@ import { awaitedWords, placeWords } from '../../../format/elsewhere.ts';
 import { percent } from '../../../format/formats.ts';
 import { runPath, runState } from '../../../format/job-state.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
+import { triggerWords } from '../../../format/trigger.ts';
 
 interface Props {
   readonly execution: RecentExecution;
@@ -36,7 +37,9 @@ export function OutputPane({ execution }: Props) {
         {!isRunning && <span className="quiet one-line">{whenWords(Date.parse(execution.started_at))}</span>}
         <span className="quiet one-line only-wide">
           {isRunning && usualMs !== null ? `usually ${roughly(usualMs)}, ` : ''}
-          {awaitedWords(execution) ?? placeWords(node)}
+          {execution.started_by?.how === 'done'
+            ? triggerWords(execution)
+            : (awaitedWords(execution) ?? placeWords(node))}
         </span>
         <span className="push" />
         <Link className="button plain low" href={runPath(job, id)}>

@@ -31,7 +31,7 @@ interface Props {
   readonly waiting: readonly WaitingExecution[];
   readonly selected: string | undefined;
   readonly select: (id: string) => void;
-  readonly runAgain: (run: RecentExecution) => void;
+  readonly runAgain?: (run: RecentExecution) => void;
 }
 
 /** Longer names of nodes are truncated, because they would leave no space for the details. */
@@ -53,7 +53,7 @@ export function Runs({ runs, unrun, waiting, selected, select, runAgain }: Props
   return (
     <table className="runs">
       <colgroup>
-        <col className="runs-result" />
+        <col className={runs.some((run) => run.started_by?.how === 'done') ? 'runs-marked' : 'runs-result'} />
         <col className="runs-due" />
         <col className="runs-took" />
         <col className="only-wide" style={{ width: `calc(${nodeLength}ch + 24px)` }} />
@@ -91,7 +91,7 @@ export function Runs({ runs, unrun, waiting, selected, select, runAgain }: Props
             <tr key={run.id} className={run.id === selected ? 'selected' : undefined}>
               <td>
                 <button className="row-button" type="button" onClick={() => select(run.id)} title="Show output">
-                  <State state={runState(run)} />
+                  <State state={run.started_by?.how === 'done' ? 'marked' : runState(run)} />
                 </button>
               </td>
               <td>{whenWords(Date.parse(run.scheduled_at))}</td>
@@ -122,6 +122,7 @@ export function Runs({ runs, unrun, waiting, selected, select, runAgain }: Props
                   </ActionButton>
                 )}
                 {run === latest &&
+                  runAgain !== undefined &&
                   run.node_name !== '' &&
                   (run.state === 'failed' || run.state === 'lost') &&
                   run.next_attempt === undefined && (

@@ -1,6 +1,7 @@
 import { Menu, MenuButton, MenuItem, MenuProvider, MenuSeparator } from '@ariakit/react';
 import { useLayoutEffect, useRef, useState } from 'react';
 import { useLocation } from 'wouter';
+import { isInstanceName } from '../../../../state/jobs/instances/names.ts';
 import { useRefusal } from '../../../api/session.ts';
 import { Icon } from '../../../components/icon.tsx';
 import { activityPath, jobPath, whyPath } from '../../../format/job-state.ts';
@@ -50,7 +51,7 @@ const buttonClass = ({ isLarge = false }: Props): string => (isLarge ? 'button s
 function OpenedMenu(props: Props) {
   const { name, onDelete, onRunWith, onBackfill, onRename, isLarge = false } = props;
   const [, navigate] = useLocation();
-  const mayChange = useRefusal('operator', name) === null;
+  const mayChange = useRefusal('operator', name) === null && !isInstanceName(name);
   const mayRun = useRefusal('runner', name) === null;
   const path = jobPath(name);
   const button = useRef<HTMLButtonElement>(null);

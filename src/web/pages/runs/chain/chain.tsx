@@ -1,5 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
-import { Link, Redirect, useParams, useSearchParams } from 'wouter';
+import { Link, Redirect, useSearchParams } from 'wouter';
 import type { ApiError } from '../../../api/client.ts';
 import { useEvents, useLiveQuery, useRenewal } from '../../../api/live.ts';
 import { Problem } from '../../../components/dialog-parts.tsx';
@@ -7,6 +7,7 @@ import { FormLink } from '../../../components/form-link.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { StateIcon } from '../../../components/state.tsx';
+import { usePathNames } from '../../../components/use-path-names.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { countText } from '../../../format/formats.ts';
 import { jobChainPath, jobPath } from '../../../format/job-state.ts';
@@ -19,10 +20,11 @@ import { Drawing } from './drawing.tsx';
 import { JobRows } from './job-rows.tsx';
 import { type Graph, loadGraph } from './load-graph.ts';
 import { type Neighbour, runsToRepeat } from './rows.ts';
+import { ChainViews } from './views.tsx';
 
-/** Shows which jobs run after which, how one run of this chain went, and the runs before and after it. */
+/** Shows which jobs run after which, and how one run of this chain went. */
 export default function ChainPage() {
-  const { name = '', run } = useParams();
+  const { name = '', run } = usePathNames();
   return run === undefined ? <Chain key={name} name={name} /> : <ChainOfRun run={run} />;
 }
 
@@ -91,6 +93,7 @@ function Chain({ name }: { readonly name: string }) {
         <span className="push only-wide" />
         {step(neighbours[at - 1], 'Previous run', 'left')}
         {step(neighbours[at + 1], 'Next run', 'right')}
+        <ChainViews job={name} current="graph" />
         <FormLink className="button" href={`/new?parent=${encodeURIComponent(name)}`}>
           <Icon name="plus" />
           New job
@@ -112,7 +115,7 @@ function Chain({ name }: { readonly name: string }) {
       </div>
       <OtherCycles jobs={graph.jobs} shown={chain?.not_repeated.length ?? 0} />
       <Drawing jobs={graph.jobs} name={name} states={neighbours[at]?.states ?? {}} />
-      <JobRows name={name} jobs={graph.jobs} chain={chain} neighbours={neighbours} />
+      <JobRows jobs={graph.jobs} chain={chain} states={neighbours[at]?.states ?? {}} />
     </>
   );
 }

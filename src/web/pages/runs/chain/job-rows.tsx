@@ -4,10 +4,11 @@ import { TimeAxis } from '../../../components/time-axis.tsx';
 import { useNow } from '../../../components/use-now.ts';
 import { afterWords } from '../../../format/after.ts';
 import { duration, roughly } from '../../../format/duration.ts';
-import { dateFormat, locale } from '../../../format/formats.ts';
-import { jobChainPath, jobPath, runPath } from '../../../format/job-state.ts';
+import { locale } from '../../../format/formats.ts';
+import { jobPath, runPath } from '../../../format/job-state.ts';
 import { scheduleWords } from '../../../format/schedule.ts';
-import { minuteWords, timeOfDay } from '../../../format/time-of-day.ts';
+import { timeOfDay } from '../../../format/time-of-day.ts';
+import { markedWords } from '../../../format/trigger.ts';
 import { placesOf } from './layout.ts';
 import type { GraphJob } from './links.ts';
 import type { Graph } from './load-graph.ts';
@@ -18,16 +19,14 @@ import { ChainState } from './run-state.tsx';
 const fewJobs = 40;
 
 interface Props {
-  /** The job whose chain is shown. */
-  readonly name: string;
   readonly jobs: Graph['jobs'];
   readonly chain: Chain | undefined;
-  readonly neighbours: readonly Neighbour[];
+  readonly states: Neighbour['states'];
 }
 
-/** One row for each job: its results in the neighbouring runs of the chain, and its times in the selected one. */
+/** One row for each job: its result and its times in the selected run of the chain. */
 export function JobRows(props: Props) {
-  const { name, jobs, chain, neighbours } = props;
+  const { jobs, chain } = props;
   const [isWhole, setWhole] = useState(false);
   // The selected run can contain jobs that have left the chain since then.
   const names = [...new Set([...placesOf([...jobs.values()]).keys(), ...(chain?.runs ?? []).map(({ job }) => job)])];
@@ -35,19 +34,10 @@ export function JobRows(props: Props) {
   const isPlain = (job: string): boolean =>
     runsOf(job).length > 0 && runsOf(job).every(({ state, critical }) => state === 'succeeded' && !critical);
   const shown = isWhole || names.length <= fewJobs ? names : names.filter((job) => !isPlain(job));
-  const isDaily = new Set(neighbours.map(({ from }) => new Date(from).toDateString())).size === neighbours.length;
-  const format = dateFormat(isDaily ? { weekday: 'short' } : { hour: '2-digit', minute: '2-digit' });
   return (
     <section className="panel chain-run" aria-label="Jobs of the chain">
       {chain !== undefined && (
         <div className="chain-axis">
-          <nav className="nights" aria-label="Runs of the chain">
-            {neighbours.map(({ run, from, selected }) => (
-              <Link key={run} href={jobChainPath(name, run)} title={minuteWords(from)} aria-current={selected}>
-                {format.format(Date.parse(from))}
-              </Link>
-            ))}
-          </nav>
           <TimeAxis fromMs={Date.parse(chain.from)} toMs={Math.max(Date.parse(chain.to), Date.parse(chain.from) + 1)} />
         </div>
       )}
@@ -65,13 +55,7 @@ export function JobRows(props: Props) {
   );
 }
 
-function Row({
-  jobs,
-  chain,
-  neighbours,
-  job,
-  runs,
-}: Props & { readonly job: string; readonly runs: readonly ChainRun[] }) {
+function Row({ jobs, chain, states, job, runs }: Props & { readonly job: string; readonly runs: readonly ChainRun[] }) {
   const linked = jobs.get(job);
   const last = runs.at(-1);
   const when = linked && (linked.parents.length === 0 ? scheduleWords(linked.job) : afterWords(linked.job));
@@ -79,19 +63,13 @@ function Row({
   return (
     <li className={last?.critical ? 'critical' : undefined}>
       <div className="chain-job">
+        <ChainState job={job} states={states} />
         <Link className="one-line" href={last?.execution === undefined ? jobPath(job) : runPath(job, last.execution)}>
           {job}
         </Link>
         <span className="quiet small one-line" title={when}>
           {when}
         </span>
-      </div>
-      <div className="nights">
-        {neighbours.map(({ run, states, selected }) => (
-          <span key={run} aria-current={selected}>
-            <ChainState job={job} states={states} />
-          </span>
-        ))}
       </div>
       <div className="track" aria-hidden="true">
         {chain && runs.map((run) => <Bars key={run.run ?? ''} chain={chain} run={run} />)}
@@ -106,6 +84,7 @@ function Row({
 function noteOf(run: ChainRun, job: GraphJob | undefined): string {
   const { state, late_ms: lateMs, delay, reason, started_at: started, ended_at: ended, repeats } = run;
   if (state === 'not_started') return `Didn't run: ${reason}`;
+  if (run.marked_by !== undefined) return markedWords(run.marked_by);
   if (lateMs !== undefined) return `${roughly(lateMs)} late: ${delay}`;
   const expected = ended === undefined ? job?.expected : null;
   if (started === undefined) return expected ? `Starts around ${timeOfDay(expected.beginsMs)}` : (reason ?? '');

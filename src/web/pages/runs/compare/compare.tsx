@@ -1,5 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
-import { Link, useLocation, useParams, useSearchParams } from 'wouter';
+import { Link, useLocation, useSearchParams } from 'wouter';
 import type { Comparison } from '../../../../../dist/api-types.d.ts';
 import { type ApiError, request } from '../../../api/client.ts';
 import { useRefusal } from '../../../api/session.ts';
@@ -8,6 +8,7 @@ import { settingsTitle } from '../../../components/diff.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { State } from '../../../components/state.tsx';
+import { usePathNames } from '../../../components/use-path-names.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { activityPath, jobPath, runPath, runState } from '../../../format/job-state.ts';
 import { minuteWords } from '../../../format/time-of-day.ts';
@@ -17,7 +18,7 @@ import { OutputPair } from './output-pair.tsx';
 
 /** Compares a run with an earlier successful one, to find out what was different this time. */
 export default function ComparePage() {
-  const { name = '', execution = '' } = useParams();
+  const { name = '', execution = '' } = usePathNames();
   useTitle(`Comparison of ${name}`);
   const [parameters, setParameters] = useSearchParams();
   const [other, withTimes] = [parameters.get('with'), parameters.has('times')];

@@ -1,4 +1,4 @@
-import { Link, useLocation, useParams } from 'wouter';
+import { Link, useLocation } from 'wouter';
 import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
 import { useAllows } from '../../../api/job-actions.ts';
 import { useLiveQuery } from '../../../api/live.ts';
@@ -8,6 +8,7 @@ import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { State } from '../../../components/state.tsx';
 import { StopButton } from '../../../components/stop-run.tsx';
+import { usePathNames } from '../../../components/use-path-names.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { nextAttemptWords } from '../../../format/follow-up.ts';
 import { jobPath, runPath, runState } from '../../../format/job-state.ts';
@@ -24,7 +25,7 @@ const recentRuns = 1_000;
 
 /** The page of a single run. It helps to find out what went wrong. */
 export default function RunPage() {
-  const { name = '', execution = '' } = useParams();
+  const { name = '', execution = '' } = usePathNames();
   const concerns = ({ job }: { readonly job?: string }): boolean => job === name;
   const isShown = (entry: object): boolean => 'id' in entry && entry.id === execution;
   const recent = useLiveQuery('GET /v1/executions', { job: name, _end: recentRuns }, { concerns });

@@ -1,4 +1,4 @@
-import { Link, useLocation, useParams, useSearchParams } from 'wouter';
+import { Link, useLocation, useSearchParams } from 'wouter';
 import { request } from '../../../api/client.ts';
 import { useAllows } from '../../../api/job-actions.ts';
 import { useLiveQuery } from '../../../api/live.ts';
@@ -9,6 +9,7 @@ import { Notice } from '../../../components/notice.tsx';
 import { State } from '../../../components/state.tsx';
 import { StopWaiting } from '../../../components/stop-run.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
+import { usePathNames } from '../../../components/use-path-names.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { healthOf, jobPath, runPath } from '../../../format/job-state.ts';
 import type { StateName } from '../../../format/states.ts';
@@ -25,7 +26,7 @@ import { Question } from './question.tsx';
 
 /** Explains why a job ran or didn't run at a certain time: the answer, and the facts that led to it. */
 export default function WhyPage() {
-  const { name = '' } = useParams();
+  const { name = '' } = usePathNames();
   const [parameters] = useSearchParams();
   const at = parameters.get('at') ?? '';
   const { answer, error } = useLiveQuery(

@@ -1,0 +1,153 @@
+import { Dialog, DialogDismiss, DialogHeading } from '@ariakit/react';
+import { useQuery } from '@tanstack/react-query';
+import { type ReactNode, useId, useState } from 'react';
+import type { NightStep } from '../../../../../dist/api-types.d.ts';
+import { request } from '../../../api/client.ts';
+import { Problem } from '../../../components/dialog-parts.tsx';
+import { useAttempt } from '../../../components/use-attempt.ts';
+import { pairTexts } from '../../../format/formats.ts';
+import { Notes } from '../../reruns/dialog.tsx';
+import { started } from '../../reruns/start.ts';
+import { listWords, nightWords } from './steps.ts';
+
+interface Props {
+  readonly step: NightStep;
+  readonly onClose: () => void;
+}
+
+interface FrameProps extends Pick<Props, 'onClose'> {
+  readonly title: string;
+  readonly label: string;
+  /** Why the server would refuse the action. */
+  readonly refusal: Error | null;
+  /** Undefined until it is known what the action would do. */
+  readonly submit: (() => Promise<unknown>) | undefined;
+  readonly children: ReactNode;
+}
+
+function Frame({ title, label, refusal, submit, onClose, children }: FrameProps) {
+  const { attempt, error, isBusy } = useAttempt();
+  return (
+    <Dialog
+      className="dialog"
+      open
+      onClose={onClose}
+      hideOnInteractOutside={false}
+      backdrop={<div className="backdrop" />}
+    >
+      <DialogHeading>{title}</DialogHeading>
+      {children}
+      <Problem error={error ?? refusal?.message ?? null} />
+      <div className="dialog-buttons">
+        <DialogDismiss className="button">Cancel</DialogDismiss>
+        <button
+          className="button main"
+          type="button"
+          disabled={isBusy || submit === undefined}
+          onClick={() => submit && attempt(() => submit().then(onClose))}
+        >
+          {label}
+        </button>
+      </div>
+    </Dialog>
+  );
+}
+
+/** Shows the plan to repeat a step with the inputs of its night, and starts it. */
+export function RerunStep({ step: { job, for: local }, onClose }: Props) {
+  const step = { job, for: local };
+  const {
+    data: plan,
+    error,
+    refetch,
+  } = useQuery({
+    queryKey: ['step plan', step],
+    queryFn: async () => (await request('POST /v1/reruns/plan', { body: { step } })).body,
+    gcTime: 0,
+  });
+  const start = async (id: string): Promise<void> => {
+    try {
+      started.ask((await request('POST /v1/reruns', { query: { steps: 'none' }, body: { step, plan: id } })).body.id);
+    } catch (refusal) {
+      await refetch();
+      throw refusal;
+    }
+  };
+  const later = plan?.jobs.filter((one) => one.job !== job).map((one) => one.job) ?? [];
+  const inputs = pairTexts(plan?.steps[0]?.parent_input ?? null);
+  const leftOut = plan?.left_out.map((one) => ({ job: one.job, message: `left out: ${one.reason}` })) ?? [];
+  return (
+    <Frame
+      title={`Rerun ${job} for ${nightWords(local)}?`}
+      label="Rerun"
+      refusal={error}
+      submit={plan === undefined || plan.steps.length === 0 ? undefined : () => start(plan.id)}
+      onClose={onClose}
+    >
+      {inputs.length > 0 && (
+        <p>
+          It gets <code>{inputs.join(', ')}</code>.
+        </p>
+      )}
+      {plan !== undefined && (
+        <p>
+          {later.length === 0 ? 'No other job will run.' : `Then ${listWords(later)} will run, for this night only.`}
+        </p>
+      )}
+      <Notes notes={[...(plan?.notes ?? []), ...leftOut]} />
+    </Frame>
+  );
+}
+
+/** Reads lines like those of `$CARILLON_VALUES`. The server checks the names. */
+function readValues(text: string): Record<string, string> {
+  const lines = text.split('\n').filter((line) => line.trim() !== '');
+  const pairs = lines.map((line) => {
+    const at = line.indexOf('=');
+    if (at < 1) throw new Error(`"${line}" is not a value. Write each line as NAME=TEXT.`);
+    return [line.slice(0, at), line.slice(at + 1)];
+  });
+  return Object.fromEntries(pairs);
+}
+
+/** Records that a person has done a step, so that the chain continues. */
+export function MarkDone({ step: { job, for: local }, onClose }: Props) {
+  const id = useId();
+  const [values, setValues] = useState('');
+  const path = { job };
+  const { data: plan, error } = useQuery({
+    queryKey: ['mark as done', job, local],
+    queryFn: async () =>
+      (await request('POST /v1/jobs/{job}/done', { path, body: { for: local, dry_run: true } })).body,
+    gcTime: 0,
+  });
+  const mark = async () =>
+    request('POST /v1/jobs/{job}/done', { path, body: { for: local, values: readValues(values) } });
+  const next = plan?.next.map(({ job: name, paused, awaits_others: awaits }) => {
+    const conditions = [awaits && 'its other parents are done', paused && 'its pause has ended'].filter(Boolean);
+    return conditions.length === 0 ? name : `${name} (when ${conditions.join(' and ')})`;
+  });
+  return (
+    <Frame
+      title={`Mark ${job} as done for ${nightWords(local)}?`}
+      label="Mark as done"
+      refusal={error}
+      submit={plan && mark}
+      onClose={onClose}
+    >
+      <p>
+        Its command won't run. {next !== undefined && next.length > 0 && `The chain continues with ${listWords(next)}.`}
+      </p>
+      <div className="field">
+        <label htmlFor={id}>Values to pass on, one NAME=TEXT per line</label>
+        <textarea
+          id={id}
+          className="input"
+          rows={3}
+          value={values}
+          onChange={({ target }) => setValues(target.value)}
+        />
+      </div>
+    </Frame>
+  );
+}
