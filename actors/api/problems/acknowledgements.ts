@@ -1,6 +1,7 @@
 import { type WallMs, wallMs } from '../../../src/common/units.ts';
 import { lenient, nullable, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
+import type { Command } from '../../../src/state/machine/commands.ts';
 import { jobOfCause } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import { lastsWithoutJobs, latestAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
@@ -12,6 +13,7 @@ import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { type Input, propose, type Reply, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+import { foldNodesDown } from './down-together.ts';
 import type { ProblemWithJobs } from './open-problems.ts';
 import { acknowledgedSchema, causeSchema } from './problem-schemas.ts';
 import { acknowledgementJson, causeJson, leadingJob, stateOf } from './problem-views.ts';
@@ -58,6 +60,7 @@ const acknowledging = {
 } as const;
 
 type AcknowledgingServices = ProblemServices & Pick<Services, 'writes'>;
+type Acknowledging = Extract<Command, { type: 'acknowledge' }>;
 type Request = Pick<Input<never>, 'caller' | 'call'>;
 
 const acknowledgeCause = route('PUT /v1/causes/:cause/acknowledgement', {
@@ -116,17 +119,35 @@ function acknowledge<Body>(
   const { note, name, until = null } = body;
   const { caller } = request;
   const untilMs = until === null ? null : endTimeIn(until, nowMs(), zoneOfJob(rules));
-  return findOpenProblem(services, id, request, (found, prefix) => {
-    const { problem, jobs } = found;
-    if (needsJobs && jobs.length === 0) refuse('cause_not_found');
+  return findOpenProblem(services, id, request, (found, prefix, downWith) => {
+    if (needsJobs && found.jobs.length === 0) refuse('cause_not_found');
     // If the caller is identified by a token, the name in the request is ignored.
     const who = caller !== null && caller.name !== local.name ? caller.name : name.trim() || local.name;
-    const lead = leadingJob(jobs);
-    const names = jobs.length > problemLimits.acknowledgedJobs ? [] : jobs.map(({ job }) => job);
-    const about = { jobs: Math.max(1, jobs.length), prefix, state: lead === undefined ? 'lost' : stateOf(lead), names };
-    const value = { cause: problem.id, who, note, atMs: nowMs(), untilMs, ...about };
-    return propose(writes, { type: 'acknowledge', cause: problem.id, value }, () => respond(found, value));
+    const commandFor = ({ problem, jobs }: ProblemWithJobs) => {
+      const lead = leadingJob(jobs);
+      const names = jobs.length > problemLimits.acknowledgedJobs ? [] : jobs.map(({ job }) => job);
+      const about = {
+        jobs: Math.max(1, jobs.length),
+        prefix,
+        state: lead === undefined ? 'lost' : stateOf(lead),
+        names,
+      };
+      const value = { cause: problem.id, who, note, atMs: nowMs(), untilMs, ...about };
+      return { type: 'acknowledge', cause: problem.id, value } as const;
+    };
+    const own = commandFor(found);
+    return proposeEach(writes, [...downWith.map(commandFor), own], () => respond(found, own.value));
   });
+}
+
+/** Proposes the commands one after the other. The first one that fails ends the request. */
+function proposeEach<Body>(
+  writes: Services['writes'],
+  commands: readonly Acknowledging[],
+  make: () => Reply<Body>,
+): Reply<Body> {
+  const [first, ...others] = commands;
+  return first === undefined ? make() : propose(writes, first, () => proposeEach(writes, others, make));
 }
 
 const removeAcknowledgement = route('DELETE /v1/causes/:cause/acknowledgement', {
@@ -136,15 +157,21 @@ const removeAcknowledgement = route('DELETE /v1/causes/:cause/acknowledgement', 
   answers: { 200: ['The acknowledgement was removed.', objectOf({})] },
   errors: ['cause_not_found', 'servers_too_old', ...writeCodes],
   handle(input, services: AcknowledgingServices) {
-    return findOpenProblem(services, input.path.cause, input, ({ problem, jobs }, prefix) => {
-      const names = jobs.map(({ job }) => job);
-      const known = latestAcknowledgement(problem, names) ?? refuse('cause_not_found');
-      // `jobs: 0` means that the acknowledgement was removed for jobs with this prefix. It remains valid for jobs of
-      // other teams.
-      const value = prefix === '' ? null : { ...known, prefix, jobs: 0 };
-      // The acknowledgement may have another ID than its problem, if a server of the previous release has received it.
-      const command = { type: 'acknowledge', cause: known.cause, value, nowMs: services.nowMs() } as const;
-      return propose(services.writes, command, () => ({}));
+    return findOpenProblem(services, input.path.cause, input, (found, prefix, downWith) => {
+      const latestOf = ({ problem, jobs }: ProblemWithJobs) =>
+        latestAcknowledgement(
+          problem,
+          jobs.map(({ job }) => job),
+        );
+      const own = latestOf(found) ?? refuse('cause_not_found');
+      const commands = [...downWith.flatMap((one) => latestOf(one) ?? []), own].map((known) => {
+        // `jobs: 0` means that the acknowledgement was removed for jobs with this prefix. It remains valid for jobs of
+        // other teams.
+        const value = prefix === '' ? null : { ...known, prefix, jobs: 0 };
+        // The acknowledgement may have another ID than its problem, if a server of the previous release has received it.
+        return { type: 'acknowledge', cause: known.cause, value, nowMs: services.nowMs() } as const;
+      });
+      return proposeEach(services.writes, commands, () => ({}));
     });
   },
 });
@@ -152,14 +179,14 @@ const removeAcknowledgement = route('DELETE /v1/causes/:cause/acknowledgement', 
 /**
  * Finds an open problem, with the jobs that the caller can see. Refuses the request unless the caller is an operator of
  * all of them. `make` also receives a prefix of job names. The acknowledgement only applies to jobs with this prefix, so
- * that other teams still see the problem.
+ * that other teams still see the problem. `downWith` are the problems that lists show as part of this one.
  */
 const findOpenProblem =
   <Body>(
     services: ProblemServices,
     id: string,
     { caller, call }: Request,
-    make: (found: ProblemWithJobs, prefix: string) => Reply<Body>,
+    make: (found: ProblemWithJobs, prefix: string, downWith: readonly ProblemWithJobs[]) => Reply<Body>,
   ): Reply<Body> =>
   ({ reply }) => {
     const visible = visibleJobs(caller, call.request.headers);
@@ -178,7 +205,10 @@ const findOpenProblem =
             `requires the role operator for all jobs with this problem, but you don't have it for ${other.job}`,
           );
         const own = prefixesFor(caller, 'operator').find((prefix) => jobs.every(({ job }) => job.startsWith(prefix)));
-        return make({ problem, jobs }, jobs.length === 0 ? '' : (own ?? visible));
+        const prefix = jobs.length === 0 ? '' : (own ?? visible);
+        const isOfCluster = problem.downTags !== null && prefix === '' && hasRoleFor(caller, 'operator', '');
+        const listed = isOfCluster ? foldNodesDown(open).find((one) => one.problem === problem) : undefined;
+        return make({ problem, jobs }, prefix, listed?.downWith ?? []);
       }),
     );
   };

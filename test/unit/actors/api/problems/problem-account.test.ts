@@ -228,6 +228,19 @@ it('nodes that go down together are listed as one problem, and one that goes dow
   expect(titles.toSorted()).toEqual(['4 nodes are down: r7-[01–04]', 'Node gpu1 is down']);
 });
 
+it('the acknowledgement of nodes that went down together applies to each of them', () => {
+  const rack = ['r7-01', 'r7-02', 'r7-03'].map(
+    (name) => ({ ...gpuNode, name: nodeName(name), status: 'failed' }) as const,
+  );
+  api.members = [testMember, ...rack];
+  const [{ id, down_with: others }] = get('/v1/problems').nodes;
+  const acknowledged = () => others.map((one: { id: string }) => get(`/v1/problems/${one.id}`).acknowledged?.who);
+  acknowledge(id, { name: 'Mira' });
+  expect(acknowledged()).toEqual(['Mira', 'Mira']);
+  api.send('DELETE', `/v1/causes/${id}/acknowledgement`);
+  expect(acknowledged()).toEqual([undefined, undefined]);
+});
+
 it('a dead node is a problem until it is back, even if it affects no job', () => {
   api.members = [testMember, { ...gpuNode, status: 'failed' }];
   const id = onlyId();
