@@ -65,7 +65,7 @@ describe('pages with a lot of content', needsBrowser, () => {
 async function change(page: Page): Promise<void> {
   await fillCron(page, '0 0 2,14 * * *');
   await commandIn(page).fill('sh jobs/catalogue-embeddings.sh --all');
-  await open(page, 'Timeout, retries');
+  await open(page, 'Failures');
   await page.getByLabel('Retries', { exact: true }).fill('3');
   await page.getByLabel('Retry interval').fill('soon');
   await page.getByLabel('Retry interval').blur();

@@ -15,13 +15,15 @@ const script = path.resolve(import.meta.dirname, '../../src/packaging/demo/run.m
 /** The pages that the documentation shows, each with a text that appears when it has loaded. */
 const views = [
   ['jobs-wide-light', 'jobs', 'accounts-sync'],
-  ['job-wide-dark', 'jobs/backup-billing-db', 'at first'],
+  ['job-wide-dark', 'jobs/backup-billing-db', 'History'],
   ['nodes-wide-light', 'nodes', 'db1'],
   ['edit-wide-light', 'jobs/backup-users-db/edit', 'What should happen?'],
   ['problems-wide-light', 'problems', 'too many connections'],
   ['schedule-wide-light', 'schedule', 'Now'],
   ['why-wide-light', 'jobs/sales-report/why', 'orders-export failed'],
   ['chain-wide-light', 'jobs/catalogue-embeddings/chain', 'cache-warm'],
+  ['nights-wide-light', 'jobs/sales-report/nights', 'too many connections'],
+  ['job-nodes-wide-light', 'jobs/tmp-cleanup', 'db1, shop1'],
   ['heartbeat-wide-light', 'jobs/office-nas-backup', 'copied 1,204 files'],
 ] as const;
 
@@ -31,6 +33,7 @@ async function exploreDays(page: Page): Promise<void> {
   const days = (name: RegExp) => grid.getByLabel(name);
   const selected = page.getByRole('region', { name: 'Selected day' });
   await page.goto('/ui/jobs/invoice-mail');
+  await page.getByText('Days', { exact: true }).click();
   await days(/^1 .*: 1 failed, 1 repeated$/).focus();
   expect(await grid.locator('[tabindex="0"]').count()).toBe(1);
   for (const key of ['ArrowDown', 'ArrowRight', 'Enter']) await page.keyboard.press(key);
@@ -39,7 +42,7 @@ async function exploreDays(page: Page): Promise<void> {
   await selected.getByRole('link', { name: '09:00:00' }).press('Enter');
   await page.waitForURL(/invoice-mail\/runs\//);
 
-  await page.goto('/ui/jobs/accounts-sync');
+  await page.goto('/ui/jobs/accounts-sync?history=days');
   await days(/: 1\d\d succeeded$/)
     .last()
     .click();
@@ -47,7 +50,7 @@ async function exploreDays(page: Page): Promise<void> {
   await selected.getByRole('link', { name: '01:40:00' }).waitFor();
   await takePicture(page, 'days-frequent');
 
-  await page.goto('/ui/jobs/backup-billing-db');
+  await page.goto('/ui/jobs/backup-billing-db?history=days');
   await days(/: 4 succeeded$/)
     .first()
     .click();
@@ -56,7 +59,7 @@ async function exploreDays(page: Page): Promise<void> {
   await selected.getByText('4 runs are no longer stored.').waitFor();
   await takePicture(page, 'days-deleted');
 
-  await page.goto('/ui/jobs/backup-users-db');
+  await page.goto('/ui/jobs/backup-users-db?history=days');
   await page.getByText(/^Usually [345]\d s now, [123]\d s at first$/).waitFor();
   await days(/: 1 failed$/)
     .last()

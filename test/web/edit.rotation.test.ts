@@ -8,6 +8,7 @@ import { barriersOf } from './support/axe.ts';
 import { askedLook, needsBrowser, showAs } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';
 import { addChip, commandIn, fillCron, open, select, summaryOf } from './support/job-form.ts';
+import { takeAllLooks } from './support/pictures.ts';
 
 describe('the job form', needsBrowser, () => {
   const { node, visit, create } = startInterface(() => [`--secrets-key=${Buffer.alloc(16, 7).toString('base64')}`]);
@@ -293,7 +294,7 @@ describe('the job form', needsBrowser, () => {
   it('validates a field when it loses the focus', async () => {
     await create({ name: 'left' });
     await visit('/ui/jobs/left/edit', async (page) => {
-      await open(page, 'Timeout, retries');
+      await open(page, 'Failures');
       const interval = page.getByLabel('Retry interval');
       await interval.fill('soon');
       await page.getByText('Incomplete', { exact: true }).waitFor();
@@ -310,9 +311,9 @@ describe('the job form', needsBrowser, () => {
     await create({ name: 'wrong', retry: { interval: '5m' }, retries: 1 });
     await visit('/ui/jobs/wrong/edit', async (page) => {
       const focused = (path: string): Promise<void> => page.locator(`[data-path="${path}"]:focus`).waitFor();
-      await open(page, 'Timeout, retries');
+      await open(page, 'Failures');
       await page.getByLabel('Retry interval').fill('soon');
-      for (const section of ['Timeout, retries', 'More settings']) await summaryOf(page, section).click();
+      for (const section of ['Failures', 'More settings']) await summaryOf(page, section).click();
       await commandIn(page).fill('');
       await select(page, 'On a schedule');
       await select(page, 'Weekly');
@@ -357,6 +358,24 @@ describe('the job form', needsBrowser, () => {
       await page.clock.resume();
       await page.locator('.due li').getByText('08:15').first().waitFor();
     });
+  });
+
+  it('derives a valid name, says once what is wrong with a time, and offers secrets in headers', async () => {
+    await node().request({ method: 'PUT', path: '/v1/secrets/shop-token', body: '{"value":"correct horse"}' });
+    await visit('/ui/new', async (page) => {
+      await page.getByLabel('Name', { exact: true }).fill('Nightly Backup');
+      await page.getByLabel('Time', { exact: true }).fill('3am');
+      await select(page, 'Call a URL');
+      await page.getByText('Enter a time such as 09:00').first().waitFor();
+      await page.locator(`datalist option[value="Bearer \${secret.shop-token}"]`).waitFor({ state: 'attached' });
+      expect(await page.getByText(/not a valid/).count()).toBe(0);
+      await page.getByLabel('Time', { exact: true }).fill('03:00');
+      await page.getByLabel('URL', { exact: true }).fill(`${node().url}/health`);
+      await takeAllLooks(page, 'form');
+      await save(page);
+      await page.waitForURL('**/ui/jobs/nightly-backup');
+    });
+    expect(await get('/v1/jobs/nightly-backup')).toMatchObject({ displayname: 'Nightly Backup' });
   });
 
   it('the job form is submitted with Ctrl Enter', async () => {
@@ -418,7 +437,7 @@ describe('the job form', needsBrowser, () => {
     expect((await node().request({ method: 'PUT', path: '/v1/pools/disks', body: '{"size":3}' })).status).toBe(200);
     await create({ name: 'copies' });
     await visit('/ui/jobs/copies/edit', async (page) => {
-      for (const part of ['Limits', 'Timeout, retries']) await open(page, part);
+      for (const part of ['Limits', 'Failures']) await open(page, part);
       await page.getByLabel('Pool').fill('disks');
       await page.getByText('Limit: 3 concurrent attempts across all jobs in this pool').waitFor();
       await page.getByLabel('Node selection').selectOption('Same node while it is up');
@@ -443,7 +462,6 @@ describe('the job form', needsBrowser, () => {
   it("matches the job's YAML, and shows the changes before they are saved", async () => {
     await create({ name: 'edited', owner: 'Data' });
     await visit('/ui/jobs/edited/edit', async (page) => {
-      await open(page, 'Timeout, retries');
       await page.getByLabel('Retries', { exact: true }).fill('3');
       await select(page, 'YAML');
       const json = page.getByRole('textbox', { name: 'Job definition as YAML' });

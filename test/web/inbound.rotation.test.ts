@@ -29,7 +29,6 @@ describe('jobs that run elsewhere, or that webhooks start', needsBrowser, () => 
     needs('curl'),
     async () => {
       await visit('/ui/new', async (page) => {
-        await open(page, 'Timeout, retries');
         await page.getByLabel('Retries', { exact: true }).fill('2');
         await select(page, 'Watch something that runs elsewhere');
         await select(page, 'Run a command');
@@ -129,9 +128,9 @@ describe('jobs that run elsewhere, or that webhooks start', needsBrowser, () => 
       await select(page, 'Call a URL');
       await page.getByLabel('URL', { exact: true }).fill(`${node().url}/health`);
       await select(page, 'Manually');
+      await open(page, 'Request');
       await page.getByLabel('Sign with the secret').fill('shop-key');
       await page.getByLabel('After 202, wait for the result').fill('2 h');
-      await open(page, 'Request');
       await page.getByLabel('Proxy').fill(node().url);
       await page.getByRole('button', { name: 'Create secret shop-key' }).waitFor();
       await save(page, 'invoices');

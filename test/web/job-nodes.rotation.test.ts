@@ -74,10 +74,11 @@ describe('the table of nodes', needsBrowser, () => {
       await page.getByRole('link', { name: 'web-1', exact: true }).click();
       await page.getByRole('heading', { level: 1, name: 'own@web-1' }).waitFor();
       await page.getByRole('link', { name: 'Open log' }).waitFor();
+      expect(await page.getByText('No node for the next run.').count()).toBe(0);
       await takeAllLooks(page, 'instance');
       await page.getByRole('link', { name: 'own', exact: true }).click();
       rmSync(flag());
-      await page.getByRole('button', { name: 'Rerun: No space left on device' }).click();
+      await page.getByRole('button', { name: /^Rerun.*No space left/ }).click();
       await expect.poll(() => totalsOf('own')).toMatchObject({ failed: 0, fine: 2 });
       expect(await ask('GET', '/v1/jobs/own')).toMatchObject({ success_count: 2, error_count: 1 });
     });

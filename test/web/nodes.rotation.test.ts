@@ -6,6 +6,7 @@ import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
 import { isNarrow, needsBrowser, openBrowser, openPage } from './support/browser.ts';
+import { takeAllLooks } from './support/pictures.ts';
 
 async function leaderOf(nodes: readonly NodeProcess[]): Promise<string> {
   const answers = await Promise.all(nodes.map((node) => node.request({ method: 'GET', path: '/v1/leader' })));
@@ -74,11 +75,11 @@ describe('the Nodes page', needsBrowser, () => {
       }
       await page.reload();
       await row.getByText(/(\d+) of the last \1 failed/).waitFor();
-      await page.getByRole('link', { name: 'View work of web-1' }).press('Enter');
+      await page.getByRole('link', { name: 'web-1', exact: true }).press('Enter');
       await page.getByText('A reboot now would interrupt 1 run on web-1.').waitFor();
-      await page.getByRole('region', { name: 'Running' }).getByRole('link', { name: 'long' }).waitFor();
-      const bound = page.getByRole('region', { name: 'Can run nowhere else' }).getByRole('link');
-      expect(await bound.allTextContents()).toEqual(['breaks', 'long']);
+      await page.getByRole('row', { name: /^long Running .*Yes/ }).waitFor();
+      await page.getByRole('row', { name: /^breaks Failed .*Yes/ }).waitFor();
+      await takeAllLooks(page, 'node');
       expect(await barriersOf(page, 'node')).toEqual([]);
       await page.goBack();
       await page.getByRole('button', { name: 'web-1', exact: true }).press('Enter');

@@ -1,7 +1,7 @@
 import type { Locator, Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import { barriersOf } from './support/axe.ts';
-import { isPhone, needsBrowser } from './support/browser.ts';
+import { needsBrowser } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';
 import { allLooks, takePicture } from './support/pictures.ts';
 
@@ -242,7 +242,6 @@ describe('the Problems page', needsBrowser, () => {
     await run('ads', 'video');
     await visit('/ui/problems', async (page) => {
       await selectTeam(page, 'Marketing');
-      await page.getByText('1 open, 1 job affected').waitFor({ state: isPhone ? 'attached' : 'visible' });
       await problem(page, 'error: token expired').waitFor();
       await expect.poll(() => problem(page, /./).count()).toBe(1);
       await page.waitForURL('**/ui/problems?owner=Marketing');

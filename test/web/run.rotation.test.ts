@@ -258,7 +258,7 @@ describe('the page of a run', needsBrowser, () => {
     }
     if (isPhone) return;
     await visit('/ui/jobs/calls', async (page) => {
-      await page.getByRole('cell', { name: 'Manually: HTTP 404 Not Found' }).waitFor();
+      await page.getByRole('cell', { name: 'Manually. HTTP 404 Not Found' }).waitFor();
     });
   });
 

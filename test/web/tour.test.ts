@@ -278,7 +278,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await page.getByLabel('Backoff factor').fill('2');
     await page.getByLabel('Headers, name 1').fill('Accept');
     await page.getByLabel('Headers, name 2').waitFor();
-    await page.getByLabel('Name', { exact: true }).fill('Wrong');
+    await page.getByLabel('Name', { exact: true }).fill('???');
     await page.getByRole('button', { name: 'Create job' }).click();
     await page
       .getByText(/\d errors?/)

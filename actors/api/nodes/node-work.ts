@@ -21,6 +21,7 @@ import type { AgendaServices } from '../schedules/agenda-routes.ts';
 import { timeOf } from '../server/answers.ts';
 import { route } from '../server/route.ts';
 import type { ClusterMember } from './cluster-view.ts';
+import { lastResultOn, lastResultSchema } from './last-results.ts';
 import { findMember, isRunning } from './members.ts';
 import { type NextStart, readNextStarts } from './next-starts.ts';
 
@@ -69,6 +70,7 @@ const workSchema = objectOf({
     'The runs that wait for this node, or whose work on it was not done.',
     objectOf({ job: text, scheduled_at: time, state: text, ...listedMarks }),
   ),
+  results: optional({ ...listOf(lastResultSchema), description: 'How the listed jobs have last ended on this node.' }),
 });
 type Work = ValueOf<typeof workSchema>;
 
@@ -154,7 +156,7 @@ function* workJson(services: AgendaServices, found: Found): TimeSliced<Work> {
   const usualMs = usualDurations(services.state);
   const bound = new Set(onlyHere);
   const running = executions.filter(({ job, node }) => node === member.name && job.startsWith(prefix));
-  return {
+  const work = {
     node: member.name,
     answer: rebootSentences(services, found, running.length),
     running: firstRows(running, ({ job, stamp, node, startedAtNs }) => ({
@@ -177,6 +179,13 @@ function* workJson(services: AgendaServices, found: Found): TimeSliced<Work> {
     only_here: firstRows(onlyHere, (job) => ({ job })),
     owed: yield* readOwed(services, found),
   };
+  const listed = [work.running, work.due, work.only_here, work.owed].flatMap(({ rows }) => rows.map(({ job }) => job));
+  const results = [];
+  for (const job of new Set(listed)) {
+    results.push(...lastResultOn(services.state, jobName(job), member.name));
+    yield;
+  }
+  return { ...work, results };
 }
 
 const getNodeWork = route('GET /v1/members/:node/work', {

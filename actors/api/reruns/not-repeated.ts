@@ -180,6 +180,7 @@ export const unrepeatedSchema = named(
     reason: optional({ ...text, description: 'Why the run did not start.' }),
     is_heartbeat: optional({ ...flag, description: 'Set if the run can only be repeated where the job runs.' }),
     is_earlier: optional({ ...flag, description: 'Set if the job has succeeded since, and has no `latest_only`.' }),
+    job_runs: optional({ ...count, description: 'Only with `by_job`: the number of listed runs of this job.' }),
     actions: { ...listOf(oneOf(runActions)), description: 'What users can do with the run.' },
   }),
 );
@@ -217,6 +218,10 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
     owner: { ...text, description: 'Only runs of jobs of this owner.' },
     problem: { ...text, description: 'Only runs of the problem with this ID.' },
     earlier: earlierFlag,
+    by_job: {
+      ...flag,
+      description: 'List only the oldest run of each job, with `job_runs`, and the oldest of them first.',
+    },
     limit: { ...integer(0, runLimits.listedLaunches), default: 100, description: 'Maximum number of runs.' },
   },
   answers: {
@@ -247,7 +252,7 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
   },
   errors: ['query_invalid', 'problem_not_found'],
   handle(
-    { query: { job, owner = '', problem, earlier, limit }, caller },
+    { query: { job, owner = '', problem, earlier, by_job: isByJob, limit }, caller },
     services: Pick<Services, 'state' | 'rules' | 'after'>,
   ) {
     const { state, after } = services;
@@ -261,7 +266,9 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
     function* read() {
       let latest: UnrepeatedRun[] = [];
       const counts = { total: 0, jobs: 0, repeatable: 0, earlier: 0, earlier_with_input: 0, older: 0 };
-      const cut = (): UnrepeatedRun[] => latest.sort((a, b) => b.atMs - a.atMs).slice(0, limit);
+      const runsOfJob = new Map<JobName, number>();
+      const cut = (): UnrepeatedRun[] =>
+        latest.sort((a, b) => (isByJob ? a.atMs - b.atMs : b.atMs - a.atMs)).slice(0, limit);
       let read = 0;
       let manualMs: WallMs | undefined;
       for (const all of selected) {
@@ -277,11 +284,12 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
         counts.total += runs.length;
         counts.jobs += Number(runs.length > 0);
         counts.older += own === undefined ? 0 : countUnrepeated(own) - all.length;
-        if (latest.push(...runs) > 2 * limit) latest = cut();
+        if (isByJob && runs[0] !== undefined) runsOfJob.set(runs[0].job, runs.length);
+        if (latest.push(...(isByJob ? runs.slice(0, 1) : runs)) > 2 * limit) latest = cut();
         read += 1;
         if (read % JOBS_PER_SLICE === 0) yield;
       }
-      const runs = cut().map((run) => unrepeatedJson(services, run));
+      const runs = cut().map((run) => ({ ...unrepeatedJson(services, run), job_runs: runsOfJob.get(run.job) }));
       return { runs, ...counts, manual_success_at: manualMs === undefined ? undefined : timeOf(manualMs) };
     }
     return ({ answer }) => runInSlices(read(), after, answer);

@@ -80,12 +80,15 @@ export interface Matches {
 
 const [alive, leaving] = [1, 2];
 
+/** Binds an instance of a job with `per_node` to the node with this name. */
+export const bindingTag = 'carillon_node';
+
 /**
  * Whether a node has all these tags. Every node also has the tag `node` with its name, which `GET /v1/members` doesn't
  * return. An outbound agent must be selected by its name or by a tag that an admin gave it.
  */
 function hasTags({ Name, Tags: own }: Node, tags: Tags): boolean {
-  const all: Tags = { node: Name, ...own };
+  const all: Tags = { node: Name, ...own, [bindingTag]: Name };
   if (isOutbound({ Tags: own }) && Object.keys(tags).every((key) => ownTags.has(key))) return false;
   return Object.entries(tags).every(([key, value]) => all[key] === value);
 }

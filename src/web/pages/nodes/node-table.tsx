@@ -100,13 +100,16 @@ export function NodeTable({ title, note, nodes, leader, loads, log, onDone, tool
             <Fragment key={node.Name}>
               <tr className={isDead(node) ? 'dead' : ''}>
                 <td className="name">
+                  <Link href={nodePath(node.Name)}>{node.Name}</Link>
                   <button
-                    className="link plain"
+                    className="opener"
                     type="button"
+                    aria-label={node.Name}
+                    title="Details"
                     aria-expanded={node.Name === selected}
                     onClick={() => select(node.Name)}
                   >
-                    {node.Name}
+                    <Icon name="right" />
                   </button>
                 </td>
                 <td className="cell-state">
@@ -130,10 +133,7 @@ export function NodeTable({ title, note, nodes, leader, loads, log, onDone, tool
                 <td className="cell-runs">
                   <Runs node={node} load={loads.get(node.Name)} />
                 </td>
-                <td className="cell-actions">
-                  <WorkLink node={node.Name} />
-                  {actionOf(node)}
-                </td>
+                <td className="cell-actions">{actionOf(node)}</td>
               </tr>
               {isDead(node) && (
                 <DeadNode
@@ -149,7 +149,6 @@ export function NodeTable({ title, note, nodes, leader, loads, log, onDone, tool
               {node.Name === selected && isOutbound(node) && <Connection node={node} columns={columns.length + 1} />}
               {node.Name === selected && (
                 <NodeRuns name={node.Name} columns={columns.length + 1}>
-                  <WorkLink node={node.Name} />
                   {actionOf(node)}
                 </NodeRuns>
               )}
@@ -161,12 +160,6 @@ export function NodeTable({ title, note, nodes, leader, loads, log, onDone, tool
     </section>
   );
 }
-
-const WorkLink = ({ node }: { readonly node: string }) => (
-  <Link className="button low plain" href={nodePath(node)} aria-label={`View work of ${node}`}>
-    View work
-  </Link>
-);
 
 /** Shows how far a server has replicated the log. */
 function Place({ node, log }: { readonly node: Member; readonly log: Servers }) {
@@ -223,7 +216,7 @@ function Failures({ load: { recent } }: { readonly load: Load }) {
   return (
     <span className="quiet">
       {' '}
-      · {recent.failed} of the last {recent.ended} failed
+      ({recent.failed} of the last {recent.ended} failed)
     </span>
   );
 }
@@ -250,7 +243,7 @@ function Runs({ node, load }: { readonly node: Member; readonly load: Load | und
     return (
       <>
         {load.running.toLocaleString(locale)}
-        <span className="only-narrow"> active</span>
+        {' active'}
         {waiting}
         <Failures load={load} />
       </>

@@ -1,23 +1,16 @@
-import type { ReactNode } from 'react';
 import { Link } from 'wouter';
-import { runWord } from '../../../state/runs/explanations/run-words.ts';
+import type { Member } from '../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../api/live.ts';
+import { Icon } from '../../components/icon.tsx';
 import { Loading } from '../../components/loading.tsx';
 import { Notice } from '../../components/notice.tsx';
-import { FromNow } from '../../components/times.tsx';
 import { usePathNames } from '../../components/use-path-names.ts';
 import { useTitle } from '../../components/use-title.ts';
-import { roughly } from '../../format/duration.ts';
-import { locale } from '../../format/formats.ts';
-import { jobPath, runPath } from '../../format/job-state.ts';
-import { isLive, tagsOf } from '../../format/member.ts';
-import { timeOfDay } from '../../format/time-of-day.ts';
+import { isLive, isServer, memberState, tagsOf } from '../../format/member.ts';
+import { NodeJobs } from './node-jobs.tsx';
 import { CordonButton } from './node-table.tsx';
 
-const usually = (usualMs: number | undefined): string => (usualMs === undefined ? '' : `, usually ${roughly(usualMs)}`);
-const remark = (note: string | undefined): string => (note === undefined ? '' : ` (${note})`);
-
-/** Answers whether the host of a node can be rebooted now. */
+/** Answers whether the host of a node can be rebooted now, and how its jobs do there. */
 export default function NodePage() {
   const { name: node = '' } = usePathNames();
   useTitle(node);
@@ -35,15 +28,24 @@ export default function NodePage() {
   };
   return (
     <>
-      <div className="head">
-        <h1>{node}</h1>
-        {member &&
-          tagsOf(member).map((tag) => (
-            <span key={tag} className="tag">
-              {tag}
-            </span>
-          ))}
-        <span className="push" />
+      <div className="job-head">
+        <div>
+          <h1>
+            <span className="one-line">{node}</span>
+            {member && <MemberState member={member} />}
+          </h1>
+          {member && (
+            <p className="quiet node-vitals">
+              {isServer(member) ? 'Server' : 'Agent'} · Version {member.Tags.version}{' '}
+              {tagsOf(member).map((tag) => (
+                <span key={tag} className="tag">
+                  {tag}
+                </span>
+              ))}
+            </p>
+          )}
+        </div>
+        <span className="push only-wide" />
         {member && isLive(member) && <CordonButton node={member} onDone={renewAll} look="button" />}
         <Link className="button" href={`/schedule?node=${encodeURIComponent(node)}&frequent=true`}>
           View schedule
@@ -58,71 +60,23 @@ export default function NodePage() {
         error === null && <Loading />
       ) : (
         <>
-          <p className="panel">
-            <strong>{work.answer[0]}</strong> {work.answer.slice(1).join(' ')}
-          </p>
-          <div className="node-work">
-            <div>
-              <Section title="Running" list={work.running} pathOf={({ job, execution }) => runPath(job, execution)}>
-                {(run) => (
-                  <>
-                    started <FromNow at={run.started_at} />
-                    {usually(run.usual_ms)}
-                  </>
-                )}
-              </Section>
-              <Section title="Due within 24 hours" list={work.due}>
-                {(run) =>
-                  `${timeOfDay(run.at)}${usually(run.usual_ms)}${run.only_here ? ', only here' : ''}${remark(run.note)}${remark(run.again_at && `repeats from ${timeOfDay(run.again_at)}`)}`
-                }
-              </Section>
-            </div>
-            <div>
-              <Section title="Not done" list={work.owed}>
-                {(run) => `${runWord(run.state, run)}, due ${timeOfDay(run.scheduled_at)}`}
-              </Section>
-              <Section title="Can run nowhere else" list={work.only_here} />
-            </div>
-          </div>
+          <section className="node-status" aria-label="If you stop it">
+            <h2>{work.answer[0]}</h2>
+            <p className="quiet">{work.answer.slice(1).join(' ')}</p>
+          </section>
+          <NodeJobs work={work} />
         </>
       )}
     </>
   );
 }
 
-interface SectionProps<Row> {
-  readonly title: string;
-  readonly list: { readonly total?: number; readonly has_more?: boolean; readonly rows: readonly Row[] };
-  readonly pathOf?: (row: Row) => string;
-  /** Returns the details of a row. */
-  readonly children?: (row: Row) => ReactNode;
-}
-
-function Section<Row extends { readonly job: string }>({
-  title,
-  list: { total = 0, has_more: hasMore, rows },
-  pathOf,
-  children,
-}: SectionProps<Row>) {
+function MemberState({ member }: { readonly member: Member }) {
+  const [word, icon, look] = memberState(member);
   return (
-    <section className="panel" aria-label={title}>
-      <div className="section-head">
-        <h2>{title}</h2>
-        {total > 0 && <span className="quiet">{total.toLocaleString(locale)}</span>}
-      </div>
-      <ul>
-        {rows.length === 0 && <li className="quiet">Nothing</li>}
-        {[...rows.entries()].map(([place, row]) => (
-          <li key={place}>
-            <Link className="link" href={pathOf?.(row) ?? jobPath(row.job)}>
-              {row.job}
-            </Link>
-            <span className="quiet">{children?.(row)}</span>
-          </li>
-        ))}
-        {total > rows.length && <li className="quiet">and {(total - rows.length).toLocaleString(locale)} more</li>}
-        {hasMore && <li className="quiet">and more in the schedule</li>}
-      </ul>
-    </section>
+    <span className={`state ${look}`}>
+      <Icon name={icon} />
+      {word}
+    </span>
   );
 }

@@ -1,5 +1,4 @@
 import { Redirect, useSearchParams } from 'wouter';
-import type { Problems } from '../../../../dist/api-types.d.ts';
 import { everyJob } from '../../api/job-selection.ts';
 import { HeldContext } from '../../components/action-button.tsx';
 import { Notice } from '../../components/notice.tsx';
@@ -7,7 +6,7 @@ import { TeamFilter } from '../../components/team-filter.tsx';
 import { useRowKeys } from '../../components/use-row-keys.ts';
 import { useTeam } from '../../components/use-team.ts';
 import { useTitle } from '../../components/use-title.ts';
-import { countText, locale } from '../../format/formats.ts';
+import { locale } from '../../format/formats.ts';
 import { PauseButton } from '../pauses/pauses.tsx';
 import { NotRepeated } from '../reruns/not-repeated.tsx';
 import { Queues } from '../runs/list/queues.tsx';
@@ -42,7 +41,7 @@ function ProblemsView() {
   if (answer === undefined) {
     return (
       <>
-        <Head team={team} note="" />
+        <Head team={team} />
         {error !== null && (
           <Notice isBad title="Couldn't load the problems." action={{ label: 'Try again', run: () => void renew() }}>
             {error.message}
@@ -66,7 +65,7 @@ function ProblemsView() {
   }
   return (
     <>
-      <Head team={team} note={noteOf(body.open)} />
+      <Head team={team} />
       {body.settings.length > 0 && (
         <Notice title="The servers have different settings.">{body.settings.map(({ text }) => text).join('; ')}</Notice>
       )}
@@ -74,7 +73,7 @@ function ProblemsView() {
         <Notice key={node}>{text}</Notice>
       ))}
       <Queues team={team} />
-      <div className="columns">
+      <div className="columns single">
         <div className="stack">
           <NodeProblems nodes={body.nodes} />
           <section aria-labelledby="open">
@@ -83,27 +82,23 @@ function ProblemsView() {
             </h2>
             <HeldContext value={isPrevious ? 'Loading' : null}>{list}</HeldContext>
           </section>
+          <NotRepeated scope={{ owner: team, by_job: true }} />
         </div>
-        <div className="stack">
+        <div className="side-by-side">
           <Acknowledged causes={body.causes.filter(({ acknowledged }) => acknowledged !== null)} renew={renew} />
-          <NotRepeated scope={{ owner: team }} />
-          <ActiveRuns active={body.active} />
           <Resolved owner={team} />
+          <ActiveRuns active={body.active} />
         </div>
       </div>
     </>
   );
 }
 
-const Head = ({ team, note }: { readonly team: string; readonly note: string }) => (
+const Head = ({ team }: { readonly team: string }) => (
   <div className="head wraps">
     <h1>Problems</h1>
-    <span className="quiet">{note}</span>
     <span className="push" />
     <TeamFilter />
     <PauseButton selection={{ ...everyJob, owner: team }} />
   </div>
 );
-
-const noteOf = ({ causes, jobs }: Problems['open']): string =>
-  causes === 0 ? '' : `${causes.toLocaleString(locale)} open, ${countText(jobs, 'job')} affected`;

@@ -9,12 +9,13 @@ import { useWho } from '../../api/session.ts';
 import { ActionButton } from '../../components/action-button.tsx';
 import { Problem } from '../../components/dialog-parts.tsx';
 import { FormLink } from '../../components/form-link.tsx';
+import { Icon } from '../../components/icon.tsx';
 import { State } from '../../components/state.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { capital, countText, locale, pairTexts } from '../../format/formats.ts';
 import { jobPath, whyPath } from '../../format/job-state.ts';
-import { shownRunStates } from '../../format/states.ts';
-import { whenWords } from '../../format/time-of-day.ts';
+import { type StateName, shownRunStates } from '../../format/states.ts';
+import { minuteWords, timeOfDay, whenWords } from '../../format/time-of-day.ts';
 import { DismissButton } from './dismiss.tsx';
 import { type Asked, rerunOrAsk } from './start.ts';
 
@@ -25,10 +26,13 @@ export interface Scope {
   readonly problem?: string;
   /** Only the runs from before a success of their job, or only the others. */
   readonly earlier?: boolean;
+  /** Whether each job has one row, so that one that is due often doesn't hide the others. */
+  readonly by_job?: boolean;
 }
 
-/** Number of runs that are listed at first, and number that each click adds. */
+/** Number of runs or jobs that are listed at first, and number that each click adds. */
 const fewRuns = 5;
+const fewJobs = 20;
 const moreRuns = 100;
 
 /** Loads the runs whose work wasn't done. */
@@ -129,14 +133,14 @@ const Setting = ({ job }: { readonly job: string | undefined }) =>
   );
 
 function Runs({ scope, className = '', hasButton = true }: Props) {
-  const [limit, setLimit] = useState(fewRuns);
+  const [limit, setLimit] = useState(scope.by_job === true ? fewJobs : fewRuns);
   const { answer } = useNotRepeated(scope, limit);
   const all = useAskedFor(scope);
   if (answer === undefined || answer.body.total === 0) return null;
   const { runs, total, jobs, repeatable, older } = answer.body;
   const asked = total === 1 && runs.length === 1 ? { runs } : all;
   const job = jobs === 1 ? runs[0]?.job : undefined;
-  const left = total - runs.length;
+  const left = (scope.by_job === true ? jobs : total) - runs.length;
   const title = scope.earlier === true ? 'Earlier runs' : 'Not done';
   // The rerun of a blocked run repeats its parents, whose number only the plan knows.
   const isBlocked = runs.some(({ state, actions }) => state === 'blocked' && actions.includes('rerun'));
@@ -161,14 +165,18 @@ function Runs({ scope, className = '', hasButton = true }: Props) {
         )}
       </div>
       <ul>
-        {runs.map((run) => (
-          <Row
-            key={`${run.job} ${run.scheduled_at} ${run.id}`}
-            run={run}
-            hasJob={scope.job === undefined}
-            isAlone={total === 1}
-          />
-        ))}
+        {runs.map((run) =>
+          scope.by_job === true ? (
+            <JobRow key={run.job} run={run} scope={scope} />
+          ) : (
+            <Row
+              key={`${run.job} ${run.scheduled_at} ${run.id}`}
+              run={run}
+              hasJob={scope.job === undefined}
+              isAlone={total === 1}
+            />
+          ),
+        )}
       </ul>
       {left > 0 && runs.length < listedLaunches && (
         <button
@@ -184,6 +192,63 @@ function Runs({ scope, className = '', hasButton = true }: Props) {
   );
 }
 
+const stateOf = ({ stopped, skipped, state }: NotRepeatedRun): StateName => {
+  if (stopped) return 'stopped';
+  return skipped ? 'skipped' : shownRunStates[state];
+};
+
+/** The runs of one job, which are represented by the oldest one until the row is opened. */
+function JobRow({ run, scope }: { readonly run: NotRepeatedRun; readonly scope: Scope }) {
+  const { job, scheduled_at: at, job_runs: count = 1, actions } = run;
+  const [isOpen, setOpen] = useState(false);
+  const ofJob = { job, ...(scope.earlier !== undefined && { earlier: scope.earlier }) };
+  const all = useAskedFor(ofJob);
+  const asked = count === 1 ? { runs: [run] } : all;
+  const details = count === 1 ? detailsOf(run) : '';
+  return (
+    <li className="owed-job">
+      <Link className="name one-line" href={jobPath(job)}>
+        {job}
+      </Link>
+      <Link href={whyPath(job, at)} title="Why?">
+        <State state={stateOf(run)} />
+      </Link>
+      {count === 1 ? (
+        <span>{minuteWords(at)}</span>
+      ) : (
+        <button className="opener" type="button" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+          {countText(count, 'run')} since {timeOfDay(at)}
+          <Icon name="right" />
+        </button>
+      )}
+      <span className="quiet one-line" title={details}>
+        {details}
+      </span>
+      <span className="row-actions">
+        <DismissButton asked={asked} count={count} job={job} className="button low plain" about={job} />
+        {actions.includes('rerun') && (
+          <RerunButton asked={asked} job={job} className="button low">
+            Rerun<span className="only-reader">: {job}</span>
+          </RerunButton>
+        )}
+      </span>
+      {isOpen && count > 1 && <RunsOfJob scope={ofJob} />}
+    </li>
+  );
+}
+
+function RunsOfJob({ scope }: { readonly scope: Scope }) {
+  const { runs = [], total = 0 } = useNotRepeated(scope, moreRuns).answer?.body ?? {};
+  return (
+    <ul>
+      {runs.map((run) => (
+        <Row key={`${run.scheduled_at} ${run.id}`} run={run} hasJob={false} isAlone={false} />
+      ))}
+      {total > runs.length && <li className="quiet">The page of the job lists the earlier ones.</li>}
+    </ul>
+  );
+}
+
 interface RowProps {
   readonly run: NotRepeatedRun;
   readonly hasJob: boolean;
@@ -191,11 +256,11 @@ interface RowProps {
 }
 
 function Row({ run, hasJob, isAlone }: RowProps) {
-  const { job, state, scheduled_at: at } = run;
+  const { job, scheduled_at: at } = run;
   const [when, details] = [whenWords(Date.parse(at)), detailsOf(run)];
   return (
     <li>
-      <State state={run.stopped ? 'stopped' : run.skipped ? 'skipped' : shownRunStates[state]} />
+      <State state={stateOf(run)} />
       <span>{when}</span>
       <span className="one-line" title={details}>
         {hasJob && <Link href={jobPath(job)}>{job}</Link>} <span className="quiet">{details}</span>

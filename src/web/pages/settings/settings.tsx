@@ -12,15 +12,17 @@ import { Notifications } from '../notifications/notifications.tsx';
 import { Pools } from '../pools/pools.tsx';
 import { Secrets } from '../secrets/secrets.tsx';
 import { Variables } from '../variables/variables.tsx';
+import { ClusterDefaults } from './cluster.tsx';
 
 const allParts: readonly (readonly [id: string, label: string, part: () => ReactNode])[] = [
+  ['notifications', 'Notifications', Notifications],
+  ['cluster', 'Cluster', ClusterDefaults],
   ['tokens', 'Tokens', Tokens],
   ['login-groups', 'Login groups', LoginGroups],
   ['pools', 'Pools', Pools],
   ['calendars', 'Calendars', Calendars],
   ['secrets', 'Secrets', Secrets],
   ['variables', 'Variables', Variables],
-  ['notifications', 'Notifications', Notifications],
   ['backups', 'Backups', Backups],
 ];
 

@@ -22,6 +22,7 @@ import { inWordsOfForm } from '../../../../src/web/pages/jobs/edit/form-words.ts
 import { gapsIn } from '../../../../src/web/pages/jobs/edit/gaps.ts';
 import { readYaml, writeYaml } from '../../../../src/web/pages/jobs/edit/job-yaml.ts';
 import { newChild } from '../../../../src/web/pages/jobs/edit/new-job.ts';
+import { withValidOffsets } from '../../../../src/web/pages/jobs/edit/parents.ts';
 import { interpreterWords } from '../../../../src/web/pages/jobs/edit/script.ts';
 import { fieldOf, isErrorOf, plainSentence } from '../../../../src/web/pages/jobs/edit/server-errors.ts';
 import { textWithoutSecrets } from '../../../../src/web/pages/jobs/edit/typed-secrets.ts';
@@ -173,7 +174,7 @@ describe('the job form', () => {
 
   it.each([
     ['Environment', { executor_config: { shell: 'bash', cwd: '/srv', su: 'jobs' } }, 'With bash, in /srv, as jobs'],
-    ['Timeout, retries', { retries: 3, retry: { interval: '10m' } }, '3 retries, 10m apart'],
+    ['Failures', { retry: { interval: '10m' }, on_lost: 'rerun' }, '10m apart, rerun if the node fails'],
     ['Limits', { concurrency: 'forbid' }, 'No overlapping runs'],
     ['Parameters', { params: [{ name: 'since' }, { name: 'model' }] }, 'since, model'],
     ['Environment', { executor_config: { env: 'A=1,B=2' }, env_secrets: { C: 'c' } }, '2 variables, 1 secret'],
@@ -425,4 +426,12 @@ it("the team's email is notified in addition to the default recipients, unless t
   expect(filled).toEqual({ owner_email: 'a@b.c', notify: { to: ['default', 'mail:a@b.c'] } });
   expect(withTeamRecipients({ ...filled, owner_email: undefined }, filled).notify).toBeUndefined();
   expect(typed({ notify: { to: ['webhook:ops'] } }, 'a@b.c').notify).toEqual({ to: ['webhook:ops'] });
+});
+
+it.each([
+  [{ jobs: ['a', 'b', 'c'] }, { b: '14h' }],
+  [{ jobs: ['a', 'c'] }, undefined],
+  [{ jobs: ['a', 'b'], when: 'any' }, undefined],
+])('a change of the parents to %j leaves the offsets %j', (after, offsets) => {
+  expect(withValidOffsets({ ...after, offsets: { b: '14h' } })).toEqual({ ...after, offsets });
 });

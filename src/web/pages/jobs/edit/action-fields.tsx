@@ -64,8 +64,8 @@ export function ActionFields({ form, children }: { readonly form: JobForm; reado
             <FieldView key={field.path} field={field} form={form} />
           ),
         )}
-        {children}
       </div>
+      <div className="fields">{children}</div>
     </Line>
   );
 }

@@ -61,7 +61,7 @@ export interface Section {
   /** Replaces `none` for a heartbeat. */
   readonly noneIfWatched?: string;
   /** The question of the form that these fields answer. Without it, they are under "More settings". So are those of `when` if the job has a schedule. */
-  readonly question?: 'what' | 'when' | 'earlier' | 'who';
+  readonly question?: 'what' | 'when' | 'who';
   /** Whether the section ends with the processors, which have their own component. */
   readonly hasProcessors?: true;
   /** The executors for which this section is shown. If undefined, the section is shown for all jobs. */
@@ -261,11 +261,13 @@ const hasTrigger = ({ trigger }: Draft): boolean => isMap(trigger);
 /** The settings of a job, except for its main fields, its schedule and its nodes. The most common ones come first. */
 const sections: readonly Section[] = [
   {
-    title: 'Response',
+    title: 'Call',
     none: 'Any status is a success',
     question: 'what',
     executor: 'http',
     fields: [
+      { path: 'executor_config.headers', label: 'Headers', kind: 'headers', width: 'full' },
+      { path: 'executor_config.body', label: 'Body', kind: 'area', width: 'full', words: () => 'with a body' },
       {
         path: 'executor_config.expectCode',
         label: 'Expected status codes',
@@ -273,40 +275,12 @@ const sections: readonly Section[] = [
         empty: 'any status, even an error',
         example: '2xx or 200,404',
       },
-      {
-        path: 'executor_config.redirects',
-        label: 'Redirects',
-        kind: 'choice',
-        width: 'half',
-        options: [
-          ['off', "Don't follow"],
-          ['keep_body', 'Follow, but fail if a 301 drops the body'],
-          ['', 'Follow'],
-        ],
-        hint: 'If followed, even a login page counts as a success',
-      },
-      {
-        path: 'executor_config.sign',
-        label: 'Sign with the secret',
-        kind: 'secret',
-        width: 'half',
-        empty: 'not signed',
-        hint: 'Lets the application verify the call',
-      },
-      {
-        path: 'executor_config.result_within',
-        label: 'After 202, wait for the result',
-        kind: 'duration',
-        width: 'half',
-        empty: "don't wait",
-        example: '2 h',
-        applies: (draft) => textAt(draft, 'executor_config.sign') !== '',
-      },
     ],
   },
   {
     title: 'Timeout, retries',
     none: 'No retries',
+    question: 'what',
     fields: [
       {
         path: 'executor_config.timeout',
@@ -324,6 +298,12 @@ const sections: readonly Section[] = [
         empty: '0',
         words: (count) => (count === '1' ? '1 retry' : `${count} retries`),
       },
+    ],
+  },
+  {
+    title: 'Failures',
+    none: 'Retry intervals, failed nodes, pausing',
+    fields: [
       {
         path: 'retry.interval',
         label: 'Retry interval',
@@ -450,11 +430,38 @@ const sections: readonly Section[] = [
   },
   {
     title: 'Request',
-    none: 'No headers, no body',
+    none: 'Redirects, signing, proxy, certificates',
     executor: 'http',
     fields: [
-      { path: 'executor_config.headers', label: 'Headers', kind: 'headers', width: 'full' },
-      { path: 'executor_config.body', label: 'Body', kind: 'area', width: 'full', words: () => 'with a body' },
+      {
+        path: 'executor_config.redirects',
+        label: 'Redirects',
+        kind: 'choice',
+        width: 'half',
+        options: [
+          ['off', "Don't follow"],
+          ['keep_body', 'Follow, but fail if a 301 drops the body'],
+          ['', 'Follow'],
+        ],
+        hint: 'If followed, even a login page counts as a success',
+      },
+      {
+        path: 'executor_config.sign',
+        label: 'Sign with the secret',
+        kind: 'secret',
+        width: 'half',
+        empty: 'not signed',
+        hint: 'Lets the application verify the call',
+      },
+      {
+        path: 'executor_config.result_within',
+        label: 'After 202, wait for the result',
+        kind: 'duration',
+        width: 'half',
+        empty: "don't wait",
+        example: '2 h',
+        applies: (draft) => textAt(draft, 'executor_config.sign') !== '',
+      },
       {
         path: 'executor_config.expectBody',
         label: 'Expected body',
@@ -484,8 +491,7 @@ const sections: readonly Section[] = [
   },
   {
     title: 'Earlier runs',
-    none: '',
-    question: 'earlier',
+    none: 'Not decided whether a later run makes them unnecessary',
     fields: [latestOnlyField],
   },
   {

@@ -1,6 +1,6 @@
 import { useId } from 'react';
 import { ActionFields } from './action-fields.tsx';
-import { type Change, isHeartbeat, valueAt, withValue } from './draft.ts';
+import { type Change, isHeartbeat, textAt, valueAt, withValue } from './draft.ts';
 import { FieldView } from './field.tsx';
 import {
   type Field,
@@ -34,6 +34,22 @@ interface Props {
 
 const nameField: Field = { path: 'name', label: 'Name', width: 'full', hint: 'Lower-case letters, digits, - and _' };
 
+/** A name such as "Nightly Backup" becomes the display name when the user leaves the field, and the job gets `nightly-backup`. */
+const withDerivedName = (form: JobForm): JobForm => ({
+  ...form,
+  leave: (path) => {
+    const typed = textAt(form.draft, path).trim();
+    const derived = typed
+      .toLowerCase()
+      .replace(/[^\p{Ll}0-9_-]+/gu, ' ')
+      .trim()
+      .replaceAll(' ', '-');
+    if (derived !== '') form.set(path, derived);
+    if (derived !== '' && derived !== typed && textAt(form.draft, 'displayname') === '') form.set('displayname', typed);
+    form.leave(path);
+  },
+});
+
 /** Asks what should happen, when, where, and who is notified. All other settings are under one heading. */
 export function FormView({ form, isNew, changed }: Props) {
   const nameId = useId();
@@ -64,27 +80,19 @@ export function FormView({ form, isNew, changed }: Props) {
     <div className="form">
       {isNew && (
         <Line label="Name" field={nameId}>
-          <FieldView id={nameId} field={nameField} form={form} isFirst />
+          <FieldView id={nameId} field={nameField} form={withDerivedName(form)} isFirst />
         </Line>
       )}
       <ActionFields form={form}>{fieldsOf('what')}</ActionFields>
       <ScheduleFields form={form}>{fieldsOf('when')}</ScheduleFields>
       {!isWatched && <RunOnFields form={form} />}
-      {!isWatched && (
-        <Line label="If a run is not done">
-          <div className="fields">{fieldsOf('earlier')}</div>
-        </Line>
-      )}
       <Line label="Who is notified?">
         <div className="fields">{fieldsOf('who')}</div>
       </Line>
       <div className="folds">
         <Folded
           title="More settings"
-          words={
-            summary.join('. ') ||
-            (isWatched ? 'Alarms, dates, labels' : 'Timeout, retries, alarms, secrets, parameters, limits')
-          }
+          words={summary.join('. ') || (isWatched ? 'Alarms, dates, labels' : 'Alarms, secrets, parameters, limits')}
           {...stateOf(more.flatMap(pathsOf))}
         >
           {more.map((section) => (

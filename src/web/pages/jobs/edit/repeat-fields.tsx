@@ -339,7 +339,7 @@ const fieldsHelp = 'Five fields as in a crontab, or six with the second in front
 
 function Cron({ form, isKnown, error }: CronProps) {
   const id = useId();
-  const [isOpen, setOpen] = useState(!isKnown);
+  const [isOpen, setOpen] = useState(true);
   const schedule = textAt(form.draft, 'schedule');
   return (
     <details className="cron" open={isOpen || !isKnown} onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>

@@ -1,9 +1,11 @@
-import { type ReactNode, useState } from 'react';
+import { type ReactNode, useId, useState } from 'react';
 import type { Row } from '../../../../state/jobs/spelling/rows.ts';
 import { usualSettings } from '../../../../state/jobs/spelling/usual-forms.ts';
+import { Suggestions } from '../../../components/dialog-parts.tsx';
 import { type Draft, textAt } from './draft.ts';
 import { type Field, rowsIn, storedPathsOf } from './fields.ts';
 import type { FormState } from './form-state.ts';
+import { useSecretNames } from './secret-names.ts';
 
 interface Props {
   readonly field: Field;
@@ -19,6 +21,8 @@ interface Props {
 export function Rows({ field, kind, form, children }: Props) {
   const { path, label } = field;
   const paths = storedPathsOf(field);
+  const listId = useId();
+  const secrets = useSecretNames().flatMap((name) => [`Bearer \${secret.${name}}`, `\${secret.${name}}`]);
   const jobWith = (all: readonly Row[]): Draft => {
     const filled = all.filter((row) => row.join('') !== '').map(([name, value]) => ({ name, value }));
     const given = filled.length === 0 ? {} : { [path.replace('executor_config.', '')]: filled };
@@ -58,6 +62,7 @@ export function Rows({ field, kind, form, children }: Props) {
             className="input code"
             aria-label={`${label}, value ${place + 1}`}
             placeholder="Value"
+            list={kind === 'headers' ? listId : undefined}
             spellCheck={false}
             autoComplete="off"
             value={value}
@@ -66,6 +71,7 @@ export function Rows({ field, kind, form, children }: Props) {
           />
         </div>
       ))}
+      {kind === 'headers' && <Suggestions id={listId} values={secrets} />}
     </div>
   );
 }

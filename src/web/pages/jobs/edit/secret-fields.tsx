@@ -1,19 +1,9 @@
-import { useQuery } from '@tanstack/react-query';
-import { request } from '../../../api/client.ts';
 import { Select } from '../../../components/dialog-parts.tsx';
 import { isMap, valueAt } from './draft.ts';
 import { FieldView } from './field.tsx';
 import { type Field, secretsField } from './fields.ts';
 import type { FormState } from './form-state.ts';
-
-function useSecretNames(): readonly string[] {
-  const { data = [] } = useQuery({
-    queryKey: ['secret names'],
-    queryFn: async ({ signal }) => (await request('GET /v1/secrets', { signal })).body,
-    gcTime: 0,
-  });
-  return data.map(({ name }) => name);
-}
+import { useSecretNames } from './secret-names.ts';
 
 /** A field for the name of one secret. It suggests the existing ones. */
 export const SecretName = ({ field, form }: { readonly field: Field; readonly form: FormState }) => (

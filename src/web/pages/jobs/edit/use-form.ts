@@ -6,6 +6,7 @@ import { hasScript, scriptNotes } from '../../../../state/jobs/spelling/script-n
 import { withShortSchedules } from '../../../../state/jobs/spelling/short-keys.ts';
 import { ApiError, request, textOfHeader } from '../../../api/client.ts';
 import type { LeftOutTime } from '../../../components/due-times.tsx';
+import { scheduleGap } from '../../../format/schedule-text.ts';
 import { bodyOf, type Draft, type Kind, kindOf, textAt, withEvents, withTeamRecipients, withValue } from './draft.ts';
 import { commandField } from './fields.ts';
 import type { FormState, SavingQuery, Warning } from './form-state.ts';
@@ -276,5 +277,8 @@ export function usePreview(draft: Draft, count: number): Preview | null {
     staleTime: 10_000,
     placeholderData: (before) => before,
   });
-  return isScheduled ? (data ?? null) : null;
+  if (!isScheduled) return null;
+  // The server would complain about the expression into which the form has turned an incomplete time.
+  const gap = scheduleGap(spec);
+  return gap === null ? (data ?? null) : { times: [], leftOut: [], error: gap };
 }

@@ -7,6 +7,7 @@ import { useLiveQuery } from '../../../api/live.ts';
 import { type Fact, Facts } from '../../../components/facts.tsx';
 import { RunsOn } from '../../../components/runs-on.tsx';
 import { capital, locale } from '../../../format/formats.ts';
+import { bindingTag } from '../../../format/run-on.ts';
 import { minuteWords } from '../../../format/time-of-day.ts';
 import { isWebPage } from '../../../format/web-page.ts';
 import { useJobRecipients } from '../../notifications/channels.ts';
@@ -46,10 +47,11 @@ export function Definition({ job }: { readonly job: Job }) {
     ([path]) => !shownElsewhere.test(path) && !known.some((one) => path === one || path.startsWith(`${one}.`)),
   );
   const mayRun = useAllows(job.name, 'run');
+  const placement = job.placement === 'parent' ? whereParentRan : <RunsOn tags={job.tags} />;
   const factOf = (field: Field): Fact => [field.label.replace(/, one per line$/, ''), wordsAt(field, draft)];
   const facts: readonly Fact[] = [
     ...main.map(factOf),
-    ['Run on', mayRun && (job.placement === 'parent' ? whereParentRan : <RunsOn key="nodes" tags={job.tags} />)],
+    ['Run on', mayRun && (job.tags?.[bindingTag] ?? placement)],
     ['Independently', job.per_node === true && 'Each node has its own runs'],
     ...fields.filter(({ path }) => !shownElsewhere.test(path)).map(factOf),
     ...useGeneralRecipients(job),

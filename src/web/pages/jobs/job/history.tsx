@@ -29,48 +29,37 @@ export function History({ entries, selected, select }: Props) {
   const width = places * step - (step - barWidth);
   const summary = stateCounts(entries);
   return (
-    <section>
-      <div className="section-head">
-        <h2>{entries.length === 1 ? 'Last run' : `Last ${entries.length} runs`}</h2>
-        <span className="push" />
-        <span className="quiet one-line">{summary}</span>
-      </div>
-      <div className="history">
-        <span className="history-top">{roughly(longestMs)}</span>
-        <span className="history-ground">0</span>
-        <svg preserveAspectRatio="none" viewBox={`0 0 ${width} 56`} role="img" aria-label={`Last runs: ${summary}`}>
-          {entries.map(({ state, run }, index) => {
-            const x = (places - 1 - index) * step;
-            if (run === null) {
-              return (
-                <path
-                  key={x}
-                  className={`bar-${state}`}
-                  d={`M${x + 0.5} ${ground - 8.5}h${barWidth - 1}v12H${x + 0.5}z`}
-                >
-                  <title>{stateWords[state]}</title>
-                </path>
-              );
-            }
-            const height = Math.max(3, Math.round(Math.min(1, tookMs(run) / longestMs) * (ground - 3)));
+    <div className="history">
+      <span className="history-top">{roughly(longestMs)}</span>
+      <span className="history-ground">0</span>
+      <svg preserveAspectRatio="none" viewBox={`0 0 ${width} 56`} role="img" aria-label={`Last runs: ${summary}`}>
+        {entries.map(({ state, run }, index) => {
+          const x = (places - 1 - index) * step;
+          if (run === null) {
             return (
-              // There is no keyboard support here, because the same runs can be selected in the table below.
-              <g key={run.id} className={`history-run bar-${state}`} onPointerDown={() => select(run.id)}>
-                <title>{`${stateWords[state]}, ${whenWords(Date.parse(run.scheduled_at))}, ${roughly(tookMs(run))}`}</title>
-                <rect
-                  className={run.id === selected ? 'history-hit here' : 'history-hit'}
-                  x={x - 1.5}
-                  y={0}
-                  width={step}
-                  height={56}
-                />
-                <path d={barOf(state, x, height)} />
-              </g>
+              <path key={x} className={`bar-${state}`} d={`M${x + 0.5} ${ground - 8.5}h${barWidth - 1}v12H${x + 0.5}z`}>
+                <title>{stateWords[state]}</title>
+              </path>
             );
-          })}
-        </svg>
-      </div>
-    </section>
+          }
+          const height = Math.max(3, Math.round(Math.min(1, tookMs(run) / longestMs) * (ground - 3)));
+          return (
+            // There is no keyboard support here, because the same runs can be selected in the table below.
+            <g key={run.id} className={`history-run bar-${state}`} onPointerDown={() => select(run.id)}>
+              <title>{`${stateWords[state]}, ${whenWords(Date.parse(run.scheduled_at))}, ${roughly(tookMs(run))}`}</title>
+              <rect
+                className={run.id === selected ? 'history-hit here' : 'history-hit'}
+                x={x - 1.5}
+                y={0}
+                width={step}
+                height={56}
+              />
+              <path d={barOf(state, x, height)} />
+            </g>
+          );
+        })}
+      </svg>
+    </div>
   );
 }
 

@@ -1,5 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
-import { type ComponentProps, useDeferredValue, useState } from 'react';
+import { type ComponentProps, type ReactNode, useDeferredValue, useRef, useState } from 'react';
 import { Link, useLocation, useSearchParams } from 'wouter';
 import type { Execution, ListedJob } from '../../../../../dist/api-types.d.ts';
 import { type ApiError, request } from '../../../api/client.ts';
@@ -13,11 +13,14 @@ import { Loading } from '../../../components/loading.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { Backfill } from '../../../components/past-times.tsx';
 import { needsValues, RunWith } from '../../../components/run-with.tsx';
+import { Segments } from '../../../components/segments.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
 import { usePathNames } from '../../../components/use-path-names.ts';
 import { useTitle } from '../../../components/use-title.ts';
+import { withParameters } from '../../../format/address.ts';
 import { countText, pairTexts } from '../../../format/formats.ts';
-import { definingJob, historyOf, jobPath, jobState } from '../../../format/job-state.ts';
+import { definingJob, historyOf, jobPath, jobState, stateCounts } from '../../../format/job-state.ts';
+import { bindingTag } from '../../../format/run-on.ts';
 import { useKeys } from '../../../layout/keys.ts';
 import { JobActivity } from '../../access/activity/job-activity.tsx';
 import { NotRepeated } from '../../reruns/not-repeated.tsx';
@@ -44,7 +47,7 @@ import { isExecution, isUnrun, isWaiting, Runs } from './runs.tsx';
 import { Warnings } from './warnings.tsx';
 
 const drawnRuns = 60;
-const fewRuns = 15;
+const fewRuns = 10;
 const unrunLaunches = 20;
 
 /** The page of a job. It shows whether the job works, what it is doing now, and when it will run next. */
@@ -76,7 +79,7 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
   const [, navigate] = useLocation();
   const [isDeleting, setDeleting] = useState(false);
   const [isRenaming, setRenaming] = useState(false);
-  const { act, repeat, refused, forget } = useJobActions();
+  const { act, refused, forget } = useJobActions();
   const [parameters, setParameters] = useSearchParams();
   const nodes = useJobNodes(name, { _end: 0 }).answer?.body;
   const hasNodes = job.per_node === true || (nodes?.totals.nodes ?? 0) > 1;
@@ -97,6 +100,9 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
     r: () => mayRun && start('run'),
     e: () => mayChange && navigate(`${jobPath(definingJob(name))}/edit`),
   });
+  // The button in the head, or the one for the failing nodes, repeats the same work.
+  const hasOtherRerun =
+    job.not_repeated === 1 && (job.undone_due_time !== undefined || (hasNodes && nodes?.totals.failed !== 0));
   const state = jobState({
     ...job,
     missed_runs: missedAmong(unrun),
@@ -120,20 +126,11 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
       <Paused job={job} renew={renew} />
       <Incident job={job} nodes={hasNodes ? nodes : undefined} />
       <PastRuns name={name} />
-      <NotRepeated scope={{ job: name }} className="panel" />
+      <NotRepeated scope={{ job: name }} className="panel" hasButton={!hasOtherRerun} />
       <div className="columns">
         <div className="stack">
           {(job.heartbeat ?? job.trigger) !== undefined && <Inbound job={job} />}
-          {hasNodes ? (
-            <OnNodes job={job} unrun={unrun} />
-          ) : (
-            <OnOneNode
-              job={job}
-              loaded={loaded}
-              isWhole={isWhole}
-              runAgain={({ scheduled_at }) => void repeat({ job: name, scheduled_at }).then(renew)}
-            />
-          )}
+          {hasNodes ? <OnNodes job={job} unrun={unrun} /> : <OnOneNode job={job} loaded={loaded} isWhole={isWhole} />}
         </div>
         {isWhole && (
           <div className="stack">
@@ -164,19 +161,67 @@ const missedAmong = (unrun: LoadedRuns['unrun']) =>
     .filter((one) => one.state === 'missed')
     .map((one) => ({ ...one, state: one.blocked ? ('blocked' as const) : ('missed' as const) }));
 
+const views = [
+  ['runs', 'Runs'],
+  ['days', 'Days'],
+] as const;
+
+interface HistoryProps {
+  readonly job: string;
+  /** Counts the runs that `children` draw. */
+  readonly summary: string;
+  readonly children: ReactNode;
+}
+
+/** The history of a job, either by runs or by days. */
+function HistoryViews({ job, summary, children }: HistoryProps) {
+  const [parameters, setParameters] = useSearchParams();
+  const view = parameters.has('day') || parameters.get('history') === 'days' ? 'days' : 'runs';
+  const show = (chosen: typeof view): void =>
+    setParameters(withParameters(parameters, { history: chosen === 'days' ? chosen : '', day: '' }), { replace: true });
+  return (
+    <section aria-label="History">
+      <div className="section-head flows">
+        <h2>History</h2>
+        <Segments label="History by" options={views} value={view} onSelect={show} />
+        <span className="push" />
+        {view === 'runs' && <span className="quiet one-line">{summary}</span>}
+      </div>
+      {view === 'runs' ? (
+        children
+      ) : (
+        <div className="stack">
+          <Days job={job} />
+        </div>
+      )}
+    </section>
+  );
+}
+
 interface OneNodeProps {
   readonly job: ListedJob;
   readonly loaded: LoadedRuns;
   readonly isWhole: boolean;
-  readonly runAgain: (run: LoadedRuns['runs'][number]) => void;
 }
 
 /** The output and the history of a job that has few attempts in each run. */
-function OnOneNode({ job, loaded, isWhole, runAgain }: OneNodeProps) {
+function OnOneNode({ job, loaded, isWhole }: OneNodeProps) {
   const { runs, unrun, waiting, all, setAll, isLoaded, error } = loaded;
   const [parameters, setParameters] = useSearchParams();
   const run = runs.find(({ id }) => id === parameters.get('run')) ?? runs[0];
-  const select = (id: string): void => setParameters(id === runs[0]?.id ? {} : { run: id }, { replace: true });
+  const pane = useRef<HTMLDivElement>(null);
+  const select = (id: string): void => {
+    setParameters(id === runs[0]?.id ? {} : { run: id }, { replace: true });
+    pane.current?.scrollIntoView({ block: 'nearest' });
+  };
+  // The history comes first, unless there is something to watch. The output doesn't move away when its run ends.
+  const [isOutputFirst, setOutputFirst] = useState(parameters.has('run'));
+  if (!isOutputFirst && runs[0]?.state === 'running') setOutputFirst(true);
+  const output = run !== undefined && (
+    <div key="output" ref={pane}>
+      <OutputPane key={run.id} execution={run} />
+    </div>
+  );
   const history = historyOf(runs, missedAmong(unrun), drawnRuns);
   return (
     <>
@@ -188,30 +233,27 @@ function OnOneNode({ job, loaded, isWhole, runAgain }: OneNodeProps) {
           run appears here while it is active.
         </p>
       )}
-      {run !== undefined && <OutputPane key={run.id} execution={run} />}
-      {isWhole && history.length > 0 && <History entries={history} selected={run?.id} select={select} />}
-      {isWhole && <Days job={job.name} />}
-      {isWhole && runs.length + unrun.length + waiting.length > 0 && (
-        <section>
-          <div className="section-head">
-            <h2>Runs</h2>
-            <span className="push" />
-            {runs.length > fewRuns && !all && (
-              <button className="row-button link" type="button" onClick={() => setAll(true)}>
-                Show all
-              </button>
-            )}
-          </div>
+      {isOutputFirst && output}
+      {isWhole && runs.length + unrun.length + waiting.length + job.success_count + job.error_count > 0 && (
+        <HistoryViews job={job.name} summary={stateCounts(history)}>
+          {history.length > 0 && <History entries={history} selected={run?.id} select={select} />}
           <Runs
             runs={all ? runs : runs.slice(0, fewRuns)}
             unrun={unrun}
             waiting={waiting}
             selected={run?.id}
             select={select}
-            runAgain={runAgain}
           />
-        </section>
+          {runs.length > fewRuns && !all && (
+            <p className="foot">
+              <button className="row-button link" type="button" onClick={() => setAll(true)}>
+                Show all
+              </button>
+            </p>
+          )}
+        </HistoryViews>
       )}
+      {!isOutputFirst && output}
     </>
   );
 }
@@ -225,10 +267,11 @@ function OnNodes({ job, unrun }: { readonly job: ListedJob; readonly unrun: Load
   if (isPerNode) return <NodeTable job={name} />;
   return (
     <>
-      <ShareBars job={name} runs={runs} />
+      <HistoryViews job={name} summary="">
+        <ShareBars job={name} runs={runs} />
+      </HistoryViews>
       <NodeTable job={name} />
       <SharedRunTable job={name} runs={runs} unrun={unrun} />
-      <Days job={name} />
     </>
   );
 }
@@ -329,9 +372,11 @@ function NoNode({ job: { tags, disabled } }: { readonly job: ListedJob }) {
   const [, navigate] = useLocation();
   const nodes = useTargets(tags ?? {});
   if (nodes === null || nodes.length > 0 || disabled || tags === null) return null;
+  const { [bindingTag]: node, ...wanted } = tags;
   return (
     <Notice title="No node for the next run." action={{ label: 'Show nodes', run: () => navigate('/nodes') }}>
-      No running node has the tags <span className="code">{pairTexts(tags).join(', ')}</span>.
+      {node === undefined ? 'No running node has' : `${node} is not running, or doesn't have`} the tags{' '}
+      <span className="code">{pairTexts(wanted).join(', ')}</span>.
     </Notice>
   );
 }

@@ -12,7 +12,7 @@ import { nextRun } from '../../../format/job-state.ts';
 import { unscheduledWords } from '../../../format/schedule.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
 
-const few = 6;
+const few = 3;
 const many = 20;
 
 /** Shows the next due times as computed by the server. */

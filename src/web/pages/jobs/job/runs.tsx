@@ -8,9 +8,9 @@ import { useNow } from '../../../components/use-now.ts';
 import { memory } from '../../../format/bytes.ts';
 import { duration, elapsedMs, tookMs } from '../../../format/duration.ts';
 import { nextAttemptWords, repetitionWords } from '../../../format/follow-up.ts';
-import { countText } from '../../../format/formats.ts';
+import { capital, countText } from '../../../format/formats.ts';
 import { runState, whyPath } from '../../../format/job-state.ts';
-import { errorWords } from '../../../format/problem.ts';
+import { errorWords, lostWords } from '../../../format/problem.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
 import { reasonWords, triggerWords } from '../../../format/trigger.ts';
 import { waitingSentence } from '../../../format/waiting.ts';
@@ -31,19 +31,17 @@ interface Props {
   readonly waiting: readonly WaitingExecution[];
   readonly selected: string | undefined;
   readonly select: (id: string) => void;
-  readonly runAgain?: (run: RecentExecution) => void;
 }
 
 /** Longer names of nodes are truncated, because they would leave no space for the details. */
 const maxNodeLength = 32;
 
 /** Lists runs that wait, followed by all others, and due times that were missed or skipped, latest first. */
-export function Runs({ runs, unrun, waiting, selected, select, runAgain }: Props) {
+export function Runs({ runs, unrun, waiting, selected, select }: Props) {
   const rows = [
     ...runs.map((run) => ({ atMs: Date.parse(run.scheduled_at), run, launch: null })),
     ...unrun.map((launch) => ({ atMs: Date.parse(launch.to), run: null, launch })),
   ].sort((a, b) => b.atMs - a.atMs);
-  const [latest] = runs;
   // Short runs have no measured memory.
   const hasMemory = runs.some((run) => run.memory_bytes !== undefined);
   const nodeLength = Math.min(
@@ -121,20 +119,6 @@ export function Runs({ runs, unrun, waiting, selected, select, runAgain }: Props
                     Stop…
                   </ActionButton>
                 )}
-                {run === latest &&
-                  runAgain !== undefined &&
-                  run.node_name !== '' &&
-                  (run.state === 'failed' || run.state === 'lost') &&
-                  run.next_attempt === undefined && (
-                    <ActionButton
-                      needs="runner"
-                      job={run.job_name}
-                      className="row-button link"
-                      onClick={() => runAgain(run)}
-                    >
-                      Rerun
-                    </ActionButton>
-                  )}
               </td>
             </tr>
           ),
@@ -196,7 +180,7 @@ function Took({ run }: { readonly run: RecentExecution }) {
 }
 
 /**
- * Describes how a run was started and why it failed, for example "Schedule, attempt 2, 12 s late: exit code 3". If it is
+ * Describes how a run was started and why it failed, for example "Attempt 2, 12 s late. Exit code 3". If it is
  * retried or was repeated, the text begins with that.
  */
 function startedBy(run: RecentExecution): string {
@@ -205,13 +189,18 @@ function startedBy(run: RecentExecution): string {
   const parts = [
     next === undefined ? '' : nextAttemptWords(next),
     repetitionWords(run),
-    triggerWords(run),
+    run.started_by === undefined ? '' : triggerWords(run),
     attempt > 1 ? `attempt ${attempt}` : '',
     lateMs === undefined ? '' : `${duration(lateMs)} late`,
     status === undefined ? '' : `response status ${status}`,
     run.stopped_by === undefined ? '' : `stopped by ${run.stopped_by}`,
   ];
-  return parts.filter((part) => part !== '').join(', ') + (error === undefined ? '' : `: ${errorWords(run)}`);
+  const failure = run.state === 'lost' ? lostWords(run, run.node_name) : errorWords(run);
+  const sentences = [parts.filter((part) => part !== '').join(', '), error === undefined ? '' : failure];
+  return sentences
+    .filter((sentence) => sentence !== '')
+    .map(capital)
+    .join('. ');
 }
 
 /** The last line of a stopped attempt only says that it was stopped. */

@@ -180,7 +180,6 @@ export function useJobActions() {
   };
   return {
     act,
-    repeat,
     rerun,
     runAgain,
     isBusy,

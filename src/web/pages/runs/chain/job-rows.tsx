@@ -1,5 +1,6 @@
 import { useState } from 'react';
 import { Link } from 'wouter';
+import { useClusterZone } from '../../../api/cluster-zone.ts';
 import { TimeAxis } from '../../../components/time-axis.tsx';
 import { useNow } from '../../../components/use-now.ts';
 import { afterWords } from '../../../format/after.ts';
@@ -9,6 +10,7 @@ import { jobPath, runPath } from '../../../format/job-state.ts';
 import { scheduleWords } from '../../../format/schedule.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
 import { markedWords } from '../../../format/trigger.ts';
+import { zoneLabel } from '../../../format/zone.ts';
 import { placesOf } from './layout.ts';
 import type { GraphJob } from './links.ts';
 import type { Graph } from './load-graph.ts';
@@ -58,7 +60,9 @@ export function JobRows(props: Props) {
 function Row({ jobs, chain, states, job, runs }: Props & { readonly job: string; readonly runs: readonly ChainRun[] }) {
   const linked = jobs.get(job);
   const last = runs.at(-1);
-  const when = linked && (linked.parents.length === 0 ? scheduleWords(linked.job) : afterWords(linked.job));
+  const clusterZone = useClusterZone();
+  const schedule = linked && [scheduleWords(linked.job), zoneLabel(linked.job, clusterZone)].filter(Boolean).join(', ');
+  const when = linked && (linked.parents.length === 0 ? schedule : afterWords(linked.job));
   const isBlocked = chain?.not_repeated.some((one) => one.job === job && one.state === 'blocked');
   return (
     <li className={last?.critical ? 'critical' : undefined}>

@@ -9,7 +9,7 @@ import { hostNames } from '../../crontabs/groups.ts';
 type Run = Operations['GET /v1/runs']['answer'][number];
 
 export function RunState({ run }: { readonly run: Run }) {
-  if (run.status === 'recovered') return <State state="succeeded" label="Repeated" />;
+  if (run.status === 'recovered') return <State state="repaired" label="Repeated" />;
   if (run.missing_nodes !== undefined) return <State state="missed" label="Partly done" />;
   return <State state={run.blocked ? 'blocked' : shownRunStates[run.result]} />;
 }

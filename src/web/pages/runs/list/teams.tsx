@@ -19,7 +19,7 @@ export const Teams = memo(function Teams({ teams }: { readonly teams: RunSummary
             <th className="number">Runs</th>
             <th className="number">Failing</th>
             <th className="number">Not run</th>
-            <th className="number">Work again</th>
+            <th className="number">Recovered</th>
           </tr>
         </thead>
         <tbody>

@@ -33,11 +33,15 @@ const kinds: Readonly<Record<Fact['kind'], string>> = {
 export function Facts({ explanation }: { readonly explanation: Explanation }) {
   const { at, outcome, decided_by: decidedBy, facts } = explanation;
   const lastRun = facts.findLast(({ kind }) => kind === 'run');
+  // If one parent has failed, another one that has succeeded keeps its own mark.
+  const isGoodParent = (fact: Fact): boolean => fact.kind === 'parent' && fact.outcome === 'succeeded';
+  const hasBadParent = facts.some((fact) => fact.kind === 'parent' && !isGoodParent(fact));
+  const isBystander = (fact: Fact): boolean => hasBadParent && isGoodParent(fact);
   return (
     <ol className="facts-in-order">
       {facts.map((fact) => {
         // There is one fact for the start of a run, and another one for its end. Only the end is decisive.
-        const isDecisive = fact.kind === decidedBy && (fact.kind !== 'run' || fact === lastRun);
+        const isDecisive = fact.kind === decidedBy && (fact.kind !== 'run' || fact === lastRun) && !isBystander(fact);
         return (
           <li key={`${fact.kind} ${fact.at} ${fact.text}`} className={isDecisive ? `decisive ${outcome}` : undefined}>
             <time>{fact.at !== null && briefTime(fact.at, at)}</time>

@@ -74,3 +74,15 @@ it('earlier nights come in pages, and lose their actions with their inputs', () 
   expect([page.total, gridOf(page)]).toEqual([11, [`03-01 23:00: ${green}`, `03-02 23:00: ${green}`]]);
   expect(page.nights[0]?.steps.map(({ actions }) => actions.length)).toEqual([1, 1, 0, 0, 0]);
 });
+
+it('work that is not done can be listed by job, oldest first', () => {
+  const world = new NightWorld('2027-03-01T00:00:00Z')
+    .save('often', at('0 0 * * * *'))
+    .save('daily', at('0 30 0 * * *'));
+  world.behaviour = () => ({ fails: true });
+  world.until('2027-03-01T05:30Z');
+  expect(world.ask('GET', '/v1/not-repeated-runs?by_job&limit=2')[1].runs).toMatchObject([
+    { job: 'daily', job_runs: 1 },
+    { job: 'often', job_runs: 5, scheduled_at: '2027-03-01T01:00:00Z' },
+  ]);
+});

@@ -134,3 +134,10 @@ it('many different errors make a table of limited length, which still has each n
   const { groups, total } = get('/v1/jobs/backup/nodes');
   expect([groups.length, groups.at(-1).title, total]).toEqual([20, '7 other errors', 26]);
 });
+
+it('the work of a node has the last result and the last success of its jobs', () => {
+  const { get } = fleetWith(false);
+  const [result] = get('/v1/members/h-0019/work').results;
+  expect(result).toMatchObject({ job: 'backup', state: 'failed', execution: expect.stringMatching(/-h-0019$/) });
+  expect(Math.round((Date.parse(result.at) - Date.parse(result.last_success)) / HOUR_MS)).toBe(72);
+});

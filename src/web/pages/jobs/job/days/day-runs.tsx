@@ -18,12 +18,11 @@ const filters = [
 
 interface Props {
   readonly job: string;
-  readonly timezone: string;
   readonly line: JobDay;
 }
 
 /** Lists the runs of a day, as far as they are still stored. */
-export function DayRuns({ job, timezone, line: { from, to, runs: counts, deleted_runs: deleted } }: Props) {
+export function DayRuns({ job, line: { from, to, runs: counts, deleted_runs: deleted } }: Props) {
   const { repeated: _, failed_again: __, ...firstResults } = counts;
   const total = Object.values(firstResults).reduce((sum, count) => sum + count, 0);
   const unsuccessful = total - (counts.succeeded ?? 0);
@@ -35,7 +34,7 @@ export function DayRuns({ job, timezone, line: { from, to, runs: counts, deleted
   const { answer, error } = useLiveQuery('GET /v1/runs', query, { concerns, restMs: 5_000 });
   if (answer === undefined) return <Problem error={error && `Couldn't load the runs: ${error.message}`} />;
   const stored = answer.total ?? 0;
-  const clock = dateFormat({ timeStyle: 'medium', timeZone: timezone });
+  const clock = dateFormat({ timeStyle: 'medium' });
   const turn = (runs: number) => () => setView({ isFiltered, start: start + runs });
   return (
     <>

@@ -1,17 +1,17 @@
 import { useMemo } from 'react';
 import { useSearchParams } from 'wouter';
-import { describeCounts } from '../../../../../state/runs/explanations/day-words.ts';
 import type { ServerEvent } from '../../../../api/event-stream.ts';
 import { useLiveQuery } from '../../../../api/live.ts';
 import { Problem } from '../../../../components/dialog-parts.tsx';
 import { duration } from '../../../../format/duration.ts';
+import { countText } from '../../../../format/formats.ts';
 import { formatDate } from './dates.ts';
 import { DayRuns } from './day-runs.tsx';
 import { DayGrid } from './grid.tsx';
 import { type ShownDay, shownDaysOf } from './shown-days.ts';
 import { DurationTrend } from './trend.tsx';
 
-/** Shows how each day of the last year went. A job that has only run today has no such history. */
+/** Shows how each day of the last year went. */
 export function Days({ job }: { readonly job: string }) {
   const [parameters, setParameters] = useSearchParams();
   const concerns = (event: ServerEvent): boolean =>
@@ -24,7 +24,7 @@ export function Days({ job }: { readonly job: string }) {
     return (
       <Problem error={error === null || error.status === 404 ? null : `Couldn't load the days: ${error.message}`} />
     );
-  if (body.days.every(({ date }) => date === body.last_day)) return null;
+  const worked = days.filter(({ mark }) => mark === 'succeeded' || mark === 'repeated').length;
   const position = days.findIndex(({ date }) => date === parameters.get('day'));
   const selected = days[position];
   const select = (day: string): void => setParameters({ ...Object.fromEntries(parameters), day }, { replace: true });
@@ -42,11 +42,9 @@ export function Days({ job }: { readonly job: string }) {
   return (
     <>
       <section aria-label="Days">
-        <div className="section-head">
-          <h2>Days</h2>
-          <span className="push" />
-          <span className="quiet">{describeCounts(body.runs, body.has_parents)}</span>
-        </div>
+        <p className="quiet">
+          {worked} of {countText(body.days.length, 'day')} with runs succeeded. Days are counted in {body.timezone}.
+        </p>
         <DayGrid days={days} selected={selected?.date} select={select} />
         {!body.is_complete && <p className="quiet">Not all runs before {formatDate(body.complete_since)} are known.</p>}
         <div aria-live="polite">
@@ -60,12 +58,8 @@ export function Days({ job }: { readonly job: string }) {
                 {stepButton('Previous', days[position - 1])}
                 {stepButton('Next', days[position + 1])}
               </div>
-              <p>
-                {figuresOf(selected)} <span className="quiet">Time zone: {body.timezone}</span>
-              </p>
-              {selected.line !== undefined && (
-                <DayRuns key={selected.date} job={job} timezone={body.timezone} line={selected.line} />
-              )}
+              <p>{figuresOf(selected)}</p>
+              {selected.line !== undefined && <DayRuns key={selected.date} job={job} line={selected.line} />}
             </section>
           )}
         </div>

@@ -5,7 +5,7 @@ import type { ShownDay } from './shown-days.ts';
 
 const marks: Readonly<Record<ShownDay['mark'], readonly [words: string, icon?: IconName]>> = {
   succeeded: ['Succeeded'],
-  repeated: ['Repeated', 'succeeded'],
+  repeated: ['Succeeded on rerun', 'repaired'],
   mixed: ['Not all succeeded', 'partly'],
   failed: ['Failed', 'failed'],
   lost: ['Lost', 'lost'],

@@ -1,0 +1,112 @@
+import { Link } from 'wouter';
+import type { Operations } from '../../../../dist/api-types.d.ts';
+import { State } from '../../components/state.tsx';
+import { FromNow } from '../../components/times.tsx';
+import { roughly } from '../../format/duration.ts';
+import { countText } from '../../format/formats.ts';
+import { jobPath, runPath } from '../../format/job-state.ts';
+import { minuteWords } from '../../format/time-of-day.ts';
+
+type Work = Operations['GET /v1/members/{node}/work']['answer'];
+
+/** One row for each job of a node: those with work that is not done, then running ones, and then by their next run. */
+export function NodeJobs({ work }: { readonly work: Work }) {
+  const { owed, running, due, only_here: bound } = work;
+  const jobs = [...new Set([owed, running, due, bound].flatMap(({ rows }) => rows.map(({ job }) => job)))];
+  const isCut = due.has_more || [owed, running, bound].some(({ total, rows }) => total > rows.length);
+  return (
+    <section className="panel" aria-label="Jobs">
+      <div className="section-head">
+        <h2>Jobs</h2>
+      </div>
+      {jobs.length === 0 ? (
+        <p className="quiet">No job is running here, or is due within 24 hours.</p>
+      ) : (
+        <table className="lined">
+          <thead>
+            <tr>
+              <th>Job</th>
+              <th>Last result here</th>
+              <th className="time-column">Last success</th>
+              <th>Next</th>
+              <th className="time-column">Only here</th>
+              <th className="time-column">Not done</th>
+            </tr>
+          </thead>
+          <tbody>
+            {jobs.map((job) => (
+              <Row key={job} job={job} work={work} />
+            ))}
+          </tbody>
+        </table>
+      )}
+      {isCut && (
+        <p className="quiet foot">
+          Only some are listed. In all, {countText(running.total, 'run is', 'runs are')} active,{' '}
+          {countText(owed.total, 'is', 'are')} not done, and {countText(bound.total, 'job')} can only run here.
+        </p>
+      )}
+    </section>
+  );
+}
+
+interface RowProps {
+  readonly job: string;
+  readonly work: Work;
+}
+
+function Row({ job, work }: RowProps) {
+  const isOwn = (row: { readonly job: string }): boolean => row.job === job;
+  const success = work.results?.find(isOwn)?.last_success;
+  const next = work.due.rows.find(isOwn);
+  const owed = work.owed.rows.filter(isOwn).length;
+  const isBound = next?.only_here === true || work.only_here.rows.some(isOwn);
+  return (
+    <tr>
+      <td className="lead">
+        <Link className="name" href={jobPath(job)}>
+          {job}
+        </Link>
+      </td>
+      <td>
+        <LastResult job={job} work={work} />
+      </td>
+      <td data-label="Last success">{success !== undefined && minuteWords(success)}</td>
+      <td data-label="Next" title={next?.note}>
+        {next !== undefined && minuteWords(next.at)}
+        {next?.note !== undefined && <span className="quiet">, {next.note}</span>}
+      </td>
+      <td data-label="Only here">{isBound && 'Yes'}</td>
+      <td data-label="Not done">
+        {owed > 0 && (
+          <Link className="link" href={jobPath(job)}>
+            {countText(owed, 'run')}
+            {work.owed.total > work.owed.rows.length && ' or more'}
+          </Link>
+        )}
+      </td>
+    </tr>
+  );
+}
+
+function LastResult({ job, work }: RowProps) {
+  const running = work.running.rows.find((row) => row.job === job);
+  const result = work.results?.find((row) => row.job === job);
+  if (running !== undefined)
+    return (
+      <Link href={runPath(job, running.execution)}>
+        <State state="running" />{' '}
+        <span className="quiet">
+          started <FromNow at={running.started_at} />
+          {running.usual_ms !== undefined && `, usually ${roughly(running.usual_ms)}`}
+        </span>
+      </Link>
+    );
+  if (result === undefined) return null;
+  return (
+    <Link href={runPath(job, result.execution)}>
+      <State state={result.state} />{' '}
+      {result.state !== 'succeeded' && <span className="quiet">{minuteWords(result.at)}</span>}
+    </Link>
+  );
+}
